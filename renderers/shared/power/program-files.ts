@@ -7,6 +7,7 @@ import host from './program/host.py'
 import main from './program/main.py'
 import powerOff from './program/power_off.py'
 import problems from './program/problems.py'
+import qemu from './program/qemu.py'
 import record from './program/record.py'
 import report from './program/report.py'
 import shutdown from './program/shutdown.py'
@@ -24,6 +25,7 @@ export const programFiles: Readonly<Record<string, string>> = {
   'main.py': main.text,
   'power_off.py': powerOff.text,
   'problems.py': problems.text,
+  'qemu.py': qemu.text,
   'record.py': record.text,
   'report.py': report.text,
   'shutdown.py': shutdown.text,

@@ -1,5 +1,5 @@
 /** How long a shutdown on battery takes if every guest needs its whole timeout. */
-import type { Lab } from '../model/lab.ts'
+import { defaultDebianRelease, type Lab } from '../model/lab.ts'
 import type { OrderedGuest } from '../model/ordered-guest.ts'
 
 /** Like pve-guests at a node's shutdown. */
@@ -8,6 +8,8 @@ const defaultTimeoutSeconds = 180
 const fixedSeconds = 180
 /** As in program/stop_guests.py. */
 const maxParallelGuests = 32
+/** Proxmox VE 8 cannot disarm HA, which stops only four guests at a time. */
+const haGuestWeight = maxParallelGuests / 4
 
 type Rank = readonly [tier: number, order: number, depth: number]
 
@@ -30,11 +32,13 @@ export function estimateShutdownSeconds(lab: Lab, nodes: readonly string[]): num
   const stages = new Map<string, { seconds: number; readonly counts: Map<string, number> }>()
   for (const { name, node } of guests) {
     // HA may have moved the guest to one of the nodes.
-    if (!nodes.includes(node) && lab.hosts[name]?.guest?.lossMinutes === undefined) continue
+    const isHa = lab.hosts[name]?.guest?.lossMinutes !== undefined
+    if (!nodes.includes(node) && !isHa) continue
+    const weight = isHa && (lab.hosts[node]?.debian ?? defaultDebianRelease) === 12 ? haGuestWeight : 1
     const key = ranks.get(name)!.join()
     const stage = stages.get(key) ?? { seconds: 0, counts: new Map<string, number>() }
     stage.seconds = Math.max(stage.seconds, createOptions(name)?.shutdownTimeout ?? defaultTimeoutSeconds)
-    stage.counts.set(node, (stage.counts.get(node) ?? 0) + 1)
+    stage.counts.set(node, (stage.counts.get(node) ?? 0) + weight)
     stages.set(key, stage)
   }
   return [...stages.values()].reduce(

@@ -26,6 +26,7 @@ class Guest:
     is_locked: bool = False
     seconds_to_stop: int = 5
     stops_at: float | None = None
+    is_vm: bool = False
 
 
 class Process:
@@ -94,6 +95,7 @@ class Cluster:
         self.stopped_services, self.watchdog_updates = set(), {}
         self.disarm, self.ha_requests, self.is_master_silent = None, [], False
         self.ups, self.noout, self.inactive_storages = "OL", set(), set()
+        self.ha_stops, self.ceph_checks, self.seconds_to_power_off = {}, {}, 3
         self.calls_until_kill, self.killed, self.device_votes, self.are_pings_lost = -1, None, 0, False
         nodes = {name: {"address": name, "runsProxmox": True} for name in NODES}
         defaults = {"nodes": nodes, "guests": [], "waitSeconds": 120, "startupSeconds": 3840, "rearmHa": True}
@@ -109,8 +111,12 @@ class Cluster:
                 (self.folder / node / "etc/pve" / name).symlink_to(self.folder / "pve" / name)
             self.boot(node)
         for vmid, guest in guests.items():
-            self.write(f"pve/nodes/{guest.node}/lxc/{vmid}.conf", guest.config)
+            self.add_guest(vmid, guest)
         self.run(1)
+
+    def add_guest(self, vmid, guest):
+        self.guests[vmid] = guest
+        self.write(f"pve/nodes/{guest.node}/{'qemu-server' if guest.is_vm else 'lxc'}/{vmid}.conf", guest.config)
 
     def write(self, path, text):
         if self.written.get(path) != text or not (self.folder / path).exists():
@@ -179,6 +185,11 @@ class Cluster:
         has_master = len(self.on - self.isolated) >= 2 and not self.is_master_silent
         while has_master and self.time % 10 == 0 and self.ha_requests:
             self.ha_requests.pop(0)()
+        self.ha_stops = {vmid: timeout for vmid, timeout in self.ha_stops.items() if self.guests[vmid].is_running}
+        for node in self.on:
+            # The resource manager has four workers.
+            for vmid in [vmid for vmid in self.ha_stops if self.guests[vmid].node == node][:4]:
+                self.guests[vmid].stops_at or self.stop_guest(vmid, self.ha_stops[vmid])
         for node in sorted(self.on):
             if len(self.list_peers(node)) >= 2:
                 is_active = not self.disarm and (node, "pve-ha-lrm.service") not in self.stopped_services
@@ -189,15 +200,25 @@ class Cluster:
 
     def update_files(self):
         self.write("pve/ha/manager_status", json.dumps({"disarm": self.disarm}))
-        sections = [f"ct: {vmid}\n\tstate {state}\n\n" for vmid, state in self.resources.items()]
+        kinds = {vmid: "vm" if self.guests[vmid].is_vm else "ct" for vmid in self.resources}
+        sections = [f"{kinds[vmid]}: {vmid}\n\tstate {state}\n\n" for vmid, state in self.resources.items()]
         self.write("pve/ha/resources.cfg", "".join(sections))
         for node in self.on:
             peers = self.list_peers(node)
             nodelist = {name: {"online": int(name in peers)} for name in NODES}
             members = {"cluster": {"quorate": int(len(peers) >= 2)}, "nodelist": nodelist}
+            if not (self.folder / node / "etc/corosync/corosync.conf").exists():
+                members = {"nodename": node}
             self.write(f"{node}/etc/pve/.members", json.dumps(members))
             running = [vmid for vmid, guest in self.guests.items() if guest.is_running and guest.node == node]
-            self.write(f"{node}/proc/net/unix", "".join(f"0 @/var/lib/lxc/{vmid}/command\n" for vmid in running))
+            sockets = [f"0 @/var/lib/lxc/{vmid}/command\n" for vmid in running if not self.guests[vmid].is_vm]
+            self.write(f"{node}/proc/net/unix", "".join(sockets))
+            for vmid in [vmid for vmid, guest in self.guests.items() if guest.is_vm and guest.node == node]:
+                # The file of a stopped VM names a PID that another process has.
+                pid_file = f"/run/qemu-server/{vmid}.pid"
+                self.write(f"{node}{pid_file}", f"9{vmid}\n")
+                command = f"kvm\0-pidfile\0/var{pid_file}" if vmid in running else "sh"
+                self.write(f"{node}/proc/9{vmid}/cmdline", command)
             if self.watchdog_updates.get(node) is None:
                 (self.folder / node / "run/watchdog-mux.active").unlink(missing_ok=True)
             else:
@@ -213,7 +234,7 @@ class Cluster:
         return lambda: None if guest.is_running else 0
 
     def start_guest(self, vmid):
-        if vmid in self.resources:
+        if self.is_managed(vmid):
             self.resources[vmid] = "started"
         if not self.guests[vmid].is_running and self.guests[vmid].node in self.on:
             self.guests[vmid].is_running = True
@@ -227,25 +248,27 @@ class Cluster:
     def execute(self, node, *command):
         """Returns the output, None for a failure, or a function that gives the exit code once there is one."""
         match command:
-            case "pct", "shutdown", vmid, "--timeout", timeout, "--forceStop", "1":
-                if self.guests[int(vmid)].is_locked:
+            case "pct" | "qm" as tool, "shutdown", vmid, "--timeout", timeout, "--forceStop", "1":
+                if self.guests[int(vmid)].is_locked or self.guests[int(vmid)].is_vm != (tool == "qm"):
                     return None
                 if not self.is_managed(int(vmid)):
                     return self.stop_guest(int(vmid), int(timeout))
                 self.ha_requests.append(lambda: self.resources.update({int(vmid): "stopped"}))
-                self.ha_requests.append(lambda: self.stop_guest(int(vmid), int(timeout)))
-            case "lxc-stop", "--name", vmid, "--timeout", timeout:
+                self.ha_requests.append(lambda: self.ha_stops.update({int(vmid): int(timeout)}))
+            case ("lxc-stop", "--name", vmid, "--timeout", timeout) | (_, "-B", _, "stop-vm", vmid, timeout):
                 return self.stop_guest(int(vmid), int(timeout))
             case "ha-manager", "crm-command", "disarm-ha", "ignore":
                 self.ha_requests.append(lambda: self.set_disarm("ignore"))
             case "ha-manager", "crm-command", "arm-ha":
                 self.ha_requests.append(lambda: self.set_disarm(None))
-            case "ha-manager", "set", resource, "--state", "started":
-                self.resources[int(resource[3:])] = "started"
+            case "ha-manager", "set", resource, "--state", state:
+                self.resources[int(resource[3:])] = state
+                self.update_files()
             case "pvesh", "create", _, "--force", "1", "--vms", vmids:
                 for vmid in map(int, vmids.split(",")):
                     start = lambda vmid=vmid: self.start_guest(vmid)  # noqa: E731
                     self.ha_requests.append(start) if self.is_managed(vmid) else start()
+                self.update_files()
             case "pvesh", "get", path, *_ if path.endswith("/storage"):
                 return json.dumps([{"storage": name, "active": 0} for name in self.inactive_storages])
             case "pvesh", "get", path, *_ if path.endswith("/replication"):
@@ -258,12 +281,17 @@ class Cluster:
                 if unit == "pve-ha-lrm.service":
                     self.watchdog_updates[node] = None
                     self.update_files()
+            case "systemctl", "kill", "--signal=KILL", unit:
+                self.stopped_services.add((node, unit))
             case "systemctl", "start", unit:
                 self.stopped_services.discard((node, unit))
             case "systemctl", action, option:
-                # HA's services hang without quorum.
+                # A disarmed resource manager hangs in a reboot, and HA's services hang without quorum.
+                has_manager = (node, "pve-ha-lrm.service") not in self.stopped_services
+                if self.disarm and has_manager and (action, option) == ("reboot", "--check-inhibitors=no"):
+                    self.record(f"watchdog opened on {node}")
                 if option == "--force" or self.watchdog_updates.get(node) is None or len(self.list_peers(node)) > 1:
-                    self.ends_at[node] = (self.time + 3, action)
+                    self.ends_at[node] = (self.time + (3 if option == "--force" else self.seconds_to_power_off), action)
             case "ceph", "osd", "dump", *_:
                 return json.dumps({"crush_node_flags": {name: ["noout"] for name in self.noout}})
             case "ceph", "osd", action, "noout", name:
@@ -271,7 +299,7 @@ class Cluster:
             case "ceph", "mon", "dump", *_:
                 return json.dumps({"mons": [{"name": "pve1"}, {"name": "pve2"}]})
             case "ceph", "health", *_:
-                return json.dumps({"checks": {}})
+                return json.dumps({"checks": self.ceph_checks})
             case "corosync-quorumtool", "-s":
                 return f"Total votes:      {len(self.list_peers(node)) + self.device_votes}\nQuorum:           2  \n"
             case "upsc", *_:

@@ -1,4 +1,5 @@
 """Runs with renderers/shared/power/program in the module path; see program.test.ts."""
+import json
 import tempfile
 import unittest
 
@@ -116,6 +117,25 @@ class Planned(Case):
         self.assert_running()
         self.assertEqual([cluster.noout, cluster.disarm["mode"]], [{"pve2"}, "ignore"])
 
+    def test_ha_gets_no_more_requests_than_it_has_workers(self):
+        cluster = self.create()
+        cluster.write("pve3/usr/share/perl5/PVE/CLI/ha_manager.pm", "")
+        for vmid in range(200, 209):
+            cluster.add_guest(vmid, Guest("pve1", "startup: down=45\n", seconds_to_stop=44, is_vm=True))
+            cluster.resources[vmid] = "started"
+        self.shut_down()
+        self.assert_off()
+
+    def test_vms_stop_and_start_too(self):
+        cluster = self.create()
+        cluster.add_guest(200, Guest("pve1", is_vm=True))
+        cluster.add_guest(201, Guest("pve1", is_vm=True, is_running=False))
+        self.shut_down()
+        self.assert_order("stopped 200", f"stopping {APP}")
+        self.assert_off()
+        self.switch_on()
+        self.assert_running([*RUNNING, 200])
+
     def test_nothing_changes_until_all_nodes_have_joined(self):
         cluster = self.create()
         cluster.start("shutdown", ["pve1", "pve2"])
@@ -226,9 +246,48 @@ class Starting(Case):
         self.switch_on()
         self.assert_running([ROUTER, NAS, DB, APP])
         self.assertEqual([cluster.disarm, self.list_problems()], [None, [f"guest {WIKI}"]])
+        # HA would otherwise fail to start it, and then refuse to try again.
+        self.assertEqual(cluster.resources, {WIKI: "stopped"})
         cluster.inactive_storages = set()
         self.start_by_hand()
         self.assert_as_before()
+
+    def test_the_next_shutdown_keeps_what_a_startup_has_left_undone(self):
+        cluster = self.create()
+        cluster.write("pve1/var/lib/ceph/osd/ceph-1/x", "")
+        self.shut_down()
+        cluster.inactive_storages = {"share"}
+        self.switch_on()
+        cluster.noout = {"pve1"}
+        cluster.write("pve1/var/lib/quorate-power/problems.json", json.dumps({"guests": [WIKI], "noout": True}))
+        self.shut_down()
+        cluster.inactive_storages = set()
+        self.switch_on()
+        self.assert_as_before()
+        self.assertEqual(cluster.noout, set())
+
+    def test_a_node_without_ceph_daemons_waits_for_ceph_too(self):
+        cluster = self.create()
+        cluster.write("pve1/var/lib/ceph/mon/ceph-1/x", "")
+        self.shut_down()
+        cluster.ceph_checks = {"PG_AVAILABILITY": {}}
+        self.switch_on(seconds=100)
+        self.assert_running([])
+        cluster.ceph_checks = {}
+        cluster.run()
+        self.assert_as_before()
+
+    def test_nodes_that_are_in_no_cluster_do_not_wait_for_each_other(self):
+        cluster = self.create()
+        cluster.resources = {}
+        cluster.set_disarm("ignore")
+        for node in NODES:
+            (cluster.folder / node / "etc/corosync/corosync.conf").unlink()
+        self.shut_down()
+        self.assert_off()
+        self.switch_on(seconds=30)
+        self.assert_running()
+        self.assertEqual(self.list_problems(), [])
 
 
 class OnBattery(Case):
@@ -319,6 +378,37 @@ class OnBattery(Case):
         self.assert_off(nodes=["pve3"])
         self.assert_running([NAS, WIKI, DB])
         self.assertIsNone(cluster.disarm)
+
+    def test_an_ha_guest_stops_before_a_guest_that_it_needs_and_that_stays_off(self):
+        cluster = self.create(feeds=["pve2"], host=None)
+        cluster.guests[APP].node, cluster.resources[APP] = "pve2", "started"
+        (cluster.folder / f"pve/nodes/pve3/lxc/{APP}.conf").rename(cluster.folder / f"pve/nodes/pve2/lxc/{APP}.conf")
+        cluster.start("battery", ["pve2"])
+        cluster.run()
+        self.assert_order(f"stopped {APP}", f"stopping {DB}")
+        self.assert_off(nodes=["pve2"])
+
+    def test_guests_that_ha_fails_to_migrate_are_not_killed(self):
+        cluster = self.create(feeds=["pve1"], host=None)
+        cluster.seconds_to_power_off = 1000
+        cluster.start("battery", ["pve1"])
+        cluster.run()
+        self.assert_off(nodes=["pve1"])
+
+    def test_the_ups_host_waits_beyond_the_estimate_until_the_battery_is_low(self):
+        cluster = self.create(shutdownSeconds=10)
+        cluster.start("battery")
+        cluster.seconds_to_power_off = 1000
+        cluster.run(200)
+        self.assertEqual(sorted(cluster.ends_at), ["pve2", "pve3"])
+        cluster.ups = "OB LB"
+        cluster.run(5)
+        self.assertIn("pve1", cluster.ends_at)
+
+    def test_a_locked_vm_is_shut_down(self):
+        self.create().add_guest(200, Guest("pve1", is_vm=True, is_locked=True))
+        self.shut_down("battery", 200)
+        self.assert_off()
 
     def test_the_nodes_that_stay_on_need_the_quorum_device_or_report_that_ha_is_disarmed(self):
         for device_votes, problems in (1, []), (0, ["ha"]):

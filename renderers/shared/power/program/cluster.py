@@ -18,16 +18,20 @@ def list_online_peers(host: Host) -> set[str]:
 
 
 def list_offline_nodes(host: Host) -> list[str]:
-    online = {host.name, *list_online_peers(host)}
-    return [name for name, node in host.settings["nodes"].items() if node["runsProxmox"] and name not in online]
+    """Empty on a node that is in no cluster."""
+    offline = read_votes(host).keys() - {host.name, *list_online_peers(host)}
+    return [name for name in host.settings["nodes"] if name in offline]
+
+
+def read_votes(host: Host) -> dict[str, int]:
+    blocks = re.findall(r"\bnode\s*\{([^}]*)\}", host.read(COROSYNC_CONF))
+    nodes = [dict(re.findall(r"(\w+):\s*(\S+)", block)) for block in blocks]
+    return {keys.get("name", ""): int(keys.get("quorum_votes", 1)) for keys in nodes}
 
 
 def keeps_quorum_without(host: Host, leaving: set[str]) -> bool:
     """A quorum device counts only if it votes now, because it may have lost its power too."""
-    votes = {}
-    for block in re.findall(r"\bnode\s*\{([^}]*)\}", host.read(COROSYNC_CONF)):
-        keys = dict(re.findall(r"(\w+):\s*(\S+)", block))
-        votes[keys.get("name")] = int(keys.get("quorum_votes", 1))
+    votes = read_votes(host)
     status = host.run("corosync-quorumtool", "-s", seconds=5) or ""
     counts = {key: int(count) for key, count in re.findall(r"^(Total votes|Quorum): +(\d+)", status, re.M)}
     left = counts.get("Total votes", 0) - sum(votes.get(name, 1) for name in leaving)

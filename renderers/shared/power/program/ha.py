@@ -22,6 +22,12 @@ def is_watchdog_open(host: Host) -> bool:
     return host.exists("/run/watchdog-mux.active")
 
 
+def count_workers(host: Host) -> int:
+    """How many guests HA stops at a time on one node."""
+    match = re.search(r"^max_workers: *([1-9]\d*)", host.read("/etc/pve/datacenter.cfg"), re.M)
+    return int(match[1]) if match else 4
+
+
 def read_disarm(host: Host) -> dict[str, Any]:
     """Has "mode" and "state", or is empty if HA is armed."""
     return dict(host.read_json("/etc/pve/ha/manager_status").get("disarm") or {})
@@ -72,8 +78,8 @@ def rearm(host: Host) -> None:
             host.remove(DISARMED_MARKER)
 
 
-def restore_resources(host: Host, resources: list[str]) -> None:
+def change_states(host: Host, resources: set[str], old: str, new: str) -> None:
     states = read_resource_states(host)
-    for resource in resources:
-        if states.get(resource) == "stopped":
-            host.run("ha-manager", "set", resource, "--state", "started")
+    for resource in sorted(resources):
+        if states.get(resource) == old:
+            host.run("ha-manager", "set", resource, "--state", new)

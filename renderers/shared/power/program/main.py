@@ -18,6 +18,7 @@ import sys
 import traceback
 from collections.abc import Iterator
 
+import qemu
 from host import BATTERY_FLAG, MINUTE, RUNTIME, Failure, Host, Preempted
 from power_off import power_off, wait_for_proxmox_nodes
 from problems import list_problems, record_unfinished_work
@@ -25,7 +26,6 @@ from record import LOCAL, Record, read_boot_id, read_record, remove_record, save
 from report import describe_state, report_plan, report_progress
 from shutdown import Shutdown
 from startup import MANUAL_FLAG, Startup, wait_for_mains
-from stop_guests import stop_vm_directly
 
 REQUEST = f"{RUNTIME}/nodes"
 # Exists from the start of a shutdown until a reboot or a startup. Deployments refuse meanwhile.
@@ -167,7 +167,8 @@ def main(host: Host, verb: str, words: list[str]) -> None:
         host.run("systemctl", "stop", "quorate-shutdown.service")
         request(host, "quorate-startup.service", MANUAL_FLAG, words)
     elif verb == "stop-vm":
-        stop_vm_directly(host, int(words[0]), int(words[1]))
+        host.is_on_battery = True
+        qemu.stop_directly(host, int(words[0]), int(words[1]))
     else:
         units = {"shutdown": shut_down, "battery": shut_down_on_battery, "startup": start_up}
         try:

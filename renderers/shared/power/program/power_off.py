@@ -1,9 +1,12 @@
 """The end of a shutdown: waiting for the nodes that must go first, and the choice between off and a reboot."""
 import ha
+import tasks
 import ups
 from cluster import answers_ping, has_quorum
+from guests import list_running, read_guests
 from host import HOUR, MINUTE, Failure, Host
 from record import Record, read_peer_record, save_record
+from stop_guests import GuestStopper
 
 # A node is off after this many seconds of silence. It stops answering before its disks are synced, and pings get lost.
 GRACE = 20
@@ -39,7 +42,16 @@ def wait_until_off(host: Host, names: list[str], seen: set[str], deadline: float
         answered_at = host.now() if answering else answered_at
         return seen >= set(names) and host.now() >= answered_at + GRACE
 
-    return not names or host.wait(are_off, deadline - host.now(), 2)
+    def may_wait_longer() -> bool:
+        """The estimate behind the deadline lacks the guests that the lab does not describe."""
+        status = ups.read_status(host)
+        return host.now() < answered_at + GRACE and ups.is_on_battery(status) and "LB" not in status
+
+    if not names or host.wait(are_off, deadline - host.now(), 2):
+        return True
+    if host.is_on_battery and seen:
+        host.wait(lambda: are_off() or not may_wait_longer(), 30 * MINUTE, 2)
+    return False
 
 
 def power_off(host: Host, record: Record, started: float, is_ha_left_running: bool = False) -> None:
@@ -56,7 +68,18 @@ def power_off(host: Host, record: Record, started: float, is_ha_left_running: bo
         host.run("systemctl", action, "--check-inhibitors=no")
         # The unit runs until the very end of the node's shutdown.
         host.sleep(3 * MINUTE if host.is_on_battery else 15 * MINUTE)
+    if is_ha_left_running and not is_urgent:
+        stop_remaining_guests(host, record)
     host.run("systemctl", action, "--force")
+
+
+def stop_remaining_guests(host: Host, record: Record) -> None:
+    """With the shutdown policy "migrate", HA stops no guest, however long the migrations take."""
+    for pid in tasks.list_long_tasks(host):
+        host.terminate(pid)
+    guests = read_guests(host)
+    record.pending = list_running(host, guests)
+    GuestStopper(host, record, guests, is_direct=True).run()
 
 
 def choose_action_on_battery(host: Host, record: Record, started: float, is_urgent: bool) -> str:

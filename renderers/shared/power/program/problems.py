@@ -22,7 +22,7 @@ def save_problems(host: Host, missing: list[str], stopped: list[int], is_noout_l
 
 
 def record_unfinished_work(host: Host) -> Record:
-    """For a second attempt by "quorate startup"."""
+    """For a second attempt, by "quorate startup" or after the next shutdown."""
     list_problems(host)
     saved = host.read_json(PROBLEMS)
     nodes, guests = [host.name, *saved.get("nodes", [])], saved.get("guests", [])

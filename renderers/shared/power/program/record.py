@@ -37,6 +37,8 @@ class Record:
     can_disarm: bool = False
     had_quorum: bool = True
     has_mains: bool = False
+    # In a startup, nodes without Ceph's daemons wait for those that have them.
+    is_waiting_for_ceph: bool = False
 
     def has_reached(self, phase: str) -> bool:
         phases = SHUTDOWN_PHASES if phase in SHUTDOWN_PHASES else STARTUP_PHASES

@@ -9,8 +9,9 @@ import ha
 import tasks
 import ups
 from cluster import answers_ping, has_quorum, keeps_quorum_without, list_online_peers
-from guests import list_running, read_guests
+from guests import Guest, list_running, read_guests
 from host import HOUR, MINUTE, Failure, Host
+from problems import record_unfinished_work
 from record import Record, publish_record, read_online_records, save_record
 from stop_guests import GuestStopper
 
@@ -93,12 +94,17 @@ class Shutdown:
 
     def stop_unit(self, unit: str, seconds: float) -> None:
         """With no time, it only asks systemd."""
+        self.record_stopped_unit(unit)
+        self.host.run("systemctl", "stop", *([] if seconds else ["--no-block"]), unit, seconds=seconds or 5)
+
+    def record_stopped_unit(self, unit: str) -> None:
         self.record.stopped_units = [*(each for each in self.record.stopped_units if each != unit), unit]
         save_record(self.host, self.record)
-        self.host.run("systemctl", "stop", *([] if seconds else ["--no-block"]), unit, seconds=seconds or 5)
 
     def release_ha(self) -> None:
         host, record = self.host, self.record
+        unfinished = record_unfinished_work(host)
+        record.has_set_noout = record.has_set_noout or unfinished.has_set_noout
         if ceph.has_daemons(host, "osd") and has_quorum(host) and not ceph.set_noout(host, record):
             self.refuse("Ceph did not accept noout")
         seconds = self.limit(planned=10 * MINUTE, battery=ha.MASTER_SECONDS)
@@ -107,11 +113,18 @@ class Shutdown:
         elif self.should_disarm() and not ha.disarm(host, seconds):
             self.refuse("HA could not be disarmed")
         guests = read_guests(host)
-        left_to_ha = ha.list_managed_resources(host) if self.is_ha_left_running else set()
-        record.pending = [vmid for vmid in list_running(host, guests) if guests[vmid].resource not in left_to_ha]
+        left_to_ha = self.list_guests_left_to_ha(guests)
+        record.pending = [vmid for vmid in list_running(host, guests) if vmid not in left_to_ha]
         # The guests of a shutdown that was not followed by a startup are still to be started.
-        record.guests = sorted({*record.guests, *record.pending})
+        record.guests = sorted({*record.guests, *unfinished.guests, *record.pending})
         self.finish_phase("ha-released", self.limit(planned=seconds + MINUTE, battery=45))
+
+    def list_guests_left_to_ha(self, guests: dict[int, Guest]) -> set[int]:
+        """HA recovers them on the other nodes. A guest that needs one that stays off must stop before it."""
+        resources = ha.list_managed_resources(self.host) if self.is_ha_left_running else set()
+        left = {vmid for vmid, guest in guests.items() if guest.resource in resources}
+        staying_off = {vmid for vmid, guest in guests.items() if guest.node in self.record.nodes} - left
+        return left - {guest["vmid"] for guest in self.host.settings["guests"] if staying_off & set(guest["needs"])}
 
     def should_disarm(self) -> bool:
         """Otherwise HA stops its guests on request, and its services are stopped afterwards."""
@@ -146,6 +159,11 @@ class Shutdown:
         is_needed = has_quorum(host) and not is_disarmed and not self.is_ha_left_running
         if is_needed:
             self.stop_unit("pve-ha-lrm.service", seconds)
+        elif is_disarmed:
+            # If it is asked to stop, it opens the watchdog again. At a reboot, or with the shutdown policy "freeze" or
+            # "migrate", it then waits for ever for the disarmed master. It is idle now, so killing it is safe.
+            self.record_stopped_unit("pve-ha-lrm.service")
+            host.run("systemctl", "kill", "--signal=KILL", "pve-ha-lrm.service", seconds=5)
         self.finish_phase("lrm-stopped", seconds + 10)
         if is_needed:
             self.stop_unit("pve-ha-crm.service", seconds)

@@ -53,6 +53,7 @@ class Startup:
             for unit in reversed(record.stopped_units):
                 host.run("systemctl", "start", unit)
         record.phase, record.error, record.stopped_units, record.pending = "starting", "", [], record.guests
+        record.is_waiting_for_ceph = ceph.has_daemons(host)
         save_record(host, record)
         wait_for_mains(host, host.settings["waitSeconds"])
         self.wait_for_quorum()
@@ -67,7 +68,8 @@ class Startup:
         self.restore_ha(self.list_missing_nodes())
         # HA may now recover the server of a storage from a missing node.
         record.pending = self.list_stopped(read_guests(host)) if missing else []
-        self.start_guests(read_guests(host), STORAGE_SECONDS)
+        if record.pending:
+            self.start_guests(read_guests(host), STORAGE_SECONDS)
         is_noout_left = record.has_set_noout and not ceph.unset_noout(host)
         save_problems(host, self.list_missing_nodes(), self.list_stopped(read_guests(host)), is_noout_left)
         remove_record(host)
@@ -115,8 +117,13 @@ class Startup:
             checks = ceph.read_health_checks(host)
             return checks is not None and not checks & blocking
 
-        if ceph.has_daemons(host) and self.wait(is_ready, host.settings["waitSeconds"], 5):
+        seconds = host.settings["waitSeconds"]
+        if not ceph.has_daemons(host):
+            self.wait(lambda: not any(peer.is_waiting_for_ceph for peer in self.read_peers()), seconds + MINUTE)
+        elif self.wait(is_ready, seconds, 5):
             self.record.has_set_noout = self.record.has_set_noout and not ceph.unset_noout(host)
+        self.record.is_waiting_for_ceph = False
+        save_record(host, self.record)
 
     def list_stopped(self, guests: dict[int, Guest]) -> list[int]:
         """A guest that HA has recovered elsewhere is no longer this node's."""
@@ -126,18 +133,30 @@ class Startup:
     def start_guests(self, guests: dict[int, Guest], storage_seconds: float) -> None:
         host, record = self.host, self.record
         record.pending = [vmid for vmid in self.list_stopped(guests) if vmid in record.pending]
+        without_storage: set[str] = set()
         for rank in sorted({guests[vmid].rank for vmid in record.pending}):
             self.wait(partial(self.have_peers_started, guests, rank), 30 * MINUTE)
             wait_for_mains(host, 0)
             stage = [guests[vmid] for vmid in record.pending if guests[vmid].rank == rank]
             started: list[int] = []
             self.wait(partial(self.start_those_with_storage, stage, started), storage_seconds, 5)
+            without_storage |= {guest.resource for guest in stage if guest.vmid not in started}
             # For an HA guest, the command has only sent a request.
             managed = ha.list_managed_resources(host)
             requested = [vmid for vmid in started if guests[vmid].resource in managed]
             self.wait(partial(self.are_running, requested), START_SECONDS)
             record.pending = [vmid for vmid in record.pending if guests[vmid].rank != rank]
             save_record(host, record)
+        self.set_ha_states(guests, without_storage)
+
+    def set_ha_states(self, guests: dict[int, Guest], without_storage: set[str]) -> None:
+        """HA would try to start a guest without storage, and then leave it in its error state."""
+        host, resources = self.host, set(self.record.resources)
+        if host.exists(ha.DISARMED_MARKER):
+            ha.change_states(host, without_storage, "started", "stopped")
+            # An earlier startup may have set them to "stopped".
+            resources |= {guests[vmid].resource for vmid in list_running(host, guests) if vmid in self.record.guests}
+        ha.change_states(host, resources - without_storage, "stopped", "started")
 
     def have_peers_started(self, guests: dict[int, Guest], rank: Rank) -> bool:
         pending = [vmid for peer in self.read_peers() if peer.phase == "starting" for vmid in peer.pending]
@@ -149,7 +168,9 @@ class Startup:
     def start_those_with_storage(self, stage: list[Guest], started: list[int]) -> bool:
         """Returns whether all have been started. startall removes a leftover backup lock, and waits for "up"."""
         host = self.host
-        storages = host.run_json("pvesh", "get", f"/nodes/{host.name}/storage", "--output-format", "json")
+        # It takes up to ten seconds for each share that is offline.
+        query = ("pvesh", "get", f"/nodes/{host.name}/storage", "--output-format", "json")
+        storages = host.run_json(*query, seconds=STORAGE_SECONDS)
         if storages is None:
             return False
         inactive = {storage["storage"] for storage in storages if not storage.get("active")}
@@ -165,7 +186,7 @@ class Startup:
         """Arming HA fences the missing nodes, and recovers their guests from the replicas."""
         host = self.host
         may_recover = not missing or host.settings["rearmHa"] or set(missing) <= set(host.read(MANUAL_FLAG).split())
-        absent = [read_peer_record(host, name) for name in missing if may_recover]
-        ha.restore_resources(host, [each for record in [self.record, *absent] if record for each in record.resources])
         if may_recover:
+            absent = [record for name in missing if (record := read_peer_record(host, name))]
+            ha.change_states(host, {each for record in absent for each in record.resources}, "stopped", "started")
             ha.rearm(host)

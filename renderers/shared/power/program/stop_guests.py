@@ -1,15 +1,12 @@
 """Shuts down this node's guests, each after the guests on any node that have a higher rank."""
-import contextlib
-import json
-import os
-import socket
 import subprocess
 import sys
 from dataclasses import dataclass
 
 import ha
+import qemu
 from cluster import has_quorum
-from guests import Guest, find_vm_pid, list_running
+from guests import Guest, list_running
 from host import CONFIG, Failure, Host
 from record import Record, read_online_records, save_record
 
@@ -29,8 +26,9 @@ class Attempt:
 
 
 class GuestStopper:
-    def __init__(self, host: Host, record: Record, guests: dict[int, Guest]) -> None:
-        self.host, self.record, self.guests = host, record, guests
+    def __init__(self, host: Host, record: Record, guests: dict[int, Guest], is_direct: bool = False) -> None:
+        """With `is_direct`, it asks neither Proxmox VE nor HA."""
+        self.host, self.record, self.guests, self.is_direct = host, record, guests, is_direct
         self.attempts: dict[int, Attempt] = {}
         # Guests that no longer hold up the others, because their time is over.
         self.overdue: set[int] = set()
@@ -42,8 +40,8 @@ class GuestStopper:
             for vmid in self.attempts.keys() & set(self.record.pending):
                 self.check_attempt(self.guests[vmid])
             for vmid in self.list_next():
-                if vmid not in self.attempts and len(self.attempts.keys() & set(self.record.pending)) < MAX_PARALLEL:
-                    self.start_attempt(self.guests[vmid], is_direct=False)
+                if vmid not in self.attempts and self.has_free_worker(self.guests[vmid]):
+                    self.start_attempt(self.guests[vmid], self.is_direct)
             self.host.pause()
         # The tasks unmount and deactivate the guests' volumes after the guests have stopped.
         self.host.wait(lambda: all(each.process.poll() is not None for each in self.attempts.values()), 15)
@@ -71,8 +69,11 @@ class GuestStopper:
         others = {vmid for peer in peers.values() if peer for vmid in peer.pending} & self.guests.keys() - self.overdue
         rank = max(self.guests[vmid].rank for vmid in [*own, *others])
         stage = [self.guests[vmid] for vmid in others if self.guests[vmid].rank == rank]
+        managed = ha.list_managed_resources(host)
+        by_ha = [guest for guest in stage if guest.resource in managed]
+        rounds = 1 + len(stage) // MAX_PARALLEL + len(by_ha) // ha.count_workers(host)
         for guest in stage:
-            seconds = (guest.timeout + MARGIN) * (1 + len(stage) // MAX_PARALLEL) + 10
+            seconds = (max(each.timeout for each in stage) + MARGIN) * rounds + 10
             if host.now() > self.peer_deadlines.setdefault(guest.vmid, host.now() + seconds):
                 self.give_up(guest)
         return [vmid for vmid in own if self.guests[vmid].rank == rank]
@@ -80,11 +81,22 @@ class GuestStopper:
     def is_busy(self) -> bool:
         return bool(self.attempts.keys() & set(self.record.pending))
 
+    def choose_method(self, guest: Guest, is_direct: bool) -> str:
+        if guest.resource not in ha.list_managed_resources(self.host):
+            return "direct" if is_direct else "api"
+        return "direct" if is_direct or ha.read_disarm(self.host) or not has_quorum(self.host) else "ha"
+
+    def has_free_worker(self, guest: Guest) -> bool:
+        """A request that waits in HA's queue would use up the guest's time."""
+        methods = [attempt.method for vmid, attempt in self.attempts.items() if vmid in self.record.pending]
+        is_ha_busy = methods.count("ha") >= ha.count_workers(self.host)
+        return len(methods) < MAX_PARALLEL and not (is_ha_busy and self.choose_method(guest, self.is_direct) == "ha")
+
     def start_attempt(self, guest: Guest, is_direct: bool) -> None:
         host, vmid, timeout = self.host, str(guest.vmid), str(guest.timeout)
-        method = "ha" if guest.resource in ha.list_managed_resources(host) else "api"
-        if is_direct or (method == "ha" and (ha.read_disarm(host) or not has_quorum(host))):
-            method = "direct"
+        method = self.choose_method(guest, is_direct)
+        if not guest.is_container:
+            qemu.wake(host, guest.vmid)
         if method == "ha" and ha.read_resource_states(host)[guest.resource] == "started":
             self.record.resources = sorted({*self.record.resources, guest.resource})
             save_record(host, self.record)
@@ -118,19 +130,3 @@ class GuestStopper:
             raise Failure(reason)
         self.host.log(reason)
         self.overdue.add(guest.vmid)
-
-
-def stop_vm_directly(host: Host, vmid: int, timeout: int) -> None:
-    """Presses the VM's power button through QMP, and ends QEMU after the timeout."""
-    host.is_on_battery = True
-    with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as monitor:
-        monitor.settimeout(5)
-        monitor.connect(host.path(f"/run/qemu-server/{vmid}.qmp"))
-        for command in "qmp_capabilities", "system_powerdown":
-            monitor.recv(65536)
-            monitor.sendall((json.dumps({"execute": command}) + os.linesep).encode())
-        monitor.recv(65536)
-    host.wait(lambda: find_vm_pid(host, vmid) is None, timeout)
-    pid = find_vm_pid(host, vmid)
-    if pid is not None:
-        host.terminate(pid)
