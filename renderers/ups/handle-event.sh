@@ -15,6 +15,8 @@ is_on_mains() { has_status OL && ! has_status OB; }
 
 shut_down() {
   logger -t quorate-ups -p daemon.crit "starting the shutdown, because $1 (status: ${status:-unknown})"
+  # upsmon may hang for a minute on the connection to a server that is gone. On its clients, a path unit watches this file.
+  : >/run/nut/quorate-shut-down
   exec /sbin/upsmon -c fsd
 }
 

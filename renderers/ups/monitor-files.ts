@@ -9,6 +9,7 @@ import upsmonConf from './upsmon.conf.njk'
 import upsschedConf from './upssched.conf.njk'
 
 export const nutMonitorUnit = 'nut-monitor.service'
+const shutdownTriggerUnit = 'quorate-battery-shutdown.path'
 
 const script = '/etc/nut/quorate-handle-event'
 const events = ['ONBATT', 'ONLINE', 'LOWBATT', 'FSD', 'COMMBAD', 'COMMOK']
@@ -21,13 +22,22 @@ const restart: readonly HostAction[] = [
  * upsmon exits with 0 after SHUTDOWNCMD and must then stay stopped, because a start removes /etc/killpower. A flag
  * that upsmon has not written would make it run without one.
  */
-const dropIn = `[Unit]
+const formatDropIn = (hasTrigger: boolean) => `[Unit]
 StartLimitIntervalSec=0
-
+${hasTrigger ? `Wants=${shutdownTriggerUnit}\n` : ''}
 [Service]
 ExecStartPre=/bin/rm -f /etc/killpower /run/nut/quorate-on-battery
 Restart=on-failure
 RestartSec=5
+`
+
+/** Not on the node with the cable, whose upsmon must first write /etc/killpower. */
+const trigger = `[Unit]
+Description=Watch for the decision to shut down on battery
+PartOf=${nutMonitorUnit}
+
+[Path]
+PathExists=/run/nut/quorate-shut-down
 `
 
 export function renderNutMonitorFiles(monitor: UpsMonitorSettings, hasCable: boolean): readonly ManagedFile[] {
@@ -35,7 +45,8 @@ export function renderNutMonitorFiles(monitor: UpsMonitorSettings, hasCable: boo
   const { ups, user, secret, shutdownAfterSeconds: seconds } = monitor
   const login = { ups, user, password: nutPasswordPlaceholder(secret), role: hasCable ? 'primary' : 'secondary' }
   const files = [
-    unitFile(origin, `${nutMonitorUnit}.d/quorate.conf`, dropIn, restart),
+    unitFile(origin, `${nutMonitorUnit}.d/quorate.conf`, formatDropIn(!hasCable), restart),
+    ...(hasCable ? [] : [unitFile(origin, shutdownTriggerUnit, trigger, restart)]),
     nutConfigFile('nut.conf', template(nutConf, { mode: hasCable ? 'netserver' : 'netclient' }), restart),
     nutConfigFile('upsmon.conf', template(upsmonConf, { ...login, script, events, isFed: seconds !== null }), restart),
   ]

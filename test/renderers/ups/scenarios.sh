@@ -154,8 +154,10 @@ contact-lost-on-battery)
   set_timers 600 3
   start_all OB
   sleep 2
+  [ ! -e /mnt/n2/run/nut/quorate-shut-down ] || fail 'the path unit would start the shutdown'
   stop_server
   expect_down n1 n2
+  [ -e /mnt/n2/run/nut/quorate-shut-down ] || fail 'the path unit would not start the shutdown'
   ;;
 server-restart-on-battery)
   set_timers 600 10
