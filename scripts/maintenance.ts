@@ -1,4 +1,5 @@
 /** `quorate maintenance start` and `end`: empty a node for planned downtime, and bring it back. */
+import { listUpsDependants } from '../renderers/shared/model/power-program.ts'
 import {
   findHostsThisProcessDependsOn,
   sshConnectorAndClock,
@@ -51,13 +52,10 @@ export async function runMaintenanceCommand(
   )
   refuseUnknownHostNames(target, [node], `quorate maintenance ${action}`)
   refuseUnknownHostNames(target, without, '--without')
-  if (target.hosts[node]?.kind !== 'node' || without.includes(node))
-    throw createCliUsageError(
-      'usage',
-      without.includes(node) ? `${node} is also listed in --without` : `${node} is a guest`,
-      `quorate maintenance ${action}`,
-      'name a node that is not listed in --without',
-    )
+  const refuse = (what: string, next: string) =>
+    createCliUsageError('usage', what, `quorate maintenance ${action}`, next)
+  if (target.hosts[node]?.kind !== 'node') throw refuse(`${node} is a guest`, 'name a node')
+  if (without.includes(node)) throw refuse(`${node} is also listed in --without`, `omit ${node} from --without`)
   const own = await findHostsThisProcessDependsOn(omitNodesOfGuests(target), transport)
   const given = { lab, target, node, apply, without, acceptOutage, own, reportProgress, ...hold }
   const guests = Object.keys(target.hosts).filter((host) => target.hosts[host]?.kind === 'guest')
@@ -97,7 +95,17 @@ export async function runMaintenanceCommand(
     },
   )
   const secondFailures = action === 'start' ? analyzeSecondFailures(lab, target, renderers, node, outcome) : []
-  const report: MaintenanceReport = { format: 1, lab: lab.name, node, action, apply, ...outcome, secondFailures }
+  const withoutUps = action === 'start' ? listUpsDependants(lab, node) : []
+  const report: MaintenanceReport = {
+    format: 1,
+    lab: lab.name,
+    node,
+    action,
+    apply,
+    ...outcome,
+    secondFailures,
+    withoutUps,
+  }
   terminal.out(options.json ? `${JSON.stringify(report, null, 2)}\n` : formatMaintenanceReport(report))
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
   return 0

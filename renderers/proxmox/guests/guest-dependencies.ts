@@ -70,7 +70,9 @@ export function findGuestDependencies(lab: Lab): GuestDependencies {
         'storage-cycle',
         hostLabPath(host, 'create'),
         message,
-        `use a storage that ${server} does not serve`,
+        server !== host.name
+          ? `use a storage that ${server} does not serve, or check "after" of these guests`
+          : `use a storage that ${server} does not serve`,
       ),
     )
   }

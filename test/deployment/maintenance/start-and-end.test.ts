@@ -67,6 +67,7 @@ test('the dry run changes nothing, and says what will be down and what a second 
     apply: false,
     ...outcome,
     secondFailures,
+    withoutUps: [],
   } as const
   assertContract('maintenance', report)
   const text = formatMaintenanceReport(report)

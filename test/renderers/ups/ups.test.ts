@@ -1,10 +1,14 @@
 /** The settings, warnings and rollouts of the UPS service. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { listUpsDependants } from '../../../renderers/shared/model/power-program.ts'
 import { estimateShutdownSeconds } from '../../../renderers/shared/power/shutdown-time.ts'
+import { describeUpsEffects } from '../../../renderers/ups/effects.ts'
 import { nutPasswordPlaceholder } from '../../../renderers/ups/nut-file.ts'
 import { fillSecretAndSerialPlaceholders } from '../../../scripts/lib/bundle/fill-placeholders.ts'
 import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text.ts'
+import { formatMaintenanceReport } from '../../../scripts/lib/review/text/maintenance-text.ts'
+import { formatGenerateSecretsHelp } from '../../../scripts/lib/secrets/audit.ts'
 import type { LabValues } from '../../keys/lab-files.ts'
 import { renderLabValues, requireValidLabState } from '../../keys/state.ts'
 import { planEdit } from '../../review/everyday-lab.ts'
@@ -12,6 +16,7 @@ import { patchService } from '../small-lab-patches.ts'
 import { buildSmallLab, listLabProblems } from '../small-lab.ts'
 
 const ups = (keys: string) => patchService('ups', keys)
+const external = ups('server: { address: 10.9.0.99, name: ups, user: monuser }, feeds: [nodes], batteryTime: 1h')
 const labWith = (...patches: readonly string[]) =>
   buildSmallLab(ups('host: n1, feeds: [nodes], batteryTime: 1h'), ...patches)
 const listRules = (lab: LabValues) => listLabProblems(lab).map(({ rule }) => rule)
@@ -29,6 +34,46 @@ function readFile(lab: LabValues, host: string, name: string): string | null {
 }
 
 const readTimer = (lab: LabValues) => Number(/time-is-up (\d+)/.exec(readFile(lab, 'n2', 'upssched.conf') ?? '')?.[1])
+
+test("the lab's own passwords can be generated, and that of an external server cannot", () => {
+  const findHelp = (lab: LabValues) => {
+    const { secrets } = renderLabValues(lab)
+    const ids = Object.keys(secrets).filter((id) => id.startsWith('ups.'))
+    return [ids, formatGenerateSecretsHelp(ids, secrets)]
+  }
+  const help = 'generate the passwords: npx --no-install quorate secrets generate'
+  assert.equal(findHelp(labWith()), [['ups.primary', 'ups.secondary'], help])
+  assert.equal(findHelp(buildSmallLab(external)), [['ups.password'], null])
+})
+
+test('the plan says when the nodes follow another UPS', () => {
+  const [own, other] = [requireValidLabState(labWith()).lab, requireValidLabState(buildSmallLab(external)).lab]
+  assert.equal(
+    describeUpsEffects(own, other).map(({ detail }) => detail),
+    ['The nodes ask 10.9.0.99 about the UPS, instead of n1.'],
+  )
+  assert.equal(describeUpsEffects(own, own), [])
+})
+
+test('a maintenance of the node with the cable warns that the others lose the UPS', () => {
+  const { lab } = requireValidLabState(labWith())
+  const format = (node: string) => {
+    const outcome = {
+      operations: [],
+      state: null,
+      down: [],
+      guestNodes: {},
+      refusals: [],
+      failure: null,
+      exit: 0,
+    } as const
+    const command = { format: 1, lab: lab.name, node, action: 'start', apply: false } as const
+    const consequences = { alertsHeldUntil: '', secondFailures: [], withoutUps: listUpsDependants(lab, node) }
+    return formatMaintenanceReport({ ...command, ...outcome, ...consequences })
+  }
+  assert.match(format('n1'), 'a power failure does not shut down n2, n3')
+  assert.not.match(format('n2'), 'UPS')
+})
 
 test('by default, the shutdown starts after at least a minute and ends with time to spare', () => {
   const shutdown = estimateShutdownSeconds(requireValidLabState(labWith()).lab, ['n1', 'n2', 'n3'])

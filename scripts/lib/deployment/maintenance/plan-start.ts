@@ -203,7 +203,10 @@ function planGuestOperations(
       }),
     )
   const shutDown = shutDownGuests(node, staying)
-  const haTitle = `put it into HA's maintenance mode${haGuests.length === 0 ? '' : `, which migrates ${joinNames(haGuests)}`}`
+  const restarts = moving.some(({ type, vmid }) => type === 'lxc' && haGuests.includes(vmid))
+    ? '; containers restart'
+    : ''
+  const haTitle = `put it into HA's maintenance mode${haGuests.length === 0 ? '' : `, which migrates ${joinNames(haGuests)}${restarts}`}`
   return [
     createNodeOperation(request, 'hold-guests', ['keep', 'kept', 'its guests from starting at boot'], () =>
       runMaintenanceAction(request, node, 'hold_guests'),
@@ -217,7 +220,7 @@ function planGuestOperations(
       ? { ...shutDown, isRoutine: true }
       : {
           ...shutDown,
-          title: `shut down ${joinNames(staying)}, which cannot migrate`,
+          title: `shut down ${joinNames(staying)}, which cannot migrate without a replica or Ceph, and room on another node`,
           interrupts: joinNames(staying).split(', '),
         },
     ...planReturnToHa(request, record, staying),

@@ -61,7 +61,7 @@ export function findCommonRefusals(survey: PowerSurvey): readonly FailureError[]
   }
   const excluded = new Set([...plans.values()].flatMap(({ onlinePeers }) => onlinePeers))
   for (const node of [...excluded].filter((peer) => !plans.has(peer) && !silent.has(peer))) {
-    const what = `${node} is online in the cluster, but would not take part`
+    const what = `${node} is online in the cluster, so it cannot be left out`
     const next = survey.without.includes(node) ? `omit ${node} from --without` : 'add it to the lab, and deploy first'
     refusals.push(createRunRefusedError('power-blocked', what, node, next))
   }

@@ -11,6 +11,8 @@ export interface MaintenanceReport extends MaintenanceOutcome {
   readonly action: MaintenanceAction
   readonly apply: boolean
   readonly secondFailures: readonly SecondFailure[]
+  /** The nodes that would not learn of a power failure while this one is off. */
+  readonly withoutUps: readonly string[]
 }
 
 const outcomeLabels = { 'not-started': 'not started', 'nothing-to-do': 'nothing to do', done: 'done', failed: 'failed' }
@@ -35,10 +37,18 @@ export function formatMaintenanceReport(report: MaintenanceReport): string {
   return [...lines, ''].map(sanitizeForDisplay).join('\n')
 }
 
-function formatConsequences({ node, down, secondFailures }: MaintenanceReport, heldUntil: string): readonly string[] {
+function formatConsequences(
+  { node, down, secondFailures, withoutUps }: MaintenanceReport,
+  heldUntil: string,
+): readonly string[] {
   return [
     down.length === 0 ? 'no guest is down during the maintenance' : `down during the maintenance: ${down.join(', ')}`,
     ...secondFailures.map(formatSecondFailure),
+    ...(withoutUps.length === 0
+      ? []
+      : [
+          `warning: ${node} has the UPS's cable, so while it is off, a power failure does not shut down ${withoutUps.join(', ')}`,
+        ]),
     `alerts about ${node} are held back until ${formatUtcMinute(heldUntil)}`,
   ]
 }
@@ -47,7 +57,7 @@ function formatSecondFailure({ node, outages, pauses, resets }: SecondFailure): 
   const costs = [
     ...(outages.length === 0 ? [] : [`outage of ${outages.join(', ')}`]),
     ...(pauses.length === 0 ? [] : [`short outage of ${pauses.join(', ')}`]),
-    ...resets.map((name) => `${name} is fenced`),
+    ...resets.map((name) => `HA's watchdog resets ${name}`),
   ]
   return `if ${node} fails meanwhile: ${costs.join('; ') || 'nothing else stops working'}`
 }

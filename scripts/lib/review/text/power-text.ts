@@ -36,7 +36,7 @@ export function formatShutdownPlan(survey: PowerSurvey): string {
       ? []
       : ['', `warning: Ceph is not healthy (${checks.join(', ')}), and may not be ready after the start`]),
     '',
-    'quorate cannot switch them on again. You will need:',
+    'The guests start by themselves once the nodes are on. quorate cannot switch the nodes on, so you will need:',
     ...[...plans.keys()].map((node) => `  ${node}: ${findSwitchOnText(lab, node) ?? 'not stated'}`),
   ])
 }
