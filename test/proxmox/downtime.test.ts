@@ -16,6 +16,7 @@ import {
   startWithoutNode,
   undoShutdown,
 } from './downtime/shutdown.ts'
+import { createVms } from './downtime/vms.ts'
 import { sequentialSuite } from './harness/story.ts'
 
 const test = sequentialSuite('downtime')
@@ -30,6 +31,7 @@ for (const [title, run] of [
   ['the lab shuts down although the deployer is killed three times, and starts by itself', shutDownWithKilledDeployer],
   ['a node goes into maintenance, is off during a deployment, and comes back', maintainNode],
   ['the dependants of a storage server stop and start', restartDependency],
+  ['two VMs that the lab does not describe are running', createVms],
   ['the lab shuts down and starts without disarm-ha', shutDownWithoutDisarming],
   ['startup undoes a shutdown that has stopped halfway', undoShutdown],
   ['deploying a UPS shuts nothing down', deployUps],

@@ -5,7 +5,16 @@ import * as assert from 'uvu/assert'
 import { useOnlyArchiveScript } from '../../tools/debian-archive.ts'
 import { archiveMountPoint } from '../harness/extra-packages.ts'
 import type { ProxmoxNodes } from '../harness/nodes.ts'
-import { assertGuestsCycled, assertHaIsArmed, nowInSeconds, switchOn, waitUntilOff, type DowntimeLab } from './lab.ts'
+import {
+  assertGuestsCycled,
+  assertHaIsArmed,
+  assertWatchdogStayedClosed,
+  nowInSeconds,
+  switchOn,
+  waitUntilOff,
+  type DowntimeLab,
+} from './lab.ts'
+import { assertVmsCycled, lockVms } from './vms.ts'
 
 const upsFile = `host: pve1
 driver: dummy-ups
@@ -36,10 +45,12 @@ export async function deployUps({ nodes, user }: DowntimeLab): Promise<void> {
   user.commit()
   await user.deploy()
   for (const node of nodes.names) await nodes.sh(node, 'test ! -e /run/quorate-power/battery')
+  await nodes.sh('pve2', 'systemctl is-active quorate-battery-shutdown.path')
 }
 
 export async function drainBattery({ nodes }: DowntimeLab): Promise<void> {
   const since = nowInSeconds()
+  await lockVms(nodes)
   setStatus(nodes, 'OB')
   await waitUntilOff(nodes, ['pve2', 'pve3'])
   await nodes.sh('pve1', 'test -e /etc/killpower')
@@ -47,6 +58,7 @@ export async function drainBattery({ nodes }: DowntimeLab): Promise<void> {
   setStatus(nodes, 'OL')
   await switchOn(nodes)
   await assertGuestsCycled(nodes, since)
+  await assertVmsCycled(nodes, 'quorate-battery-shutdown')
   await assertHaIsArmed(nodes)
 }
 
@@ -55,14 +67,14 @@ export async function restoreMainsHalfway({ nodes }: DowntimeLab): Promise<void>
   setStatus(nodes, 'OB')
   await nodes.until('pve3', 'grep -q ha-released /var/lib/quorate-power/record.json', 240)
   setStatus(nodes, 'OL')
-  await waitUntilOff(nodes, nodes.names)
+  await waitUntilOff(nodes, nodes.names, 240)
   assert.not(existsSync(join(nodes.twin.machine('pve1').root, 'etc/killpower')))
   for (const node of nodes.names) assert.ok(readRecord(nodes, node).has_mains, node)
   await switchOn(nodes)
-  for (const node of nodes.names)
-    await nodes.sh(node, 'journalctl -u quorate-battery-shutdown -o cat | grep "^running" | tail -n 1 | grep reboot')
+  for (const node of nodes.names) await nodes.sh(node, 'journalctl -b -1 | grep "running systemctl reboot"')
   await assertGuestsCycled(nodes, since)
   await assertHaIsArmed(nodes)
+  await assertWatchdogStayedClosed(nodes)
 }
 
 export async function drainBatteryWithoutNetwork({ nodes }: DowntimeLab): Promise<void> {

@@ -45,7 +45,14 @@ export async function bootDowntimeLab(): Promise<DowntimeLab> {
   })
   const nodes = await bootLab(user.lab)
   await user.trust(nodes)
+  await keepJournals(nodes)
   return { nodes, user }
+}
+
+/** As on real nodes. The steps read the log of a shutdown after the next boot. */
+export async function keepJournals(nodes: ProxmoxNodes): Promise<void> {
+  const script = 'rm /etc/systemd/journald.conf.d/twin.conf; systemctl restart systemd-journald; journalctl --flush'
+  for (const node of nodes.names) await nodes.sh(node, script)
 }
 
 export async function deployGuests({ nodes, user }: DowntimeLab): Promise<void> {
@@ -122,6 +129,15 @@ export async function assertHaIsArmed(nodes: ProxmoxNodes): Promise<void> {
   const isArmed = `ha-manager status >/run/status; grep -q '^fencing armed' /run/status; [ "$(grep -c '^service .*started)' /run/status)" = 2 ]`
   await nodes.until('pve1', isArmed, 240)
   assert.equal(takeWatchdogExpiries(nodes), [], 'a watchdog has expired')
+}
+
+/** In the previous boot, from the end of the shutdown program until the node was off. */
+export async function assertWatchdogStayedClosed(nodes: ProxmoxNodes): Promise<void> {
+  for (const node of nodes.names) {
+    const journal = await nodes.sh(node, "journalctl -b -1 -o cat | sed -n '/^running systemctl/,$p'")
+    assert.match(journal, /^running systemctl/)
+    assert.not.match(journal, 'watchdog active', node)
+  }
 }
 
 export const nowInSeconds = (): number => Date.now() / 1000

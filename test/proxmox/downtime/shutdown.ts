@@ -4,12 +4,14 @@ import { takeWatchdogExpiries } from '../harness/watchdog.ts'
 import {
   assertGuestsCycled,
   assertHaIsArmed,
+  assertWatchdogStayedClosed,
   findGuestNode,
   nowInSeconds,
   switchOn,
   waitUntilOff,
   type DowntimeLab,
 } from './lab.ts'
+import { assertVmsCycled, pauseVm } from './vms.ts'
 
 const shutdown = 'shutdown --apply --confirm bed'
 const hasPhase = (phase: string) => `grep -Eq '"phase": "(${phase})"' /var/lib/quorate-power/record.json`
@@ -38,6 +40,7 @@ export async function shutDownWithKilledDeployer(lab: DowntimeLab): Promise<void
   await switchOn(nodes)
   await assertGuestsCycled(nodes, since)
   await assertHaIsArmed(nodes)
+  await assertWatchdogStayedClosed(nodes)
   // The last replication ran after the guest had stopped.
   assert.match(await nodes.sh('pve3', 'tail -n 1 /rpool/data/subvol-110-disk-0/srv/events'), /^stopped/)
   assert.match((await user.quorate('startup --apply')).stdout, 'nothing to do')
@@ -48,12 +51,14 @@ export async function shutDownWithKilledDeployer(lab: DowntimeLab): Promise<void
 export async function shutDownWithoutDisarming({ nodes, user }: DowntimeLab): Promise<void> {
   const since = nowInSeconds()
   const cli = '/usr/share/perl5/PVE/CLI/ha_manager.pm'
-  await nodes.sh('pve2', `sed -i s/disarm-ha/hidden-command/ ${cli}`)
+  await nodes.sh('pve2', `sed -i s/disarm-ha/hidden-command/g ${cli}`)
+  await pauseVm(nodes)
   assert.match((await user.quorate(shutdown)).stdout, 'HA cannot be disarmed')
   await waitUntilOff(nodes, nodes.names)
   await switchOn(nodes)
-  await nodes.sh('pve2', `sed -i s/hidden-command/disarm-ha/ ${cli}`)
+  await nodes.sh('pve2', `sed -i s/hidden-command/disarm-ha/g ${cli}`)
   await assertGuestsCycled(nodes, since)
+  await assertVmsCycled(nodes, 'quorate-shutdown')
   await assertHaIsArmed(nodes)
   assert.match((await user.quorate('deploy --apply')).output, 'nothing to do')
 }
