@@ -4,6 +4,7 @@ import {
   drainBattery,
   drainBatteryWithoutNetwork,
   drainBatteryWithoutNode,
+  removeUps,
   restoreMainsHalfway,
 } from './downtime/battery.ts'
 import { restartDependency } from './downtime/dependants.ts'
@@ -40,6 +41,7 @@ for (const [title, run] of [
   ['the node with the cable goes last on battery', drainBattery],
   ['two nodes start without the third, and HA recovers its guest', startWithoutNode],
   ['the lab shuts down on a low battery while a node is off', drainBatteryWithoutNode],
+  ['removing the UPS stops its daemons', removeUps],
   ['powering the nodes off one by one lets the last watchdog expire', powerOffOneByOne],
 ] as const)
   test(title, () => run(lab))

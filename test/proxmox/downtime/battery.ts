@@ -100,3 +100,13 @@ export async function drainBatteryWithoutNode({ nodes }: DowntimeLab): Promise<v
   await nodes.sh('pve2', 'pct status 120 | grep running')
   await assertHaIsArmed(nodes)
 }
+
+export async function removeUps({ nodes, user }: DowntimeLab): Promise<void> {
+  user.commit({ 'services/ups.yaml': null })
+  await user.deploy()
+  const units = 'nut-monitor.service nut-server.service nut-driver@ups.service quorate-battery-shutdown.path'
+  for (const node of nodes.names) {
+    assert.is.not((await nodes.run(node, `systemctl is-active ${units}`)).exit, 0, node)
+    await nodes.sh(node, 'test ! -e /etc/killpower; test ! -e /etc/systemd/system/quorate-battery-shutdown.path')
+  }
+}
