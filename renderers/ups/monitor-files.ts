@@ -9,7 +9,7 @@ import upsmonConf from './upsmon.conf.njk'
 import upsschedConf from './upssched.conf.njk'
 
 export const nutMonitorUnit = 'nut-monitor.service'
-const shutdownTriggerUnit = 'quorate-battery-shutdown.path'
+export const shutdownTriggerUnit = 'quorate-battery-shutdown.path'
 
 const script = '/etc/nut/quorate-handle-event'
 const events = ['ONBATT', 'ONLINE', 'LOWBATT', 'FSD', 'COMMBAD', 'COMMOK']

@@ -1,11 +1,11 @@
-import type { Part, PartTask } from '../renderer.ts'
+import type { HostAction, Part, PartTask } from '../renderer.ts'
 import { tcpListenProbe } from '../shared/network/listen-probe.ts'
 import { renderPowerParts } from '../shared/power/power-parts.ts'
 import { hostPart } from '../shared/units/script-part.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { nutPort } from './definition.ts'
-import { nutMonitorUnit, renderNutMonitorFiles } from './monitor-files.ts'
+import { nutMonitorUnit, renderNutMonitorFiles, shutdownTriggerUnit } from './monitor-files.ts'
 import { nutDriverPath, nutDriverUnit, nutListenAddress, nutServerUnit, renderNutServerFiles } from './server-files.ts'
 import type { UpsMonitorSettings, UpsServerSettings, UpsSettings } from './settings.ts'
 
@@ -21,8 +21,12 @@ export function renderUpsParts(_node: string, { monitor, server, power }: UpsSet
 const layer = 2
 
 function monitorPart(monitor: UpsMonitorSettings, hasCable: boolean): Part {
-  // nut.target starts NUT's units even if they are disabled.
-  const removalActions = [...stopAndDisableUnitActions(nutMonitorUnit), { unit: 'nut.target', do: 'disable' } as const]
+  const removalActions: readonly HostAction[] = [
+    ...(hasCable ? [] : [{ unit: shutdownTriggerUnit, do: 'stop' } as const]),
+    ...stopAndDisableUnitActions(nutMonitorUnit),
+    // It starts NUT's units even if they are disabled.
+    { unit: 'nut.target', do: 'disable' },
+  ]
   return {
     ...hostPart('ups.monitor', renderNutMonitorFiles(monitor, hasCable), removalActions),
     layer,
