@@ -3,6 +3,8 @@
 #
 # upsmon's own rules are turned off. NUT 2.8.0 and 2.8.1 never forget that a UPS has run a self-test (CAL). From then on, 2.8.0 ignores a low battery, and 2.8.1
 # shuts down on mains power as soon as it loses contact. 2.8.1 also does so if the UPS is on bypass, or if upsd restarts during a short outage.
+#
+# Files are created with touch, because a failed redirection of ":" would end the script.
 set -u
 on_battery=/run/nut/quorate-on-battery
 
@@ -16,7 +18,7 @@ is_on_mains() { has_status OL && ! has_status OB; }
 shut_down() {
   logger -t quorate-ups -p daemon.crit "starting the shutdown, because $1 (status: ${status:-unknown})"
   # upsmon may hang for a minute on the connection to a server that is gone. On its clients, a path unit watches this file.
-  : >/run/nut/quorate-shut-down
+  touch /run/nut/quorate-shut-down
   exec /sbin/upsmon -c fsd
 }
 
@@ -37,7 +39,7 @@ watch_quorum() {
 # Before the query, which may be slow, so that the events take effect in their order.
 case $1 in
 on-battery)
-  : >"$on_battery"
+  touch "$on_battery"
   [ ! -d /etc/pve ] || watch_quorum &
   ;;
 on-mains) exec rm -f "$on_battery" ;;

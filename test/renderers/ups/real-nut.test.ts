@@ -14,6 +14,7 @@ const scenarios = {
   'short-outage': 'mains power cancels the timer',
   'restart-on-battery': 'the timer runs if upsmon starts on battery',
   'low-battery': 'a low battery does not wait for the timer',
+  'unwritable-flags': 'a node that cannot write its flags still shuts down on a low battery',
   'low-battery-after-self-test': 'a low battery counts only on battery, and also after a self-test',
   calibration: 'the timer waits for the end of a calibration',
   'order-of-primary': 'a secondary follows the primary',

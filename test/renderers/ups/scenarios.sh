@@ -120,6 +120,13 @@ low-battery)
   write_status 'OB LB'
   expect_down n1 n2
   ;;
+unwritable-flags)
+  start_all OL
+  for name in on-battery shut-down; do ln -s /missing/file "/mnt/n2/run/nut/quorate-$name"; done
+  stop_monitor n1
+  write_status 'OB LB'
+  expect_down n2
+  ;;
 low-battery-after-self-test)
   start_all OL
   set_status 'OB LB CAL'
