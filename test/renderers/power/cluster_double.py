@@ -97,6 +97,7 @@ class Cluster:
         self.ups, self.noout, self.inactive_storages = "OL", set(), set()
         self.ha_stops, self.ceph_checks, self.seconds_to_power_off = {}, {}, 3
         self.calls_until_kill, self.killed, self.device_votes, self.are_pings_lost = -1, None, 0, False
+        self.fails_to_kill = None
         nodes = {name: {"address": name, "runsProxmox": True} for name in NODES}
         defaults = {"nodes": nodes, "guests": [], "waitSeconds": 120, "startupSeconds": 3840, "rearmHa": True}
         for node in NODES:
@@ -282,7 +283,11 @@ class Cluster:
                     self.watchdog_updates[node] = None
                     self.update_files()
             case "systemctl", "kill", "--signal=KILL", unit:
+                if node == self.fails_to_kill:
+                    return None
                 self.stopped_services.add((node, unit))
+            case "systemctl", "is-active", unit:
+                return None if (node, unit) in self.stopped_services else "active"
             case "systemctl", "start", unit:
                 self.stopped_services.discard((node, unit))
             case "systemctl", action, option:

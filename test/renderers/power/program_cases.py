@@ -188,6 +188,14 @@ class Planned(Case):
             self.start_by_hand()
             self.assert_as_before()
 
+    def test_a_resource_manager_that_cannot_be_killed_keeps_all_nodes_on(self):
+        cluster = self.create()
+        cluster.fails_to_kill = "pve2"
+        self.shut_down()
+        self.assertEqual([cluster.on, self.list_problems("pve2")], [set(NODES), ["halfway pve2"]])
+        self.start_by_hand()
+        self.assert_as_before()
+
 
 class Killed(Case):
     def test_a_program_that_is_killed_before_any_command_can_continue(self):

@@ -97,6 +97,14 @@ class Shutdown:
         self.record_stopped_unit(unit)
         self.host.run("systemctl", "stop", *([] if seconds else ["--no-block"]), unit, seconds=seconds or 5)
 
+    def kill_unit(self, unit: str) -> None:
+        """systemctl also fails if the unit has no process left."""
+        host = self.host
+        self.record_stopped_unit(unit)
+        is_killed = host.run("systemctl", "kill", "--signal=KILL", unit, seconds=5) is not None
+        if not is_killed and not host.wait(lambda: host.run("systemctl", "is-active", unit, seconds=5) is None, 3):
+            self.refuse(f"{unit} could not be killed")
+
     def record_stopped_unit(self, unit: str) -> None:
         self.record.stopped_units = [*(each for each in self.record.stopped_units if each != unit), unit]
         save_record(self.host, self.record)
@@ -162,8 +170,7 @@ class Shutdown:
         elif is_disarmed:
             # If it is asked to stop, it opens the watchdog again. At a reboot, or with the shutdown policy "freeze" or
             # "migrate", it then waits for ever for the disarmed master. It is idle now, so killing it is safe.
-            self.record_stopped_unit("pve-ha-lrm.service")
-            host.run("systemctl", "kill", "--signal=KILL", "pve-ha-lrm.service", seconds=5)
+            self.kill_unit("pve-ha-lrm.service")
         self.finish_phase("lrm-stopped", seconds + 10)
         if is_needed:
             self.stop_unit("pve-ha-crm.service", seconds)
