@@ -9,7 +9,7 @@ import type { ImportReader } from './shared/model/import-reader.ts'
 import type { PartActivation, RollbackScope } from './shared/model/rollback.ts'
 import type { OptionalRendererHooks } from './shared/model/optional-hooks.ts'
 import type { Part } from './shared/model/part.ts'
-import type { Group } from './shared/model/group.ts'
+import type { Group, ReloadCheck } from './shared/model/group.ts'
 import type { RolloutTransition } from './shared/model/transition.ts'
 
 export * from './deprecated-names.ts'
@@ -84,6 +84,11 @@ export interface Renderer<S extends Json = Json> extends OptionalRendererHooks<S
    * method, both are inferred from the step's rollout layer, files and commands.
    */
   rollback?(activation: PartActivation<S>): RollbackScope
+  /**
+   * For a step that only reloads a daemon: a command that succeeds only once the daemon uses the new files, or null if
+   * this change cannot be proven. Its success ends the watch for crashes early, and its failure is no error.
+   */
+  reloadCheck?(activation: PartActivation<S>): ReloadCheck | null
   /**
    * Describes how a change affects guests, data and users. Called with any two valid labs, even labs that do not run
    * this service.

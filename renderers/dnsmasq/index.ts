@@ -32,6 +32,7 @@ import { dnsmasqNetworkFlows } from './flows.ts'
 import names from './names.njk'
 import ownConf from './own.conf.njk'
 import { validateDnsmasqService } from './problems.ts'
+import { dnsmasqReloadCheck } from './reload-check.ts'
 import reservations from './reservations.njk'
 import schema from './schema.json' with { type: 'json' }
 import { dnsmasqConfPath, dnsmasqSettingsByHost, type DnsmasqSettings } from './settings.ts'
@@ -47,6 +48,7 @@ export const dnsmasq: Renderer<DnsmasqSettings> = {
   groups,
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
+  reloadCheck: dnsmasqReloadCheck,
   reader: async () => (await import('./read.ts')).dnsmasqImportReader,
 }
 

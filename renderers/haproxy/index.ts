@@ -12,6 +12,8 @@ import {
   type ManagedFile,
   type Lab,
   type Part,
+  type PartActivation,
+  type ReloadCheck,
   type LabPath,
   type Renderer,
   type FileContent,
@@ -53,6 +55,7 @@ export const haproxy: Renderer<HaproxySettings> = {
   // Instances are independent of each other.
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
+  reloadCheck,
   hasIndependentSecrets: true,
   pools,
   reader: createReportOnlyImportReader('/etc/haproxy/haproxy.cfg'),
@@ -93,23 +96,13 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
     serviceLabPath('haproxy'),
     ...settings.networks.flatMap((network) => [hostLabPath(node, 'addresses', network), networkLabPath(network)]),
   ]
-  const routes = settings.frontends.filter((frontend) => frontend.routes.length > 0)
-  const maps = routes.map((frontend) =>
-    configFile(mapPath(frontend.name), template(hosts, { routes: frontend.routes }), from),
-  )
+  const { referenced, fingerprint } = renderReferencedFiles(settings, from)
   const byAcme = settings.acme?.certificates ?? []
   const fromSecrets = certificateNames(settings.frontends).filter((name) => !byAcme.includes(name))
   const certificates = fromSecrets.map((name) => {
     const placeholder = { secret: `haproxy.certificates.${name}`, kind: 'certificate-and-key', half: 'whole' } as const
     return { ...configFile(certificatePath(settings, name), [placeholder, '\n'], from), mode: '0600' }
   })
-  const authorities = settings.backends.flatMap(({ name, tls }) =>
-    tls === undefined || tls.ca === null ? [] : [configFile(backendCaPath(name), [tls.ca], from)],
-  )
-  const fingerprint = hashText([
-    ...renderConfig(settings, ''),
-    ...[...maps, ...authorities].flatMap(({ text }) => text),
-  ])
   return [
     {
       id: 'haproxy',
@@ -117,8 +110,7 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
       reach: 'host',
       files: [
         configFile(configPath, renderConfig(settings, fingerprint), from),
-        ...maps,
-        ...authorities,
+        ...referenced,
         ...certificates,
         ...(byAcme.length === 0 ? [] : placeholderUnitFiles(byAcme, from)),
       ],
@@ -162,6 +154,27 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
       ],
     },
   ]
+}
+
+/** The maps and CA files. The fingerprint, which the status socket serves, covers them and haproxy.cfg. */
+function renderReferencedFiles(settings: HaproxySettings, from: readonly LabPath[] = []) {
+  const maps = settings.frontends
+    .filter(({ routes }) => routes.length > 0)
+    .map(({ name, routes }) => configFile(mapPath(name), template(hosts, { routes }), from))
+  const authorities = settings.backends.flatMap(({ name, tls }) =>
+    tls === undefined || tls.ca === null ? [] : [configFile(backendCaPath(name), [tls.ca], from)],
+  )
+  const referenced = [...maps, ...authorities]
+  const fingerprint = hashText([...renderConfig(settings, ''), ...referenced.flatMap(({ text }) => text)])
+  return { referenced, fingerprint }
+}
+
+/** The old worker would pass too if the fingerprint stays the same, as it does for a new certificate. */
+function reloadCheck({ before, after }: PartActivation<HaproxySettings>): ReloadCheck | null {
+  if (before === null || after === null) return null
+  const { fingerprint } = renderReferencedFiles(after)
+  if (fingerprint === renderReferencedFiles(before).fingerprint) return null
+  return { run: haproxyStatusCurlCommand('/'), stdout: `^${fingerprint}$` }
 }
 
 function renderConfig(settings: HaproxySettings, fingerprint: string): FileContent {

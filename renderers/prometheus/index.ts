@@ -29,6 +29,7 @@ import { prometheusReadyProbe, prometheusAvailabilityGroups, prometheusGroupMemb
 import { renderLabTargetsFiles } from './lab-targets.ts'
 import * as paths from './paths.ts'
 import { validatePrometheusService } from './problems.ts'
+import { prometheusReloadCheck } from './reload-check.ts'
 import { prometheusRollbackScope } from './rollback.ts'
 import schema from './schema.json' with { type: 'json' }
 import { formatHostAndPort, prometheusPorts, prometheusSettingsByHost, type PrometheusSettings } from './settings.ts'
@@ -46,6 +47,7 @@ export const prometheus: Renderer<PrometheusSettings> = {
   // Order does not matter, because servers and exporters reconnect at the next scrape.
   transition: () => ({ kind: 'rolling' }),
   rollback: prometheusRollbackScope,
+  reloadCheck: prometheusReloadCheck,
   hasIndependentSecrets: true,
   reader: createReportOnlyImportReader('/etc/prometheus/*.yml'),
 }

@@ -47,6 +47,15 @@ export function sketchRendering(parts: readonly PartSketch[], groups: readonly G
   return { format: 1, lab: 'test', hosts: Object.fromEntries(bundles), contents: {}, secrets: {} }
 }
 
+/** Makes every host whose name does not start with "pve" a guest, and gives all hosts an address for SSH. */
+export function withGuests(rendering: LabRendering, more: Partial<LabRendering> = {}): LabRendering {
+  const bundles = Object.entries(rendering.hosts).map(([host, bundle]) => {
+    const kind = host.startsWith('pve') ? 'node' : 'guest'
+    return [host, { ...bundle, kind, way: { ...bundle.way, addresses: [`${host}.example`] } }] as const
+  })
+  return { ...rendering, ...more, hosts: Object.fromEntries(bundles) }
+}
+
 function memberHost(member: { readonly host: string }): string {
   return member.host
 }

@@ -46,6 +46,9 @@ export interface Probe {
   readonly addressed?: true
 }
 
+/** A command that must exit with 0 and, if `stdout` is set, print a match. */
+export type ReloadCheck = Pick<Probe, 'run' | 'stdout'>
+
 export interface GroupMember {
   readonly id: Id
   /** Empty if the member is not on a lab host. Its health is then probed on the other members. */

@@ -16,12 +16,13 @@ const stepOverheadSeconds = 3
 
 /**
  * `soakedGroups` must stay healthy for their soak time before the step is confirmed. A host that runs nothing yet is
- * not watched.
+ * not watched, and neither is a daemon that proves its reload.
  */
 export function estimateRolloutStepSeconds(
   model: RolloutPlannerModel,
   { writes }: DraftRolloutStep,
   soakedGroups: readonly Id[],
+  hasReloadCheck: boolean,
 ): number {
   const soaks = soakedGroups.map((id) => (model.after.groups.get(id) ?? model.before.groups.get(id))?.soakSeconds ?? 0)
   const isWatched = writes.some(
@@ -29,7 +30,7 @@ export function estimateRolloutStepSeconds(
       findRenderedHostBundle(model.before.rendering, host) !== undefined &&
       acts.some((act) => 'unit' in act && ['start', 'restart', 'reload'].includes(act.do)),
   )
-  return stepOverheadSeconds + Math.max(isWatched ? systemdUnitMinUptimeSeconds : 0, ...soaks)
+  return stepOverheadSeconds + Math.max(isWatched && !hasReloadCheck ? systemdUnitMinUptimeSeconds : 0, ...soaks)
 }
 
 /** The steps of a wave run in parallel, so each wave takes as long as its slowest step. */

@@ -4,9 +4,11 @@ import { sha256OfCanonicalJson, compareStringsByCodeUnit } from '../bundle/canon
 import type { FileChange } from '../bundle/file-change.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { findNewVirtualIpRolloutSteps, newVirtualIpOrderingLocks } from './ordering/new-virtual-ips.ts'
-import { findCanarySteps, canaryOrderingLocks, jumpHostOrderingLocks } from './ordering/canary.ts'
+import { batchGuestSteps } from './ordering/batches.ts'
+import { canaryOrderingLocks, jumpHostOrderingLocks } from './ordering/canary.ts'
 import { computeIndependentHostCells } from './ordering/cells.ts'
-import { computeStepResourceLocks, type StepResourceLocks } from './safety/claims.ts'
+import { relatedGuestOrderingLocks } from './ordering/related-guests.ts'
+import { computeStepResourceLocks, relaxLocksForBatch, type StepResourceLocks } from './safety/claims.ts'
 import { rolloutStepMergeKey } from './steps/merge-key.ts'
 import { findSafeStepOrder } from './ordering/find-safe-order.ts'
 import { type DraftRolloutStep, draftRolloutStepsForService } from './steps/draft.ts'
@@ -22,6 +24,7 @@ import { buildUnsafeServiceChangeRefusal, sortRolloutRefusals } from './refusals
 import type { RolloutManualTask, GuestToCreate, RolloutPlan, RolloutPlanRefusal, Step } from './rollout.ts'
 import { type FinalizedRolloutWaves, finalizeDraftRolloutSteps } from './steps/finalize-steps.ts'
 import { sortStepsByOrderingRules } from './ordering/sort-steps.ts'
+import { findReloadChecks } from './steps/reload-checks.ts'
 import { addRollbackScopesToSteps } from './steps/rollback.ts'
 import { refusePostponingVitalGuestRestart } from './steps/guest-restarts.ts'
 import { findMultiHostSecretChangeRefusal } from './steps/shared-secret.ts'
@@ -72,6 +75,7 @@ export function planRollout(
   const { claims, ...result } = buildWaves(
     model,
     findSafeStepOrder(model, defaultOrder, precedence, options) ?? defaultOrder,
+    renderers,
     options,
   )
   if (result.refusals.length > 0) return { kind: 'refused', refusals: sortRolloutRefusals(result.refusals) }
@@ -116,12 +120,15 @@ function pendingManualTasks(
 /** Packs ordered steps into waves and numbers them. `claims` in the result is in wave order. */
 function buildWaves(
   model: RolloutPlannerModel,
-  ordered: readonly DraftRolloutStep[],
+  safeOrder: readonly DraftRolloutStep[],
+  renderers: readonly Renderer[],
   options: RolloutPlannerOptions,
 ): FinalizedRolloutWaves & { readonly claims: readonly StepResourceLocks[] } {
   const cellMap = computeIndependentHostCells(model)
+  const relations = relatedGuestOrderingLocks(model)
+  const { ordered, batchByStep } = batchGuestSteps({ model, cells: cellMap, relations }, safeOrder, options)
   const accessChanges = findSshAccessChanges(model, ordered)
-  const canaryByStep = findCanarySteps(ordered, accessChanges)
+  const canaryLocks = canaryOrderingLocks(model, ordered, accessChanges)
   const jumpHostsFor = (host: string) =>
     [model.before, model.after].flatMap(({ rendering }) => findRenderedHostBundle(rendering, host)?.way.via ?? [])
   const joinClaims = newQuorumOrderingLocks(model, ordered)
@@ -132,12 +139,14 @@ function buildWaves(
     ordered.map((draft) => {
       const touched = accessChanges.get(draft) ?? []
       const claimMode = rolloutStepMergeKey(model, draft, touched.length > 0)
+      const own = computeStepResourceLocks(model, cellMap, draft, claimMode, prerequisites(draft))
       return [
         draft,
         new Map([
-          ...computeStepResourceLocks(model, cellMap, draft, claimMode, prerequisites(draft)),
+          ...relaxLocksForBatch(own, draft, batchByStep.get(draft)),
           ...joinClaims(draft),
-          ...canaryOrderingLocks(draft, canaryByStep),
+          ...canaryLocks(draft),
+          ...relations(draft),
           ...jumpHostOrderingLocks(touched, jumpHostsFor),
           ...newVirtualIpOrderingLocks(draft, newVips),
           ...guestIpChangeOrderingLocks(draft, readdressed),
@@ -153,8 +162,9 @@ function buildWaves(
     ),
   ]
   const waveDrafts = byWave.toSorted(([a], [b]) => a - b).map(([, entries]) => entries.map(({ draft }) => draft))
+  const reloadChecks = findReloadChecks(model, waveDrafts, renderers)
   return {
-    ...finalizeDraftRolloutSteps(model, waveDrafts, options),
+    ...finalizeDraftRolloutSteps(model, waveDrafts, options, { batchByStep, reloadChecks }),
     claims: waveDrafts.flat().map((draft) => claims.get(draft)!),
   }
 }

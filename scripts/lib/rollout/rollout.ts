@@ -10,6 +10,7 @@ import type {
   LabEffect,
   RolloutLayer,
   PerHost,
+  ReloadCheck,
   RollbackScope,
 } from '../../../renderers/renderer.ts'
 import type { FileChange } from '../bundle/file-change.ts'
@@ -28,7 +29,7 @@ export interface Rollout {
   readonly digest: string
   readonly lab: string
   /**
-   * The steps of a wave may run in parallel, because they share no group that could lose its minimum. Steps that write
+   * The steps of a wave may run in parallel, because every group keeps its minimum meanwhile. Steps that write
    * to the same host are applied and rolled back as one (see merge-steps.ts).
    */
   readonly waves: readonly (readonly Step[])[]
@@ -106,6 +107,13 @@ export interface Step {
    */
   readonly missing: readonly Id[]
   /**
+   * Members of the `gate` groups that other steps of the same batch change, sorted. Those steps probe them, and `groups`
+   * counts their interruptions too. Absent if there are none.
+   */
+  readonly beside?: readonly Id[]
+  /** The units that are watched for crashes only until their check passes. Absent if there are none. */
+  readonly reloaded?: readonly ReloadedUnit[]
+  /**
    * Groups that must be healthy, and stay so for their soak time, before the step is confirmed. These are `gate` plus
    * `completes`. Sorted.
    */
@@ -131,6 +139,11 @@ export interface Step {
   readonly readdresses?: readonly GuestAddressChange[]
   /** Present only if the old and new settings are incompatible, so that the hosts must change in a fixed sequence. */
   readonly lockstep?: LockstepSwitchoverPlan
+}
+
+/** A unit that a step reloads, and the command that proves that it has loaded the new files. */
+export interface ReloadedUnit extends ReloadCheck {
+  readonly unit: string
 }
 
 /**

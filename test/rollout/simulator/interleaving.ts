@@ -57,7 +57,9 @@ function checkInstant(
         .filter(({ before, ids }) =>
           [...ids].some(
             (id) =>
-              down.has(id) && before?.members.some((member) => member.id === id) === true && !step.missing.includes(id),
+              down.has(id) &&
+              before?.members.some((member) => member.id === id) === true &&
+              ![...step.missing, ...(step.beside ?? [])].includes(id),
           ),
         )
         .map(({ id }) => `step ${step.id} cannot start whenever it likes: a step beside it takes members of ${id}`),

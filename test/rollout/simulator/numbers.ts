@@ -32,14 +32,17 @@ function findUnreportedGroups(facts: SimulatorFacts, { step, job }: SimulatedSte
     .map(({ id }) => `step ${step.id} does not tell of ${id}`)
 }
 
-function checkMargins(facts: SimulatorFacts, { step, job, done }: SimulatedStep): readonly string[] {
-  const count = createMarginCounter(facts, job.away)
+/** The figures of a step in a batch include what the other steps of the batch interrupt. */
+function checkMargins(facts: SimulatorFacts, { step, job, done, beside }: SimulatedStep): readonly string[] {
+  const batch = beside.filter(({ hosts }) => step.beside?.some((id) => id.endsWith(`@${hosts.join()}`)) === true)
+  const away = batch.length === 0 ? job.away : facts.fall([job, ...batch].flatMap((each) => [...each.away]))
+  const count = createMarginCounter(facts, away)
   return step.groups.flatMap((reported) => {
     const group = facts.groups.find(({ id }) => id === reported.group)
     if (group === undefined) return [`step ${step.id} tells of ${reported.group}, which nobody has`]
     const figures = groupDemandsAtInstant(facts, group, { done, active: [job] }).map((demand) => {
       const before = availableWeight(demand, new Set())
-      return { before, during: availableWeight(demand, job.away), needs: demand.needs, margin: count(demand) }
+      return { before, during: availableWeight(demand, away), needs: demand.needs, margin: count(demand) }
     })
     // If two demands apply, the step reports the tighter one.
     const [tight] = figures.toSorted((a, b) => a.margin - b.margin || a.during - a.needs - (b.during - b.needs))

@@ -1,5 +1,13 @@
 /** Checks whether a group is healthy by running probes on each member's host. */
-import type { AgreementCheck, Group, Id, GroupMember, GuestEndpoint, PerHost } from '../../../../renderers/renderer.ts'
+import type {
+  AgreementCheck,
+  Group,
+  Id,
+  GroupMember,
+  GuestEndpoint,
+  PerHost,
+  Probe,
+} from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import { isGroupWithoutFiles, omitNewGuestsFromGroup } from '../../rollout/probed-guest-groups.ts'
@@ -39,11 +47,13 @@ export interface GroupHealthCheckSpec {
   readonly agree?: PerHost<readonly AgreementCheck[]>
   /** By member, the deployed endpoints that the rollout changes. Either the old or the new one has to respond. */
   readonly oldEndpoints?: ReadonlyMap<Id, GuestEndpoint>
+  /** Probes whose failure is no fault. They run on every member. */
+  readonly optionalProbes?: readonly Probe[]
   /**
    * Whether the values that the members report show that nothing is still running that could fail. The group then needs
    * no further monitoring.
    */
-  isFinished?(common: AvailabilityGroupHealth['common']): boolean
+  isFinished?(common: AvailabilityGroupHealth['common'], passed?: ReadonlySet<string>): boolean
   /** Called with each result as it arrives. */
   onResult?(health: AvailabilityGroupHealth): void
 }
@@ -62,6 +72,8 @@ export interface AvailabilityGroupHealth {
    * monitored after a step.
    */
   readonly common: ReadonlyMap<string, string>
+  /** The titles of the optional probes that passed on every member. Absent if there are none. */
+  readonly passed?: ReadonlySet<string>
   /** How long the current failures may be tolerated while the group is monitored. Absent if they are not tolerated. */
   readonly pausesSeconds?: number
 }
@@ -177,6 +189,7 @@ export async function probeAvailabilityGroupHealth(
   const members = view.members
     .filter(({ host }) => host !== '')
     .map((member) => ({ ...member, up: member.up.filter(canPass) }))
+  const { optionalProbes = [] } = view
   const results = await Promise.all(
     members.map(async (member) => {
       const agreements = agreementChecks(member)
@@ -194,7 +207,7 @@ export async function probeAvailabilityGroupHealth(
         const outputs = await runBatchedHostCommands(
           member.host,
           session,
-          [...member.up, ...agreements].map((each) => each.run),
+          [...member.up, ...agreements, ...optionalProbes].map((each) => each.run),
         )
         const failed = member.up.flatMap((probe, index) => {
           const reason = describeProbeFailure(probe, outputs[index] as CommandResult)
@@ -208,7 +221,11 @@ export async function probeAvailabilityGroupHealth(
             extractValueMembersMustAgreeOn(agreement, outputs[member.up.length + index] as CommandResult),
           ]),
         )
-        return { member, fault: faults.length > 0 ? faults.join('; ') : null, picks, pauses }
+        const optionalOutputs = outputs.slice(member.up.length + agreements.length)
+        const passed = optionalProbes.filter(
+          (probe, index) => describeProbeFailure(probe, optionalOutputs[index] as CommandResult) === null,
+        )
+        return { member, fault: faults.length > 0 ? faults.join('; ') : null, picks, pauses, passed }
       } catch (error) {
         if (!(error instanceof FailureError)) throw error
         return { member, fault: error.failure.what, picks: null, away: error.failure.what }
@@ -243,11 +260,13 @@ export async function probeAvailabilityGroupHealth(
     ? Math.min(...results.flatMap(({ pauses = [0], fault: reason }) => (reason === null ? [] : pauses)))
     : 0
   const onLostNodes = new Set(results.flatMap(({ member, isOnLostNode }) => (isOnLostNode === true ? [member.id] : [])))
+  const passed = optionalProbes.filter((probe) => results.every((result) => result.passed?.includes(probe)))
   const health = {
     down,
     away,
     disagree,
     common,
+    ...(passed.length > 0 ? { passed: new Set(passed.map(({ title }) => title)) } : {}),
     ...(pausesSeconds > 0 ? { pausesSeconds } : {}),
     ...(onLostNodes.size > 0 ? { onLostNodes } : {}),
   }

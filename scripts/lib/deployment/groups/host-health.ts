@@ -4,18 +4,21 @@
  */
 import type { HostAction, AgreementCheck, Probe } from '../../../../renderers/renderer.ts'
 import { systemdUnitMinUptimeSeconds } from '../../rollout/duration.ts'
+import type { ReloadedUnit } from '../../rollout/rollout.ts'
 import type { GroupHealthCheckSpec } from './group-health.ts'
 
 /**
  * Models the host as a group with one member. A unit that was started, restarted or reloaded must be up, and must not
  * restart for `systemdUnitMinUptimeSeconds`. `isFreshHost` means that nothing of the lab has run on the host yet. The unit
- * then only has to be up, because there is nothing to roll back to. Oneshot units are not monitored.
+ * then only has to be up, because there is nothing to roll back to. Oneshot units are not monitored, and
+ * those in `reloaded` only until their check passes.
  */
 export function buildHostHealthCheckSpec(
   host: string,
   probes: readonly Probe[],
   acts: readonly HostAction[] = [],
   isFreshHost = false,
+  reloaded: readonly ReloadedUnit[] = [],
 ): GroupHealthCheckSpec {
   const units = startedOrReloadedUnits(acts)
   const up = [
@@ -30,8 +33,13 @@ export function buildHostHealthCheckSpec(
   return {
     group: { id: host, kind: 'pool', minimum: 0, soakSeconds, members: [member], agree },
     members: [member],
+    optionalProbes: reloaded.map(({ unit, ...check }) => ({ ...check, title: unit, exit: [0], withinSeconds: 0 })),
     // A oneshot unit has finished by the time systemctl returns (systemd.service(5)), and it did not fail.
-    isFinished: (common) => agree.length > 0 && agree.every(({ title }) => common.get(title)?.includes('Type=oneshot')),
+    isFinished: (common, passed) =>
+      agree.length > 0 &&
+      units.every(
+        (unit) => passed?.has(unit) === true || common.get(sameInvocationCheck(unit).title)?.includes('Type=oneshot'),
+      ),
   }
 }
 

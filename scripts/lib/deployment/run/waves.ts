@@ -15,15 +15,13 @@ import { isQuorumAtRisk } from '../step/deadline.ts'
 import { prepareRolloutStep } from '../step/job.ts'
 import type { DeployEvent } from '../event.ts'
 import type { LockedDeploymentRun } from './run.ts'
+import { createStepLimit, maxBusySteps } from './step-limit.ts'
 import { refuseAfterTimeLimit } from './time-limit.ts'
 import { executeRolloutStep } from '../step/step.ts'
 import { markRolloutStepConfirmed, type RolloutState } from '../step/rollout-state.ts'
 import type { RolloutStepResult } from '../step/step-result.ts'
 import type { StepWrapper } from './restart-storage-server.ts'
 import { stepResultToRolloutFailure, addConcurrentStepFailures, type RolloutFailure } from './exit-code.ts'
-
-/** The number of steps that run at the same time. */
-const maxConcurrentSteps = 16
 
 /**
  * Returns null on success. Records each step's result in the run's progress. `beforeStep` provides what the step needs,
@@ -36,11 +34,11 @@ export async function executeRollout(
   beforeStep: (step: MergedRolloutStep) => Promise<RolloutState> = () => Promise.resolve(state),
   wrapStep: StepWrapper = async (step, _state, execute) => ({ result: await execute(step) }),
 ): Promise<RolloutFailure | null> {
-  const limit = pLimit(maxConcurrentSteps)
+  const limit = createStepLimit()
   // If the cluster uses HA, steps that put the quorum at risk run one at a time. HA may have to be disarmed for each
   // such step, and is re-armed before the next one.
   const mayHaveHa = state.formation !== null || [...state.facts.values()].some(({ ha }) => ha !== 'none')
-  const quorumRiskLimit = pLimit(mayHaveHa ? 1 : maxConcurrentSteps)
+  const quorumRiskLimit = pLimit(mayHaveHa ? 1 : maxBusySteps)
   const prepareState = async (step: MergedRolloutStep, { done }: RolloutState) => ({
     ...(await beforeStep(step)),
     done,
@@ -98,7 +96,13 @@ export async function executeRollout(
           )
       }
       await mapConcurrently(createWaveSlots(steps, prestageNextWave), async ({ step, turn }) => {
-        const isConfirmed = await limit(runStep, step, before, turn).finally(turn.begun)
+        const isConfirmed = await limit((startNext) => {
+          const soaks = () => {
+            startNext()
+            turn.soaks()
+          }
+          return runStep(step, before, { ...turn, soaks })
+        }).finally(turn.begun)
         if (isConfirmed) current = markRolloutStepConfirmed(current, step)
       })
     }

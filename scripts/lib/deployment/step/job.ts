@@ -117,6 +117,7 @@ export async function prepareRolloutStep(
     )
     .map(({ id }) => id)
     .filter((id) => !step.groups.some(({ group }) => group === id))
+  const unprobed = [...step.missing, ...(step.beside ?? [])]
   return {
     step,
     steps: state.rollout.waves.flat().length,
@@ -128,8 +129,10 @@ export async function prepareRolloutStep(
     nodesWithPeers: state.rollbackSources === null ? writes.flatMap((write) => findNodeWithPeers(state, write)) : [],
     hostViews: [
       ...writes.map(({ host, acts }) => {
+        // After an interrupted update, the gate does not require the daemon to be running.
+        const reloaded = state.facts.get(host)?.isUpkeepOpen === true ? [] : step.reloaded
         const probes = hostParts(host).flatMap(({ probe }) => probe)
-        return buildHostHealthCheckSpec(host, probes, acts, isFreshHost(state, host, step.parts))
+        return buildHostHealthCheckSpec(host, probes, acts, isFreshHost(state, host, step.parts), reloaded)
       }),
       // For a guest without files, it is enough that its node has seen it start.
       ...(step.restarts ?? [])
@@ -143,7 +146,7 @@ export async function prepareRolloutStep(
         ),
     ],
     gateViews: buildMidRolloutGroupViews(state, [...step.gate, ...unplanned], (id) => [
-      ...step.missing,
+      ...unprobed,
       // The restart may be what repairs a probed guest.
       ...probedMembersOnGuests(state.target, step.restarts ?? []),
       ...groupMembersOnReaddressedGuests(step),
@@ -152,7 +155,7 @@ export async function prepareRolloutStep(
     verifyViews: buildMidRolloutGroupViews(
       markRolloutStepConfirmed(state, step),
       [...new Set([...step.whole, ...unplanned])],
-      (id) => (step.completes.includes(id) ? [] : step.missing),
+      (id) => (step.completes.includes(id) ? [] : unprobed),
     ),
     lost,
     haHosts: [...state.facts.values()].filter(({ ha }) => ha !== 'none').map(({ host }) => host),

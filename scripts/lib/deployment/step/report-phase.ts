@@ -41,5 +41,6 @@ export function formatGroupNames(views: readonly GroupHealthCheckSpec[]): string
 }
 
 export function describeGateHealth({ step }: PreparedRolloutStep): string {
-  return step.missing.length === 0 ? 'healthy' : `healthy except for ${step.missing.join(', ')}`
+  const health = step.missing.length === 0 ? 'healthy' : `healthy except for ${step.missing.join(', ')}`
+  return step.beside === undefined ? health : `${health}, in a batch with ${step.beside.join(', ')}`
 }

@@ -62,8 +62,8 @@ export async function waitUntilGroupsStayHealthy(
   })
   if (snapshot.why !== null) return { code: 'group-unhealthy', why: snapshot.why }
   soaks?.()
-  const watched = request.groups.filter((view) => !snapshot.over.has(view))
-  const soakMs = Math.max(0, ...watched.map(({ group }) => group.soakSeconds)) * 1000
+  let soakMs = longestSoakMs(request, snapshot.over)
+  let hasChanged = false
   const firstHealthyAt = clock.now()
   let stableSince = firstHealthyAt
   let lastHealthyAt = firstHealthyAt
@@ -94,6 +94,9 @@ export async function waitUntilGroupsStayHealthy(
     if (snapshot.why !== null) return { code: 'group-relapsed', why: describeGroupUnhealthyAgain(snapshot.why) }
     lastHealthyAt = clock.now()
     const changed = findChangedValues(common, snapshot.common)
+    // A daemon that has restarted gets its full watch, even if it proves its reload.
+    hasChanged ||= changed.length > 0
+    soakMs = longestSoakMs(request, hasChanged ? new Set() : snapshot.over)
     if (changed.length === 0) continue
     // Members may notice an outage several seconds late and only then form a new corosync ring, which restarts the soak
     // time.
@@ -106,6 +109,10 @@ export async function waitUntilGroupsStayHealthy(
     common = snapshot.common
   }
   return null
+}
+
+function longestSoakMs({ groups }: HealthSoakRequest, over: HealthSnapshot['over']): number {
+  return Math.max(0, ...groups.flatMap((view) => (over.has(view) ? [] : [view.group.soakSeconds]))) * 1000
 }
 
 interface HealthSnapshot {
@@ -135,7 +142,9 @@ async function checkAllGroups(session: Session, { groups, lost }: HealthSoakRequ
       [...health.common].map(([title, picked]) => [`${title} of ${view.group.id}`, picked] as const),
     ),
   )
-  const over = results.flatMap(({ view, health }) => (view.isFinished?.(health.common) === true ? [view] : []))
+  const over = results.flatMap(({ view, health }) =>
+    view.isFinished?.(health.common, health.passed) === true ? [view] : [],
+  )
   return { why: reasons.length === 0 ? null : reasons.join('; '), pausesSeconds, common, over: new Set(over) }
 }
 

@@ -1,31 +1,49 @@
 /** A change that could lock quorate out of several hosts is applied to one of them first, the canary. */
 import { groupByKey } from '../group-by-key.ts'
+import { findRenderedHostBundle, type RolloutPlannerModel } from '../planner-model.ts'
 import { exclusiveStepLockMode, type StepResourceLocks } from '../safety/claims.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
 import type { SshAccessChange } from '../safety/ssh-access.ts'
+import type { BatchMembership } from './batches.ts'
 
 /**
- * Maps each step that affects SSH access to the first such step of the same part, its canary. `ordered` has all steps.
+ * Maps each step that affects SSH access to its canary: the first such step of the same part on a host of the same kind.
+ * A change that works on a guest proves nothing for a node, and the reverse. `ordered` has all steps.
  */
 export function findCanarySteps(
+  model: RolloutPlannerModel,
   ordered: readonly DraftRolloutStep[],
   accessChanges: ReadonlyMap<DraftRolloutStep, readonly SshAccessChange[]>,
 ): ReadonlyMap<DraftRolloutStep, DraftRolloutStep> {
   const touching = ordered.filter((draft) => (accessChanges.get(draft)?.length ?? 0) > 0)
-  const parts = [...groupByKey(touching, ({ service, part }) => JSON.stringify([service, part])).values()]
+  const parts = [...groupByKey(touching, (draft) => canaryLockName(model, draft)).values()]
   return new Map(
     parts.flatMap(([first, ...others]) => others.map((other) => [other, first as DraftRolloutStep] as const)),
   )
 }
 
-/** Makes the other steps of a part wait for its canary. They may then run in parallel. */
+function canaryLockName({ before, after }: RolloutPlannerModel, { part, writes }: DraftRolloutStep): string {
+  const host = writes[0]?.host ?? ''
+  const bundle = findRenderedHostBundle(after.rendering, host) ?? findRenderedHostBundle(before.rendering, host)
+  return `way in, ${part}, ${bundle?.kind}`
+}
+
+/**
+ * Makes the other steps of a part wait for their canary. They may then run in parallel. The second canary of a part also
+ * waits for the first, so that a change that works nowhere reaches only one host.
+ */
 export function canaryOrderingLocks(
-  draft: DraftRolloutStep,
-  canaryByStep: ReadonlyMap<DraftRolloutStep, DraftRolloutStep>,
-): StepResourceLocks {
-  const key = `way in, ${draft.part}`
-  if (canaryByStep.has(draft)) return new Map([[key, 'after the canary']])
-  return new Map([...canaryByStep.values()].includes(draft) ? [[key, exclusiveStepLockMode]] : [])
+  model: RolloutPlannerModel,
+  ordered: readonly DraftRolloutStep[],
+  accessChanges: ReadonlyMap<DraftRolloutStep, readonly SshAccessChange[]>,
+): (draft: DraftRolloutStep) => StepResourceLocks {
+  const touching = ordered.filter((draft) => (accessChanges.get(draft)?.length ?? 0) > 0)
+  const locks = new Map(touching.map((draft) => [draft, new Map<string, string>()]))
+  for (const lockName of [({ part }: DraftRolloutStep) => `way in, ${part}`, canaryLockName.bind(null, model)])
+    for (const [name, drafts] of groupByKey(touching, lockName))
+      for (const [index, draft] of drafts.entries())
+        locks.get(draft)?.set(name, index === 0 ? exclusiveStepLockMode : 'after the canary')
+  return (draft) => locks.get(draft) ?? new Map()
 }
 
 /**
@@ -45,18 +63,24 @@ export function jumpHostOrderingLocks(
   ])
 }
 
-/** The human-readable reason that is shown with a canary step. */
-export function explainCanaryStep(
-  draft: DraftRolloutStep,
+/** The human-readable reason that is shown with each canary. `batchByStep` has the steps that follow in batches. */
+export function explainCanarySteps(
   canaryByStep: ReadonlyMap<DraftRolloutStep, DraftRolloutStep>,
-): readonly string[] {
-  const waiting = [...canaryByStep].filter(([, first]) => first === draft)
-  if (waiting.length === 0) return []
+  batchByStep: ReadonlyMap<DraftRolloutStep, BatchMembership>,
+): ReadonlyMap<DraftRolloutStep, string> {
   const hosts = (drafts: readonly DraftRolloutStep[]) => drafts.flatMap(({ writes }) => writes.map(({ host }) => host))
-  const others = hosts(waiting.map(([other]) => other))
-  const rest = others.length > 3 ? `${others.length} other hosts` : others.join(', ')
-  const are = others.length === 1 ? 'is' : 'are'
-  return [
-    `the ${draft.part} change goes to ${hosts([draft]).join(', ')} first; if that breaks SSH access, ${rest} ${are} left unchanged`,
-  ]
+  const goesFirst = (draft: DraftRolloutStep) => `the ${draft.part} change goes to ${hosts([draft]).join(', ')} first`
+  const reasons = new Map<DraftRolloutStep, string>()
+  for (const { canary } of batchByStep.values())
+    reasons.set(
+      canary,
+      `${goesFirst(canary)}; once it is confirmed there, guests that get the same change follow in batches`,
+    )
+  for (const [canary, waiting] of groupByKey([...canaryByStep], ([, first]) => first)) {
+    const others = hosts(waiting.map(([other]) => other))
+    const rest = others.length > 3 ? `${others.length} other hosts` : others.join(', ')
+    const are = others.length === 1 ? 'is' : 'are'
+    reasons.set(canary, `${goesFirst(canary)}; if that breaks SSH access, ${rest} ${are} left unchanged`)
+  }
+  return reasons
 }

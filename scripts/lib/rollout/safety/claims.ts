@@ -24,7 +24,7 @@ export const joinNewGroupLockMode = 'joins'
  * - members that lose one of two redundant paths, so that no other step cuts the second path
  * - members that depend on the step's own members, so that their steps do not run at the same time
  * - its cell (the hosts that can affect each other), which runs one risk layer at a time. From layer 4 (VPN) on, a cell
- * runs one step at a time if a group is at risk.
+ * runs one step or batch at a time if a group is at risk.
  * Steps that only open or only restrict access never run with other steps, because a host's clients may be in any cell.
  * Neither does a step that restarts a storage server, because other steps may need the storage or its guests.
  * `mode` is the step's merge key. `prerequisites` must be deployed before the step's guest is created.
@@ -56,6 +56,21 @@ export function computeStepResourceLocks(
   claims.set('who comes in', stoppedDependantNames(draft.restarts).length > 0 ? exclusiveStepLockMode : accessMode)
   if (draft.unlike !== null) claims.set(`service ${draft.service}`, exclusiveStepLockMode)
   return claims
+}
+
+/**
+ * Lets the steps of a batch run together: they hold the locks of their shared groups in one mode. From layer 4 on, they
+ * also hold their cell in that mode, so that nothing else runs there meanwhile.
+ */
+export function relaxLocksForBatch(
+  claims: StepResourceLocks,
+  { layer }: DraftRolloutStep,
+  batch: { readonly mode: string; readonly sharedGroups: ReadonlyMap<Id, unknown> } | undefined,
+): StepResourceLocks {
+  if (batch === undefined) return claims
+  const groups = new Set([...batch.sharedGroups.keys()].map((group) => `group ${group}`))
+  const isShared = (key: string) => groups.has(key) || (layer >= 4 && key.startsWith('cell '))
+  return new Map([...claims].map(([key, mode]) => [key, isShared(key) ? batch.mode : mode]))
 }
 
 /** The hosts that the step writes to, and those of the members in `down`. Sorted. */

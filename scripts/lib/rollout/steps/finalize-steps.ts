@@ -4,7 +4,8 @@
  */
 import type { Id, LockstepMove } from '../../../../renderers/renderer.ts'
 import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
-import { findCanarySteps, explainCanaryStep } from '../ordering/canary.ts'
+import type { BatchMembership } from '../ordering/batches.ts'
+import { findCanarySteps, explainCanarySteps } from '../ordering/canary.ts'
 import { stepAffectedHosts, groupsAffectedByStep } from '../safety/claims.ts'
 import type { DraftRolloutStep } from './draft.ts'
 import { isGroupOutageAccepted, labelExternalGroup } from '../external-groups.ts'
@@ -21,7 +22,7 @@ import {
 import { explainStepOrder } from '../ordering/reasons.ts'
 import { buildIpStillReferencedRefusal, buildGroupOutageRefusal } from '../refusals.ts'
 import { restartedGuestNames, stoppedDependantNames } from './guest-restarts.ts'
-import type { GroupFailureMargin, LockstepSwitchoverPlan, RolloutPlanRefusal, Step } from '../rollout.ts'
+import type { GroupFailureMargin, LockstepSwitchoverPlan, ReloadedUnit, RolloutPlanRefusal, Step } from '../rollout.ts'
 import { allAvailabilityGroupIds, type RolloutPlannerModel } from '../planner-model.ts'
 
 export interface FinalizedRolloutWaves {
@@ -29,29 +30,45 @@ export interface FinalizedRolloutWaves {
   readonly refusals: readonly RolloutPlanRefusal[]
 }
 
+interface StepShortcuts {
+  readonly batchByStep: ReadonlyMap<DraftRolloutStep, BatchMembership>
+  readonly reloadChecks: ReadonlyMap<DraftRolloutStep, ReloadedUnit>
+}
+
 export function finalizeDraftRolloutSteps(
   model: RolloutPlannerModel,
   waves: readonly (readonly DraftRolloutStep[])[],
   options: RolloutPlannerOptions,
+  { batchByStep, reloadChecks }: StepShortcuts,
 ): FinalizedRolloutWaves {
   const all = waves.flat()
   const ids = new Map(all.map((draft, index) => [draft, index + 1]))
   const completed = completedGroupsByStep(model, waves.flatMap(sortByStartOrder))
   const margins = createFailureMarginCalculator(model, options.lost ?? [])
   const accessChanges = findSshAccessChanges(model, all)
-  const canaryByStep = findCanarySteps(all, accessChanges)
+  const canaryReasons = explainCanarySteps(findCanarySteps(model, all, accessChanges), batchByStep)
   const refusals: RolloutPlanRefusal[] = [...findSshLockoutRefusals(accessChanges, options)]
   const done = new Set<DraftRolloutStep>()
   const steps = waves.map((wave) => {
     const state = computeGroupStateMidRollout(model, all, done)
+    const inWave = new Set(wave)
     const finalized = wave.map((draft): Step => {
-      const results = groupMargins(model, state, margins(draft.away), draft)
+      const sharing = [...(batchByStep.get(draft)?.sharedGroups.values() ?? [])].flat()
+      const peers = sharing.filter((other) => other !== draft && inWave.has(other))
+      const down =
+        peers.length === 0 ? draft.away : model.interruption([draft, ...peers].flatMap(({ away }) => [...away]))
+      const results = groupMargins(model, state, margins(down), draft)
       const groups = results.map(({ margin }) => margin)
       refusals.push(...outageRefusals(model, draft, results, options))
       // A group that is already below its minimum, with the outage accepted, cannot be required to be healthy.
       const below = groups.filter((margin) => margin.before < margin.needs).map((margin) => margin.group)
       const gate = groups.map((margin) => margin.group).filter((group) => !below.includes(group))
       const completes = (completed.get(draft) ?? []).filter((group) => !below.includes(group))
+      const missing = sortUnique(gate.flatMap((group) => state.missing(group, draft)))
+      const beside = listMembersChangedBy(model, peers, gate)
+      const isRunning = gate.length > 0 && !draft.own.some((id) => missing.includes(id))
+      const reloaded = isRunning ? reloadChecks.get(draft) : undefined
+      const canaryReason = canaryReasons.get(draft)
       const dependants = stoppedDependantNames(draft.restarts)
       return {
         id: ids.get(draft) ?? 0,
@@ -61,14 +78,19 @@ export function finalizeDraftRolloutSteps(
         writes: draft.writes,
         ...interruptionScope(model, state, draft),
         maxSeconds: draft.maxSeconds,
-        seconds: estimateRolloutStepSeconds(model, draft, [...gate, ...completes]),
+        seconds: estimateRolloutStepSeconds(model, draft, [...gate, ...completes], reloaded !== undefined),
         groups,
         gate,
-        missing: sortUnique(gate.flatMap((group) => state.missing(group, draft))),
+        missing,
+        ...(beside.length === 0 ? {} : { beside }),
+        ...(reloaded === undefined ? {} : { reloaded: [reloaded] }),
         whole: sortUnique([...gate, ...completes]),
         completes: sortUnique(completes),
         ways: accessChanges.get(draft) ?? [],
-        because: [...explainStepOrder(model, draft, all, options.last), ...explainCanaryStep(draft, canaryByStep)],
+        because: [
+          ...explainStepOrder(model, draft, all, options.last),
+          ...(canaryReason === undefined ? [] : [canaryReason]),
+        ],
         ...(restartedGuestNames(draft.restarts).length === 0 ? {} : { restarts: restartedGuestNames(draft.restarts) }),
         ...(dependants.length === 0 ? {} : { dependants }),
         ...(draft.readdresses.length === 0 ? {} : { readdresses: draft.readdresses }),
@@ -79,6 +101,18 @@ export function finalizeDraftRolloutSteps(
     return finalized
   })
   return { waves: steps, refusals }
+}
+
+/** The members of the groups that are on the hosts of these steps. */
+function listMembersChangedBy(
+  { before }: RolloutPlannerModel,
+  drafts: readonly DraftRolloutStep[],
+  groups: readonly Id[],
+): readonly Id[] {
+  if (drafts.length === 0) return []
+  const hosts = new Set(drafts.flatMap(({ writes }) => writes.map(({ host }) => host)))
+  const members = groups.flatMap((group) => before.groups.get(group)?.members ?? [])
+  return sortUnique(members.flatMap(({ id, host }) => (hosts.has(host) ? [id] : [])))
 }
 
 /** A host with nothing to write is not stopped. */

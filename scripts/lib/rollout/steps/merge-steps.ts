@@ -33,13 +33,19 @@ export function listMergedStepIds({ waves }: Pick<Rollout, 'waves'>): readonly (
 
 /** The planner merges steps only if they interrupt the same things, so each step's margins hold for the merged step. */
 function mergeSteps(steps: readonly Step[]): MergedRolloutStep {
-  const { service: _, part, ...first } = steps[0] as Step
-  if (steps.length === 1) return { ...first, ids: [first.id], parts: [part] }
+  const { service: _, part, ...single } = steps[0] as Step
+  if (steps.length === 1) return { ...single, ids: [single.id], parts: [part] }
+  const { reloaded: _reloaded, ...first } = single
   const union = (ids: (step: Step) => readonly Id[]) =>
     [...new Set(steps.flatMap(ids))].toSorted(compareStringsByCodeUnit)
   const writes = steps.flatMap((step) => step.writes)
   const restarts = union((step) => step.restarts ?? [])
   const readdresses = steps.flatMap((step) => step.readdresses ?? [])
+  const beside = union((step) => step.beside ?? [])
+  // A reload check says nothing about another step's files for the same unit.
+  const stepsActingOn = (unit: string) =>
+    writes.filter(({ acts }) => acts.some((act) => 'unit' in act && act.unit === unit)).length
+  const reloaded = steps.flatMap((step) => step.reloaded ?? []).filter(({ unit }) => stepsActingOn(unit) === 1)
   return {
     ...first,
     ids: steps.map(({ id }) => id),
@@ -61,6 +67,8 @@ function mergeSteps(steps: readonly Step[]): MergedRolloutStep {
     groups: smallestMargins(steps.flatMap(({ groups }) => groups)),
     gate: union(({ gate }) => gate),
     missing: union(({ missing }) => missing),
+    ...(beside.length === 0 ? {} : { beside }),
+    ...(reloaded.length === 0 ? {} : { reloaded }),
     whole: union(({ whole }) => whole),
     completes: union(({ completes }) => completes),
     ways: steps.flatMap(({ ways }) => ways),

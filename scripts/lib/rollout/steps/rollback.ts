@@ -1,14 +1,8 @@
 /** Records, for each host that a rollout step writes to, what a rollback has to restore and what it cannot undo. */
-import {
-  inferRollbackScope,
-  type ChangedFile,
-  type Json,
-  type Renderer,
-  type RollbackScope,
-} from '../../../../renderers/renderer.ts'
-import type { FileChange } from '../../bundle/file-change.ts'
+import { inferRollbackScope, type Renderer, type RollbackScope } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Step, StepChangesOnHost } from '../rollout.ts'
+import { describePartActivation } from './part-activation.ts'
 
 type Sides = { readonly before: LabRendering; readonly after: LabRendering }
 
@@ -20,13 +14,7 @@ export function addRollbackScopesToSteps(
   const byService = new Map(renderers.map((renderer) => [renderer.service, renderer]))
   const annotate = ({ service, layer }: Step, write: StepChangesOnHost): StepChangesOnHost => {
     const renderer = byService.get(service)
-    const activation = {
-      layer,
-      acts: write.acts,
-      files: write.changes.map((change) => changedFile(change, sides.after)),
-      before: hostSettings(sides.before, write.host, renderer),
-      after: hostSettings(sides.after, write.host, renderer),
-    }
+    const activation = describePartActivation(sides, renderer, layer, write)
     return { ...write, ...mergeRollbackScopes([renderer?.rollback?.(activation) ?? inferRollbackScope(activation)]) }
   }
   return waves.map((wave) => wave.map((step) => ({ ...step, writes: step.writes.map((item) => annotate(step, item)) })))
@@ -53,14 +41,4 @@ export function mergeRollbackScopes(all: readonly RollbackScope[]): Pick<StepCha
 /** Lists what a rollback of these steps cannot undo, without duplicates. */
 export function listIrreversibleChanges(steps: readonly Pick<Step, 'writes'>[]): readonly string[] {
   return [...new Set(steps.flatMap(({ writes }) => writes.flatMap(({ rollback }) => rollback?.irreversible ?? [])))]
-}
-
-function changedFile({ path, kind, stays, contentAfter }: FileChange, { contents }: LabRendering): ChangedFile {
-  const text = () => (contents[contentAfter ?? ''] ?? []).filter((piece) => typeof piece === 'string').join('')
-  return { path, kind, text, ...(stays === undefined ? {} : { stays }) }
-}
-
-function hostSettings({ hosts }: LabRendering, host: string, renderer: Renderer | undefined): Json | null {
-  const service = hosts[host]?.services[renderer?.service ?? '']
-  return service !== undefined && service.version === renderer?.version ? service.settings : null
 }

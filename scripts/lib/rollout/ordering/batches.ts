@@ -1,0 +1,184 @@
+/**
+ * Guests that would get the same change one after another get it in batches instead, once it is confirmed on the first
+ * of them, their canary.
+ */
+import type { Id } from '../../../../renderers/renderer.ts'
+import { canonicalJson } from '../../bundle/canonical.ts'
+import { groupByKey } from '../group-by-key.ts'
+import { findRenderedHostBundle, type RolloutPlannerModel } from '../planner-model.ts'
+import type { RolloutPlannerOptions } from '../planner-options.ts'
+import { createBatchGroupRules, type BatchGroupRules } from '../safety/batch-groups.ts'
+import { groupsAffectedByStep, stepAffectedHosts, type StepResourceLocks } from '../safety/claims.ts'
+import { isLowRiskStep } from '../safety/step-risk.ts'
+import { computeChangeSignature } from '../steps/change-signature.ts'
+import type { DraftRolloutStep } from '../steps/draft.ts'
+import type { IndependentHostCells } from './cells.ts'
+
+/** A step's place in a batch of two or more. */
+export interface BatchMembership {
+  /** The lock mode that the batch's steps have in common. */
+  readonly mode: string
+  readonly canary: DraftRolloutStep
+  /** The step's groups that other steps of the batch put at risk too, with all those steps. */
+  readonly sharedGroups: ReadonlyMap<Id, readonly DraftRolloutStep[]>
+}
+
+export interface BatchedSteps {
+  /** All steps, with those of a batch next to each other. Steps with a group in common keep their order. */
+  readonly ordered: readonly DraftRolloutStep[]
+  readonly batchByStep: ReadonlyMap<DraftRolloutStep, BatchMembership>
+}
+
+interface BatchingContext {
+  readonly model: RolloutPlannerModel
+  readonly cells: IndependentHostCells
+  /** The locks that keep related guests apart. */
+  readonly relations: (draft: DraftRolloutStep) => StepResourceLocks
+}
+
+interface Batch {
+  readonly position: number
+  /** Null if the batch is a single step that nobody may join. */
+  readonly canary: DraftRolloutStep | null
+  readonly drafts: DraftRolloutStep[]
+  readonly draftsByGroup: Map<Id, readonly DraftRolloutStep[]>
+  readonly relations: Map<string, string>
+}
+
+/** `ordered` has all steps, in a safe order. */
+export function batchGuestSteps(
+  context: BatchingContext,
+  ordered: readonly DraftRolloutStep[],
+  { last, lost = [] }: RolloutPlannerOptions,
+): BatchedSteps {
+  const batchByStep = new Map<DraftRolloutStep, BatchMembership>()
+  // While addresses change, which members are up depends on the exact order.
+  if (ordered.some(({ readdresses }) => readdresses.length > 0)) return { ordered, batchByStep }
+  let rules: BatchGroupRules | undefined
+  const reordered = splitIntoRuns(ordered, createBatchableTest(context.model, last)).flatMap((run, index) => {
+    if (run.length < 3 || !run.some((draft) => runsAlone(context, draft))) return run
+    const batches = fillBatches(context, run, (rules ??= createBatchGroupRules(context.model, lost)))
+    for (const { position, canary, drafts, draftsByGroup } of batches) {
+      if (canary === null || drafts.length < 2) continue
+      const shared = [...draftsByGroup].filter(([, steps]) => steps.length > 1)
+      const sharedByStep = groupByKey(
+        shared.flatMap((entry) => entry[1].map((draft) => ({ draft, entry }))),
+        ({ draft }) => draft,
+      )
+      for (const draft of drafts) {
+        const sharedGroups = new Map(sharedByStep.get(draft)?.map(({ entry }) => entry))
+        batchByStep.set(draft, { mode: `batch ${index}.${position}`, canary, sharedGroups })
+      }
+    }
+    return batches.flatMap(({ drafts }) => drafts)
+  })
+  return { ordered: reordered, batchByStep }
+}
+
+/** Only a step that affects nothing but one existing guest qualifies, and only if no SSH route or storage needs that guest. */
+function createBatchableTest(
+  model: RolloutPlannerModel,
+  last: readonly string[],
+): (draft: DraftRolloutStep) => boolean {
+  const { before, after } = model
+  const excluded = new Set([
+    ...last,
+    ...[before, after].flatMap(({ rendering }) => Object.values(rendering.hosts).flatMap(({ way }) => way.via)),
+    ...(after.rendering.guestOrder ?? []).flatMap(({ name, role, serves }) =>
+      role === 'router' || serves !== undefined ? [name] : [],
+    ),
+  ])
+  return (draft) => {
+    const host = draft.writes[0]?.host ?? ''
+    return (
+      [before, after].every(({ rendering }) => findRenderedHostBundle(rendering, host)?.kind === 'guest') &&
+      !excluded.has(host) &&
+      draft.reach === 'host' &&
+      draft.move === null &&
+      draft.unlike === null &&
+      draft.restarts.length === 0 &&
+      // These layers carry a quorum, or define one.
+      ![6, 8].includes(draft.layer) &&
+      draft.own.every((id) => before.deployed.has(id) && after.deployed.has(id)) &&
+      stepAffectedHosts(model, draft, draft.away).length === 1
+    )
+  }
+}
+
+/** A run is a sequence of batchable steps of one part, or any other step by itself. */
+function splitIntoRuns(
+  ordered: readonly DraftRolloutStep[],
+  isBatchable: (draft: DraftRolloutStep) => boolean,
+): readonly (readonly DraftRolloutStep[])[] {
+  const runs: DraftRolloutStep[][] = []
+  let open: DraftRolloutStep[] = []
+  for (const draft of ordered) {
+    const mayJoin = isBatchable(draft)
+    if (mayJoin && open[0]?.part === draft.part) open.push(draft)
+    else {
+      const run = [draft]
+      runs.push(run)
+      open = mayJoin ? run : []
+    }
+  }
+  return runs
+}
+
+/** Whether the step's locks keep it apart from the same change on other guests, so that a batch can save time. */
+function runsAlone({ model, cells }: BatchingContext, draft: DraftRolloutStep): boolean {
+  if (groupsAffectedByStep(model, draft, true).length > 0) return true
+  return draft.layer >= 4 && draft.writes.some(({ host }) => cells.criticalHosts.has(host))
+}
+
+/**
+ * Steps with the same key can share a canary. Their batches wait for it by the lock of their cell, or by the locks of
+ * their groups for a change whose cell is not locked.
+ */
+function canaryKey({ model, cells }: BatchingContext, draft: DraftRolloutStep): string {
+  const scope =
+    isLowRiskStep(draft) || draft.layer === 0
+      ? groupsAffectedByStep(model, draft, true)
+      : cells.findCell(draft.writes[0]?.host ?? '')
+  return canonicalJson([scope, draft.layer, computeChangeSignature(model, draft)])
+}
+
+/** Puts each step into the first batch that can take it, but never before an earlier step of one of its groups. */
+function fillBatches(
+  context: BatchingContext,
+  run: readonly DraftRolloutStep[],
+  rules: BatchGroupRules,
+): readonly Batch[] {
+  const keys = new Map(run.map((draft) => [draft, canaryKey(context, draft)]))
+  const usefulKeys = new Set(run.flatMap((draft) => (runsAlone(context, draft) ? [keys.get(draft)] : [])))
+  const all: Batch[] = []
+  const followers = new Map<string, { readonly canary: DraftRolloutStep; readonly batches: Batch[] }>()
+  const latestByGroup = new Map<Id, number>()
+  for (const [draft, key] of keys) {
+    const groups = rules.groupsAtRisk(draft)
+    const relations = [...context.relations(draft)]
+    const earliest = Math.max(0, ...groups.map((group) => latestByGroup.get(group) ?? 0))
+    const canJoin = (batch: Batch) =>
+      batch.position >= earliest &&
+      relations.every(([name, mode]) => (batch.relations.get(name) ?? mode) === mode) &&
+      groups.every((group) => {
+        const others = batch.draftsByGroup.get(group)
+        return others === undefined || rules.canShareGroup(group, [...others, draft])
+      })
+    const known = followers.get(key)
+    let batch = known?.batches.find(canJoin)
+    if (batch === undefined) {
+      const canary = known?.canary ?? null
+      batch = { position: all.length, canary, drafts: [], draftsByGroup: new Map(), relations: new Map() }
+      all.push(batch)
+      known?.batches.push(batch)
+    }
+    if (known === undefined && usefulKeys.has(key)) followers.set(key, { canary: draft, batches: [] })
+    batch.drafts.push(draft)
+    for (const [name, mode] of relations) batch.relations.set(name, mode)
+    for (const group of groups) {
+      batch.draftsByGroup.set(group, [...(batch.draftsByGroup.get(group) ?? []), draft])
+      latestByGroup.set(group, batch.position)
+    }
+  }
+  return all
+}

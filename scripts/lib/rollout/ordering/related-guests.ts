@@ -1,0 +1,31 @@
+/** Guests that stand in for each other (anti-affinity) or need each other (`after`) never change at the same time. */
+import { groupByKey } from '../group-by-key.ts'
+import { findRenderedHostBundle, type RolloutPlannerModel } from '../planner-model.ts'
+import type { StepResourceLocks } from '../safety/claims.ts'
+import { isLowRiskStep } from '../safety/step-risk.ts'
+import type { DraftRolloutStep } from '../steps/draft.ts'
+
+/** New guests get no locks, because nothing relies on them yet. Neither does a low-risk step that only writes files. */
+export function relatedGuestOrderingLocks(model: RolloutPlannerModel): (draft: DraftRolloutStep) => StepResourceLocks {
+  const { guestOrder = [], antiAffinity = {} } = model.after.rendering
+  const guests = guestOrder.filter(({ name }) => findRenderedHostBundle(model.before.rendering, name) !== undefined)
+  const names = new Map(guests.map(({ vmid, name }) => [vmid, name]))
+  const needed = new Set(guests.flatMap(({ after = [] }) => after))
+  const locks = [
+    ...Object.entries(antiAffinity).flatMap(([rule, vmids]) =>
+      vmids.flatMap((vmid) => names.get(vmid) ?? []).map((guest) => ({ guest, key: `apart ${rule}`, mode: guest })),
+    ),
+    ...guests.flatMap(({ name: guest, after = [] }) => [
+      ...(needed.has(guest) ? [{ guest, key: `after ${guest}`, mode: 'needed' }] : []),
+      ...after.map((other) => ({ guest, key: `after ${other}`, mode: 'dependant' })),
+    ]),
+  ]
+  const locksByGuest = groupByKey(locks, ({ guest }) => guest)
+  return (draft) =>
+    new Map(
+      draft.writes
+        .filter(({ acts }) => acts.length > 0 || !isLowRiskStep(draft))
+        .flatMap(({ host }) => locksByGuest.get(host) ?? [])
+        .map(({ key, mode }) => [key, mode]),
+    )
+}

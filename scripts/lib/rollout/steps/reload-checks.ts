@@ -1,0 +1,56 @@
+/** Finds the steps whose crash watch can end as soon as the daemon proves that it has loaded its new files. */
+import type { Renderer } from '../../../../renderers/renderer.ts'
+import { groupByKey } from '../group-by-key.ts'
+import type { RolloutPlannerModel } from '../planner-model.ts'
+import type { ReloadedUnit } from '../rollout.ts'
+import { computeChangeSignature } from './change-signature.ts'
+import type { DraftRolloutStep } from './draft.ts'
+import { describePartActivation } from './part-activation.ts'
+
+/** From the router layer on, a bad change may show only after a protocol's timeout. */
+const eligibleLayers: readonly number[] = [1, 2]
+
+/**
+ * `waves` has all steps. A canary keeps its full watch: of several steps of one part, only those qualify that follow
+ * the same change on another member of their group.
+ */
+export function findReloadChecks(
+  model: RolloutPlannerModel,
+  waves: readonly (readonly DraftRolloutStep[])[],
+  renderers: readonly Renderer[],
+): ReadonlyMap<DraftRolloutStep, ReloadedUnit> {
+  const byService = new Map(renderers.map((renderer) => [renderer.service, renderer]))
+  const steps = waves.flatMap((drafts, wave) => drafts.map((draft) => ({ draft, wave })))
+  const checks = new Map<DraftRolloutStep, ReloadedUnit>()
+  for (const siblings of groupByKey(steps, ({ draft }) => draft.part).values()) {
+    const firstWaves = new Map<string, number>()
+    for (const { draft, wave } of siblings) {
+      const reloaded = findReloadedUnit(model, draft, byService.get(draft.service))
+      if (reloaded === null) continue
+      const groups = [...model.index.memberships(draft.own)].filter(({ member }) => draft.own.includes(member.id))
+      const key = JSON.stringify([groups[0]?.group.id, computeChangeSignature(model, draft)])
+      if (!firstWaves.has(key)) firstWaves.set(key, wave)
+      if (siblings.length === 1 || (firstWaves.get(key) ?? wave) < wave) checks.set(draft, reloaded)
+    }
+  }
+  return checks
+}
+
+/** The step must reload one unit and start no other. That unit belongs to a group member, so the gate finds it running. */
+function findReloadedUnit(
+  model: RolloutPlannerModel,
+  draft: DraftRolloutStep,
+  renderer: Renderer | undefined,
+): ReloadedUnit | null {
+  const [write, ...others] = draft.writes
+  if (renderer?.reloadCheck === undefined || write === undefined || others.length > 0) return null
+  const isPlain = eligibleLayers.includes(draft.layer) && draft.away.size === 0 && draft.unlike === null
+  const isRunning = draft.own.length > 0 && draft.own.every((id) => model.before.deployed.has(id))
+  const actions = write.acts.flatMap((act) => ('unit' in act ? [act] : []))
+  const unit = actions.find((act) => act.do === 'reload')?.unit
+  const isReload = actions.every((act) => act.unit === unit && ['enable', 'start', 'reload'].includes(act.do))
+  if (!isPlain || !isRunning || draft.kind !== 'changed' || unit === undefined || !isReload) return null
+  const sides = { before: model.before.rendering, after: model.after.rendering }
+  const check = renderer.reloadCheck(describePartActivation(sides, renderer, draft.layer, write))
+  return check === null ? null : { unit, ...check }
+}

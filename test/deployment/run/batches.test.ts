@@ -1,0 +1,123 @@
+/** Deploys to guests in batches, and with shortened watches, on simulated hosts. */
+import { readFileSync, writeFileSync } from 'node:fs'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
+import { withGuests } from '../../rollout/sketch.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { hostFilePath, readHostFile, startDeployedBench, type TestBench } from '../bench.ts'
+import { buildSmallLab, webRenderer, withUnhealthyProbes } from '../labs/small-lab.ts'
+
+const hosts = ['a', 'b', 'c', 'd', 'e']
+
+/** Five guests, of which two must be up. */
+function render(body: string) {
+  const lab = { ...buildSmallLab(hosts), services: { web: { body, tells: 'restart' } } }
+  const { rendering } = renderLab(lab, [webRenderer], {})
+  const guests = withGuests(rendering).hosts
+  const bundles = hosts.map((host) => [host, { ...guests[host]!, way: rendering.hosts[host]!.way }])
+  return { ...rendering, hosts: Object.fromEntries(bundles) }
+}
+
+const withBench = (use: (bench: TestBench) => Promise<void>) =>
+  useAndClose(startDeployedBench(render('one'), 20, [webRenderer]), use)
+
+const hostsInPhase = ({ events }: TestBench, phase: string) =>
+  events.flatMap((event) => (event.kind === 'phase' && event.phase === phase && !event.takingBack ? event.hosts : []))
+
+function stopDaemon(bench: TestBench, host: string) {
+  const state = hostFilePath(bench, host, 'run/sim/units/web.service')
+  writeFileSync(state, readFileSync(state, 'utf8').replace('ActiveState=active', 'ActiveState=failed'))
+}
+
+test('guests restart in pairs after the canary, each with its own rollback timer', () =>
+  withBench(async (bench) => {
+    const changing = new Set<string>()
+    const seen = new Set<string>()
+    const report = (event: DeployEvent) => {
+      if (event.kind !== 'phase') return
+      if (event.phase === 'armed') changing.add(event.hosts.join())
+      if (event.phase === 'confirmed') changing.delete(event.hosts.join())
+      if (changing.size > 1) seen.add([...changing].toSorted().join())
+    }
+    await expectSuccess(bench.deploy(render('two'), { report }))
+    assert.equal([...seen], ['b,c', 'd,e'])
+  }))
+
+test('a change that works on no guest reaches only the canary', () =>
+  withBench(async (bench) => {
+    const { exit } = await bench.deploy(withUnhealthyProbes(render('two')))
+    assert.equal([exit, hostsInPhase(bench, 'activated')], [3, ['a']])
+  }))
+
+test('if one guest of a batch fails, the other is not blamed, no further batch starts, and all are rolled back', () =>
+  withBench(async (bench) => {
+    const report = (event: DeployEvent) => {
+      bench.events.push(event)
+      const isActivated = event.kind === 'phase' && event.phase === 'activated' && !event.takingBack
+      if (isActivated && event.hosts[0] === 'b') stopDaemon(bench, 'b')
+    }
+    const { exit, failure } = await bench.deploy(render('two'), { report })
+    assert.is(exit, 3, JSON.stringify(failure))
+    assert.equal(hostsInPhase(bench, 'activated').toSorted(), ['a', 'b', 'c'])
+    assert.equal(hostsInPhase(bench, 'confirmed'), ['a', 'c'])
+    assert.equal(
+      hosts.map((host) => readHostFile(bench, host)),
+      hosts.map(() => 'one\n'),
+    )
+  }))
+
+test('a batch does not start while a member outside it is down', () =>
+  withBench(async (bench) => {
+    const report = (event: DeployEvent) => {
+      bench.events.push(event)
+      if (event.kind === 'phase' && event.phase === 'confirmed' && !event.takingBack) stopDaemon(bench, 'e')
+    }
+    const { failure } = await bench.deploy(render('two'), { report, keep: true })
+    assert.equal([failure?.code, hostsInPhase(bench, 'activated')], ['group-unhealthy', ['a']])
+  }))
+
+/** The same daemon, with a reload that interrupts nothing. The check passes only if `unit` is active. */
+const reloading = (unit: string): Renderer => ({
+  ...webRenderer,
+  parts: (host, settings) =>
+    webRenderer.parts(host, settings).map((part) => ({
+      ...part,
+      files: part.files.map((file) => ({ ...file, onChange: { ...file.onChange, interrupts: [] } })),
+    })),
+  reloadCheck: () => ({ run: ['systemctl', 'is-active', unit], stdout: '^active$' }),
+})
+
+/** Returns the hosts whose step waited at least the 12 s of the crash watch. */
+function findFullyWatchedHosts(unit: string) {
+  const renderers = [reloading(unit)]
+  const renderNodes = (body: string) =>
+    renderLab({ ...buildSmallLab(['a', 'b', 'c']), services: { web: { body } } }, renderers, {}).rendering
+  return useAndClose(startDeployedBench(renderNodes('one'), 20, renderers), async (bench) => {
+    const watched = new Set<string>()
+    let current = ''
+    const sleep = (ms: number) => {
+      if (ms > 3000 && current !== '') watched.add(current)
+      return bench.lab.clock.sleep(ms)
+    }
+    const report = (event: DeployEvent) => {
+      if (event.kind === 'phase' && event.phase === 'activated') current = event.hosts.join()
+      if (event.kind === 'phase' && event.phase === 'probed') current = ''
+    }
+    await expectSuccess(bench.deploy(renderNodes('two'), { report, clock: { ...bench.lab.clock, sleep } }))
+    return [...watched]
+  })
+}
+
+test('after the canary, a daemon that proves its reload is watched only as long as its group asks', async () => {
+  assert.equal(await findFullyWatchedHosts('web.service'), ['a'])
+})
+
+test('a reload that cannot be proven is no failure, and gets the full watch', async () => {
+  assert.equal(await findFullyWatchedHosts('missing.service'), ['a', 'b', 'c'])
+})
+
+test.run()

@@ -1,0 +1,28 @@
+import { setImmediate } from 'node:timers/promises'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { createStepLimit } from '../../../scripts/lib/deployment/run/step-limit.ts'
+
+test('16 steps work at a time, in order, and up to 64 are watched', async () => {
+  const limit = createStepLimit()
+  const started: { index: number; soaks(): void; fail(error: Error): void }[] = []
+  const results = Array.from({ length: 100 }, (_, index) =>
+    limit((soaks) => new Promise((_end, fail) => started.push({ index, soaks, fail }))).catch(() => 'failed'),
+  )
+  await setImmediate()
+  assert.is(started.length, 16)
+  started[0]!.fail(new Error('lost'))
+  assert.is(await results[0], 'failed')
+  await setImmediate()
+  assert.is(started.length, 17)
+  for (const { soaks } of started) {
+    soaks()
+    await setImmediate()
+  }
+  assert.equal(
+    started.map(({ index }) => index),
+    [...Array(65).keys()],
+  )
+})
+
+test.run()

@@ -1,0 +1,83 @@
+/** Tests which steps may end their crash watch early. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { HostAction, Renderer, RolloutLayer } from '../../renderers/renderer.ts'
+import { mergeSameHostStepsInWave } from '../../scripts/lib/rollout/steps/merge-steps.ts'
+import { expectRollout, transitionOnlyRenderer } from './lab.ts'
+import { type PartSketch, sketchRendering } from './sketch.ts'
+
+const reload: readonly HostAction[] = [
+  { unit: 'web.service', do: 'start' },
+  { unit: 'web.service', do: 'reload' },
+]
+const renderer: Renderer = {
+  ...transitionOnlyRenderer('web', { kind: 'rolling' }),
+  reloadCheck: () => ({ run: ['webctl', 'version'] }),
+}
+
+interface Change {
+  readonly hosts?: readonly string[]
+  readonly layer?: RolloutLayer
+  readonly acts?: readonly HostAction[]
+  readonly hasGroup?: boolean
+  readonly more?: (version: string) => readonly PartSketch[]
+  setting?(host: string, version: string): string
+}
+
+function plan({ hosts = ['a', 'b', 'c'], layer = 1, acts = reload, hasGroup = true, more, setting }: Change) {
+  const side = (version: string) => {
+    const parts = hosts.map((host): PartSketch => {
+      const value = setting?.(host, version) ?? version
+      return { host, part: 'web', layer, files: value, settings: { value }, effect: { acts } }
+    })
+    const members = hosts.map((host) => ({ id: `web@${host}` }))
+    return sketchRendering([...parts, ...(more?.(version) ?? [])], hasGroup ? [{ id: 'web', minimum: 0, members }] : [])
+  }
+  return expectRollout(side('old'), side('new'), {}, [renderer])
+}
+
+const shortened = (change: Change) =>
+  plan(change)
+    .waves.flatMap(mergeSameHostStepsInWave)
+    .flatMap(({ reloaded, writes }) => (reloaded === undefined ? [] : [writes[0]?.host]))
+
+test('the canary keeps its full watch, and the hosts after it are planned without one', () => {
+  assert.equal(
+    plan({})
+      .waves.flat()
+      .map(({ seconds, reloaded }) => [seconds, reloaded]),
+    [
+      [15, undefined],
+      [3, [{ unit: 'web.service', run: ['webctl', 'version'] }]],
+      [3, [{ unit: 'web.service', run: ['webctl', 'version'] }]],
+    ],
+  )
+})
+
+test('a change of a single host needs no canary', () => {
+  assert.equal(shortened({ hosts: ['a'] }), ['a'])
+})
+
+test('a host with a different change is its own canary', () => {
+  assert.equal(shortened({ setting: (host, version) => (host === 'c' ? `${version} too` : version) }), ['b'])
+})
+
+test('a restart, the start of another unit, and every layer from the router on keep the full watch', () => {
+  for (const act of [{ unit: 'web.service', do: 'restart' } as const, { unit: 'web.timer', do: 'start' } as const])
+    assert.equal(shortened({ acts: [...reload, act] }), [])
+  for (const layer of [0, 3, 4, 5, 6, 7, 8, 9] as const) assert.equal(shortened({ layer }), [], `layer ${layer}`)
+})
+
+test('a daemon that no gate has found running keeps the full watch', () => {
+  assert.equal(shortened({ hosts: ['a'], hasGroup: false }), [])
+})
+
+test('a merged step keeps the full watch if another of its parts acts on the same unit', () => {
+  const more = (unit: string) => (files: string) => [
+    { host: 'a', part: 'zone', layer: 1 as const, files, effect: { acts: [{ unit, do: 'reload' as const }] } },
+  ]
+  assert.equal(shortened({ hosts: ['a'], more: more('web.service') }), [])
+  assert.equal(shortened({ hosts: ['a'], more: more('zone.service') }), ['a'])
+})
+
+test.run()
