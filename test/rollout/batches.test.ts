@@ -123,6 +123,26 @@ test('guests that are related by anti-affinity or "after" never change together,
   assert.equal(waves({ part: 'app', groups: [], more }), ['a b d f', 'c e'])
 })
 
+test('related guests still get their harmless changes in one merged step each', () => {
+  const side = (files: string) => {
+    const effect = { acts: [{ run: ['true'] }] }
+    const parts = ['a', 'b'].flatMap((host) => ['x', 'y', 'z'].map((part) => ({ host, part, files, effect })))
+    return withGuests(sketchRendering(parts), { guestOrder: guestOrder({ b: { after: ['a'] } }) })
+  }
+  assert.is(expectRollout(side('old'), side('new')).waves.length, 2)
+})
+
+test('a guest that had no files gives the same plan with its empty bundle as without a manifest', () => {
+  const side = (files: string, hosts: readonly string[]) => {
+    const parts = hosts.map((host) => ({ host, part: 'sysctl', layer: 5 as const, files }))
+    const rendering = sketchRendering(parts, [pool('dns', 1, ['a', 'b'])])
+    return withGuests(rendering, { guestOrder: guestOrder({ f: { after: ['c'] } }) })
+  }
+  const [deployed, after] = [side('old', six.slice(0, 5)), side('new', six)]
+  const inCommit = { ...deployed, hosts: { ...deployed.hosts, f: { ...after.hosts['f']!, parts: [], services: {} } } }
+  assert.is(expectRollout(inCommit, after).digest, expectRollout(deployed, after).digest)
+})
+
 test('a guest is the canary only for the same change, apart from its own name', () => {
   const groups = [pool('web', 0)]
   const differing = (host: string, version: string) => (host < 'd' ? version : `${version} too`)

@@ -20,18 +20,17 @@ interface Change {
   readonly layer?: RolloutLayer
   readonly acts?: readonly HostAction[]
   readonly hasGroup?: boolean
-  readonly more?: (version: string) => readonly PartSketch[]
   setting?(host: string, version: string): string
 }
 
-function plan({ hosts = ['a', 'b', 'c'], layer = 1, acts = reload, hasGroup = true, more, setting }: Change) {
+function plan({ hosts = ['a', 'b', 'c'], layer = 1, acts = reload, hasGroup = true, setting }: Change) {
   const side = (version: string) => {
     const parts = hosts.map((host): PartSketch => {
       const value = setting?.(host, version) ?? version
       return { host, part: 'web', layer, files: value, settings: { value }, effect: { acts } }
     })
     const members = hosts.map((host) => ({ id: `web@${host}` }))
-    return sketchRendering([...parts, ...(more?.(version) ?? [])], hasGroup ? [{ id: 'web', minimum: 0, members }] : [])
+    return sketchRendering(parts, hasGroup ? [{ id: 'web', minimum: 0, members }] : [])
   }
   return expectRollout(side('old'), side('new'), {}, [renderer])
 }
@@ -54,8 +53,8 @@ test('the canary keeps its full watch, and the hosts after it are planned withou
   )
 })
 
-test('a change of a single host needs no canary', () => {
-  assert.equal(shortened({ hosts: ['a'] }), ['a'])
+test('a single host is its own canary', () => {
+  assert.equal(shortened({ hosts: ['a'] }), [])
 })
 
 test('a host with a different change is its own canary', () => {
@@ -69,15 +68,18 @@ test('a restart, the start of another unit, and every layer from the router on k
 })
 
 test('a daemon that no gate has found running keeps the full watch', () => {
-  assert.equal(shortened({ hosts: ['a'], hasGroup: false }), [])
+  assert.equal(shortened({ hasGroup: false }), [])
 })
 
 test('a merged step keeps the full watch if another of its parts acts on the same unit', () => {
-  const more = (unit: string) => (files: string) => [
-    { host: 'a', part: 'zone', layer: 1 as const, files, effect: { acts: [{ unit, do: 'reload' as const }] } },
-  ]
-  assert.equal(shortened({ hosts: ['a'], more: more('web.service') }), [])
-  assert.equal(shortened({ hosts: ['a'], more: more('zone.service') }), ['a'])
+  const step = plan({}).waves[1]![0]!
+  const mergeWith = (unit: string) => {
+    const writes = [{ host: 'b', changes: [], acts: [{ unit, do: 'reload' as const }] }]
+    const { reloaded: _, ...other } = { ...step, id: 9, part: 'zone', writes }
+    return mergeSameHostStepsInWave([step, other])[0]?.reloaded
+  }
+  assert.is(mergeWith('web.service'), undefined)
+  assert.equal(mergeWith('zone.service'), [{ unit: 'web.service', run: ['webctl', 'version'] }])
 })
 
 test.run()

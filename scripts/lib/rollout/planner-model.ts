@@ -193,6 +193,11 @@ export function findRenderedHostBundle(rendering: LabRendering, host: string) {
   return Object.hasOwn(rendering.hosts, host) ? rendering.hosts[host] : undefined
 }
 
+/** A guest without files has a bundle in its commit, but no manifest. Both must give the same plan. */
+export function hasDeployedFiles({ before }: RolloutPlannerModel, host: string): boolean {
+  return (findRenderedHostBundle(before.rendering, host)?.parts.length ?? 0) > 0
+}
+
 export function findServicePartOnHost(
   rendering: LabRendering,
   host: string,

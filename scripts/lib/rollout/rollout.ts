@@ -111,6 +111,11 @@ export interface Step {
    * counts their interruptions too. Absent if there are none.
    */
   readonly beside?: readonly Id[]
+  /**
+   * Groups outside `gate` with a member on this guest and on another of its batch, sorted. Unless they are healthy, the
+   * batch runs one step at a time. Absent if there are none.
+   */
+  readonly batchGroups?: readonly Id[]
   /** The units that are watched for crashes only until their check passes. Absent if there are none. */
   readonly reloaded?: readonly ReloadedUnit[]
   /**

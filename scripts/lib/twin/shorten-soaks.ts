@@ -67,8 +67,8 @@ export function createRehearsalSoakTimeShortener(wall: Clock, fullSoaksFrom: num
 
   const onEvent = (event: DeployEvent) => {
     if (event.kind === 'planned') {
-      for (const { id, part, writes } of event.rollout.waves.flat())
-        kinds.set(id, JSON.stringify([part, writes.map(({ acts }) => acts)]))
+      for (const { id, part, writes, reloaded } of event.rollout.waves.flat())
+        kinds.set(id, JSON.stringify([part, writes.map(({ acts }) => acts), reloaded]))
       lastWave = new Map(event.rollout.waves.at(-1)?.map(({ id }) => [id, kinds.get(id)]))
     }
     if (event.kind === 'failed') {

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Renderer } from '../../../renderers/renderer.ts'
+import { noEffect, type Renderer } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
 import { withGuests } from '../../rollout/sketch.ts'
@@ -79,6 +79,48 @@ test('a batch does not start while a member outside it is down', () =>
     const { failure } = await bench.deploy(render('two'), { report, keep: true })
     assert.equal([failure?.code, hostsInPhase(bench, 'activated')], ['group-unhealthy', ['a']])
   }))
+
+/** Adds a part in the access layer that interrupts nothing, and has no group of its own. */
+function withSysctl(rendering: ReturnType<typeof render>) {
+  const tuned = { ...webRenderer, service: 'tune', groups: () => [] }
+  const parts: Renderer['parts'] = (host, settings) =>
+    webRenderer.parts(host, settings).map((part) => ({
+      ...part,
+      id: 'tune',
+      layer: 5,
+      check: [],
+      probe: [],
+      files: part.files.map((file) => ({ ...file, path: '/etc/web/tune.conf', onChange: noEffect })),
+    }))
+  const lab = { ...buildSmallLab(hosts), services: { web: { body: 'tuned' }, tune: {} } }
+  const added = renderLab(lab, [{ ...tuned, parts }], {}).rendering
+  const bundles = hosts.map((host) => {
+    const [bundle, more] = [rendering.hosts[host], added.hosts[host]!]
+    return [
+      host,
+      { ...bundle, parts: [...more.parts, ...bundle.parts], services: { ...more.services, ...bundle.services } },
+    ]
+  })
+  return { ...rendering, contents: { ...rendering.contents, ...added.contents }, hosts: Object.fromEntries(bundles) }
+}
+
+for (const [title, down, most] of [
+  ['a risky change that interrupts nothing goes to two guests of a healthy group at a time', [], 2],
+  ['it goes to one at a time while a member is down, instead of being refused', ['e'], 1],
+] as const)
+  test(title, () =>
+    withBench(async (bench) => {
+      let [changing, peak] = [0, 0]
+      const report = (event: DeployEvent) => {
+        if (event.kind === 'planned') for (const host of down) stopDaemon(bench, host)
+        if (event.kind !== 'phase') return
+        if (event.phase === 'staged') peak = Math.max(peak, (changing += 1))
+        if (event.phase === 'confirmed') changing -= 1
+      }
+      const { exit, steps, failure } = await bench.deployOnce(withSysctl(render('one')), { report })
+      assert.equal([exit, steps.length, peak], [0, 5, most], JSON.stringify(failure))
+    }),
+  )
 
 /** The same daemon, with a reload that interrupts nothing. The check passes only if `unit` is active. */
 const reloading = (unit: string): Renderer => ({

@@ -17,16 +17,17 @@ const node = (id: number) => ({ id, addresses: { lan: { port: 'eth0', address: `
 const base: LabValues = {
   'lab.yaml': { name: 'reload', domain: 'example.lab', platform: 'debian', debian: 13, management: { network: 'lan' } },
   'networks.yaml': { lan: { carrier: 'physical', subnets: ['192.0.2.0/24'] } },
+  'nodes/canary.yaml': node(9),
   'nodes/n1.yaml': node(1),
 }
 
-/** The check that a plan has for the part, with the labs before and after. */
+/** The check that a plan has for the part on n1, with the labs before and after. */
 function planCheck(part: string, services: LabValues, edit: LabValues) {
   const files = applyMergePatch(base, services)
   const [before, after] = [requireValidLabState(files), requireValidLabState(applyMergePatch(files, edit))]
   const changes = listRenderedFileChanges(before.rendering, after.rendering)
   const plan = planRollout(before.rendering, after.rendering, changes, renderers, { last: [] })
-  const step = plan.kind === 'rollout' ? plan.rollout.waves.flat().find((each) => each.part === part) : undefined
+  const step = plan.kind === 'rollout' ? plan.rollout.waves.flat().findLast((each) => each.part === part) : undefined
   assert.ok(step !== undefined, `${part} does not change`)
   return { check: step?.reloaded?.[0], labs: [before.lab, after.lab] as readonly Lab[] }
 }
@@ -80,7 +81,7 @@ function testDaemon(
   )
 }
 
-const dns = { 'services/dnsmasq.yaml': { network: 'lan', upstream: ['192.0.2.53'], servers: { n1: {} } } }
+const dns = { 'services/dnsmasq.yaml': { network: 'lan', upstream: ['192.0.2.53'], servers: { canary: {}, n1: {} } } }
 testDaemon(['dnsmasq', 'dig', 'ip'], () => planCheck('dnsmasq', dns, { 'nodes/n2.yaml': node(2) }), [
   'exec dnsmasq -d -C /etc/dnsmasq.conf',
   'dig +short +time=1 +tries=1 @192.0.2.11 n1.example.lab',
@@ -96,9 +97,9 @@ const alertmanager = (url: string) => ({ alertmanager: { webhook: { url } } })
 const monitoring = {
   'services/prometheus.yaml': {
     network: 'lan',
-    servers: ['n1'],
+    servers: ['canary', 'n1'],
     exporters: ['n1'],
-    ...alertmanager('http://192.0.2.11:1/old'),
+    ...alertmanager('http://192.0.2.99:1/old'),
   },
 }
 testDaemon(
@@ -114,7 +115,7 @@ testDaemon(
   ['prometheus-alertmanager', 'curl', 'ip'],
   () =>
     planCheck('prometheus.alertmanager', monitoring, {
-      'services/prometheus.yaml': alertmanager('http://192.0.2.11:1/new'),
+      'services/prometheus.yaml': alertmanager('http://192.0.2.99:1/new'),
     }),
   [
     '. /etc/default/prometheus-alertmanager; exec prometheus-alertmanager $ARGS --storage.path=/mnt/data',
@@ -124,10 +125,11 @@ testDaemon(
 )
 
 const proxy = {
+  'nodes/n3.yaml': node(3),
   'services/haproxy.yaml': {
-    hosts: ['n1'],
+    hosts: ['canary', 'n1'],
     frontends: { web: { listen: [{ network: 'lan', port: 80 }], backend: 'app' } },
-    backends: { app: { network: 'lan', port: 8080, servers: { n1: {} } } },
+    backends: { app: { network: 'lan', port: 8080, servers: { n3: {} } } },
   },
 }
 testDaemon(

@@ -60,15 +60,20 @@ export function randomGuestCase(seed: number): PlannerCase {
 export function findBatchErrors(facts: SimulatorFacts, run: SimulatedRun): readonly string[] {
   return run.waves.flatMap((wave, index) =>
     [
-      ...findRelatedGuests(facts, wave),
+      ...['web', 'db', 'tune'].flatMap((part) =>
+        findRelatedGuests(
+          facts,
+          wave.filter(({ job }) => job.part === part),
+        ),
+      ),
       ...findGroupsAtStake(facts, wave),
       ...wave.flatMap((simulated) => checkCanary(facts, simulated)),
     ].map((error) => `wave ${index + 1}: ${error}`),
   )
 }
 
-function findRelatedGuests({ after }: SimulatorFacts, wave: readonly SimulatedStep[]): readonly string[] {
-  const changing = (after.guestOrder ?? []).filter(({ name }) => wave.some(({ job }) => job.hosts.includes(name)))
+function findRelatedGuests({ after }: SimulatorFacts, steps: readonly SimulatedStep[]): readonly string[] {
+  const changing = (after.guestOrder ?? []).filter(({ name }) => steps.some(({ job }) => job.hosts.includes(name)))
   const apart = Object.values(after.antiAffinity ?? {})
   return changing.flatMap((a) =>
     changing

@@ -10,6 +10,7 @@ import { retryOnConcurrentWrite } from '../step/files/concurrent-writes.ts'
 import { createNextStepFileUploader, type NextStepFileUploader } from './stage-ahead.ts'
 import type { IndependentStepSequence } from '../../rollout/ordering/strands.ts'
 import type { CephStepGuard } from '../ceph/step-guard.ts'
+import { areBatchGroupsHealthy } from './batch-health.ts'
 import { createCephStepScheduler } from './ceph-gate.ts'
 import { isQuorumAtRisk } from '../step/deadline.ts'
 import { prepareRolloutStep } from '../step/job.ts'
@@ -82,6 +83,18 @@ export async function executeRollout(
     if (ending !== undefined) failed ??= { step: step.id, ending }
     return result.kind === 'confirmed'
   }
+  const confirmedParts = new Set<string>()
+  const runWithinLimit = (step: MergedRolloutStep, current: RolloutState, slot: WaveSlot): Promise<boolean> =>
+    limit(async (startNext) => {
+      const soaks = () => {
+        // Until the change is confirmed somewhere, it must not reach more hosts.
+        if (step.parts.every((part) => confirmedParts.has(part))) startNext()
+        slot.soaks()
+      }
+      const isConfirmed = await runStep(step, current, { ...slot, soaks })
+      if (isConfirmed) for (const part of step.parts) confirmedParts.add(part)
+      return isConfirmed
+    })
   const runStrand = async (waves: IndependentStepSequence): Promise<void> => {
     let current = state
     for (const [index, wave] of waves.entries()) {
@@ -95,14 +108,11 @@ export async function executeRollout(
             mergeSameHostStepsInWave(waves[index + 1] ?? []),
           )
       }
+      const isBatchSafe = failed !== null || (await areBatchGroupsHealthy(run, before, steps))
+      const oneAtATime = pLimit(1)
       await mapConcurrently(createWaveSlots(steps, prestageNextWave), async ({ step, turn }) => {
-        const isConfirmed = await limit((startNext) => {
-          const soaks = () => {
-            startNext()
-            turn.soaks()
-          }
-          return runStep(step, before, { ...turn, soaks })
-        }).finally(turn.begun)
+        const start = () => runWithinLimit(step, before, turn).finally(turn.begun)
+        const isConfirmed = await (step.batchGroups === undefined || isBatchSafe ? start() : oneAtATime(start))
         if (isConfirmed) current = markRolloutStepConfirmed(current, step)
       })
     }

@@ -5,7 +5,7 @@
 import type { Id } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { groupByKey } from '../group-by-key.ts'
-import { findRenderedHostBundle, type RolloutPlannerModel } from '../planner-model.ts'
+import { findRenderedHostBundle, hasDeployedFiles, type RolloutPlannerModel } from '../planner-model.ts'
 import type { RolloutPlannerOptions } from '../planner-options.ts'
 import { createBatchGroupRules, type BatchGroupRules } from '../safety/batch-groups.ts'
 import { groupsAffectedByStep, stepAffectedHosts, type StepResourceLocks } from '../safety/claims.ts'
@@ -83,7 +83,7 @@ function createBatchableTest(
   const { before, after } = model
   const excluded = new Set([
     ...last,
-    ...[before, after].flatMap(({ rendering }) => Object.values(rendering.hosts).flatMap(({ way }) => way.via)),
+    ...Object.values(after.rendering.hosts).flatMap(({ way }) => way.via),
     ...(after.rendering.guestOrder ?? []).flatMap(({ name, role, serves }) =>
       role === 'router' || serves !== undefined ? [name] : [],
     ),
@@ -91,7 +91,8 @@ function createBatchableTest(
   return (draft) => {
     const host = draft.writes[0]?.host ?? ''
     return (
-      [before, after].every(({ rendering }) => findRenderedHostBundle(rendering, host)?.kind === 'guest') &&
+      findRenderedHostBundle(after.rendering, host)?.kind === 'guest' &&
+      hasDeployedFiles(model, host) &&
       !excluded.has(host) &&
       draft.reach === 'host' &&
       draft.move === null &&

@@ -1,6 +1,6 @@
-/** Guests that stand in for each other (anti-affinity) or need each other (`after`) never change at the same time. */
+/** Guests that stand in for each other (anti-affinity) or need each other (`after`) never get a change together. */
 import { groupByKey } from '../group-by-key.ts'
-import { findRenderedHostBundle, type RolloutPlannerModel } from '../planner-model.ts'
+import { hasDeployedFiles, type RolloutPlannerModel } from '../planner-model.ts'
 import type { StepResourceLocks } from '../safety/claims.ts'
 import { isLowRiskStep } from '../safety/step-risk.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
@@ -8,7 +8,7 @@ import type { DraftRolloutStep } from '../steps/draft.ts'
 /** New guests get no locks, because nothing relies on them yet. Neither does a low-risk step that only writes files. */
 export function relatedGuestOrderingLocks(model: RolloutPlannerModel): (draft: DraftRolloutStep) => StepResourceLocks {
   const { guestOrder = [], antiAffinity = {} } = model.after.rendering
-  const guests = guestOrder.filter(({ name }) => findRenderedHostBundle(model.before.rendering, name) !== undefined)
+  const guests = guestOrder.filter(({ name }) => hasDeployedFiles(model, name))
   const names = new Map(guests.map(({ vmid, name }) => [vmid, name]))
   const needed = new Set(guests.flatMap(({ after = [] }) => after))
   const locks = [
@@ -26,6 +26,6 @@ export function relatedGuestOrderingLocks(model: RolloutPlannerModel): (draft: D
       draft.writes
         .filter(({ acts }) => acts.length > 0 || !isLowRiskStep(draft))
         .flatMap(({ host }) => locksByGuest.get(host) ?? [])
-        .map(({ key, mode }) => [key, mode]),
+        .map(({ key, mode }) => [`${key}, ${draft.part}`, mode]),
     )
 }

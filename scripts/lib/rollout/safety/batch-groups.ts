@@ -4,7 +4,6 @@ import { canonicalJson } from '../../bundle/canonical.ts'
 import type { RolloutPlannerModel } from '../planner-model.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
 import { groupsAffectedByStep } from './claims.ts'
-import { createFailureMarginCalculator, type FailureMarginCalculator } from './failure-margin.ts'
 import { indexIdsLostWithEachHost } from './interruption.ts'
 import { isLowRiskStep } from './step-risk.ts'
 
@@ -18,6 +17,20 @@ export interface BatchGroupRules {
   canShareGroup(group: Id, drafts: readonly DraftRolloutStep[]): boolean
 }
 
+/** What goes down with a host. `atMost` includes whatever loses one of several paths, because a step may cut the other. */
+interface HostFailure {
+  readonly atLeast: ReadonlySet<Id>
+  readonly atMost: ReadonlySet<Id>
+}
+
+interface PlainPool {
+  readonly minimum: number
+  /** Without those on lost hosts. */
+  readonly members: ReadonlySet<Id>
+  /** The members that go down with each host that has or carries several, such as a node. */
+  readonly wideFailures: readonly HostFailure[]
+}
+
 export function createBatchGroupRules(model: RolloutPlannerModel, lost: readonly string[]): BatchGroupRules {
   const losses = indexIdsLostWithEachHost(model.members)
   // A bad low-risk change takes down its own service. Any other may cut off the whole guest.
@@ -26,8 +39,14 @@ export function createBatchGroupRules(model: RolloutPlannerModel, lost: readonly
     ...draft.away,
     ...(isLowRiskStep(draft) ? [] : draft.writes.flatMap(({ host }) => [...(losses.get(host) ?? [])])),
   ]
-  let createCalculator: ((down: ReadonlySet<Id>) => FailureMarginCalculator) | undefined
-  const pools = new Map<Id, ReadonlyMap<Id, number> | null>()
+  let failures: readonly HostFailure[] | undefined
+  const listFailures = () =>
+    (failures ??= [...losses].flatMap(([host, ids]) =>
+      host === '' || lost.includes(host)
+        ? []
+        : [{ atLeast: model.interruption(ids), atMost: model.interruption(ids, 'doubtful') }],
+    ))
+  const pools = new Map<Id, PlainPool | null>()
   return {
     groupsAtRisk(draft) {
       const weakened = model.interruption(worstCase(draft), 'doubtful')
@@ -37,33 +56,48 @@ export function createBatchGroupRules(model: RolloutPlannerModel, lost: readonly
       return [...new Set([...groups, ...groupsAffectedByStep(model, draft, false)])]
     },
     canShareGroup(group, drafts) {
-      if (!pools.has(group)) pools.set(group, findMembersOfPlainPool(model, group))
-      const available = pools.get(group) ?? null
-      if (available === null || drafts.length > maxStepsPerGroup) return false
-      const needs = model.before.groups.get(group)?.minimum ?? 0
-      if (needs === 0) return true
-      const calculate = (createCalculator ??= createFailureMarginCalculator(model, lost))
-      const without = (steps: readonly DraftRolloutStep[]) =>
-        calculate(model.interruption(steps.flatMap(worstCase)))(available, needs)
-      const { during, margin } = without(drafts)
-      // One more member may always fail. The margin also counts the failure of a node, with all its guests.
-      return during > needs && (margin > 0 || drafts.every((draft) => without([draft]).margin < 1))
+      if (!pools.has(group)) pools.set(group, describePlainPool(model, group, listFailures))
+      const pool = pools.get(group) ?? null
+      if (pool === null || drafts.length > maxStepsPerGroup) return false
+      if (pool.minimum === 0) return true
+      const takenBy = (steps: readonly DraftRolloutStep[]) =>
+        [...model.interruption(steps.flatMap(worstCase))].filter((id) => pool.members.has(id))
+      const survives = (taken: readonly Id[], failed: ReadonlySet<Id>) =>
+        pool.members.size - failed.size - taken.filter((id) => !failed.has(id)).length >= pool.minimum
+      const taken = takenBy(drafts)
+      // One more member may always fail.
+      if (pool.members.size - taken.length <= pool.minimum) return false
+      if (pool.wideFailures.every(({ atMost }) => survives(taken, atMost))) return true
+      const hasSpare = (draft: DraftRolloutStep) => {
+        const own = takenBy([draft])
+        return pool.wideFailures.every(({ atLeast }) => survives(own, atLeast))
+      }
+      return !drafts.some(hasSpare)
     },
   }
 }
 
 /**
- * The members that are up, or null unless the group is a pool of independent members that the rollout does not redefine.
- * Members that vote, probe each other or must agree would blame a step for what another one did.
+ * Null unless the group is a pool of independent members that the rollout does not redefine. Members that vote, probe each
+ * other or must agree would blame a step for what another one did.
  */
-function findMembersOfPlainPool({ before, after, lostIds }: RolloutPlannerModel, id: Id): Map<Id, number> | null {
+function describePlainPool(
+  { before, after, lostIds }: RolloutPlannerModel,
+  id: Id,
+  listFailures: () => readonly HostFailure[],
+): PlainPool | null {
   const [old, next] = [before.groups.get(id), after.groups.get(id)]
   if (old === undefined || next === undefined || !isPlainPool(old) || !isPlainPool(next)) return null
   const shape = ({ minimum, members }: Group) => canonicalJson([minimum, members.map((member) => member.id)])
   const ids = old.members.map((member) => member.id)
   const isDeployed = ids.every((member) => before.deployed.has(member) && after.deployed.has(member))
   if (shape(old) !== shape(next) || !isDeployed) return null
-  return new Map(ids.filter((member) => !lostIds.has(member)).map((member) => [member, 1]))
+  const members = new Set(ids.filter((member) => !lostIds.has(member)))
+  const inPool = (down: ReadonlySet<Id>) => new Set([...down].filter((member) => members.has(member)))
+  const wideFailures = (old.minimum === 0 ? [] : listFailures())
+    .map(({ atLeast, atMost }) => ({ atLeast: inPool(atLeast), atMost: inPool(atMost) }))
+    .filter(({ atMost }) => atMost.size > 1)
+  return { minimum: old.minimum, members, wideFailures }
 }
 
 function isPlainPool({ kind, agree, external, members }: Group): boolean {

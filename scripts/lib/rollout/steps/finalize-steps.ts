@@ -53,8 +53,9 @@ export function finalizeDraftRolloutSteps(
     const state = computeGroupStateMidRollout(model, all, done)
     const inWave = new Set(wave)
     const finalized = wave.map((draft): Step => {
-      const sharing = [...(batchByStep.get(draft)?.sharedGroups.values() ?? [])].flat()
-      const peers = sharing.filter((other) => other !== draft && inWave.has(other))
+      const isPeer = (other: DraftRolloutStep) => other !== draft && inWave.has(other)
+      const shared = [...(batchByStep.get(draft)?.sharedGroups ?? [])].filter(([, steps]) => steps.some(isPeer))
+      const peers = shared.flatMap(([, steps]) => steps.filter(isPeer))
       const down =
         peers.length === 0 ? draft.away : model.interruption([draft, ...peers].flatMap(({ away }) => [...away]))
       const results = groupMargins(model, state, margins(down), draft)
@@ -66,6 +67,7 @@ export function finalizeDraftRolloutSteps(
       const completes = (completed.get(draft) ?? []).filter((group) => !below.includes(group))
       const missing = sortUnique(gate.flatMap((group) => state.missing(group, draft)))
       const beside = listMembersChangedBy(model, peers, gate)
+      const batchGroups = sortUnique(shared.flatMap(([group]) => (gate.includes(group) ? [] : [group])))
       const isRunning = gate.length > 0 && !draft.own.some((id) => missing.includes(id))
       const reloaded = isRunning ? reloadChecks.get(draft) : undefined
       const canaryReason = canaryReasons.get(draft)
@@ -83,6 +85,7 @@ export function finalizeDraftRolloutSteps(
         gate,
         missing,
         ...(beside.length === 0 ? {} : { beside }),
+        ...(batchGroups.length === 0 ? {} : { batchGroups }),
         ...(reloaded === undefined ? {} : { reloaded: [reloaded] }),
         whole: sortUnique([...gate, ...completes]),
         completes: sortUnique(completes),

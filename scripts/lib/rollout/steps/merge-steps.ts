@@ -42,6 +42,7 @@ function mergeSteps(steps: readonly Step[]): MergedRolloutStep {
   const restarts = union((step) => step.restarts ?? [])
   const readdresses = steps.flatMap((step) => step.readdresses ?? [])
   const beside = union((step) => step.beside ?? [])
+  const batchGroups = union((step) => step.batchGroups ?? [])
   // A reload check says nothing about another step's files for the same unit.
   const stepsActingOn = (unit: string) =>
     writes.filter(({ acts }) => acts.some((act) => 'unit' in act && act.unit === unit)).length
@@ -68,6 +69,7 @@ function mergeSteps(steps: readonly Step[]): MergedRolloutStep {
     gate: union(({ gate }) => gate),
     missing: union(({ missing }) => missing),
     ...(beside.length === 0 ? {} : { beside }),
+    ...(batchGroups.length === 0 ? {} : { batchGroups }),
     ...(reloaded.length === 0 ? {} : { reloaded }),
     whole: union(({ whole }) => whole),
     completes: union(({ completes }) => completes),

@@ -1,6 +1,5 @@
 /** Finds the steps whose crash watch can end as soon as the daemon proves that it has loaded its new files. */
 import type { Renderer } from '../../../../renderers/renderer.ts'
-import { groupByKey } from '../group-by-key.ts'
 import type { RolloutPlannerModel } from '../planner-model.ts'
 import type { ReloadedUnit } from '../rollout.ts'
 import { computeChangeSignature } from './change-signature.ts'
@@ -11,8 +10,8 @@ import { describePartActivation } from './part-activation.ts'
 const eligibleLayers: readonly number[] = [1, 2]
 
 /**
- * `waves` has all steps. A canary keeps its full watch: of several steps of one part, only those qualify that follow
- * the same change on another member of their group.
+ * `waves` has all steps. A canary keeps its full watch, so only the steps qualify that follow the same change on
+ * another member of their group.
  */
 export function findReloadChecks(
   model: RolloutPlannerModel,
@@ -20,19 +19,18 @@ export function findReloadChecks(
   renderers: readonly Renderer[],
 ): ReadonlyMap<DraftRolloutStep, ReloadedUnit> {
   const byService = new Map(renderers.map((renderer) => [renderer.service, renderer]))
-  const steps = waves.flatMap((drafts, wave) => drafts.map((draft) => ({ draft, wave })))
   const checks = new Map<DraftRolloutStep, ReloadedUnit>()
-  for (const siblings of groupByKey(steps, ({ draft }) => draft.part).values()) {
-    const firstWaves = new Map<string, number>()
-    for (const { draft, wave } of siblings) {
+  const canaryWaves = new Map<string, number>()
+  for (const [wave, drafts] of waves.entries())
+    for (const draft of drafts) {
       const reloaded = findReloadedUnit(model, draft, byService.get(draft.service))
       if (reloaded === null) continue
       const groups = [...model.index.memberships(draft.own)].filter(({ member }) => draft.own.includes(member.id))
       const key = JSON.stringify([groups[0]?.group.id, computeChangeSignature(model, draft)])
-      if (!firstWaves.has(key)) firstWaves.set(key, wave)
-      if (siblings.length === 1 || (firstWaves.get(key) ?? wave) < wave) checks.set(draft, reloaded)
+      const canaryWave = canaryWaves.get(key) ?? wave
+      canaryWaves.set(key, canaryWave)
+      if (canaryWave < wave) checks.set(draft, reloaded)
     }
-  }
   return checks
 }
 
