@@ -136,10 +136,11 @@ test('a guest that had no files gives the same plan with its empty bundle as wit
   const side = (files: string, hosts: readonly string[]) => {
     const parts = hosts.map((host) => ({ host, part: 'sysctl', layer: 5 as const, files }))
     const rendering = sketchRendering(parts, [pool('dns', 1, ['a', 'b'])])
-    return withGuests(rendering, { guestOrder: guestOrder({ f: { after: ['c'] } }) })
+    return withGuests(rendering, { guestOrder: guestOrder({ f: { after: ['e'] } }) })
   }
-  const [deployed, after] = [side('old', six.slice(0, 5)), side('new', six)]
-  const inCommit = { ...deployed, hosts: { ...deployed.hosts, f: { ...after.hosts['f']!, parts: [], services: {} } } }
+  const [deployed, after] = [side('old', six.slice(0, 3)), side('new', six)]
+  const empty = six.slice(3).map((host) => [host, { ...after.hosts[host]!, parts: [], services: {} }])
+  const inCommit = { ...deployed, hosts: { ...deployed.hosts, ...Object.fromEntries(empty) } }
   assert.is(expectRollout(inCommit, after).digest, expectRollout(deployed, after).digest)
 })
 
