@@ -109,6 +109,7 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   advice: 'no',
   flows: 'no',
   rollback: 'no',
+  reloadCheck: 'no',
   effects: 'no',
   secretProblems: 'no',
   secretConflicts: 'no',

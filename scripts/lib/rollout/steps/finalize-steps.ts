@@ -7,6 +7,7 @@ import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
 import type { BatchMembership } from '../ordering/batches.ts'
 import { findCanarySteps, explainCanarySteps } from '../ordering/canary.ts'
 import { stepAffectedHosts, groupsAffectedByStep } from '../safety/claims.ts'
+import { findBatchPeers } from './batch-peers.ts'
 import type { DraftRolloutStep } from './draft.ts'
 import { isGroupOutageAccepted, labelExternalGroup } from '../external-groups.ts'
 import { groupByKey } from '../group-by-key.ts'
@@ -53,12 +54,8 @@ export function finalizeDraftRolloutSteps(
     const state = computeGroupStateMidRollout(model, all, done)
     const inWave = new Set(wave)
     const finalized = wave.map((draft): Step => {
-      const isPeer = (other: DraftRolloutStep) => other !== draft && inWave.has(other)
-      const shared = [...(batchByStep.get(draft)?.sharedGroups ?? [])].filter(([, steps]) => steps.some(isPeer))
-      const peers = shared.flatMap(([, steps]) => steps.filter(isPeer))
-      const down =
-        peers.length === 0 ? draft.away : model.interruption([draft, ...peers].flatMap(({ away }) => [...away]))
-      const results = groupMargins(model, state, margins(down), draft)
+      const peers = findBatchPeers(model, draft, batchByStep.get(draft), inWave)
+      const results = groupMargins(model, state, margins(peers.down), draft)
       const groups = results.map(({ margin }) => margin)
       refusals.push(...outageRefusals(model, draft, results, options))
       // A group that is already below its minimum, with the outage accepted, cannot be required to be healthy.
@@ -66,8 +63,6 @@ export function finalizeDraftRolloutSteps(
       const gate = groups.map((margin) => margin.group).filter((group) => !below.includes(group))
       const completes = (completed.get(draft) ?? []).filter((group) => !below.includes(group))
       const missing = sortUnique(gate.flatMap((group) => state.missing(group, draft)))
-      const beside = listMembersChangedBy(model, peers, gate)
-      const batchGroups = sortUnique(shared.flatMap(([group]) => (gate.includes(group) ? [] : [group])))
       const isRunning = gate.length > 0 && !draft.own.some((id) => missing.includes(id))
       const reloaded = isRunning ? reloadChecks.get(draft) : undefined
       const canaryReason = canaryReasons.get(draft)
@@ -84,8 +79,7 @@ export function finalizeDraftRolloutSteps(
         groups,
         gate,
         missing,
-        ...(beside.length === 0 ? {} : { beside }),
-        ...(batchGroups.length === 0 ? {} : { batchGroups }),
+        ...peers.fields(gate),
         ...(reloaded === undefined ? {} : { reloaded: [reloaded] }),
         whole: sortUnique([...gate, ...completes]),
         completes: sortUnique(completes),
@@ -104,18 +98,6 @@ export function finalizeDraftRolloutSteps(
     return finalized
   })
   return { waves: steps, refusals }
-}
-
-/** The members of the groups that are on the hosts of these steps. */
-function listMembersChangedBy(
-  { before }: RolloutPlannerModel,
-  drafts: readonly DraftRolloutStep[],
-  groups: readonly Id[],
-): readonly Id[] {
-  if (drafts.length === 0) return []
-  const hosts = new Set(drafts.flatMap(({ writes }) => writes.map(({ host }) => host)))
-  const members = groups.flatMap((group) => before.groups.get(group)?.members ?? [])
-  return sortUnique(members.flatMap(({ id, host }) => (hosts.has(host) ? [id] : [])))
 }
 
 /** A host with nothing to write is not stopped. */

@@ -1,0 +1,36 @@
+/** Describes what the other steps of its batch mean for a step. */
+import type { Id } from '../../../../renderers/renderer.ts'
+import type { BatchMembership } from '../ordering/batches.ts'
+import type { RolloutPlannerModel } from '../planner-model.ts'
+import type { Step } from '../rollout.ts'
+import type { DraftRolloutStep } from './draft.ts'
+
+export interface BatchPeers {
+  /** Everything that the step and the peers in its groups interrupt. */
+  readonly down: ReadonlySet<Id>
+  /** The step's fields, given the groups that it is gated on. */
+  fields(gate: readonly Id[]): Pick<Step, 'beside' | 'batchGroups'>
+}
+
+/** Other locks can split a batch, so only the steps in the same `wave` count. */
+export function findBatchPeers(
+  { before, interruption }: RolloutPlannerModel,
+  draft: DraftRolloutStep,
+  batch: BatchMembership | undefined,
+  wave: ReadonlySet<DraftRolloutStep>,
+): BatchPeers {
+  const isPeer = (other: DraftRolloutStep) => other !== draft && wave.has(other)
+  const shared = [...(batch?.sharedGroups ?? [])].filter(([, steps]) => steps.some(isPeer))
+  if (shared.length === 0) return { down: draft.away, fields: () => ({}) }
+  const peers = shared.flatMap(([, steps]) => steps.filter(isPeer))
+  const hosts = new Set(peers.flatMap(({ writes }) => writes.map(({ host }) => host)))
+  return {
+    down: interruption([draft, ...peers].flatMap(({ away }) => [...away])),
+    fields(gate) {
+      const members = gate.flatMap((group) => before.groups.get(group)?.members ?? [])
+      const beside = [...new Set(members.flatMap(({ id, host }) => (hosts.has(host) ? [id] : [])))].toSorted()
+      const batchGroups = shared.flatMap(([group]) => (gate.includes(group) ? [] : [group])).toSorted()
+      return { ...(beside.length === 0 ? {} : { beside }), ...(batchGroups.length === 0 ? {} : { batchGroups }) }
+    },
+  }
+}
