@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { spawnSync } from 'node:child_process'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -113,6 +113,19 @@ test('the top level holds what tools look for there, and five rooms', () => {
     .map(({ path }) => path.split('/')[0] ?? '')
     .filter((name) => !rooms.includes(name) && !known.test(name))
   assert.equal([...new Set(others)], [])
+})
+
+test('the product uses the libraries that are fixed for this project, and uploads with ssh2-sftp-client', () => {
+  const { dependencies } = JSON.parse(readFileSync(join(repositoryRoot, 'package.json'), 'utf8'))
+  const fixed = ['@actions/core', 'ajv', 'diff', 'simple-git', 'ssh2-sftp-client']
+  const rule = 'these libraries are a requirement, and may not be replaced, not even for speed'
+  assert.equal(
+    fixed.filter((name) => !Object.hasOwn(dependencies, name)),
+    [],
+    rule,
+  )
+  const uploads = readFileSync(join(repositoryRoot, 'scripts/lib/deployment/ssh/uploads.ts'), 'utf8')
+  assert.match(uploads, /^import SftpClient from 'ssh2-sftp-client'$/m, rule)
 })
 
 test('no build is committed', () => {
