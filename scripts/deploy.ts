@@ -67,15 +67,20 @@ export interface DeployCommandOptions
   readonly artifacts: readonly string[]
 }
 
-/** Prints the progress, then the outcome. Throws a FailureError if it fails before it contacts a host. */
+/**
+ * Prints the progress, then the outcome. Throws a FailureError if it fails before it contacts a host. `adapt` is for
+ * the benchmark's simulated hosts.
+ */
 export async function runDeployCommand(
   given: DeployCommandOptions,
   output: TerminalOutput,
   transport: HostConnectorAndClock = sshConnectorAndClock,
+  adapt = (rendering: LabRendering) => rendering,
 ): Promise<ExitCode> {
   const terminal = createRedactingTerminal(output)
   const options = { ...given, lab: resolve(given.lab), ...parseTimeLimit(given, transport.clock) }
-  const target = await loadRevisionToDeploy(given, terminal)
+  const loaded = await loadRevisionToDeploy(given, terminal)
+  const target = { ...loaded, rendering: adapt(loaded.rendering) }
   refuseUncreatableGuests(target.rendering, given.createEmpty ?? [])
   const refs = await readDeploymentGitRefs(options.lab, target, options.at)
   terminal.note(
