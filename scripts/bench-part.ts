@@ -6,8 +6,12 @@ import { readFile } from 'node:fs/promises'
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
+import type { PerHost } from '../renderers/renderer.ts'
 import { runDeployCommand } from './deploy.ts'
+import { adaptRenderingToTestDoubles } from './lib/bench/adapt-to-test-doubles.ts'
 import type { BenchmarkSshPortsAndKeys } from './lib/bench/environment.ts'
+import { createLoopbackConnector } from './lib/bench/loopback-connector.ts'
+import type { SshRoute } from './lib/bundle/rendering.ts'
 import { parseKnownHosts } from './lib/deployment/ssh/known-hosts.ts'
 import { wallClock } from './lib/deployment/wall-clock.ts'
 import type { ExitCode } from './lib/failure.ts'
@@ -15,7 +19,8 @@ import type { TerminalOutput } from './cli/terminal.ts'
 import { createSshConnector } from './lib/deployment/ssh/connector.ts'
 
 /**
- * `part` is "deploy", or "preview" for a run without --apply. Reads the hosts' connection details from standard input.
+ * `part` is "deploy", "preview" for a run without --apply, or "simulated" for a deployment to simulated hosts. Reads the
+ * hosts' connection details from standard input.
  */
 export async function runBenchmarkSubprocess(
   { part, lab }: { readonly part: string; readonly lab: string },
@@ -34,18 +39,18 @@ export async function runBenchmarkSubprocess(
     adopt: false,
     keep: false,
   }
-  return await runDeployCommand({ lab, apply: part === 'deploy', json: true, ...defaults }, terminal, {
-    connect: (ways) =>
-      Promise.resolve(
-        createSshConnector({
-          routes: ways,
-          knownHosts: parseKnownHosts(knownHosts),
-          identity: { privateKey },
-          dial: (address) => dialPort(ports[address] ?? 0),
-        }),
-      ),
-    clock: wallClock,
-  })
+  const isSimulated = part === 'simulated'
+  const access = { knownHosts: parseKnownHosts(knownHosts), identity: { privateKey } }
+  const createConnector = (routes: PerHost<SshRoute>) =>
+    isSimulated
+      ? createLoopbackConnector({ ...access, routes, dial: (_, port) => dialPort(port) }, ports)
+      : createSshConnector({ ...access, routes, dial: (address) => dialPort(ports[address] ?? 0) })
+  return await runDeployCommand(
+    { lab, apply: part !== 'preview', json: true, ...defaults },
+    terminal,
+    { connect: (routes) => Promise.resolve(createConnector(routes)), clock: wallClock },
+    isSimulated ? adaptRenderingToTestDoubles : undefined,
+  )
 }
 
 function dialPort(port: number): Promise<Duplex> {

@@ -4,16 +4,17 @@
  */
 import { availableParallelism } from 'node:os'
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
-import { measureAnsibleRolloutSeconds, ansibleVersion } from './lib/bench/ansible.ts'
 import { measureVpnThroughput } from './lib/bench/vpn-throughput.ts'
 import { measureInstallSizeAndStartupTime } from './lib/bench/footprint.ts'
 import { benchmarkDeployments } from './lib/bench/deploy-times.ts'
 import { localSshdBinaryPath } from './lib/bench/openssh-servers.ts'
 import { benchmarkDeployPreviews } from './lib/bench/preview-times.ts'
 import type { BenchReport } from './lib/bench/report.ts'
-import { planBenchmarkRollouts, type RolloutDurationEstimate } from './lib/bench/rollout-estimates.ts'
+import { measurePlanPeakBytes } from './lib/bench/plan-memory.ts'
+import { planBenchmarkRollouts } from './lib/bench/rollout-estimates.ts'
+import { timeBenchmarkRollouts, type RolloutFigures } from './lib/bench/rollout-times.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
-import { formatBenchmarkReport, formatRolloutEstimateTable } from './lib/review/text/bench-text.ts'
+import { formatBenchmarkReport, formatRolloutFigures } from './lib/review/text/bench-text.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 
 export interface BenchCommandOptions {
@@ -25,7 +26,7 @@ export interface BenchCommandOptions {
   readonly json: boolean
 }
 
-/** Prints a table, or one document with --json. Takes a few minutes. */
+/** Prints a table, or one document with --json. Takes several minutes. */
 export async function runBenchCommand(options: BenchCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const hosts = parseIntegerOption('--hosts', options.hosts, 1, 250)
   const runs = parseIntegerOption('--runs', options.runs, 1, 100)
@@ -34,13 +35,16 @@ export async function runBenchCommand(options: BenchCommandOptions, terminal: Te
   const note = (text: string) => terminal.note(`${formatElapsed(performance.now() - startedAt)}  ${text}`)
   // Exit explicitly on a signal, so that the servers started for the benchmark are stopped.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130))
-  const { rollouts, without } = await compareRolloutsWithAnsible(note)
+  note('planning rollouts of the example lab\n')
+  const { rollouts, notMeasured } = await timeBenchmarkRollouts(await planBenchmarkRollouts(), note)
   if (options.rollouts) {
-    terminal.out(options.json ? formatJson(rollouts) : formatRolloutEstimateTable(rollouts, terminal.columns))
+    for (const what of notMeasured) terminal.note(`Not measured: ${what}\n`)
+    terminal.out(options.json ? formatJson(rollouts) : formatRolloutFigures(rollouts, terminal.columns))
     return 0
   }
-  note('measuring size and startup time\n')
+  note('measuring size, startup time and memory\n')
   const size = await measureInstallSizeAndStartupTime(runs)
+  const planPeakBytes = await measurePlanPeakBytes(runs)
   note('measuring the preview: check, render both revisions, compare, diff, plan\n')
   const preview = await benchmarkDeployPreviews(runs)
   const hostsReached = localSshdBinaryPath === null ? null : await benchmarkDeployments(hosts, runs, delay, note)
@@ -51,6 +55,7 @@ export async function runBenchCommand(options: BenchCommandOptions, terminal: Te
     runs,
     machine: { node: process.version, cores: availableParallelism() },
     footprint: size,
+    planPeakBytes,
     preview,
     rollouts,
     hostsReached,
@@ -60,37 +65,14 @@ export async function runBenchCommand(options: BenchCommandOptions, terminal: Te
       ...(localSshdBinaryPath === null
         ? ['deployments to hosts, because sshd is not installed (apt-get install openssh-server)']
         : []),
-      ...(without === null ? [] : [`the comparison with Ansible: ${without}`]),
+      ...notMeasured,
     ],
   }
   terminal.out(options.json ? formatJson(report) : formatBenchmarkReport(report, terminal.columns))
   return 0
 }
 
-/** `without` is the reason why Ansible was not measured, or null if it was. */
-async function compareRolloutsWithAnsible(
-  note: (text: string) => void,
-): Promise<{ readonly rollouts: readonly RolloutDurationEstimate[]; readonly without: string | null }> {
-  note('planning rollouts of the example lab\n')
-  const planned = await planBenchmarkRollouts()
-  const quorateOnly = planned.map(({ name, hosts, steps, waves, seconds }) => ({ name, hosts, steps, waves, seconds }))
-  const version = await ansibleVersion()
-  if (version === null)
-    return { rollouts: quorateOnly, without: 'Ansible is not installed (apt-get install ansible-core)' }
-  if (localSshdBinaryPath === null) return { rollouts: quorateOnly, without: 'sshd is not installed' }
-  const rollouts: RolloutDurationEstimate[] = []
-  for (const { workloads, ...figures } of planned) {
-    note(`deploying the same files and units with Ansible ${version}: ${figures.name}\n`)
-    try {
-      rollouts.push({ ...figures, ansibleSeconds: await measureAnsibleRolloutSeconds(workloads) })
-    } catch (error) {
-      return { rollouts: quorateOnly, without: error instanceof Error ? error.message : String(error) }
-    }
-  }
-  return { rollouts, without: null }
-}
-
-function formatJson(value: BenchReport | readonly RolloutDurationEstimate[]): string {
+function formatJson(value: BenchReport | readonly RolloutFigures[]): string {
   return `${JSON.stringify(sortKeysDeep(value), null, 2)}\n`
 }
 

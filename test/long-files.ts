@@ -1,6 +1,7 @@
 /** Too slow for every change. Run them after a change to what they cover, and before a release. */
 export const longFiles: readonly string[] = [
   'bench/bench',
+  'bench/rollout-times',
   'deployment/advice-accounts',
   'deployment/advice-commands',
   'deployment/advice-migration',

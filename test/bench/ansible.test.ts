@@ -1,67 +1,49 @@
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { measureAnsibleRolloutSeconds, ansibleVersion } from '../../scripts/lib/bench/ansible.ts'
-import {
-  pickRepresentativeBenchmarkHosts,
-  type HostFileWritesAndUnitActions,
-} from '../../scripts/lib/bench/workloads.ts'
-import { planBenchmarkRollouts } from '../../scripts/lib/bench/rollout-estimates.ts'
+import { ansibleVersion, mergeUnitActions, timeAnsibleRollout } from '../../scripts/lib/bench/ansible.ts'
 import { openSshSkipReason } from '../deployment/openssh-skip.ts'
+import { useAndClose } from '../tools/closing.ts'
 import { testUnlessSkipped } from '../tools/unless.ts'
+import { startNodeAndGuest } from './node-and-guest.ts'
 
-const file = (path: string) => ({ path, mode: '0644', text: 'a = 1\n' })
-const host = (name: string, files: number): HostFileWritesAndUnitActions => ({
-  host: name,
-  files: Array.from({ length: files }, (_, index) => file(`/etc/agent/${index}.conf`)),
-  units: [{ unit: 'agent.service', action: 'restart' }],
-})
-
-test('a host gets each file of its steps once, and each unit is told once', async () => {
-  const all = await planBenchmarkRollouts()
-  const smaller = all.find(({ name }) => name === 'a lower MTU in a VPN')
-  assert.equal(
-    smaller?.workloads.map(({ host: name, files, units }) => [name, files.map(({ path }) => path), units]),
-    ['pve1', 'pve2', 'pve3'].map((name) => [
-      name,
-      ['/etc/tinc/cluster/tinc-up'],
-      [{ unit: 'tinc@cluster.service', action: 'restart' }],
-    ]),
-  )
-})
-
-test('hosts with about as much to do count by one of them, and the others by how much they have to do', () => {
-  const samples = pickRepresentativeBenchmarkHosts([
-    host('a', 1),
-    host('b', 19),
-    host('c', 1),
-    host('d', 21),
-    host('e', 1),
+test('Ansible needs one call for all actions on a unit', () => {
+  const commands = ['daemon-reload', 'enable a', 'restart a', 'reload b'].map((words) => [
+    'systemctl',
+    ...words.split(' '),
   ])
-  assert.equal(
-    samples.map(({ workload, weight }) => [workload.host, weight]),
-    [
-      ['c', 3],
-      ['d', 42 / 22],
-    ],
-  )
+  assert.equal(mergeUnitActions([...commands, ['sysctl', '-p', 'b']]), [
+    ['sh', '-c', 'systemctl daemon-reload && systemctl enable a && systemctl restart a'],
+    ['systemctl', 'reload', 'b'],
+    ['sysctl', '-p', 'b'],
+  ])
 })
 
 const skipReason = openSshSkipReason ?? ((await ansibleVersion()) === null ? 'Ansible is not installed' : null)
-const ansibleTest = testUnlessSkipped(skipReason, test)
 
-ansibleTest('Ansible copies the files to real SSH servers, and restarts their units on simulated systemd', async () => {
-  const calls = new Map<string, readonly string[]>()
-  const seconds = await measureAnsibleRolloutSeconds([host('a', 1), host('b', 5)], (name, lines) =>
-    calls.set(name, lines),
-  )
-  assert.ok(seconds > 0)
-  assert.equal(
-    [...calls],
-    [
-      ['a', ['restart agent.service']],
-      ['b', ['restart agent.service']],
-    ],
-  )
+testUnlessSkipped(skipReason, test)('Ansible reaches a guest through its node, and runs the test doubles', async () => {
+  await useAndClose(startNodeAndGuest(), async ({ folder, programs, servers, nodeRoundTrips }) => {
+    mkdirSync(programs)
+    const record = '#!/bin/sh\necho "$* $(cat "$QUORATE_ROOT/etc/agent/a.conf")" >>"$QUORATE_ROOT/calls"\n'
+    writeFileSync(join(programs, 'agentctl'), record, { mode: 0o755 })
+    const files = [{ path: '/etc/agent/a.conf', mode: '0640', text: null }]
+    const rollout = {
+      workloads: [{ host: 'guest', creation: [], files, commands: [['agentctl', 'load']] }],
+      texts: new Map([['guest/etc/agent/a.conf', 'a = {{ 1 }}\n']]),
+      jumpHosts: new Map([
+        ['node', null],
+        ['guest', 'node'],
+      ]),
+      servers,
+      hostsFolder: folder,
+    }
+    await timeAnsibleRollout(rollout, 'serial', join(folder, 'ansible'))
+    assert.is(readFileSync(join(folder, 'guest/calls'), 'utf8'), 'load a = {{ 1 }}\n')
+    assert.is(statSync(join(folder, 'guest/etc/agent/a.conf')).mode & 0o777, 0o640)
+    assert.ok(nodeRoundTrips() > 0)
+    assert.not.ok(existsSync(join(folder, 'node/etc')))
+  })
 })
 
 test.run()

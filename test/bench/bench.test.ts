@@ -1,6 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { benchmarkDeployments } from '../../scripts/lib/bench/deploy-times.ts'
+import { measurePlanPeakBytes } from '../../scripts/lib/bench/plan-memory.ts'
 import type { BenchReport } from '../../scripts/lib/bench/report.ts'
 import { timeTasksRoundRobin, summarizeTimings } from '../../scripts/lib/bench/timing.ts'
 import { formatBenchmarkReport } from '../../scripts/lib/review/text/bench-text.ts'
@@ -25,7 +26,20 @@ const report: BenchReport = {
     ansible: null,
   },
   preview: { example: stages, cells: stages, oneVpn: stages },
-  rollouts: [{ name: 'one more guest', hosts: 17, steps: 31, waves: 8, seconds: 84, ansibleSeconds: 30 }],
+  rollouts: [
+    { name: 'the first deployment', hosts: 16, steps: 148, waves: 20, seconds: 136 },
+    {
+      name: 'one more guest',
+      hosts: 17,
+      steps: 31,
+      waves: 8,
+      seconds: 84,
+      measuredSeconds: 70.26,
+      ansibleSeconds: 30,
+      ansibleForksSeconds: 20,
+    },
+  ],
+  planPeakBytes: 100 * 1024 * 1024,
   footprint: {
     size: { own: 1024 * 1024, dependencies: 2 * 1024 * 1024, packages: 45 },
     starts: { node: summarizeTimings([50]), help: summarizeTimings([100]), check: summarizeTimings([200]) },
@@ -51,7 +65,9 @@ test('a report reads as ratios, with the soak and what was not measured apart', 
   assert.match(text, /no changes vs\. ssh true +200 ms \(100–300\) +100 ms \(100–100\) +2\.00 ×/)
   assert.match(text, /quorate --help vs\. node -e 0 +100 ms \(100–100\) +50 ms \(50–50\) +2\.00 ×/)
   assert.match(text, /300 hosts in one VPN +1 +2 +3 +4 +5 +15/)
-  assert.match(text, /one more guest +17 +31 +8 +84 s +30 s/)
+  assert.match(text, /one more guest +17 +31 +8 +84 s +70\.3 s +30\.0 s +20\.0 s/)
+  assert.match(text, /the first deployment +16 +148 +20 +136 s +– +– +–/)
+  assert.match(text, 'Peak memory of quorate plan on the example lab: 100.0 MiB')
   assert.match(text, 'so 40 per step')
   assert.match(text, 'Not counted: the 15 s that each step waits')
   assert.match(text, 'Installed size: 3.0 MiB (1.0 MiB for quorate')
@@ -71,6 +87,12 @@ test('a number of hosts that is none is wrong usage', async () => {
   const { printed, terminal } = recordingTerminal()
   assert.is(await runCli(['bench', '--hosts', 'three'], terminal, plainCliHooks), 2)
   assert.match(printed.note, '--hosts "three" is not an integer')
+})
+
+test('the peak memory of plan is that of its own process, however large this one is', async () => {
+  const ballast = Buffer.alloc(600 * 1024 * 1024, 1)
+  const bytes = await measurePlanPeakBytes(1)
+  assert.ok(bytes > 30 * 1024 * 1024 && bytes < ballast.length, `${bytes} bytes`)
 })
 
 const name = 'real servers are deployed to, by the tool in a process of its own, beside ssh and sftp'

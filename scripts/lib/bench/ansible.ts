@@ -1,14 +1,14 @@
 /**
- * Benchmarks Ansible on the same files and units, used as its documentation recommends: a playbook with a copy task and
- * a handler, over SSH with pipelining.
+ * Times Ansible on the files and commands of a rollout. It is tuned for speed: it gathers no facts, uses pipelining,
+ * and reuses its connections, also those to the jump hosts.
  */
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { pickRepresentativeBenchmarkHosts, type HostFileWritesAndUnitActions } from './workloads.ts'
-import { benchmarkSshClientArgs, type BenchmarkHostSshEndpoint, type BenchmarkSshKeyFiles } from './ssh-baseline.ts'
-import { fakeSystemctlPath } from './openssh-servers.ts'
+import type { HostFileTexts } from './changed-files.ts'
+import type { SandboxedSshServers } from './openssh-servers.ts'
 import { runExternalProgramForBenchmark } from './run-program.ts'
-import { startBenchEnvironment } from './environment.ts'
+import { measureSeconds } from './timing.ts'
+import type { HostWorkload } from './workloads.ts'
 
 /** Returns a version such as "2.14.18", or null if Ansible is not installed. */
 export async function ansibleVersion(): Promise<string | null> {
@@ -21,125 +21,136 @@ export async function ansibleVersion(): Promise<string | null> {
 /** Ansible refuses to start without a UTF-8 locale. */
 const utf8Locale = { LC_ALL: 'C.UTF-8' }
 
-/**
- * Returns the seconds that Ansible needs to apply all workloads one host at a time (`serial: 1`), as a cluster
- * requires. Hosts with similar workloads are represented by one real OpenSSH server on loopback. `onUnitCalls` receives
- * the systemctl calls of each host.
- */
-export async function measureAnsibleRolloutSeconds(
-  workloads: readonly HostFileWritesAndUnitActions[],
-  onUnitCalls: (host: string, calls: readonly string[]) => void = () => {},
-): Promise<number> {
-  const samples = pickRepresentativeBenchmarkHosts(workloads)
-  const stage = await startBenchEnvironment(samples.length, 0)
-  try {
-    const endpoints = stage.endpoints('straight')
-    const jobs = samples.map(({ workload }, index) => ({
-      workload,
-      endpoint: endpoints[index] as BenchmarkHostSshEndpoint,
-    }))
-    const { start, hosts } = await runPlaybook(jobs, stage.keys, join(stage.folder, 'ansible'))
-    for (const { workload, endpoint } of jobs) onUnitCalls(workload.host, stage.systemctlCalls(endpoint.host))
-    return start + hosts.reduce((sum, seconds, index) => sum + seconds * (samples[index]?.weight ?? 1), 0)
-  } finally {
-    await stage.close()
-  }
+/** "serial" is one host at a time (`serial: 1`), and "forks" is Ansible's default of five. */
+export type AnsibleConcurrency = 'serial' | 'forks'
+
+export interface AnsibleRollout {
+  readonly workloads: readonly HostWorkload[]
+  /** The new content of the workloads' files. */
+  readonly texts: HostFileTexts
+  /** The jump host of each host, or null if it is reached directly. */
+  readonly jumpHosts: ReadonlyMap<string, string | null>
+  readonly servers: SandboxedSshServers
+  /** Has one root directory per host. */
+  readonly hostsFolder: string
 }
 
-interface AnsibleJob {
-  readonly workload: HostFileWritesAndUnitActions
-  readonly endpoint: BenchmarkHostSshEndpoint
-}
-
-/**
- * Runs the playbook once, writing only inside `folder`. Returns the startup time before the first host and the time per
- * host, in seconds.
- */
-async function runPlaybook(
-  jobs: readonly AnsibleJob[],
-  keys: BenchmarkSshKeyFiles,
+/** Runs the playbook once. Ansible's own files are in `folder`, which is removed afterwards. */
+export async function timeAnsibleRollout(
+  rollout: AnsibleRollout,
+  concurrency: AnsibleConcurrency,
   folder: string,
-): Promise<{ readonly start: number; readonly hosts: readonly number[] }> {
-  for (const { workload, endpoint } of jobs) {
-    mkdirSync(join(folder, endpoint.host), { recursive: true })
-    for (const { path, mode, text } of workload.files) {
-      const file = join(folder, endpoint.host, path)
-      mkdirSync(dirname(file), { recursive: true })
-      writeFileSync(file, text, { mode: Number.parseInt(mode, 8) })
-    }
+): Promise<number> {
+  const write = (name: string, text: string) => {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
+    writeFileSync(join(folder, name), text)
+    return join(folder, name)
   }
-  const hosts = Object.fromEntries(jobs.map((job) => [job.endpoint.host, hostVariables(job, keys)]))
-  writeFileSync(join(folder, 'inventory.json'), JSON.stringify({ all: { hosts } }))
-  writeFileSync(join(folder, 'playbook.json'), JSON.stringify([play]))
-  const master = ['-o', `ControlPath=${join(folder, '%p')}`]
+  for (const [name, text] of rollout.texts) write(join('files', name), text)
+  const hosts = rollout.workloads.map((workload) => [workload.host, hostVariables(workload, rollout, folder)] as const)
+  const inventory = write('inventory.json', JSON.stringify({ all: { hosts: Object.fromEntries(hosts) } }))
+  const playbook = write('playbook.json', JSON.stringify(listPlays(rollout.workloads, concurrency)))
+  const knownHosts = write('known_hosts', formatKnownHosts(rollout))
+  const sshConfig = write('ssh_config', formatSshConfig(rollout, knownHosts, folder))
   const env = {
     ...utf8Locale,
+    // Replaces the user's own settings.
+    ANSIBLE_CONFIG: write('ansible.cfg', ''),
+    ANSIBLE_FORKS: '5',
     ANSIBLE_HOME: folder,
     ANSIBLE_LOCAL_TEMP: join(folder, 'local'),
     ANSIBLE_NOCOLOR: 'true',
     ANSIBLE_PIPELINING: 'true',
-    // All benchmark hosts share one home directory, so Ansible's default location cannot be used.
     ANSIBLE_REMOTE_TEMP: join(folder, 'remote'),
-    ANSIBLE_SSH_ARGS: ['-o', 'ControlMaster=auto', '-o', 'ControlPersist=60s', ...master].join(' '),
-    ANSIBLE_STDOUT_CALLBACK: 'default',
+    ANSIBLE_SSH_ARGS: `-F ${sshConfig}`,
+    ANSIBLE_STDOUT_CALLBACK: 'minimal',
   }
-  const timestamps = [performance.now()]
-  // With `serial: 1`, Ansible prints a PLAY line for every host.
-  const onOutput = (text: string) => timestamps.push(...[...text.matchAll(/^PLAY \[/gm)].map(() => performance.now()))
   try {
-    await runExternalProgramForBenchmark(
-      'ansible-playbook',
-      ['-i', join(folder, 'inventory.json'), join(folder, 'playbook.json')],
-      {
-        env,
-        onOutput,
-      },
+    return await measureSeconds(() =>
+      runExternalProgramForBenchmark('ansible-playbook', ['-i', inventory, playbook], { env }),
     )
   } finally {
-    // Close the master connections that ControlPersist would keep open for a minute.
-    const closeConnection = (port: number) =>
-      runExternalProgramForBenchmark('ssh', [...master, '-p', `${port}`, '-O', 'exit', '127.0.0.1'])
-    await Promise.allSettled(jobs.map(({ endpoint }) => closeConnection(endpoint.port)))
+    // Close the master connections that ControlPersist would keep open.
+    const close = (host: string) => runExternalProgramForBenchmark('ssh', ['-F', sshConfig, '-O', 'exit', host])
+    await Promise.allSettled([...rollout.jumpHosts.keys()].map(close))
+    rmSync(folder, { recursive: true, force: true })
   }
-  timestamps.push(performance.now())
-  const [start = 0, ...hostSeconds] = timestamps
-    .slice(1)
-    .map((timestamp, index) => (timestamp - (timestamps[index] ?? timestamp)) / 1000)
-  if (hostSeconds.length !== jobs.length)
-    throw new Error(`Ansible reported ${hostSeconds.length} hosts instead of ${jobs.length}`)
-  return { start, hosts: hostSeconds }
 }
 
-function hostVariables({ workload, endpoint }: AnsibleJob, keys: BenchmarkSshKeyFiles) {
+function hostVariables({ host, creation, files, commands }: HostWorkload, rollout: AnsibleRollout, folder: string) {
+  const root = join(rollout.hostsFolder, host)
+  const keys = join(root, 'root/.ssh/authorized_keys')
   return {
-    ansible_host: '127.0.0.1',
-    ansible_port: endpoint.port,
     ansible_python_interpreter: '/usr/bin/python3',
-    ansible_ssh_common_args: benchmarkSshClientArgs(endpoint, keys).join(' '),
-    root: endpoint.root,
-    // systemctl is called by its full path, because this machine may have real units with the same names.
-    commands: workload.units.map(({ action, unit }) => [fakeSystemctlPath(endpoint.root), action, unit]),
+    creation: creation.map((command) => command.map((word) => (word === '{keys}' ? keys : word))),
+    // With a folder as `dest`, the copy module creates it if necessary.
+    files: files.map(({ path, mode }) => ({
+      src: join(folder, 'files', host, path),
+      dest: `${join(root, dirname(path))}/`,
+      mode,
+    })),
+    commands: mergeUnitActions(commands),
   }
 }
 
-const play = {
-  hosts: 'all',
-  gather_facts: false,
-  serial: 1,
-  tasks: [
-    {
-      name: 'files',
-      'ansible.builtin.copy': { src: '{{ inventory_hostname }}/', dest: '{{ root }}/', mode: 'preserve' },
-      // Every file is new, but Ansible 2.14 reports no change for a tree that has only one file.
-      changed_when: true,
-      notify: 'units',
-    },
-  ],
-  handlers: [
-    {
-      name: 'units',
-      'ansible.builtin.command': { argv: '{{ item }}' },
-      loop: '{{ commands }}',
-    },
-  ],
+/**
+ * Joins a reload of systemd and the actions on one unit into one command, because Ansible's systemd module needs only one
+ * call for them.
+ */
+export function mergeUnitActions(commands: HostWorkload['commands']): HostWorkload['commands'] {
+  const calls: (readonly string[])[][] = []
+  for (const command of commands) {
+    const call = calls.at(-1)
+    const [program, , unit = command[2]] = call?.at(-1) ?? []
+    if (program === 'systemctl' && command[0] === 'systemctl' && unit === command[2]) call?.push(command)
+    else calls.push([command])
+  }
+  return calls.flatMap((call) =>
+    call.length === 1 ? call : [['sh', '-c', call.map((command) => command.join(' ')).join(' && ')]],
+  )
+}
+
+/** Commands find the test doubles through the PATH that the servers set, as quorate's do. */
+function listPlays(workloads: readonly HostWorkload[], concurrency: AnsibleConcurrency) {
+  const play = (hosts: readonly HostWorkload[], tasks: readonly object[]) => ({
+    hosts: hosts.map(({ host }) => host),
+    gather_facts: false,
+    ...(concurrency === 'serial' ? { serial: 1 } : {}),
+    tasks,
+  })
+  const run = (list: string) => ({ 'ansible.builtin.command': { argv: '{{ item }}' }, loop: `{{ ${list} }}` })
+  const copy = { src: '{{ item.src }}', dest: '{{ item.dest }}', mode: '{{ item.mode }}' }
+  const nodes = workloads.filter(({ creation }) => creation.length > 0)
+  return [
+    ...(nodes.length === 0 ? [] : [play(nodes, [run('creation')])]),
+    play(workloads, [{ 'ansible.builtin.copy': copy, loop: '{{ files }}' }, run('commands')]),
+  ]
+}
+
+function formatKnownHosts({ jumpHosts, servers }: AnsibleRollout): string {
+  return [...jumpHosts.keys()].map((host) => `${host} ${readFileSync(`${servers.hostKey(host)}.pub`, 'utf8')}`).join('')
+}
+
+function formatSshConfig({ jumpHosts, servers }: AnsibleRollout, knownHosts: string, folder: string): string {
+  const hosts = [...jumpHosts].flatMap(([host, jumpHost]) => [
+    `Host ${host}`,
+    `Port ${servers.port(host)}`,
+    `HostKeyAlias ${host}`,
+    `ProxyJump ${jumpHost ?? 'none'}`,
+  ])
+  return [
+    ...hosts,
+    'Host *',
+    'HostName 127.0.0.1',
+    `IdentityFile ${servers.identity}`,
+    'IdentitiesOnly yes',
+    `UserKnownHostsFile ${knownHosts}`,
+    'GlobalKnownHostsFile /dev/null',
+    'StrictHostKeyChecking yes',
+    'BatchMode yes',
+    'ControlMaster auto',
+    'ControlPersist 60s',
+    `ControlPath ${join(folder, '%p')}`,
+    '',
+  ].join('\n')
 }

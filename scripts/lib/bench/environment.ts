@@ -2,14 +2,14 @@
  * The benchmark environment: real OpenSSH servers on loopback, latency proxies in front of them, and a lab in its own
  * Git repository.
  */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import type { BenchmarkHostSshEndpoint, BenchmarkSshKeyFiles } from './ssh-baseline.ts'
 import { generateSingleServiceBenchmarkLab } from './synthetic-labs.ts'
 import { startBenchmarkSshServers } from './openssh-servers.ts'
 import { startLatencyProxy } from './latency-proxy.ts'
-import { runExternalProgramForBenchmark } from './run-program.ts'
+import { createBenchmarkLabRepository } from './lab-repository.ts'
 import { createBenchmarkCliLauncher } from './installed-launcher.ts'
 
 export interface BenchEnvironment {
@@ -25,8 +25,6 @@ export interface BenchEnvironment {
   sshAccess(route: BenchmarkLatencyMode): BenchmarkSshPortsAndKeys
   /** Writes the given version of the benchmark lab and commits it. */
   commitEdition(edition: 0 | 1): Promise<void>
-  /** The systemctl calls on a host, in order. */
-  systemctlCalls(host: string): readonly string[]
   /** Total round trips through the proxies so far, for all hosts. */
   roundTrips(): number
   close(): Promise<void>
@@ -59,13 +57,7 @@ export async function startBenchEnvironment(hosts: number, delayMs: number): Pro
   process.once('exit', cleanUp)
   const knownHosts = join(folder, 'known_hosts')
   writeFileSync(knownHosts, knownHostsByName(servers.knownHosts, addresses))
-  const lab = join(folder, 'repository', 'lab')
-  mkdirSync(lab, { recursive: true })
-  const git = (...args: readonly string[]) =>
-    runExternalProgramForBenchmark('git', ['-c', 'user.name=bench', '-c', 'user.email=bench@localhost', ...args], {
-      cwd: dirname(lab),
-    })
-  await git('init', '-q', '-b', 'main')
+  const { lab, commit } = await createBenchmarkLabRepository(join(folder, 'repository'))
   return {
     lab,
     folder,
@@ -84,15 +76,7 @@ export async function startBenchEnvironment(hosts: number, delayMs: number): Pro
       knownHosts: servers.knownHosts,
       identity: servers.identity,
     }),
-    async commitEdition(edition) {
-      for (const { path, text } of generateSingleServiceBenchmarkLab(addresses, userInfo().username, edition)) {
-        mkdirSync(dirname(join(lab, path)), { recursive: true })
-        writeFileSync(join(lab, path), text)
-      }
-      await git('add', '-A')
-      await git('commit', '-q', '--allow-empty', '-m', `edition ${edition}`)
-    },
-    systemctlCalls: (host) => servers.systemctlCalls(host),
+    commitEdition: (edition) => commit(generateSingleServiceBenchmarkLab(addresses, userInfo().username, edition)),
     roundTrips: () => proxies.reduce((total, proxy) => total + proxy.roundTrips(), 0),
     async close() {
       await Promise.all(proxies.map((proxy) => proxy.close()))

@@ -26,55 +26,108 @@ export interface BenchmarkSshServers {
   close(): Promise<void>
 }
 
-/** `hosts` maps each host name to its address in the lab. `folders` are created on every host. */
+/** A host whose root directory is a folder, and whose system programs are test doubles. */
+export interface SandboxedHost {
+  readonly name: string
+  readonly root: string
+  /** The folder of the test doubles, which comes first in PATH. */
+  readonly programs: string
+  /** Further environment variables for its commands. */
+  readonly env?: Readonly<Record<string, string>>
+}
+
+export interface SandboxedSshServers {
+  /** The host's port on 127.0.0.1. */
+  port(host: string): number
+  /** Path of the host's private key. The public key has ".pub" appended. */
+  hostKey(host: string): string
+  /** Path of the client's private key. */
+  readonly identity: string
+  close(): Promise<void>
+}
+
+/** Starts one server per host, which only the current user can log in to. Keys and settings are written to `folder`. */
+export async function startSandboxedSshServers(
+  folder: string,
+  hosts: readonly SandboxedHost[],
+): Promise<SandboxedSshServers> {
+  // sshd refuses logins without /run/sshd, which Debian's unit normally creates. The benchmark never removes this
+  // folder, because another sshd may have started to use it.
+  if (userInfo().uid === 0) mkdirSync('/run/sshd', { mode: 0o755, recursive: true })
+  const identity = join(folder, 'client')
+  const hostKey = (host: string) => join(folder, `${host}.key`)
+  generateKey(identity)
+  const servers: { readonly child: ChildProcess; readonly gone: Promise<void> }[] = []
+  const ports = new Map<string, number>()
+  const kill = () => {
+    for (const { child } of servers) child.kill()
+  }
+  // Stop the servers even if this process exits early.
+  process.once('exit', kill)
+  const close = async () => {
+    process.off('exit', kill)
+    kill()
+    await Promise.all(servers.map(({ gone }) => gone))
+  }
+  try {
+    for (const host of hosts) {
+      generateKey(hostKey(host.name))
+      const port = await findFreePort()
+      const config = join(folder, `${host.name}.conf`)
+      writeFileSync(config, sshdConfig(host, port, hostKey(host.name), identity))
+      const child = spawn(localSshdBinaryPath ?? '', ['-D', '-e', '-f', config], {
+        stdio: ['ignore', 'ignore', 'pipe'],
+      })
+      let errors = ''
+      child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()))
+      servers.push({ child, gone: new Promise((resolve) => child.once('close', () => resolve())) })
+      await waitForSshdPort(port, () => errors)
+      assertSshServerUsesSandboxRoot(port, identity, host.root)
+      ports.set(host.name, port)
+    }
+  } catch (error) {
+    await close()
+    throw error
+  }
+  return { port: (host) => ports.get(host) ?? 1, hostKey, identity, close }
+}
+
+/**
+ * Starts hosts that have only fake systemd tools. `hosts` maps each host name to its address in the lab. `folders` are
+ * created on every host.
+ */
 export async function startBenchmarkSshServers(
   hosts: Readonly<Record<string, string>>,
   folders: readonly string[],
 ): Promise<BenchmarkSshServers> {
   const base = mkdtempSync(join(tmpdir(), 'quorate-openssh-'))
-  // sshd refuses logins without /run/sshd, which Debian's unit normally creates. The benchmark never removes this
-  // folder, because another sshd may have started to use it.
-  if (userInfo().uid === 0) mkdirSync('/run/sshd', { mode: 0o755, recursive: true })
-  generateKey(join(base, 'client'))
-  const servers: { readonly child: ChildProcess; readonly gone: Promise<void> }[] = []
-  const ports = new Map<string, number>()
-  let knownHosts = ''
-  // Stop the servers even if this process exits early.
-  const cleanUp = () => {
-    for (const { child } of servers) child.kill()
-    rmSync(base, { recursive: true, force: true })
-  }
+  // Retry, because a process started by a session may briefly outlive its server.
+  const cleanUp = () => rmSync(base, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 })
   process.once('exit', cleanUp)
-  for (const [host, address] of Object.entries(hosts)) {
-    const root = join(base, host)
+  for (const host of Object.keys(hosts)) {
     for (const folder of ['run/systemd/system', 'etc/systemd/system', ...folders])
-      mkdirSync(join(root, folder), { recursive: true })
+      mkdirSync(join(base, host, folder), { recursive: true })
     writeFakePrograms(base, host)
-    generateKey(join(base, `${host}.key`))
-    const port = await findFreePort()
-    writeFileSync(join(base, `${host}.conf`), sshdConfig(base, host, port))
-    const child = spawn(localSshdBinaryPath ?? '', ['-D', '-e', '-f', join(base, `${host}.conf`)], {
-      stdio: ['ignore', 'ignore', 'pipe'],
-    })
-    let errors = ''
-    child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()))
-    servers.push({ child, gone: new Promise((resolve) => child.once('close', () => resolve())) })
-    await waitForSshdPort(port, () => errors)
-    assertSshServerUsesSandboxRoot(port, join(base, 'client'), root)
-    ports.set(address, port)
-    knownHosts += `${address} ${readFileSync(join(base, `${host}.key.pub`), 'utf8')}`
   }
+  const servers = await startSandboxedSshServers(
+    base,
+    Object.keys(hosts).map((name) => ({ name, root: join(base, name), programs: join(base, `${name}.bin`) })),
+  )
+  const names = new Map(Object.entries(hosts).map(([host, address]) => [address, host]))
+  const port = (address: string) => servers.port(names.get(address) ?? '')
   return {
-    port: (address) => ports.get(address) ?? 1,
-    identity: join(base, 'client'),
+    port,
+    identity: servers.identity,
     dial: (address) =>
       new Promise((resolve, reject) => {
-        const socket = connect({ host: '127.0.0.1', port: ports.get(address) ?? 1, noDelay: true })
+        const socket = connect({ host: '127.0.0.1', port: port(address), noDelay: true })
         socket.once('connect', () => resolve(socket))
         socket.once('error', reject)
       }),
-    knownHosts,
-    privateKey: readFileSync(join(base, 'client'), 'utf8'),
+    knownHosts: Object.entries(hosts)
+      .map(([host, address]) => `${address} ${readFileSync(`${servers.hostKey(host)}.pub`, 'utf8')}`)
+      .join(''),
+    privateKey: readFileSync(servers.identity, 'utf8'),
     root: (host) => join(base, host),
     systemctlCalls: (host) =>
       existsSync(join(base, `${host}.told`))
@@ -83,21 +136,23 @@ export async function startBenchmarkSshServers(
             .slice(0, -1)
         : [],
     async close() {
+      await servers.close()
       process.off('exit', cleanUp)
-      for (const { child } of servers) child.kill()
-      await Promise.all(servers.map(({ gone }) => gone))
-      // Retry, because a process started by a session may briefly outlive its server.
-      rmSync(base, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 })
+      cleanUp()
     },
   }
 }
 
-function sshdConfig(base: string, host: string, port: number): string {
+function sshdConfig({ root, programs, env }: SandboxedHost, port: number, hostKey: string, identity: string): string {
+  // bash reads ~/.bashrc for every command from sshd, except in a nested shell. SHLVL=1 keeps that file out of the
+  // measurement.
+  const variables = { ...env, SHLVL: '1', QUORATE_ROOT: root, PATH: `${programs}:/usr/bin:/bin` }
+  const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`)
   return [
     `Port ${port}`,
     'ListenAddress 127.0.0.1',
-    `HostKey ${join(base, `${host}.key`)}`,
-    `AuthorizedKeysFile ${join(base, 'client.pub')}`,
+    `HostKey ${hostKey}`,
+    `AuthorizedKeysFile ${identity}.pub`,
     'PasswordAuthentication no',
     'KbdInteractiveAuthentication no',
     'PermitRootLogin prohibit-password',
@@ -106,9 +161,10 @@ function sshdConfig(base: string, host: string, port: number): string {
     'PidFile none',
     'LogLevel ERROR',
     'Subsystem sftp internal-sftp',
-    // bash reads ~/.bashrc for every command from sshd, except in a nested shell. SHLVL=1 keeps that file out of the
-    // measurement.
-    `SetEnv SHLVL=1 QUORATE_ROOT=${join(base, host)} PATH=${join(base, `${host}.bin`)}:/usr/bin:/bin`,
+    // A jump host must never connect to an address of the lab, which may exist in this machine's network.
+    'AllowTcpForwarding local',
+    'PermitOpen 127.0.0.1:*',
+    `SetEnv ${assignments.join(' ')}`,
     '',
   ].join('\n')
 }
@@ -133,11 +189,6 @@ export function assertSshServerUsesSandboxRoot(port: number, identity: string, r
     throw new Error(
       `Commands run through the sshd on port ${port} use ${actualRoot === '' ? "this machine's own /" : actualRoot} as their root instead of ${root}`,
     )
-}
-
-/** The path of a host's fake systemctl. `root` is the host's root directory. */
-export function fakeSystemctlPath(root: string): string {
-  return `${root}.bin/systemctl`
 }
 
 /** Fakes as much of systemd as a deployment needs. Every unit is healthy, and timers are accepted but never fire. */

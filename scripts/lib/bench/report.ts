@@ -1,7 +1,7 @@
 /** The results of a benchmark, as plain data that --json prints. */
 import type { InstallSizeAndStartupTime } from './footprint.ts'
 import type { DeployPreviewStageDurations } from './preview-stages.ts'
-import type { RolloutDurationEstimate } from './rollout-estimates.ts'
+import type { RolloutFigures } from './rollout-times.ts'
 import type { TimingStats } from './timing.ts'
 
 export interface BenchReport {
@@ -39,11 +39,13 @@ export interface BenchReport {
   } | null
   /** Median milliseconds per stage, for the example lab and for synthetic labs of 300 hosts. */
   readonly preview: Readonly<Record<'example' | 'cells' | 'oneVpn', DeployPreviewStageDurations>>
-  /** Planned rollouts for typical changes to the example lab. */
-  readonly rollouts?: readonly RolloutDurationEstimate[]
+  /** Typical changes to the example lab. */
+  readonly rollouts?: readonly RolloutFigures[]
   /** Throughput of one TCP stream in Mbit/s, by VPN program. */
   readonly userSpaceCarriers?: Readonly<Record<string, number>>
   readonly footprint: InstallSizeAndStartupTime
+  /** The peak resident memory of `plan` for one more guest in the example lab. Absent in reports from older releases. */
+  readonly planPeakBytes?: number
   /** The measurements that were skipped, with reasons. */
   readonly notMeasured: readonly string[]
 }

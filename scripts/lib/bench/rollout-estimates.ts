@@ -1,4 +1,4 @@
-/** Estimates the steps and duration of typical changes to the example lab, using only the planner and no hosts. */
+/** Plans typical changes to the example lab, and predicts their duration. No host is needed. */
 import { join } from 'node:path'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { listRenderedFileChanges } from '../bundle/compare.ts'
@@ -11,7 +11,8 @@ import { estimateRolloutSeconds } from '../rollout/duration.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { planRollout } from '../rollout/plan.ts'
 import { quoratePackageRoot } from '../roots.ts'
-import { listRolloutWorkPerHost, type HostFileWritesAndUnitActions } from './workloads.ts'
+import { adaptRenderingToTestDoubles } from './adapt-to-test-doubles.ts'
+import { listRolloutWorkPerHost, type HostWorkload } from './workloads.ts'
 
 export interface RolloutDurationEstimate {
   readonly name: string
@@ -21,70 +22,65 @@ export interface RolloutDurationEstimate {
   readonly waves: number
   /** Estimated duration if nothing fails. */
   readonly seconds: number
-  /** Ansible's time for the same files and units, one host at a time. Absent if not measured. */
-  readonly ansibleSeconds?: number
 }
 
-export interface RolloutEstimateWithHostWorkloads extends RolloutDurationEstimate {
+export interface PlannedBenchmarkRollout {
+  readonly estimate: RolloutDurationEstimate
+  /** Whether the benchmark also deploys the change, to time it. */
+  readonly isTimed: boolean
+  /** The lab's files after the change. */
+  readonly sources: readonly LabSourceFile[]
+  /** The rendering of `sources`, for simulated hosts. */
+  readonly after: LabRendering
   /** One entry for each host that is written to. */
-  readonly workloads: readonly HostFileWritesAndUnitActions[]
+  readonly workloads: readonly HostWorkload[]
 }
 
-type Edit = (sources: readonly LabSourceFile[]) => readonly LabSourceFile[]
-
-const edits: Readonly<Record<string, Edit>> = {
-  'a lower MTU in a VPN': editFile('networks.yaml', (text) => text.replace('mtu: 1400', 'mtu: 1380')),
-  'a sysctl setting on all hosts': editFile(
-    'services/sysctl.yaml',
-    (text) => `${text}values: { all: { net.ipv4.tcp_mtu_probing: 1 } }\n`,
-  ),
-  'one more guest': (sources) => [
-    ...sources,
-    ...sources
-      .filter(({ path }) => path === 'guests/vdi2.yaml')
-      .map(({ text }) => ({
-        path: 'guests/vdi3.yaml',
-        text: text.replace('vmid: 122', 'vmid: 123').replace('10.0.1.22', '10.0.1.23'),
-      })),
-  ],
+export function readExampleLab(): readonly LabSourceFile[] {
+  return readLabSourceFiles(join(quoratePackageRoot, 'lab'))
 }
 
-export async function planBenchmarkRollouts(): Promise<readonly RolloutEstimateWithHostWorkloads[]> {
+export function addGuestToExampleLab(sources: readonly LabSourceFile[]): readonly LabSourceFile[] {
+  const copies = sources
+    .filter(({ path }) => path === 'guests/vdi2.yaml')
+    .map(({ text }) => ({
+      path: 'guests/vdi3.yaml',
+      text: text.replace('vmid: 122', 'vmid: 123').replace('10.0.1.22', '10.0.1.23'),
+    }))
+  return [...sources, ...copies]
+}
+
+export async function planBenchmarkRollouts(): Promise<readonly PlannedBenchmarkRollout[]> {
   const renderers = await loadServiceRenderers(quoratePackageRoot)
-  const sources = readLabSourceFiles(join(quoratePackageRoot, 'lab'))
-  const current = renderSources(sources, renderers)
+  const example = readExampleLab()
+  const current = renderLabSources(example, renderers)
+  const plan = (name: string, sources: readonly LabSourceFile[], isTimed: boolean, before = current) => {
+    const after = renderLabSources(sources, renderers)
+    const result = planRollout(before, after, listRenderedFileChanges(before, after), renderers, {
+      last: listJumpHosts(after),
+    })
+    if (result.kind === 'refused') throw new Error(`no rollout can be planned for ${name}: ${result.refusals[0]?.why}`)
+    const { rollout } = result
+    const adapted = adaptRenderingToTestDoubles(after)
+    const workloads = listRolloutWorkPerHost(rollout, adapted)
+    const counts = { hosts: workloads.length, steps: rollout.waves.flat().length, waves: rollout.waves.length }
+    const estimate = { name, ...counts, seconds: estimateRolloutSeconds(rollout) }
+    return { estimate, isTimed, sources, after: adapted, workloads }
+  }
+  const edit = (path: string, change: (text: string) => string) =>
+    example.map((source) => (source.path === path ? { ...source, text: change(source.text) } : source))
+  const lowerMtu = edit('networks.yaml', (text) => text.replace('mtu: 1400', 'mtu: 1380'))
+  const sysctl = edit('services/sysctl.yaml', (text) => `${text}values: { all: { net.ipv4.tcp_mtu_probing: 1 } }\n`)
   return [
-    estimateRollout('the first deployment', emptyLabDesiredState(current.lab), current, renderers),
-    ...Object.entries(edits).map(([name, edit]) =>
-      estimateRollout(name, current, renderSources(edit(sources), renderers), renderers),
-    ),
+    plan('the first deployment', example, false, emptyLabDesiredState(current.lab)),
+    plan('a lower MTU in a VPN', lowerMtu, false),
+    plan('a sysctl setting on all hosts', sysctl, true),
+    plan('one more guest', addGuestToExampleLab(example), true),
   ]
 }
 
-function editFile(path: string, change: (text: string) => string): Edit {
-  return (sources) =>
-    sources.map((source) => (source.path === path ? { ...source, text: change(source.text) } : source))
-}
-
-function renderSources(sources: readonly LabSourceFile[], renderers: readonly Renderer[]): LabRendering {
+export function renderLabSources(sources: readonly LabSourceFile[], renderers: readonly Renderer[]): LabRendering {
   const { lab, problems, secrets } = parseAndValidateLab(sources, 'lab', renderers)
   if (lab === null) throw new Error(`the lab has errors: ${problems[0]?.file}: ${problems[0]?.message}`)
   return renderLab(lab, renderers, secrets.fingerprints).rendering
-}
-
-function estimateRollout(
-  name: string,
-  before: LabRendering,
-  after: LabRendering,
-  renderers: readonly Renderer[],
-): RolloutEstimateWithHostWorkloads {
-  const result = planRollout(before, after, listRenderedFileChanges(before, after), renderers, {
-    last: listJumpHosts(after),
-  })
-  if (result.kind === 'refused') throw new Error(`no rollout can be planned for ${name}: ${result.refusals[0]?.why}`)
-  const { waves } = result.rollout
-  const steps = waves.flat()
-  const workloads = listRolloutWorkPerHost(result.rollout, after)
-  const seconds = estimateRolloutSeconds({ waves })
-  return { name, hosts: workloads.length, steps: steps.length, waves: waves.length, seconds, workloads }
 }

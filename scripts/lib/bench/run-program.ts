@@ -6,8 +6,6 @@ interface RunOptions {
   readonly stdin?: string
   /** Added to the environment of this process. */
   readonly env?: Readonly<Record<string, string>>
-  /** Receives standard output as it arrives. */
-  readonly onOutput?: (text: string) => void
 }
 
 /**
@@ -17,7 +15,7 @@ interface RunOptions {
 export async function runExternalProgramForBenchmark(
   program: string,
   args: readonly string[],
-  { cwd, stdin = '', env = {}, onOutput = () => {} }: RunOptions = {},
+  { cwd, stdin = '', env = {} }: RunOptions = {},
 ): Promise<string> {
   const child = spawn(program, args, {
     stdio: ['pipe', 'pipe', 'pipe'],
@@ -25,10 +23,7 @@ export async function runExternalProgramForBenchmark(
     ...(cwd === undefined ? {} : { cwd }),
   })
   const output = { out: '', err: '' }
-  child.stdout.on('data', (chunk: Buffer) => {
-    output.out += chunk.toString()
-    onOutput(chunk.toString())
-  })
+  child.stdout.on('data', (chunk: Buffer) => (output.out += chunk.toString()))
   child.stderr.on('data', (chunk: Buffer) => (output.err += chunk.toString()))
   child.stdin.on('error', () => {})
   child.stdin.end(stdin)

@@ -35,3 +35,10 @@ export function summarizeTimings(times: readonly number[]): TimingStats {
   const median = sorted.length % 2 === 1 ? upper : (upper + (sorted[half - 1] ?? upper)) / 2
   return { median, fastest: sorted[0] ?? 0, slowest: sorted.at(-1) ?? 0 }
 }
+
+/** Returns the wall-clock time of one run. */
+export async function measureSeconds(task: () => Promise<unknown>): Promise<number> {
+  const start = performance.now()
+  await task()
+  return (performance.now() - start) / 1000
+}

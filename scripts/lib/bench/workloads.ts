@@ -1,68 +1,55 @@
-/** The net work of a rollout on each host: the files it writes and the unit actions it runs. Pure. */
+/** The net work of a rollout on each host, without checks: the guests it creates, its files and its commands. Pure. */
+import type { FileContent, GuestCreationPlan } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 
-export interface HostFileWritesAndUnitActions {
+export interface HostWorkload {
   readonly host: string
-  readonly files: readonly { readonly path: string; readonly mode: string; readonly text: string }[]
-  /** Each unit is listed once, even if several steps act on it. */
-  readonly units: readonly { readonly unit: string; readonly action: string }[]
+  /** The commands that create and start the new guests of this node. "{keys}" is a file of authorized SSH keys. */
+  readonly creation: readonly (readonly string[])[]
+  readonly files: readonly WorkloadFile[]
+  /** They run after the files are written. Each is listed once, even if several steps run it. */
+  readonly commands: readonly (readonly string[])[]
 }
 
-/**
- * Returns the workload of every host that the rollout writes to. Secrets are replaced with dummy text of a typical
- * length.
- */
+export interface WorkloadFile {
+  readonly path: string
+  readonly mode: string
+  /** Null for a file in which quorate manages only some entries. */
+  readonly text: FileContent | null
+}
+
+/** Returns the workload of every host that the rollout writes to. */
 export function listRolloutWorkPerHost(
-  { waves }: Pick<Rollout, 'waves'>,
-  { hosts, contents }: LabRendering,
-): readonly HostFileWritesAndUnitActions[] {
+  { waves, makes = [] }: Pick<Rollout, 'waves' | 'makes'>,
+  { hosts, contents, guests = {} }: LabRendering,
+): readonly HostWorkload[] {
   const writes = waves.flat().flatMap((step) => step.writes)
+  const newGuests = makes.flatMap(({ host }) => guests[host] ?? [])
   return [...new Set(writes.map(({ host }) => host))].map((host) => {
     const hostWrites = writes.filter((write) => write.host === host)
-    const manifests = new Map(hosts[host]?.parts.flatMap(({ files }) => files.map((file) => [file.path, file])))
     const changed = new Set(hostWrites.flatMap(({ changes }) => changes.map(({ path }) => path)))
-    const unitActions = hostWrites.flatMap(({ acts }) =>
-      acts.flatMap((act) => ('unit' in act ? [[act.unit, act.do] as const] : [])),
-    )
+    const files = (hosts[host]?.parts ?? []).flatMap((part) => part.files).filter(({ path }) => changed.has(path))
+    const commands = [
+      // This is not an action, because the host script runs it for any such file.
+      ...(files.some(({ path }) => path.startsWith('/etc/systemd/')) ? [['systemctl', 'daemon-reload']] : []),
+      ...hostWrites.flatMap(({ acts }) =>
+        acts.map((act) => ('run' in act ? act.run : ['systemctl', act.do, act.unit])),
+      ),
+    ]
     return {
       host,
-      files: [...changed].flatMap((path) => {
-        const file = manifests.get(path)
-        if (file === undefined) return []
-        const pieces = contents[file.content] ?? []
-        return [{ path, mode: file.mode, text: pieces.map((piece) => pieceText(piece)).join('') }]
-      }),
-      units: [...new Map(unitActions)].map(([unit, action]) => ({ unit, action })),
+      creation: newGuests.filter(({ node }) => node === host).flatMap(listCreationCommands),
+      files: files.map(({ path, mode, own, content }) => ({
+        path,
+        mode,
+        text: own === undefined ? (contents[content] ?? []) : null,
+      })),
+      commands: [...new Map(commands.map((command) => [JSON.stringify(command), command])).values()],
     }
   })
 }
 
-function pieceText(piece: LabRendering['contents'][string][number]): string {
-  return typeof piece === 'string' ? piece : 'made-up-'.repeat(4)
-}
-
-/** One host that represents all hosts with a similar workload. */
-export interface RepresentativeBenchmarkHost {
-  readonly workload: HostFileWritesAndUnitActions
-  /** The total workload of the represented hosts, as a multiple of this host's. */
-  readonly weight: number
-}
-
-/** Groups hosts by workload size and picks the median of each group, so that not every host has to be measured. */
-export function pickRepresentativeBenchmarkHosts(
-  workloads: readonly HostFileWritesAndUnitActions[],
-): readonly RepresentativeBenchmarkHost[] {
-  const bySize = groupByKey(workloads, (workload) => Math.round(Math.log2(workloadSize(workload))))
-  return [...bySize.values()].flatMap((group) => {
-    const workload = group.toSorted((a, b) => workloadSize(a) - workloadSize(b))[Math.floor(group.length / 2)]
-    if (workload === undefined) return []
-    return [{ workload, weight: group.reduce((sum, other) => sum + workloadSize(other), 0) / workloadSize(workload) }]
-  })
-}
-
-/** Files and units count equally, because Ansible takes about the same time for each. */
-function workloadSize({ files, units }: HostFileWritesAndUnitActions): number {
-  return Math.max(1, files.length + units.length)
+function listCreationCommands({ commands, tool, vmid }: GuestCreationPlan): readonly (readonly string[])[] {
+  return [...commands, [tool, 'start', String(vmid)]]
 }

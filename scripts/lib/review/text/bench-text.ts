@@ -1,6 +1,6 @@
 /** Formats a benchmark report for a terminal. */
 import type { BenchReport, BenchmarkBaselineComparison } from '../../bench/report.ts'
-import type { RolloutDurationEstimate } from '../../bench/rollout-estimates.ts'
+import type { RolloutFigures } from '../../bench/rollout-times.ts'
 import type { TimingStats } from '../../bench/timing.ts'
 import { formatTextTable } from './text-table.ts'
 
@@ -39,11 +39,14 @@ export function formatBenchmarkReport(report: BenchReport, columns: number): str
       cells(previewRows),
       columns,
     ),
-    rollouts.length === 0 ? '' : formatRolloutEstimateTable(rollouts, columns),
+    rollouts.length === 0 ? '' : formatRolloutFigures(rollouts, columns),
     hostsReached === null ? '' : formatRoundTrips(hostsReached.roundTrips, hostsReached.changed.soakSeconds),
     size === null
       ? 'Installed size: not reported by npm\n'
       : `Installed size: ${formatMebibytes(size.own + size.dependencies)} MiB (${formatMebibytes(size.own)} MiB for quorate, the rest for ${size.packages} packages)\n`,
+    ...(report.planPeakBytes === undefined
+      ? []
+      : [`Peak memory of quorate plan on the example lab: ${formatMebibytes(report.planPeakBytes)} MiB\n`]),
     ...(speeds.length === 0
       ? []
       : [`Throughput of user-space carriers (not representative of kernel implementations): ${speeds.join(', ')}\n`]),
@@ -51,13 +54,16 @@ export function formatBenchmarkReport(report: BenchReport, columns: number): str
   ].join('\n')
 }
 
-export function formatRolloutEstimateTable(rollouts: readonly RolloutDurationEstimate[], columns: number): string {
-  const heads = ['Rollouts of the example lab', 'hosts', 'steps', 'waves', 'predicted', 'Ansible, serial: 1']
-  const rows = rollouts.map(({ name, hosts, steps, waves, seconds, ansibleSeconds }) => [
-    name,
-    ...[hosts, steps, waves].map(formatInteger),
-    `${formatInteger(seconds)} s`,
-    ansibleSeconds === undefined ? '–' : `${formatInteger(ansibleSeconds)} s`,
+export function formatRolloutFigures(rollouts: readonly RolloutFigures[], columns: number): string {
+  const counts = ['hosts', 'steps', 'waves']
+  const heads = ['Rollouts of the example lab', ...counts, 'predicted', 'measured', 'Ansible, serial: 1', '5 forks']
+  const rows = rollouts.map((rollout) => [
+    rollout.name,
+    ...[rollout.hosts, rollout.steps, rollout.waves].map(formatInteger),
+    `${formatInteger(rollout.seconds)} s`,
+    ...[rollout.measuredSeconds, rollout.ansibleSeconds, rollout.ansibleForksSeconds].map((seconds) =>
+      seconds === undefined ? '–' : `${seconds.toFixed(1)} s`,
+    ),
   ])
   return formatTextTable(
     heads,

@@ -1,0 +1,32 @@
+/** Connects to a lab whose SSH servers all listen on loopback. Guests are still reached through their jump hosts. */
+import { userInfo } from 'node:os'
+import { listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-endpoint.ts'
+import { createSshConnector } from '../deployment/ssh/connector.ts'
+import type { SshConnectOptions, SshHostConnector } from '../deployment/ssh/remote.ts'
+import type { OrderedSshRoute } from '../deployment/ssh/routes.ts'
+
+/**
+ * `ports` has the port on 127.0.0.1 for each address in the lab, and `options.knownHosts` has the keys by those ports.
+ * Logs in as the current user, because a server that an ordinary user has started accepts no other.
+ */
+export function createLoopbackConnector(
+  options: SshConnectOptions,
+  ports: Readonly<Record<string, number>>,
+): SshHostConnector {
+  const user = userInfo().username
+  const redirect = (route: OrderedSshRoute): OrderedSshRoute => ({
+    ...route,
+    entries: listEndpoints(route).map(({ address }) => ({ address: '127.0.0.1', port: ports[address] ?? 0, user })),
+  })
+  const routes = Object.entries(options.routes).map(([host, route]) => [host, redirect(route)] as const)
+  const connect = createSshConnector({ ...options, routes: Object.fromEntries(routes) })
+  return async (host, route) => {
+    const connection = await connect(host, redirect(route))
+    const entry = listEndpoints(route).find(({ address }) => ports[address] === connection.entry.port)
+    return { ...connection, entry: entry ?? connection.entry }
+  }
+}
+
+function listEndpoints(route: OrderedSshRoute): readonly SshEndpoint[] {
+  return route.entries ?? listSshRouteEndpoints(route)
+}

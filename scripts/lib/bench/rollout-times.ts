@@ -1,0 +1,134 @@
+/** Times changes to the example lab by wall clock: with quorate and with Ansible, on the same OpenSSH servers. */
+import { mkdtempSync, realpathSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { ansibleVersion, timeAnsibleRollout, type AnsibleConcurrency } from './ansible.ts'
+import {
+  assertWorkloadFilesChanged,
+  readWorkloadFiles,
+  renderWorkloadFiles,
+  type HostFileTexts,
+} from './changed-files.ts'
+import { startExampleLabHosts, type ExampleLabHosts } from './example-hosts.ts'
+import { removeSimulatedHosts } from './host-folders.ts'
+import { localSshdBinaryPath } from './openssh-servers.ts'
+import type { PlannedBenchmarkRollout, RolloutDurationEstimate } from './rollout-estimates.ts'
+import { measureSeconds } from './timing.ts'
+
+/** Each time is that of one complete run, and is absent if it was not measured. */
+export interface RolloutFigures extends RolloutDurationEstimate {
+  /** quorate's time, including all checks and watch periods. */
+  readonly measuredSeconds?: number
+  /** Ansible's time for the same files and commands, one host at a time. */
+  readonly ansibleSeconds?: number
+  /** The same with Ansible's default of five forks. */
+  readonly ansibleForksSeconds?: number
+}
+
+export interface TimedBenchmarkRollouts {
+  readonly rollouts: readonly RolloutFigures[]
+  /** The measurements that were skipped or have failed, with reasons. */
+  readonly notMeasured: readonly string[]
+}
+
+/** `note` receives progress messages. */
+export async function timeBenchmarkRollouts(
+  planned: readonly PlannedBenchmarkRollout[],
+  note: (text: string) => void,
+): Promise<TimedBenchmarkRollouts> {
+  const timed = planned.filter(({ isTimed }) => isTimed)
+  const figures = new Map<string, RolloutFigures>(planned.map(({ estimate }) => [estimate.name, estimate]))
+  const notMeasured: string[] = []
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'quorate-rollouts-')))
+  const cleanUp = () => removeSimulatedHosts(folder)
+  process.once('exit', cleanUp)
+  let hosts: ExampleLabHosts | undefined
+  try {
+    if (localSshdBinaryPath === null) throw new Error('sshd is not installed (apt-get install openssh-server)')
+    const ansible = await ansibleVersion()
+    if (ansible === null)
+      notMeasured.push('the comparison with Ansible: Ansible is not installed (apt-get install ansible-core)')
+    note('deploying the example lab to simulated hosts, which is not timed\n')
+    hosts = await startExampleLabHosts(folder, timed)
+    for (const change of timed) {
+      const result = await timeChange({ hosts, ansible, folder, note }, change)
+      figures.set(change.estimate.name, result.figures)
+      notMeasured.push(...result.notMeasured)
+    }
+  } catch (error) {
+    notMeasured.push(`the rollouts of the example lab: ${describeError(error)}`)
+  } finally {
+    await hosts?.servers.close()
+    process.off('exit', cleanUp)
+    cleanUp()
+  }
+  return { rollouts: [...figures.values()], notMeasured }
+}
+
+interface RolloutTimingContext {
+  readonly hosts: ExampleLabHosts
+  /** Ansible's version, or null if it is not installed. */
+  readonly ansible: string | null
+  readonly folder: string
+  readonly note: (text: string) => void
+}
+
+/** quorate runs first, because Ansible copies the files that quorate has written, with their secrets. */
+async function timeChange({ hosts, ansible, folder, note }: RolloutTimingContext, change: PlannedBenchmarkRollout) {
+  const { estimate, workloads, after } = change
+  const jumpHosts = new Map(Object.values(after.hosts).map(({ host, way }) => [host, way.via[0] ?? null]))
+  let figures: RolloutFigures = estimate
+  let tool = ''
+  const announce = (name: string) => {
+    tool = name
+    note(`timing ${estimate.name} with ${tool}\n`)
+  }
+  try {
+    announce('quorate')
+    const { seconds, texts } = await runAndVerify(
+      hosts,
+      change,
+      renderWorkloadFiles(workloads, hosts.secrets),
+      measureSeconds,
+    )
+    figures = { ...figures, measuredSeconds: seconds }
+    const rollout = { workloads, texts, jumpHosts, servers: hosts.servers, hostsFolder: hosts.hostsFolder }
+    for (const { key, concurrency, title } of ansible === null ? [] : ansibleRuns) {
+      announce(`Ansible ${ansible}, ${title}`)
+      const run = () => timeAnsibleRollout(rollout, concurrency, join(folder, 'ansible'))
+      figures = { ...figures, [key]: (await runAndVerify(hosts, change, texts, run)).seconds }
+    }
+    return { figures, notMeasured: [] }
+  } catch (error) {
+    return { figures, notMeasured: [`${estimate.name} with ${tool}: ${describeError(error)}`] }
+  }
+}
+
+const ansibleRuns: readonly {
+  readonly key: keyof RolloutFigures
+  readonly concurrency: AnsibleConcurrency
+  readonly title: string
+}[] = [
+  { key: 'ansibleSeconds', concurrency: 'serial', title: 'one host at a time' },
+  { key: 'ansibleForksSeconds', concurrency: 'forks', title: 'five forks' },
+]
+
+/** `run` returns its duration in seconds. Throws unless the hosts have the new files afterwards. */
+function runAndVerify(
+  hosts: ExampleLabHosts,
+  change: PlannedBenchmarkRollout,
+  expected: HostFileTexts,
+  run: (deploy: () => Promise<unknown>) => Promise<number>,
+): Promise<{ readonly seconds: number; readonly texts: HostFileTexts }> {
+  return hosts.withChange(change, async (deploy) => {
+    const before = readWorkloadFiles(hosts.hostsFolder, change.workloads)
+    const seconds = await run(deploy)
+    const after = readWorkloadFiles(hosts.hostsFolder, change.workloads)
+    assertWorkloadFilesChanged(change.workloads, { before, after, expected })
+    return { seconds, texts: after }
+  })
+}
+
+function describeError(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}
