@@ -1,4 +1,4 @@
-# Commands outside of steps, such as updates, migrations and backups. A command that changes something is a task. Only one runs at a time, as a background
+# Commands outside of steps, such as updates, migrations and backups. A long command that changes something is a task. Only one runs at a time, as a background
 # job. /var/lib/quorate/task has "log", and "ended" with the task's name and exit code.
 
 task=$S/task
@@ -12,7 +12,7 @@ is_upkeep_open() {
   [ -f "$S/upkeep/note" ] && grep -q '"turn"' "$S/upkeep/note"
 }
 
-# $1 timeout in seconds. Input: run ARGUMENT …, a read-only command.
+# $1 timeout in seconds. Input: run ARGUMENT …, a query or a short change.
 verb_ask() {
   ensure_temp_dir
   IFS=$TAB read -r _ line

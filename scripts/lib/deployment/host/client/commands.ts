@@ -17,6 +17,7 @@ export type HostBackgroundTaskStatus =
   | { readonly kind: 'ended'; readonly result: CommandResult }
 
 const querySeconds = 300
+const changeSeconds = 90
 const checkerSeconds = 20
 
 interface RetryOption {
@@ -68,12 +69,30 @@ export async function runConfigCheckersOnStagedFiles(
 }
 
 /** Runs one read-only command, by default for up to five minutes. */
-export async function runReadOnlyHostCommand(
+export function runReadOnlyHostCommand(
   session: Session,
   host: string,
   command: Argv,
   baseSeconds = querySeconds,
   { retry = true }: RetryOption = {},
+): Promise<CommandResult> {
+  return runHostCommand(session, host, command, baseSeconds, retry)
+}
+
+/**
+ * Runs one short command that changes the host, for up to 90 s, because the host may be busy or still booting. It is
+ * never repeated after a timeout. A command that must outlive the connection needs `HostCommandRunner.run`.
+ */
+export function runChangingHostCommand(session: Session, host: string, command: Argv): Promise<CommandResult> {
+  return runHostCommand(session, host, command, changeSeconds, false)
+}
+
+async function runHostCommand(
+  session: Session,
+  host: string,
+  command: Argv,
+  baseSeconds: number,
+  retry: boolean,
 ): Promise<CommandResult> {
   const seconds = baseSeconds * timeoutFactor(session, host)
   const options = {
