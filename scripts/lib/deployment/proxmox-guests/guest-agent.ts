@@ -5,8 +5,8 @@
 import type { Clock } from '../clock.ts'
 import type { Session } from '../host/session.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { runProbeCommands } from '../host/client/commands.ts'
-import { pollUntil } from '../host/poll-until.ts'
+import { runChangingHostCommand } from '../host/client/commands.ts'
+import { doublingPauses, pollUntil } from '../host/poll-until.ts'
 
 const installScript = (factor: number): string =>
   [
@@ -44,10 +44,10 @@ export async function installGuestAgent(
   const command = ['sh', '-c', statusScript, 'sh', installScript(factor)]
   const state = await pollUntil(clock, {
     awaited: `${vm} to install its guest agent`,
-    poll: async () => (await runProbeCommands(session, vm, [command], { retry: false }))[0]?.stdout.trim(),
+    poll: async () => (await runChangingHostCommand(session, vm, command)).stdout.trim(),
     isDone: (found) => found !== 'running',
     deadline: clock.now() + installTimeoutMs * factor,
-    pauseMs: 3000,
+    pauseMs: doublingPauses(500, 3000),
     beforePause: keepLease,
   })
   return state === 'ready'

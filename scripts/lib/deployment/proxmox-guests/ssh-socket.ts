@@ -5,7 +5,7 @@
  */
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import type { Session } from '../host/session.ts'
-import { runReadOnlyHostCommand } from '../host/client/commands.ts'
+import { runChangingHostCommand } from '../host/client/commands.ts'
 
 /** Sessions survive the restart. A drop-in is left alone, because it may set the port that quorate connects to. */
 const disableSshSocketScript = [
@@ -19,8 +19,6 @@ const disableSshSocketScript = [
 
 /** Throws a FailureError if the container does not respond or systemctl fails. */
 export async function disableSshSocket(session: Session, container: string): Promise<void> {
-  // systemd reloads twice, in a container that is still booting.
-  const command = ['sh', '-ec', disableSshSocketScript] as const
-  const result = await runReadOnlyHostCommand(session, container, command, 90, { retry: false })
+  const result = await runChangingHostCommand(session, container, ['sh', '-ec', disableSshSocketScript])
   requireCommandSuccess(container, `switching ${container} from ssh.socket to ssh.service`, result)
 }

@@ -7,7 +7,7 @@ import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
-import { runProbeCommands } from '../host/client/commands.ts'
+import { runChangingHostCommand } from '../host/client/commands.ts'
 
 const keepKeysScript = [
   'folder=${QUORATE_ROOT-}/etc/cloud/cloud.cfg.d',
@@ -23,8 +23,8 @@ const keepKeysScript = [
  * written.
  */
 export async function disableHostKeyRegeneration(session: Session, vm: string): Promise<void> {
-  for (const result of await runProbeCommands(session, vm, [['sh', '-ec', keepKeysScript]], { retry: false }))
-    requireCommandSuccess(vm, `writing /etc/cloud/cloud.cfg.d/99-quorate-host-keys.cfg on ${vm}`, result)
+  const result = await runChangingHostCommand(session, vm, ['sh', '-ec', keepKeysScript])
+  requireCommandSuccess(vm, `writing /etc/cloud/cloud.cfg.d/99-quorate-host-keys.cfg on ${vm}`, result)
 }
 
 /** Arguments: the VMID, then the keys. Writes the same file as capture_host_keys in create-guest.sh. */
@@ -45,11 +45,6 @@ export async function saveVmSshHostKeysOnNode(
   ])
   const keys = read?.stdout.match(/^(?:ssh|ecdsa)-[\w-]+ [\w+/=]+/gm) ?? []
   if (keys.length === 0) return
-  for (const result of await runProbeCommands(
-    session,
-    node,
-    [['sh', '-ec', saveKeysScript, 'sh', String(vmid), ...keys]],
-    { retry: false },
-  ))
-    requireCommandSuccess(node, `saving the SSH host keys of ${vm}`, result)
+  const result = await runChangingHostCommand(session, node, ['sh', '-ec', saveKeysScript, 'sh', String(vmid), ...keys])
+  requireCommandSuccess(node, `saving the SSH host keys of ${vm}`, result)
 }

@@ -10,7 +10,7 @@ import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 import { currentRolloutPosition, type RolloutState } from './rollout-state.ts'
 import type { CoManagedFileWrite } from './files/concurrent-writes.ts'
-import { runProbeCommands } from '../host/client/commands.ts'
+import { runChangingHostCommand } from '../host/client/commands.ts'
 
 export interface RestartedOrReaddressedGuest {
   readonly host: string
@@ -57,7 +57,7 @@ export async function restartFailedGuestUnits(
   { host, opens, units }: RestartedOrReaddressedGuest,
 ): Promise<void> {
   if (opens.length === 0 || units.length === 0) return
-  await runProbeCommands(session, host, [['sh', '-c', restartFailedScript, 'sh', ...units]], { retry: false }).catch(
+  await runChangingHostCommand(session, host, ['sh', '-c', restartFailedScript, 'sh', ...units]).catch(
     (error: unknown) => {
       if (!(error instanceof FailureError)) throw error
     },
