@@ -22,6 +22,8 @@ export interface AwaitedHostJob<Status> {
   readonly isRunning: (status: Status) => boolean
   /** Includes the timeout factor. */
   readonly limitMs: number
+  /** Gets the number of earlier pauses. By default they double, up to 2 s. */
+  readonly pauseMs?: (count: number) => number
   /** For the failure if the host stops responding. The code defaults to that of the last error. */
   readonly ifUnreachable: Pick<Failure, 'now' | 'next'> & Partial<Pick<Failure, 'code'>>
 }
@@ -37,7 +39,7 @@ const maxUnreachableMs = 300_000
  */
 export async function waitForHostJob<Status extends object>(
   { session, clock, keepLease }: HostJobContext,
-  { host, activity, query, isRunning, limitMs, ifUnreachable }: AwaitedHostJob<Status>,
+  { host, activity, query, isRunning, limitMs, pauseMs, ifUnreachable }: AwaitedHostJob<Status>,
 ): Promise<Status> {
   const end = clock.now() + limitMs
   let respondedAt = clock.now()
@@ -52,7 +54,7 @@ export async function waitForHostJob<Status extends object>(
     isDone: (result) => !(result instanceof FailureError) && !isRunning(result),
     deadline: (result) =>
       result instanceof FailureError ? respondedAt + maxUnreachableMs * timeoutFactor(session, host) : end,
-    pauseMs: doublingPauses(100, 2000),
+    pauseMs: pauseMs ?? doublingPauses(100, 2000),
     // Renewing the lease may need the host that does not respond, and waiting changes nothing.
     async beforePause() {
       isLeaseInDoubt = (await keepLease().catch(tolerateLostConnection)) instanceof FailureError
