@@ -168,7 +168,8 @@ find_template() {
     return
     ;;
   esac
-  create_template=$(pveam list "$2" | print_newest_template "$1" 1)
+  create_template=$(list_template_files "$2" | print_newest_template "$1" 1)
+  [ -n "$create_template" ] || create_template=$(pveam list "$2" | print_newest_template "$1" 1)
   [ -z "$create_template" ] || return 0
   # "pveam update" and "pveam download" exit 0 if they fail, so their output stays in the log and their result is checked.
   pveam update || return
@@ -183,6 +184,16 @@ find_template() {
     echo "the template $template_file was not downloaded to $2"
     return 1
   }
+}
+
+# $1 storage. Prints the volume IDs of its templates, if find_storage_folder knows their folder. An unfinished download has another extension.
+list_template_files() {
+  find_storage_folder "$1" vztmpl || return 0
+  set +f
+  for template_file in "$storage_folder"/*; do
+    case $template_file in *.tar | *.tar.gz | *.tar.xz | *.tar.zst | *.tar.bz2) [ ! -f "$template_file" ] || echo "$1:vztmpl/${template_file##*/}" ;; esac
+  done
+  set -f
 }
 
 # $1 a template's name without its version, $2 the column of the input that names the file. Prints the newest one for this node's architecture.

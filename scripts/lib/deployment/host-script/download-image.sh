@@ -6,8 +6,10 @@
 provide_download() {
   download_name=quorate-$(printf '%.64s' "$4") download_formats='qcow2 raw'
   [ "$1" = import ] || download_formats=iso
-  download_base=$(pvesm path "$2:$1/$download_name.${download_formats#* }") || return
-  download_base=${download_base%.*}
+  if ! { find_storage_folder "$2" "$1" && download_base=$storage_folder/$download_name && find_download; }; then
+    download_base=$(pvesm path "$2:$1/$download_name.${download_formats#* }") || return
+    download_base=${download_base%.*}
+  fi
   mkdir -p "${download_base%/*}" || return
   # Another guest may be waiting for the same file.
   (flock 5 && { find_download || fetch_download "$3" "$4" "$5"; }) 5>"$S/making/download.lock" && find_download || return 1

@@ -69,6 +69,7 @@ import stage from './stage.sh'
 import stateDifferences from './state-differences.sh'
 import stateRestore from './state-restore.sh'
 import stateSnapshot from './state-snapshot.sh'
+import storageFolder from './storage-folder.sh'
 import swapFiles from './swap-files.sh'
 import task from './task.sh'
 import traffic from './traffic.sh'
@@ -156,13 +157,14 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   // Parts that manage guests.
   'cluster-record': { file: clusterRecord },
   relocations: { file: relocations, verbs: ['relocations'], requires: ['cluster-record', 'lease'] },
-  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'cluster-record', 'container-mtu', 'creation-settings', 'download-image', 'guest-config', 'guest-status', 'id-map', 'job', 'lease', 'restart-guest'] },
+  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'cluster-record', 'container-mtu', 'creation-settings', 'download-image', 'guest-config', 'guest-status', 'id-map', 'job', 'lease', 'restart-guest', 'storage-folder'] },
   'creation-settings': { file: creationSettings, requires: ['guest-config', 'guest-nics', 'update-guest'] },
   recovery: { file: recovery, verbs: ['recovery', 'configure'], requires: ['cluster-record', 'creation-settings', 'lease'] },
   'id-map': { file: idMap, requires: ['guest-config'] },
   'clone-guest': { file: cloneGuest, requires: ['create-guest', 'guest-config'] },
-  'download-image': { file: downloadImage },
-  'vendor-file': { file: vendorFile, verbs: ['vendor'], requires: ['guest-config', 'lease'] },
+  'storage-folder': { file: storageFolder },
+  'download-image': { file: downloadImage, requires: ['storage-folder'] },
+  'vendor-file': { file: vendorFile, verbs: ['vendor'], requires: ['guest-config', 'lease', 'storage-folder'] },
   'update-hardware': { file: updateHardware, requires: ['guest-hardware'] },
   'update-options': { file: updateOptions, requires: ['guest-options'] },
   'update-guest': { file: updateGuest, requires: ['container-mtu', 'guest-config', 'guest-nics', 'plan', 'pmxcfs-locks', 'replication', 'update-hardware', 'update-options', 'write-files'] },

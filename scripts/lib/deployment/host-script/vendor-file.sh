@@ -11,6 +11,7 @@ verb_vendor() {
     if [ "$vendor_kind" = known ]; then
       find_guest_by_vmid "$vendor_id"
       { [ -n "$guest_at" ] && grep -qF -e "vendor=$vendor_volume" "$guest_at"; } || continue
+      if find_storage_folder "${vendor_volume%%:*}" snippets && [ -f "$storage_folder/${vendor_volume#*/}" ]; then continue; fi
     fi
     write_vendor_file 2>"$T/err" </dev/null || refuse guests "cannot write $vendor_volume: $(print_excerpt "$T/err")"
   done

@@ -14,6 +14,13 @@ export const templates: ContractSection = {
       doubles: shippedDoubles,
     },
     {
+      title: 'pveam list has the archives in template/cache below the path of the storage, but no unfinished download',
+      given: 'for name in a_1.tar.zst b_1.tar.zst.tmp_dwnl.1; do : | write "$R/var/lib/vz/template/cache/$name"; done',
+      call: 'pveam list local',
+      stdout: /^(?![^]*b_1)[^]*^local:vztmpl\/a_1\.tar\.zst /m,
+      doubles: shippedDoubles,
+    },
+    {
       title: 'pveam list fails for an unknown storage',
       call: 'pveam list nowhere',
       exit: 'nonzero',

@@ -28,7 +28,9 @@ list)
   need_storage "$2"
   printf '%-60s %s\n' NAME SIZE
   set +f
-  for file in "$cache"/*; do [ ! -f "$file" ] || printf '%-60s %s\n' "$2:vztmpl/${file##*/}" 123.45MB; done
+  for file in "$cache"/*; do
+    case $file in *.tar | *.tar.gz | *.tar.xz | *.tar.zst | *.tar.bz2) printf '%-60s %s\n' "$2:vztmpl/${file##*/}" 123.45MB ;; esac
+  done
   ;;
 download)
   need_storage "$2"
