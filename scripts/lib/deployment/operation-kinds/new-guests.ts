@@ -9,9 +9,10 @@ import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { markCreationAsUnfinished } from '../host/client/proxmox-guests.ts'
 import { operationId } from '../operations/operation.ts'
 import { installMissingPackages } from '../packages/install-packages.ts'
-import { checkNewGuests } from '../run/refusals/check-new-guests.ts'
+import { checkNewGuests, mayChangeStorages } from '../run/refusals/check-new-guests.ts'
 import { createAndStartGuest, stopUnusedNewGuest } from '../proxmox-guests/create-guest.ts'
 import { findBackupPolicy } from '../proxmox-guests/creation-checks.ts'
+import type { GuestCreationQueries } from '../proxmox-guests/creation-queries.ts'
 import { prepareEmptyGuest } from '../proxmox-guests/empty-guest.ts'
 import { reportDeploymentWarningsOnce } from '../run/report-warnings.ts'
 import { collectRecoveries } from '../state/recovery-records.ts'
@@ -24,7 +25,7 @@ import { inspectHostsConcurrently, refuseHostsNotReadyToDeploy } from '../state/
 import type { RolloutState } from '../step/rollout-state.ts'
 
 export const newGuests: OperationKind = {
-  async plan({ run, state, checks }) {
+  async plan({ run, state, earlier, checks }) {
     if (state === null) return []
     const missing = [...state.facts.values()].filter(
       ({ host, unmade }) => unmade === true && isHostSelectedByOnlyOption(run, host),
@@ -33,7 +34,7 @@ export const newGuests: OperationKind = {
     const absent = missing
       .map(({ host }) => [host, resolveGuestNode(state, host)] as const)
       .filter(([, guest]) => state.facts.has(guest.node) && findGuestNode(state.facts, guest) === null)
-    await checkNewGuests(run, state, new Map(absent), checks)
+    const queries = await checkNewGuests(run, state, new Map(absent), checks)
     const findNeededGuests = createLookupOfGuestsNeededByWrites(state.target.guests ?? {})
     const needs = state.rollout.waves.flat().map(({ id, writes }) => ({ id, guests: findNeededGuests(writes) }))
     const positions = new Map(state.target.guestOrder?.map(({ name }, index) => [name, index]))
@@ -42,7 +43,10 @@ export const newGuests: OperationKind = {
       .toSorted((a, b) => position(a) - position(b))
       .map(({ host }) => {
         const steps = needs.filter(({ guests }) => guests.includes(host)).map(({ id }) => id)
-        const creation = planCreation(state, host, steps)
+        const mayBeOutdated =
+          mayChangeStorages(state, listEarlierSteps(state, steps)) ||
+          earlier.some(({ isRoutine }) => isRoutine !== true)
+        const creation = planCreation(state, host, steps, mayBeOutdated ? null : queries)
         return run.createEmpty?.includes(host) === true ? protectEarlierBackups(state, creation) : creation
       })
   },
@@ -68,7 +72,18 @@ export const newGuests: OperationKind = {
   },
 }
 
-function planCreation(state: RolloutState, host: string, steps: readonly number[]): DeployOperation {
+/** The steps that may start before a guest is created. `steps` are those that wait for it. */
+function listEarlierSteps({ rollout: { waves } }: RolloutState, steps: readonly number[]) {
+  const first = waves.findIndex((wave) => wave.some(({ id }) => steps.includes(id)))
+  return (first === -1 ? waves : waves.slice(0, first + 1)).flat().filter(({ id }) => !steps.includes(id))
+}
+
+function planCreation(
+  state: RolloutState,
+  host: string,
+  steps: readonly number[],
+  queries: GuestCreationQueries | null,
+): DeployOperation {
   const guest = resolveGuestNode(state, host)
   const exists = findGuestNode(state.facts, guest) !== null
   return {
@@ -87,7 +102,7 @@ function planCreation(state: RolloutState, host: string, steps: readonly number[
     queue: `guests of ${guest.node}`,
     check: () => requireNodeInRun(state, host, guest),
     async run({ run }) {
-      const fresh = await createAndInspectGuest(run, state, host, guest)
+      const fresh = await createAndInspectGuest(run, state, host, guest, queries)
       if (steps.length === 0) return
       return {
         update: (context) => ({
@@ -147,6 +162,7 @@ async function createAndInspectGuest(
   state: RolloutState,
   host: string,
   guest: GuestCreationPlan,
+  queries: GuestCreationQueries | null,
 ): Promise<HostFacts> {
   refuseAfterTimeLimit(run, `creating ${host}`)
   try {
@@ -157,6 +173,7 @@ async function createAndInspectGuest(
       findGuestNode(state.facts, guest) !== null,
       state.facts,
       findBackupPolicy(state.target, run.createEmpty, host),
+      queries,
     )
   } catch (error) {
     // Later runs need a login to a guest with files, so no step could correct its network settings.

@@ -8,11 +8,11 @@ import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 import { disableHostKeyRegeneration } from './vm-host-keys.ts'
 import { listCreationChecks, type NewGuestBackupPolicy } from './creation-checks.ts'
+import { areQueriesRecent, startCreationQueries, type GuestCreationQueries } from './creation-queries.ts'
 import { installGuestAgent } from './guest-agent.ts'
 import { disableSshSocket } from './ssh-socket.ts'
 import { writeNewVendorFile } from './vendor-files.ts'
 import { formatGuestLabel } from './missing-guests.ts'
-import { cacheQueries, createPveQueryRunner } from '../proxmox/pvesh.ts'
 import {
   queryGuestCreation,
   shutDownNewGuest,
@@ -35,10 +35,13 @@ export interface GuestCreationContext {
 const creationTimeoutMs = 1_800_000
 /** The time to wait for a new guest's sshd, which generates its keys at the first boot. */
 const bootTimeoutMs = 180_000
+/** A container takes some seconds, so it is polled more often than a download or a VM's first boot. */
+const creationPauseMs = (count: number): number => doublingPauses(100, count < 40 ? 500 : 2000)(count)
 
 /**
  * If `exists` is set, the guest is only started. Throws a FailureError on failure. The node then reports how far the
- * creation got, and the next run continues from there.
+ * creation got, and the next run continues from there. `planned` has the plan's queries, unless the steps and
+ * operations since then may have changed the storages.
  */
 export async function createAndStartGuest(
   tools: GuestCreationContext,
@@ -47,13 +50,14 @@ export async function createAndStartGuest(
   exists: boolean,
   hostsInRun: Pick<ReadonlySet<string>, 'has'>,
   policy: NewGuestBackupPolicy = {},
+  planned: GuestCreationQueries | null = null,
 ): Promise<void> {
   const { session, report } = tools
   const { node } = guest
   const startedAt = tools.clock.now()
   if (!exists) {
-    // The steps and operations since the plan may have changed the storages.
-    const queries = cacheQueries(createPveQueryRunner(session))
+    const isRecent = planned !== null && areQueriesRecent(planned, tools.clock)
+    const queries = isRecent ? planned : startCreationQueries(tools, [guest], hostsInRun)
     for (const { check } of listCreationChecks(queries, host, guest, hostsInRun, policy)) await check()
     await writeNewVendorFile(session, guest)
     await tools.keepLease()
@@ -111,6 +115,7 @@ async function waitForCreation(tools: GuestCreationContext, host: string, guest:
     query: () => queryGuestCreation(tools.session, guest),
     isRunning: ({ state }) => state === 'running',
     limitMs,
+    pauseMs: creationPauseMs,
     ifUnreachable: {
       now: `the creation may continue in the background; nothing was deployed to ${host}`,
       next: `check that ${node} is reachable, ${again}`,

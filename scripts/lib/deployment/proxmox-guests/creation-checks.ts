@@ -5,6 +5,7 @@ import { createRunRefusedError } from '../../failure.ts'
 import { isBackupVolume } from '../proxmox/backups.ts'
 import type { PveQueryRunner } from '../proxmox/pvesh.ts'
 import { listNodeStorages, queryImageSizeBytes } from '../proxmox/storages.ts'
+import type { GuestCreationQueries } from './creation-queries.ts'
 import { adviseOnLostGuests } from './recovery-advice.ts'
 import { listVmidVolumes } from './volumes.ts'
 
@@ -35,17 +36,12 @@ export function findBackupPolicy(
 
 type RunHosts = Pick<ReadonlySet<string>, 'has'>
 
-/** With `isOneOfMany`, the queries are the same for all guests of a node, so that `commands` can cache them. */
 export function listCreationChecks(
-  commands: PveQueryRunner,
+  { commands, isOneOfMany }: GuestCreationQueries,
   host: string,
   guest: GuestCreationPlan,
   hostsInRun: RunHosts,
-  {
-    isOneOfMany = false,
-    isEmptyWanted = false,
-    backupStorage,
-  }: NewGuestBackupPolicy & { readonly isOneOfMany?: boolean } = {},
+  { isEmptyWanted = false, backupStorage }: NewGuestBackupPolicy = {},
 ): readonly GuestCreationCheck[] {
   const { node, download, vendorData } = guest
   const snippets = { storage: vendorData?.volume.split(':')[0] ?? '', content: 'snippets' }

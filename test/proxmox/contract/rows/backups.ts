@@ -1,8 +1,23 @@
+import prefetchScript from '../../../../scripts/lib/deployment/proxmox/prefetch-storages.sh'
 import { shippedDoubles, shippedAndGuests, type ContractSection } from '../row.ts'
 
 const json = '--output-format json'
 const offline = 'dir: away\\n\\tpath /mnt/away\\n\\tcontent backup\\n\\tis_mountpoint yes'
 const isolated = '--onboot 0 --protection 0 --tags restored --bwlimit 1024000'
+
+const withoutModules = 'it has no Perl modules, so quorate asks pvesh'
+
+/** Prints each query that the script has answered, and whether pvesh gives the same reply, apart from order and usage. */
+const comparePrefetch = `normalize() {
+    perl -MJSON -0777 -ne 'my $reply = decode_json($_); print sort map {
+      delete @$_{qw(avail used used_fraction)}; $_->{content} = [sort split /,/, $_->{content}]; to_json($_, { canonical => 1 })
+    } ref $reply eq "ARRAY" ? @$reply : $reply'
+  }
+  echo ${Buffer.from(prefetchScript.text).toString('base64')} | base64 -d | sh -s pve1 301 "$image" | LC_ALL=C sort |
+  while IFS='\t' read -r query reply; do
+    expected=$(pvesh get $query ${json} </dev/null | normalize)
+    if [ "$(printf %s "$reply" | normalize)" = "\${expected:-nothing}" ]; then echo "same $query"; else echo "$query: $reply, not $expected"; fi
+  done`
 
 export const storage: ContractSection = {
   name: 'storage',
@@ -61,6 +76,16 @@ export const storage: ContractSection = {
       call: `pvesh get "/nodes/pve1/storage/local/content/$image" ${json}`,
       json: { size: Number },
       doubles: shippedDoubles,
+    },
+    {
+      title: 'the API handlers, called in one process, answer as pvesh does for every online storage',
+      call: `pvesh get /nodes/pve1/storage --enabled 1 ${json}`,
+      effect: [
+        comparePrefetch,
+        /^same \S+ --enabled 1\nsame \S+disks\/content --vmid 301\nsame \S+local\/content --vmid 301\nsame \S+qcow2\n$/,
+      ],
+      doubles: [],
+      except: { simulated: withoutModules, rehearsal: withoutModules, guests: withoutModules },
     },
   ],
 }

@@ -1,32 +1,38 @@
 /** Runs the checks of a run's new guests before the first change. */
 import type { GuestCreationPlan } from '../../../../../renderers/renderer.ts'
 import { FailureError } from '../../../failure.ts'
+import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
 import type { CollectedChecks } from '../../operations/checks.ts'
-import { cacheQueries, createPveQueryRunner } from '../../proxmox/pvesh.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
 import type { ResumeInput } from '../operation-kind.ts'
 import { findBackupPolicy, listCreationChecks } from '../../proxmox-guests/creation-checks.ts'
+import { startCreationQueries, type GuestCreationQueries } from '../../proxmox-guests/creation-queries.ts'
 
-/** A problem that the steps may resolve is reported as unchecked. */
+/** A problem that the steps may resolve is reported as unchecked. Returns the queries if every check has passed. */
 export async function checkNewGuests(
-  { session, keepLease, createEmpty }: Pick<ResumeInput['run'], 'session' | 'keepLease' | 'createEmpty'>,
+  run: Pick<ResumeInput['run'], 'session' | 'clock' | 'keepLease' | 'createEmpty'>,
   state: Pick<RolloutState, 'facts' | 'target' | 'formation' | 'rollout'>,
   guests: ReadonlyMap<string, GuestCreationPlan>,
   checks: Pick<CollectedChecks, 'attempt' | 'addUnchecked'>,
-): Promise<void> {
-  const queries = cacheQueries(createPveQueryRunner(session))
-  const mayResolve = mayChangeStorages(state)
+): Promise<GuestCreationQueries | null> {
+  const queries = startCreationQueries(run, [...guests.values()], state.facts)
+  const mayResolve = mayChangeStorages(state, state.rollout.waves.flat())
+  let havePassed = true
   for (const [host, guest] of guests) {
-    await keepLease?.()
-    const all = listCreationChecks(queries, host, guest, state.facts, {
-      ...findBackupPolicy(state.target, createEmpty, host),
-      isOneOfMany: guests.size > 1,
-    })
+    await run.keepLease?.()
+    const all = listCreationChecks(
+      queries,
+      host,
+      guest,
+      state.facts,
+      findBackupPolicy(state.target, run.createEmpty, host),
+    )
     for (const { check, needsStorage = false } of all)
       await checks.attempt(async () => {
         try {
           await check()
         } catch (error) {
+          havePassed = false
           if (!(error instanceof FailureError)) throw error
           const { code, what } = error.failure
           if (!mayResolve || (!needsStorage && code !== 'command-failed')) throw error
@@ -34,11 +40,15 @@ export async function checkNewGuests(
         }
       })
   }
+  return havePassed ? queries : null
 }
 
 /** Any action may mount a share, start its server or download an image. */
-function mayChangeStorages({ formation, rollout }: Pick<RolloutState, 'formation' | 'rollout'>): boolean {
-  const writes = rollout.waves.flat().flatMap((step) => step.writes)
+export function mayChangeStorages(
+  { formation }: Pick<RolloutState, 'formation'>,
+  steps: readonly Pick<MergedRolloutStep, 'writes'>[],
+): boolean {
+  const writes = steps.flatMap((step) => step.writes)
   const changesConfig = writes.some(({ changes }) => changes.some(({ path }) => path === '/etc/pve/storage.cfg'))
   return formation !== null || changesConfig || writes.some(({ acts }) => acts.length > 0)
 }
