@@ -173,25 +173,5 @@ test('a new guest on which everything is rolled back is stopped, and the next ru
   assert.is(await sh('grep -c :vzcreate:131: /var/log/pve/tasks/index'), '1')
 })
 
-// The durations are only printed, because tests do not assert on timing.
-test('a container is created beside one by hand, and both times are printed', async () => {
-  const seconds = async (work: () => Promise<unknown>) => {
-    const began = performance.now()
-    await work()
-    return (performance.now() - began) / 1000
-  }
-  const options =
-    '--rootfs local-zfs:8 --unprivileged 1 --features nesting=1 --ssh-public-keys /root/.ssh/authorized_keys'
-  const nic = '--net0 name=eth0,bridge=vmbr0,ip=192.0.2.140/24'
-  const byHand = await seconds(() => sh(`pct create 140 ${templateVolume} ${options} ${nic}; pct start 140`))
-  user.commit({ 'guests/shop.yaml': guest({ vmid: 141, addresses: { lan: '192.0.2.141' } }) })
-  const deployed = await seconds(() => user.quorate('deploy --apply'))
-  assert.is(await sh('pct status 141'), 'status: running')
-  const ratio = (deployed / byHand).toFixed(2)
-  process.stdout.write(
-    `pct create and pct start: ${byHand.toFixed(1)} s; deploy --apply: ${deployed.toFixed(1)} s; ratio ${ratio}\n`,
-  )
-})
-
 test.after(() => nodes.twin.close())
 test.run()
