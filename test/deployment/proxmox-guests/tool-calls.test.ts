@@ -24,7 +24,7 @@ sub PVE::API2::Storage::Content::index { get("/$_[1]{storage}/content" . ($_[1]{
 sub PVE::API2::Storage::Content::info { get("/$_[1]{storage}/content/$_[1]{volume}") }
 1;
 `
-const storageCfg = 'dir: local\n\tpath /var/lib/vz\n\tcontent import,vztmpl\n'
+const storageCfg = 'dir: local\n\tpath /var/lib/vz\n\tcontent import,snippets,vztmpl\n'
 const template = (version: string) => `var/lib/vz/template/cache/debian-13-standard_${version}_amd64.tar.zst`
 
 const guest = (vmid: number, type = 'lxc', create = '') =>
@@ -38,9 +38,18 @@ interface CountingNode {
   readonly sleep: (ms: number) => Promise<void>
 }
 
-function withNewGuests(guests: Readonly<Record<string, string>>, use: (node: CountingNode) => Promise<void>) {
+function withNewGuests(
+  guests: Readonly<Record<string, string>>,
+  use: (node: CountingNode) => Promise<void>,
+  proxmox = '',
+) {
   const files = Object.fromEntries(Object.entries(guests).map(([name, text]) => [`guests/${name}.yaml`, text]))
-  const lab = renderGuestLab({ 'services/hosts.yaml': null, 'nodes/pve2.yaml': null, ...files })
+  const lab = renderGuestLab({
+    'services/hosts.yaml': null,
+    'nodes/pve2.yaml': null,
+    'services/proxmox.yaml': `version: 9\n${proxmox}`,
+    ...files,
+  })
   const options = { proxmox: 'clustered', unmade: Object.keys(guests) } as const
   return useAndClose(startTestBench(lab, 20, renderers, options), async (bench) => {
     const at = (path: string) => hostFilePath(bench, 'pve1', path)
@@ -86,6 +95,16 @@ test('the guests of one run share the query of the storages', () =>
     },
   ))
 
+test('pvesm is not asked for a download or a vendor file that is already there', () => {
+  const source = `image: { url: 'http://127.0.0.1:9/a.raw', sha256: ${'a'.repeat(64)} }, cloudInit: { packages: [htop] }`
+  return withNewGuests({ wiki: guest(110, 'vm', source) }, async ({ deploy, write, calls }) => {
+    write(`var/lib/vz/import/quorate-${'a'.repeat(64)}.raw`, '')
+    await expectSuccess(deploy())
+    // The one call is for writing the new vendor file.
+    assert.equal(calls(), ['storage API', 'pvesm path', 'qm create', 'qm disk', 'qm start', 'qm guest'])
+  })
+})
+
 test('the storages are checked again for a guest that has waited a minute', () =>
   withNewGuests({ wiki: guest(110), work: guest(120) }, async ({ deploy, write, sleep }) => {
     const { failure } = await deploy(async () => {
@@ -94,6 +113,16 @@ test('the storages are checked again for a guest that has waited a minute', () =
     })
     assertFailure(failure, 'guest-conflict', ['work', 'local-lvm:vm-120-disk-0'])
   }))
+
+test('the storages are checked again after a step has changed them', () =>
+  withNewGuests(
+    { wiki: guest(110) },
+    async ({ deploy, write }) => {
+      write('run/volumes/more.vm-110-disk-0', 'data')
+      assertFailure((await deploy()).failure, 'guest-conflict', ['more:vm-110-disk-0'])
+    },
+    'storage: { more: { dir: /srv, content: [rootdir] } }\n',
+  ))
 
 test('a storage that the combined query cannot read does not count as empty', () =>
   withNewGuests({ wiki: guest(110) }, async ({ deploy, write, calls }) => {
