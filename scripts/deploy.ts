@@ -37,6 +37,7 @@ import {
 import { printDeployOutcome, createDeployProgressPrinter } from './cli/deploy-output.ts'
 import { selectHostsToDeploy } from './lib/deployment/run/select-hosts.ts'
 import { loadDeploySecrets } from './cli/deploy-secrets.ts'
+import type { DurationEstimate } from './lib/rollout/typical-times.ts'
 
 export interface DeployCommandOptions
   extends HostCommandOptions, TimeLimitOptions, Pick<DeployRequest, 'outerCommand'> {
@@ -65,6 +66,8 @@ export interface DeployCommandOptions
   readonly gone?: string
   /** Files and folders that will be published. They are scanned for secrets after the run. */
   readonly artifacts: readonly string[]
+  /** For a command that adds the duration of this dry run to its own. */
+  readonly onEstimate?: (estimate: DurationEstimate) => void
 }
 
 /**

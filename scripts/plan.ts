@@ -15,6 +15,7 @@ import type { RolloutPlan } from './lib/rollout/rollout.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 import type { LabCommandOptions } from './cli/options.ts'
+import { addPredictedDuration } from './lib/review/predict-duration.ts'
 
 export interface PlanCommandOptions extends LabCommandOptions {
   /** The base revision. Defaults to the merge base with the main branch. */
@@ -43,7 +44,8 @@ export async function runPlanCommand(options: PlanCommandOptions, output: Termin
     const since = await commitsSinceDeployment(options.lab, base.commit)
     terminal.note(`${formatNeverDeployedWarning(since)}${formatUndeployedCommits(since)}`)
   }
-  const { result, effects } = planRolloutAndListChangeEffects(sides)
+  const { result: planned, effects } = planRolloutAndListChangeEffects(sides)
+  const result = addPredictedDuration(planned, sides)
   const textOptions = {
     columns,
     colour: terminal.colour,

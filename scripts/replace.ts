@@ -14,6 +14,9 @@ import { buildNodeReplacementJsonOutput, formatNodeReplacementReport } from './l
 import { createGitAncestryCheck } from './cli/git-history.ts'
 import { sshConnectorAndClock, type HostConnectorAndClock } from './cli/host-transport.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { planReplacementOperations } from './lib/deployment/operation-kinds/node-replacement.ts'
+import { estimateRunDuration } from './lib/deployment/operations/estimate-duration.ts'
+import { addDurations } from './lib/rollout/typical-times.ts'
 
 type SharedOptionNames =
   | 'lab'
@@ -66,17 +69,20 @@ export async function runReplaceNodeCommand(
   }
   const replacement = await planNodeReplacement(request)
   const deployOptions = toDeployOptions(options, replacement)
+  const { vacancy, guests } = replacement
+  const estimates = [estimateRunDuration(planReplacementOperations(vacancy, guests))]
   const print = (deployment: ExitCode | null) => {
-    const document = buildNodeReplacementJsonOutput(target.lab, replacement, deployment)
+    const estimate = deployment === null ? addDurations(estimates) : undefined
+    const document = buildNodeReplacementJsonOutput(target.lab, replacement, deployment, estimate)
     terminal.out(
       options.json ? `${JSON.stringify(sortKeysDeep(document), null, 2)}\n` : formatNodeReplacementReport(document),
     )
   }
   // Do not remove a node from the cluster until a dry run shows that the new server can be deployed to.
-  const needsDryRun = !options.apply || replacement.vacancy.place === 'taken'
+  const needsDryRun = !options.apply || vacancy.place === 'taken'
   const dryRunExit = needsDryRun
     ? await runDeployCommand(
-        { ...deployOptions, apply: false, gone: request.node },
+        { ...deployOptions, apply: false, gone: request.node, onEstimate: (each) => void estimates.push(each) },
         redirectToStderr(terminal),
         transport,
       )

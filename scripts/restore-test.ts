@@ -12,6 +12,9 @@ import { FailureError, type ExitCode, type Failure } from './lib/failure.ts'
 import { sshConnectorAndClock } from './cli/host-transport.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 import { parseTimeLimit, type TimeLimitOptions } from './cli/time-limit.ts'
+import { estimateRestoreAndStart } from './lib/deployment/proxmox-recovery/estimate-recovery.ts'
+import { formatDurationLines } from './lib/review/text/duration-text.ts'
+import { addDurations, typicalTime, type DurationEstimate } from './lib/rollout/typical-times.ts'
 
 /** `words` names the guests, and defaults to all that have `backup:`. Returns 4 if any test fails. */
 export async function runBackupRestoreTestCommand(
@@ -43,9 +46,15 @@ export async function runBackupRestoreTestCommand(
           : await runRestoreTest({ ...context, ...work, apply }, host),
       )
   })
-  const text = guests.flatMap(formatRestoreResult).map(sanitizeForDisplay).join('\n')
-  terminal.out(`${options.json ? JSON.stringify({ format: 1, lab: lab.name, guests }, null, 2) : text}\n`)
+  const estimate = apply ? undefined : estimateTests(guests.filter(({ failure }) => failure === null))
+  const lines = [...guests.flatMap(formatRestoreResult), ...formatDurationLines(estimate)]
+  const document = { format: 1, lab: lab.name, guests, estimate }
+  terminal.out(`${options.json ? JSON.stringify(document, null, 2) : lines.map(sanitizeForDisplay).join('\n')}\n`)
   return guests.every(({ failure }) => failure === null) ? 0 : 4
+}
+
+function estimateTests(guests: readonly RestoreTestResult[]): DurationEstimate {
+  return addDurations(guests.flatMap(({ guest }) => [estimateRestoreAndStart(guest), typicalTime('stopGuests')]))
 }
 
 function untestedResult(guest: string): RestoreTestResult {

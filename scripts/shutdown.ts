@@ -3,6 +3,7 @@ import { findHostsThisProcessDependsOn, sshConnectorAndClock } from './cli/host-
 import { loadHostMaintenanceContext } from './cli/maintenance-context.ts'
 import { runPowerCommand, type PowerCommand, type PowerCommandOptions } from './cli/power-command.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { estimateShutdown } from './lib/deployment/power/estimate-power.ts'
 import { planShutdown } from './lib/deployment/power/plan-power.ts'
 import { judgeShutdown } from './lib/deployment/power/power-outcome.ts'
 import { createCliUsageError, createRunRefusedError, type ExitCode } from './lib/failure.ts'
@@ -31,6 +32,7 @@ export async function runShutdownCommand(
   const command: PowerCommand = {
     plan: planShutdown,
     describe: (survey) => `${formatShutdownPlan(survey)}${routeNote}`,
+    estimate: estimateShutdown,
     judge: (followed) => judgeShutdown(followed, isRouteStopped),
     applyOptions: `--apply --confirm ${lab.name}`,
     afterFailedRequest:

@@ -3,6 +3,7 @@ import { sshConnectorAndClock } from './cli/host-transport.ts'
 import { loadHostMaintenanceContext } from './cli/maintenance-context.ts'
 import { runPowerCommand, type PowerCommand, type PowerCommandOptions } from './cli/power-command.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { estimateStartup } from './lib/deployment/power/estimate-power.ts'
 import { planStartup } from './lib/deployment/power/plan-power.ts'
 import { judgeStartup } from './lib/deployment/power/power-outcome.ts'
 import { createCliUsageError, type ExitCode } from './lib/failure.ts'
@@ -21,6 +22,7 @@ export async function runStartupCommand(
   const command: PowerCommand = {
     plan: planStartup,
     describe: (survey, { operations }) => (operations.length === 0 ? null : formatStartupPlan(survey)),
+    estimate: estimateStartup,
     judge: (followed) => judgeStartup(followed, options.without),
     applyOptions: '--apply',
     afterFailedRequest: 'the startup may have begun on some of the nodes',

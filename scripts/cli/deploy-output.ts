@@ -11,11 +11,13 @@ import { listLabChangeEffects } from '../lib/analysis/effects.ts'
 import type { RenderedRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
 import { readLabAtRevision } from '../lib/bundle/revisions/base-lab.ts'
 import type { Rollout } from '../lib/rollout/rollout.ts'
+import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 import type { TerminalOutput } from './terminal.ts'
 
 interface OutputOptions {
   readonly json: boolean
   readonly apply: boolean
+  readonly onEstimate?: (estimate: DurationEstimate) => void
 }
 
 export interface DeployProgressPrinter {
@@ -49,10 +51,11 @@ export async function createDeployProgressPrinter(
         lines: () => null,
         effects,
       }
-      terminal.out(formatRolloutPlan({ kind: 'rollout', rollout: event.rollout }, layout))
+      terminal.out(formatRolloutPlan({ kind: 'rollout', rollout: event.rollout, estimate: event.estimate }, layout))
     },
     finish(outcome) {
       terminal.note(progress.close())
+      if (outcome.estimate !== undefined) options.onEstimate?.(outcome.estimate)
       printDeployOutcome(effects.length === 0 ? outcome : { ...outcome, effects }, options, terminal)
     },
   }

@@ -8,7 +8,9 @@ import type { PowerPlan } from '../lib/deployment/power/plan-power.ts'
 import type { PowerResult } from '../lib/deployment/power/power-outcome.ts'
 import { surveyNodePower, type PowerSurvey } from '../lib/deployment/power/survey-nodes.ts'
 import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { formatDurationEstimate } from '../lib/review/text/duration-text.ts'
 import { formatPowerResults } from '../lib/review/text/power-text.ts'
+import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 import type { HostMaintenanceCommandOptions, loadHostMaintenanceContext } from './maintenance-context.ts'
 import type { TerminalOutput } from './terminal.ts'
 
@@ -18,6 +20,7 @@ export interface PowerCommand {
   plan(survey: PowerSurvey): PowerPlan
   /** Null if there is nothing to do. */
   describe(survey: PowerSurvey, plan: PowerPlan): string | null
+  estimate(survey: PowerSurvey): DurationEstimate
   judge(followed: readonly FollowedNode[]): PowerResult
   /** The options that turn the dry run into the real one. */
   readonly applyOptions: string
@@ -37,6 +40,7 @@ export async function runPowerCommand(
   const print = (text: string) => (options.json ? terminal.note(text) : terminal.out(text))
   const runner = createOperationRunner()
   let survey: PowerSurvey | undefined
+  let estimate: DurationEstimate | undefined
   let result: PowerResult = { nodes: [], failure: null }
   const run = onHosts(
     async ({ clock }, session) => {
@@ -49,6 +53,8 @@ export async function runPowerCommand(
       const description = command.describe(survey, plan)
       print(description ?? 'nothing to do\n')
       if (description === null) return
+      estimate = command.estimate(survey)
+      print(`\nThis takes ${formatDurationEstimate(estimate)}.\n`)
       if (!options.apply) return print(`\nThis was a dry run. To do it, add ${command.applyOptions}.\n`)
       // The lock is held only meanwhile, because it could not be released on nodes that are off.
       if (plan.operations.length > 0)
@@ -71,6 +77,7 @@ export async function runPowerCommand(
       lab: lab.name,
       applied: options.apply,
       operations: runner.listRecords().map(({ kind, subject, title, status }) => ({ kind, subject, title, status })),
+      ...(estimate !== undefined && { estimate }),
       guests: plans.flatMap(([node, plan]) => plan.guests.map((guest) => ({ ...guest, node }))),
       switchOn: Object.fromEntries(plans.map(([node]) => [node, findSwitchOnText(lab, node) ?? null])),
       nodes: result.nodes,

@@ -7,6 +7,7 @@ import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
 import { listEarlierGuestNames } from '../lib/bundle/revisions/earlier-guest-names.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
+import { estimateRecovery } from '../lib/deployment/proxmox-recovery/estimate-recovery.ts'
 import {
   toRecoveryExitCode,
   type RecoveryOutcome,
@@ -16,6 +17,7 @@ import type { RestoreChoices } from '../lib/deployment/proxmox-recovery/restore-
 import { surveyGuests } from '../lib/deployment/proxmox-recovery/survey-guests.ts'
 import { createCliUsageError, type ExitCode } from '../lib/failure.ts'
 import { formatRecoveryOutcome } from '../lib/review/text/recovery-text.ts'
+import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 import type { HostConnectorAndClock } from './host-transport.ts'
 import { loadHostMaintenanceContext } from './maintenance-context.ts'
 import type { HostCommandOptions } from './options.ts'
@@ -68,6 +70,7 @@ export async function loadRecoveryTools(
       { apply, without: [...without, ...guests] },
     )
   let deployments = 0
+  const estimates: DurationEstimate[] = []
   return {
     target,
     onNodes,
@@ -87,6 +90,7 @@ export async function loadRecoveryTools(
           unrestoredVmids: command === 'rebuild' ? unrestored.map(({ vmid }) => vmid) : [],
           createEmpty,
           outerCommand: command,
+          onEstimate: (estimate) => void estimates.push(estimate),
           json: false,
         },
         { ...terminal, out: (text) => terminal.note(text) },
@@ -95,8 +99,10 @@ export async function loadRecoveryTools(
       if (exit !== 0) terminal.note(describeHowToResume(command, skipped))
       return exit
     },
-    finish(outcome) {
-      const exit = toRecoveryExitCode(outcome)
+    finish(result) {
+      const exit = toRecoveryExitCode(result)
+      const isPlan = !options.apply && exit === 0
+      const outcome = isPlan ? { ...result, estimate: estimateRecovery(target.lab, result.guests, estimates) } : result
       const document = sortKeysDeep({ format: 1, lab: target.lab, exit, ...outcome })
       terminal.out(
         options.json

@@ -44,7 +44,7 @@ export function createBriefProgress(full: DeployProgressFormatter): DeployProgre
         steps = event.rollout.waves.flat()
         confirmed.clear()
         heldBack.clear()
-        return `rollout: ${formatRolloutSizeSummary(event.rollout)}\n`
+        return `rollout: ${formatRolloutSizeSummary(event.rollout, event.estimate)}\n`
       }
       if (event.kind !== 'phase') return ''
       heldBack.set(event.step, `${heldBack.get(event.step) ?? ''}${details}`)

@@ -9,6 +9,7 @@ import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import type { DeployOutcome } from '../lib/deployment/outcome.ts'
 import { summarizeFileChangeCounts, summarizeFileDiff } from '../lib/review/changes-summary.ts'
+import { addPredictedDuration } from '../lib/review/predict-duration.ts'
 import { formatHostList } from '../lib/review/rollout-rows.ts'
 import { formatFileDiffs } from '../lib/review/text/changes-text.ts'
 import { createDeployProgressFormatter, formatDeploymentOutcome } from '../lib/review/text/deployment-text.ts'
@@ -38,7 +39,8 @@ export async function printDemoReview(
   const diffs = buildLineDiffsForFileChanges(before, after, changes)
   const files = scene.verbose ? formatFileDiffs(diffs, { colour: false }) : listChangedFiles(diffs)
   scene.print(`\n${indentDemoText(files)}\n`)
-  const result = planRollout(before, after, changes, renderers, { last: listJumpHosts(after) })
+  const planned = planRollout(before, after, changes, renderers, { last: listJumpHosts(after) })
+  const result = addPredictedDuration(planned, { before, after, renderers })
   await mkdir(scene.folder, { recursive: true })
   await writeFile(
     join(scene.folder, 'plan.json'),

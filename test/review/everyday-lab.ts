@@ -6,6 +6,7 @@ import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { buildLineDiffsForFileChanges } from '../../scripts/lib/bundle/diff.ts'
 import { findGuestRenames, renameGuestsInRendering } from '../../scripts/lib/bundle/guests/guest-renames.ts'
 import type { PullRequestReviewCommentData } from '../../scripts/lib/review/markdown/review-comment.ts'
+import { addPredictedDuration } from '../../scripts/lib/review/predict-duration.ts'
 import type { LabValues } from '../keys/lab-files.ts'
 import { requireValidLabState } from '../keys/state.ts'
 import { sampleBaseCommit, blankReview } from './reviews.ts'
@@ -71,7 +72,8 @@ export function planEdit(from: LabValues, to: LabValues) {
 }
 
 export function reviewEdit(from: LabValues, to: LabValues): PullRequestReviewCommentData {
-  const { before, after, changes, baseLab, result, effects } = planEdit(from, to)
+  const sides = planEdit(from, to)
+  const { before, after, changes, baseLab, result, effects } = sides
   const reach = diffAllowedTraffic(baseLab, requireValidLabState(to).lab, renderers)
   return {
     ...blankReview,
@@ -84,6 +86,9 @@ export function reviewEdit(from: LabValues, to: LabValues): PullRequestReviewCom
       sinceDeployed: null,
       reach,
     },
-    plan: result.kind === 'refused' ? result : { kind: 'rollout', rollout: result.rollout, effects },
+    plan:
+      result.kind === 'refused'
+        ? result
+        : addPredictedDuration({ kind: 'rollout', rollout: result.rollout, effects }, sides),
   }
 }

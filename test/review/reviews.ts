@@ -8,6 +8,7 @@ import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import type { PullRequestReviewCommentData } from '../../scripts/lib/review/markdown/review-comment.ts'
 import { diffTopology } from '../../scripts/lib/review/markdown/topology-diff.ts'
+import { addPredictedDuration } from '../../scripts/lib/review/predict-duration.ts'
 import type { AvailabilityRequirementReport } from '../../scripts/lib/review/text/requirements-text.ts'
 import type { RolloutPlannerResult } from '../../scripts/lib/rollout/plan.ts'
 import type { RolloutPlan } from '../../scripts/lib/rollout/rollout.ts'
@@ -49,7 +50,11 @@ export function reviewRenderings(
       sinceDeployed: null,
       marks: diffTopology(before, after, changes),
     },
-    plan: toDocumentPlan(planChange(before, after, { last: [] }, renderers, changes)),
+    plan: addPredictedDuration(toDocumentPlan(planChange(before, after, { last: [] }, renderers, changes)), {
+      before,
+      after,
+      renderers,
+    }),
     ...overrides,
   }
 }

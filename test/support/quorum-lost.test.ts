@@ -150,6 +150,7 @@ async function diedWhileDeploying({ folder, lab, rendering }: Desk): Promise<voi
   assert.match(held.said, 'run quorate replace pve2 again (add --at COMMIT')
   const named = await quorate([...words, '--at', 'HEAD'])
   assert.is(named.exit, 0, named.said)
+  assert.match(named.out, /^estimated time: about \d+ min/m)
   inShell('git update-ref -d refs/quorate/unfinished && git reset -q --hard HEAD~1', folder)
 }
 

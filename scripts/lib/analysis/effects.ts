@@ -14,6 +14,7 @@ import { groupByKey } from '../rollout/group-by-key.ts'
 import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
+import { typicalSeconds } from '../rollout/typical-times.ts'
 import { allOtherPortsLabel, diffAllowedTraffic, type AllowedTrafficRule } from './reachability.ts'
 import { describeGuestSystemChanges } from './guest-system-effects.ts'
 import { addStorageEffects } from './storage-effects.ts'
@@ -29,9 +30,6 @@ const firewallRemoved = defineEffect('firewall-removed', 'unprotected', 'Removes
 const reencrypted = defineEffect('secrets-reencrypted', 'info', 'Re-encrypts', 'file')
 const labRenamed = defineEffect('lab-renamed', 'notice', 'Renames the', 'lab')
 const policyChanged = defineEffect('policy-changed', 'info', 'Changes the', 'setting')
-
-/** Typical duration of a guest reboot. The step's own limit covers the worst case. */
-const rebootSeconds = 60
 
 export interface LabChangeEffectInputs {
   /** Null if the old lab is unknown. The effects then come from the rollout alone. */
@@ -134,7 +132,9 @@ function describePorts(before: Lab, after: Lab, renderers: readonly Renderer[]):
 
 function describeReboots(steps: readonly Step[]): readonly LabEffect[] {
   const guests = new Set(steps.flatMap(({ restarts = [] }) => restarts))
-  return [...guests].map((guest) => rebooted(guest, `${guest} reboots to apply its new settings.`, rebootSeconds))
+  return [...guests].map((guest) =>
+    rebooted(guest, `${guest} reboots to apply its new settings.`, typicalSeconds.rebootGuest),
+  )
 }
 
 /** One effect per service, with its longest interruption. Services on a rebooting guest are covered by the reboot. */

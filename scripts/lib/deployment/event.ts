@@ -1,6 +1,7 @@
 /** The progress events of a deployment. Printing them is up to the caller. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import type { Rollout } from '../rollout/rollout.ts'
+import type { DurationEstimate } from '../rollout/typical-times.ts'
 
 export type RolloutStepPhase = 'staged' | 'validated' | 'gated' | 'armed' | 'activated' | 'probed' | 'confirmed'
 
@@ -24,7 +25,13 @@ export type DeployEvent =
   | { readonly kind: 'made'; readonly host: string; readonly key: Id; readonly fingerprint: string }
   /** Output of apt while it installs the packages that services need. */
   | { readonly kind: 'installing'; readonly host: string; readonly detail: string }
-  | { readonly kind: 'planned'; readonly rollout: Rollout; readonly steps: number }
+  /** `estimate` covers the steps, and the operations that have not run yet. */
+  | {
+      readonly kind: 'planned'
+      readonly rollout: Rollout
+      readonly steps: number
+      readonly estimate?: DurationEstimate
+    }
   | {
       readonly kind: 'phase'
       readonly step: number

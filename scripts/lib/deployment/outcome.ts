@@ -5,6 +5,7 @@ import type { LabEffect } from '../../../renderers/renderer.ts'
 import type { ConfigSnippet } from '../../../renderers/renderer.ts'
 import type { CommitSummary } from '../bundle/revisions/git.ts'
 import type { ExitCode, Failure } from '../failure.ts'
+import type { DurationEstimate } from '../rollout/typical-times.ts'
 import type { OperationDescription, OperationRecord } from './operations/operation.ts'
 import type { AdoptedExistingFile } from './state/adopted.ts'
 import type { ManualFileEditDiff } from './state/manual-edits.ts'
@@ -28,6 +29,8 @@ export interface DeployOutcome {
   readonly steps: readonly RolloutStepOutcome[]
   /** The changes outside the steps, in the order in which they run. Absent if there are none. */
   readonly operations?: readonly OperationOutcome[]
+  /** How long the steps and operations would take. Set only in a dry run that has a rollout. */
+  readonly estimate?: DurationEstimate
   /** Null on success. */
   readonly failure: Failure | null
   /** Every reason for which the checks refused the run. The first is `failure`. Absent if there are none. */

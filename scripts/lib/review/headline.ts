@@ -13,7 +13,7 @@ const maxNames = 3
  * Whether a text may appear in the headline. The pull request's author controls the text, and the headline is also used
  * as a workflow output.
  */
-function isSafeText(text: string): boolean {
+export function isSafeText(text: string): boolean {
   return /^[A-Za-z][A-Za-z0-9 .–-]{0,39}$/.test(text) && !/www\.|\bgh-\d|\b[0-9a-f]{7,}\b/i.test(text)
 }
 

@@ -15,12 +15,19 @@ import type {
 } from '../../../renderers/renderer.ts'
 import type { FileChange } from '../bundle/file-change.ts'
 import type { SshAccessChange } from './safety/ssh-access.ts'
+import type { DurationEstimate } from './typical-times.ts'
 
 export type RolloutPlan =
   /**
    * `effects` is sorted most severe first. It is absent in plans of older releases and if the labs are not available.
    */
-  | { readonly kind: 'rollout'; readonly rollout: Rollout; readonly effects?: readonly LabEffect[] }
+  | {
+      readonly kind: 'rollout'
+      readonly rollout: Rollout
+      readonly effects?: readonly LabEffect[]
+      /** Includes the operations, and is not part of the digest. Absent in plans of older releases. */
+      readonly estimate?: DurationEstimate | undefined
+    }
   | { readonly kind: 'refused'; readonly refusals: readonly RolloutPlanRefusal[] }
 
 export interface Rollout {

@@ -74,6 +74,7 @@ test('the dry run changes nothing, and says what will be down and what a second 
   for (const part of [
     /cache +migrate to pve2/,
     'migrates web, shop',
+    /^estimated time: about \d+ min, plus the migration of web, shop, cache$/m,
     /if pve2 fails meanwhile: outage of .*corosync/,
     '1970-01-04 00:00 UTC',
   ])

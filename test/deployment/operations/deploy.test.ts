@@ -7,7 +7,10 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
+import { addPredictedDuration } from '../../../scripts/lib/review/predict-duration.ts'
 import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/deployment-text.ts'
+import { assertContract } from '../../contracts/contract.ts'
+import { planChange } from '../../rollout/lab.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { hostFilePath, readHostFile, startDeployedBench, startTestBench, type TestBench } from '../bench.ts'
@@ -68,6 +71,26 @@ test('the outcome says whether a guest without steps was created, and --backup-f
     for (const apply of [false, true])
       assert.is((await bench.deploy(grown, { apply, backupFirst: true })).failure?.code, 'backup-job-missing')
   })
+})
+
+test('the dry run estimates a new guest as the plan of two commits does, and the run has no estimate', () => {
+  const [before, after] = [renderGuestLab({ 'guests/wiki.yaml': null }), renderGuestLab()]
+  return useAndClose(
+    startTestBench(after, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }),
+    async (bench) => {
+      assert.is((await expectSuccess(bench.deploy(before))).estimate, undefined)
+      const planned = await expectSuccess(bench.deploy(after, { apply: false }))
+      assertContract('outcome', planned)
+      assert.equal(planned.estimate?.plus, [{ kind: 'template-download', subject: 'debian-13-standard' }])
+      const predicted = addPredictedDuration(planChange(before, after, { last: [] }, renderers), {
+        before,
+        after,
+        renderers,
+      })
+      assert.equal(predicted.kind === 'rollout' && predicted.estimate, planned.estimate)
+      assert.equal(bench.events.findLast((event) => event.kind === 'planned')?.estimate, planned.estimate)
+    },
+  )
 })
 
 test('a guest whose creation failed is not called up to date', () => {

@@ -16,7 +16,17 @@ function operation(kind: string, subject: string, more: Partial<Operation<string
     await setImmediate()
     log.push(`-${subject}`)
   }
-  return { kind, subject, title: `do ${kind}`, done: `did ${kind}`, hosts: [], when: 'before-rollout', run, ...more }
+  return {
+    kind,
+    subject,
+    title: `do ${kind}`,
+    done: `did ${kind}`,
+    hosts: [],
+    when: 'before-rollout',
+    duration: { seconds: 0 },
+    run,
+    ...more,
+  }
 }
 
 const refusal = (code: FailureCode, what: string = code) => createRunRefusedError(code, what, 'n1', 'try again')

@@ -100,7 +100,7 @@ test('the dry run shows the order and how to switch on, and every refusal change
     report(lab, 'n2', { guests: [guest(110, 'wiki', 1)], tasks: ['vzdump 110'] })
     assert.match(
       await shutDown(lab, { apply: false }),
-      /vzdump 110 on n2\n.*disarm HA\n.*shut down wiki.*\n.*shut down nas[^]*n1: The button\n {2}n2: IPMI/,
+      /vzdump 110 on n2\n.*disarm HA\n.*shut down wiki.*\n.*shut down nas[^]*n1: The button\n {2}n2: IPMI[^]*takes about 90 s, plus the running tasks on n2\./,
     )
     assertContract('power', JSON.parse(await shutDown(lab, { apply: false, json: true })))
     await assertRefused(() => shutDown(lab, { confirm: 'other' }), 'usage', [], 2)

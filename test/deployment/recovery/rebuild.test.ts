@@ -4,13 +4,16 @@ import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { runNodeBackupCommand } from '../../../scripts/keep.ts'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { formatDurationEstimate } from '../../../scripts/lib/review/text/duration-text.ts'
 import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
 import { assertRecovered, withBackedUpLab, withNewNodes } from './recovery-bench.ts'
 
 test('one rebuild brings every guest back in order, also after the backup storage was absent', () =>
   withNewNodes(async (bench) => {
     assertFailure((await bench.deploy()).failure, 'guest-missing', ['shop', 'wiki'])
-    assertRecovered(await bench.rebuild({ apply: false }), ['wiki unchecked', 'shop unchecked'])
+    const planned = await bench.rebuild({ apply: false })
+    assertRecovered(planned, ['wiki unchecked', 'shop unchecked'])
+    assert.match(formatDurationEstimate(planned.estimate!), 'the restore of wiki, shop')
     await assertRefused(bench.rebuild({ offForGood: false }), 'replace-unconfirmed')
     bench.write('pve1', 'run/sim/offline-safe', '')
     const absent = await bench.rebuild()

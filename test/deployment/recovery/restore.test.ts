@@ -3,6 +3,7 @@ import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { formatDurationEstimate } from '../../../scripts/lib/review/text/duration-text.ts'
 import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
 import { assertRecovered, shopFile, wikiConfig, wikiFile, withBackedUpLab } from './recovery-bench.ts'
 
@@ -24,6 +25,10 @@ test('a lost guest returns with its data, its pool and the name and settings tha
     bench.sh('pve1', "sed -i '/^net0/{s/bridge=[^,]*/bridge=old/;p;s/.*/net1: name=eth1,bridge=extra/}' run/backups/*")
     const words = ['docs']
     const planned = await bench.restore({ words, apply: false })
+    assert.match(
+      formatDurationEstimate(planned.estimate!),
+      /^about \d\d s, plus the restore of docs and the deployment/,
+    )
     assert.equal(planned.guests[0]?.space, [{ storage: 'fast', neededBytes: 10 * 2 ** 30, freeBytes: 64 * 2 ** 30 }])
     assert.equal([bench.readVolumes(), bench.list('pve1', 'run/protected')], [[], []])
 

@@ -35,6 +35,10 @@ test('without --apply it says what is pending, security first, and writes nothin
     formatHostUpdateRunOutcome(outcome),
     /^pve3 {2}pending · 3 packages, 1 security update · about \d+ min\n +tinc 1 → 2 \(security\)\n[^]*corosync 3 → 2, needs 2/m,
   )
+  assert.match(
+    formatHostUpdateRunOutcome(outcome),
+    /takes about \d+ min, plus the download of the packages and any migration/,
+  )
 })
 
 test('plan and upkeep agree on what goes with the VPNs of a node', async () => {

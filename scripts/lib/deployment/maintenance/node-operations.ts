@@ -1,4 +1,5 @@
 /** The operations of a maintenance that do not concern single guests. Each is idempotent. */
+import type { DurationEstimate } from '../../rollout/typical-times.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import { maintenanceRecordPath, type MaintenanceRecord } from '../state/maintenance-record.ts'
 import { readCephFromMember } from '../upkeep/ceph-waits.ts'
@@ -43,9 +44,18 @@ export function createNodeOperation(
   { node }: Pick<MaintenanceRequest, 'node'>,
   kind: string,
   [verb, pastVerb, rest]: readonly [string, string, string],
+  duration: DurationEstimate,
   run: GuestOperation['run'],
 ): GuestOperation {
-  return { kind, subject: node, title: `${verb} ${rest}`, done: `${pastVerb} ${rest}`, when: 'before-rollout', run }
+  return {
+    kind,
+    subject: node,
+    title: `${verb} ${rest}`,
+    done: `${pastVerb} ${rest}`,
+    when: 'before-rollout',
+    duration,
+    run,
+  }
 }
 
 /** Leaves out an OSD that has been removed, because its ID may now belong to a disk of another node. */

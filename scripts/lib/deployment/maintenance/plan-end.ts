@@ -1,4 +1,5 @@
 /** Plans the operations that undo what a maintenance has recorded, however far its start got. */
+import { typicalTime } from '../../rollout/typical-times.ts'
 import type { Checks } from '../operations/checks.ts'
 import { listClusterGuests } from '../proxmox/guests.ts'
 import { listMaintenanceCopies, type MaintenanceRecord } from '../state/maintenance-record.ts'
@@ -57,24 +58,42 @@ export async function planMaintenanceEnd(request: MaintenanceRequest, checks: Ch
     .filter(({ vmid, isRunning }) => !isRunning && !drained.includes(vmid))
     .map(({ vmid }) => nameGuest(request, vmid))
   const operations = [
-    createNodeOperation(request, 'record-maintenance', ['record', 'recorded', 'that the maintenance is ending'], () =>
-      saveMaintenanceRecord(request, { ...record, state: 'ending' }),
+    createNodeOperation(
+      request,
+      'record-maintenance',
+      ['record', 'recorded', 'that the maintenance is ending'],
+      typicalTime('bookkeeping'),
+      () => saveMaintenanceRecord(request, { ...record, state: 'ending' }),
     ),
     ...planRouterReturn(request, record.units),
-    createNodeOperation(request, 'wait-for-node', ['wait', 'waited', 'until it is healthy'], async () => {
-      const down = listGuestsDownWithHost(request.target, await queryCurrentNodeOfEachGuest(request), node)
-      await requireDeployedServicesHealthy(request, [...down, ...record.down])
-      // Guests may need the node's OSDs, but a failed disk must not keep them shut down.
-      await waitForCephDaemons(request, node, record.cephDaemons, 120)
-    }),
+    createNodeOperation(
+      request,
+      'wait-for-node',
+      ['wait', 'waited', 'until it is healthy'],
+      typicalTime('healthCheck'),
+      async () => {
+        const down = listGuestsDownWithHost(request.target, await queryCurrentNodeOfEachGuest(request), node)
+        await requireDeployedServicesHealthy(request, [...down, ...record.down])
+        // Guests may need the node's OSDs, but a failed disk must not keep them shut down.
+        await waitForCephDaemons(request, node, record.cephDaemons, 120)
+      },
+    ),
     ...(runsProxmox
       ? [
           ...guestOperations,
-          createNodeOperation(request, 'check-groups', ['check', 'checked', 'the groups of its guests'], () =>
-            requireDeployedServicesHealthy(request, untouched),
+          createNodeOperation(
+            request,
+            'check-groups',
+            ['check', 'checked', 'the groups of its guests'],
+            typicalTime('healthCheck'),
+            () => requireDeployedServicesHealthy(request, untouched),
           ),
-          createNodeOperation(request, 'release-guests', ['let', 'let', 'its guests start at boot again'], () =>
-            runMaintenanceAction(request, node, 'release_guests'),
+          createNodeOperation(
+            request,
+            'release-guests',
+            ['let', 'let', 'its guests start at boot again'],
+            typicalTime('bookkeeping'),
+            () => runMaintenanceAction(request, node, 'release_guests'),
           ),
         ]
       : record.dependants.length === 0
@@ -113,7 +132,15 @@ function planRouterReturn(request: MaintenanceRequest, units: readonly string[])
   }
   return units.length === 0
     ? []
-    : [createNodeOperation(request, 'return-router', ['start', 'started', units.join(', ')], start)]
+    : [
+        createNodeOperation(
+          request,
+          'return-router',
+          ['start', 'started', units.join(', ')],
+          typicalTime('hostCommands'),
+          start,
+        ),
+      ]
 }
 
 function planCephReturn(
@@ -125,6 +152,7 @@ function planCephReturn(
     request,
     'unset-noout',
     ['wait', 'waited', `for Ceph's daemons${flags}`],
+    typicalTime('healthCheck'),
     async () => {
       await requireCephDaemonsUp(request, request.node, cephDaemons)
       await changeMaintenanceNoout(request, 'unset', nooutOsds)
@@ -141,6 +169,7 @@ function planRecordRemoval(request: MaintenanceRequest): GuestOperation {
     request,
     'forget-maintenance',
     ['remove', 'removed', 'the record from every node'],
+    typicalTime('bookkeeping'),
     async () => {
       for (const host of [...listOtherNodes(request), node].filter((each) => !isAboutAnother(each)))
         await runMaintenanceAction(request, host, 'forget')

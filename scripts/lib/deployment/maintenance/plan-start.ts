@@ -1,5 +1,6 @@
 /** Plans the operations that empty a node, from what the hosts report and what an earlier run has recorded. */
 import { createRunRefusedError } from '../../failure.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { adviseOnCephObstacles } from '../ceph/may-stop.ts'
 import type { CephReading } from '../ceph/read-cluster.ts'
 import type { Checks } from '../operations/checks.ts'
@@ -82,8 +83,12 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
   await checks.attempt(() => requireHostCanGoDown(request, node))
   await checks.attempt(() => refuseCephOutage(request, reading))
   const operations = [
-    createNodeOperation(request, 'record-maintenance', ['record', 'recorded', 'the maintenance on every node'], () =>
-      record.save({ state: 'starting' }),
+    createNodeOperation(
+      request,
+      'record-maintenance',
+      ['record', 'recorded', 'the maintenance on every node'],
+      typicalTime('bookkeeping'),
+      () => record.save({ state: 'starting' }),
     ),
     ...(runsProxmox
       ? planGuestOperations(request, record, { placement, staying, dependants })
@@ -94,6 +99,7 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
       request,
       'confirm-maintenance',
       ['check', 'checked', 'that it is empty, and that all groups work without it'],
+      typicalTime('healthCheck'),
       async () => {
         if (runsProxmox)
           await waitUntilNoGuestMatches(
@@ -163,7 +169,9 @@ function planRecordUpdate(request: MaintenanceRequest, record: RecordKeeper): re
       target.hosts[host]?.kind !== 'node' || JSON.stringify(maintenance) === JSON.stringify(wanted),
   )
   const words = ['update', 'updated', 'the record on every node'] as const
-  return isSaved ? [] : [createNodeOperation(request, 'record-maintenance', words, () => record.save(wanted))]
+  return isSaved
+    ? []
+    : [createNodeOperation(request, 'record-maintenance', words, typicalTime('bookkeeping'), () => record.save(wanted))]
 }
 
 async function refuseCephOutage(request: MaintenanceRequest, reading: CephReading): Promise<void> {
@@ -208,8 +216,12 @@ function planGuestOperations(
     : ''
   const haTitle = `put it into HA's maintenance mode${haGuests.length === 0 ? '' : `, which migrates ${joinNames(haGuests)}${restarts}`}`
   return [
-    createNodeOperation(request, 'hold-guests', ['keep', 'kept', 'its guests from starting at boot'], () =>
-      runMaintenanceAction(request, node, 'hold_guests'),
+    createNodeOperation(
+      request,
+      'hold-guests',
+      ['keep', 'kept', 'its guests from starting at boot'],
+      typicalTime('bookkeeping'),
+      () => runMaintenanceAction(request, node, 'hold_guests'),
     ),
     ...planHaMaintenance(node, placement).map((operation) =>
       operation.kind === 'enter-ha-maintenance' ? { ...operation, title: haTitle } : operation,
@@ -217,7 +229,7 @@ function planGuestOperations(
     ...migrations,
     planDependantStop(request, record, { staying, dependants }),
     staying.size === 0
-      ? { ...shutDown, isRoutine: true }
+      ? { ...shutDown, isRoutine: true, duration: typicalTime('bookkeeping') }
       : {
           ...shutDown,
           title: `shut down ${joinNames(staying)}, which cannot migrate without a replica or Ceph, and room on another node`,
@@ -237,7 +249,7 @@ function planDependantStop(
   const save = (all: readonly Dependant[]) => record.save({ dependants: all })
   const operation = planDependantShutdown(node, () => [...staying], { recorded, save })
   return names.length === 0
-    ? { ...operation, isRoutine: true }
+    ? { ...operation, isRoutine: true, duration: typicalTime('bookkeeping') }
     : { ...operation, title: `shut down ${names.join(', ')}, which would lose a storage`, interrupts: names }
 }
 
@@ -252,7 +264,7 @@ function planReturnToHa(
     .map((id) => Number(id.replace('ct:', '')))
     .filter((vmid) => !staying.has(vmid) && listMigrationDependants(request, { type: 'lxc', vmid }).length > 0)
   const words = ['let', 'let', `HA manage ${vmids.map((vmid) => nameGuest(request, vmid)).join(', ')} again`] as const
-  const operation = createNodeOperation(request, 'return-to-ha', words, async () => {
+  const operation = createNodeOperation(request, 'return-to-ha', words, typicalTime('hostCommands'), async () => {
     const stopped = record.current.dependants.map(({ vmid }) => vmid)
     for (const guest of await listClusterGuests(commands, node))
       if (vmids.includes(guest.vmid) && guest.node !== node && !stopped.includes(guest.vmid))
@@ -264,7 +276,7 @@ function planReturnToHa(
 function planRouterHandover(request: MaintenanceRequest, units: readonly string[]): readonly GuestOperation[] {
   if (units.length === 0) return []
   const words = ['hand', 'handed', `over its virtual IPs by stopping ${units.join(', ')}`] as const
-  const operation = createNodeOperation(request, 'hand-over-router', words, async () => {
+  const operation = createNodeOperation(request, 'hand-over-router', words, typicalTime('healthCheck'), async () => {
     for (const unit of units) await runMaintenanceAction(request, request.node, 'hold_unit', unit)
   })
   return [{ ...operation, verify: () => waitForRouterHandover(request) }]
@@ -274,5 +286,9 @@ function planNoout(request: MaintenanceRequest, osds: readonly string[]): readon
   const words = ['set', 'set', `noout on ${osds.join(', ')}`] as const
   return osds.length === 0
     ? []
-    : [createNodeOperation(request, 'set-noout', words, () => changeMaintenanceNoout(request, 'set', osds))]
+    : [
+        createNodeOperation(request, 'set-noout', words, typicalTime('hostCommands'), () =>
+          changeMaintenanceNoout(request, 'set', osds),
+        ),
+      ]
 }

@@ -7,7 +7,9 @@ import {
   type ExitCode,
   type Failure,
 } from '../../failure.ts'
+import { addDurations, type DurationEstimate } from '../../rollout/typical-times.ts'
 import { collectChecks } from '../operations/checks.ts'
+import type { OperationRecord } from '../operations/operation.ts'
 import { createOperationRunner } from '../operations/runner.ts'
 import type { OperationOutcome } from '../outcome.ts'
 import { toOperationOutcome } from '../run/operations-outcome.ts'
@@ -16,6 +18,7 @@ import { runGuestOperations } from '../upkeep/guest-operations.ts'
 import { planLeftDependantStart } from '../upkeep/migrate-drained-guest.ts'
 import { refuseDuringMaintenance } from '../upkeep/refuse-maintenance.ts'
 import { queryCurrentNodeOfEachGuest } from '../upkeep/survey-updates.ts'
+import { nameGuest } from './place-guests.ts'
 import { planMaintenanceEnd } from './plan-end.ts'
 import { planMaintenanceStart } from './plan-start.ts'
 import type { MaintenancePlan } from './plan.ts'
@@ -25,6 +28,8 @@ export type MaintenanceAction = 'start' | 'end'
 
 export interface MaintenanceOutcome {
   readonly operations: readonly OperationOutcome[]
+  /** Only in a dry run that is not refused. */
+  readonly estimate?: DurationEstimate
   /** The state of the node's maintenance after the run, or null if there is none. */
   readonly state: MaintenanceRecord['state'] | null
   /** The guests that are down during the maintenance, by name or VMID. */
@@ -88,6 +93,7 @@ export async function runMaintenance(
   const heldUntil = action === 'start' ? plan?.readRecord()?.alertsHeldUntil : undefined
   return {
     operations,
+    ...(!apply && error === undefined && { estimate: estimateMaintenance(request, runner.listRecords()) }),
     state,
     down: plan?.listDown() ?? [],
     guestNodes,
@@ -97,6 +103,16 @@ export async function runMaintenance(
     // Exit code 3 would claim a rollback.
     exit: error === undefined ? 0 : error.exit === 3 ? 4 : error.exit,
   }
+}
+
+/** The operations run one at a time. Those that `upkeep` shares know a guest only by its VMID. */
+function estimateMaintenance(request: MaintenanceRequest, operations: readonly OperationRecord[]): DurationEstimate {
+  const { seconds, plus } = addDurations(operations.map(({ duration }) => duration))
+  const named = plus?.map(({ kind, subject }) => ({
+    kind,
+    subject: kind === 'migration' ? nameGuest(request, Number(subject)) : subject,
+  }))
+  return { seconds, ...(named !== undefined && { plus: named }) }
 }
 
 /** A node that is off needs nothing more for its maintenance to start. */

@@ -1,4 +1,5 @@
 /** Configures Proxmox's package repositories before any package is installed. */
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { setProxmoxRepository } from '../host/client/packages.ts'
 import type { DeployOperation, OperationKind } from '../run/operation-kind.ts'
@@ -22,6 +23,7 @@ function switchRepository(host: string, repository: string, files: readonly stri
     hosts: [host],
     when: 'before-rollout',
     needsFreshFacts: true,
+    duration: typicalTime('hostCommands'),
     async run({ run: { session, report } }) {
       await setProxmoxRepository(session, host, repository)
       report({ kind: 'installing', host, detail: `${done} (${files.join(', ')})` })

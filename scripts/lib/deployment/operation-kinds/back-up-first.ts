@@ -1,6 +1,7 @@
 /** Implements `deploy --backup-first`: backs up the guests whose disks the rollout changes. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import { transferTime } from '../../rollout/typical-times.ts'
 import { createHostCommandRunner } from '../host/command-runner.ts'
 import { backUpGuest, findBackupJob } from '../proxmox-guests/back-up-guest.ts'
 import type { DeployOperation, OperationKind, PlanInput } from '../run/operation-kind.ts'
@@ -28,6 +29,7 @@ function backUp(planned: PlanInput['run'], host: string, node: string, vmid: num
     hosts: [],
     when: 'before-rollout',
     queue: 'backups',
+    duration: transferTime('backup', host),
     async check() {
       const queries = createHostCommandRunner(planned.session, planned.clock, () => Promise.resolve())
       await findBackupJob(queries, node, vmid)

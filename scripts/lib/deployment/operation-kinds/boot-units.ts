@@ -1,5 +1,6 @@
 /** Makes the lab's units start at boot. A repair restarts nothing, and remains if the run is rolled back. */
 import { canUnitBlockAccess } from '../../../../renderers/shared/boot/essential-units.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { repairUnitsOnHost } from '../host/client/units.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { DeployOperation, OperationKind, PlanInput } from '../run/operation-kind.ts'
@@ -40,6 +41,7 @@ function planRepair(planned: PlanInput['run'], fact: HostFacts, problems: readon
     notDone: `${problems.map(({ unit }) => unit).join(', ')} not enabled`,
     hosts: [fact.host],
     when: 'before-rollout',
+    duration: typicalTime('hostCommands'),
     async run({ run }) {
       const { repaired } = await repairUnits(run, fact)
       return repaired.length === 0 ? 'nothing-to-do' : { done: describeRepair(repaired) }
@@ -61,6 +63,7 @@ export const bootUnitsAfterRollout: OperationKind = {
         hosts: [],
         when: 'after-rollout',
         isRoutine: true,
+        duration: typicalTime('bookkeeping'),
         async run({ run, state }) {
           const results = await mapConcurrently([...state.facts.values()], async (fact) => {
             // Without steps, the facts are still those from before the first repairs.

@@ -2,6 +2,7 @@
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { Session } from '../host/session.ts'
+import { estimateClusterChange } from '../operations/durations.ts'
 import { formProxmoxCluster } from '../proxmox-cluster/form-cluster.ts'
 import type { ClusterMembershipPlan } from '../proxmox-cluster/plan-membership.ts'
 import { isPmxcfsPath } from '../proxmox-cluster/predict-joined-facts.ts'
@@ -29,6 +30,7 @@ export const clusterMembership: OperationKind = {
         steps: steps.map(({ id }) => id),
         blocksAllSteps: true,
         pointOfNoReturn: 'this run has started to form the cluster, which depends on these changes',
+        duration: estimateClusterChange(formation.founder !== null, formation.joins.length + formation.leaves.length),
         async run({ run, state: planned }, begins) {
           await formProxmoxCluster({ ...run, begins }, formation)
           const formed = await refreshStateAfterFormation(run.session, planned, formation)

@@ -1,6 +1,7 @@
 /** Stops and starts the guests that need the storage of a restarting guest, and starts those that an earlier run left. */
 import { FailureError } from '../../failure.ts'
 import { mergeSameHostStepsInWave } from '../../rollout/steps/merge-steps.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import type { LockedContext, OperationKind, ResumeInput } from '../run/operation-kind.ts'
 import { describeServerRestart, planDependantsStart, planDependantsStop } from '../run/restart-storage-server.ts'
 import { refuseUnstoppableDependants, startRecordedDependants } from '../run/stopped-dependants.ts'
@@ -41,7 +42,15 @@ function listNodesWithRecords(facts: ResumeInput['facts']): readonly string[] {
 
 function describeLateStart(kind: string, node: string) {
   const guests = 'the guests that an earlier run shut down for the restart of their storage server'
-  return { kind, subject: node, title: `start ${guests}`, done: `started ${guests}`, hosts: [], queue: 'dependants' }
+  return {
+    kind,
+    subject: node,
+    title: `start ${guests}`,
+    done: `started ${guests}`,
+    hosts: [],
+    queue: 'dependants',
+    duration: typicalTime('startGuests'),
+  }
 }
 
 async function startLeftGuests(...args: Parameters<typeof startRecordedDependants>) {

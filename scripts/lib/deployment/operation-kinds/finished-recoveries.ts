@@ -1,4 +1,5 @@
 /** Records that restored and recreated guests are up to date, so that later changes to them count as drift again. */
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { writeRecoveryRecords } from '../host/client/recovery.ts'
 import type { OperationKind } from '../run/operation-kind.ts'
 import { collectRecoveries } from '../state/recovery-records.ts'
@@ -21,6 +22,7 @@ export const finishedRecoveries: OperationKind = {
         when: 'after-rollout',
         queue: 'recoveries',
         isRoutine: true,
+        duration: typicalTime('bookkeeping'),
         run: ({ run }) => writeRecoveryRecords(run.session, node, [[vmid, { ...record, state: 'done' }]]),
       }
     })

@@ -3,6 +3,7 @@
  * replacing it with an empty one.
  */
 import type { LabRendering } from '../../bundle/rendering.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { markGuestsAsCreated } from '../host/client/proxmox-guests.ts'
 import type { OperationKind } from '../run/operation-kind.ts'
 import type { HostFacts } from '../state/facts.ts'
@@ -17,6 +18,7 @@ export const guestRecords: OperationKind = {
       hosts: [],
       when: 'before-rollout',
       isRoutine: true,
+      duration: typicalTime('bookkeeping'),
       run: ({ run: { session } }) => markGuestsAsCreated(session, node, guests),
     })),
 }

@@ -3,6 +3,7 @@
  * this removes the units that a step has started from the host's list of held-back units.
  */
 import { FailureError } from '../../failure.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
 import { findUnitsNotStartedByRollout } from '../run/packages-outcome.ts'
@@ -22,6 +23,7 @@ export const heldBackUnits: OperationKind = {
         hosts: [],
         when: 'after-rollout',
         isRoutine: true,
+        duration: typicalTime('bookkeeping'),
         run: async ({ run }) => ((await reconcileNewlyInstalledUnits(run, state)) ? undefined : 'nothing-to-do'),
       },
     ]
@@ -37,6 +39,7 @@ export const heldBackUnits: OperationKind = {
         hosts: [],
         when: 'after-rollback',
         isRoutine: true,
+        duration: typicalTime('bookkeeping'),
         run: async () => void (await reconcileNewlyInstalledUnits(run, state)),
       },
     ]

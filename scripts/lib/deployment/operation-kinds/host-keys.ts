@@ -1,5 +1,6 @@
 /** Generates the key pairs that never leave their hosts. The files that contain their public keys are planned afterwards. */
 import { groupByKey } from '../../rollout/group-by-key.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import type { OperationKind } from '../run/operation-kind.ts'
 import { generateMissingKeys, listMissingKeyPairs } from '../step/files/generated-keys.ts'
 
@@ -15,6 +16,7 @@ export const hostKeys: OperationKind = {
         hosts: [],
         when: 'before-rollout',
         needsFreshFacts: true,
+        duration: typicalTime('hostCommands'),
         run: (context) => generateMissingKeys(context.run, host, pairs, facts),
       }
     }),

@@ -1,4 +1,5 @@
 /** Records on each host what is deployed there, even if none of its files changed. */
+import { typicalTime } from '../../rollout/typical-times.ts'
 import type { OperationKind } from '../run/operation-kind.ts'
 import { updateHostManifests } from '../run/record-manifests.ts'
 
@@ -14,6 +15,7 @@ export const hostRecords: OperationKind = {
         hosts: [],
         when: 'after-rollout',
         isRoutine: true,
+        duration: typicalTime('bookkeeping'),
         async run({ run, state }) {
           const facts = await updateHostManifests(run, state)
           return { update: (context) => ({ ...context, state: { ...context.state, facts } }) }

@@ -1,4 +1,5 @@
 /** Finishes or rolls back the steps and cluster joins that a killed run left behind. */
+import { variableTime } from '../../rollout/typical-times.ts'
 import { recoverInterruptedClusterJoins } from '../proxmox-cluster/recover-cluster-jobs.ts'
 import { describeKilledRunLeftovers, recoverFromKilledDeployment } from '../run/after-failure/finish-killed-run.ts'
 import type { OperationKind } from '../run/operation-kind.ts'
@@ -17,6 +18,7 @@ export const killedRun: OperationKind = {
         hosts: [],
         when: 'first',
         unchecked: 'the plan may change afterwards',
+        duration: variableTime('earlier-run', ...hosts),
         async run({ run }) {
           await recoverFromKilledDeployment(run, all)
           await recoverInterruptedClusterJoins(run, all)

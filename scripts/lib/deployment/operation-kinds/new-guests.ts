@@ -5,8 +5,10 @@
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import { createRunRefusedError, FailureError } from '../../failure.ts'
 import { createLookupOfGuestsNeededByWrites } from '../../rollout/steps/new-guests.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { markCreationAsUnfinished } from '../host/client/proxmox-guests.ts'
+import { estimateGuestCreation } from '../operations/durations.ts'
 import { operationId } from '../operations/operation.ts'
 import { installMissingPackages } from '../packages/install-packages.ts'
 import { checkNewGuests, mayChangeStorages } from '../run/refusals/check-new-guests.ts'
@@ -67,6 +69,7 @@ export const newGuests: OperationKind = {
       notDone: 'could not be shut down',
       hosts: [host],
       when: 'after-rollback',
+      duration: typicalTime('stopGuests'),
       run: () => stopUnusedNewGuest(run, host, resolveGuestNode(state, host)),
     }))
   },
@@ -100,6 +103,7 @@ function planCreation(
       .map((subject) => operationId({ kind: 'create-guest', subject })),
     // Proxmox VE unpacks a template at full speed. Two at once would be slower and would affect running guests.
     queue: `guests of ${guest.node}`,
+    duration: estimateGuestCreation(state.target, host, guest, exists),
     check: () => requireNodeInRun(state, host, guest),
     async run({ run }) {
       const fresh = await createAndInspectGuest(run, state, host, guest, queries)

@@ -1,6 +1,7 @@
 /** The operations of `quorate replace`, which make room in the cluster for a node's new server. */
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { FailureError } from '../../failure.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { exportQdeviceCertificates, importQdeviceCertificates } from '../host/client/proxmox-cluster.ts'
 import type { Operation } from '../operations/operation.ts'
 import type { ReplacedNodeMembership } from '../proxmox-cluster/check-node-replacement.ts'
@@ -27,6 +28,7 @@ export function planReplacementOperations(
     // The quorum device can then stay in the cluster, so the other nodes keep quorum while the new server joins.
     title: "copy the quorum device's certificates to the new server",
     done: "copied the quorum device's certificates to the new server",
+    duration: typicalTime('hostCommands'),
     async run({ run: { session } }) {
       const archive = await exportQdeviceCertificates(session, peer)
       return archive === null ? 'nothing-to-do' : await importQdeviceCertificates(session, node, archive)
@@ -38,6 +40,7 @@ export function planReplacementOperations(
     title: "rescue the old server's guests",
     done: "rescued the old server's guests",
     isRoutine: guests.length === 0,
+    duration: typicalTime('hostCommands'),
     run: ({ run }) => rescueGuestsFromDeadNode(run.session, vacancy, guests),
   }
   const removeNode: Operation<LockedContext> = {
@@ -45,6 +48,7 @@ export function planReplacementOperations(
     kind: 'remove-node',
     title: 'remove the old server from the cluster',
     done: 'removed the old server from the cluster',
+    duration: typicalTime('changeClusterMember'),
     async run({ run }) {
       run.report({ kind: 'waiting', detail: `${peer} is removing the old ${node} from the cluster` })
       await removeDeadNodeFromCluster(run, node, peer)

@@ -2,12 +2,11 @@
  * Installs missing packages before the first step, in rollout order. Hosts that share a group are handled one after
  * another.
  */
-import type { LabRendering } from '../../bundle/rendering.ts'
-import { findConnectedComponents } from '../../rollout/connected-components.ts'
-import type { Rollout } from '../../rollout/rollout.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
+import { estimatePackageInstall } from '../operations/durations.ts'
 import { operationId } from '../operations/operation.ts'
 import { installMissingPackages } from '../packages/install-packages.ts'
+import { buildPackageInstallQueues } from '../packages/install-queues.ts'
 import type { OperationKind, ResumeInput } from '../run/operation-kind.ts'
 import type { LockedDeploymentRun } from '../run/run.ts'
 import { packagesToInstall } from '../state/needs.ts'
@@ -26,6 +25,7 @@ export const packages: OperationKind = {
         when: 'first',
         queue: `packages of ${queue[0]}`,
         mayResolve: ['unmanaged-files'],
+        duration: estimatePackageInstall(host),
         run: (context) => install(context.run, host),
       })),
     ),
@@ -49,6 +49,7 @@ export const packages: OperationKind = {
         queue: `packages of ${queue[0]}`,
         needsFreshFacts: true,
         unchecked: 'what apt would change, and whether the packages bring files that the lab has too',
+        duration: estimatePackageInstall(host),
         run: (context) => install(context.run, host),
       })),
     )
@@ -68,23 +69,4 @@ async function install(
   const installed = await installMissingPackages(run, run.target, host)
   if (installed === null) return 'nothing-to-do'
   run.progress.installed.push(installed)
-}
-
-/** Splits the hosts into queues that may run concurrently. The hosts within a queue run one after another. */
-export function buildPackageInstallQueues(
-  hosts: readonly string[],
-  { hosts: bundles }: Pick<LabRendering, 'hosts'>,
-  { waves }: Pick<Rollout, 'waves'>,
-): readonly (readonly string[])[] {
-  const written = waves.flat().flatMap(({ writes }) => writes.map(({ host }) => host))
-  const position = (host: string) => (written.includes(host) ? written.indexOf(host) : written.length)
-  const inOrder = hosts.toSorted((a, b) => position(a) - position(b))
-  const groups = hosts.flatMap((host) => bundles[host]?.groups ?? [])
-  const queueHead = findConnectedComponents(
-    inOrder,
-    groups.map(({ members }) => members.map((member) => member.host)),
-  )
-  return inOrder
-    .filter((host) => queueHead(host) === host)
-    .map((head) => inOrder.filter((host) => queueHead(host) === head))
 }

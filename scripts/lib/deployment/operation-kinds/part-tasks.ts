@@ -2,6 +2,7 @@
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { FailureError, type Failure } from '../../failure.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
+import { variableTime } from '../../rollout/typical-times.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import type { CommandResult } from '../host/probe-failure.ts'
 import type { LockedContext, OperationKind } from '../run/operation-kind.ts'
@@ -36,6 +37,7 @@ export const partTasks: OperationKind = {
         hosts: [],
         when: 'after-rollout',
         isOptional: true,
+        duration: variableTime('service-task', ...new Set(tasks.map(({ title }) => title))),
         run: (context) => runPartTasks(context, bundles),
       },
     ]

@@ -1,4 +1,5 @@
 /** Sets up the quorum device before the first step, and adds it to a running cluster. */
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { controlQdeviceOnNode } from '../host/client/quorum-device.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { Operation } from '../operations/operation.ts'
@@ -49,7 +50,7 @@ function needsLogin({ source, device }: QuorumDeviceSetup): boolean {
 
 function describeSetup(setup: QuorumDeviceSetup): Pick<
   Operation<LockedContext>,
-  'kind' | 'subject' | 'title' | 'done' | 'hosts'
+  'kind' | 'subject' | 'title' | 'done' | 'hosts' | 'duration'
 > & {
   run(context: LockedContext): Promise<void>
 } {
@@ -65,6 +66,7 @@ function describeSetup(setup: QuorumDeviceSetup): Pick<
     title: actions.join('; '),
     done: isAddition ? 'added the quorum device to the cluster' : 'set up the quorum device',
     hosts: [],
+    duration: typicalTime('changeClusterMember'),
     run: ({ run }) => setUpQuorumDevice(run, setup),
   }
 }

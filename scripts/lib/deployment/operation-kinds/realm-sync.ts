@@ -1,5 +1,6 @@
 /** Synchronises changed LDAP realms after the last step, because the same run may have deployed their directory. */
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import { variableTime } from '../../rollout/typical-times.ts'
 import { selectDueRealmSyncJobs, syncRealm } from '../proxmox-cluster/config/realms.ts'
 import type { OperationKind } from '../run/operation-kind.ts'
 import { reportDeploymentWarningsOnce } from '../run/report-warnings.ts'
@@ -17,6 +18,7 @@ export const realmSync: OperationKind = {
       hosts: [],
       when: 'after-rollout',
       queue: 'realms',
+      duration: variableTime('realm-sync', job.get('realm') ?? host),
       async run({ run, commands }) {
         run.report({ kind: 'waiting', detail: `synchronising the realm "${job.get('realm')}" on ${host}` })
         const warning = await syncRealm(commands, host, job)

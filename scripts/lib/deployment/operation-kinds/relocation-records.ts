@@ -2,6 +2,7 @@
  * Records each migration and rename until a deployment is complete. After a failed run, the manifests cannot tell them
  * from an administrator's changes, so the next run would neither finish them nor undo them for a reverted commit.
  */
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { recordBegunRelocation, removeRelocationRecords } from '../host/client/proxmox-guests.ts'
 import type { DeployOperation, OperationKind } from '../run/operation-kind.ts'
 import type { HostFacts } from '../state/facts.ts'
@@ -26,6 +27,7 @@ export function planRelocationRecords(
       when: 'before-rollout',
       queue: 'relocations',
       isRoutine: true,
+      duration: typicalTime('bookkeeping'),
       run: ({ run }) => recordBegunRelocation(run.session, node, { vmid, isMove, names }),
     }
   })
@@ -53,6 +55,7 @@ export const finishedRelocations: OperationKind = {
         hosts: [],
         when: 'after-rollout',
         isRoutine: true,
+        duration: typicalTime('bookkeeping'),
         async run({ run }) {
           for (const { host } of nodes) await removeRelocationRecords(run.session, host, vmids)
         },

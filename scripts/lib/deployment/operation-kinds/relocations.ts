@@ -5,6 +5,7 @@
 import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { runBatchedHostCommands } from '../host/probe.ts'
+import { estimateRelocation } from '../operations/durations.ts'
 import type { OperationEffect } from '../operations/operation.ts'
 import {
   findClusterGuest,
@@ -29,13 +30,14 @@ export const relocations: OperationKind = {
         await checks.attempt(() => runBatchedHostCommands(host, run.session, [['true']]))
     const changes = planned.flatMap((relocation) => {
       const { needsMove, needsRename, restarts, guest, waitsFor } = relocation
-      if (waitsFor === undefined) return needsMove || needsRename ? [relocateBeforeRollout(facts, relocation)] : []
+      if (waitsFor === undefined)
+        return needsMove || needsRename ? [relocateBeforeRollout(run.target, facts, relocation)] : []
       // A VM restarts for its name, and a container to migrate.
       const rename = { ...relocation, needsMove: false, restarts: restarts && guest.tool === 'qm' }
       const move = { ...relocation, needsRename: false, restarts: restarts && guest.tool === 'pct' }
       return [
-        ...(needsRename ? [relocateBeforeRollout(facts, rename)] : []),
-        migrateAfterRollout(facts, move, waitsFor),
+        ...(needsRename ? [relocateBeforeRollout(run.target, facts, rename)] : []),
+        migrateAfterRollout(run.target, facts, move, waitsFor),
       ]
     })
     for (const { host, node, restarts } of planned)
@@ -55,22 +57,29 @@ function addDependants(lab: LabRendering, operation: DeployOperation): DeployOpe
   }
 }
 
-function relocateBeforeRollout(facts: Facts, relocation: GuestMigrationOrRename): DeployOperation {
+function relocateBeforeRollout(lab: LabRendering, facts: Facts, relocation: GuestMigrationOrRename): DeployOperation {
   return {
     ...describeOperation(relocation),
     kind: 'relocate-guest',
     when: 'before-rollout',
     needsFreshFacts: true,
+    duration: estimateRelocation(lab, relocation),
     run: ({ run, commands }) => migrateOrRenameGuest(run, commands, facts, relocation),
   }
 }
 
-function migrateAfterRollout(facts: Facts, move: GuestMigrationOrRename, waitsFor: readonly string[]): DeployOperation {
+function migrateAfterRollout(
+  lab: LabRendering,
+  facts: Facts,
+  move: GuestMigrationOrRename,
+  waitsFor: readonly string[],
+): DeployOperation {
   return {
     ...describeOperation(move),
     kind: 'migrate-guest',
     when: 'after-rollout',
     unchecked: `whether the steps remove what prevents its migration: ${waitsFor.join('; ')}`,
+    duration: estimateRelocation(lab, move),
     run: (context) => checkAgainAndMigrate(context, facts, move),
   }
 }

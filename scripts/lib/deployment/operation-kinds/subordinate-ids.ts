@@ -1,4 +1,5 @@
 /** Lets root use the IDs of the containers' ID maps, on every node, because a container may migrate or fail over. */
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
@@ -33,6 +34,7 @@ export const subordinateIds: OperationKind = {
               done: `appended ${lines.join(', ')} to ${path}`,
               hosts: [host],
               when: 'before-rollout',
+              duration: typicalTime('bookkeeping'),
               run: async ({ commands }) =>
                 void requireCommandSuccess(
                   host,

@@ -1,4 +1,5 @@
 /** Gives the cloud-init vendor files of existing VMs to the nodes that lack them, such as a node that has just joined. */
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { writeMissingVendorFiles } from '../proxmox-guests/vendor-files.ts'
 import type { OperationKind } from '../run/operation-kind.ts'
 
@@ -15,6 +16,7 @@ export const vendorFiles: OperationKind = {
         hosts: [],
         when: 'after-rollout',
         isRoutine: true,
+        duration: typicalTime('bookkeeping'),
         run: (context) => writeMissingVendorFiles(context.run.session, context.state.facts, guests),
       },
     ]

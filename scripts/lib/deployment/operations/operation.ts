@@ -1,5 +1,6 @@
 /** A change to the hosts that is not a step of the rollout, such as installing packages or creating a guest. */
 import type { FailureCode } from '../../failure-codes.ts'
+import type { DurationEstimate } from '../../rollout/typical-times.ts'
 
 /**
  * "first" finishes what an earlier run left behind, before anything else is planned. "after-rollback" cleans up after a
@@ -37,11 +38,13 @@ export interface OperationDescription {
   readonly unchecked?: string
   /** Bookkeeping, which only the JSON document lists. */
   readonly isRoutine?: boolean
+  /** Operations with the same queue run one after another. Others of the same kind run concurrently. */
+  readonly queue?: string
+  /** Built from rollout/typical-times.ts. */
+  readonly duration: DurationEstimate
 }
 
 export interface Operation<Context> extends OperationDescription {
-  /** Operations with the same queue run one after another. Others of the same kind run concurrently. */
-  readonly queue?: string
   /** The hosts are inspected and the run is planned again afterwards. Only before the rollout. */
   readonly needsFreshFacts?: boolean
   /** For "before-step": once it has started, every step waits for it. */

@@ -1,6 +1,7 @@
 /** The operations of `quorate shutdown` and `quorate startup`, and their refusals. The nodes do the work. Pure. */
 import { findSwitchOnText } from '../../../../renderers/shared/model/power-program.ts'
 import { createRunRefusedError, type FailureError } from '../../failure.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
 import type { Operation } from '../operations/operation.ts'
 import { isShuttingDown, isStartingUp, requestOnNode, type NodePowerPlan } from './node-program.ts'
@@ -53,6 +54,8 @@ function createRequest(node: string, action: 'shutdown' | 'startup', nodes: read
     hosts: [node],
     when: 'before-rollout',
     queue: 'nodes',
+    // The nodes do the work afterwards. See estimate-power.ts.
+    duration: typicalTime('bookkeeping'),
     run: (commands: HostCommandRunner) => requestOnNode(commands, node, action, nodes),
   } as const
 }

@@ -158,7 +158,7 @@ function isEqualSet(one: readonly string[], other: readonly string[]): boolean {
   return one.length === other.length && one.every((name) => other.includes(name))
 }
 
-function renderedCluster({ hosts }: LabRendering, { service, cluster }: Renderer): ProxmoxCluster | null {
+export function renderedCluster({ hosts }: LabRendering, { service, cluster }: Renderer): ProxmoxCluster | null {
   const settings = Object.entries(hosts).flatMap(([host, { services }]) =>
     services[service] === undefined ? [] : [[host, services[service].settings] as const],
   )

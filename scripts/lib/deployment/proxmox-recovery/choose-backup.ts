@@ -2,9 +2,10 @@
 import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import { createRunRefusedError, FailureError } from '../../failure.ts'
+import { formatGibibytes } from '../../format-bytes.ts'
 import { isNamedAs } from '../proxmox-guests/missing-guests.ts'
 import { listBackups, readBackupConfig, type BackupCatalog, type StoredBackup } from '../proxmox/backups.ts'
-import { formatGibibytes, type RestoreContext } from './restore-context.ts'
+import type { RestoreContext } from './restore-context.ts'
 
 export interface ChosenBackup extends StoredBackup {
   readonly config: readonly GuestConfigSetting[]

@@ -1,6 +1,7 @@
 /** Restores from the nodes' backups what the guests need and the lab does not manage. No file is overwritten. */
 import { parsePveSections } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { addMissingNodeFiles, type ArchivedFile } from '../host/client/recovery.ts'
 import type { Operation } from '../operations/operation.ts'
 import { findBundleFileByPath } from '../state/bundle-lookup.ts'
@@ -52,6 +53,7 @@ export function planNodeFiles(
       hosts: [node],
       when: 'before-rollout',
       queue: 'node files',
+      duration: typicalTime('bookkeeping'),
       async run({ session }) {
         const added = await addMissingNodeFiles(session, node, files, storages)
         return added.length === 0 ? 'nothing-to-do' : { done: `restored from ${name}: ${added.join(', ')}` }

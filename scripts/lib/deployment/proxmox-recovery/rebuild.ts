@@ -1,5 +1,6 @@
 /** Takes freshly installed nodes to the running lab, with deployments before and after the guests' restore. */
 import { createRunRefusedError, type ExitCode } from '../../failure.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { writeRecoveryRecords } from '../host/client/recovery.ts'
 import type { Operation } from '../operations/operation.ts'
 import { createOperationRunner } from '../operations/runner.ts'
@@ -80,6 +81,7 @@ function recordAsLost({ guest: { name, node, vmid } }: GuestWhereabouts): Operat
     when: 'before-rollout',
     queue: 'records',
     isRoutine: true,
+    duration: typicalTime('bookkeeping'),
     run: ({ session }) => writeRecoveryRecords(session, node, [[vmid, { state: 'missing', isRebuild: true }]]),
   }
 }

@@ -1,6 +1,7 @@
 /** Restores lost guests and then deploys, so that they get their files, pools, HA and backups. */
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import type { ExitCode } from '../../failure.ts'
+import type { DurationEstimate } from '../../rollout/typical-times.ts'
 import type { RestoreContext } from './restore-context.ts'
 import { restoreGuests, type GuestRestoreOutcome } from './restore-guests.ts'
 import { needsRestore, type GuestSurvey } from './survey-guests.ts'
@@ -23,6 +24,8 @@ export interface RecoveryOutcome {
   readonly deployment: ExitCode | null
   readonly nodeFiles?: readonly string[]
   readonly otherBackups?: readonly string[]
+  /** Only in a dry run without failures. */
+  readonly estimate?: DurationEstimate
 }
 
 export async function restoreAndDeploy(

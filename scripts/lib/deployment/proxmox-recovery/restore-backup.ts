@@ -2,6 +2,8 @@
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import { FailureError } from '../../failure.ts'
+import { formatGibibytes } from '../../format-bytes.ts'
+import { transferTime, typicalTime } from '../../rollout/typical-times.ts'
 import { recordBegunRelocation } from '../host/client/proxmox-guests.ts'
 import { writeRecoveryRecords, type RecoveryRecord } from '../host/client/recovery.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
@@ -12,7 +14,7 @@ import { readPmxcfsFiles } from '../proxmox/read-files.ts'
 import { listNodeStorages } from '../proxmox/storages.ts'
 import type { ChosenBackup } from './choose-backup.ts'
 import { formatRestoreCommand } from './restore-command.ts'
-import { formatGibibytes, type RestoreContext } from './restore-context.ts'
+import type { RestoreContext } from './restore-context.ts'
 import { removePartialRestore, type RestoreSpace } from './restore-volumes.ts'
 
 export type RestoreOperation = Omit<Operation<RestoreContext>, 'subject' | 'hosts' | 'when'>
@@ -25,6 +27,7 @@ export function protectBackup({ name }: OrderedGuest, { id, node, storage }: Cho
     kind: 'protect-backup',
     title: 'protect the backup from pruning',
     done: 'protected the backup from pruning',
+    duration: typicalTime('hostCommands'),
     async run({ commands, reportProgress }) {
       const { exit, stdout } = await commands.run(node, [
         'pvesh',
@@ -46,6 +49,7 @@ export function discardEarlierAttempt(guest: OrderedGuest, record: RecoveryRecor
     kind: 'remove-partial-restore',
     title: 'remove what an interrupted restore has written',
     done: 'removed what an interrupted restore had written',
+    duration: typicalTime('hostCommands'),
     run: async (context) => ((await removePartialRestore(context, guest, record)) ? {} : 'nothing-to-do'),
   }
 }
@@ -62,6 +66,7 @@ export function restoreBackup(
     kind: 'restore-guest',
     title: `restore on ${node}`,
     done: `restored on ${node}`,
+    duration: transferTime('restore', name),
     async run(context) {
       const { session, commands, target } = context
       await writeRecoveryRecords(session, node, [[vmid, record]])

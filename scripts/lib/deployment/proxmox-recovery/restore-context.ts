@@ -29,7 +29,3 @@ export interface RestoreContext extends RestoreChoices {
   readonly listEarlierNames: (guest: { readonly name: string; readonly vmid: number }) => readonly string[]
   readonly reportProgress: (host: string, detail: string) => void
 }
-
-export function formatGibibytes(bytes: number): string {
-  return bytes < 2 ** 30 ? `${Math.ceil(bytes / 2 ** 20)} MiB` : `${(bytes / 2 ** 30).toFixed(1)} GiB`
-}

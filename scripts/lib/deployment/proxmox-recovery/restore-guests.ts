@@ -1,5 +1,7 @@
 /** Restores guests one at a time, in the lab's order. A failure stops only the guests that need the failed one. */
 import { createRunRefusedError, FailureError, type Failure } from '../../failure.ts'
+import type { DurationEstimate } from '../../rollout/typical-times.ts'
+import { estimateRunDuration } from '../operations/estimate-duration.ts'
 import type { OperationRecord } from '../operations/operation.ts'
 import { createOperationRunner } from '../operations/runner.ts'
 import { planGuestRestore, type GuestRestorePlan, type GuestWhereabouts } from './plan-restore.ts'
@@ -21,6 +23,8 @@ export interface GuestRestoreOutcome {
     readonly title: string
     readonly outcome: OperationRecord['status']
   }[]
+  /** Only if the outcome is "planned". */
+  readonly estimate?: DurationEstimate
   readonly failure: Failure | null
 }
 
@@ -93,6 +97,7 @@ async function restoreGuest(
     }))
     runner.setPlan(operations)
     if (context.apply) await runner.run(operations, context)
+    else outcome = { ...outcome, estimate: estimateRunDuration(operations) }
   } catch (error) {
     if (!(error instanceof FailureError) || error.exit === 5) throw error
     const failure = { ...error.failure, now: describeState(name, runner.listRecords()) }

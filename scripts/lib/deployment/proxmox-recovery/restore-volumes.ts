@@ -2,6 +2,7 @@
 import { parseGuestConfig, type GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import { createRunRefusedError } from '../../failure.ts'
+import { formatGibibytes } from '../../format-bytes.ts'
 import type { RecoveryRecord } from '../host/client/recovery.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
@@ -11,7 +12,7 @@ import { pmxcfsGuestPath, readPmxcfsFiles } from '../proxmox/read-files.ts'
 import { listNodeStorages, listStorageVolumes } from '../proxmox/storages.ts'
 import type { ChosenBackup } from './choose-backup.ts'
 import { listDisks, sumVolumesByStorage } from './restore-command.ts'
-import { formatGibibytes, type RestoreContext } from './restore-context.ts'
+import type { RestoreContext } from './restore-context.ts'
 
 export interface RestoreSpace {
   readonly storage: string

@@ -4,6 +4,7 @@
  */
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import { readPmxcfsFiles } from '../proxmox/read-files.ts'
 import { indexCoManagedFiles } from '../state/setting-drift.ts'
@@ -38,6 +39,7 @@ export async function planRenamingReplicas(
       kind: 'rename-replicas',
       title: `keep its old replicas as ${names}`,
       done: `kept its old replicas as ${names}`,
+      duration: typicalTime('hostCommands'),
       async run() {
         for (const { node, from, to } of renames)
           requireCommandSuccess(node, `renaming ${from}`, await commands.run(node, ['zfs', 'rename', from, to]))

@@ -3,6 +3,7 @@ import type { GuestConfigSetting } from '../../../../renderers/shared/formats/pa
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { createRunRefusedError } from '../../failure.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { markGuestsAsCreated, writeVendorFiles } from '../host/client/proxmox-guests.ts'
 import { configureRestoredGuest, writeRecoveryRecords, type RecoveryRecord } from '../host/client/recovery.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
@@ -55,6 +56,7 @@ export function completeConfig(guest: OrderedGuest, config: Config, record: Reco
     title: 'set its name and its bind mounts',
     done: 'set its name and its bind mounts',
     isRoutine: true,
+    duration: typicalTime('hostCommands'),
     async run(context) {
       const mounts = listBindMounts(config).map(({ key }) => key)
       await setOptions(context, guest, [
@@ -73,6 +75,7 @@ export function startGuest(guest: OrderedGuest, config: Config, record: Recovery
     kind: 'start-restored-guest',
     title: "start with the lab's settings",
     done: "started with the lab's settings",
+    duration: typicalTime('startGuests'),
     async run(context) {
       const { commands, session } = context
       const isRunning = (await commands.query(node, [tool, 'status', String(vmid)])).stdout.includes('running')

@@ -1,8 +1,11 @@
 /** Derives the parts of a run's outcome that follow from its operations and checks. Pure. */
 import type { Failure } from '../../failure.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
+import type { Rollout } from '../../rollout/rollout.ts'
+import type { DurationEstimate } from '../../rollout/typical-times.ts'
 import { abbreviateHostList } from '../host-selection.ts'
 import { describeStateAfterFailure } from '../operations/describe-changes.ts'
+import { estimateRunDuration } from '../operations/estimate-duration.ts'
 import { operationId, type OperationRecord, type OperationTiming } from '../operations/operation.ts'
 import type { DeployOutcome, HostDeployOutcome, OperationOutcome } from '../outcome.ts'
 import type { DeploymentRunProgress } from './run.ts'
@@ -20,8 +23,8 @@ export function buildOperationsOutcome(
   progress: DeploymentRunProgress,
   failure: Failure | null,
   apply: boolean,
-): Pick<DeployOutcome, 'failure' | 'operations' | 'refusals' | 'unchecked'> {
-  const { checks, stepResults, rollbackResults } = progress
+): Pick<DeployOutcome, 'failure' | 'operations' | 'refusals' | 'unchecked' | 'estimate'> {
+  const { checks, stepResults, rollbackResults, rollout } = progress
   const records = progress.operations
     .listRecords()
     .toSorted((a, b) => timings.indexOf(a.when) - timings.indexOf(b.when))
@@ -37,7 +40,13 @@ export function buildOperationsOutcome(
     ...(records.length > 0 && { operations: records.map(toOperationOutcome) }),
     ...(refusals.length > 0 && { refusals }),
     ...(unchecked.length > 0 && { unchecked }),
+    ...(!apply && rollout !== null && { estimate: estimateRemainingRun(progress, rollout) }),
   }
+}
+
+export function estimateRemainingRun({ operations }: DeploymentRunProgress, rollout: Rollout): DurationEstimate {
+  const pending = operations.listRecords().filter(({ status }) => status === 'not-started')
+  return estimateRunDuration(pending, rollout)
 }
 
 function listUncheckedOperations(records: readonly OperationRecord[]): readonly string[] {

@@ -1,13 +1,15 @@
 /** Announces the rollout before its first step. */
 import { listNextBootEffects } from '../../rollout/next-boot-effects.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
+import { estimateRemainingRun } from './operations-outcome.ts'
 import { reportDeploymentWarningsOnce } from './report-warnings.ts'
 import type { DeploymentRun } from './run.ts'
 
 type ReportingRun = Pick<DeploymentRun, 'apply' | 'own' | 'report' | 'progress'>
 
 export function reportPlan(run: ReportingRun, rollout: Rollout): void {
-  run.report({ kind: 'planned', rollout, steps: rollout.waves.flat().length })
+  const estimate = estimateRemainingRun(run.progress, rollout)
+  run.report({ kind: 'planned', rollout, steps: rollout.waves.flat().length, estimate })
   warnIfRunAffectsItself(run, rollout)
   // A dry run prints these among the plan's effects.
   const nextBoot = run.apply ? listNextBootEffects(rollout).map(({ detail }) => detail) : []

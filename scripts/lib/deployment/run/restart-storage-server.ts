@@ -7,6 +7,7 @@ import { FailureError, createRunRefusedError } from '../../failure.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../../rollout/safety/interruption.ts'
 import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import type { GroupHealthCheckSpec } from '../groups/group-health.ts'
 import { probedMembersOnGuests } from '../groups/moved-members.ts'
 import type { RunFailureWithExitCode } from '../outcome.ts'
@@ -51,6 +52,7 @@ export function planDependantsStop(step: MergedRolloutStep): DeployOperation {
     when: 'before-step',
     steps: step.ids,
     interrupts: dependants,
+    duration: typicalTime('stopGuests'),
     async run(context) {
       const { run, state } = context
       refuseAfterTimeLimit(run, `step ${step.id}`)
@@ -74,6 +76,7 @@ export function planDependantsStart(step: MergedRolloutStep): DeployOperation {
     hosts: [],
     when: 'after-step',
     steps: step.ids,
+    duration: typicalTime('startGuests'),
     async run(context) {
       const started = await startRecordedDependants(context, node)
       const { target, facts } = context.state

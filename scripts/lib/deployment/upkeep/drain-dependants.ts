@@ -2,6 +2,7 @@
 import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { listRunningDependants, startDependants, stopDependants, type Dependant } from '../proxmox-guests/dependants.ts'
 import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
 import type { GuestOperation } from './guest-operations.ts'
@@ -64,6 +65,7 @@ export function planDependantShutdown(
     title: 'shut down the guests that lose a storage',
     done: 'shut down the guests that lose a storage',
     when: 'before-rollout',
+    duration: typicalTime('stopGuests'),
     async run(request) {
       const dependants = await listDependantsToStop(request, node, listStaying(), record.recorded)
       if (dependants.length === 0) return 'nothing-to-do'
@@ -81,6 +83,7 @@ export function planDependantStart(node: string, dependants: readonly Dependant[
     title: `start ${joinNames(dependants)} once the storages are active`,
     done: `started ${joinNames(dependants)}`,
     when: 'after-rollout',
+    duration: typicalTime('startGuests'),
     run: (request) => startDependants(request, findClusterNode(request, node), dependants),
   }
 }

@@ -1,4 +1,6 @@
 /** Moves guests off a node before its update or maintenance. Every operation is idempotent. */
+import { addDurations, transferTime, typicalTime } from '../../rollout/typical-times.ts'
+import { estimateMigration } from '../operations/durations.ts'
 import { hasHaMigrationLimit } from '../proxmox/limits.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
@@ -109,6 +111,7 @@ export function releaseFromHa(node: string, ids: readonly string[]): GuestOperat
     title: `make HA ignore ${ids.join(', ')}`,
     done: `made HA ignore ${ids.join(', ')}`,
     when: 'before-rollout',
+    duration: typicalTime('haRequest'),
     async run(request) {
       for (const id of ids) await runOnNode(request, node, 'ha-manager', 'set', id, '--state', 'ignored')
     },
@@ -134,6 +137,7 @@ function evacuateHaGuests(node: string, vmids: readonly number[]): GuestOperatio
     title: 'let HA migrate its guests to other nodes',
     done: 'let HA migrate its guests to other nodes',
     when: 'before-rollout',
+    duration: addDurations([typicalTime('haRequest'), transferTime('migration', ...vmids.map(String))]),
     async run(request) {
       for (const guest of (await listClusterGuests(request.commands, node)).filter(isLeft))
         if (guest.node === node) taskWatchers.set(guest.vmid, await watchMigrationTasks(request.commands, guest))
@@ -189,6 +193,7 @@ export function migrateAway(
     title: `migrate away from ${guest.node}, if another node can take it`,
     done: `migrated away from ${guest.node}`,
     when: 'before-rollout',
+    duration: estimateMigration(String(guest.vmid), guest.type === 'lxc'),
     async run(request) {
       const to = await findMigrationTarget(request, guest, hasCephStorage)
       if (to !== null) await migrateDrainedGuest(request, guest.node, guest, to)
@@ -206,6 +211,7 @@ export function shutDownGuests(node: string, vmids: ReadonlySet<number>): GuestO
     title: 'shut down the guests that cannot migrate',
     done: 'shut down the guests that cannot migrate',
     when: 'before-rollout',
+    duration: typicalTime('stopGuests'),
     async run(request) {
       const all = [...vmids]
       if (all.length === 0) return 'nothing-to-do'

@@ -2,6 +2,7 @@
  * Migrates a guest off a drained node or back to it. A container restarts to migrate, so the guests that use its
  * storage are shut down meanwhile. The drained node records those, as it does for a deployment.
  */
+import { addDurations, typicalTime } from '../../rollout/typical-times.ts'
 import type { Dependant } from '../proxmox-guests/dependants.ts'
 import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { migrateGuest } from '../proxmox/migrate-guest.ts'
@@ -41,7 +42,8 @@ export function addDependantsToMigration(
   const names = listMigrationDependants(request, guest)
   if (names.length === 0) return migration
   const title = `${migration.title}; the guests on its storage are shut down meanwhile: ${names.join(', ')}`
-  return { ...migration, title, interrupts: names }
+  const duration = addDurations([migration.duration, typicalTime('stopGuests'), typicalTime('startGuests')])
+  return { ...migration, title, interrupts: names, duration }
 }
 
 /** Run this before anything else, because those guests would count as unhealthy, or as stopped on purpose. */
@@ -58,6 +60,7 @@ export async function planLeftDependantStart(
     title: `start ${guests}`,
     done: `started ${guests}`,
     when: 'before-rollout',
+    duration: typicalTime('startGuests'),
     run: async () => waitUntilListedAsRunning(request, node, await startRecordedDependants(toContext(request), node)),
   }
   return left.length === 0 ? [] : [operation]

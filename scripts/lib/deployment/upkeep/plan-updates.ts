@@ -11,6 +11,8 @@ import {
   sortStandbyHostsFirst,
   type HostDowntimeImpact,
 } from '../../rollout/safety/host-downtime.ts'
+import type { DurationEstimate } from '../../rollout/typical-times.ts'
+import { estimateHostUpdate } from './estimate-update.ts'
 import type { HostUpdateAndKernelStatus } from './host-status.ts'
 import {
   includesKernelUpdate,
@@ -23,7 +25,7 @@ import type { RollingUpdateRequest } from './request.ts'
 import type { HostPendingUpdatesReport } from './survey-updates.ts'
 import { isInMaintenanceWindow } from './maintenance-window.ts'
 
-export interface HostUpdatePlan extends PendingAptUpdates, HostDowntimeImpact {
+export interface HostUpdatePlan extends PendingAptUpdates, HostDowntimeImpact, DurationEstimate {
   readonly host: string
   /**
    * unknown: the host was not queried. unfinished: its update was started but not completed. For waiting and refused,
@@ -40,8 +42,6 @@ export interface HostUpdatePlan extends PendingAptUpdates, HostDowntimeImpact {
   readonly keptConfigs?: readonly string[]
   /** A kernel that failed to boot and is still installed. */
   readonly failedKernel?: string
-  /** The estimated duration of the update. */
-  readonly seconds: number
 }
 
 const hourMs = 3_600_000
@@ -115,13 +115,15 @@ export function planHostUpdate(
       .filter(({ id }) => downtimeImpact.groups.some(({ group }) => group === id))
       .map(({ soakSeconds }) => soakSeconds),
   )
-  const boot = restart.length === 0 || postponed !== null ? 0 : target.hosts[host]?.kind === 'node' ? 300 : 30
-  const plan = {
-    ...idle,
-    ...downtimeImpact,
-    seconds:
-      20 + 3 * packages.length + (2 + packagesToUpgradeFirst(hostSurvey, target.hosts[host]!).length) * soak + boot,
-  }
+  const reboots = restart.length > 0 && postponed === null
+  const soakSeconds = (2 + packagesToUpgradeFirst(hostSurvey, target.hosts[host]!).length) * soak
+  const estimate = estimateHostUpdate(request, guestNodes, {
+    host,
+    packageCount: packages.length,
+    soakSeconds,
+    reboots,
+  })
+  const plan = { ...idle, ...downtimeImpact, ...estimate }
   if (note.turn !== undefined) return { ...plan, state: 'unfinished' }
   const wait = waitReason(request, hostSurvey, surveys, now) ?? (packages.length === 0 ? postponed : null)
   if (wait !== null) return { ...plan, state: 'waiting', notes: [wait, ...caveats] }
@@ -154,7 +156,7 @@ export function planHostUpdate(
   const notes = [
     ...(postponed === null ? trial : [postponed]),
     ...pinned,
-    ...(boot === 0 ? [] : [...describeTiedGuests(request, host, guestNodes), ...describeDependants(request, host)]),
+    ...(reboots ? [...describeTiedGuests(request, host, guestNodes), ...describeDependants(request, host)] : []),
     ...hostSurvey.warnings,
     ...caveats,
   ]

@@ -1,6 +1,8 @@
 /** Starts a node's guests after its update or maintenance, and migrates them back. Every operation is idempotent. */
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { addDurations, typicalTime, variableTime } from '../../rollout/typical-times.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
+import { estimateMigration } from '../operations/durations.ts'
 import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
 import { migrationTimeoutSeconds } from '../proxmox/migrate-guest.ts'
@@ -66,6 +68,7 @@ export function planGuestReturn(
       title: 'wait until its guests run and replication has caught up',
       done: 'waited for its guests and their replication',
       when: 'after-rollout',
+      duration: addDurations([typicalTime('hostCommands'), variableTime('replication', node)]),
       run: () => waitUntilGuestsAreBack(request, node, drained),
     },
   ]
@@ -79,18 +82,20 @@ function startGuests(node: string, vmids: readonly number[]): GuestOperation {
     title: `start ${vmids.join(', ')}`,
     done: `started ${vmids.join(', ')}`,
     when: 'after-rollout',
+    duration: typicalTime('startGuests'),
     run: (request) =>
       runOnNode(request, node, 'pvesh', 'create', `/nodes/${node}/startall`, '--force', '1', '--vms', vmids.join(',')),
   }
 }
 
-function migrateBack(node: string, { vmid, node: from }: PveClusterGuestSummary): GuestOperation {
+function migrateBack(node: string, { vmid, type, node: from }: PveClusterGuestSummary): GuestOperation {
   return {
     kind: 'return-guest',
     subject: String(vmid),
     title: `migrate back from ${from} to ${node}`,
     done: `migrated back to ${node}`,
     when: 'after-rollout',
+    duration: estimateMigration(String(vmid), type === 'lxc'),
     async run(request) {
       await waitForKnownGuestStatus(request, from)
       const guest = await findClusterGuestByVmid(request.commands, node, vmid)
@@ -140,6 +145,7 @@ function leaveHaMaintenance(node: string, unmovable: readonly string[]): GuestOp
     title: 'let HA use the node again',
     done: 'let HA use the node again',
     when: 'after-rollout',
+    duration: typicalTime('haRequest'),
     async run(request) {
       await runOnNode(request, node, 'ha-manager', 'crm-command', 'node-maintenance', 'disable', node)
       // The command is only queued, and the HA managers run every ten seconds.

@@ -14,6 +14,7 @@ import { hasManualTask } from '../headline.ts'
 import { formatRolloutRefusals } from '../text/refusal-text.ts'
 import { rolloutMermaidDiagram } from './rollout-mermaid.ts'
 import { type ChangedLineCountLookup, nonBreakingSpace } from '../rollout-rows.ts'
+import { formatDurationLines } from '../text/duration-text.ts'
 import { collapsibleMarkdownSection, rolloutStepSummaryMarkdown } from './summary-markdown.ts'
 import {
   formatRolloutNotes,
@@ -44,15 +45,22 @@ export function formatRolloutAsMarkdown(
 ): string {
   if (plan.kind === 'refused')
     return `#### No safe rollout\n\n${truncatedBulletList(formatRolloutRefusals(plan.refusals), maxChars - 50, artifactHint)}`
-  const { rollout } = plan
+  const { rollout, estimate } = plan
   const manualList = truncatedBulletList(formatManualTasksAfterRollout(rollout), maxNotesChars, artifactHint)
-  if (rollout.waves.length === 0)
-    return manualList === '' ? '' : `#### ${hasManualTask(rollout) ? 'Manual steps' : 'Steps'}\n\n${manualList}`
+  if (rollout.waves.length === 0) {
+    const manual = manualList === '' ? [] : [`#### ${hasManualTask(rollout) ? 'Manual steps' : 'Steps'}`, manualList]
+    return [...manual, ...formatDurationLines(estimate).map((line) => line.replace(/^e/, 'E'))].join('\n\n')
+  }
   const head = `#### Steps\n\n${rolloutStepSummaryMarkdown(rollout)}${manualList === '' ? '' : `\n${manualList}`}`
   const reasons = truncatedBulletList(formatRolloutNotes({ ...rollout, byHand: [] }), maxNotesChars / 2, artifactHint)
   const below = `${reasons}\n\n${diagramSection(rollout, artifactHint)}`
-  const steps = stepTable(rollout, lines, Math.max(3000, maxChars - head.length - below.length - 300), artifactHint)
-  const title = `Rollout ${rollout.digest.replaceAll(/[^0-9a-f]/g, '').slice(0, 8)}: ${formatRolloutSizeSummary(rollout)}`
+  const title = `Rollout ${rollout.digest.replaceAll(/[^0-9a-f]/g, '').slice(0, 8)}: ${formatRolloutSizeSummary(rollout, estimate)}`
+  const steps = stepTable(
+    rollout,
+    lines,
+    Math.max(3000, maxChars - head.length - below.length - title.length - 200),
+    artifactHint,
+  )
   return `${head}\n\n${collapsibleMarkdownSection(title, `${steps}\n\n${below}`)}`
 }
 

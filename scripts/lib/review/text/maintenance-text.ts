@@ -2,6 +2,7 @@
 import type { SecondFailure } from '../../analysis/second-failures.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { MaintenanceAction, MaintenanceOutcome } from '../../deployment/maintenance/run-maintenance.ts'
+import { formatDurationLines } from './duration-text.ts'
 
 /** The document that --json prints. */
 export interface MaintenanceReport extends MaintenanceOutcome {
@@ -32,6 +33,7 @@ export function formatMaintenanceReport(report: MaintenanceReport): string {
       ? formatConsequences(report, report.alertsHeldUntil)
       : []),
     ...refusals.slice(1).flatMap(({ what, next }) => [`also refused: ${what}`, `  next: ${next}`]),
+    ...formatDurationLines(report.estimate),
     ...(failure === null ? [formatConclusion(report)] : []),
   ]
   return [...lines, ''].map(sanitizeForDisplay).join('\n')

@@ -1,8 +1,9 @@
 /** Formats the result of `quorate restore` and `quorate rebuild` for a terminal. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { toRecoveryExitCode, type RecoveryOutcome } from '../../deployment/proxmox-recovery/recovery.ts'
-import { formatGibibytes } from '../../deployment/proxmox-recovery/restore-context.ts'
 import type { GuestRestoreOutcome } from '../../deployment/proxmox-recovery/restore-guests.ts'
+import { formatGibibytes } from '../../format-bytes.ts'
+import { formatDurationLines } from './duration-text.ts'
 import { formatAge } from './lab-state-text.ts'
 
 interface RecoveryTextOptions {
@@ -34,6 +35,7 @@ export function formatRecoveryOutcome(outcome: RecoveryOutcome, options: Recover
       ? []
       : ['backups of guests that the lab does not have; restore them in the web interface after the rebuild:']),
     ...otherBackups.map((volume) => `  ${volume}`),
+    ...formatDurationLines(outcome.estimate),
     summarize(outcome, options),
   ]
   return `\n${lines.map(sanitizeForDisplay).join('\n')}\n`

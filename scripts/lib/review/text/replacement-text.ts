@@ -6,12 +6,15 @@ import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { NodeReplacementPlan } from '../../deployment/replace-node.ts'
 import type { StrandedGuestConfigMove } from '../../deployment/proxmox-cluster/rescue-guests.ts'
 import type { ExitCode } from '../../failure.ts'
+import type { DurationEstimate } from '../../rollout/typical-times.ts'
+import { formatDurationLines } from './duration-text.ts'
 
 /** Builds the --json output. `deployment` is the exit code of the subsequent deployment, or null for a dry run. */
 export function buildNodeReplacementJsonOutput(
   lab: string,
   { vacancy, guests, queryErrors, without, labGuests }: NodeReplacementPlan,
   deployment: ExitCode | null,
+  estimate?: DurationEstimate,
 ) {
   const { node, place, onlineNodes } = vacancy
   const restorable = guests.flatMap(({ id, backup }) => (backup === null ? [] : (labGuests.get(id) ?? [])))
@@ -33,6 +36,7 @@ export function buildNodeReplacementJsonOutput(
       next: recoveryInstructions(guest, node, labGuests.get(guest.id)),
     })),
     silent: queryErrors,
+    ...(estimate !== undefined && { estimate }),
     ...(restorable.length > 0 && { restore: restorable }),
   } as const
 }
@@ -65,6 +69,7 @@ export function formatNodeReplacementReport(document: ReturnType<typeof buildNod
     guests.length === 0 ? `no guests of the old ${node} are missing` : `guests of the old ${node}:`,
     ...guestLines,
     ...(silent.length === 0 ? [] : [`there may be more backups: ${silent.join('; ')}`]),
+    ...formatDurationLines(document.estimate),
     ...(deployment === null ? [`nothing was changed; to proceed, add --apply${confirmation}`] : []),
     ...(deployment === null || deployment === 0
       ? []

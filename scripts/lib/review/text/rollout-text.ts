@@ -3,7 +3,7 @@ import { formatExternalGroupCounts } from '../external-group-counts.ts'
 import type { Id, LabEffect } from '../../../../renderers/renderer.ts'
 import { findLeftoverCommand } from '../../analysis/leftover-effects.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import { estimateRolloutSeconds } from '../../rollout/duration.ts'
+import { estimateRunDuration } from '../../deployment/operations/estimate-duration.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import type { GroupFailureMargin, RolloutPlan, Rollout, Step } from '../../rollout/rollout.ts'
 import {
@@ -22,7 +22,9 @@ import { wrapLines } from '../../wrap-lines.ts'
 import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
 import { describeRolloutSshAccessChanges } from './ssh-access-text.ts'
 import { pluralize } from '../../plural.ts'
+import { addRebootToStepSeconds, type DurationEstimate } from '../../rollout/typical-times.ts'
 import { mergeSimilarEffects } from '../merge-effects.ts'
+import { formatDurationEstimate, formatDurationLines } from './duration-text.ts'
 
 export interface RolloutTextOptions {
   /** Width of the terminal, in characters. */
@@ -50,17 +52,23 @@ export function formatRolloutPlan(plan: RolloutPlan, options: RolloutTextOptions
       : effects.flatMap(({ kind, subject }) => (kind === 'guest-created' ? [subject] : [])),
   )
   const makes = (plan.rollout.makes ?? []).filter(({ host }) => !described.has(host))
-  const steps = wrapLines(formatSteps({ ...plan.rollout, makes }, options, paint), columns)
+  const steps = wrapLines(formatSteps({ ...plan.rollout, makes }, plan.estimate, options, paint), columns)
   return `${formatChangeEffects(effects, plan.rollout, columns, paint)}${steps}`
 }
 
-function formatSteps(rollout: Rollout, options: RolloutTextOptions, paint: Paint): string {
+function formatSteps(
+  rollout: Rollout,
+  estimate: DurationEstimate | undefined,
+  options: RolloutTextOptions,
+  paint: Paint,
+): string {
   const steps = rollout.waves.flat()
   const others = `${formatNewGuests(rollout, paint)}${formatManualTasksAfterRollout(rollout, paint)}`
   const lead = (options.effects ?? []).length === 0 ? 'nothing to roll out: ' : ''
-  if (steps.length === 0) return others === '' ? `${lead}no files change on any host\n` : others
+  const time = [...formatDurationLines(estimate), ''].join('\n')
+  if (steps.length === 0) return `${others === '' ? `${lead}no files change on any host\n` : others}${time}`
   return [
-    formatHeader(rollout, options, paint),
+    formatHeader(rollout, estimate, options, paint),
     formatStepLayout(buildRolloutStepTable(rollout, options.lines), options.columns, paint),
     formatRolloutNotes(rollout, paint),
   ].join('\n')
@@ -106,16 +114,21 @@ export function formatManualTasksAfterRollout({ byHand: all = [] }: Rollout, pai
     .join('')
 }
 
-function formatHeader(rollout: Rollout, { from, to, columns }: RolloutTextOptions, paint: Paint): string {
+function formatHeader(
+  rollout: Rollout,
+  estimate: DurationEstimate | undefined,
+  { from, to, columns }: RolloutTextOptions,
+  paint: Paint,
+): string {
   const sides =
     to === null ? '' : `   ${from === null ? '' : `${sanitizeForDisplay(from)} → `}${sanitizeForDisplay(to)}`
   const title = `rollout ${rollout.digest.slice(0, 8)}${sides}`
-  const counts = formatRolloutSizeSummary(rollout)
+  const counts = formatRolloutSizeSummary(rollout, estimate)
   return `${paint('bold', title)}${`${title}   ${counts}`.length <= columns ? '   ' : '\n'}${counts}\n`
 }
 
-/** For example "3 hosts, 5 files, 5 steps in 4 waves, about 56 s". */
-export function formatRolloutSizeSummary({ waves }: Rollout): string {
+/** For example "3 hosts, 5 files, 5 steps in 4 waves, about 56 s". Without `estimate`, only the steps count. */
+export function formatRolloutSizeSummary({ waves }: Rollout, estimate: DurationEstimate | undefined): string {
   const steps = waves.flat()
   const writes = steps.flatMap((step) => step.writes)
   const files = writes.reduce((sum, write) => sum + write.changes.length, 0)
@@ -123,7 +136,7 @@ export function formatRolloutSizeSummary({ waves }: Rollout): string {
     pluralize(new Set(writes.map((write) => write.host)).size, 'host'),
     pluralize(files, 'file'),
     `${pluralize(steps.length, 'step')} in ${pluralize(waves.length, 'wave')}`,
-    `about ${formatRoundedSeconds(estimateRolloutSeconds({ waves }))}`,
+    formatDurationEstimate(estimate ?? estimateRunDuration([], { waves })),
   ].join(', ')
 }
 
@@ -156,7 +169,7 @@ export function buildRolloutStepTable(rollout: Rollout, lines: ChangedLineCountL
       truncateChanges(row.changes),
       row.acts.length === 0 ? ['–'] : row.acts,
       row.interrupts.length === 0 ? ['–'] : row.interrupts,
-      [formatRoundedSeconds(Math.max(...row.steps.map(({ seconds = 0 }) => seconds)))],
+      [formatRoundedSeconds(Math.max(...row.steps.map(addRebootToStepSeconds)))],
       ...[...quorums].map(([id, { total, needs }]) => [formatVotes(row, id, total, needs.size > 1)]),
       ...(services.size === 0 ? [] : [formatExternalGroups(row)]),
     ]),

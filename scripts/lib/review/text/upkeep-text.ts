@@ -5,6 +5,8 @@ import type { PackageUpdate } from '../../deployment/upkeep/pending-updates.ts'
 import type { HostUpdatePlan } from '../../deployment/upkeep/plan-updates.ts'
 import type { RollingUpdateOutcome } from '../../deployment/upkeep/rolling-update.ts'
 import { pluralize } from '../../plural.ts'
+import { addDurations } from '../../rollout/typical-times.ts'
+import { formatDurationEstimate } from './duration-text.ts'
 
 export function formatHostUpdateRunOutcome({ hosts, failure }: RollingUpdateOutcome): string {
   const width = Math.max(0, ...hosts.map(({ host }) => host.length))
@@ -23,7 +25,7 @@ export function formatHostUpdateRunOutcome({ hosts, failure }: RollingUpdateOutc
     ]
   })
   const due = hosts.filter(({ state }) => state === 'pending' || state === 'unfinished')
-  const totalTime = formatMinutes(due.reduce((sum, { seconds }) => sum + seconds, 0))
+  const totalTime = formatDurationEstimate(addDurations(due))
   const end =
     due.length === 0 || failure !== null
       ? []
@@ -42,7 +44,7 @@ export function summarizeHostPackageUpdate({ state, packages, seconds, held = []
   return [
     `${state.replaceAll('-', ' ')}${except}`,
     ...count,
-    ...(state === 'pending' ? [formatMinutes(seconds)] : []),
+    ...(state === 'pending' ? [formatDurationEstimate({ seconds })] : []),
   ].join(' · ')
 }
 
@@ -81,8 +83,4 @@ export function formatHostUpdateNotes({
     ...keptConfigs.map((path) => `dpkg kept ${path.replace(/\.\w+-dist$/, '')}; the package's new version is ${path}`),
     ...notes,
   ]
-}
-
-function formatMinutes(seconds: number): string {
-  return `about ${Math.ceil(seconds / 60)} min`
 }

@@ -1,0 +1,111 @@
+/**
+ * Predicts the duration of a deployment from two renderings. It assumes that the hosts are at the first one, and have
+ * none of the newly needed packages. Pure.
+ */
+import { setDifference } from '../../../renderers/renderer.ts'
+import type { BaseRevisionComparison } from '../bundle/revisions/compare-with-base.ts'
+import {
+  estimateClusterChange,
+  estimateGuestCreation,
+  estimatePackageInstall,
+  estimateRelocation,
+} from '../deployment/operations/durations.ts'
+import { estimateRunDuration, type TimedOperation } from '../deployment/operations/estimate-duration.ts'
+import { operationId } from '../deployment/operations/operation.ts'
+import { buildPackageInstallQueues } from '../deployment/packages/install-queues.ts'
+import { renderedCluster } from '../deployment/proxmox-cluster/plan-membership.ts'
+import { groupByKey } from '../rollout/group-by-key.ts'
+import type { Rollout, RolloutPlan } from '../rollout/rollout.ts'
+import { createLookupOfGuestsNeededByWrites } from '../rollout/steps/new-guests.ts'
+import { typicalTime, type DurationEstimate } from '../rollout/typical-times.ts'
+
+type Sides = Pick<BaseRevisionComparison, 'before' | 'after' | 'renderers'> &
+  Partial<Pick<BaseRevisionComparison, 'renames'>>
+
+export function addPredictedDuration<P extends RolloutPlan>(plan: P, sides: Sides): P {
+  if (plan.kind === 'refused') return plan
+  const { rollout } = plan
+  const operations = [
+    ...predictPackageInstalls(sides, rollout),
+    ...predictRelocations(sides),
+    ...predictClusterChanges(sides),
+    ...predictCreations(sides, rollout),
+    ...predictDependantRestarts(rollout),
+  ]
+  return { ...plan, estimate: estimateRunDuration(operations, rollout) }
+}
+
+function beforeRollout(kind: string, subject: string, duration: DurationEstimate, queue = kind): TimedOperation {
+  return { kind, subject, when: 'before-rollout', queue, duration }
+}
+
+/** A new guest gets its packages when it is created. */
+function predictPackageInstalls({ after }: Sides, rollout: Rollout): readonly TimedOperation[] {
+  const created = new Set(rollout.makes?.map(({ host }) => host))
+  const hosts = (rollout.packages ?? []).map(({ host }) => host).filter((host) => !created.has(host))
+  return buildPackageInstallQueues(hosts, after, rollout).flatMap((queue) =>
+    queue.map((host) => beforeRollout('packages', host, estimatePackageInstall(host), `packages of ${queue[0]}`)),
+  )
+}
+
+function predictRelocations({ before, after, renames }: Sides): readonly TimedOperation[] {
+  const renamed = new Set(renames?.values())
+  return Object.entries(after.guests ?? {}).flatMap(([host, { node, tool, keepsRunning, unmanaged }]) => {
+    const isMoved = (before.guests?.[host]?.node ?? node) !== node
+    const needsMove = isMoved && (tool === 'qm' || keepsRunning !== true)
+    if (!needsMove && !renamed.has(host)) return []
+    // A container restarts to migrate, and a VM for its name.
+    const restarts = tool === 'pct' ? needsMove : renamed.has(host) && keepsRunning !== true && unmanaged !== true
+    return beforeRollout('relocate-guest', host, estimateRelocation(after, { host, needsMove, restarts }))
+  })
+}
+
+/** Every step waits for the cluster, so it does not matter before which one it is formed. */
+function predictClusterChanges({ before, after, renderers }: Sides): readonly TimedOperation[] {
+  const memberships = renderers.flatMap((renderer) => {
+    const [old = [], next = []] = [before, after].map((side) =>
+      renderedCluster(side, renderer)?.nodes.map(({ host }) => host),
+    )
+    if (next.length === 0) return []
+    const isCreated = old.length === 0
+    const changes = setDifference(next, old).length + setDifference(old, next).length - Number(isCreated)
+    return beforeRollout('cluster-membership', renderer.service, estimateClusterChange(isCreated, changes))
+  })
+  const device = before.quorumDevice === undefined ? after.quorumDevice : undefined
+  return device === undefined
+    ? memberships
+    : [beforeRollout('quorum-device', device.host, typicalTime('changeClusterMember')), ...memberships]
+}
+
+function predictCreations({ after }: Sides, { makes = [], waves }: Rollout): readonly TimedOperation[] {
+  if (makes.length === 0) return []
+  const { guests = {}, guestOrder = [] } = after
+  const findNeededGuests = createLookupOfGuestsNeededByWrites(guests)
+  const needs = waves.flat().flatMap(({ id, writes }) => findNeededGuests(writes).map((guest) => ({ id, guest })))
+  const stepsByGuest = groupByKey(needs, ({ guest }) => guest)
+  const created = new Set(makes.map(({ host }) => host))
+  return guestOrder.flatMap(({ name }) => {
+    const guest = guests[name]
+    if (guest === undefined || !created.has(name)) return []
+    const steps = stepsByGuest.get(name)?.map(({ id }) => id)
+    return {
+      kind: 'create-guest',
+      subject: name,
+      ...(steps === undefined ? { when: 'after-rollout' } : { when: 'before-step', steps }),
+      needs: (guest.after ?? []).map((subject) => operationId({ kind: 'create-guest', subject })),
+      queue: `guests of ${guest.node}`,
+      duration: estimateGuestCreation(after, name, guest, false),
+    }
+  })
+}
+
+function predictDependantRestarts({ waves }: Rollout): readonly TimedOperation[] {
+  return waves.flat().flatMap(({ id, dependants, restarts = [] }): readonly TimedOperation[] => {
+    if (dependants === undefined) return []
+    const around = { subject: restarts[0] ?? '', steps: [id] }
+    return [
+      { ...around, kind: 'stop-dependants', when: 'before-step', duration: typicalTime('stopGuests') },
+      { ...around, kind: 'start-dependants', when: 'after-step', duration: typicalTime('startGuests') },
+    ]
+  })
+}
