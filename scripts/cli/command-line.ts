@@ -47,9 +47,10 @@ export function createCliRunner(
         const { args: words } = actionArgs.at(-1) as Command
         const options = { ...(actionArgs.at(-2) as object), words } as Parameters<Awaited<ReturnType<typeof load>>>[0]
         const run = await load()
+        const live = terminal.live && !(actionArgs.at(-1) as Command).opts()['json']
         exit = await (simulatingCommands.has(name)
           ? run(options, terminal)
-          : reportWaitsDuring(name, terminal, (watched) => run(options, watched)))
+          : reportWaitsDuring(name, { ...terminal, live }, (watched) => run(options, watched)))
       })
   registerReviewCliCommands(add, isWorkflow)
   registerGitHubCliCommands(add)

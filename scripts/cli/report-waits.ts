@@ -1,9 +1,16 @@
-/** Says on standard error what a silent command is waiting for. */
+/**
+ * Says on standard error what a command is waiting for: in a status line on an interactive terminal, and otherwise in a
+ * line of its own when the command has been silent for a while.
+ */
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
-import { listCurrentWaits } from '../lib/waits.ts'
+import { listCurrentWaits, listLongWaits } from '../lib/waits.ts'
+import { createStatusLine } from './status-line.ts'
 import type { TerminalOutput } from './terminal.ts'
 
-const tickSeconds = 5
+/** A shorter wait would only flicker. */
+const minShownSeconds = 2
+/** Concurrent waits take turns in the status line. */
+const secondsPerWait = 3
 /** The manual promises 30 s, and timers are late on a busy machine. */
 const maxSilentSeconds = 25
 const maxSubjects = 3
@@ -34,25 +41,42 @@ export async function reportWaitsDuring<T>(
   terminal: TerminalOutput,
   run: (terminal: TerminalOutput) => Promise<T>,
 ): Promise<T> {
-  let silentSeconds = 0
+  const status = terminal.live ? createStatusLine(terminal) : null
+  const output = status?.terminal ?? terminal
+  let [seconds, silentSeconds] = [0, 0]
   const timer = setInterval(() => {
-    silentSeconds += tickSeconds
+    seconds += 1
+    const line = status === null ? null : describeLongWait(Math.floor(seconds / secondsPerWait))
+    status?.show(line)
+    silentSeconds = line === null ? silentSeconds + 1 : 0
     if (silentSeconds < maxSilentSeconds) return
     const subjects = listCurrentWaits()
     if (subjects.length === 0 && !unattendedCommands.has(command)) return
-    terminal.note(`${timeColumn}${describeWaits(command, subjects)}\n`)
+    output.note(`${timeColumn}${describeWaits(command, subjects)}\n`)
     silentSeconds = 0
-  }, tickSeconds * 1000).unref()
+  }, 1000).unref()
   // Standard output does not end a silence, because it may go to a file.
   const note = (text: string): void => {
     if (text !== '') silentSeconds = 0
-    terminal.note(text)
+    output.note(text)
   }
   try {
-    return await run({ ...terminal, note })
+    return await run({ ...output, note })
   } finally {
     clearInterval(timer)
+    status?.show(null)
   }
+}
+
+/** For example "    1:12  [1/2] waiting for pve1 to create wiki (43%, 130 MiB downloaded)". */
+function describeLongWait(turn: number): string | null {
+  const waits = listLongWaits(minShownSeconds)
+  const index = turn % waits.length
+  const wait = waits[index]
+  if (wait === undefined) return null
+  const elapsed = `${Math.floor(wait.seconds / 60)}:${String(wait.seconds % 60).padStart(2, '0')}`
+  const position = waits.length === 1 ? '' : `[${index + 1}/${waits.length}] `
+  return `${elapsed.padStart(8)}  ${position}waiting for ${wait.subject}`
 }
 
 function describeWaits(command: string, subjects: readonly string[]): string {

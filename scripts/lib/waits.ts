@@ -7,6 +7,7 @@ interface Wait {
   readonly level: (typeof levels)[number]
   /** Completes "waiting for …". */
   readonly subject: string | (() => string)
+  readonly startedAt: number
 }
 
 const active = new Set<Wait>()
@@ -21,7 +22,7 @@ export async function whileWaiting<T>(
   subject: Wait['subject'],
   work: () => Promise<T>,
 ): Promise<T> {
-  const wait = { level, subject }
+  const wait = { level, subject, startedAt: Date.now() }
   active.add(wait)
   try {
     return await work()
@@ -34,7 +35,20 @@ export async function whileWaiting<T>(
 /** The subjects of the most informative level, oldest first. Between two polls, that of the last call. */
 export function listCurrentWaits(): readonly string[] {
   const recent = lastCall !== null && performance.now() - lastCall.endedAt < maxPauseMs ? [lastCall.wait] : []
-  const byLevel = levels.map((level) => [...active].filter((wait) => wait.level === level))
-  const waits = byLevel.find(({ length }) => length > 0) ?? recent
-  return [...new Set(waits.map(({ subject }) => (typeof subject === 'string' ? subject : subject())))]
+  return [...new Set((selectMostInformative([...active]) ?? recent).map(describeSubject))]
+}
+
+/** The waits of the most informative level that have lasted for `minSeconds` or more, oldest first. */
+export function listLongWaits(minSeconds: number): readonly { readonly subject: string; readonly seconds: number }[] {
+  const elapsed = ({ startedAt }: Wait) => Math.floor((Date.now() - startedAt) / 1000)
+  const waits = selectMostInformative([...active].filter((wait) => elapsed(wait) >= minSeconds)) ?? []
+  return waits.map((wait) => ({ subject: describeSubject(wait), seconds: elapsed(wait) }))
+}
+
+function selectMostInformative(waits: readonly Wait[]): readonly Wait[] | undefined {
+  return levels.map((level) => waits.filter((wait) => wait.level === level)).find(({ length }) => length > 0)
+}
+
+function describeSubject({ subject }: Wait): string {
+  return typeof subject === 'string' ? subject : subject()
 }

@@ -43,7 +43,7 @@ verb_tasked() {
   [ -f "$task/log" ] || return 0
   read_job_status "$task_unit" "$task/ended"
   case $job_status in
-  running) record running ;;
+  running) record running "$(tail -c 600 "$task/log" | base64 -w0)" ;;
   "$1 "*) record ended "${job_status#* }" "$(tail -c 65536 "$task/log" | base64 -w0)" ;;
   esac
 }

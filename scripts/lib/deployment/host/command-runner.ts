@@ -71,6 +71,7 @@ export async function waitForHostTask(
     activity: `finish ${title}`,
     query: () => queryHostBackgroundTask(context.session, host, name),
     isRunning: ({ kind }) => kind === 'running',
+    readLog: (found) => (found.kind === 'running' ? found.log : ''),
     limitMs: hours * 3_600_000,
     ifUnreachable: adviseOnUnfinishedTask(host),
   })

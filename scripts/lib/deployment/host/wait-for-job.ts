@@ -3,6 +3,7 @@ import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { FailureError, type Failure } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
 import { HostRefusedCallError } from './host-refusal.ts'
+import { describeJobProgress } from './job-progress.ts'
 import { MalformedHostReplyError } from './malformed-reply.ts'
 import { doublingPauses, pollUntil } from './poll-until.ts'
 import type { Session } from './session.ts'
@@ -20,6 +21,8 @@ export interface AwaitedHostJob<Status> {
   readonly activity: string
   readonly query: () => Promise<Status>
   readonly isRunning: (status: Status) => boolean
+  /** The end of the job's log, from which its progress is shown. */
+  readonly readLog?: (status: Status) => string
   /** Includes the timeout factor. */
   readonly limitMs: number
   /** Gets the number of earlier pauses. By default they double, up to 2 s. */
@@ -39,16 +42,22 @@ const maxUnreachableMs = 300_000
  */
 export async function waitForHostJob<Status extends object>(
   { session, clock, keepLease }: HostJobContext,
-  { host, activity, query, isRunning, limitMs, pauseMs, ifUnreachable }: AwaitedHostJob<Status>,
+  { host, activity, query, isRunning, readLog, limitMs, pauseMs, ifUnreachable }: AwaitedHostJob<Status>,
 ): Promise<Status> {
   const end = clock.now() + limitMs
   let respondedAt = clock.now()
   let isLeaseInDoubt = false
+  let log = ''
   const last = await pollUntil<Status | FailureError>(clock, {
-    awaited: `${host} to ${activity}`,
+    awaited() {
+      const progress = describeJobProgress(log)
+      return `${host} to ${activity}${progress === null ? '' : ` (${progress})`}`
+    },
     async poll() {
       const result = await query().catch(tolerateLostConnection)
-      if (!(result instanceof FailureError)) respondedAt = clock.now()
+      if (result instanceof FailureError) return result
+      respondedAt = clock.now()
+      log = readLog?.(result) ?? ''
       return result
     },
     isDone: (result) => !(result instanceof FailureError) && !isRunning(result),

@@ -10,7 +10,8 @@ import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 type Argv = readonly string[]
 
 export type HostBackgroundTaskStatus =
-  | { readonly kind: 'running' }
+  /** `log` is the end of its output so far. */
+  | { readonly kind: 'running'; readonly log: string }
   /** The task never started, or a reboot ended it. */
   | { readonly kind: 'unknown' }
   /** The task's stdout and stderr are both in `stdout`. */
@@ -144,7 +145,7 @@ export async function queryHostBackgroundTask(
   name: string,
 ): Promise<HostBackgroundTaskStatus> {
   const { running, ended } = await callHostScriptVerb(session, host, 'tasked', { args: [name], timeoutMs: 30_000 })
-  if (running !== undefined) return { kind: 'running' }
+  if (running !== undefined) return { kind: 'running', log: running.log ?? '' }
   if (ended === undefined) return { kind: 'unknown' }
   return { kind: 'ended', result: { exit: ended.exit, stdout: ended.output, stderr: '' } }
 }

@@ -226,7 +226,7 @@ export const hostScriptVerbs = {
   }),
   task: fenced({}),
   tasked: unfenced('report the status of its command', {
-    running: flag,
+    running: optionalRecord({ log: optionalLastField(base64TextField) }),
     ended: optionalRecord({ exit: exitCodeField, output: base64TextField }),
   }),
 
