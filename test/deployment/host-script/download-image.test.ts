@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { test as all } from 'uvu'
 import * as assert from 'uvu/assert'
 import script from '../../../scripts/lib/deployment/host-script/download-image.sh'
+import { describeJobProgress } from '../../../scripts/lib/deployment/host/job-progress.ts'
 import { withTempFolder } from '../../tools/folders.ts'
 import { findSystemProgram } from '../../tools/system-path.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
@@ -16,7 +17,7 @@ const missing = ['wget', 'xz', 'zstd'].find((program) => findSystemProgram(progr
 const test = testUnlessSkipped(missing === undefined ? null : `${missing} not installed`, all)
 
 /** pvesm is a test double, and retries do not wait. */
-const call = `set -fu; R=$PWD S=$PWD
+const call = `set -fu; R=$PWD S=$PWD creation_files=$PWD/making/$$
 pvesm() { echo "$R/storage/\${2##*/}"; }
 wget() { command wget --no-proxy --waitretry 0 "$@"; }
 ${script.text}
@@ -105,5 +106,27 @@ test('a download that is wrong, cut off or refers to files of the node leaves no
 test('an image that is larger than the disk is refused with the size to write', async () => {
   assert.match((await download(qcow2({ bytes: 3.5 * 2 ** 30 }))).output, /^failed: .*disk: 4GiB/)
 })
+
+test("wget's progress can be read while it runs, and its file is gone afterwards", () =>
+  withTempFolder(async (cwd) => {
+    for (const folder of ['making', 'etc']) mkdirSync(join(cwd, folder))
+    writeFileSync(join(cwd, 'etc/hostname'), 'pve1\n')
+    const listLogs = () => readdirSync(join(cwd, 'making')).filter((name) => name.endsWith('.download'))
+    const readProgress = () => describeJobProgress(readFileSync(join(cwd, 'making', listLogs()[0] ?? ''), 'utf8'))
+    const seen: (string | null)[] = []
+    const server = createServer((_, response) => {
+      response.writeHead(200, { 'content-length': 64 * 2 ** 20 }).write(Buffer.alloc(35 * 2 ** 20))
+      const timer = setInterval(() => {
+        if (seen.push(readProgress()) < 500 && seen.at(-1)?.includes('35 MiB') !== true) return
+        clearInterval(timer)
+        response.end(Buffer.alloc(29 * 2 ** 20))
+      }, 20)
+    })
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+    const args = ['iso', 'local', 'sha512', '0', `http://127.0.0.1:${(server.address() as AddressInfo).port}/a.iso`]
+    await new Promise((resolve) => void execFile('sh', ['-c', call, 'sh', ...args], { cwd }, resolve))
+    server.close()
+    assert.equal([seen.at(-1), listLogs()], ['50%, 35 MiB downloaded', []])
+  }))
 
 all.run()

@@ -69,6 +69,21 @@ test('a task or an installation without a unit and a result has not succeeded', 
   assert.is((await queryAptJob(host.session, 'host', { skipLines: 0 })).result?.exit, 1)
 })
 
+test('a running task reports the end of its log, and a creation that of its download', async ({ host }) => {
+  host.replace('systemctl', ':')
+  for (const log of ['', `${'x'.repeat(9000)}\n43%`]) {
+    host.write(`${state}/task/log`, log)
+    assert.equal(await queryHostBackgroundTask(host.session, 'host', '1-1'), { kind: 'running', log: log.slice(-600) })
+  }
+  host.write(`${state}/making/110.log`, 'created')
+  host.write(`${state}/making/110.download`, '0K ..')
+  const readOutput = async (status: string) => {
+    host.write(`${state}/making/110`, status)
+    return (await queryGuestCreation(host.session, { node: 'host', vmid: 110 })).output
+  }
+  assert.equal([await readOutput('begun\n'), await readOutput('1\n')], ['0K ..', 'created'])
+})
+
 test('the result of another task is not reported', async ({ host }) => {
   setActiveUnit(host, '')
   host.write(`${state}/task/log`, 'done')

@@ -233,7 +233,9 @@ capture_host_keys() {
 # $1 VMID. Reports the status of the creation, its last output, and after a failure what exists of the guest.
 verb_made() {
   read_creation_status "$1"
-  record making "$creation_status" "$(print_job_output "$S/making/$1.log")"
+  creation_log=$S/making/$1.log
+  [ "$creation_status" != running ] || [ ! -f "$S/making/$1.download" ] || creation_log=$S/making/$1.download
+  record making "$creation_status" "$(print_job_output "$creation_log")"
   case $creation_status in running | 0) ;; *) show_guest "$1" ;; esac
 }
 

@@ -38,15 +38,17 @@ find_download() {
 fetch_download() {
   IFS=. read -r download_node _ <"$R/etc/hostname"
   download_part=$download_base.$download_node.part
-  trap 'rm -f "$download_part" "$download_part.unpacked" "$download_part.failed"' EXIT
+  trap 'rm -f "$download_part" "$download_part.unpacked" "$download_part.failed" "$creation_files.download"' EXIT
   trap 'exit 1' HUP INT TERM
   rm -f "$download_part.failed"
   download_proxy=$(sed -n 's/^http_proxy: *//p' "$R/etc/pve/datacenter.cfg" 2>/dev/null)
   [ -z "$download_proxy" ] || export http_proxy="$download_proxy" https_proxy="$download_proxy"
-  download_output=$(wget --progress=dot:giga --no-hsts --tries 3 --timeout $((60 * timeout_factor)) -O "$download_part" -- "$3" 2>&1) || {
-    echo "the download failed and left no file: $(printf '%s\n' "$download_output" | grep -v -e '^$' -e '^Giving up' | tail -n 1) ($3)"
+  # verb_made reports the progress from this file, which keeps it out of the job's error message.
+  wget --progress=dot:giga --no-hsts --tries 3 --timeout $((60 * timeout_factor)) -O "$download_part" -- "$3" >"$creation_files.download" 2>&1 || {
+    echo "the download failed and left no file: $(grep -v -e '^$' -e '^Giving up' "$creation_files.download" | tail -n 1) ($3)"
     return 1
   }
+  rm -f "$creation_files.download"
   download_sum=$("$1sum" <"$download_part") || return
   [ "${download_sum%% *}" = "$2" ] || {
     echo "the download has the wrong checksum and was removed: its $1 is ${download_sum%% *}, but the lab expects $2 ($3)"

@@ -114,6 +114,7 @@ async function waitForCreation(tools: GuestCreationContext, host: string, guest:
     activity: `create ${host}`,
     query: () => queryGuestCreation(tools.session, guest),
     isRunning: ({ state }) => state === 'running',
+    readLog: ({ output }) => output,
     limitMs,
     pauseMs: creationPauseMs,
     ifUnreachable: {
