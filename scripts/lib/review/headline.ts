@@ -14,7 +14,7 @@ const maxNames = 3
  * as a workflow output.
  */
 export function isSafeText(text: string): boolean {
-  return /^[A-Za-z][A-Za-z0-9 .–-]{0,39}$/.test(text) && !/www\.|\bgh-\d|\b[0-9a-f]{7,}\b/i.test(text)
+  return /^[A-Za-z][A-Za-z0-9 .\u2013-]{0,39}$/.test(text) && !/www\.|\bgh-\d|\b[0-9a-f]{7,}\b/i.test(text)
 }
 
 export function hasNotableLabChangeEffects(effects: readonly LabEffect[]): boolean {

@@ -45,10 +45,10 @@ export function formatTrustedTextAsMarkdown(text: string, maxChars: number): str
 const maxSpans = 10
 /** YAML between double spaces, a quotation or a word. */
 const phrasePattern = /(?<= {2})(?:- )?[\w.-]+:(?: [^ ]+)+|"[^"]*"[^ ]*|[^ ]+/g
-const plainWordPattern = /^[\p{Script=Latin}\d,.;:'"()→≤–…·%/-]+$/u
+const plainWordPattern = /^[\p{Script=Latin}\d,.;:'"()\u2192\u2264\u2013\u2026\u00b7%/-]+$/u
 const blockStartPattern = /^[^\p{Script=Latin}\d"(]|^\d+[.)]$/u
 /** quorate's own sentences have none of this, so all of the text is suspect. */
-const markupPattern = /^(?: |$)|[`<‹\\]|\]\(/
+const markupPattern = /^(?: |$)|[`<\u2039\\]|\]\(/
 /** URLs, emoji codes, commit hashes and issue references. */
 const gitHubSyntaxPattern = /www\.|:\/\/|:[\w-]+:|\b[0-9a-f]{7,40}\b|\bgh-\d/i
 
