@@ -11,7 +11,12 @@ const oddCharacters = [
   { pattern: /^\p{Zs}+|(?<!\p{Zs})\p{Zs}+$/gu, name: 'a leading or trailing space', plain: '', help: 'delete it' },
   { pattern: /(?! )\p{Zs}/gu, name: 'a special space', plain: ' ', help: 'delete it and type a space' },
   { pattern: /[\u2010-\u2015\u2212]/gu, name: 'a typographic dash', plain: '-', help: 'replace it with "-"' },
-  { pattern: /[‘’“”„]/gu, name: 'a typographic quote', plain: '', help: 'remove the quotes, or type straight ones' },
+  {
+    pattern: /[\u2018\u2019\u201c-\u201e]/gu,
+    name: 'a typographic quote',
+    plain: '',
+    help: 'remove the quotes, or type straight ones',
+  },
 ] as const
 
 /** Names a character that makes the value invalid. Returns null if replacing such characters would not make it valid. */

@@ -15,7 +15,7 @@ const typos: readonly {
   readonly describe: (key: string, character: string) => Omit<YamlTypo, 'at'>
 }[] = [
   {
-    pattern: new RegExp(String.raw`${keyPrefix}\s*)([：﹕꞉︰])`, 'u'),
+    pattern: new RegExp(String.raw`${keyPrefix}\s*)([\uff1a\ufe55\ua789\ufe30])`, 'u'),
     describe: (name, character) => ({
       message: `the character after "${name}" looks like a colon, but is ${formatCodePoint(character)}`,
       help: 'replace it with ":"',
