@@ -39,35 +39,30 @@ function packageOf(target: string): string {
 }
 
 const definition = ['ajv', 'yaml', 'ip-address', 'nunjucks']
-const hosts = [
-  'ssh2',
-  'ssh2-sftp-client',
-  'scripts/lib/deployment/ssh/connector.ts',
-  'scripts/lib/deployment/ssh/load-ssh2.ts',
-]
-/** Only commands that transfer files need SFTP. */
-const files = ['ssh2-sftp-client']
+const hosts = ['scripts/lib/deployment/ssh/connector.ts', 'scripts/lib/deployment/ssh/load-ssh2.ts']
 const twin = ['scripts/lib/twin/simulated/lab.ts', 'scripts/lib/twin/twin.ts']
 const bench = ['scripts/lib/bench/environment.ts']
-const rest = ['@actions/core', 'esbuild']
+/** Libraries that are loaded on first use. */
+const rest = ['@actions/core', 'diff', 'esbuild', 'simple-git', 'ssh2']
+const git = ['scripts/lib/bundle/revisions/git.ts']
 
 /** The modules that each entry point must not load. */
 const unused: Readonly<Record<string, readonly string[]>> = {
-  quorate: [...definition, ...hosts, ...twin, ...bench, ...rest, 'diff', 'simple-git', 'p-limit'],
-  check: [...hosts, ...twin, ...bench, ...rest, 'diff', 'simple-git', 'commander', 'scripts/lib/rollout/plan.ts'],
+  quorate: [...definition, ...hosts, ...twin, ...bench, ...rest, ...git, 'p-limit'],
+  check: [...hosts, ...twin, ...bench, ...rest, ...git, 'commander', 'scripts/lib/rollout/plan.ts'],
   render: [...hosts, ...twin, ...bench, ...rest, 'commander', 'scripts/lib/rollout/plan.ts'],
   diff: [...hosts, ...twin, ...bench, ...rest, 'commander'],
   plan: [...hosts, ...twin, ...bench, ...rest, 'commander'],
-  failures: [...hosts, ...twin, ...bench, ...rest, 'diff', 'simple-git', 'commander', 'scripts/lib/rollout/plan.ts'],
-  site: [...hosts, ...twin, ...bench, ...rest, 'diff', 'commander', 'scripts/lib/rollout/plan.ts'],
-  next: [...hosts, ...twin, ...bench, ...rest, 'diff', 'simple-git', 'commander', 'scripts/lib/bundle/render.ts'],
-  init: [...hosts, ...twin, ...bench, ...rest, 'diff', 'commander', 'scripts/lib/rollout/plan.ts'],
-  completion: [...definition, ...hosts, ...twin, ...bench, ...rest, 'diff', 'simple-git', 'commander'],
+  failures: [...hosts, ...twin, ...bench, ...rest, ...git, 'commander', 'scripts/lib/rollout/plan.ts'],
+  site: [...hosts, ...twin, ...bench, ...rest, 'commander', 'scripts/lib/rollout/plan.ts'],
+  next: [...hosts, ...twin, ...bench, ...rest, ...git, 'commander', 'scripts/lib/bundle/render.ts'],
+  init: [...hosts, ...twin, ...bench, ...rest, 'commander', 'scripts/lib/rollout/plan.ts'],
+  completion: [...definition, ...hosts, ...twin, ...bench, ...rest, ...git, 'commander'],
   comment: [...hosts, ...twin, ...bench, ...rest, 'yaml', 'commander'],
-  deploy: [...files, ...twin, ...bench, ...rest, 'commander'],
-  drift: [...files, ...twin, ...bench, ...rest, 'commander'],
-  status: [...files, ...twin, ...bench, ...rest, 'commander'],
-  import: [...files, ...twin, ...bench, ...rest, 'simple-git', 'commander', 'scripts/lib/rollout/plan.ts'],
+  deploy: [...twin, ...bench, ...rest, 'commander'],
+  drift: [...twin, ...bench, ...rest, 'commander'],
+  status: [...twin, ...bench, ...rest, 'commander'],
+  import: [...twin, ...bench, ...rest, ...git, 'commander', 'scripts/lib/rollout/plan.ts'],
 }
 
 for (const [entry, names] of Object.entries(unused)) {
@@ -96,7 +91,7 @@ test('what is imported is followed, over several lines and through others; types
     'scripts/lib/b.ts',
     'yaml',
   ])
-  assert.ok(loaded('scripts/deploy.ts').has('simple-git'), 'the packages that a verb does use are found')
+  assert.ok(loaded('scripts/deploy.ts').has('p-limit'), 'the packages that a verb does use are found')
   assert.ok(loaded('scripts/deploy.ts').has('scripts/lib/deployment/ssh/load-ssh2.ts'))
 })
 

@@ -371,8 +371,8 @@ function quorateWithBroken(libraryFile: string, ...args: readonly string[]) {
 }
 
 test('changing an installed dependency changes the code that runs, and only in the commands that use it', () => {
-  assert.match(quorateWithBroken('simple-git/dist/index.mjs', 'diff').stderr, 'the library was changed')
-  assert.is(quorateWithBroken('simple-git/dist/index.mjs', '--version').status, 0)
+  assert.match(quorateWithBroken('simple-git/dist/index.cjs', 'diff').stderr, 'the library was changed')
+  assert.is(quorateWithBroken('simple-git/dist/index.cjs', '--version').status, 0)
 })
 
 test('a valid lab is checked by the precompiled validators, without loading the schema compiler', () => {

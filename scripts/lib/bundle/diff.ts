@@ -1,5 +1,5 @@
 /** Turns file changes into line diffs for review. Secrets appear as placeholders, so a diff never contains a value. */
-import { structuredPatch } from 'diff'
+import { createRequire } from 'node:module'
 import type { Id } from '../../../renderers/renderer.ts'
 import { compareStringsByCodeUnit } from './canonical.ts'
 import type { FileChange } from './file-change.ts'
@@ -130,13 +130,22 @@ export function unifiedDiff(before: string | null, after: string | null, context
   if (before === null || after === null) return null
   // A created or deleted file needs one edit per line and no search, so the limit does not apply.
   const maxEditLength = before === '' || after === '' ? Infinity : maxEdits
-  const patch = structuredPatch('', '', before, after, '', '', { context, maxEditLength })
+  const patch = loadDiffLibrary().structuredPatch('', '', before, after, '', '', { context, maxEditLength })
   const hunks = patch?.hunks.map(
     ({ oldStart, oldLines, newStart, newLines, lines }) =>
       `@@ -${oldStart},${oldLines} +${newStart},${newLines} @@\n${lines.join('\n')}\n`,
   )
   return hunks?.join('') ?? null
 }
+
+/** Loads only the module that creates patches, and only when a file has changed. The whole library has 22 files. */
+function loadDiffLibrary(): DiffLibrary {
+  return (diffLibrary ??= createRequire(import.meta.url)('diff/lib/patch/create.js') as DiffLibrary)
+}
+
+type DiffLibrary = Pick<typeof import('diff'), 'structuredPatch'>
+
+let diffLibrary: DiffLibrary | undefined
 
 function countWithPrefix(lines: readonly string[], sign: string): number {
   return lines.filter((line) => line.startsWith(sign)).length

@@ -1,6 +1,7 @@
 /** Access to the git repository. This is the only file that imports simple-git. */
 import { realpath } from 'node:fs/promises'
-import { simpleGit, type SimpleGit } from 'simple-git'
+import { createRequire } from 'node:module'
+import type { SimpleGit } from 'simple-git'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 
@@ -199,6 +200,8 @@ export async function initGitRepository(folder: string): Promise<boolean> {
  * - It drops variables such as GIT_DIR, which inside a hook would point to another repository.
  */
 function createClient(folder: string): SimpleGit {
+  // The CommonJS build loads faster than the ES module.
+  const { simpleGit } = createRequire(import.meta.url)('simple-git') as typeof import('simple-git')
   const git = simpleGit(folder, { config: ['core.hooksPath=/dev/null'], unsafe: { allowUnsafeHooksPath: true } })
   const { PATH = '', HOME = '/nonexistent' } = process.env
   return git
