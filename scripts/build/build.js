@@ -13,6 +13,8 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { bundledLibraries, refuseUnpinnedLibraries } from './bundled-libraries.js'
+import { shareChunks } from './shared-chunks.js'
 import { textFile, textFiles } from './text-files.js'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '../..')
@@ -87,13 +89,14 @@ async function build(folder, isCurrent) {
       entryPoints,
       outdir: tempFolder,
       bundle: true,
-      // Every import() gets its own chunk, so a command loads only the code and the libraries that it uses.
+      // Every import() gets its own chunk, so that `check` does not load what only `deploy` needs.
       splitting: true,
       format: 'esm',
       platform: 'node',
       target: 'node20',
-      // What npm installs is never bundled, or updating it would not change the code that runs.
-      external: Object.keys({ ...dependencies, ...peerDependencies }),
+      external: Object.keys({ ...dependencies, ...peerDependencies }).filter(
+        (name) => !bundledLibraries.includes(name),
+      ),
       // Bundled CommonJS libraries and ajv's generated validators call require().
       banner: {
         js: "import { createRequire as $createRequire } from 'node:module'; const require = $createRequire(import.meta.url);",
@@ -106,9 +109,11 @@ async function build(folder, isCurrent) {
       legalComments: 'none',
       metafile: true,
       logLevel: 'silent',
-      plugins: [precompileTemplates, textFiles, precompileValidators],
+      plugins: [shareChunks(root, Object.values(entryPoints)), precompileTemplates, textFiles, precompileValidators],
     })
-    writeFileSync(join(tempFolder, 'licences.txt'), collectLicences(Object.keys(metafile.inputs)))
+    const libraries = listLibraries(Object.keys(metafile.inputs))
+    refuseUnpinnedLibraries(libraries, dependencies)
+    writeFileSync(join(tempFolder, 'licences.txt'), collectLicences(libraries))
     if (!isCurrent()) return
     moveIntoPlace(tempFolder, folder)
     removeOldBuilds(folder)
@@ -172,13 +177,19 @@ async function importTypeScript(esbuild, path) {
   }
 }
 
-/** The name, version and licence of every bundled package. @param {string[]} inputs paths of the bundled files */
-function collectLicences(inputs) {
-  const packages = inputs.flatMap((input) => /.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(input)?.[0] ?? [])
-  return [...new Set(packages)]
-    .toSorted()
-    .map((folder) => {
-      const { name, version } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
+/** @param {string[]} inputs paths of the bundled files @returns {{ name: string, version: string, folder: string }[]} */
+function listLibraries(inputs) {
+  const folders = inputs.flatMap((input) => /.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(input)?.[0] ?? [])
+  return [...new Set(folders)].toSorted().map((folder) => {
+    const { name, version } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
+    return { name, version, folder }
+  })
+}
+
+/** @param {ReturnType<typeof listLibraries>} libraries */
+function collectLicences(libraries) {
+  return libraries
+    .map(({ name, version, folder }) => {
       const file = readdirSync(join(root, folder)).find((each) => /^licen[cs]e/i.test(each))
       const text = file === undefined ? 'see its package.json' : readFileSync(join(root, folder, file), 'utf8')
       return `${name} ${version}\n\n${text}`

@@ -57,11 +57,10 @@ const externalImporters: Readonly<Record<string, readonly RegExp[]>> = {
   'age-encryption': [/^scripts\/lib\/secrets\//],
   ajv: [/^scripts\/lib\/definition\//, /^scripts\/lib\/review\/validate-document\.ts$/],
   commander: [/^scripts\/cli\/(command-line|commands\/[a-z-]+)\.ts$/],
-  esbuild: [/^scripts\/build\/(build|text-files)\.js$/, /^scripts\/lib\/definition\/load-renderers\.ts$/],
+  esbuild: [/^scripts\/build\/(build|shared-chunks|text-files)\.js$/, /^scripts\/lib\/definition\/load-renderers\.ts$/],
   nunjucks: [/^renderers\/shared\/templates\/template\.ts$/],
   'simple-git': [/^scripts\/lib\/bundle\/revisions\/git\.ts$/],
   ssh2: [/^scripts\/lib\/deployment\/ssh\/[a-z0-9-]+\.ts$/, /^scripts\/lib\/twin\/simulated\/[a-z-]+\.ts$/],
-  'ssh2-sftp-client': [/^scripts\/lib\/deployment\/ssh\/[a-z-]+\.ts$/],
   yaml: [/^scripts\/lib\/definition\//],
 }
 

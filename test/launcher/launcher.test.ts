@@ -15,6 +15,7 @@ const sources: Readonly<Record<string, string>> = {
   'lab.schema.json': '{}',
   'scripts/quorate.ts': `export async function main(): Promise<void> { (await import('./verb.ts')).verb(); process.exitCode = 0 }`,
   'scripts/verb.ts': `import file from '../renderers/motd.njk'\nexport const verb = (): void => void process.stdout.write(file.name + ': ' + file.text)`,
+  'scripts/check.ts': '',
   'renderers/motd.njk': 'one\n',
   'renderers/renderer.ts': 'export const quiet = 0',
   'renderers/index.ts': 'export const renderers = []',
@@ -152,6 +153,15 @@ test('one that npm took from git without building it says so', async () => {
   const { exit, err } = await launched(folder)
   assert.is(exit, 4)
   assert.match(err, /it was not built.* from git.*\n {2}next {2}run "npm ci".*without --ignore-scripts/)
+})
+
+test('the build fails if it would bundle a library that is not in dependencies', async () => {
+  const folder = checkout()
+  write(folder, 'package.json', '{ "name": "quorate", "type": "module", "dependencies": {} }')
+  write(folder, 'scripts/verb.ts', `export { createTar as verb } from 'nanotar'`)
+  const { exit, err } = await launched(folder)
+  assert.match(err, /the build would bundle nanotar \d/)
+  assert.is(exit, 4)
 })
 
 test.run()

@@ -19,10 +19,8 @@ import module from 'node:module'
 import { createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { freshBuild } from '../../scripts/build/build.js'
 import { generateSingleServiceBenchmarkLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { generateSshKeyPair } from '../../scripts/lib/twin/simulated/ssh-server.ts'
 import { repositoryRoot } from '../house/source-tree.ts'
@@ -49,11 +47,11 @@ const root = mkdtempSync(join(tmpdir(), 'quorate-package-'))
 const repository = join(root, 'lab-repository')
 const quiet = ['--no-audit', '--no-fund', '--loglevel', 'error']
 
-test.before(async () => {
+test.before(() => {
   const sources = join(root, 'sources')
   mkdirSync(sources)
   for (const name of packed) cpSync(join(repositoryRoot, name), join(sources, name), { recursive: true })
-  keepBuildersOnly(sources, bundledLibraries(dirname(fileURLToPath(await freshBuild()))))
+  keepBuildersOnly(sources)
   gitIn(sources, 'init', '--initial-branch=main')
   gitIn(sources, 'add', '.')
   gitIn(sources, 'commit', '-m', 'quorate')
@@ -75,10 +73,10 @@ test.after(() => rmSync(root, { recursive: true, force: true }))
  * For a git URL, npm installs the development dependencies and then builds the package. This keeps only the build
  * tools, because unpacking the linters and browser tools takes longer than all other tests in this file.
  */
-function keepBuildersOnly(folder: string, bundled: readonly string[]): void {
+function keepBuildersOnly(folder: string): void {
   const builders = /^(?:@types\/.*|esbuild|quorate|typescript)$/
   const keep = (all: Readonly<Record<string, string>>) =>
-    Object.fromEntries(Object.entries(all).filter(([name]) => builders.test(name) || bundled.includes(name)))
+    Object.fromEntries(Object.entries(all).filter(([name]) => builders.test(name)))
   for (const name of ['package.json', 'package-lock.json']) {
     const file = join(folder, name)
     const whole = JSON.parse(readFileSync(file, 'utf8')) as Manifest & { packages?: Record<string, Manifest> }
@@ -88,10 +86,10 @@ function keepBuildersOnly(folder: string, bundled: readonly string[]): void {
   }
 }
 
-/** The packages whose code is in a build. licences.txt is generated from esbuild's list of input files. */
-function bundledLibraries(build: string): readonly string[] {
+/** The version of each package whose code is in a build. licences.txt is generated from esbuild's list of input files. */
+function bundledLibraries(build: string): Readonly<Record<string, string>> {
   const entries = readFileSync(join(build, 'licences.txt'), 'utf8').split(`\n${'-'.repeat(80)}\n`)
-  return entries.map((entry) => entry.slice(0, entry.indexOf(' ')))
+  return Object.fromEntries(entries.map((entry) => entry.split(/\s/, 2) as [string, string]))
 }
 
 interface Manifest {
@@ -339,21 +337,29 @@ test('what npm runs before it packs has nothing to do in an installed package, a
   assert.equal(contentsOf(installed), before)
 })
 
-test('no library is both bundled and installed as a dependency', () => {
+test("the lab's lock file, which npm audit reads, has every bundled library in its bundled version", () => {
   const installed = join(repository, 'node_modules/quorate')
   const bundled = bundledLibraries(join(installed, 'dist/published'))
-  assert.ok(bundled.includes('yaml'), bundled.join())
+  assert.ok('yaml' in bundled, Object.keys(bundled).join())
+  const { packages } = JSON.parse(readFileSync(join(repository, 'package-lock.json'), 'utf8')) as {
+    packages: Record<string, { version: string }>
+  }
   assert.equal(
-    bundled.filter((name) => existsSync(join(repository, 'node_modules', name))),
-    [],
+    Object.fromEntries(Object.keys(bundled).map((name) => [name, packages[`node_modules/${name}`]?.version])),
+    bundled,
   )
+})
+
+test('every dependency is either bundled or imported', () => {
+  const installed = join(repository, 'node_modules/quorate')
+  const bundled = bundledLibraries(join(installed, 'dist/published'))
   const { dependencies } = JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8')) as { dependencies: object }
   const code = readdirSync(join(installed, 'dist/published'))
     .map((name) => readFileSync(join(installed, 'dist/published', name), 'utf8'))
     .join('\n')
   const isImported = (name: string) => new RegExp(String.raw`(?:from|import\(|\)\() ?"${name}["/]`).test(code)
   assert.equal(
-    Object.keys(dependencies).filter((name) => !isImported(name)),
+    Object.keys(dependencies).filter((name) => isImported(name) === name in bundled),
     [],
   )
 })

@@ -1,0 +1,49 @@
+// Keeps the number of files that a command loads small.
+//
+// esbuild writes one chunk for each combination of commands that share some code, which would be about 150 files for `deploy`. Node.js is slow to
+// load that many. So each command also imports the modules of a few layers, and all code of a layer ends up in the same chunk.
+import { relative, resolve, sep } from 'node:path'
+
+/** Each layer includes the earlier ones. */
+const layers = ['scripts/quorate.ts', 'scripts/check.ts', 'scripts/plan.ts', 'scripts/deploy.ts']
+
+/** The last layer of each command that does not need all of them. @type {Readonly<Record<string, string>>} */
+const lastLayers = {
+  'scripts/completion.ts': 'scripts/quorate.ts',
+  'scripts/check.ts': 'scripts/check.ts',
+  'scripts/explain.ts': 'scripts/check.ts',
+  'scripts/next.ts': 'scripts/check.ts',
+  'scripts/render.ts': 'scripts/check.ts',
+  'scripts/diff.ts': 'scripts/plan.ts',
+  'scripts/plan.ts': 'scripts/plan.ts',
+}
+
+/**
+ * @param {string} root the repository
+ * @param {readonly string[]} entryPoints are left as they are
+ * @returns {import('esbuild').Plugin}
+ */
+export function shareChunks(root, entryPoints) {
+  const toName = (/** @type {string} */ path) => relative(root, path).split(sep).join('/')
+  const toSpecifier = (/** @type {string} */ name) => JSON.stringify(`./${name}`)
+  return {
+    name: 'share-chunks',
+    setup({ onResolve, onLoad }) {
+      onResolve({ filter: /^\..*\.ts$/ }, ({ kind, path, importer, resolveDir }) => {
+        const name = kind === 'dynamic-import' ? toName(resolve(resolveDir, path)) : null
+        if (name === null || entryPoints.includes(name)) return undefined
+        return { path: name, namespace: 'layered', pluginData: findLastLayer(name, toName(importer)) }
+      })
+      onLoad({ filter: /./, namespace: 'layered' }, ({ path, pluginData: lastLayer }) => {
+        const imports = layers.slice(0, layers.indexOf(lastLayer) + 1).map((layer) => `import ${toSpecifier(layer)}\n`)
+        return { contents: `${imports.join('')}export * from ${toSpecifier(path)}`, resolveDir: root }
+      })
+    },
+  }
+}
+
+/** A module that a command loads later finds the lab already loaded. @param {string} name @param {string} importer */
+function findLastLayer(name, importer) {
+  const isCommand = importer.startsWith('scripts/cli/command')
+  return lastLayers[name] ?? (isCommand ? layers.at(-1) : 'scripts/check.ts')
+}
