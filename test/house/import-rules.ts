@@ -60,6 +60,7 @@ const externalImporters: Readonly<Record<string, readonly RegExp[]>> = {
   esbuild: [/^scripts\/build\/(build|shared-chunks|text-files)\.js$/, /^scripts\/lib\/definition\/load-renderers\.ts$/],
   nunjucks: [/^renderers\/shared\/templates\/template\.ts$/],
   'simple-git': [/^scripts\/lib\/bundle\/revisions\/git\.ts$/],
+  'ssh2-sftp-client': [/^scripts\/lib\/deployment\/ssh\/[a-z-]+\.ts$/],
   ssh2: [/^scripts\/lib\/deployment\/ssh\/[a-z0-9-]+\.ts$/, /^scripts\/lib\/twin\/simulated\/[a-z-]+\.ts$/],
   yaml: [/^scripts\/lib\/definition\//],
 }

@@ -25,7 +25,7 @@ const planted: readonly (readonly [path: string, text: string])[] = [
   ['scripts/lib/deployment/step/step.ts', `import { Client } from 'ssh2'`],
   ['scripts/lib/deployment/state/x.ts', `import { carryOut } from '../step/step.ts'`],
   ['scripts/lib/deployment/step/x.ts', `import { call } from '../host/protocol/call.ts'`],
-  ['scripts/deploy.ts', `import { Client } from 'ssh2'`],
+  ['scripts/deploy.ts', `import SftpClient from 'ssh2-sftp-client'`],
   ['renderers/tinc/index.ts', `import nunjucks from 'nunjucks'`],
   ['renderers/tinc/index.ts', `import { links } from '../corosync/settings.ts'`],
   ['renderers/tinc/index.ts', `import { compare } from '../../scripts/lib/bundle/compare.ts'`],

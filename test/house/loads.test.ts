@@ -43,7 +43,7 @@ const hosts = ['scripts/lib/deployment/ssh/connector.ts', 'scripts/lib/deploymen
 const twin = ['scripts/lib/twin/simulated/lab.ts', 'scripts/lib/twin/twin.ts']
 const bench = ['scripts/lib/bench/environment.ts']
 /** Libraries that are loaded on first use. */
-const rest = ['@actions/core', 'diff', 'esbuild', 'simple-git', 'ssh2']
+const rest = ['@actions/core', 'diff', 'esbuild', 'simple-git', 'ssh2', 'ssh2-sftp-client']
 const git = ['scripts/lib/bundle/revisions/git.ts']
 
 /** The modules that each entry point must not load. */

@@ -3,7 +3,6 @@ import type { Socket } from 'node:net'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
-import { setImmediate } from 'node:timers/promises'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { runDeployment } from '../../../scripts/lib/deployment/deploy.ts'
@@ -23,9 +22,6 @@ import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connecto
 import { expectFailure } from '../../tools/failure-of.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
-import { dialTcp } from '../../../scripts/lib/deployment/ssh/login.ts'
-import { useAndClose } from '../../tools/closing.ts'
-import { createSshSandbox } from './loopback-sshd.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 const test = suite<{ lab: BenchmarkSshServers }>('deploy over OpenSSH')
@@ -173,56 +169,32 @@ real('a guest is reached through a node', async ({ lab }: { lab: BenchmarkSshSer
   remote.close()
 })
 
-/** Connects to a server with these settings. `sockets` collects the connections. */
-async function connectToServer(box: ReturnType<typeof createSshSandbox>, ...settings: readonly string[]) {
-  const key = box.key('client')
-  const { port, pin } = await box.sshd(key, 'Subsystem sftp internal-sftp', ...settings)
-  const sockets: Duplex[] = []
-  const dial = async (address: string) => {
-    const socket = await dialTcp(address, port)
-    sockets.push(socket)
-    return socket
-  }
-  const identity = { privateKey: readFileSync(key, 'utf8') }
-  const connect = createSshConnector({ routes: {}, knownHosts: parseKnownHosts(pin), identity, dial })
-  const remote = await connect('n1', { addresses: ['127.0.0.1'], port, user: username, via: [] })
-  const file = (name: string) => ({ path: join(box.folder, name), content: Buffer.from(name) })
-  return { remote, sockets, file }
-}
-
-real('uploads use the connection that commands use, and fail when it ends', () =>
-  useAndClose(Promise.resolve(createSshSandbox()), async (box) => {
-    const { remote, sockets, file } = await connectToServer(box)
-    await remote.exec('sh -s', ':\n', 5000, [])
+real(
+  'only who brings files comes in a second time, by the same way, and then for all of them',
+  async ({ lab }: { lab: BenchmarkSshServers }) => {
+    const way = ways['n1']
+    if (way === undefined) throw new Error('n1 has no way')
+    const sockets: Duplex[] = []
+    const dial = async (address: string, port: number) => {
+      const socket = await lab.dial(address, port)
+      sockets.push(socket)
+      return socket
+    }
+    const remote = await createSshConnector(options(lab, { dial }))('n1', way)
+    await remote.exec('true', '', 5000)
+    assert.is(sockets.length, 1)
+    const file = (name: string) => ({ path: join(lab.root('n1'), 'run', name), content: Buffer.from(name) })
     await remote.put([file('first')], 5000)
     await remote.put([file('second'), file('third')], 5000)
-    assert.equal([readFileSync(file('third').path, 'utf8'), sockets.length], ['third', 1])
-    remote.close()
+    assert.is(sockets.length, 2)
+    sockets[1]?.destroy()
     const { message } = await expectFailure(remote.put([file('fourth')], 5000))
     assert.match(message, 'the upload was interrupted')
-  }),
+    assert.is((await remote.exec('echo here', '', 5000)).stdout, 'here\n')
+    remote.close()
+    assert.ok(sockets.every(({ destroyed }) => destroyed))
+  },
 )
-
-for (const [first, second] of [
-  ['command', 'upload'],
-  ['upload', 'command'],
-] as const) {
-  real(`with MaxSessions 1, the ${second} after the ${first} gets a second connection, which is closed too`, () =>
-    useAndClose(Promise.resolve(createSshSandbox()), async (box) => {
-      const { remote, sockets, file } = await connectToServer(box, 'MaxSessions 1')
-      const calls = {
-        command: async () => assert.is((await remote.exec('sh -s', 'echo here\n', 5000, [])).stdout, 'here\n'),
-        upload: () => remote.put([file('first')], 5000),
-      }
-      await calls[first]()
-      await calls[second]()
-      assert.equal([readFileSync(file('first').path, 'utf8'), sockets.length], ['first', 2])
-      remote.close()
-      await setImmediate()
-      assert.ok(sockets.every(({ destroyed }) => destroyed))
-    }),
-  )
-}
 
 real(
   'an upload does not overwrite, and leaves the state folder to root alone',

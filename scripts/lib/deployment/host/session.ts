@@ -138,8 +138,8 @@ export function openMultiHostSshSession(
     timeoutFactors: { lab: 1, hosts: Object.fromEntries(factors) },
     [sendRawHostScriptCall](host, { verb, args, input, timeoutMs, isFenced }) {
       if (verb === 'lease') leased.add(host)
-      // The command "open" is always followed by an upload. SFTP takes longer to start than this call, so it is
-      // started now.
+      // The command "open" is always followed by an upload. The SFTP connection for that upload takes longer to set up
+      // than this call, so it is started now.
       const uploading = verb === 'open' ? open.get(host) : undefined
       uploading?.then(
         (current) => current.prepareUploads?.(),

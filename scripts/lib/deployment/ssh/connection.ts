@@ -1,6 +1,6 @@
 /** Commands, uploads and port forwarding over one SSH connection. */
 import pLimit from 'p-limit'
-import type { Client, ClientChannel, SFTPWrapper } from 'ssh2'
+import type { Client, ClientChannel } from 'ssh2'
 import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import type { SshConnection } from './login.ts'
 import { createRemoteShellPool } from './shell-pool.ts'
@@ -9,46 +9,38 @@ import { sshEndpointUnreachableError, errorMessageOrCode } from './connect-error
 import type { RemoteCommandResult, ShellScriptFragment } from './remote.ts'
 import { loginShellOutputError, outputMarkerFragment, splitGreeting } from './shell-greeting.ts'
 import { callbackToPromise } from './callback-promise.ts'
-import { createSftpUploader, type SftpUploader } from './uploads.ts'
+import type { SftpUploader } from './uploads.ts'
 import { whileWaiting } from '../../waits.ts'
 import { HostTooSlowError } from './too-slow.ts'
 
-/** sshd's default MaxSessions is 10, and SFTP needs one of them. */
+/** sshd's default MaxSessions is 10. */
 const maxConcurrentExecs = 8
 
 const maxGreetingBytes = 64 * 1024
 
 const maxOutputBytes = 32 * 1024 * 1024
 
-/** `logInAgain` opens a second connection to the same endpoint. `factor` multiplies every time limit. */
+/** `openUploads` opens a second connection for file uploads. `factor` multiplies every time limit. */
 export function remoteHostFromSshClient(
   host: string,
   entry: SshEndpoint,
   ssh: Client,
   lost: Promise<never>,
-  logInAgain: () => Promise<Client>,
+  openUploads: () => Promise<SftpUploader>,
   factor: number,
 ): Omit<SshConnection, 'keys'> {
   const { address } = entry
   const limit = pLimit(maxConcurrentExecs)
   let uploads: Promise<SftpUploader> | null = null
-  let second: Promise<Client> | null = null
   let greeting = ''
-  /** A hardened sshd allows only one or two sessions per connection (MaxSessions), and then gives a `reason`. */
-  const openSession = <T>(open: (client: Client) => Promise<T>) =>
-    open(ssh).catch(async (error: unknown) =>
-      error instanceof Error && 'reason' in error ? open(await (second ??= logInAgain())) : Promise.reject(error),
-    )
   const explainUploadFailure = (error: unknown) => {
     const isProtocolError = error instanceof FailureError && /Packet length|SFTP/i.test(error.failure.what)
     return Promise.reject(
       greeting !== '' && isProtocolError ? loginShellOutputError(host, entry.user, greeting) : error,
     )
   }
-  const openSftp = () => openSession((client) => callbackToPromise<SFTPWrapper>((done) => client.sftp(done)))
-  const getUploader = () => (uploads ??= openSftp().then(createSftpUploader))
-  const openChannel = (command: string) =>
-    openSession((client) => callbackToPromise<ClientChannel>((done) => client.exec(command, done)))
+  const getUploader = () => (uploads ??= openUploads().catch(explainUploadFailure))
+  const openChannel = (command: string) => callbackToPromise<ClientChannel>((done) => ssh.exec(command, done))
   const runInShell = createRemoteShellPool(openChannel, maxOutputBytes)
   const closeListeners: (() => void)[] = []
   /**
@@ -86,8 +78,8 @@ export function remoteHostFromSshClient(
       limit(() => call('the command was interrupted', ms, () => run(command, stdin, parts), tooSlowError)),
     greeting: () => greeting,
     put: async (files, ms) => {
-      const upload = await call('the upload was interrupted', ms, getUploader, tooSlowError).catch(explainUploadFailure)
-      await call('the upload was interrupted', ms, () => upload(files), tooSlowError)
+      const opened = await getUploader()
+      await call('the upload was interrupted', ms, () => opened.put(files), tooSlowError)
     },
     prepareUploads: () => void getUploader().catch(() => {}),
     forward: (to, port) =>
@@ -99,8 +91,8 @@ export function remoteHostFromSshClient(
     onClose: (listener) => closeListeners.push(listener),
     close: () => {
       ssh.destroy()
-      second?.then(
-        (client) => client.destroy(),
+      uploads?.then(
+        (opened) => opened.close(),
         () => {},
       )
       for (const listener of closeListeners) listener()

@@ -2,7 +2,7 @@
 import { connect as connectSocket, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Client, ConnectConfig } from 'ssh2'
+import type { ConnectConfig } from 'ssh2'
 import { loadSsh2 } from './load-ssh2.ts'
 import type { OrderedSshRoute } from './routes.ts'
 import type { SshConnectOptions, RemoteHostConnection } from './remote.ts'
@@ -27,6 +27,7 @@ import { withTimeout, remoteHostFromSshClient } from './connection.ts'
 import type { SshHostAccess } from './host-access.ts'
 import { explainRefusedLogin, missingLoginKeyError } from './login-key-errors.ts'
 import { toAuthMethod, type SshLoginKey } from './login-keys.ts'
+import type { LoggedInSshClient } from './uploads.ts'
 import { timeoutAdvice } from './too-slow.ts'
 import { whileWaiting } from '../../waits.ts'
 
@@ -139,41 +140,39 @@ async function openOnce(
   options: SshRunOptions,
   keys: readonly SshLoginKey[],
 ): Promise<SshConnection> {
-  const { ssh, lost } = await logIn(host, entry, dial, options, keys)
-  const logInAgain = async () =>
-    (await connectSshWithRetry(entry, options, () => logIn(host, entry, dial, options, keys))).ssh
+  const { client } = await logIn(host, entry, dial, options, keys, async (config) => {
+    const ssh = new (loadSsh2().Client)()
+    const lost = new Promise<never>((_, reject) => {
+      ssh.on('error', (error: Error) => reject(error))
+      ssh.on('close', () => reject(new Error('the connection was closed')))
+    })
+    const ready = new Promise<void>((resolve) => ssh.once('ready', resolve))
+    ssh.connect(config)
+    await Promise.race([ready, lost])
+    return { ssh, lost }
+  })
+  // The SFTP library is loaded on first use, because most connections upload no files.
+  const uploads = async () => {
+    const { openSftpUploader } = await import('./uploads.ts')
+    return await connectSshWithRetry(entry, options, () =>
+      openSftpUploader(host, (connect) => logIn(host, entry, dial, options, keys, connect)),
+    )
+  }
   return {
-    ...remoteHostFromSshClient(host, entry, ssh, lost, logInAgain, options.timeoutFactor ?? 1),
+    ...remoteHostFromSshClient(host, entry, client.ssh, client.lost, uploads, options.timeoutFactor ?? 1),
     keys: () => Promise.resolve(keys.flatMap((key) => key.publicKey() ?? [])),
   }
 }
 
-interface LoggedInClient {
-  readonly ssh: Client
-  /** Rejects when the connection ends. */
-  readonly lost: Promise<never>
-}
-
-async function connectClient(config: ConnectConfig): Promise<LoggedInClient> {
-  const ssh = new (loadSsh2().Client)()
-  const lost = new Promise<never>((_, reject) => {
-    ssh.on('error', (error: Error) => reject(error))
-    ssh.on('close', () => reject(new Error('the connection was closed')))
-  })
-  const ready = new Promise<void>((resolve) => ssh.once('ready', resolve))
-  ssh.connect(config)
-  await Promise.race([ready, lost])
-  return { ssh, lost }
-}
-
-/** Throws a FailureError that explains why the login failed. */
-async function logIn(
+/** `connect` connects a client and waits for the login. Throws a FailureError that explains why the login failed. */
+async function logIn<T>(
   host: string,
   entry: SshEndpoint,
   dial: SocketDialer,
   options: SshConnectOptions,
   keys: readonly SshLoginKey[],
-): Promise<LoggedInClient> {
+  connect: (config: ConnectConfig) => Promise<T>,
+): Promise<LoggedInSshClient<T>> {
   const { address, port, user } = entry
   const ms = loginTimeoutMs(options)
   const pinned = options.knownHosts.keysFor(address, port)
@@ -201,13 +200,14 @@ async function logIn(
   }
   let refusalReason: () => string | null = () => null
   try {
-    const connecting = connectClient(config)
+    const connecting = connect(config)
     refusalReason = listenForSshdRefusal(sock)
-    return await withTimeout(
+    const client = await withTimeout(
       connecting,
       ms,
       () => new Error(`the login is too slow: no response within ${ms / 1000} s (${timeoutAdvice})`),
     )
+    return { client, hangUp: () => void sock.destroy() }
   } catch (error) {
     sock.destroy()
     if (presentedKey !== null && pinned.judge(presentedKey) !== 'known')

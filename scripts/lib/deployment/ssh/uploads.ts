@@ -1,24 +1,42 @@
-/** Uploads files over SFTP. */
+/**
+ * Uploads files over SFTP. This needs a separate connection, because ssh2-sftp-client starts SFTP on every connection
+ * that it opens.
+ */
 import pLimit from 'p-limit'
-import type { SFTPWrapper } from 'ssh2'
+import type { ConnectConfig, SFTPWrapper } from 'ssh2'
+import SftpClient from 'ssh2-sftp-client'
 import type { SftpFileUpload } from './remote.ts'
 import { callbackToPromise } from './callback-promise.ts'
 
-/** Creates new files. Rejects if the channel is closed. */
-export type SftpUploader = (files: readonly SftpFileUpload[]) => Promise<void>
+export interface SftpUploader {
+  /** Creates new files. Rejects if the connection is lost. */
+  put(files: readonly SftpFileUpload[]): Promise<void>
+  close(): void
+}
+
+/** Logs in again to a connected host, using the client that `connect` sets up. */
+export type SshLoginFunction = <T>(connect: (config: ConnectConfig) => Promise<T>) => Promise<LoggedInSshClient<T>>
+
+export interface LoggedInSshClient<T> {
+  readonly client: T
+  hangUp(): void
+}
 
 const maxConcurrentWrites = 16
 
-export function createSftpUploader(sftp: SFTPWrapper): SftpUploader {
-  // The library never settles a write to a closed channel.
-  const closed = new Promise<never>((_, reject) => {
-    sftp.on('error', reject)
-    sftp.on('close', () => reject(new Error('the connection was closed')))
-  })
-  closed.catch(() => {})
+export async function openSftpUploader(host: string, logIn: SshLoginFunction): Promise<SftpUploader> {
+  let onLost = () => {}
+  // The library never settles a write that is interrupted by a lost connection.
+  const lost = new Promise<never>((_, reject) => (onLost = () => reject(new Error('the connection was closed'))))
+  lost.catch(() => {})
+  const library = new SftpClient(host, { error: onLost, end: onLost, close: onLost })
+  const { client: sftp, hangUp } = await logIn((config) => library.connect(config))
   const write = pLimit(maxConcurrentWrites)
-  return async (files) => {
-    await Promise.race([closed, Promise.all(files.map((file) => write(() => upload(sftp, file))))])
+  return {
+    put: async (files) => {
+      await Promise.race([lost, Promise.all(files.map((file) => write(() => upload(sftp, file))))])
+    },
+    close: hangUp,
   }
 }
 
