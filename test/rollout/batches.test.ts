@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert'
 import type { RolloutLayer } from '../../renderers/renderer.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { buildRolloutTableRows } from '../../scripts/lib/review/rollout-rows.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
 import { isExhaustiveRun } from '../tools/cases.ts'
@@ -77,6 +78,8 @@ test('a pool restarts as many guests together as leave its minimum and one spare
 test('a pool that survives the failure of a node during one step also does during a batch', () => {
   const node = (host: string) => `pve${Math.floor(six.indexOf(host) / 2)}`
   assert.equal(waves({ groups: [pool('web', 2, six, node)] }), ['a', 'b c', 'd e', 'f'])
+  const placed = guestOrder(Object.fromEntries(six.map((name) => [name, { node: node(name) }])))
+  assert.equal(waves({ groups: [pool('web', 2)], more: { guestOrder: placed } }), ['a', 'b c', 'd e', 'f'])
 })
 
 test('the steps of a batch report what the whole batch takes down, and leave the probing of each other to each other', () => {
@@ -89,6 +92,14 @@ test('the steps of a batch report what the whole batch takes down, and leave the
       ['web@b,web@d', 3, 1],
       ['web@b,web@c', 3, 1],
     ],
+  )
+})
+
+test("the plan's table says which guests are down together", () => {
+  const rows = buildRolloutTableRows(plan({ groups: [pool('web', 2)] }), () => null)
+  assert.equal(
+    rows.slice(0, 2).map(({ interrupts }) => interrupts),
+    [['a: web'], ['b: web', 'together with c, d']],
   )
 })
 

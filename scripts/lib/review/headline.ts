@@ -47,7 +47,8 @@ function describeGroup(group: readonly LabEffect[]): string {
   if (!isSafeText(action) || !isSafeText(noun)) return `Has ${pluralize(group.length, 'other effect')}.`
   const subjects = [...new Set(group.map(({ subject }) => subject.replace(/ via .*/, '')))]
   const seconds = group.reduce((longest, effect) => Math.max(longest, effect.seconds ?? 0), 0)
-  const time = severity === 'outage' ? ` (about ${Math.ceil(seconds / 60)} min)` : ` (up to ${seconds} s)`
+  const each = subjects.length > 1 ? ' each' : ''
+  const time = severity === 'outage' ? ` (about ${Math.ceil(seconds / 60)} min${each})` : ` (up to ${seconds} s)`
   const isNamed = subjects.length <= maxNames && subjects.every(isSafeText)
   // "Adds the node pve4", but "Adds 5 nodes".
   const verb =

@@ -61,7 +61,7 @@ function stepToRow(step: Step, wave: number, lines: ChangedLineCountLookup): Rol
       step.lockstep === undefined
         ? unique(step.writes.flatMap(formatActions))
         : formatLockstepActions(step, step.lockstep),
-    interrupts: formatInterruptions(step),
+    interrupts: [...formatInterruptions(step), ...formatBatch(step)],
   }
 }
 
@@ -136,6 +136,12 @@ function formatInterruptions(step: Step): readonly string[] {
       index === 0 && step.maxSeconds > 0 ? ` ≤${nonBreakingSpace}${step.maxSeconds}${nonBreakingSpace}s` : ''
     return `${host === '' ? '' : `${host}: `}${names.join(', ')}${bound}`
   })
+}
+
+/** Each interrupting step has its own row, which would otherwise hide that several run together. */
+function formatBatch({ beside, interrupts }: Step): readonly string[] {
+  if (beside === undefined || interrupts.length === 0) return []
+  return [`together with ${formatHostList(unique(beside.map(extractHostFromMemberId)))}`]
 }
 
 function unique(texts: readonly string[]): readonly string[] {

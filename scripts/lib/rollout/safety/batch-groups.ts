@@ -1,6 +1,7 @@
 /** Decides whether steps on different guests may put members of one group at risk together. */
 import type { Group, Id } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
+import { groupByKey } from '../group-by-key.ts'
 import type { RolloutPlannerModel } from '../planner-model.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
 import { groupsAffectedByStep } from './claims.ts'
@@ -40,12 +41,7 @@ export function createBatchGroupRules(model: RolloutPlannerModel, lost: readonly
     ...(isLowRiskStep(draft) ? [] : draft.writes.flatMap(({ host }) => [...(losses.get(host) ?? [])])),
   ]
   let failures: readonly HostFailure[] | undefined
-  const listFailures = () =>
-    (failures ??= [...losses].flatMap(([host, ids]) =>
-      host === '' || lost.includes(host)
-        ? []
-        : [{ atLeast: model.interruption(ids), atMost: model.interruption(ids, 'doubtful') }],
-    ))
+  const listFailures = () => (failures ??= listHostFailures(model, losses, lost))
   const pools = new Map<Id, PlainPool | null>()
   return {
     groupsAtRisk(draft) {
@@ -75,6 +71,25 @@ export function createBatchGroupRules(model: RolloutPlannerModel, lost: readonly
       return !drafts.some(hasSpare)
     },
   }
+}
+
+/** A node takes its guests with it, even if their members declare no dependency on it. */
+function listHostFailures(
+  { after: { rendering }, interruption }: RolloutPlannerModel,
+  losses: ReadonlyMap<string, ReadonlySet<Id>>,
+  lost: readonly string[],
+): readonly HostFailure[] {
+  const guests = Object.values(rendering.hosts).filter(({ kind }) => kind === 'guest')
+  const nodes = new Map(rendering.guestOrder?.map(({ name, node }) => [name, node]))
+  const guestsByNode = groupByKey(guests, ({ host, way }) => nodes.get(host) ?? way.via[0] ?? '')
+  const hosts = [...new Set([...losses.keys(), ...guestsByNode.keys()])]
+  return hosts
+    .filter((host) => host !== '' && !lost.includes(host))
+    .map((host) => {
+      const failed = [host, ...(guestsByNode.get(host) ?? []).map((guest) => guest.host)]
+      const ids = failed.flatMap((each) => [...(losses.get(each) ?? [])])
+      return { atLeast: interruption(ids), atMost: interruption(ids, 'doubtful') }
+    })
 }
 
 /**
