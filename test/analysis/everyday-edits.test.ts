@@ -26,6 +26,7 @@ const edits: readonly (readonly [edit: LabValues, headline: string, before?: Lab
   [{ [docker]: null }, '⚠️ Stops backups of docker. Stops managing docker.'],
   [{ [docker]: { memory: '8GiB' } }, '⚠️ Reboots docker (about 1 min). Resizes docker.'],
   [{ [docker]: { create: { cores: 4 } } }, '⚠️ Reboots docker (about 1 min). Resizes docker.'],
+  [{ [docker]: { memory: '8GiB' }, [wiki]: { create: { features: ['keyctl'] } } }, '⚠️ Reboots docker, wiki (about 1 min each). Resizes docker. Changes the hardware of wiki.'],
   [{ [docker]: { memory: '8GiB', create: { restart: false } } }, '✅ Resizes docker.'],
   [{ [wiki]: { memory: '2GiB' } }, '✅ Resizes wiki.'],
   [{ [wiki]: { create: { disk: '20GiB' } } }, '✅ Adds disk space to wiki.'],
