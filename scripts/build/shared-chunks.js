@@ -16,6 +16,12 @@ const lastLayers = {
   'scripts/render.ts': 'scripts/check.ts',
   'scripts/diff.ts': 'scripts/plan.ts',
   'scripts/plan.ts': 'scripts/plan.ts',
+  'scripts/failures.ts': 'scripts/plan.ts',
+  'scripts/site.ts': 'scripts/plan.ts',
+  'scripts/comment.ts': 'scripts/plan.ts',
+  'scripts/announce.ts': 'scripts/plan.ts',
+  'scripts/init.ts': 'scripts/plan.ts',
+  'scripts/upgrade.ts': 'scripts/plan.ts',
 }
 
 /**

@@ -34,7 +34,10 @@ for (const [command, maxFiles, maxMegabytes] of [
   ['completion', 5, 0.3],
   ['render', 16, 2.8],
   ['plan', 20, 3],
-  ['deploy', 24, 4.5],
+  ['failures', 26, 3.2],
+  ['comment', 26, 3.2],
+  ['init', 26, 3.2],
+  ['deploy', 28, 4.5],
 ] as const) {
   test(`${command} loads at most ${maxFiles} files with ${maxMegabytes} MB`, async () => {
     const texts = await loadedBy(command)
