@@ -13,6 +13,7 @@ import type { BenchReport } from './lib/bench/report.ts'
 import { measurePlanPeakBytes } from './lib/bench/plan-memory.ts'
 import { planBenchmarkRollouts } from './lib/bench/rollout-estimates.ts'
 import { timeBenchmarkRollouts, type RolloutFigures } from './lib/bench/rollout-times.ts'
+import { stopExternalPrograms } from './lib/bench/run-program.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
 import { formatBenchmarkReport, formatRolloutFigures } from './lib/review/text/bench-text.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
@@ -34,6 +35,7 @@ export async function runBenchCommand(options: BenchCommandOptions, terminal: Te
   const startedAt = performance.now()
   const note = (text: string) => terminal.note(`${formatElapsed(performance.now() - startedAt)}  ${text}`)
   // Exit explicitly on a signal, so that the servers started for the benchmark are stopped.
+  process.once('exit', stopExternalPrograms)
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130))
   note('planning rollouts of the example lab\n')
   const { rollouts, notMeasured } = await timeBenchmarkRollouts(await planBenchmarkRollouts(), note)

@@ -3,7 +3,16 @@
  * tools on its PATH.
  */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
@@ -59,11 +68,19 @@ export async function startSandboxedSshServers(
   generateKey(identity)
   const servers: { readonly child: ChildProcess; readonly gone: Promise<void> }[] = []
   const ports = new Map<string, number>()
+  // A session can outlive its server and its test doubles. It finds this machine's programs only through these links, so
+  // that it cannot fall back on the real systemctl once the test doubles are deleted.
+  const systemFolders = ['/usr/bin', '/bin'].map((target, index) => {
+    const link = join(folder, `system-${index}`)
+    symlinkSync(target, link)
+    return link
+  })
   const kill = () => {
+    for (const link of systemFolders) rmSync(link, { force: true })
     for (const { child } of servers) child.kill()
   }
-  // Stop the servers even if this process exits early.
-  process.once('exit', kill)
+  // Stop the servers even if this process exits early, and before their folders are deleted.
+  process.prependOnceListener('exit', kill)
   const close = async () => {
     process.off('exit', kill)
     kill()
@@ -74,7 +91,7 @@ export async function startSandboxedSshServers(
       generateKey(hostKey(host.name))
       const port = await findFreePort()
       const config = join(folder, `${host.name}.conf`)
-      writeFileSync(config, sshdConfig(host, port, hostKey(host.name), identity))
+      writeFileSync(config, sshdConfig(host, port, { hostKey: hostKey(host.name), identity, systemFolders }))
       const child = spawn(localSshdBinaryPath ?? '', ['-D', '-e', '-f', config], {
         stdio: ['ignore', 'ignore', 'pipe'],
       })
@@ -143,10 +160,20 @@ export async function startBenchmarkSshServers(
   }
 }
 
-function sshdConfig({ root, programs, env }: SandboxedHost, port: number, hostKey: string, identity: string): string {
+interface SshdFiles {
+  readonly hostKey: string
+  readonly identity: string
+  readonly systemFolders: readonly string[]
+}
+
+function sshdConfig(
+  { root, programs, env }: SandboxedHost,
+  port: number,
+  { hostKey, identity, systemFolders }: SshdFiles,
+): string {
   // bash reads ~/.bashrc for every command from sshd, except in a nested shell. SHLVL=1 keeps that file out of the
   // measurement.
-  const variables = { ...env, SHLVL: '1', QUORATE_ROOT: root, PATH: `${programs}:/usr/bin:/bin` }
+  const variables = { ...env, SHLVL: '1', QUORATE_ROOT: root, PATH: [programs, ...systemFolders].join(':') }
   const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`)
   return [
     `Port ${port}`,

@@ -56,7 +56,14 @@ export function formatBenchmarkReport(report: BenchReport, columns: number): str
 
 export function formatRolloutFigures(rollouts: readonly RolloutFigures[], columns: number): string {
   const counts = ['hosts', 'steps', 'waves']
-  const heads = ['Rollouts of the example lab', ...counts, 'predicted', 'measured', 'Ansible, serial: 1', '5 forks']
+  const heads = [
+    'Rollouts of the example lab',
+    ...counts,
+    'steps, predicted',
+    'measured',
+    'Ansible, serial: 1',
+    '5 forks',
+  ]
   const rows = rollouts.map((rollout) => [
     rollout.name,
     ...[rollout.hosts, rollout.steps, rollout.waves].map(formatInteger),
