@@ -41,7 +41,10 @@ test('a node creates its VMs one after another, and the nodes work at the same t
   const one = createGuest + firstVmBoot + installPackages
   const spread = predict(buildVms(['pve1', 'pve2', 'pve3', 'pve1', 'pve2']))
   assert.is(spread.added, 2 * one)
-  assert.match(spread.text, /^about \d+ min, plus the download of 1 image, the disk import for 5 guests and the pack/)
+  assert.match(
+    spread.text,
+    /^about \d+ min, plus the download of 1 image \(if missing\), the disk import for 5 guests and the pack/,
+  )
   assert.is(predict(buildVms(Array<string>(5).fill('pve1'))).added, 5 * one)
   assert.is(predict(buildVms(['pve1', 'pve2'], (index) => (index === 1 ? { after: ['vm0'] } : {}))).added, 2 * one)
 })

@@ -11,7 +11,7 @@ const maxNames = 3
 const descriptions: Readonly<Record<VariableWork['kind'], (subjects: readonly string[]) => string>> = {
   'earlier-run': () => 'the unfinished work of an earlier run',
   'running-task': (nodes) => `the running tasks on ${nameOrCount(nodes, 'node')}`,
-  'image-download': ({ length }) => `the download of ${pluralize(length, 'image')}`,
+  'image-download': ({ length }) => `the download of ${pluralize(length, 'image')} (if missing)`,
   'template-download': ({ length }) => `the download of ${pluralize(length, 'template')} (if missing)`,
   'update-download': () => 'the download of the packages',
   'disk-import': (guests) => `the disk import for ${nameOrCount(guests, 'guest')}`,
