@@ -16,10 +16,10 @@ export const typicalSeconds = {
   haRequest: 30,
   /** Measured: 35 s for NUT on three nodes, one after another. */
   installPackages: 10,
-  /** Measured: 10 s for "pct create" and "pct start". Assumed to be the same for "qm". */
-  createGuest: 10,
-  /** Measured: from "pct start" until quorate has logged in. See docs/figures.md. */
-  firstContainerBoot: 15,
+  /** Measured: 12 s for "pct create" and "pct start". Assumed to be the same for "qm". */
+  createGuest: 12,
+  /** Measured: the rest of the 17 to 20 s until quorate has logged in to a new container. */
+  firstContainerBoot: 7,
   /** Assumed: a cloud image boots, and cloud-init prints the host keys. */
   firstVmBoot: 50,
   /** Measured: 3 to 30 s for containers. */
