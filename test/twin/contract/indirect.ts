@@ -133,6 +133,9 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
 /** The paths in this file are examples of permissions, not API calls. */
 export const withoutApiCalls = 'renderers/proxmox/acl-path-problems.ts'
 
-/** Below /etc/pve: folders, patterns, files that only quorate writes, and files of which only the existence matters. */
+/**
+ * Below /etc/pve: folders, patterns, files that only quorate writes, and files of which only the existence matters. The
+ * benchmark's ansible.cfg only looks like one of them.
+ */
 export const notProxmoxFiles =
-  /^priv\/quorate-|^priv\/storage\/\*\.enc$|^(?:\*|\*\.cfg|ha\/\*\.cfg|priv|nodes(?:\/(?:\*+|NODE|lxc|qemu-server)){0,2}|nodes\/-\/.*|storage\.cfg\.new|lxc\/VMID\.conf|notifications\.cfg|nodes\/\*\/pveproxy-ssl\.pem|(?:quorate|replaced)(?:\/.*)?)$/
+  /^ansible\.cfg$|^priv\/quorate-|^priv\/storage\/\*\.enc$|^(?:\*|\*\.cfg|ha\/\*\.cfg|priv|nodes(?:\/(?:\*+|NODE|lxc|qemu-server)){0,2}|nodes\/-\/.*|storage\.cfg\.new|lxc\/VMID\.conf|notifications\.cfg|nodes\/\*\/pveproxy-ssl\.pem|(?:quorate|replaced)(?:\/.*)?)$/
