@@ -22,7 +22,7 @@ export const plannerMutations: readonly (readonly [name: string, code: string, i
   ['steps of a cell wait for each other', '«risky» ? alone : cost < 1', 'true'],
   ['the margin is one too many', '(enough ?? relevant.length) - «1»', '0'],
   ['dead hosts take nothing with them', "(«losses.get(host) ?? []», 'doubtful')", '[]'],
-  ['a lost host dies once more', "host !== '' && «!lost.includes(host)»", 'true'],
+  ['a lost host dies once more', "new Set(names)].filter((host) => host !== '' && «!lost.includes(host)»", 'true'],
   ['a change is lost', 'steps.push(...«made»)', 'made.slice(0, 2)'],
   ['no other order is tried', '«deferred(both, usual, precedence, order) ?? usual»', 'usual'],
   ['another order forgets the layers', '=> least >= «own.layer»', '0'],
