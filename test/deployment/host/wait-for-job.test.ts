@@ -27,7 +27,7 @@ const wiki = { node: 'n1', tool: 'pct', vmid: 110, template: null, commands: [],
 const kinds = {
   task: {
     verb: 'tasked',
-    running: [['running']],
+    running: [['running', '']],
     ended: [['ended', '0', output]],
     wait: ({ session, clock, keepLease }) => createHostCommandRunner(session, clock, keepLease).run('n1', ['true']),
   },

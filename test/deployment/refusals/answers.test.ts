@@ -89,7 +89,7 @@ test('a long command that vanishes without a result has not succeeded', () =>
   assertRefused(commandsOn({ tasked: [] }).run('n1', ['true']), 'command-unfinished'))
 
 test('a long command is given up after 12 hours', async () => {
-  const { session, clock, keepLease } = createScriptedHosts({ tasked: [['running']] })
+  const { session, clock, keepLease } = createScriptedHosts({ tasked: [['running', '']] })
   await assertRefused(createHostCommandRunner(session, clock, keepLease).run('n1', ['true']), 'command-timeout', ['12'])
   assert.is(clock.now(), 12 * 3_600_000)
 })

@@ -145,7 +145,7 @@ export async function queryHostBackgroundTask(
   name: string,
 ): Promise<HostBackgroundTaskStatus> {
   const { running, ended } = await callHostScriptVerb(session, host, 'tasked', { args: [name], timeoutMs: 30_000 })
-  if (running !== undefined) return { kind: 'running', log: running.log ?? '' }
+  if (running !== undefined) return { kind: 'running', log: running.log }
   if (ended === undefined) return { kind: 'unknown' }
   return { kind: 'ended', result: { exit: ended.exit, stdout: ended.output, stderr: '' } }
 }

@@ -226,7 +226,7 @@ export const hostScriptVerbs = {
   }),
   task: fenced({}),
   tasked: unfenced('report the status of its command', {
-    running: optionalRecord({ log: optionalLastField(base64TextField) }),
+    running: optionalRecord({ log: base64TextField }),
     ended: optionalRecord({ exit: exitCodeField, output: base64TextField }),
   }),
 
