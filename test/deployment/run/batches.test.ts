@@ -111,7 +111,9 @@ for (const [title, down, most] of [
   test(title, () =>
     withBench(async (bench) => {
       let [changing, peak] = [0, 0]
+      const warnings = new Set<string>()
       const report = (event: DeployEvent) => {
+        if (event.kind === 'warning') warnings.add(event.detail.split(':')[0] ?? '')
         if (event.kind === 'planned') for (const host of down) stopDaemon(bench, host)
         if (event.kind !== 'phase') return
         if (event.phase === 'staged') peak = Math.max(peak, (changing += 1))
@@ -119,6 +121,10 @@ for (const [title, down, most] of [
       }
       const { exit, steps, failure } = await bench.deployOnce(withSysctl(render('one')), { report })
       assert.equal([exit, steps.length, peak], [0, 5, most], JSON.stringify(failure))
+      assert.is(
+        [...warnings].some((text) => text.endsWith('because a group is unhealthy')),
+        down.length > 0,
+      )
     }),
   )
 

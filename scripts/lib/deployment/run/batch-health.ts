@@ -21,6 +21,9 @@ export async function areBatchGroupsHealthy(
   )
   const problem = problems.find((found) => found !== null)
   if (problem !== undefined)
-    report({ kind: 'warning', detail: `the guests of this batch are changed one at a time, because of ${problem}` })
+    report({
+      kind: 'warning',
+      detail: `the guests of this batch are changed one at a time, because a group is unhealthy: ${problem}`,
+    })
   return problem === undefined
 }

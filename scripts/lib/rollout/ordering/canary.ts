@@ -25,7 +25,7 @@ export function findCanarySteps(
 function canaryLockName({ before, after }: RolloutPlannerModel, { part, writes }: DraftRolloutStep): string {
   const host = writes[0]?.host ?? ''
   const bundle = findRenderedHostBundle(after.rendering, host) ?? findRenderedHostBundle(before.rendering, host)
-  return `way in, ${part}, ${bundle?.kind}`
+  return `canary of ${part}, ${bundle?.kind}`
 }
 
 /**
@@ -39,7 +39,7 @@ export function canaryOrderingLocks(
 ): (draft: DraftRolloutStep) => StepResourceLocks {
   const touching = ordered.filter((draft) => (accessChanges.get(draft)?.length ?? 0) > 0)
   const locks = new Map(touching.map((draft) => [draft, new Map<string, string>()]))
-  for (const lockName of [({ part }: DraftRolloutStep) => `way in, ${part}`, canaryLockName.bind(null, model)])
+  for (const lockName of [({ part }: DraftRolloutStep) => `canary of ${part}`, canaryLockName.bind(null, model)])
     for (const [name, drafts] of groupByKey(touching, lockName))
       for (const [index, draft] of drafts.entries())
         locks.get(draft)?.set(name, index === 0 ? exclusiveStepLockMode : 'after the canary')
@@ -55,12 +55,9 @@ export function jumpHostOrderingLocks(
   jumpHostsFor: (host: string) => readonly string[],
 ): StepResourceLocks {
   const routed = accessChanges.flatMap(({ host }) =>
-    jumpHostsFor(host).map((node) => [`way through ${node}`, 'behind it'] as const),
+    jumpHostsFor(host).map((node) => [`jump host ${node}`, 'behind it'] as const),
   )
-  return new Map([
-    ...routed,
-    ...accessChanges.map(({ host }) => [`way through ${host}`, exclusiveStepLockMode] as const),
-  ])
+  return new Map([...routed, ...accessChanges.map(({ host }) => [`jump host ${host}`, exclusiveStepLockMode] as const)])
 }
 
 /** The human-readable reason that is shown with each canary. `batchByStep` has the steps that follow in batches. */

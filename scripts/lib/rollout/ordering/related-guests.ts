@@ -1,4 +1,4 @@
-/** Guests that stand in for each other (anti-affinity) or need each other (`after`) never get a change together. */
+/** Guests that are redundant (anti-affinity) or depend on each other (`after`) never get a change together. */
 import { groupByKey } from '../group-by-key.ts'
 import { hasDeployedFiles, type RolloutPlannerModel } from '../planner-model.ts'
 import type { StepResourceLocks } from '../safety/claims.ts'
