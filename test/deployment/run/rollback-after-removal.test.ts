@@ -120,15 +120,18 @@ test('settings that the failed commit began to manage get their previous values'
   })
 })
 
-test("a rollback restores a guest's other settings, but a grown disk stays and is drift", () => {
+test("a rollback restores a guest's other settings, but a grown disk stays, and is drift until the lab has it", () => {
   const create = (disk: string) => ({ image: 'local:import/debian.qcow2', cores: 2, disk })
   return onDeployedLab({ 'guests/mail.yaml': mail({ create: create('8GiB') }) }, async (bench) => {
     const before = readConfig(bench)
     const larger = { 'guests/mail.yaml': mail({ memory: '3GiB', create: create('9GiB') }) }
     await failAfter(bench, larger)
     assert.is(readConfig(bench), before.replace('size=8G', 'size=9G'))
-    assertFailure((await bench.deploy(render(larger))).failure, 'files-drifted')
-    await expectSuccess(bench.deploy(render(larger), { override: [`pve1:/${config}`] }))
+    const smaller = { 'guests/mail.yaml': mail({ create: create('8GiB') }) }
+    assertFailure((await bench.deploy(render(smaller))).failure, 'files-drifted')
+    await expectSuccess(bench.deploy(render(larger)))
+    assert.is(readConfig(bench), before.replace('size=8G', 'size=9G').replace('memory: 1024', 'memory: 3072'))
+    await assertAt(bench, larger)
   })
 })
 
