@@ -114,4 +114,29 @@ test('a unit that dies after it was restarted with the old files is reported, al
   assert.not.ok(isReverted(host))
 })
 
+test('a rollback stops a unit that was started as a dependency before the step reached it', async ({ host }) => {
+  // Like nut-monitor.service, which wants nut-server.service.
+  host.replace(
+    'systemctl',
+    `cd "$QUORATE_ROOT/run"
+case "$1 $2" in
+'restart monitor.service') touch monitor.service server.service ;;
+'restart broken.service') exit 1 ;;
+'is-active '*.service) test -e "$2" ;;
+'stop '*) rm -f "$2" ;;
+esac`,
+  )
+  host.write('/run/old.service', '')
+  const units = ['monitor', 'broken', 'server', 'old']
+  const running = () => units.filter((unit) => host.read(`/run/${unit}.service`) !== null)
+  await arm(host, ['/etc/web/web.conf'], { actions: units.map((unit) => ({ unit: `${unit}.service`, do: 'restart' })) })
+  assert.match(
+    await callFencedVerb(host, 'activate', 'g1').then(String, String),
+    'restart broken.service exited with 1',
+  )
+  assert.equal(running(), ['monitor', 'server', 'old'])
+  await callFencedVerb(host, 'revert', 'g1')
+  assert.equal([running(), isReverted(host)], [['old'], true])
+})
+
 test.run()

@@ -155,15 +155,21 @@ run_rollback_command() {
 
 # After the actions of a rollback: systemctl may exit 0 although the unit has died since. Adds what differs to action_errors.
 compare_units() {
-  compared=$NL
+  compared=$NL has_started_unit=
   for_each_action compare_unit
 }
 
 # $1 … an action of the plan.
 compare_unit() {
-  [ "$1" = systemctl ] && [ $# -eq 3 ] && was_action_started "$act_name" || return 0
+  [ "$1" = systemctl ] && [ $# -eq 3 ] || return 0
   read_saved_unit_state "$3"
   [ -n "$was_saved" ] || return 0
+  if ! was_action_started "$act_name"; then
+    # A unit that an earlier action started may have started this one as a dependency.
+    case $has_started_unit:$2:$was_active in yes:*start:inactive) restore_unit "$3" active no stop ;; esac
+    return 0
+  fi
+  case $2 in start | restart) has_started_unit=yes ;; esac
   case $2:$was_enabled:$was_active in
   enable:enabled:* | disable:enabled:*) restore_unit "$3" enabled yes enable ;;
   enable:* | disable:*) restore_unit "$3" enabled no disable ;;
