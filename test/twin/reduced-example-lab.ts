@@ -1,5 +1,5 @@
 /** Reduces the example lab to some of its services and guests, because two cores cannot run all of it. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { repositoryRoot } from '../house/source-tree.ts'
 import type { LabEdit } from './edited-lab.ts'
@@ -17,14 +17,10 @@ export function reduceExampleLab(keepPattern = /^$/): readonly LabEdit[] {
   return [...removals, ['requirements.yaml', '', null], ['services/firewall.yaml', null, 'hosts: [nodes]\n']]
 }
 
-/** The rehearsal provides the guests, and the reduced lab has no proxmox service to create them. */
-function removeCreateSection(file: string): LabEdit {
-  const text = readFileSync(join(repositoryRoot, 'lab', file), 'utf8')
-  return [file, text.slice(text.indexOf('memory:')), '']
-}
-
 export const kubernetesLabEdits: readonly LabEdit[] = [
   ...reduceExampleLab(/^(kube|front|etcd|haproxy|keepalived)/),
-  ...[1, 2, 3].map((number) => removeCreateSection(`guests/kube${number}.yaml`)),
+  // The rehearsal provides the guests, and the reduced lab has no proxmox service to create them.
+  ['guest-defaults.yaml', '', null],
+  ...[1, 2, 3].map((number): LabEdit => [`guests/kube${number}.yaml`, 'create: {}\n', '']),
   ['services/haproxy.yaml', 'monitor1: {}, monitor2: {}', 'kube1: {}'],
 ]

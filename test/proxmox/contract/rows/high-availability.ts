@@ -117,6 +117,7 @@ export const highAvailability: ContractSection = {
       call: newestMigration,
       json: { type: 'vzmigrate', upid: /^UPID:pve1:/, status: /^can't lock file .*pve-migrate-701/ },
       doubles: ['simulated'],
+      except: { guests: 'no task fails, and none is listed' },
     },
     {
       title: 'pct migrate lets HA migrate its guest',

@@ -112,7 +112,7 @@ export const nodeApi: ContractSection = {
       call: `pvesh get /nodes/pve1/tasks --vmid 404 --limit 1 ${json}`,
       json: { type: 'qmshutdown', status: /^VM quit\/powerdown failed/ },
       doubles: [],
-      except: { simulated: 'every shutdown succeeds' },
+      except: { simulated: 'every shutdown succeeds', guests: 'every shutdown succeeds' },
     },
   ],
 }

@@ -106,6 +106,8 @@ def get(path):
             return config(read("datacenter.cfg"))
         case ["nodes", _, "status"]:
             return {"memory": {"total": 2**34, "used": 2**32}}
+        case ["nodes", _, "tasks"]:
+            return []
         case ["nodes", _, "storage"]:
             room = {"active": 1, "avail": 2**36, "shared": 0, "total": 2**37}
             return [{"storage": "tank", "type": "zfspool", "content": "rootdir,images", **room}, {"storage": "safe", "active": 1, "content": "backup", "shared": 1}]
