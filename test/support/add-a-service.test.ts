@@ -91,6 +91,7 @@ test('the tests that apply to every service pass with the new service', () => {
   run(
     'npm run test:unit -- house/house definition/errors definition/schema definition/explanation rollout/rollback.test',
   )
+  run('node test/ts.js test/twin/machines/rollback-cases.ts')
   if (!isExhaustiveRun) return
   run('npm run test:types && npm run test:lint')
   run('npm run test:unit -- keys/planned renderers/registry renderers/groups services/basics services/rollback-state')
