@@ -107,7 +107,8 @@ const anyReview: fc.Arbitrary<PullRequestReviewCommentData> = fc
           id: index + 1,
           service: 's',
           layer: 3 as const,
-          interrupts,
+          // What follows the last "@" is a host, whose name is shown as an ordinary word.
+          interrupts: interrupts.map((text) => (text.startsWith('@') ? `${text}@pve1` : text)),
           ways: [],
           because: sentences,
           groups: interrupts.map((group) => ({
