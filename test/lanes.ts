@@ -1,6 +1,6 @@
 /**
  * Runs the test files in several parallel run.ts processes. Files that start rehearsal hosts mostly wait, so they run
- * three at a time, each in its own process. All other files run alongside them at a lower priority, because their
+ * three at a time, each in its own process. Most other files run alongside them at a lower priority, because their
  * simulated hosts run faster than real time and tolerate delays.
  *
  * node test/ts.js test/lanes.ts [--long] [--part N/ALL] [--bare] [--no-skips] [--costs FILE] [PATTERN …]
@@ -99,12 +99,15 @@ async function runTestProcess(program: string, args: readonly string[], niceness
   return { counts: counts ?? oneFailure, costs, printed: rest, isWell: code === 0 && counts !== null }
 }
 
+/** Real daemons and their checkers have time limits, which they miss at a low priority. */
+const startsDaemons = (file: string) => file.startsWith('renderers/')
+
 async function runFiles(batch: readonly string[], niceness: number): Promise<Outcome> {
   const start = performance.now()
   const outcome = await runTestProcess(
     process.execPath,
     nodeTypeScriptArgs(run, '--costs', ...runFlags, ...batch),
-    niceness,
+    batch.every(startsDaemons) ? 0 : niceness,
   )
   // If the process failed without a failed or skipped test, any of its files may be the cause.
   const isExplained = outcome.isWell || outcome.costs.some(({ failed, skipped }) => failed + skipped > 0)
@@ -159,7 +162,7 @@ async function runBare(): Promise<readonly Outcome[]> {
   const rerunFiles = others.filter((file) => bareFiles.includes(file) && !completeFiles.includes(file))
   // Tests of real daemons mostly wait. They get their own process, because otherwise they would finish last while the
   // CPUs are idle.
-  const daemonFiles = rerunFiles.filter((file) => file.startsWith('renderers/'))
+  const daemonFiles = rerunFiles.filter(startsDaemons)
   const runs = [daemonFiles, rerunFiles.filter((file) => !daemonFiles.includes(file))].filter(
     ({ length }) => length > 0,
   )
