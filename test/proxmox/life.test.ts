@@ -6,15 +6,26 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { runProcess } from '../../scripts/lib/twin/run-process.ts'
 import { firstDaySteps, initOptions, typeSteps } from '../support/first-day.ts'
 import { firstDayTasks, readPage } from '../support/manual.ts'
 import { samplePackageScript } from '../twin/machines/inside/sample-package.ts'
-import { waitUntil } from '../twin/machines/inside/wait-until.ts'
-import { archiveMountPoint, extraPackages } from './harness/extra-packages.ts'
+import { extraPackages } from './harness/extra-packages.ts'
 import { createWorkstation, readFingerprint } from './harness/first-day.ts'
 import { bootLab, type ProxmoxNodes } from './harness/nodes.ts'
-import { installerSourcesScript } from './harness/package-servers.ts'
+import {
+  assertFileIsServed,
+  assertLabIsHealthy,
+  assertNothingToDo,
+  assertUnitsRun,
+  connectPackageServers,
+  followReboot,
+  forward,
+  haproxy,
+  note,
+  proxmox,
+  servers,
+  waitForWiki,
+} from './harness/rented-lab.ts'
 import { printProgress, sequentialSuite } from './harness/sequential-suite.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
 import { webServerService } from './harness/web-server.ts'
@@ -24,92 +35,7 @@ const test = sequentialSuite('life cycle of a lab')
 let user: LabUser
 let nodes: ProxmoxNodes
 
-const servers = [...initOptions('Rented').matchAll(/(\w+)=([\d.]+)/g)].map(([, name = '', address = '']) => ({
-  name,
-  address,
-}))
-const note = 'written by hand on the first day'
-const proxmox = `version: 9
-repository: no-subscription
-datacenter: { bandwidth: 100 }
-storage:
-  local-zfs: { zfspool: rpool/data, content: [images, rootdir] }
-  safe: { dir: /mnt/rehearsal, shared: true, content: [backup] }
-backups: { storage: safe }
-`
-const haproxy = `hosts: [nodes]
-frontends:
-  web: { listen: [{ network: public, port: 80 }], backend: wiki }
-backends:
-  wiki: { network: services, port: 3000, servers: { wiki: {} } }
-`
-const forward = 'forwards: { web: { hosts: [nodes], tcp: [8080], guest: wiki, port: 3000 } }\n'
-const units = [
-  'tinc@cluster tinc@services keepalived haproxy quorate-forwards quorate-health.timer networking ssh chrony corosync',
-  'pve-cluster pvedaemon pveproxy pvestatd pvescheduler pve-ha-crm pve-ha-lrm',
-].join(' ')
-
 const readLabFile = (path: string): string => readFileSync(join(user.lab, path), 'utf8')
-const runningNodes = (): readonly string[] => nodes.names.filter((node) => nodes.twin.machine(node).isOn)
-
-/**
- * Returns the node on which HA has started the guest. After a power cut, HA shows its old status until the locks of the
- * previous boot expire, which takes two minutes.
- */
-async function waitForWiki(): Promise<string> {
-  const running = runningNodes()
-  const script = `ha-manager status | grep -oP 'ct:110 \\(\\K(${running.join('|')})(?=, started)'`
-  let node = ''
-  await waitUntil(async () => {
-    node = await nodes.until(running[0]!, script, 10)
-    return nodes.until(node, 'pct status 110 | grep running', 10)
-  }, 420)
-  return node
-}
-
-/** A visitor gets the file from each running node, through HAProxy and through the port forward. */
-async function assertFileIsServed(): Promise<void> {
-  printProgress(`the guest runs on ${await waitForWiki()}`)
-  const retry = ['--retry', '60', '--retry-delay', '2', '--retry-all-errors', '--max-time', '5']
-  for (const { address } of servers.filter(({ name }) => runningNodes().includes(name))) {
-    for (const url of [`http://${address}/note`, `http://${address}:8080/note`]) {
-      const { stdout, stderr } = await runProcess(['curl', '--noproxy', '*', '-fsS', ...retry, url])
-      assert.is(stdout, `${note}\n`, `${url}: ${stderr.slice(-200)}`)
-    }
-  }
-  printProgress('the guest serves its file')
-}
-
-async function assertUnitsRun(): Promise<void> {
-  const running = runningNodes()
-  for (const node of running) {
-    await nodes.until(node, `for unit in ${units}; do printf '%s: ' $unit; systemctl is-active $unit; done`, 60)
-    assert.is(await nodes.sh(node, 'systemctl --failed --no-legend'), '', `failed units on ${node}`)
-    await nodes.until(node, `pvecm status | grep "Total votes: *${running.length}"`, 60)
-    // Each peer has two links, and the second one would hide a VPN that runs but carries nothing.
-    await nodes.until(node, `corosync-cfgtool -s | grep -cw connected | grep -x ${2 * (running.length - 1)}`, 120)
-  }
-  for (const node of running) await nodes.sh(node, 'nft list table ip quorate_router')
-  const holdsRouter = await Promise.all(running.map((node) => nodes.sh(node, 'ip -o address show to 10.1.0.1')))
-  assert.is(holdsRouter.filter((line) => line !== '').length, 1, "one node has the router's address")
-  printProgress('every unit runs')
-}
-
-async function assertNothingToDo(): Promise<void> {
-  await user.quorate('drift')
-  assert.match((await user.quorate('deploy --apply')).output, 'nothing to do, so nothing was written')
-}
-
-async function assertLabIsHealthy(): Promise<void> {
-  await assertFileIsServed()
-  await assertUnitsRun()
-  await assertNothingToDo()
-}
-
-async function connectPackageServers(node: string): Promise<void> {
-  await nodes.sh(node, installerSourcesScript)
-  await nodes.sh(node, `echo 'deb [trusted=yes] copy:${archiveMountPoint} ./' >/etc/apt/sources.list`)
-}
 
 test('the three new servers have no packages beyond those of a Proxmox VE installation', async () => {
   user = await createLabUser(`${initOptions('Rented')} --storage local-zfs`)
@@ -121,7 +47,7 @@ test('the three new servers have no packages beyond those of a Proxmox VE instal
     // The package server offers one update, which asks for a reboot.
     await nodes.sh(node, `${samplePackageScript()}; dpkg --install sample.deb`)
     await nodes.sh(node, samplePackageScript({ version: '2.0', after: 'touch /run/reboot-required' }))
-    await connectPackageServers(node)
+    await connectPackageServers(nodes, node)
   }
 })
 
@@ -130,7 +56,7 @@ test('the commands of docs/getting-started.md form the cluster', async () => {
   await typeSteps(steps, createWorkstation(user, nodes))
   for (const node of nodes.names)
     assert.match(await nodes.sh(node, 'pvecm status'), /Total votes: +3\n[^]*Flags: +Quorate/)
-  await assertNothingToDo()
+  await assertNothingToDo(user)
 })
 
 test("the README's container serves a file that was written in it", async () => {
@@ -149,7 +75,7 @@ test("the README's container serves a file that was written in it", async () => 
   await nodes.sh('pve1', `echo 'echo ${note} >/srv/note' | pct enter 110`)
   // The guest cannot reach Debian's mirrors here, and upkeep refuses a source that it cannot read.
   await nodes.sh('pve1', "echo 'rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*' | pct enter 110")
-  await assertLabIsHealthy()
+  await assertLabIsHealthy(user, nodes)
   // This fails while the first replication holds the guest's lock.
   await nodes.until('pve1', 'pvesr schedule-now 110-0; pvesr schedule-now 110-1', 300)
   printProgress('waiting for the replicas')
@@ -160,48 +86,41 @@ test('one commit moves the HA container to another node', async () => {
   user.commit({ 'guests/wiki.yaml': readLabFile('guests/wiki.yaml').replace(/^node: pve1\b/m, 'node: pve2') })
   assert.match((await user.quorate('deploy')).output, 'wiki: migrate from pve1 to pve2, with a restart')
   await user.quorate('deploy --apply')
-  assert.is(await waitForWiki(), 'pve2')
-  await assertLabIsHealthy()
+  assert.is(await waitForWiki(nodes), 'pve2')
+  await assertLabIsHealthy(user, nodes)
 })
 
 for (const { name: node } of servers.toReversed())
   test(`upkeep reboots ${node}`, async () => {
-    const { twin } = nodes
     const readBootId = (): Promise<string> => nodes.sh(node, 'cat /proc/sys/kernel/random/boot_id')
     const before = await readBootId()
-    // systemd-nspawn exits when its machine reboots.
-    const bootAgain = async (): Promise<void> => {
-      await twin.machine(node).ended()
-      await twin.powerOff(node)
-      await twin.powerOn(node)
-    }
-    const booted = bootAgain()
+    const booted = followReboot(nodes, node)
     await user.quorate(`upkeep --apply --only ${node}`)
     assert.is.not(await readBootId(), before)
     await booted
-    await assertLabIsHealthy()
+    await assertLabIsHealthy(user, nodes)
   })
 
 test('all three nodes lose power, and the lab comes back by itself', async () => {
   await Promise.all(nodes.names.map((node) => nodes.twin.powerOff(node)))
   await Promise.all(nodes.names.map((node) => nodes.twin.powerOn(node)))
   printProgress('the nodes have booted')
-  await assertLabIsHealthy()
+  await assertLabIsHealthy(user, nodes)
 })
 
 let lostNode: string
 
 test("the guest's node is lost, and the other two serve the file", async () => {
-  lostNode = await waitForWiki()
+  lostNode = await waitForWiki(nodes)
   await nodes.twin.powerOff(lostNode)
   printProgress(`${lostNode} is off; waiting for HA`)
-  await assertFileIsServed()
-  await assertUnitsRun()
+  await assertFileIsServed(nodes)
+  await assertUnitsRun(nodes)
 })
 
 test('the lost node comes back', async () => {
   await nodes.twin.powerOn(lostNode)
-  await assertLabIsHealthy()
+  await assertLabIsHealthy(user, nodes)
   await user.quorate('status')
 })
 
@@ -217,7 +136,7 @@ test('a node is lost for good and replaced, and its container is restored', asyn
   )
   await nodes.reinstall(['pve3'])
   await nodes.sh('pve3', samplePackageScript())
-  await connectPackageServers('pve3')
+  await connectPackageServers(nodes, 'pve3')
   // The new server is installed before corosync has noticed the loss.
   await nodes.until('pve1', 'pvecm status | grep "Total votes: *2"', 120)
   await user.quorate(`trust pve3=${await readFingerprint(nodes, 'pve3')} --replace pve3`)
@@ -225,7 +144,7 @@ test('a node is lost for good and replaced, and its container is restored', asyn
   const { stdout } = await user.quorate('replace pve3 --adopt --off-for-good --apply')
   await user.quorate(/next, run: quorate (restore blog --apply)\n$/.exec(stdout)?.[1] ?? 'no command')
   assert.is(await nodes.sh('pve3', 'pct exec 120 -- cat /srv/note'), note)
-  await assertLabIsHealthy()
+  await assertLabIsHealthy(user, nodes)
 })
 
 test('no watchdog has expired', () => {

@@ -23,6 +23,8 @@ export interface LabUser {
   commit(files?: Readonly<Record<string, string | null>>): void
   /** Runs a shell command in the repository. */
   readonly shell: (line: string) => void
+  /** Runs the following commands with this checkout of quorate. */
+  useCheckout(root: string): void
   /** Uses the SSH key that the nodes accept. */
   useKeyOf(nodes: ProxmoxNodes): void
   /** Pins the host keys shown on the nodes' consoles, and uses the SSH key that the nodes accept. */
@@ -50,9 +52,13 @@ const commandsThatLogIn = [
 
 /**
  * `init` has the options for "quorate init". With null, the repository starts empty. `servers` are the nodes that
- * "init --server" logs in to.
+ * "init --server" logs in to. `checkout` is the version of quorate that the user starts with.
  */
-export async function createLabUser(init: string | null, servers?: ProxmoxNodes): Promise<LabUser> {
+export async function createLabUser(
+  init: string | null,
+  servers?: ProxmoxNodes,
+  checkout = repositoryRoot,
+): Promise<LabUser> {
   const home = await createScratchFolder('home')
   const repository = join(home, 'my-lab')
   const lab = join(repository, 'lab')
@@ -67,7 +73,7 @@ export async function createLabUser(init: string | null, servers?: ProxmoxNodes)
     const login = commandsThatLogIn.includes(args[0] ?? '') || args.includes('--server') ? ['--identity', identity] : []
     const cwd = args[0] === 'init' ? home : repository
     printProgress(`$ quorate ${line}`)
-    const child = spawn(process.execPath, [join(repositoryRoot, 'scripts/launcher.js'), ...args, ...login], {
+    const child = spawn(process.execPath, [join(checkout, 'scripts/launcher.js'), ...args, ...login], {
       cwd,
       env,
     })
@@ -100,6 +106,7 @@ export async function createLabUser(init: string | null, servers?: ProxmoxNodes)
       git('commit', '--allow-empty', '--message', 'Change the lab')
     },
     shell: (line) => void execFileSync('bash', ['-euc', line], { cwd: repository, env, stdio: 'pipe' }),
+    useCheckout: (root) => void (checkout = root),
     useKeyOf,
     async trust(nodes) {
       useKeyOf(nodes)
