@@ -5,6 +5,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
 import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { interceptMessages } from '../intercept-messages.ts'
 import { deployWithDisturbance } from './disturbance.ts'
@@ -58,8 +59,9 @@ for (const { verb, prepare, target = renderOtherVersion } of sampleCases(situati
     const now = lab.versionOf('n1') as WatchedLabVersion
     await prepare?.(lab, now)
     const stale = pauseAtVerb(bench.connect, verb)
-    const woken = bench.deploy(target(now), { connect: stale.connect, clock, leaseSeconds: testLeaseSeconds })
-    await stale.stopped
+    // The bench's usual second run would meet the successor's lease.
+    const woken = bench.deployOnce(target(now), { connect: stale.connect, clock, leaseSeconds: testLeaseSeconds })
+    await stale.waitUntilPaused(woken)
     await waitForLeaseExpiry(lab)
     const successor = pauseAtVerb(bench.connect, 'look')
     const side = otherLabVersion(lab.versionOf('n1') as WatchedLabVersion)
@@ -102,7 +104,7 @@ test('a deployer that resumes between two lease requests does not displace the r
     clock,
     leaseSeconds: testLeaseSeconds,
   })
-  await stale.stopped
+  await stale.waitUntilPaused(woken)
   await waitForLeaseExpiry(lab)
   const away: SshHostConnector = (host, way) => (host === 'n3' ? Promise.reject(lost) : bench.connect(host, way))
   const successor = pauseAtVerb(away, 'look')
@@ -146,6 +148,11 @@ function pauseAtVerb(connect: SshHostConnector, verb: string, host: string | nul
   return {
     stopped,
     wake,
+    /** Fails if the run ends without sending the message. */
+    async waitUntilPaused(run: Promise<DeployOutcome>): Promise<void> {
+      const outcome = await Promise.race([stopped, run])
+      assert.ok(outcome === undefined, `the run ended before "${verb}": ${outcome?.failure?.what}`)
+    },
     connect: interceptMessages(connect, async (message, send) => {
       if (message.verb === verb && (host === null || message.host === host)) isStopped = true
       if (isStopped) {
