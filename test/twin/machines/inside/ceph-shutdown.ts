@@ -8,7 +8,8 @@ const ceph = await startOperatedCeph()
 const { nodes, quorate, sh, twin } = ceph
 const listNooutHosts = async () => {
   const dump = JSON.parse(await sh('pve1', 'ceph osd dump --format json')) as { crush_node_flags: object }
-  return Object.keys(dump.crush_node_flags)
+  // Ceph does not list the hosts by name.
+  return Object.keys(dump.crush_node_flags).toSorted()
 }
 
 const power = ['services/power.yaml', null, 'switchOn: { nodes: The power button }\nwaitForNodes: 5m\n'] as const
