@@ -3,6 +3,8 @@
  * veth devices stand in for eno1.20 and eno1.30. Tagged traffic is tested in vm/vlans.test.ts.
  */
 import * as assert from 'uvu/assert'
+import { useOnlyArchiveScript } from '../tools/debian-archive.ts'
+import { archiveMountPoint } from './harness/extra-packages.ts'
 import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { assertReimportChangesNothing } from './harness/reimport.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
@@ -35,7 +37,9 @@ END
 chmod 755 /usr/bin/ip`
 
 /** A bridge like an SDN VNet, with a DHCP server in a namespace of its own. */
-const createTenantBridge = `ip link add tenant type bridge; ip link set tenant up
+const createTenantBridge = `${useOnlyArchiveScript(archiveMountPoint)}
+apt-get update; apt-get install --yes --no-install-recommends dnsmasq-base
+ip link add tenant type bridge; ip link set tenant up
 systemd-run --unit dhcp -p PrivateNetwork=yes dnsmasq -k -p 0 -C /dev/null -F 10.40.0.100,10.40.0.150 -G bc:24:11:00:00:05,10.40.0.77
 sleep 2; pid=$(systemctl show -P MainPID dhcp)
 ip link add router type veth peer name eth0 netns $pid; ip link set router master tenant up
