@@ -27,7 +27,8 @@ import { pregenerateFakeSecrets } from './secrets/sources.ts'
 import { encodeArgvAsTabSeparatedFields } from './host/encode-command.ts'
 import { nodeBridgeName } from '../../../renderers/shared/network/guest-networks.ts'
 
-const checkerTimeoutSeconds = 30
+/** promtool needs about 4 s of processor time for the alert tests, and a busy CI runner gives it only a small share. */
+const checkerTimeoutSeconds = 120
 
 /**
  * Returns findings for files that a checker rejects and for checkers that are not installed. A missing checker is an
