@@ -1,8 +1,9 @@
 /** Powers the guests created by the simulated pct and qm on and off, following the state on their node. */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
 import type { SimulatedHost } from './host.ts'
+import { readIfExists } from './file-races.ts'
 
 /**
  * Returns a function to call after every change. `uncreated` has the guests that do not exist yet, by name. `nodes` are
@@ -20,8 +21,7 @@ export function createSimulatedGuestPowerSync(
   return () => {
     for (const [name, { vmid }] of Object.entries(uncreated)) {
       const files = nodes.map((folder) => join(folder, 'run/guests', String(vmid)))
-      const running = files.find((file) => existsSync(file))
-      const start = running === undefined ? undefined : readFileSync(running, 'utf8')
+      const start = readFirst(files)
       const guest = findGuest(name)
       if (guest === undefined || start === startMarkers.get(name)) continue
       const wasOn = startMarkers.has(name)
@@ -47,17 +47,24 @@ export function currentSimulatedGuestIps(
   planned: readonly string[],
 ): readonly string[] {
   const file = join(guest.tool === 'pct' ? 'lxc' : 'qemu-server', `${guest.vmid}.conf`)
-  const path = nodes
-    .map((folder) => join(folder, 'etc/pve/nodes', basename(folder), file))
-    .find((candidate) => existsSync(candidate))
-  if (path === undefined) return planned
-  const sections = readFileSync(path, 'utf8').split(/^(?=\[)/m)
+  const config = readFirst(nodes.map((folder) => join(folder, 'etc/pve/nodes', basename(folder), file)))
+  if (config === undefined) return planned
+  const sections = config.split(/^(?=\[)/m)
   const booted = sections.filter((section, index) => index === 0 || section.startsWith('[special:cloudinit]')).join('')
   const nics = new Map([...booted.matchAll(/^((?:net|ipconfig)\d+): (.*)/gm)].map(([, key, value]) => [key, value]))
   for (const key of /^added: (.*)/m.exec(booted)?.[1]?.split(',') ?? []) nics.delete(key)
   const parseAddresses = (text: string): readonly string[] => text.match(/(?<=\bip6?=)[^/,]+/g) ?? []
   const created = parseAddresses((guest.substitute ?? guest).commands.flat().join())
   return [...parseAddresses([...nics.values()].join()), ...planned.filter((address) => !created.includes(address))]
+}
+
+/** Reads the first file that exists. Looks twice, because a migration may just have moved it to an earlier node. */
+function readFirst(files: readonly string[]): string | undefined {
+  for (const file of [...files, ...files]) {
+    const text = readIfExists(file)
+    if (text !== null) return text
+  }
+  return undefined
 }
 
 /** Options that are not stored in a guest's configuration file. */

@@ -1,6 +1,6 @@
 /** One simulated host, with its SSH server, processes, timers, and the faults that tests can inject. */
 import { spawnSync } from 'node:child_process'
-import { existsSync, readdirSync, readFileSync, rmSync, watch, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, rmSync, watch, writeFileSync } from 'node:fs'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
@@ -16,6 +16,7 @@ import { createSshServer, type SimulatedExecChannel, type SshKeyPair } from './s
 import { openSimulatedUptimeAndDateFiles } from './time-files.ts'
 import { runSimulatedTransientServices } from './transient-services.ts'
 import { runSimulatedTransientTimers } from './transient-timers.ts'
+import { readIfExists } from './file-races.ts'
 
 /** A message is one client request: a command, the start of SFTP, a jump to another host, or one SFTP request. */
 export interface SimulatedHost {
@@ -309,7 +310,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
  */
 function unreachableAddresses(sim: string): readonly string[] {
   const file = join(sim, 'dead')
-  return existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []
+  return readIfExists(file)?.split('\n') ?? []
 }
 
 /** Stops traffic in both directions without closing the connection. */

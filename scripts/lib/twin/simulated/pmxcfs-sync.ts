@@ -2,12 +2,13 @@
  * Decides when to run bin/pmxcfs, which simulates the cluster file system. Hosts in the quorum share one tree, and the
  * others keep their last copy.
  */
-import { existsSync, readFileSync, readlinkSync, renameSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, readlinkSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { simulatedHostStateFolder } from './install-debian.ts'
 import { simulatedLocalPmxcfsPath } from './install-proxmox.ts'
 import { createCachedReaddir } from './cached-readdir.ts'
 import type { SimulatedHostLifecycleHandle } from './host.ts'
+import { ignoreRaces, readIfExists } from './file-races.ts'
 
 const guestKinds = { 'qemu-server': 'qemu', openvz: 'openvz', lxc: 'lxc' } as const
 
@@ -89,19 +90,6 @@ function mountedTree(folder: string): string {
   return ignoreRaces(() => readlinkSync(join(folder, 'etc/pve'))) ?? ''
 }
 
-/**
- * Returns null on ENOENT or EACCES. Host programs can move trees at any time, and only root can write to a tree that
- * has no quorum.
- */
-function ignoreRaces<T>(operation: () => T): T | null {
-  try {
-    return operation()
-  } catch (error) {
-    if (['ENOENT', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) return null
-    throw error
-  }
-}
-
 /** Lists the guests and their nodes in the format of .vmlist. */
 function formatVmList(tree: string, listFolder: ListFolder): string {
   const guests = listFolder(join(tree, 'nodes')).flatMap((node) =>
@@ -119,7 +107,7 @@ function formatVmList(tree: string, listFolder: ListFolder): string {
  * Returns true if .vmlist already has these guests. Otherwise rewrites it as pmxcfs does (status.c) and returns false.
  */
 function syncVmList(file: string, ids: string): boolean {
-  const last = existsSync(file) ? readFileSync(file, 'utf8') : ''
+  const last = readIfExists(file) ?? ''
   if (last.endsWith(`${ids}\n}\n`) && last.split('"').length === ids.split('"').length + 2) return true
   const version = Number(/"version": (\d+)/.exec(last)?.[1] ?? 0) + 1
   writeFileSync(`${file}.new`, `{\n"version": ${version}${ids}\n}\n`)

@@ -2,9 +2,10 @@
  * Tracks whether a program on a simulated host is busy or only waiting, because simulated time speeds up only while
  * nothing is busy.
  */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { SimulatedClock } from './clock.ts'
+import { readIfExists } from './file-races.ts'
 
 /**
  * Marks the clock as busy until the returned function is called, except while a program on the host is waiting. A
@@ -26,6 +27,6 @@ export function markSimulatedClockBusyForProgram(clock: SimulatedClock, sim: str
 
 /** A process that has been killed does not count as waiting. */
 function isWaiting(file: string): boolean {
-  const pid = existsSync(file) ? readFileSync(file, 'utf8').trim() : ''
+  const pid = readIfExists(file)?.trim() ?? ''
   return pid !== '' && existsSync(`/proc/${pid}`)
 }

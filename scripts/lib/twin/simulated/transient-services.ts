@@ -3,10 +3,11 @@
  * independently of the caller.
  */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process'
-import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { markSimulatedClockBusyForProgram } from './track-busy.ts'
 import type { SimulatedClock } from './clock.ts'
+import { readIfExists } from './file-races.ts'
 
 export interface SimulatedSystemdServiceRunner {
   /** Handles the services that were started or stopped since the last call. */
@@ -25,10 +26,10 @@ export function runSimulatedTransientServices(
   const requestFolder = join(sim, 'services')
   const running = new Map<string, ChildProcessWithoutNullStreams>()
   mkdirSync(requestFolder, { recursive: true })
-  const isActive = (unit: string) => readIfExists(join(sim, 'units', unit)).includes('ActiveState=active\n')
+  const isActive = (unit: string) => readIfExists(join(sim, 'units', unit))?.includes('ActiveState=active\n') === true
 
   const run = (unit: string) => {
-    const [seconds = '0', collect, ...argv] = readIfExists(join(requestFolder, unit)).split('\n').slice(0, -1)
+    const [seconds = '0', collect, ...argv] = (readIfExists(join(requestFolder, unit)) ?? '').split('\n').slice(0, -1)
     const child = start(argv)
     running.set(unit, child)
     let result = 'exit-code'
@@ -83,8 +84,4 @@ function terminate(child: ChildProcessWithoutNullStreams, beforeKill = () => {})
   beforeKill()
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return
   process.kill(-child.pid, 'SIGTERM')
-}
-
-function readIfExists(file: string): string {
-  return existsSync(file) ? readFileSync(file, 'utf8') : ''
 }

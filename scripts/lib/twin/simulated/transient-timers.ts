@@ -2,9 +2,10 @@
  * Runs a simulated host's transient timers. The simulated systemd-run writes a file for each, and this module fires it
  * when due, even without an SSH connection.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { SimulatedClock } from './clock.ts'
+import { ignoreRaces } from './file-races.ts'
 
 export interface SimulatedSystemdTimerRunner {
   /** Handles the timers that were armed or stopped since the last call. */
@@ -30,8 +31,7 @@ export function runSimulatedTransientTimers(
   const fire = async (unit: string) => {
     pending.delete(unit)
     // The file is missing if the timer was stopped at the last moment.
-    if (!existsSync(join(armed, unit))) return
-    renameSync(join(armed, unit), join(firing, unit))
+    if (ignoreRaces(() => renameSync(join(armed, unit), join(firing, unit))) === null) return
     const [, ...argv] = readTimerFile(join(firing, unit))
     await run(argv)
     rmSync(join(firing, unit), { force: true })
@@ -49,7 +49,9 @@ export function runSimulatedTransientTimers(
       const file = statSync(join(armed, unit), { throwIfNoEntry: false })?.ino
       if (file === undefined || pending.get(unit)?.file === file) continue
       cancel(unit)
-      const seconds = Number(readTimerFile(join(armed, unit))[0])
+      const lines = ignoreRaces(() => readTimerFile(join(armed, unit)))
+      if (lines === null) continue
+      const seconds = Number(lines[0])
       pending.set(unit, { file, cancel: clock.after(seconds * 1000, () => void fire(unit)) })
     }
   }
