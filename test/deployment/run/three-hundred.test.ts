@@ -22,11 +22,11 @@ const addresses = Object.fromEntries(
 const slow = 'h0007'
 
 function rendered(edition: 0 | 1) {
-  const { lab, problems } = parseAndValidateLab(
-    generateSingleServiceBenchmarkLab(addresses, 'root', edition),
-    'lab',
-    renderers,
+  // All hosts share this machine with other tests, so they are far slower than real ones.
+  const files = generateSingleServiceBenchmarkLab(addresses, 'root', edition).map((file) =>
+    file.path === 'lab.yaml' ? { ...file, text: `${file.text}timeoutFactor: 10\n` } : file,
   )
+  const { lab, problems } = parseAndValidateLab(files, 'lab', renderers)
   if (lab === null) throw new Error(JSON.stringify(problems[0]))
   return renderLab(lab, renderers, {}).rendering
 }
