@@ -129,6 +129,31 @@ test('a backup job that leaves the lab is kept for a manually added guest', () =
   assert.is(merge(pveSectionConfigFormat, job('110'), job('110'), ''), '')
 })
 
+test('an entry that stayed for other members can return to the lab, unless it has been changed since', () => {
+  const files = sharedFilesOf(buildSettingCase(locateAllSettings().find(({ lab }) => lab === 'cluster')!).set)
+  const conflicts = (path: string, name: string, wanted: string, text: string) =>
+    findConflictingUnmanagedEntries(
+      { ...files.find((file) => file.path === `/etc/pve/${path}`)!, entries: { [name]: wanted } },
+      { text, names: new Set() },
+    )
+  const pool = (text: string) => conflicts('user.cfg', 'pool desks', 'pool:desks:Office:::\n', text)
+  assert.equal(['pool:desks::101::\n', 'pool:desks:Mine:101::\n', 'pool:desks::::\n'].map(pool), [
+    [],
+    ['pool desks'],
+    ['pool desks'],
+  ])
+  assert.equal(conflicts('user.cfg', 'group ops', 'group:ops::On call:\n', 'group:ops:ben@pve::\n'), [])
+  const job = (vmid: number, more = '\tprune-backups keep-last=3\n') => `vzdump: j\n${more}\tvmid ${vmid}\n\n`
+  assert.equal(
+    [job(300), job(300, '\tprune-backups keep-last=9\n'), job(300, '')].map((text) =>
+      conflicts('jobs.cfg', 'j', job(110), text),
+    ),
+    [[], ['j'], ['j']],
+  )
+  const rule = (vmid: number) => `node-affinity: r\n\tnodes pve1\n\tresources ct:${vmid}\n\n`
+  assert.equal(conflicts('ha/rules.cfg', 'r', rule(110), rule(300)), [])
+})
+
 test('a storage loses its mount point if its pool changes, and its options if its type changes', () => {
   const zfs = (pool: string, more = '') => `zfspool: a\n\tpool ${pool}\n${more}\n`
   assert.is(

@@ -64,6 +64,30 @@ test("a guest that leaves the lab stays in its pool, and a run that would end a 
     await bench.assertIdle()
   }))
 
+test('removing a pool and a backup job can be reverted, although they stayed for a guest that was added by hand', () =>
+  withBackedUpLab(async (bench) => {
+    const withPool = {
+      'services/proxmox.yaml': proxmoxFile({ pools: { apps: { comment: 'Ours', guests: ['app'] } } }),
+      'guests/shop.yaml': shopFile({ backup: 'weekly' }),
+    }
+    await bench.commit(withPool)
+    assert.is((await bench.deploy()).failure, null)
+    const edit = (path: string, from: RegExp, to: string) =>
+      bench.write('pve1', path, bench.read('pve1', path).replace(from, to))
+    bench.write('pve1', 'etc/pve/nodes/pve1/lxc/500.conf', 'hostname: other\n')
+    edit('etc/pve/user.cfg', /^pool:apps:Ours:110/m, '$&,500')
+    edit('etc/pve/jobs.cfg', /^\tvmid 120/m, '$&,500')
+    await bench.commit({ 'services/proxmox.yaml': proxmoxFile({ pools: undefined }), 'guests/shop.yaml': shopFile() })
+    assert.is((await bench.deploy({ acceptLoss: 'all' })).failure, null)
+    assert.match(bench.read('pve1', 'etc/pve/user.cfg'), /^pool:apps::500:/m)
+    assert.match(bench.read('pve1', 'etc/pve/jobs.cfg'), /^\tvmid 500$/m)
+    await bench.commit(withPool)
+    assert.is((await bench.deploy({ acceptLoss: 'all' })).failure, null)
+    assert.match(bench.read('pve1', 'etc/pve/user.cfg'), /^pool:apps:Ours:500:/m)
+    assert.match(bench.read('pve1', 'etc/pve/jobs.cfg'), /^\tvmid 120,500$/m)
+    await bench.assertIdle()
+  }))
+
 test('a backup job for all guests is refused if it would prune backups, unless an existing job has the same retention', () =>
   withBackedUpLab(async (bench) => {
     bench.write('pve1', 'etc/pve/nodes/pve1/lxc/500.conf', 'hostname: other\n')

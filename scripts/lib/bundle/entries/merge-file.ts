@@ -46,6 +46,27 @@ export function mergeIntoSharedConfigFile(
   return insertNewEntries(format, chunks, newEntries)
 }
 
+/**
+ * Returns the names of the entries in `text` that are as removing `ours` would leave them, such as a pool or a backup job
+ * that stays for other members. Merging `ours` into those only adds to them, and can be undone.
+ */
+export function listLeftoverEntryNames(
+  format: SharedConfigFileFormat,
+  text: string,
+  ours: ReadonlyMap<string, string>,
+): readonly string[] {
+  if (ours.size === 0) return []
+  const names = new Set(ours.keys())
+  const deployed = new Map([...ours].map(([name, entry]) => [name, [entry]]))
+  const merged = mergeIntoSharedConfigFile(format, text, names, ours)
+  const removed = mergeIntoSharedConfigFile(format, merged, names, new Map(), deployed)
+  const [before, after] = [parseSharedConfigFileEntries(format, text), parseSharedConfigFileEntries(format, removed)]
+  return [...names].filter((name) => {
+    const [actual, left] = [before.get(name), after.get(name)]
+    return actual !== undefined && left !== undefined && format.normalize(actual) === format.normalize(left)
+  })
+}
+
 /** Reverts the change from `before` to `after` in `text`. Later changes by other writers to other entries are kept. */
 export function revertSharedConfigFileChange(
   format: SharedConfigFileFormat,

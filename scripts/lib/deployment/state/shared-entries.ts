@@ -10,7 +10,11 @@ import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
 import { isSamePathIgnoringGuestNode } from '../../bundle/guests/guest-config.ts'
 import { keepUnreadAddresses, removeManagedNicAliases } from '../../bundle/guests/guest-nics.ts'
 import { haveSameManagedFields, isFallbackEntry } from '../../bundle/entries/merge-entry.ts'
-import { mergeIntoSharedConfigFile, type DeployedConfigEntryVersions } from '../../bundle/entries/merge-file.ts'
+import {
+  listLeftoverEntryNames,
+  mergeIntoSharedConfigFile,
+  type DeployedConfigEntryVersions,
+} from '../../bundle/entries/merge-file.ts'
 import type { HostConfigBundle, ManagedFileMetadata } from '../../bundle/rendering.ts'
 import { renameConvertedHaRules } from './rename-converted-rules.ts'
 import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
@@ -124,7 +128,8 @@ export function managedAndReplacedEntryNames(file: CoManagedFileManifest): reado
 
 /**
  * Returns the entries that quorate did not write and would damage:
- * - entries that have the name of a managed entry, but a different value for a managed setting
+ * - entries that have the name of a managed entry, but a different value for a managed setting, unless they are what
+ *   remains of that entry after it left the lab
  * - entries that a managed entry would replace, although they list additional items
  */
 export function findConflictingUnmanagedEntries(
@@ -134,13 +139,14 @@ export function findConflictingUnmanagedEntries(
   if (file.own.by === 'keys' && file.own.goes !== undefined) return []
   const format = selectSharedConfigFileFormat(file.own)
   const [labEntries, existing] = [fileEntries(file), parseSharedConfigFileEntries(format, text)]
-  const conflicting = [...labEntries].flatMap(([name, wanted]) => {
+  const differing = [...labEntries].filter(([name, wanted]) => {
     const actual = existing.get(name)
-    if (actual === undefined || names.has(name) || isFallbackEntry(format, wanted)) return []
+    if (actual === undefined || names.has(name) || isFallbackEntry(format, wanted)) return false
     // Without its value, a secret must be assumed to differ.
     const hasSecret = [...format.fields(wanted).values()].some(isSecretFieldValue)
-    return !hasSecret && haveSameManagedFields(format, actual, wanted, [wanted]) ? [] : [name]
+    return hasSecret || !haveSameManagedFields(format, actual, wanted, [wanted])
   })
+  const leftovers = new Set(listLeftoverEntryNames(format, text, new Map(differing)))
   const wouldLoseItems = Object.entries(replacedSections(file.own)).filter(([name, property]) => {
     const covered = new Set([...labEntries.values()].flatMap((section) => propertyItems(section, property)))
     return (
@@ -149,7 +155,7 @@ export function findConflictingUnmanagedEntries(
       propertyItems(existing.get(name) ?? '', property).some((item) => !covered.has(item))
     )
   })
-  return [...conflicting, ...wouldLoseItems.map(([name]) => name)]
+  return [...differing.filter(([name]) => !leftovers.has(name)), ...wouldLoseItems].map(([name]) => name)
 }
 
 function replacedSections(ownership: EntryOwnership): Readonly<Record<string, string>> {
