@@ -22,7 +22,7 @@ import { FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { mapConcurrently } from './map-concurrently.ts'
 import script from './as-host.sh'
-import { describeProbeFailure, type CommandResult } from './host/probe-failure.ts'
+import { describeProbeFailure, hasTimedOut, type CommandResult } from './host/probe-failure.ts'
 import { pregenerateFakeSecrets } from './secrets/sources.ts'
 import { encodeArgvAsTabSeparatedFields } from './host/encode-command.ts'
 import { nodeBridgeName } from '../../../renderers/shared/network/guest-networks.ts'
@@ -196,7 +196,9 @@ async function runHostChecks(
     const result = { exit: Number(await read('exit')), stdout: await read('out'), stderr: await read('err') }
     const failure = describeProbeFailure(probe, result)
     if (failure === null) return []
-    const help = `compare the error with the rendered file (quorate render --host ${host})`
+    const help = hasTimedOut(result)
+      ? `the files may be correct, but a check may take only ${checkerTimeoutSeconds} s; run it again when this machine is less busy`
+      : `compare the error with the rendered file (quorate render --host ${host})`
     return [errorFinding('checker-refuses', partLabPath(part), `a check failed for ${host}: ${failure}`, help)]
   })
   return (await Promise.all(found)).flat()
