@@ -58,11 +58,12 @@ async function assertServed(node: string) {
 }
 
 const nodeOfWiki = (asked: string) => nodes.sh(asked, 'ls /etc/pve/nodes/*/lxc/110.conf | cut -d/ -f5')
+/** Waits for the VM, which needs minutes to boot under emulation. */
 const inApp = (address: string, command: string) =>
   nodes.until(
     'pve3',
     `ssh -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null ${address} ${command}`,
-    60,
+    300,
   )
 
 test('three fresh nodes become a cluster, by the commands of docs/getting-started.md', async () => {

@@ -5,6 +5,7 @@
 import * as assert from 'uvu/assert'
 import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { assertReimportChangesNothing } from './harness/reimport.ts'
+import { restartVmScript } from './harness/restart-vm.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
 
@@ -80,7 +81,7 @@ test('disks are added and grown at once, and the CPU type waits for the restart'
   changeVm({ cpu: 'qemu64', disks: { scsi1: { disk: '2GiB', backup: false }, sata1: { disk: '1GiB' } } })
   assert.match((await user.deploy()).output, 'qm reboot 120')
   await assertConfig(120, /^scsi1: .*backup=0,discard=on,size=2G/m, /\[PENDING\]\ncpu: qemu64\nsata1: .*size=1G/)
-  await sh('qm stop 120; qm start 120')
+  await sh(restartVmScript(120))
   assert.not.match(await config(120), '[PENDING]')
   assert.equal(await volumes(), before)
   // The firmware would keep a core busy.

@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert'
 import { assertIdle } from './harness/lost-lab.ts'
 import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { assertReimportChangesNothing } from './harness/reimport.ts'
+import { restartVmScript } from './harness/restart-vm.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
 
@@ -149,7 +150,7 @@ test('options change on running guests, and a revert removes them, but not those
       .replace('firewall: false', 'link_down: true'),
   })
   assert.match((await user.deploy()).output, 'pct reboot 110 --timeout 90')
-  await sh('qm stop 120; qm start 120')
+  await sh(restartVmScript(120))
   await assertConfig(120, /^scsi0: .*cache=none.*size=2G,ssd=0/m, /^ide0: none/m, /bridge=vmbr1,link_down=1$/m)
   await assertConfig(110, /nodev;noexec,replicate=0/)
   user.commit({ 'guests/media.yaml': media, 'guests/nas.yaml': larger })

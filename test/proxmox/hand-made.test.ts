@@ -31,7 +31,7 @@ pveum user modify anna@pve --groups ops
 pveum role add Watcher --privs VM.Audit
 pveum pool add shop
 pveum acl modify /vms --groups ops --roles Watcher
-pct create 110 ${templateVolume} --hostname wiki --rootfs local-zfs:1 --unprivileged 1 --memory 256 --features nesting=1 --startup order=2,up=30 --tags mine --net0 name=eth0,bridge=vmbr0,ip=192.0.2.110/24,ip6=auto,firewall=0,rate=50
+pct create 110 ${templateVolume} --hostname wiki --rootfs local-zfs:1 --unprivileged 1 --memory 256 --features nesting=1 --startup order=2,up=30 --net0 name=eth0,bridge=vmbr0,ip=192.0.2.110/24,ip6=auto,firewall=0,rate=50
 qm create 200 --name desk --memory 64 --scsi0 spare:1
 qm create 201 --name golden --memory 64 --template 1
 ha-manager add ct:110 --state stopped --max_restart 2 --comment 'by hand' --failback 0
@@ -49,7 +49,7 @@ pveum role modify Watcher --privs Sys.Audit --append 1
 pveum pool modify shop --vms 200 --comment Shop
 pveum acl modify /vms --users ben@pve --roles PVEAuditor
 ha-manager add vm:200 --state ignored
-pct set 110 --features nesting=1,mknod=1
+pct set 110 --features nesting=1,mknod=1 --tags mine
 `
 
 /** The strings that the response must contain, by API path. */
