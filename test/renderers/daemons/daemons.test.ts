@@ -221,7 +221,12 @@ testWithCheckers(
 testWithCheckers([], 'a checker that times out is blamed on this machine, and one that fails on the file', async () => {
   const bundle = demo.rendering.hosts['pve1']!
   const part = bundle.parts.find(({ check }) => check.length > 0)!
-  const check = [124, 1].map((exit) => ({ title: 'a check', run: ['sh', '-c', `exit ${exit}`], exit: [0] }))
+  const check = [124, 1].map((exit) => ({
+    title: 'a check',
+    run: ['sh', '-c', `exit ${exit}`],
+    exit: [0],
+    withinSeconds: 0,
+  }))
   const hosts = { pve1: { ...bundle, parts: [{ ...part, needs: { ...part.needs, packages: {} }, check }] } }
   const [slow, wrong] = await runDaemonConfigCheckersLocally(demo.lab, { ...demo.rendering, hosts }, true, secrets)
   assert.match(slow?.help ?? '', 'less busy')
