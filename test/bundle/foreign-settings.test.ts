@@ -154,6 +154,20 @@ test('an entry that stayed for other members can return to the lab, unless it ha
   assert.equal(conflicts('ha/rules.cfg', 'r', rule(110), rule(300)), [])
 })
 
+test('the lab can add an option to a line that it does not manage, but cannot overwrite one', () => {
+  const files = sharedFilesOf(buildSettingCase(locateAllSettings().find(({ lab }) => lab === 'cluster')!).set)
+  const datacenter = files.find(({ path }) => path === '/etc/pve/datacenter.cfg')!
+  const conflicts = (wanted: string, text: string) =>
+    findConflictingUnmanagedEntries(
+      { ...datacenter, entries: { [wanted.split(':')[0]!]: `${wanted}\n` } },
+      { text: `${text}\n`, names: new Set() },
+    )
+  assert.equal(conflicts('bwlimit: default=20480', 'bwlimit: restore=4000'), [])
+  assert.equal(conflicts('bwlimit: default=20480', 'bwlimit: default=100,restore=4000'), ['bwlimit'])
+  assert.equal(conflicts('migration: type=secure,network=192.0.2.0/24', 'migration: insecure'), ['migration'])
+  assert.equal(conflicts('keyboard: fr', 'keyboard: de'), ['keyboard'])
+})
+
 test('a storage loses its mount point if its pool changes, and its options if its type changes', () => {
   const zfs = (pool: string, more = '') => `zfspool: a\n\tpool ${pool}\n${more}\n`
   assert.is(

@@ -47,8 +47,9 @@ export function mergeIntoSharedConfigFile(
 }
 
 /**
- * Returns the names of the entries in `text` that are as removing `ours` would leave them, such as a pool or a backup job
- * that stays for other members. Merging `ours` into those only adds to them, and can be undone.
+ * Returns the names of the entries in `text` that are as removing `ours` would leave them, such as a pool that stays for
+ * other members, or a line that stays for other options. Merging `ours` into those overwrites nothing, so it does not
+ * matter whether the lab ever had them.
  */
 export function listLeftoverEntryNames(
   format: SharedConfigFileFormat,
