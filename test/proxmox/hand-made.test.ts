@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { parseDocument } from 'yaml'
 import { formPair, importPair } from './harness/cluster-by-hand.ts'
+import { assertIdle } from './harness/lost-lab.ts'
 import { bootNodes, templateVolume, type ProxmoxNodes } from './harness/nodes.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
@@ -143,8 +144,7 @@ test('changing each kind of entry keeps the properties that the lab does not man
     'ha.resources.wiki.restarts': 3,
     'ha.placement.near.nodes.pve2': 5,
   })
-  // The lab takes over "bwlimit", which import left out.
-  await user.deploy('--adopt')
+  await user.deploy()
   await assertForeignUnchanged()
   assert.match(await api('/nodes/pve1/lxc/110/config'), /"startup":"order=5,up=30".*"tags":"mine;web"/)
   assert.match(unquoted(await api('/cluster/ha/resources/ct:110')), /max_restart:3.*state:stopped/)
@@ -226,6 +226,29 @@ test('a leaving node releases its watchdog, loses its access, and keeps its stor
   const storages = (JSON.parse(await api('/storage', 'pve3')) as { storage: string }[]).map(({ storage }) => storage)
   assert.equal(storages.toSorted(), ['away', 'dump', 'local', 'local-zfs', 'private', 'spare', 'three'])
   await assertForeignUnchanged()
+})
+
+test('entries that stay for foreign members and options return with a revert, and survive a power cut', async () => {
+  const entries = () => sh('grep -h -e ^group:ops -e ^pool:shop -e ^bwlimit /etc/pve/user.cfg /etc/pve/datacenter.cfg')
+  const managed = /anna@pve[^]*\b110\b[^]*default=20480/
+  assert.match(await entries(), managed)
+  edit(proxmox, {
+    'groups.ops': undefined,
+    access: undefined,
+    'pools.shop': undefined,
+    'datacenter.bandwidth': undefined,
+  })
+  await user.deploy()
+  assert.match(await entries(), /^group:ops:ben@pve:.*\npool:shop:.*\nbwlimit: restore=4000$/)
+  user.shell('git revert --no-edit HEAD')
+  await user.deploy()
+  const pair = ['pve1', 'pve2']
+  await Promise.all(pair.map((node) => nodes.twin.powerOff(node)))
+  await Promise.all(pair.map((node) => nodes.twin.powerOn(node)))
+  for (const node of pair) await nodes.until(node, 'pvecm status | grep "Quorate: *Yes"', 120)
+  assert.match(await entries(), managed)
+  await assertForeignUnchanged()
+  await assertIdle(user)
 })
 
 test.after(() => nodes.twin.close())
