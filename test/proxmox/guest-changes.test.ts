@@ -133,7 +133,10 @@ test('a destroyed guest is not created again, and the printed command restores i
   const { output } = await user.quorate('deploy --apply', 4)
   const [, command] = /"quorate (restore \w+)"/.exec(output.replaceAll(/\s+/g, ' ')) ?? []
   assert.is(await sh('ls /etc/pve/lxc'), '')
-  await user.quorate(`${command} --apply`)
+  // An earlier step excluded this disk from backups.
+  assert.match((await user.quorate(`${command} --apply`, 4)).output, 'the disk at /data is not in the backup')
+  assert.is(await sh('pct status 110'), 'status: stopped')
+  await user.quorate(`${command} --apply --accept-incomplete wiki`)
   assert.is(await nodes.until('pve1', 'curl -sS 192.0.2.111:3000', 60), 'hello from wiki')
   await user.deploy()
 })
