@@ -151,6 +151,29 @@ test('changing each kind of entry keeps the properties that the lab does not man
   assert.match(await api('/cluster/options'), 'default=20480')
 })
 
+test('entries that stay for foreign members and options return with a revert, and survive a power cut', async () => {
+  const entries = () => sh('grep -h -e ^group:ops -e ^pool:shop -e ^bwlimit /etc/pve/user.cfg /etc/pve/datacenter.cfg')
+  const managed = /anna@pve[^]*\b110\b[^]*default=20480/
+  assert.match(await entries(), managed)
+  edit(proxmox, {
+    groups: undefined,
+    access: undefined,
+    pools: undefined,
+    'datacenter.bandwidth': undefined,
+  })
+  await user.deploy()
+  assert.match(await entries(), /^group:ops:ben@pve:.*\npool:shop:.*\nbwlimit: restore=4000$/)
+  user.shell('git revert --no-edit HEAD')
+  await user.deploy()
+  const pair = ['pve1', 'pve2']
+  await Promise.all(pair.map((node) => nodes.twin.powerOff(node)))
+  await Promise.all(pair.map((node) => nodes.twin.powerOn(node)))
+  for (const node of pair) await nodes.until(node, 'pvecm status | grep "Quorate: *Yes"', 120)
+  assert.match(await entries(), managed)
+  await assertForeignUnchanged()
+  await assertIdle(user)
+})
+
 test("a retention that would prune another job's backups is refused, and the suggested one is accepted", async () => {
   edit(proxmox, { backups: { storage: 'dump' }, watch: false })
   edit('guests/wiki.yaml', { backup: 'daily' })
@@ -226,29 +249,6 @@ test('a leaving node releases its watchdog, loses its access, and keeps its stor
   const storages = (JSON.parse(await api('/storage', 'pve3')) as { storage: string }[]).map(({ storage }) => storage)
   assert.equal(storages.toSorted(), ['away', 'dump', 'local', 'local-zfs', 'private', 'spare', 'three'])
   await assertForeignUnchanged()
-})
-
-test('entries that stay for foreign members and options return with a revert, and survive a power cut', async () => {
-  const entries = () => sh('grep -h -e ^group:ops -e ^pool:shop -e ^bwlimit /etc/pve/user.cfg /etc/pve/datacenter.cfg')
-  const managed = /anna@pve[^]*\b110\b[^]*default=20480/
-  assert.match(await entries(), managed)
-  edit(proxmox, {
-    'groups.ops': undefined,
-    access: undefined,
-    'pools.shop': undefined,
-    'datacenter.bandwidth': undefined,
-  })
-  await user.deploy()
-  assert.match(await entries(), /^group:ops:ben@pve:.*\npool:shop:.*\nbwlimit: restore=4000$/)
-  user.shell('git revert --no-edit HEAD')
-  await user.deploy()
-  const pair = ['pve1', 'pve2']
-  await Promise.all(pair.map((node) => nodes.twin.powerOff(node)))
-  await Promise.all(pair.map((node) => nodes.twin.powerOn(node)))
-  for (const node of pair) await nodes.until(node, 'pvecm status | grep "Quorate: *Yes"', 120)
-  assert.match(await entries(), managed)
-  await assertForeignUnchanged()
-  await assertIdle(user)
 })
 
 test.after(() => nodes.twin.close())
