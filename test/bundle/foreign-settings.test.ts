@@ -129,6 +129,21 @@ test('a backup job that leaves the lab is kept for a manually added guest', () =
   assert.is(merge(pveSectionConfigFormat, job('110'), job('110'), ''), '')
 })
 
+test('a group or pool that stays for other members keeps a manual comment, and loses that of the lab', () => {
+  const files = sharedFilesOf(buildSettingCase(locateAllSettings().find(({ lab }) => lab === 'cluster')!).set)
+  const format = selectSharedConfigFileFormat(files.find(({ path }) => path === '/etc/pve/user.cfg')!.own)
+  for (const [current, old, left] of [
+    ['group:ops:anna@pve,ben@pve:Mine:\n', 'group:ops:anna@pve::\n', 'group:ops:ben@pve:Mine:\n'],
+    ['group:ops:anna@pve,ben@pve:Ours:\n', 'group:ops:anna@pve:Ours:\n', 'group:ops:ben@pve::\n'],
+    ['group:ops:anna@pve:Mine:\n', 'group:ops:anna@pve::\n', ''],
+    ['pool:shop:Mine:110:nas:\n', 'pool:shop::110::\n', 'pool:shop:Mine::nas:\n'],
+    ['pool:shop:Ours:110,200::\n', 'pool:shop:Ours:110::\n', 'pool:shop::200::\n'],
+  ] as const) {
+    assert.is(merge(format, current, old, ''), left)
+    assert.is(merge(format, left, old, ''), left)
+  }
+})
+
 test('an entry that stayed for other members can return to the lab, unless it has been changed since', () => {
   const files = sharedFilesOf(buildSettingCase(locateAllSettings().find(({ lab }) => lab === 'cluster')!).set)
   const conflicts = (path: string, name: string, wanted: string, text: string) =>

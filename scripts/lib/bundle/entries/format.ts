@@ -24,6 +24,8 @@ export interface SharedConfigFileFormat {
   withFields(text: string, changes: ReadonlyMap<string, string | undefined>): string
   /** Fills in the fields that a new entry cannot be without. */
   addRequiredFields?(text: string): string
+  /** If the entry is a group or a pool, whose members are separate entries, returns it with only its name. */
+  emptyParent?(text: string): string | undefined
   layout(key: string): ConfigFieldValueFormat
   /** Whether the new entry `name` belongs after the entry `other`. */
   belongsAfter(name: string, other: string): boolean

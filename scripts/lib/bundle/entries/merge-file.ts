@@ -34,8 +34,15 @@ export function mergeIntoSharedConfigFile(
     const result = threeWayMergeConfigEntry(format, current, previous.get(name) ?? [], wanted)
     return result === undefined ? [] : [[name, result]]
   }
+  // A removed group or pool stays for its other members, and then keeps a comment that someone else wrote.
+  const keepParent = ([name, current]: SharedConfigFileEntry): readonly SharedConfigFileEntry[] => {
+    const empty = names.has(name) && !ours.has(name) ? format.emptyParent?.(current) : undefined
+    if (empty === undefined) return []
+    return [[name, threeWayMergeConfigEntry(format, current, previous.get(name) ?? [], empty) ?? empty]]
+  }
   const chunks = format.split(text).map((chunk): SharedConfigFileTextSpan => {
-    const entries = chunk.entries.flatMap(mergeExisting)
+    const merged = chunk.entries.flatMap(mergeExisting)
+    const entries = merged.length === 0 ? [] : [...chunk.entries.flatMap(keepParent), ...merged]
     const same =
       entries.length === chunk.entries.length && entries.every(([, current], at) => current === chunk.entries[at]?.[1])
     return same ? chunk : { raw: entries.length === 0 ? '' : format.print(entries), entries }

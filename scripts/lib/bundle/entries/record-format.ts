@@ -53,6 +53,12 @@ export function createPveUserCfgFormat(kinds: Kinds): SharedConfigFileFormat {
     },
     addRequiredFields: (text) =>
       formatLine(splitFields(text).map((field, index, [kind]) => field || (defaults.get(`${kind}.${index}`) ?? ''))),
+    emptyParent(text) {
+      const fields = splitFields(text)
+      const kind = kinds[fields[0] ?? '']
+      if (kind === undefined || kind.pairs === true || kind.lists.some((list) => fields[list])) return undefined
+      return formatLine(fields.map((field, index) => (index === 0 || index === kind.name ? field : '')))
+    },
     layout: (key) => (key === privilegesField ? { kind: 'list' } : scalarConfigValueFormat),
     belongsAfter: (name, other) => rank(other) <= rank(name),
   }
