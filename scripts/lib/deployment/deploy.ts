@@ -1,4 +1,5 @@
 /** A deployment: plan, check, execute, and derive the outcome from what ran. */
+import { pluralize } from '../plural.ts'
 import { operationKinds } from './operation-kinds/index.ts'
 import type { DeployOutcome } from './outcome.ts'
 import type { DeployRequest } from './request.ts'
@@ -71,7 +72,10 @@ async function deployWithLease(run: LockedDeploymentRun, describeTime: () => str
     // After a failover, a guest's replica can have an older fencing number, so even an idle run takes the lease.
     const steps = progress.stepResults.size
     const isIdle = steps + progress.operations.listRecords().length === 0
-    report({ kind: 'done', detail: isIdle ? nothingToDo : `${steps} steps confirmed in ${describeTime()}` })
+    report({
+      kind: 'done',
+      detail: isIdle ? nothingToDo : `${pluralize(steps, 'step')} confirmed in ${describeTime()}`,
+    })
     return outcome
   }
   report({ kind: 'waiting', detail: `the run took ${describeTime()}` })
