@@ -5,6 +5,7 @@
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { pveUserRecords } from '../../renderers/shared/formats/pve-user-records.ts'
 import { parseSharedConfigFileEntries } from '../../scripts/lib/bundle/entries/format.ts'
 import { mergeIntoSharedConfigFile, revertSharedConfigFileChange } from '../../scripts/lib/bundle/entries/merge-file.ts'
 import { pveSectionConfigFormat } from '../../scripts/lib/bundle/entries/section-format.ts'
@@ -129,19 +130,56 @@ test('a backup job that leaves the lab is kept for a manually added guest', () =
   assert.is(merge(pveSectionConfigFormat, job('110'), job('110'), ''), '')
 })
 
+const userCfgFormat = selectSharedConfigFileFormat(pveUserRecords)
+
 test('a group or pool that stays for other members keeps a manual comment, and loses that of the lab', () => {
-  const files = sharedFilesOf(buildSettingCase(locateAllSettings().find(({ lab }) => lab === 'cluster')!).set)
-  const format = selectSharedConfigFileFormat(files.find(({ path }) => path === '/etc/pve/user.cfg')!.own)
   for (const [current, old, left] of [
     ['group:ops:anna@pve,ben@pve:Mine:\n', 'group:ops:anna@pve::\n', 'group:ops:ben@pve:Mine:\n'],
     ['group:ops:anna@pve,ben@pve:Ours:\n', 'group:ops:anna@pve:Ours:\n', 'group:ops:ben@pve::\n'],
     ['group:ops:anna@pve:Mine:\n', 'group:ops:anna@pve::\n', ''],
     ['pool:shop:Mine:110:nas:\n', 'pool:shop::110::\n', 'pool:shop:Mine::nas:\n'],
     ['pool:shop:Ours:110,200::\n', 'pool:shop:Ours:110::\n', 'pool:shop::200::\n'],
+    ['pool:shop:Mine:110::\npool:shop::200::\n', 'pool:shop::110::\n', 'pool:shop:Mine:::\npool:shop::200::\n'],
+    ['pool:shop::110::\npool:shop:Mine:200::\n', 'pool:shop::110::\n', 'pool:shop:Mine:200::\n'],
+    ['pool:shop:Ours:110::\npool:shop::200::\n', 'pool:shop:Ours:110::\n', 'pool:shop::200::\n'],
+    ['pool:shop:Mine:110::\npool:shop::111::\n', 'pool:shop::110,111::\n', ''],
   ] as const) {
-    assert.is(merge(format, current, old, ''), left)
-    assert.is(merge(format, left, old, ''), left)
+    assert.is(merge(userCfgFormat, current, old, ''), left)
+    assert.is(merge(userCfgFormat, left, old, ''), left)
   }
+})
+
+test('a rollback returns the members of a pool on two lines, beside its comment and a later change', () => {
+  const before = 'pool:shop:Mine:110::\npool:shop::200::\n'
+  const after = merge(userCfgFormat, before, 'pool:shop::110::\n', '')
+  const later = 'role:Watcher:VM.Audit:\n'
+  assert.equal(
+    parseSharedConfigFileEntries(
+      userCfgFormat,
+      revertSharedConfigFileChange(userCfgFormat, after + later, before, after),
+    ),
+    parseSharedConfigFileEntries(userCfgFormat, `pool:shop:Mine:110,200::\n${later}`),
+  )
+})
+
+test('a member that was added on its own line does not hide the comment of its group or pool', () => {
+  for (const [old, wanted] of [
+    ['group:ops:anna@pve:Ours:\n', 'group:ops:anna@pve,ben@pve:Ours:\n'],
+    ['pool:shop:Ours:110::\n', 'pool:shop:Ours:110,111::\n'],
+  ] as const) {
+    const result = merge(userCfgFormat, old, old, wanted)
+    const names = parseSharedConfigFileEntries(userCfgFormat, wanted).keys()
+    assert.ok(haveSameConfigFileEntries(pveUserRecords, result, wanted, names, new Map()), `drift in ${result}`)
+    assert.is(merge(userCfgFormat, result, wanted, wanted), result)
+  }
+})
+
+test('a manual comment on a second line stays, unless the lab has a comment', () => {
+  const current = 'group:ops:anna@pve::\ngroup:ops:ben@pve:Mine:\n'
+  const old = 'group:ops:anna@pve::\n'
+  assert.is(merge(userCfgFormat, current, old, old), current)
+  const commented = merge(userCfgFormat, current, old, 'group:ops:anna@pve:Ours:\n')
+  assert.is(parseSharedConfigFileEntries(userCfgFormat, commented).get('group ops'), 'group:ops::Ours:\n')
 })
 
 test('an entry that stayed for other members can return to the lab, unless it has been changed since', () => {

@@ -31,10 +31,21 @@ export interface SharedConfigFileFormat {
   belongsAfter(name: string, other: string): boolean
 }
 
-/** Returns all entries by name. If a name occurs twice, the later entry wins, as it does for the file's consumers. */
+/**
+ * Returns all entries by name. If a name occurs twice, the later entry wins, as it does for the file's consumers. A line
+ * that only adds members to a group or a pool leaves its comment as it is.
+ */
 export function parseSharedConfigFileEntries(
   format: SharedConfigFileFormat,
   text: string,
 ): ReadonlyMap<string, string> {
-  return new Map(format.split(text).flatMap(({ entries }) => entries))
+  const byName = new Map<string, string>()
+  for (const [name, entry] of format.split(text).flatMap(({ entries }) => entries))
+    if (!byName.has(name) || !isEmptyParent(format, entry)) byName.set(name, entry)
+  return byName
+}
+
+/** Whether the entry is a group or a pool without a comment. */
+export function isEmptyParent(format: SharedConfigFileFormat, text: string): boolean {
+  return format.emptyParent?.(text) === text
 }

@@ -1,5 +1,6 @@
 /** Merges the entries that quorate manages into a file shared with other writers. */
 import {
+  isEmptyParent,
   parseSharedConfigFileEntries,
   type SharedConfigFileEntry,
   type SharedConfigFileFormat,
@@ -25,24 +26,27 @@ export function mergeIntoSharedConfigFile(
   ours: ReadonlyMap<string, string>,
   previous: DeployedConfigEntryVersions = new Map(),
 ): string {
+  const existing = format.split(text)
+  const isRemoved = (name: string) => names.has(name) && !ours.has(name)
+  // A removed group or pool stays for its other members, which can be on any of its lines.
+  const staying = new Set(
+    existing.flatMap(({ entries }) =>
+      entries.every(([name]) => isRemoved(name)) ? [] : entries.map(([name]) => name),
+    ),
+  )
   const placed = new Set<string>()
   const mergeExisting = ([name, current]: SharedConfigFileEntry): readonly SharedConfigFileEntry[] => {
-    const wanted = ours.get(name)
-    if (wanted === undefined && !names.has(name)) return [[name, current]]
-    if (placed.has(name)) return []
+    if (!ours.has(name) && !names.has(name)) return [[name, current]]
+    const empty = format.emptyParent?.(current)
+    const hasComment = empty !== undefined && empty !== current
+    if (placed.has(name) && !hasComment) return []
     placed.add(name)
+    const wanted = ours.get(name) ?? (staying.has(name) ? empty : undefined)
     const result = threeWayMergeConfigEntry(format, current, previous.get(name) ?? [], wanted)
-    return result === undefined ? [] : [[name, result]]
+    return result === undefined || (isRemoved(name) && isEmptyParent(format, result)) ? [] : [[name, result]]
   }
-  // A removed group or pool stays for its other members, and then keeps a comment that someone else wrote.
-  const keepParent = ([name, current]: SharedConfigFileEntry): readonly SharedConfigFileEntry[] => {
-    const empty = names.has(name) && !ours.has(name) ? format.emptyParent?.(current) : undefined
-    if (empty === undefined) return []
-    return [[name, threeWayMergeConfigEntry(format, current, previous.get(name) ?? [], empty) ?? empty]]
-  }
-  const chunks = format.split(text).map((chunk): SharedConfigFileTextSpan => {
-    const merged = chunk.entries.flatMap(mergeExisting)
-    const entries = merged.length === 0 ? [] : [...chunk.entries.flatMap(keepParent), ...merged]
+  const chunks = existing.map((chunk): SharedConfigFileTextSpan => {
+    const entries = chunk.entries.flatMap(mergeExisting)
     const same =
       entries.length === chunk.entries.length && entries.every(([, current], at) => current === chunk.entries[at]?.[1])
     return same ? chunk : { raw: entries.length === 0 ? '' : format.print(entries), entries }

@@ -56,7 +56,8 @@ export function createPveUserCfgFormat(kinds: Kinds): SharedConfigFileFormat {
     emptyParent(text) {
       const fields = splitFields(text)
       const kind = kinds[fields[0] ?? '']
-      if (kind === undefined || kind.pairs === true || kind.lists.some((list) => fields[list])) return undefined
+      if (kind === undefined || kind.pairs === true || kind.lists.length === 0) return undefined
+      if (kind.lists.some((list) => fields[list])) return undefined
       return formatLine(fields.map((field, index) => (index === 0 || index === kind.name ? field : '')))
     },
     layout: (key) => (key === privilegesField ? { kind: 'list' } : scalarConfigValueFormat),
