@@ -151,26 +151,12 @@ test('changing each kind of entry keeps the properties that the lab does not man
   assert.match(await api('/cluster/options'), 'default=20480')
 })
 
-test('entries that stay for foreign members and options return with a revert, and survive a power cut', async () => {
-  const entries = () => sh('grep -h -e ^group:ops -e ^pool:shop -e ^bwlimit /etc/pve/user.cfg /etc/pve/datacenter.cfg')
-  const managed = /anna@pve[^]*\b110\b[^]*default=20480/
-  assert.match(await entries(), managed)
-  edit(proxmox, {
-    groups: undefined,
-    access: undefined,
-    pools: undefined,
-    'datacenter.bandwidth': undefined,
-  })
+test('a new member of a group with a comment is not drift', async () => {
+  edit(proxmox, { 'groups.crew': { comment: 'On call', members: ['anna@pve'] } })
   await user.deploy()
-  assert.match(await entries(), /^group:ops:ben@pve:.*\npool:shop:.*\nbwlimit: restore=4000$/)
-  user.shell('git revert --no-edit HEAD')
+  edit(proxmox, { 'groups.crew.members': ['anna@pve', 'ben@pve'] })
   await user.deploy()
-  const pair = ['pve1', 'pve2']
-  await Promise.all(pair.map((node) => nodes.twin.powerOff(node)))
-  await Promise.all(pair.map((node) => nodes.twin.powerOn(node)))
-  for (const node of pair) await nodes.until(node, 'pvecm status | grep "Quorate: *Yes"', 120)
-  assert.match(await entries(), managed)
-  await assertForeignUnchanged()
+  assert.match(await api('/access/groups/crew'), /"comment":"On call".*ben@pve/)
   await assertIdle(user)
 })
 
@@ -183,6 +169,40 @@ test("a retention that would prune another job's backups is refused, and the sug
   edit(proxmox, { 'backups.keep': { days: 7, weeks: 4, months: 12, years: 3 } })
   await user.deploy('--at HEAD')
   await assertRefused(proxmox, { 'backups.keep.years': 1 }, /the lab previously had .*keep-yearly=3/)
+})
+
+test('entries that stay for foreign members and options return with a revert, and survive a power cut', async () => {
+  const entries = () => sh('grep -h -e ^group:ops -e ^pool:shop -e ^bwlimit /etc/pve/user.cfg /etc/pve/datacenter.cfg')
+  const members = async () => [
+    (JSON.parse(await api('/cluster/backup/quorate-daily')) as { vmid: string }).vmid,
+    (JSON.parse(await api('/cluster/ha/rules/near')) as { resources: string }).resources,
+  ]
+  await sh('pvesh set /cluster/backup/quorate-daily --vmid 110,200')
+  await sh('ha-manager rules set node-affinity near --resources ct:110,vm:200')
+  const managed = /anna@pve[^]*\b110\b[^]*default=20480/
+  assert.match(await entries(), managed)
+  edit('guests/wiki.yaml', { backup: undefined })
+  edit(proxmox, {
+    groups: undefined,
+    access: undefined,
+    pools: undefined,
+    'datacenter.bandwidth': undefined,
+    'ha.placement': undefined,
+  })
+  await user.deploy()
+  assert.match(await entries(), /^group:ops:ben@pve:.*\npool:shop:.*\nbwlimit: restore=4000$/)
+  assert.equal(await members(), ['200', 'vm:200'])
+  user.shell('git revert --no-edit HEAD HEAD~1')
+  await user.deploy()
+  const pair = ['pve1', 'pve2']
+  await Promise.all(pair.map((node) => nodes.twin.powerOff(node)))
+  await Promise.all(pair.map((node) => nodes.twin.powerOn(node)))
+  for (const node of pair) await nodes.until(node, 'pvecm status | grep "Quorate: *Yes"', 120)
+  assert.match(await entries(), managed)
+  assert.equal(await members(), ['110,200', 'ct:110,vm:200'])
+  await assertForeignUnchanged()
+  await assertIdle(user)
+  await sh('ha-manager rules set node-affinity near --resources ct:110')
 })
 
 test('removing a storage in use, a missing ZFS pool and conflicting HA rules are refused', async () => {
