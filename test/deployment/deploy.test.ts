@@ -63,6 +63,14 @@ deployedTest(
   },
 )
 
+deployedTest('the last line of a deployment counts its steps', async ({ bench }) => {
+  const lastLine = () => bench.events.findLast((event) => event.kind === 'done')?.detail ?? ''
+  await bench.deploy(renderSmallLab({ body: 'one' }, { n1: { body: 'two' } }))
+  assert.match(lastLine(), /^1 step confirmed in /)
+  await bench.deploy(two)
+  assert.match(lastLine(), /^2 steps confirmed in /)
+})
+
 test('without --apply nothing is written, not even a lease', async ({ bench }) => {
   const outcome = await bench.deploy(one, { apply: false })
   assertContract('outcome', outcome)
