@@ -157,6 +157,8 @@ test('a new member of a group with a comment is not drift', async () => {
   edit(proxmox, { 'groups.crew.members': ['anna@pve', 'ben@pve'] })
   await user.deploy()
   assert.match(await api('/access/groups/crew'), /"comment":"On call".*ben@pve/)
+  // Entries are compared only if someone else has changed the file. pveum would also join the group's two lines.
+  await sh('echo role:Reader:VM.Audit: >>/etc/pve/user.cfg')
   await assertIdle(user)
 })
 
