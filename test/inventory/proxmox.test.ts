@@ -80,6 +80,28 @@ pool:gone::999::
   assert.equal(same, { 'user.cfg': 'bytes' })
 })
 
+test('a group or pool on several lines is imported with all its members and its comment', () => {
+  const { service, remarks, same } = withFiles({
+    'user.cfg': `user:anna@pve:1:0::::::
+group:helpers:root@pam:On call:
+group:helpers:anna@pve::
+pool:names:DNS:102::
+pool:names::101:local:
+pool:names::999::
+`,
+  })
+  assert.match(service, /helpers:\s+comment: On call\s+members: \[root@pam, anna@pve\]/)
+  assert.match(service, /names:\s+comment: DNS\s+guests: \[dns2, dns1\]\s+storage: \[local\]/)
+  assert.equal(remarks, [])
+  assert.equal(same, { 'user.cfg': 'bytes' })
+})
+
+test('of two comments on a pool the last is imported, and the file is kept as it was found', () => {
+  const { service, same } = withFiles({ 'user.cfg': 'pool:names:Old:102::\npool:names:DNS:101,102::\n' })
+  assert.match(service, /names:\s+comment: DNS\s+guests: \[dns2, dns1\]/)
+  assert.equal(same, { 'user.cfg': 'found' })
+})
+
 test('realms are imported without their bind DN, whose password is not read', () => {
   const ldap = (name: string, more = '') =>
     `ldap: ${name}\n\tbase_dn dc=example,dc=lab\n\tserver1 10.0.1.55\n\tuser_attr uid\n\tmode ldaps\n\tverify 1\n${more}\n`

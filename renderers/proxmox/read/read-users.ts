@@ -1,5 +1,6 @@
 /** Imports users, API tokens, groups, roles, pools and ACLs from user.cfg. Token values are never read. */
 import type { Lab } from '../../renderer.ts'
+import { pveUserRecords } from '../../shared/formats/pve-user-records.ts'
 import type { PveAclEntry } from '../definition-types.ts'
 import { decodePveText } from '../users/field-encoding.ts'
 import { importPveAccounts } from './read-accounts.ts'
@@ -10,12 +11,12 @@ import type { ImportablePveConfigEntry, PveConfigFile } from './importable-entry
 type AddToService = (service: ProxmoxService) => ProxmoxService | null
 
 export function importPveUserCfg({ path, text }: PveConfigFile, lab: Lab): readonly ImportablePveConfigEntry[] {
-  const lines = text.split('\n').map((raw, index) => ({ raw, line: index + 1, kind: raw.split(':')[0]?.trim() ?? '' }))
+  const lines = readRecords(text)
   // Follows the order of `recordReaders`, so that each record comes before those that refer to it.
   const records = Object.entries(recordReaders).flatMap(([name, read]) =>
-    lines.flatMap(({ raw, line, kind }): readonly ImportablePveConfigEntry[] => {
+    lines.flatMap(({ fields: [...fields], line }): readonly ImportablePveConfigEntry[] => {
+      const [kind] = fields
       if (kind !== name) return []
-      const fields = raw.split(':').map((field) => field.trim())
       // A pool keeps the guests that the lab does not have.
       if (kind === 'pool')
         fields[3] = splitCommaList(fields[3] ?? '')
@@ -26,6 +27,36 @@ export function importPveUserCfg({ path, text }: PveConfigFile, lab: Lab): reado
     }),
   )
   return [...importPveAccounts({ path, text }), ...records]
+}
+
+interface UserCfgRecord {
+  readonly line: number
+  readonly fields: readonly string[]
+}
+
+/**
+ * Combines the lines of one group or pool as Proxmox VE does: all members count, and the last comment wins. quorate itself
+ * adds a member on a line of its own.
+ */
+function readRecords(text: string): readonly UserCfgRecord[] {
+  const records = new Map<string | number, UserCfgRecord>()
+  for (const [index, raw] of text.split('\n').entries()) {
+    const fields = raw.split(':').map((field) => field.trim())
+    const [kind = '', name = ''] = fields
+    const key = kind === 'group' || kind === 'pool' ? `${kind} ${name}` : index
+    const first = records.get(key)
+    if (first === undefined) {
+      records.set(key, { line: index + 1, fields })
+      continue
+    }
+    const combined = Array.from({ length: Math.max(first.fields.length, fields.length) }, (_, at) => {
+      const [earlier, later] = [first.fields[at] ?? '', fields[at] ?? '']
+      if (pveUserRecords.kinds[kind]?.lists.includes(at) !== true) return later || earlier
+      return [...new Set(splitCommaList(`${earlier},${later}`))].join(',')
+    })
+    records.set(key, { ...first, fields: combined })
+  }
+  return [...records.values()]
 }
 
 const recordReaders = { group: readGroup, role: readRole, pool: readPool, acl: readAcl } as const
