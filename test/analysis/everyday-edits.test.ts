@@ -5,7 +5,7 @@ import { stringify } from 'yaml'
 import type { Json } from '../../renderers/renderer.ts'
 import { reviewCommentBody } from '../../scripts/lib/review/markdown/review-comment.ts'
 import { formatReviewVerdict } from '../../scripts/lib/review/verdict.ts'
-import { applyMergePatch, type LabValues } from '../keys/lab-files.ts'
+import { applyMergePatch, type LabValues } from '../settings/lab-files.ts'
 import { reviewEdit, everydayLab, docker, proxmox, wiki } from '../review/everyday-lab.ts'
 
 const db = {

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-failures.ts'
 import { failureScenarioDisplayName } from '../../scripts/lib/analysis/failure-scenario.ts'
-import { requireValidLabState } from '../keys/state.ts'
+import { requireValidLabState } from '../settings/state.ts'
 import { buildSmallLab, listLabProblems } from '../renderers/small-lab.ts'
 import {
   addGuest,

@@ -10,7 +10,7 @@ import {
 } from '../../scripts/lib/deployment/proxmox-cluster/config/config-files.ts'
 import { findPveConfigConflicts } from '../../scripts/lib/deployment/proxmox-cluster/config/conflicts.ts'
 import { editEveryMember, renderGuestGroupLab, withFailover } from '../deployment/labs/guest-group-lab.ts'
-import type { LabValues } from '../keys/lab-files.ts'
+import type { LabValues } from '../settings/lab-files.ts'
 
 const apart = (...guests: readonly string[]) => ({ 'services/proxmox.yaml': { antiAffinity: { talos: guests } } })
 

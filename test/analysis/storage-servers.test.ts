@@ -10,8 +10,8 @@ import { assertContract } from '../contracts/contract.ts'
 import { guestLabFiles } from '../deployment/labs/guest-lab.ts'
 import { formatContainer, formatStorages, storageLabFiles } from '../deployment/labs/storage-lab.ts'
 import { editGuestGroupLab, withFailover } from '../deployment/labs/guest-group-lab.ts'
-import type { LabValues } from '../keys/lab-files.ts'
-import { requireValidLabState } from '../keys/state.ts'
+import type { LabValues } from '../settings/lab-files.ts'
+import { requireValidLabState } from '../settings/state.ts'
 import { planEdit } from '../review/everyday-lab.ts'
 
 const base = { ...guestLabFiles, ...storageLabFiles }

@@ -9,8 +9,8 @@ import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { readSecretsMetadata, fingerprintsAfterSopsKeyRotation } from '../../scripts/lib/definition/secrets-file.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
 import { findUnsetSecrets } from '../../scripts/lib/secrets/audit.ts'
-import { applyMergePatch, labValuesToSources, type LabValues } from '../keys/lab-files.ts'
-import { requireValidLabState } from '../keys/state.ts'
+import { applyMergePatch, labValuesToSources, type LabValues } from '../settings/lab-files.ts'
+import { requireValidLabState } from '../settings/state.ts'
 import { docker, everydayLab, proxmox, wiki } from '../review/everyday-lab.ts'
 
 function problemsOf(edit: LabValues, texts: Readonly<Record<string, string>> = {}): string {

@@ -15,9 +15,9 @@ import {
   haveSameConfigFileEntries,
   isCoManagedFile,
 } from '../../scripts/lib/deployment/state/shared-entries.ts'
-import { buildSettingCase, locateAllSettings } from '../keys/setting-cases.ts'
-import type { LabValues } from '../keys/lab-files.ts'
-import { renderLabValues } from '../keys/state.ts'
+import { buildSettingCase, locateAllSettings } from '../settings/setting-cases.ts'
+import type { LabValues } from '../settings/lab-files.ts'
+import { renderLabValues } from '../settings/state.ts'
 import { everydayLab } from '../review/everyday-lab.ts'
 import { selectSharedConfigFileFormat } from '../../scripts/lib/bundle/entries/select-format.ts'
 

@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { formatCliError, runCli } from '../../scripts/quorate.ts'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 import { plainCliHooks, recordingTerminal } from '../tools/recording-terminal.ts'
 import { nodeTypeScriptArgs } from '../tools/typescript.ts'
 

@@ -6,7 +6,7 @@ import { commandHints } from '../../scripts/cli/command-hints.ts'
 import { wholeCephOutageId } from '../../scripts/lib/deployment/ceph/may-stop.ts'
 import { runCli } from '../../scripts/quorate.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { readPage } from '../support/manual.ts'
+import { readPage } from '../docs/manual.ts'
 import { plainCliHooks, recordingTerminal } from '../tools/recording-terminal.ts'
 
 /** Uses the width that is assumed when the output is not a terminal. */

@@ -8,7 +8,7 @@ import { findSecretLeak, readFilesToScanForSecrets } from '../../scripts/lib/dep
 import { runCliCommandWithErrorHandling } from '../../scripts/quorate.ts'
 import { startRecordingProcessOutput } from '../../scripts/cli/output-recorder.ts'
 import { githubStepOutputFilePaths, setSecretLeakStepOutput } from '../../scripts/cli/workflow-step.ts'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
 import { nodeTypeScriptArgs } from '../tools/typescript.ts'
 import { suiteWithFolder } from '../tools/folders.ts'

@@ -11,7 +11,7 @@ import { runExplainCommand } from '../../scripts/explain.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { guestLabFiles } from '../deployment/labs/guest-lab.ts'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
 
 function load(defaults: string | null, ...guests: readonly string[]) {

@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/format-problems.ts'
-import { quorate } from '../support/typing.ts'
+import { quorate } from '../docs/typing.ts'
 import { exampleSources } from './broken-lab.ts'
 
 const [node, wiki, haproxy, proxmox] = [

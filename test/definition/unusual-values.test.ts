@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { importPveRealms } from '../../renderers/proxmox/read/read-realms.ts'
-import { renderLabValues } from '../keys/state.ts'
+import { renderLabValues } from '../settings/state.ts'
 import { buildSmallLab, listLabProblems } from '../renderers/small-lab.ts'
 
 for (const [patch, expected] of [

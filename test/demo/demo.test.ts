@@ -9,7 +9,7 @@ import { FailureError, type Failure } from '../../scripts/lib/failure.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { removeHostFolders } from '../deployment/remove-hosts.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 
 const newFolder = () => mkdtempSync(join(tmpdir(), 'quorate-demo-'))
 

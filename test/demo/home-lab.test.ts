@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { removeHostFolders } from '../deployment/remove-hosts.ts'
-import { repositoryRoot } from '../house/source-tree.ts'
-import { quorate } from '../support/typing.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
+import { quorate } from '../docs/typing.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-home-'))
 test.after(() => removeHostFolders(folder))

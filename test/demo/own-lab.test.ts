@@ -7,7 +7,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertContract } from '../contracts/contract.ts'
 import { removeHostFolders } from '../deployment/remove-hosts.ts'
-import { quorate } from '../support/typing.ts'
+import { quorate } from '../docs/typing.ts'
 
 const test = suite<{ folder: string; here: string }>('the demo with --lab')
 

@@ -9,8 +9,8 @@ import { loadImportReaders } from '../../scripts/lib/inventory/readers.ts'
 import { scanHostsForImport } from '../../scripts/lib/inventory/scan-hosts.ts'
 import { startTestBench, type TestBench } from '../deployment/bench.ts'
 import { installSimulatedCeph } from '../deployment/labs/simulated-ceph.ts'
-import type { LabValues } from '../keys/lab-files.ts'
-import { renderLabValues } from '../keys/state.ts'
+import type { LabValues } from '../settings/lab-files.ts'
+import { renderLabValues } from '../settings/state.ts'
 import { useAndClose } from '../tools/closing.ts'
 
 const nodes = ['n1', 'n2', 'n3']

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-launcher-'))
 test.after(() => rmSync(root, { recursive: true, force: true }))

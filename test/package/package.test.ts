@@ -23,7 +23,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { generateSingleServiceBenchmarkLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { generateSshKeyPair } from '../../scripts/lib/twin/simulated/ssh-server.ts'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 import { listRelativeLinks } from './relative-links.ts'
 
 /** The inputs of `npm pack`. They are packed from a copy, so that a concurrent build is not disturbed. */

@@ -12,8 +12,8 @@ import { renderers } from '../../renderers/index.ts'
 import { collectInitWizardAnswers } from '../../scripts/lib/repository/collect-answers.ts'
 import { generateNewLabRepositoryFiles } from '../../scripts/lib/repository/repository-files.ts'
 import { writeNewLabRepository } from '../../scripts/lib/repository/write-repository.ts'
-import { readSourceTree, repositoryRoot } from '../house/source-tree.ts'
-import { documents, readPage } from '../support/manual.ts'
+import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
+import { documents, readPage } from '../docs/manual.ts'
 
 let root = ''
 let downloads = 0

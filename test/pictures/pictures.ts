@@ -13,7 +13,7 @@ import { reviewCommentBody } from '../../scripts/lib/review/markdown/review-comm
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { runCli } from '../../scripts/quorate.ts'
 import { createTemporaryRepository } from '../bundle/temporary-repository.ts'
-import { applyMergePatch } from '../keys/lab-files.ts'
+import { applyMergePatch } from '../settings/lab-files.ts'
 import { docker, everydayLab, reviewEdit } from '../review/everyday-lab.ts'
 import { commentPage, terminalPage } from './frames.ts'
 import { plainCliHooks } from '../tools/recording-terminal.ts'

@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
-import { readPage } from '../support/manual.ts'
-import { quorate } from '../support/typing.ts'
+import { readPage } from '../docs/manual.ts'
+import { quorate } from '../docs/typing.ts'
 
 const shapes = {
   rented: ['--node', 'pve1=198.51.100.11/24', 'pve2=203.0.113.12/24', 'pve3=192.0.2.13/24'],

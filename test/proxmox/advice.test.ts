@@ -3,7 +3,7 @@
  * protected, and some are running or locked, or have snapshots.
  */
 import * as assert from 'uvu/assert'
-import { applyMergePatch, type LabValues } from '../keys/lab-files.ts'
+import { applyMergePatch, type LabValues } from '../settings/lab-files.ts'
 import { everydayLab, planEdit } from '../review/everyday-lab.ts'
 import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'

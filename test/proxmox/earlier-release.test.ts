@@ -6,8 +6,8 @@ import { readdirSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { runProcessOrThrow } from '../../scripts/lib/twin/run-process.ts'
-import { repositoryRoot } from '../house/source-tree.ts'
-import { initOptions } from '../support/first-day.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
+import { initOptions } from '../docs/first-day.ts'
 import { bootLab, createScratchFolder, type ProxmoxNodes } from './harness/nodes.ts'
 import {
   assertFileIsServed,

@@ -1,6 +1,6 @@
 /** One node at home, described by "init --server", gets a container and then grows to three nodes. */
 import * as assert from 'uvu/assert'
-import { firstDaySteps, growthSteps, typeSteps } from '../support/first-day.ts'
+import { firstDaySteps, growthSteps, typeSteps } from '../docs/first-day.ts'
 import { assertExampleGuestWorks, bootHomeLan, createWorkstation, readFingerprint } from './harness/first-day.ts'
 import type { ProxmoxNodes } from './harness/nodes.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'

@@ -1,6 +1,6 @@
 /** Two nodes, and a quorum device that has a sudo user like a Raspberry Pi. */
 import * as assert from 'uvu/assert'
-import { firstDaySteps, initOptions, typeSteps } from '../support/first-day.ts'
+import { firstDaySteps, initOptions, typeSteps } from '../docs/first-day.ts'
 import { assertExampleGuestWorks, bootHomeLan, createWorkstation } from './harness/first-day.ts'
 import type { ProxmoxNodes } from './harness/nodes.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'

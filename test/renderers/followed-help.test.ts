@@ -1,7 +1,7 @@
 /** Each broken lab gets one kind of problem, which ends when its help is followed. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { requireValidLabState } from '../keys/state.ts'
+import { requireValidLabState } from '../settings/state.ts'
 import { buildSmallLab, listLabProblems } from './small-lab.ts'
 import { addGuest } from './small-lab-patches.ts'
 import { mistakesAndFixes } from './mistakes-and-fixes.ts'

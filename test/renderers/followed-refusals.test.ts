@@ -5,7 +5,7 @@ import { renderers } from '../../renderers/index.ts'
 import { collectFaultToleranceAdvice } from '../../scripts/lib/analysis/service-advice.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
-import { renderLabValues, requireValidLabState } from '../keys/state.ts'
+import { renderLabValues, requireValidLabState } from '../settings/state.ts'
 import { buildSmallLab } from './small-lab.ts'
 import { addNode, addSecondNetwork, addVpn, patchNode, patchService } from './small-lab-patches.ts'
 

@@ -4,7 +4,7 @@ import { renderers } from '../../renderers/index.ts'
 import type { Json } from '../../renderers/renderer.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
-import { applyMergePatch, labValuesToSources, type LabValues } from '../keys/lab-files.ts'
+import { applyMergePatch, labValuesToSources, type LabValues } from '../settings/lab-files.ts'
 
 const base = `
 lab.yaml: { name: small, platform: proxmox, debian: 13, management: { network: lan } }

@@ -16,7 +16,7 @@ import {
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { parseSopsCreationRule } from '../../scripts/lib/secrets/creation-rule.ts'
 import { openYamlEditor } from '../definition/editor.ts'
-import { readSourceTree } from '../house/source-tree.ts'
+import { readSourceTree } from '../conventions/source-tree.ts'
 import { withTempFolder } from '../tools/folders.ts'
 
 const trio = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24,2001:db8:2::12/64', 'pve3=192.0.2.13/24,192.0.2.254']

@@ -5,7 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import { createTemporaryRepository } from '../bundle/temporary-repository.ts'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 import { buildGitHubAnnotations } from '../../scripts/lib/review/github/annotations.ts'
 import { nodeTypeScriptArgs } from '../tools/typescript.ts'
 

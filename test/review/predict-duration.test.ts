@@ -12,7 +12,7 @@ import { findJsonOutputSchemaViolation } from '../../scripts/lib/review/validate
 import { estimateRolloutSeconds } from '../../scripts/lib/rollout/duration.ts'
 import { typicalSeconds, variableTime, type DurationEstimate } from '../../scripts/lib/rollout/typical-times.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { applyMergePatch, type LabValues } from '../keys/lab-files.ts'
+import { applyMergePatch, type LabValues } from '../settings/lab-files.ts'
 import { docker, everydayLab, planEdit, reviewEdit, wiki } from './everyday-lab.ts'
 
 const { createGuest, firstVmBoot, installPackages, rebootGuest, prepareTransfer, changeClusterMember } = typicalSeconds

@@ -14,7 +14,7 @@ import { runDocsSiteCommand } from '../../scripts/site.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
 import { docker, everydayLab, planEdit, proxmox, wiki } from './everyday-lab.ts'
 import { createTemporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
-import { applyMergePatch, type LabValues } from '../keys/lab-files.ts'
+import { applyMergePatch, type LabValues } from '../settings/lab-files.ts'
 
 const base = applyMergePatch(everydayLab, { [proxmox]: { storage: { nas: { mountpoint: true } } } })
 const toFiles = (values: LabValues) =>

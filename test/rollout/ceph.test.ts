@@ -11,8 +11,8 @@ import { formatRolloutAsMarkdown } from '../../scripts/lib/review/markdown/rollo
 import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import { createHostDowntimeModel } from '../../scripts/lib/rollout/safety/host-downtime.ts'
-import { readLabValues, type LabValues } from '../keys/lab-files.ts'
-import { requireValidLabState } from '../keys/state.ts'
+import { readLabValues, type LabValues } from '../settings/lab-files.ts'
+import { requireValidLabState } from '../settings/state.ts'
 import { planEdit } from '../review/everyday-lab.ts'
 
 const base = readLabValues('ceph.yaml')

@@ -2,7 +2,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { stringify } from 'yaml'
 import { generateDocsSitePages } from '../../scripts/lib/site/generate-pages.ts'
-import { applyMergePatch, type LabValues } from '../keys/lab-files.ts'
+import { applyMergePatch, type LabValues } from '../settings/lab-files.ts'
 import { buildSiteInput } from './sized-lab.ts'
 
 const node = (id: number) => ({

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 import { oneFailure } from '../test-counts.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 import { nodeTypeScriptArgs } from '../tools/typescript.ts'
@@ -96,7 +96,7 @@ test('a truncated line in the results file does not affect other results', ({ fo
 })
 
 test('test:long records each file of a batch with its own counts', ({ folder }) => {
-  const files = ['wrapper/failed-tests.test.ts', 'house/type-names.test.ts']
+  const files = ['runner/failed-tests.test.ts', 'conventions/type-names.test.ts']
   const args = nodeTypeScriptArgs(join(repositoryRoot, 'test/lanes.ts'), '--long', ...files)
   const { stdout } = spawnSync(process.execPath, args, {
     env: { ...process.env, XDG_STATE_HOME: folder },

@@ -5,7 +5,7 @@ import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 import { renderLabFolder } from '../../scripts/lib/bundle/load-lab.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 import { withTempFolder } from '../tools/folders.ts'
 
 /** Replaces `from` with `to` in a file of the lab. A null `from` creates the file, and a null `to` deletes it. */

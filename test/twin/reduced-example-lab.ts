@@ -1,7 +1,7 @@
 /** Reduces the example lab to some of its services and guests, because two cores cannot run all of it. */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 import type { LabEdit } from './edited-lab.ts'
 
 /**

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { readSourceTree, repositoryRoot } from '../house/source-tree.ts'
+import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
 
 const workflows = readSourceTree('.github/workflows')
 const folder = mkdtempSync(join(tmpdir(), 'quorate-actionlint-'))

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 
 /**
  * Runs the script in a clone of a real repository. Returns its exit code, all its output (`words`) and its standard

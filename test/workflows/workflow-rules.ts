@@ -3,7 +3,7 @@
  * in a shell.
  */
 import { parse } from 'yaml'
-import type { SourceFile } from '../house/source-tree.ts'
+import type { SourceFile } from '../conventions/source-tree.ts'
 
 interface Step {
   readonly uses?: string

@@ -1,6 +1,6 @@
 /** Three Proxmox VE nodes with one `os: other` container each, of which two must stay up. */
-import { applyMergePatch, type LabValues } from '../../keys/lab-files.ts'
-import { requireValidLabState } from '../../keys/state.ts'
+import { applyMergePatch, type LabValues } from '../../settings/lab-files.ts'
+import { requireValidLabState } from '../../settings/state.ts'
 
 const ids = [1, 2, 3]
 

@@ -18,8 +18,8 @@ import {
   applyGuestRenamesToFacts,
 } from '../../../scripts/lib/deployment/state/guest-edits.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
-import { applyMergePatch, type LabValues } from '../../keys/lab-files.ts'
-import { renderLabValues } from '../../keys/state.ts'
+import { applyMergePatch, type LabValues } from '../../settings/lab-files.ts'
+import { renderLabValues } from '../../settings/state.ts'
 import { docker, everydayLab, planEdit, wiki } from '../../review/everyday-lab.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'

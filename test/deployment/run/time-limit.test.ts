@@ -6,7 +6,7 @@ import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.
 import { runDeployCommand } from '../../../scripts/deploy.ts'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { repositoryRoot } from '../../house/source-tree.ts'
+import { repositoryRoot } from '../../conventions/source-tree.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
 import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'

@@ -1,7 +1,7 @@
 /** Edits that turn the lab "trio" into one host with one custom item. The item's action sleeps as long as its file says. */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { repositoryRoot } from '../../house/source-tree.ts'
+import { repositoryRoot } from '../../conventions/source-tree.ts'
 import type { LabEdit } from '../../twin/edited-lab.ts'
 
 export const slowLabFolder = 'test/labs/trio'

@@ -1,7 +1,7 @@
 /** Runs the manual's first day on real nodes that were installed on ZFS. */
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import type { FirstDayWorkstation } from '../../support/first-day.ts'
+import type { FirstDayWorkstation } from '../../docs/first-day.ts'
 import { bootLab, createScratchFolder, lanLab, writeLab, type ProxmoxNodes } from './nodes.ts'
 import { installerSourcesScript } from './package-servers.ts'
 import type { LabUser } from './user.ts'

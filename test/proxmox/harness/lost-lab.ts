@@ -1,8 +1,8 @@
 /** What the tests of a rebuild share. */
 import * as assert from 'uvu/assert'
-import { typeSteps } from '../../support/first-day.ts'
-import { readPage } from '../../support/manual.ts'
-import { stepsOf } from '../../support/typing.ts'
+import { typeSteps } from '../../docs/first-day.ts'
+import { readPage } from '../../docs/manual.ts'
+import { stepsOf } from '../../docs/typing.ts'
 import { createWorkstation } from './first-day.ts'
 import type { ProxmoxNodes } from './nodes.ts'
 import type { LabUser } from './user.ts'

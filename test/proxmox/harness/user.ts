@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { repositoryRoot } from '../../house/source-tree.ts'
+import { repositoryRoot } from '../../conventions/source-tree.ts'
 import { createScratchFolder, writeLab, type ProxmoxNodes } from './nodes.ts'
 import { printProgress } from './sequential-suite.ts'
 

@@ -2,8 +2,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Json } from '../../../renderers/renderer.ts'
-import { applyMergePatch, type LabValues } from '../../keys/lab-files.ts'
-import { checkLabValues, renderLabValues } from '../../keys/state.ts'
+import { applyMergePatch, type LabValues } from '../../settings/lab-files.ts'
+import { checkLabValues, renderLabValues } from '../../settings/state.ts'
 
 const node = (id: number) => ({ id, addresses: { lan: { port: 'eno1', address: `192.0.2.1${id}` } } })
 const lab: LabValues = {

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { repositoryRoot } from '../../house/source-tree.ts'
+import { repositoryRoot } from '../../conventions/source-tree.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { daemonSkipReason, inNamespace } from '../daemons/namespace.ts'
 

@@ -11,8 +11,8 @@ import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text
 import { createFakeSecrets } from '../../../scripts/lib/deployment/secrets/sources.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { assertContract } from '../../contracts/contract.ts'
-import type { LabValues } from '../../keys/lab-files.ts'
-import { checkLabValues, renderLabValues, requireValidLabState } from '../../keys/state.ts'
+import type { LabValues } from '../../settings/lab-files.ts'
+import { checkLabValues, renderLabValues, requireValidLabState } from '../../settings/state.ts'
 import { planEdit } from '../../review/everyday-lab.ts'
 import { buildWikiLab } from './wiki-lab.ts'
 

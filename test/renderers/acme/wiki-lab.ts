@@ -1,6 +1,6 @@
 /** Nodes that run HAProxy with a certificate from ACME. */
 import type { Json } from '../../../renderers/renderer.ts'
-import { applyMergePatch, type LabValues } from '../../keys/lab-files.ts'
+import { applyMergePatch, type LabValues } from '../../settings/lab-files.ts'
 
 /** `patch` is a JSON merge patch by file. The node "spare" runs no HAProxy. */
 export function buildWikiLab(count: number, patch: Json = {}): LabValues {

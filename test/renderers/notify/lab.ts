@@ -1,6 +1,6 @@
 /** A small lab for the tests of alerts. */
 import type { Json } from '../../../renderers/renderer.ts'
-import { applyMergePatch, type LabValues } from '../../keys/lab-files.ts'
+import { applyMergePatch, type LabValues } from '../../settings/lab-files.ts'
 
 const node = (id: number): Json => ({ id, addresses: { lan: { port: 'eno1', address: `192.0.2.1${id}` } } })
 const base: LabValues = {

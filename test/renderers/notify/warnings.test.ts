@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Json } from '../../../renderers/renderer.ts'
-import { requireValidLabState } from '../../keys/state.ts'
+import { requireValidLabState } from '../../settings/state.ts'
 import { buildAlertLab, withCeph, withPrometheus, withTargets } from './lab.ts'
 
 const warnings = (...patches: readonly Json[]): readonly string[] =>

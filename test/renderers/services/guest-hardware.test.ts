@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { formatOptionValue, isPassThroughOption } from '../../../renderers/proxmox/guests/pass-through-options.ts'
 import { adaptGuestsForRealPveRehearsal } from '../../../scripts/lib/twin/node-image/adapt-guests.ts'
 import { renderHardwareLab } from '../../deployment/labs/hardware-lab.ts'
-import { applyMergePatch, readLabValues } from '../../keys/lab-files.ts'
+import { applyMergePatch, readLabValues } from '../../settings/lab-files.ts'
 import { planEdit } from '../../review/everyday-lab.ts'
 
 /** The parameters of create and set in qemu-server 9.2.6 and pve-container 6.1.10 that are not configuration keys. */

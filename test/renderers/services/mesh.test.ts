@@ -3,8 +3,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Json } from '../../../renderers/renderer.ts'
 import type { FirewallSettings } from '../../../renderers/firewall/settings.ts'
-import { applyMergePatch, type LabValues } from '../../keys/lab-files.ts'
-import { checkLabValues, renderLabValues, requireValidLabState } from '../../keys/state.ts'
+import { applyMergePatch, type LabValues } from '../../settings/lab-files.ts'
+import { checkLabValues, renderLabValues, requireValidLabState } from '../../settings/state.ts'
 
 function createLab(port: string, prefix: string, patch: Json = {}): LabValues {
   const nodes = [1, 2, 3].map((id) => {

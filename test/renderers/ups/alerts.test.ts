@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { requireValidLabState } from '../../keys/state.ts'
+import { requireValidLabState } from '../../settings/state.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { daemonSkipReason, inNamespace } from '../daemons/namespace.ts'
 import { withFilledFiles } from '../filled-files.ts'

@@ -1,8 +1,8 @@
 /** Deploys the UPS service to simulated hosts, whose systemd and upsc are test doubles. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { applyMergePatch, readLabValues, type LabValues } from '../../keys/lab-files.ts'
-import { startSettingsTestLab } from '../../keys/simulated-lab.ts'
+import { applyMergePatch, readLabValues, type LabValues } from '../../settings/lab-files.ts'
+import { startSettingsTestLab } from '../../settings/simulated-lab.ts'
 
 const onFirst = readLabValues('ups.yaml')
 const onSecond = applyMergePatch(onFirst, { 'services/ups.yaml': { host: 'n2' } })

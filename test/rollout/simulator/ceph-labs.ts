@@ -1,7 +1,7 @@
 /** Generates labs with Ceph and edits to them, rendered by the real renderers. */
 import type { Json } from '../../../renderers/renderer.ts'
-import type { LabValues } from '../../keys/lab-files.ts'
-import { renderLabValues } from '../../keys/state.ts'
+import type { LabValues } from '../../settings/lab-files.ts'
+import { renderLabValues } from '../../settings/state.ts'
 import { seededDice } from './dice.ts'
 import type { PlannerCase } from './lab-case.ts'
 

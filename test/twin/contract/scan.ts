@@ -2,7 +2,7 @@
  * Finds calls of Proxmox VE programs in source text. It prefers false positives to missed calls, and writes "*" in a
  * signature for anything that it cannot read.
  */
-import type { SourceFile } from '../../house/source-tree.ts'
+import type { SourceFile } from '../../conventions/source-tree.ts'
 
 export interface CallSite {
   readonly path: string

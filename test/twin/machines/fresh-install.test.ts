@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { collectInitWizardAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
 import { generateNewLabYamlFiles } from '../../../scripts/lib/repository/lab-files.ts'
-import { repositoryRoot } from '../../house/source-tree.ts'
+import { repositoryRoot } from '../../conventions/source-tree.ts'
 import type { FreshInstallResult } from './inside/fresh.ts'
 import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
 

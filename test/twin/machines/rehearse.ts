@@ -11,7 +11,7 @@ import {
 } from '../../../scripts/lib/twin/machines/sandbox.ts'
 import { ensureRootfsImageForEachHost } from '../../../scripts/lib/twin/machines/image.ts'
 import type { RehearsalReport } from '../../../scripts/lib/twin/report.ts'
-import { repositoryRoot } from '../../house/source-tree.ts'
+import { repositoryRoot } from '../../conventions/source-tree.ts'
 import { applyLabEdit, debianReleaseEdit, renderEdited, type LabEdit } from '../edited-lab.ts'
 import type { TwinProgramInput } from './inside/test-twin.ts'
 import { nodeTypeScriptArgs } from '../../tools/typescript.ts'

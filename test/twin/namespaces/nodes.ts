@@ -7,7 +7,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
-import { repositoryRoot } from '../../house/source-tree.ts'
+import { repositoryRoot } from '../../conventions/source-tree.ts'
 
 const needed = ['/usr/sbin/corosync', '/usr/lib/python3/dist-packages/fusepy.py', '/dev/fuse']
 const absent = process.getuid?.() === 0 ? needed.filter((path) => !existsSync(path)) : ['root']

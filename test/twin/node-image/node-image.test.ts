@@ -20,7 +20,7 @@ import {
 import { pveNodeImageOverlayFiles } from '../../../scripts/lib/twin/node-image/node-files.ts'
 import type { RehearsalRequest } from '../../../scripts/lib/twin/request.ts'
 import { renderGuestLab } from '../../deployment/labs/guest-lab.ts'
-import { repositoryRoot } from '../../house/source-tree.ts'
+import { repositoryRoot } from '../../conventions/source-tree.ts'
 import { suiteWithFolder } from '../../tools/folders.ts'
 import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
 

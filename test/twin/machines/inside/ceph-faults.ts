@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { repositoryRoot } from '../../../house/source-tree.ts'
+import { repositoryRoot } from '../../../conventions/source-tree.ts'
 import type { LabEdit } from '../../edited-lab.ts'
 import { startOperatedCeph } from '../ceph/operated-ceph.ts'
 

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { customItemSources, type CustomItems } from '../../../deployment/labs/custom-items.ts'
 import { applyLabEdit } from '../../edited-lab.ts'
-import { repositoryRoot } from '../../../house/source-tree.ts'
+import { repositoryRoot } from '../../../conventions/source-tree.ts'
 import { local, startOperatedTwin } from './operator.ts'
 
 export async function startCustomItemTwin() {

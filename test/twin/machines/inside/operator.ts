@@ -16,7 +16,7 @@ import { startRehearsalAvailabilitySampler } from '../../../../scripts/lib/twin/
 import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/twin/machines/topology.ts'
 import { withFailingProbe } from '../../../deployment/labs/failing-parts.ts'
 import { fakeProxmoxPrograms } from '../../../deployment/labs/fake-cluster.ts'
-import { repositoryRoot } from '../../../house/source-tree.ts'
+import { repositoryRoot } from '../../../conventions/source-tree.ts'
 import { applyLabEdit, type LabEdit } from '../../edited-lab.ts'
 import { openTestTwin, type TestTwin, type TwinProgramInput } from './test-twin.ts'
 

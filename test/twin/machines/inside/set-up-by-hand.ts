@@ -9,7 +9,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
-import { repositoryRoot } from '../../../house/source-tree.ts'
+import { repositoryRoot } from '../../../conventions/source-tree.ts'
 import { handConfiguredFiles } from '../../../inventory/hand-configured-files.ts'
 import { openTestTwin } from './test-twin.ts'
 

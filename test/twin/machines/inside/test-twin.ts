@@ -10,7 +10,7 @@ import type { RehearsalRootfsImage } from '../../../../scripts/lib/twin/machines
 import type { RehearsalRevisionWithSecrets } from '../../../../scripts/lib/twin/throwaway-secrets.ts'
 import { createRehearsalContext, type RehearsalContext } from '../../../../scripts/lib/twin/rehearsal-context.ts'
 import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/twin/machines/topology.ts'
-import { repositoryRoot } from '../../../house/source-tree.ts'
+import { repositoryRoot } from '../../../conventions/source-tree.ts'
 import { renderEdited, type LabEdit } from '../../edited-lab.ts'
 
 /** The program's only argument, as JSON. */

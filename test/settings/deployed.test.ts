@@ -1,6 +1,6 @@
 /**
  * Changes, removes and restores a sample of one lab's settings on simulated hosts. every-deployed.test.ts covers all
- * settings. Another seed selects another sample: QUORATE_SEED=7 npm run -s test:unit -- keys/deployed
+ * settings. Another seed selects another sample: QUORATE_SEED=7 npm run -s test:unit -- settings/deployed
  */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

@@ -1,7 +1,7 @@
 /** The pages of the manual, and which test runs their commands. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 
 export const readPage = (path: string) => readFileSync(join(repositoryRoot, path), 'utf8')
 
@@ -14,7 +14,7 @@ export const documents = [
   ...readdirSync(join(repositoryRoot, 'docs')).map((name) => `docs/${name}`),
 ].filter((path) => path.endsWith('.md'))
 
-/** support.test.ts runs these in order. Each page continues with the lab that the previous one left. */
+/** commands.test.ts runs these in order. Each page continues with the lab that the previous one left. */
 export const typedPages = [
   'getting-started',
   'import',
@@ -37,10 +37,10 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
   'npm ci': 'test/package/package.test.ts',
   'npm install': 'test/package/package.test.ts',
   'npm ci && npm run demo': 'test/demo/demo.test.ts',
-  'npm test': 'test/house/ci-run.test.ts',
+  'npm test': 'test/conventions/ci-run.test.ts',
   'npx --no-install quorate rehearse': 'test/twin',
   'npx --no-install quorate demo --lab lab': 'test/demo/own-lab.test.ts',
   'npx --no-install quorate restore wiki': 'test/deployment/recovery/restore.test.ts',
   'npx --no-install quorate restore wiki --apply': 'test/proxmox/guest-changes.test.ts',
-  'ssh -L 9090:10.1.0.4:9090 root@192.0.2.13': 'test/support/examples.test.ts',
+  'ssh -L 9090:10.1.0.4:9090 root@192.0.2.13': 'test/docs/examples.test.ts',
 }

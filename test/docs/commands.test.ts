@@ -10,7 +10,7 @@ import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { loadServiceRenderers } from '../../scripts/lib/definition/load-renderers.ts'
 import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/twin/simulated/lab.ts'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 import { firstDayTasks, readPage, testedElsewhere, typedPages } from './manual.ts'
 import { enter, quorate, startAgent, stepsOf, withKeys } from './typing.ts'
 

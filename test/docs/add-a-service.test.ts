@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Renderer } from '../../renderers/renderer.ts'
-import { readSourceTree, repositoryRoot } from '../house/source-tree.ts'
+import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
 import { isExhaustiveRun } from '../tools/cases.ts'
 
 const page = readFileSync(join(repositoryRoot, 'docs/add-a-service.md'), 'utf8')
@@ -52,7 +52,7 @@ function addService({ name, variable, type }: (typeof services)[number]): void {
 
   const files = ['schema.json', 'motd.njk', 'index.ts'].map((file) => `renderers/motd/${file}`)
   for (const path of [...files, 'test/labs/basics/services/motd.yaml']) write(rename(path), blockFor(path))
-  for (const path of ['test/keys/servers.yaml', 'test/keys/servers-changed.yaml'])
+  for (const path of ['test/settings/servers.yaml', 'test/settings/servers-changed.yaml'])
     write(path, read(path) + blockFor(path))
   const cases = 'test/twin/machines/rollback-cases.ts'
   write(
@@ -89,12 +89,14 @@ test('explain, plan and site accept a service name with a hyphen and a leading d
 
 test('the tests that apply to every service pass with the new service', () => {
   run(
-    'npm run test:unit -- house/house definition/errors definition/schema definition/explanation rollout/rollback.test',
+    'npm run test:unit -- conventions/source definition/errors definition/schema definition/explanation rollout/rollback.test',
   )
   run('node test/ts.js test/twin/machines/rollback-cases.ts')
   if (!isExhaustiveRun) return
   run('npm run test:types && npm run test:lint')
-  run('npm run test:unit -- keys/planned renderers/registry renderers/groups services/basics services/rollback-state')
+  run(
+    'npm run test:unit -- settings/planned renderers/registry renderers/groups services/basics services/rollback-state',
+  )
 })
 
 /** The type checker fails if this differs from the interface, which includes OptionalRendererHooks. */

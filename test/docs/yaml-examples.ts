@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { dirname } from 'node:path'
 import * as assert from 'uvu/assert'
 import { parse, stringify } from 'yaml'
-import { applyMergePatch, type LabValues } from '../keys/lab-files.ts'
+import { applyMergePatch, type LabValues } from '../settings/lab-files.ts'
 import { readPage } from './manual.ts'
 
 export const listYamlBlocks = (page: string) =>

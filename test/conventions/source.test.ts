@@ -6,7 +6,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { renderers } from '../../renderers/index.ts'
-import { quorate } from '../support/typing.ts'
+import { quorate } from '../docs/typing.ts'
 import { readSourceTree, repositoryRoot } from './source-tree.ts'
 
 const services = renderers.map(({ service }) => service)

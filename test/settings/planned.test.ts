@@ -88,7 +88,7 @@ test('every setting changes the rendering, except for those listed as affecting 
   assert.equal(
     surprising,
     [],
-    'choose values in test/keys/*.yaml that change the rendering, or add the key to the list "quiet"',
+    'choose values in test/settings/*.yaml that change the rendering, or add the key to the list "quiet"',
   )
 })
 

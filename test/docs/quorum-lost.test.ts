@@ -13,7 +13,7 @@ import { loadServiceRenderers } from '../../scripts/lib/definition/load-renderer
 import { parseKnownHosts } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
 import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/twin/simulated/lab.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 import { removeHostFolders } from '../deployment/remove-hosts.ts'
 import { enter, quorate, startAgent, stepsOf, withKeys } from './typing.ts'
 import { createSshConnector } from '../../scripts/lib/deployment/ssh/connector.ts'

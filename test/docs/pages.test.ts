@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { repositoryRoot } from '../house/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 import { documents, readPage, testedElsewhere, typedPages } from './manual.ts'
 import { quorate, stepsOf } from './typing.ts'
 

@@ -83,7 +83,7 @@ function locateSetting(asked: SchemaKey): LocatedSetting {
   })
   const at = found.find(({ told }) => told !== undefined) ?? found[0]
   if (at === undefined) {
-    throw new Error(`no lab has "${key}": set it in a lab of test/keys, and to something else in the one beside it`)
+    throw new Error(`no lab has "${key}": set it in a lab of test/settings, and to something else in the one beside it`)
   }
   return { asked, ...at }
 }

@@ -1,7 +1,7 @@
 /** Checks that the security model names the systemd units that quorate installs on hosts. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { readSourceTree } from '../house/source-tree.ts'
+import { readSourceTree } from '../conventions/source-tree.ts'
 import { readPage } from './manual.ts'
 
 const quorateUnit = /\bquorate-[a-z-]+@?\.(?:service|timer|path|socket)\b/g
