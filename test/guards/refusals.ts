@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-export const deploymentSourceFolder = join(import.meta.dirname, '../../../scripts/lib/deployment')
+export const deploymentSourceFolder = join(import.meta.dirname, '../../scripts/lib/deployment')
 
 export interface RefusalSite {
   /** Relative to `deploymentSourceFolder`. */

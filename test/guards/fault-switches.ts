@@ -5,7 +5,7 @@
 import { appendFileSync, chmodSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import type { Plugin } from 'esbuild'
-import { textFile, withoutComments } from '../../../scripts/build/text-files.js'
+import { textFile, withoutComments } from '../../scripts/build/text-files.js'
 import { deploymentSourceFolder } from './refusals.ts'
 
 /** Skips the statement or shell command that starts at `at`, or replaces the TypeScript expression from `at` to `end`. */

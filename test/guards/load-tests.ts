@@ -1,6 +1,6 @@
 /** Loads test files with a replacement for uvu, which cannot run a single test by its name, or run a test twice. */
 import type { Plugin } from 'esbuild'
-import { importBundled } from '../../tools/bundle.js'
+import { importBundled } from '../tools/bundle.js'
 
 export interface LoadedTest {
   readonly name: string

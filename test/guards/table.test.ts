@@ -4,21 +4,21 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { isExhaustiveRun } from '../../tools/cases.ts'
-import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
+import { isExhaustiveRun } from '../tools/cases.ts'
+import { nodeTypeScriptArgs } from '../tools/typescript.ts'
 import { readDeploymentSources } from './refusals.ts'
 import { resolveGuardTable, type GuardTable } from './resolve-table.ts'
 import { table } from './table.ts'
 
 const { faults, problems } = resolveGuardTable(table, readDeploymentSources())
 
-test('every refusal of the deployment has a row in planted-faults/table.ts, and every row matches one place', () => {
+test('every refusal of the deployment has a row in guards/table.ts, and every row matches one place', () => {
   assert.equal(problems, [])
 })
 
-test('every row in planted-faults/table.ts names a test that exists', () => {
+test('every row in guards/table.ts names a test that exists', () => {
   const missing = faults.filter(({ testFile, testName }) => {
-    const path = join(import.meta.dirname, '../..', testFile)
+    const path = join(import.meta.dirname, '..', testFile)
     return !existsSync(path) || !readFileSync(path, 'utf8').includes(testName)
   })
   assert.equal(

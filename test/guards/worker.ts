@@ -21,7 +21,7 @@ export type FaultWorkerProgress =
 
 const [folder = '', ...args] = process.argv.slice(2)
 const { faults } = resolveGuardTable(table, readDeploymentSources())
-const testFilePath = ({ testFile }: TestedFault) => join(import.meta.dirname, '../..', testFile)
+const testFilePath = ({ testFile }: TestedFault) => join(import.meta.dirname, '..', testFile)
 const send = (progress: FaultWorkerProgress) => new Promise((resolve) => process.send?.(progress, resolve))
 
 const byTest = new Map<string, { readonly fault: TestedFault; readonly indexes: number[] }>()
