@@ -1,6 +1,6 @@
 /** The time that a test file used, with its counts. test/run.ts prints it and test/lanes.ts parses it. */
 import { readFileSync } from 'node:fs'
-import type { TestCounts } from './test-counts.ts'
+import type { TestCounts } from './runner/counts.ts'
 
 export interface FileCost extends TestCounts {
   readonly file: string

@@ -25,9 +25,9 @@ import { freshBuild } from '../scripts/build/build.js'
 import { summarizeTestFailures } from './failed-tests.ts'
 import { formatCostLine, parseCostLines, formatCostSummary, type FileCost } from './file-cost.ts'
 import { longFiles } from './long-files.ts'
-import { resumeOptions, resumeSuite } from './slow-suites/results.ts'
-import { selectTestFiles } from './slow-suites/run-in-turn.ts'
-import { formatCounts, oneFailure, parseCounts, sumCounts, type TestCounts } from './test-counts.ts'
+import { resumeOptions, resumeSuite } from './runner/resume.ts'
+import { selectTestFiles } from './runner/run-in-turn.ts'
+import { formatCounts, oneFailure, parseCounts, sumCounts, type TestCounts } from './runner/counts.ts'
 import { nodeTypeScriptArgs } from './tools/typescript.ts'
 
 const { values: options, positionals: patterns } = parseArgs({

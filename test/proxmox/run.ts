@@ -16,7 +16,7 @@ import { rehearsalImageAptPackages } from '../../scripts/lib/twin/machines/image
 import { raiseInotifyLimit } from '../../scripts/lib/twin/machines/inotify.ts'
 import { inspectPveNodeRootfsImage } from '../../scripts/lib/twin/node-image/read-node-image.ts'
 import { buildLxcTemplateArchive } from '../../scripts/lib/twin/node-image/container-template.ts'
-import { failSuite, launchDirectly, runFilesInTurn } from '../slow-suites/run-in-turn.ts'
+import { failSuite, launchDirectly, runFilesInTurn } from '../runner/run-in-turn.ts'
 import { ensureDebianArchive } from '../tools/debian-archive.ts'
 import { extraPackages } from './harness/extra-packages.ts'
 import { settingsVariable, type TestBedSettings } from './harness/settings.ts'

@@ -6,9 +6,9 @@ import { basename, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
 import { repositoryRoot } from '../conventions/source-tree.ts'
-import { formatCounts, oneFailure, parseCounts, sumCounts, type TestCounts } from '../test-counts.ts'
+import { formatCounts, oneFailure, parseCounts, sumCounts, type TestCounts } from './counts.ts'
 import { nodeTypeScriptArgs } from '../tools/typescript.ts'
-import { resumeOptions, resumeSuite } from './results.ts'
+import { resumeOptions, resumeSuite } from './resume.ts'
 
 /** Runs the command line that tests `file`, passes each line of its output to `print`, and returns its exit code. */
 export type TestFileLauncher = (

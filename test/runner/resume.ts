@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { repositoryRoot } from '../conventions/source-tree.ts'
-import { sumCounts, type TestCounts } from '../test-counts.ts'
+import { sumCounts, type TestCounts } from './counts.ts'
 import { listCommitsSince, readRevision } from './revision.ts'
 
 /** The options of every slow suite, for parseArgs. docs/testing.md describes them. */

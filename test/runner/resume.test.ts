@@ -3,10 +3,10 @@ import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from '
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { repositoryRoot } from '../conventions/source-tree.ts'
-import { oneFailure } from '../test-counts.ts'
+import { oneFailure } from './counts.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 import { nodeTypeScriptArgs } from '../tools/typescript.ts'
-import { readSuiteProgress, type ResumeOptions } from './results.ts'
+import { readSuiteProgress, type ResumeOptions } from './resume.ts'
 
 const test = suiteWithFolder('the results of slow suites')
 const good = { passed: 2, failed: 0, skipped: 0 }
@@ -96,7 +96,7 @@ test('a truncated line in the results file does not affect other results', ({ fo
 })
 
 test('test:long records each file of a batch with its own counts', ({ folder }) => {
-  const files = ['runner/failed-tests.test.ts', 'conventions/type-names.test.ts']
+  const files = ['runner/failed-tests.test.ts', 'tools/system-path.test.ts']
   const args = nodeTypeScriptArgs(join(repositoryRoot, 'test/lanes.ts'), '--long', ...files)
   const { stdout } = spawnSync(process.execPath, args, {
     env: { ...process.env, XDG_STATE_HOME: folder },
