@@ -1,21 +1,20 @@
 /**
  * Runs the test files with uvu, and never reports success for a failing suite.
  *
- * node test/ts.js test/run.ts [--no-skips] [--costs] [--dir DIR] [PATTERN …]
+ * node test/ts.js test/run.ts [--no-skips] [--results FILE] [--dir DIR] [PATTERN …]
  *
- * Runs the files whose path contains one of the patterns, or all files if none is given. --costs prints a line for
- * every file, not only the most expensive ones.
+ * Runs the files whose path contains one of the patterns, or all files if none is given. A whole path selects only that
+ * file. The last line is "N passed, N failed, N skipped", unless --results writes the counts to FILE as JSON.
  *
  * uvu 0.5.6 exits 0 if a `before` hook throws, if a test throws something that is not an Error, if `.run()` is missing
- * and if no file matches. This script therefore checks the counts that uvu prints. The last line is always "N passed, N
- * failed, N skipped".
+ * and if no file matches. This script therefore checks the counts of each suite.
  */
-import { basename } from 'node:path'
-import { parseArgs, stripVTControlCharacters } from 'node:util'
+import { openSync, readFileSync, writeFileSync } from 'node:fs'
+import { parseArgs } from 'node:util'
 import fc from 'fast-check'
 import { parse } from 'uvu/parse'
-import { formatCostLine, formatCostSummary, processorSeconds, type FileCost } from './file-cost.ts'
-import { formatCounts, oneFailure } from './runner/counts.ts'
+import { formatCounts, oneFailure, sumCounts, type FileResult, type RunResults } from './runner/counts.ts'
+import { summarizeDurations } from './runner/summary.ts'
 import { importBundled } from './tools/bundle.js'
 import { isExhaustiveRun } from './tools/cases.ts'
 import { appendSystemPath } from './tools/system-path.ts'
@@ -32,47 +31,64 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     'no-skips': { type: 'boolean', default: false },
-    costs: { type: 'boolean', default: false },
+    results: { type: 'string' },
     dir: { type: 'string', default: 'test' },
   },
 })
 
+// Opened before the tests, because they may change the working directory and the mounts.
+const resultsFile = values.results === undefined ? null : openSync(values.results, 'w')
 const problems: string[] = []
+const results: { -readonly [key in keyof FileResult]: FileResult[key] }[] = []
 let finished = false
+
+function report({ counts, files }: RunResults): void {
+  finished = true
+  if (resultsFile === null) process.stdout.write(summarizeDurations(files, 5))
+  for (const problem of problems) process.stdout.write(`${problem}\n`)
+  if (resultsFile === null) process.stdout.write(formatCounts(counts))
+  else writeFileSync(resultsFile, JSON.stringify({ counts, files }))
+  process.exitCode = problems.length > 0 ? 1 : 0
+}
 
 process.on('exit', () => {
   if (finished) return
-  process.exitCode = 1
-  process.stdout.write('\nA test never came to an end: the process ran out of work before the last suite.\n')
-  process.stdout.write(formatCounts(oneFailure))
+  problems.push('A test never came to an end: the process crashed or ran out of work before the last suite.')
+  report({ counts: oneFailure, files: [] })
 })
 
 const found = await parse(values.dir, String.raw`\.test\.ts$`)
 // The tests in proxmox/ need the namespaces and the image that "npm run test:proxmox" provides.
 const suites = found.suites.filter(({ name }) => !name.startsWith('proxmox/'))
-const patterns = positionals.length === 0 ? [''] : positionals
-const selected = suites.filter((suite) => patterns.some((pattern) => suite.name.includes(pattern)))
-for (const pattern of patterns) {
-  if (!suites.some((suite) => suite.name.includes(pattern)))
-    problems.push(`no test file matches "${pattern}" below ${values.dir}/`)
-}
+const matched = (positionals.length === 0 ? [''] : positionals).flatMap((pattern) => {
+  const exact = suites.filter(({ name }) => name === pattern)
+  const matches = exact.length > 0 ? exact : suites.filter(({ name }) => name.includes(pattern))
+  if (matches.length === 0) problems.push(`no test file matches "${pattern}" below ${values.dir}/`)
+  return matches
+})
+const selected = suites.filter((suite) => matched.includes(suite))
 
-let printed = ''
-const write = process.stdout.write.bind(process.stdout)
-process.stdout.write = (chunk: string | Uint8Array, ...rest: unknown[]) => {
-  const text = typeof chunk === 'string' ? chunk : Buffer.from(chunk).toString()
-  printed += text
-  return write(chunk, ...(rest as []))
+/** Returns the CPU seconds used so far by this process and, on Linux only, by its exited children. */
+function cpuSeconds(): number {
+  try {
+    // See proc_pid_stat(5). Field 2 may contain anything, and fields 14 to 17 count CPU time in hundredths of a second.
+    const fields = readFileSync('/proc/self/stat', 'utf8')
+      .replace(/^.*\) /s, '')
+      .split(' ')
+    return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / 100
+  } catch {
+    const { user, system } = process.cpuUsage()
+    return (user + system) / 1e6
+  }
 }
 
 /** The function that uvu queues for each suite. */
 type RunSuite = () => Promise<readonly [errors: unknown, passed: number, skipped: number, total: number]>
-const uvu = globalThis as { UVU_QUEUE?: [string, ...RunSuite[]][]; UVU_DEFER?: 1; UVU_INDEX?: number }
-const queue = (uvu.UVU_QUEUE ??= [])
-const costs: FileCost[] = []
 
-/** Works like uvu/run, but also measures the CPU and wall-clock time of each suite. */
+/** Works like uvu/run, but also measures and counts each file. */
 async function runAll(): Promise<void> {
+  const uvu = globalThis as { UVU_QUEUE?: [string, ...RunSuite[]][]; UVU_DEFER?: 1; UVU_INDEX?: number }
+  const queue = (uvu.UVU_QUEUE ??= [])
   uvu.UVU_DEFER = 1
   const { exec } = await import('uvu')
   const imports = selected.map(({ file }) => `() => import(${JSON.stringify(file)})`)
@@ -80,73 +96,47 @@ async function runAll(): Promise<void> {
     loads: (() => Promise<void>)[]
   }
   for (const [index, { name }] of selected.entries()) {
-    uvu.UVU_INDEX = index
-    const group: [string, ...RunSuite[]] = [name]
-    queue.push(group)
-    const loading = { at: Date.now(), used: processorSeconds() }
-    await loads[index]?.()
-    const cost = {
-      file: name,
-      processor: processorSeconds() - loading.used,
-      took: (Date.now() - loading.at) / 1000,
-      passed: 0,
-      failed: 0,
-      skipped: 0,
+    const result = { file: name, cpu: 0, wall: 0, passed: 0, failed: 0, skipped: 0 }
+    results.push(result)
+    const measure = <Result>(work: () => Promise<Result>) => {
+      const [start, used] = [Date.now(), cpuSeconds()]
+      return work().finally(() => {
+        result.wall += (Date.now() - start) / 1000
+        result.cpu += cpuSeconds() - used
+      })
     }
-    costs.push(cost)
+    const group: [string, ...RunSuite[]] = [name]
+    uvu.UVU_INDEX = queue.push(group) - 1
+    await measure(async () => loads[index]?.())
     const queued = group.splice(1) as RunSuite[]
-    group.push(...queued.map((suite) => () => measureSuite(suite, cost)))
+    if (queued.length === 0) problems.push(`${name} queued no suite: is .run() missing at its end?`)
+    for (const suite of queued)
+      group.push(async () => {
+        const [errors, passed, skipped, total] = await measure(suite)
+        result.passed += passed
+        result.failed += total - passed
+        result.skipped += skipped
+        return [errors, passed, skipped, total]
+      })
   }
   await exec()
 }
 
-async function measureSuite(suite: RunSuite, cost: { -readonly [key in keyof FileCost]: FileCost[key] }) {
-  const [at, used] = [Date.now(), processorSeconds()]
-  const result = await suite()
-  cost.took += (Date.now() - at) / 1000
-  cost.processor += processorSeconds() - used
-  cost.passed += result[1]
-  cost.failed += result[3] - result[1]
-  cost.skipped += result[2]
-  return result
-}
-
 try {
   if (selected.length > 0) await runAll()
+  for (const { file, passed, failed, skipped } of results)
+    if (passed + failed + skipped === 0)
+      problems.push(`${file} ran no test: use test.skip for one that cannot run here`)
 } catch (error) {
   problems.push(`the run broke off: ${error instanceof Error ? error.stack : String(error)}`)
 }
-process.stdout.write = write
 
-// uvu removes the name from each group, which leaves only the suites that the file queued.
-selected.forEach((suite, index) => {
-  if (queue[index]?.length === 0 || queue[index] === undefined) {
-    problems.push(`${basename(suite.file)} queued no suite: is .run() missing at its end?`)
-  } else if (costs[index] !== undefined && costs[index].passed + costs[index].failed + costs[index].skipped === 0) {
-    problems.push(`${suite.name} ran no test: use test.skip for a test that cannot run here`)
-  }
-})
-
-const count = (label: string) =>
-  Number(
-    [...stripVTControlCharacters(printed).matchAll(new RegExp(String.raw`^ {2}${label}: +(\d+)$`, 'gm'))].at(-1)?.[1] ??
-      0,
-  )
-const total = count('Total')
-const passed = count('Passed')
-const skipped = count('Skipped')
-if (total + skipped === 0) problems.push('no test ran')
-if (passed !== total) problems.push(`${total - passed} of ${total} tests did not pass`)
+const { passed, failed, skipped } = sumCounts(results)
+if (failed > 0) problems.push(`${failed} of ${passed + failed} tests did not pass`)
 if (values['no-skips'] && skipped > 0) {
-  const files = costs.filter((cost) => cost.skipped > 0).map((cost) => cost.file)
+  const files = results.filter((result) => result.skipped > 0).map(({ file }) => file)
   problems.push(`${skipped} tests were skipped, and none may be (--no-skips): ${files.join(', ')}`)
 }
-
-finished = true
-write(values.costs ? costs.map(formatCostLine).join('') : formatCostSummary(costs, 5))
-for (const problem of problems) write(`${problem}\n`)
-const failed = Math.max(total - passed, problems.length > 0 ? 1 : 0)
-write(formatCounts({ passed, failed, skipped }))
-process.exitCode = problems.length > 0 ? 1 : 0
+report({ counts: { passed, failed: Math.max(failed, problems.length > 0 ? 1 : 0), skipped }, files: results })
 // Exits explicitly, because a failed test may have left a handle open that would keep the process alive.
-if (problems.length > 0) write('', () => process.exit())
+if (problems.length > 0) process.stdout.write('', () => process.exit())

@@ -14,10 +14,10 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # A fresh machine with only Node.js and git. Tests that need real servers are skipped, each with a reason.
+  # A fresh machine, as a contributor has it. npm test takes about five minutes.
   plain:
     runs-on: ubuntu-24.04
-    timeout-minutes: 20
+    timeout-minutes: 15
     permissions:
       contents: read # to check out the revision
     steps:
@@ -26,12 +26,12 @@ jobs:
           persist-credentials: false
           fetch-depth: 2 # the parent commit is needed to find the changed files
       - uses: ./.github/actions/setup
-      - run: npm test
+      - run: npm test -- --no-skips
 
-  # Debian 12, as on the hosts, with the daemons installed. No test may be skipped.
+  # Debian 12, as on the hosts, with the daemons installed. No test may be skipped. .ci/run takes up to 40 minutes on two cores.
   debian:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 75
     container:
       image: node:20.20.2-bookworm
       # The daemons and rehearsal hosts run in their own namespaces, which an unprivileged container cannot create.

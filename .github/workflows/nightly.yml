@@ -14,8 +14,8 @@ concurrency:
 jobs:
   everything:
     runs-on: ubuntu-24.04
-    # GitHub cancels a job after six hours.
-    timeout-minutes: 350
+    # A part takes about an hour, but most slow files have only an estimated duration.
+    timeout-minutes: 240
     strategy:
       fail-fast: false
       matrix:
@@ -38,6 +38,26 @@ jobs:
       - env:
           PART: ${{ matrix.part }}
         run: .ci/run "$PART"
+
+  guards:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      image: node:20.20.2-bookworm
+      # The daemons and rehearsal hosts run in their own namespaces, which an unprivileged container cannot create.
+      options: --privileged
+    permissions:
+      contents: read # to check out the revision
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # Needed to install sops, which Debian does not package, and the pinned ruff and mypy.
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          init-shell: none
+      - run: .ci/run guards
 
   # A job of its own, because the emulated machine has to finish each step before its rollback timer fires.
   vm:

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -9,14 +9,14 @@ import { repositoryRoot } from './source-tree.ts'
 const folder = mkdtempSync(join(tmpdir(), 'quorate-ci-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))
 
+const passes = (count: number) => `echo '${count} passed, 0 failed, 0 skipped'`
+
 /**
- * Runs .ci/run with all tools installed and a fake npm whose tests, installation and static checks run the given
- * commands. Returns the exit code, the last output line and the npm calls.
+ * Runs .ci/run with all tools installed and a fake npm, which runs the given commands for `npm ci`, `npm test` and any
+ * other suite. Returns the exit code, the last output line, and the output with the npm calls.
  */
 function outcomeOf(
-  npmTest: string,
-  npmCi = 'true',
-  npmStatic = 'true',
+  { install = 'true', quick = passes(7), other = passes(30) },
   ...words: readonly string[]
 ): { readonly exit: number | null; readonly last: string; readonly out: string } {
   program('dpkg-query', `printf 'install ok installed'`)
@@ -25,10 +25,7 @@ function outcomeOf(
   program('mypy', 'echo mypy 2.3.0 compiled')
   program('micromamba', 'exit 1')
   program('kube-apiserver', 'true')
-  program(
-    'npm',
-    `echo "npm $*"\ncase "$*" in\n"--silent test "*) (${npmStatic}) && { ${npmTest}; } ;;\n*test*) ${npmTest} ;;\nci*) ${npmCi} ;;\nesac`,
-  )
+  program('npm', `echo "npm $*"\ncase "$1 $2" in\nci*) ${install} ;;\n*test) ${quick} ;;\n*) ${other} ;;\nesac`)
   const { status, stdout } = spawnSync('bash', [join(repositoryRoot, '.ci/run'), ...words], {
     env: { PATH: `${folder}:${process.env['PATH']}` },
     encoding: 'utf8',
@@ -41,53 +38,49 @@ function program(name: string, body: string): void {
   chmodSync(join(folder, name), 0o755)
 }
 
-test('.ci/run runs the whole suite with --no-skips, and prints the counts last', () => {
-  const { exit, last, out } = outcomeOf(`echo '7 passed, 0 failed, 0 skipped'`)
-  assert.is(exit, 0)
-  assert.is(last, '7 passed, 0 failed, 0 skipped')
-  assert.match(out, 'npm ci')
-  assert.match(out, 'npm --silent test -- --bare --no-skips\n')
-  assert.match(out, /\ninstallation \d+ s, checks and tests \d+ s\n7 passed/)
-})
+const suitesIn = (out: string) => out.match(/(?<=^npm --silent ).*/gm)
 
-test('npm test runs the static checks first, and passes its arguments to the tests', () => {
-  const { scripts } = JSON.parse(readFileSync(join(repositoryRoot, 'package.json'), 'utf8')) as {
-    scripts: { test: string }
-  }
-  assert.match(scripts.test, /test:static && .*test:all --$/)
+test('.ci/run runs npm test and then the rest with --no-skips, and prints the sum of their counts last', () => {
+  const { exit, last, out } = outcomeOf({})
+  assert.equal([exit, last], [0, '37 passed, 0 failed, 0 skipped'])
+  assert.match(out, 'npm ci')
+  assert.equal(suitesIn(out), ['test -- --no-skips', 'run test:rest -- --no-skips --bare'])
+  assert.match(out, /\ninstallation: \d+ s\nnpm test .*: \d+ s, 7 passed.*\nnpm run test:rest .*\n37 passed/)
 })
 
 test('with a part such as 2/8, .ci/run runs that part of the long suite', () => {
-  const { exit, out } = outcomeOf(`echo '7 passed, 0 failed, 0 skipped'`, 'true', 'exit 1', '2/8')
-  assert.is(exit, 0)
-  assert.match(out, 'run test:long -- --no-skips --part 2/8\n')
+  const { exit, out } = outcomeOf({}, '2/8')
+  assert.equal([exit, suitesIn(out)], [0, ['run test:long -- --no-skips --part 2/8']])
 })
 
-test('with "vm", .ci/run runs only the tests that boot a virtual machine', () => {
-  const { exit, out } = outcomeOf(`echo '7 passed, 0 failed, 0 skipped'`, 'true', 'exit 1', 'vm')
-  assert.is(exit, 0)
-  assert.equal(out.match(/run test:.*/g), ['run test:vm'])
+for (const name of ['vm', 'guards']) {
+  test(`with "${name}", .ci/run runs only test:${name}`, () => {
+    const { exit, out } = outcomeOf({}, name)
+    assert.equal([exit, suitesIn(out)], [0, [`run test:${name}`]])
+  })
+}
+
+test('failing tests fail the run, and a failure of npm test is repeated after the rest', () => {
+  const fails = `echo 'the reason'; echo '6 passed, 2 failed, 1 skipped'; exit 1`
+  const [first, second] = [outcomeOf({ quick: fails }), outcomeOf({ other: fails })]
+  assert.equal([first.exit, first.last], [1, '36 passed, 2 failed, 1 skipped'])
+  assert.equal([second.exit, second.last], [1, '13 passed, 2 failed, 1 skipped'])
+  assert.match(first.out, /\ninstallation: [^]*\nthe reason\n/)
 })
 
-test('failing tests fail the run', () => {
-  const { exit, last } = outcomeOf(`echo '6 passed, 1 failed, 0 skipped'; exit 1`)
-  assert.equal([exit, last], [1, '6 passed, 1 failed, 0 skipped'])
-})
-
-test('a failed static check fails the run, and counts as one failure', () => {
-  const { exit, last } = outcomeOf(`echo '7 passed, 0 failed, 0 skipped'`, 'true', `echo 'a lint error'; exit 2`)
-  assert.equal([exit, last], [2, '0 passed, 1 failed, 0 skipped'])
+test('a suite that fails without a failed test fails the run, and counts as one failure', () => {
+  const { exit, last } = outcomeOf({ quick: `${passes(7)}; exit 2` })
+  assert.equal([exit, last], [2, '37 passed, 1 failed, 0 skipped'])
 })
 
 test('a run that prints no counts fails', () => {
-  const { exit, last } = outcomeOf(`echo 'all well'`)
-  assert.equal([exit, last], [1, '0 passed, 1 failed, 0 skipped'])
+  const { exit, last } = outcomeOf({ quick: `echo 'all well'` })
+  assert.equal([exit, last], [1, '30 passed, 1 failed, 0 skipped'])
 })
 
 test('a failed npm ci ends the run, and counts as one failure', () => {
-  const { exit, last, out } = outcomeOf(`echo '7 passed, 0 failed, 0 skipped'`, 'exit 3')
-  assert.equal([exit, last], [3, '0 passed, 1 failed, 0 skipped'])
-  assert.not.match(out, '7 passed')
+  const { exit, last, out } = outcomeOf({ install: 'exit 3' })
+  assert.equal([exit, last, suitesIn(out)], [3, '0 passed, 1 failed, 0 skipped', null])
 })
 
 test.run()

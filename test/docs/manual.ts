@@ -37,7 +37,7 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
   'npm ci': 'test/package/package.test.ts',
   'npm install': 'test/package/package.test.ts',
   'npm ci && npm run demo': 'test/demo/demo.test.ts',
-  'npm test': 'test/conventions/ci-run.test.ts',
+  'npm test': 'test/runner/run-suite.test.ts',
   'npx --no-install quorate rehearse': 'test/twin',
   'npx --no-install quorate demo --lab lab': 'test/demo/own-lab.test.ts',
   'npx --no-install quorate restore wiki': 'test/deployment/recovery/restore.test.ts',

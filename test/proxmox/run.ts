@@ -16,7 +16,7 @@ import { rehearsalImageAptPackages } from '../../scripts/lib/twin/machines/image
 import { raiseInotifyLimit } from '../../scripts/lib/twin/machines/inotify.ts'
 import { inspectPveNodeRootfsImage } from '../../scripts/lib/twin/node-image/read-node-image.ts'
 import { buildLxcTemplateArchive } from '../../scripts/lib/twin/node-image/container-template.ts'
-import { failSuite, launchDirectly, runFilesInTurn } from '../runner/run-in-turn.ts'
+import { failSuite, launchDirectly, runSuite } from '../runner/run-suite.ts'
 import { ensureDebianArchive } from '../tools/debian-archive.ts'
 import { extraPackages } from './harness/extra-packages.ts'
 import { settingsVariable, type TestBedSettings } from './harness/settings.ts'
@@ -49,7 +49,7 @@ async function prepare(): Promise<Pick<TestBedSettings, 'archive' | 'image' | 't
 
 let prepared: Pick<TestBedSettings, 'archive' | 'image' | 'template'> | undefined
 
-await runFilesInTurn(import.meta.dirname, async (command, print, file) => {
+await runSuite('proxmox', process.argv.slice(2), async (command, print, [file]) => {
   prepared ??= await prepare().catch((error: unknown) => {
     if (error instanceof FailureError) failSuite(error.failure.what, error.failure.next)
     throw error
@@ -66,7 +66,7 @@ await runFilesInTurn(import.meta.dirname, async (command, print, file) => {
   process.once('SIGINT', interrupt).once('SIGTERM', interrupt)
   const running =
     file === 'rehearsal.test.ts'
-      ? launchDirectly(argv, print, file)
+      ? launchDirectly(argv, print, [file])
       : runInRehearsalSandbox(enclosure, argv, '', print, interrupted.signal)
   const exit = await running.catch(() => null)
   await removeRehearsalSandbox(enclosure)

@@ -5,17 +5,26 @@ export interface TestCounts {
   readonly skipped: number
 }
 
-/** The result of a run that ended without its last line. */
+export interface FileResult extends TestCounts {
+  readonly file: string
+  /** CPU time in seconds, including child processes that have exited. Rehearsal hosts are not included. */
+  readonly cpu: number
+  /** Wall-clock time in seconds. */
+  readonly wall: number
+}
+
+/** What `test/run.ts --results FILE` writes as JSON. */
+export interface RunResults {
+  /** Also counts a failure that belongs to no file. */
+  readonly counts: TestCounts
+  readonly files: readonly FileResult[]
+}
+
+/** The result of a run that ended without its counts. */
 export const oneFailure: TestCounts = { passed: 0, failed: 1, skipped: 0 }
 
 export function formatCounts({ passed, failed, skipped }: TestCounts): string {
   return `${passed} passed, ${failed} failed, ${skipped} skipped\n`
-}
-
-/** Returns the last counts in the output. A handle that a test left open may print something after them. */
-export function parseCounts(output: string): TestCounts | null {
-  const found = [...output.matchAll(/^(\d+) passed, (\d+) failed, (\d+) skipped$/gm)].at(-1)
-  return found === undefined ? null : { passed: Number(found[1]), failed: Number(found[2]), skipped: Number(found[3]) }
 }
 
 export function sumCounts(all: readonly TestCounts[]): TestCounts {

@@ -1,11 +1,9 @@
-import { execFileSync, spawnSync } from 'node:child_process'
-import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { repositoryRoot } from '../conventions/source-tree.ts'
 import { oneFailure } from './counts.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
-import { nodeTypeScriptArgs } from '../tools/typescript.ts'
 import { readSuiteProgress, type ResumeOptions } from './resume.ts'
 
 const test = suiteWithFolder('the results of slow suites')
@@ -93,19 +91,6 @@ test('a truncated line in the results file does not affect other results', ({ fo
   appendFileSync(join(folder, 'quorate/test-results/suite.jsonl'), '\n{"name":"b","comm')
   open().record('c', good, 1)
   assert.equal(open().pending, ['b'])
-})
-
-test('test:long records each file of a batch with its own counts', ({ folder }) => {
-  const files = ['runner/failed-tests.test.ts', 'tools/system-path.test.ts']
-  const args = nodeTypeScriptArgs(join(repositoryRoot, 'test/lanes.ts'), '--long', ...files)
-  const { stdout } = spawnSync(process.execPath, args, {
-    env: { ...process.env, XDG_STATE_HOME: folder },
-    encoding: 'utf8',
-  })
-  const lines = readFileSync(join(folder, 'quorate/test-results/long.jsonl'), 'utf8').trim().split('\n')
-  const results = lines.map((line) => JSON.parse(line) as { name: string; counts: typeof good })
-  assert.equal(results.map(({ name }) => name).toSorted(), files.toSorted())
-  assert.match(stdout, new RegExp(`\n${results.reduce((sum, { counts }) => sum + counts.passed, 0)} passed, .*\n$`))
 })
 
 test.run()

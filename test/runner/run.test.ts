@@ -10,7 +10,7 @@ import { withTempFolder } from '../tools/folders.ts'
 const head = `import { test } from 'uvu'\n`
 const good = `${head}test('a', () => {})\ntest.run()\n`
 
-/** Runs the wrapper on a folder with these test files, and returns its exit code and last line of output. */
+/** Runs test/run.ts on a folder with these test files, and returns its exit code and last line of output. */
 async function outcomeOf(
   files: Readonly<Record<string, string>>,
   ...args: readonly string[]
@@ -107,6 +107,11 @@ test('a pattern that matches no file fails the run', async () => {
 test('several patterns select the files that match any of them', async () => {
   const files = { 'a.test.ts': good, 'b.test.ts': good, 'c.test.ts': good }
   assert.equal(await outcomeOf(files, 'a.test', 'c.test'), [0, '2 passed, 0 failed, 0 skipped'])
+})
+
+test('a whole path selects only that file', async () => {
+  const files = { 'a.test.ts': good, 'more/a.test.ts': good }
+  assert.equal(await outcomeOf(files, 'a.test.ts'), [0, '1 passed, 0 failed, 0 skipped'])
 })
 
 test.run()

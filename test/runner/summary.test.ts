@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { summarizeTestFailures } from '../failed-tests.ts'
+import { summarizeTestFailures } from './summary.ts'
 
 test('every failed test is listed, even after a failure with long output', () => {
   const output = `a.test.ts\n   FAIL  "one"\n${'much\n'.repeat(500)}why\n    at a.ts\n   FAIL  "two"\n  no\n  Total: 2\n`

@@ -1,4 +1,4 @@
-/** Too slow for every change. Run them after a change to what they cover, and before a release. */
+/** Too slow for every change, so only `npm run test:long` runs them. Run them after a change to what they cover, and before a release. */
 export const longFiles: readonly string[] = [
   'bench/bench',
   'bench/rollout-times',

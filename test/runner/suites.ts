@@ -1,0 +1,67 @@
+/** Decides which suite a test file belongs to. Paths are relative to test/. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { Durations } from './durations.ts'
+import { longFiles } from './long-files.ts'
+
+/** "quick" is `npm test`, and `.ci/run` adds "rest". Every suite but "quick" runs with `npm run test:NAME`. */
+export type SuiteName = 'quick' | 'rest' | 'long' | 'vm' | 'proxmox'
+
+export const testFolder = join(import.meta.dirname, '..')
+
+/** The deployments that `npm test` runs whatever they cost. */
+export const alwaysQuick: readonly string[] = [
+  'demo/demo.test.ts',
+  'deployment/histories/histories.test.ts',
+  // The quorum gate.
+  'deployment/run/without.test.ts',
+  // Lockouts, and their rollback by the timer.
+  'deployment/step/verify-ssh-access.test.ts',
+]
+
+/** The beginnings of paths that `npm test` leaves out however little they cost. */
+export const neverQuick: readonly string[] = [
+  // They boot machines, or need the npm registry.
+  'twin/machines/',
+  'package/',
+  // It would fail after every move of a guard.
+  'guards/table.test.ts',
+]
+
+/** `npm test` runs the other files up to these durations, and those that have not been measured yet. */
+const quickLimit = { cpu: 4, wall: 20 }
+
+export const bootsMachines = (file: string) => file.startsWith('twin/machines/')
+
+export function suiteOf(file: string, durations: Durations): SuiteName {
+  if (file.startsWith('vm/')) return 'vm'
+  if (file.startsWith('proxmox/')) return 'proxmox'
+  if (longFiles.includes(file)) return 'long'
+  if (alwaysQuick.includes(file)) return 'quick'
+  if (neverQuick.some((start) => file.startsWith(start))) return 'rest'
+  const [cpu, wall] = durations[file] ?? [0, 0]
+  return cpu > quickLimit.cpu || wall > quickLimit.wall || canSkipTests(file) ? 'rest' : 'quick'
+}
+
+/**
+ * Whether the file, or a module that it imports directly, skips tests. Such a file needs root or an optional program, so
+ * its duration and its result depend on the machine.
+ */
+function canSkipTests(file: string): boolean {
+  const read = (path: string) => (existsSync(path) ? readFileSync(path, 'utf8') : '')
+  const path = join(testFolder, file)
+  const source = read(path)
+  const imported = [...source.matchAll(/ from '(\.[^']+)'$/gm)].map(([, name = '']) => join(dirname(path), name))
+  const helpers = imported.filter((helper) => helper.startsWith(testFolder)).map(read)
+  return [source, ...helpers].some((text) => /\w\.skip\b/.test(text))
+}
+
+export function listSuiteFiles(suites: readonly SuiteName[], durations: Durations): readonly string[] {
+  return readdirSync(testFolder, { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.test.ts') && suites.includes(suiteOf(file, durations)))
+    .toSorted()
+}
+
+/** Returns wall-clock seconds. A file that has not been measured is assumed to be average for its kind. */
+export const estimateSeconds = (file: string, durations: Durations) =>
+  durations[file]?.[1] ?? (bootsMachines(file) ? 600 : longFiles.includes(file) ? 200 : 2)
