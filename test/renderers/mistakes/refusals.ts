@@ -1,15 +1,7 @@
-/** Follows refusals that ask for several commits: each commit passes `check` and can be planned. */
-import { test } from 'uvu'
-import * as assert from 'uvu/assert'
-import { renderers } from '../../renderers/index.ts'
-import { collectFaultToleranceAdvice } from '../../scripts/lib/analysis/service-advice.ts'
-import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
-import { planRollout } from '../../scripts/lib/rollout/plan.ts'
-import { renderLabValues, requireValidLabState } from '../settings/state.ts'
-import { buildSmallLab } from './small-lab.ts'
-import { addNode, addSecondNetwork, addVpn, patchNode, patchService } from './small-lab-patches.ts'
+/** Changes that `plan` refuses, each with its advice and the commits that follow it. */
+import { addNode, addSecondNetwork, addVpn, patchNode, patchService } from '../small-lab-patches.ts'
 
-type Patches = readonly string[]
+export type Patches = readonly string[]
 
 const etcd = (hosts: string) =>
   patchService('etcd', `cluster: small, network: lan, clients: anybody, hosts: [${hosts}]`)
@@ -32,7 +24,7 @@ const vrrp = [
 const wireguard = (port: number) => patchService('wireguard', `networks: { vpn: { detours: true, port: ${port} } }`)
 
 /** Each commit is applied on top of the previous one. */
-const rows: readonly (readonly [lab: Patches, refused: Patches, advice: string, ...commits: Patches[]])[] = [
+export const refusals: readonly (readonly [lab: Patches, refused: Patches, advice: string, ...commits: Patches[]])[] = [
   [[etcd('n1')], [etcd('n2')], 'Add one new member first', [etcd('n1, n2')], [etcd('n2')]],
   [[etcd('n1')], [etcd('nodes')], 'one member per commit', [etcd('n1, n2')], [etcd('nodes')]],
   [
@@ -125,39 +117,3 @@ const rows: readonly (readonly [lab: Patches, refused: Patches, advice: string, 
   ],
   [[...addVpn('wireguard'), wireguard(7000)], [wireguard(7001)], 'differs from 7000 by more than', [wireguard(8000)]],
 ]
-
-/** Accepts the outage of groups that have too few members to spare one. */
-function listRefusalAdvice(from: Patches, to: Patches): string {
-  const [before, after] = [renderLabValues(buildSmallLab(...from)), renderLabValues(buildSmallLab(...to))]
-  const plan = planRollout(before, after, listRenderedFileChanges(before, after), renderers, {
-    last: [],
-    acceptOutage: ['etcd', 'k3s.server', 'slapd', 'keepalived.main'],
-  })
-  return plan.kind === 'rollout' ? '' : plan.refusals.map(({ why, waysOut }) => [why, ...waysOut].join(': ')).join('\n')
-}
-
-for (const [lab, refused, advice, ...commits] of rows) {
-  test(`${refused.join(', ')}: ${advice}`, () => {
-    assert.match(listRefusalAdvice(lab, [...lab, ...refused]), advice)
-    for (const [index, commit] of commits.entries()) {
-      const from = [...lab, ...commits.slice(0, index).flat()]
-      // daemons/manual-procedures.test.ts runs the commands that remove an etcd member.
-      assert.match(listRefusalAdvice(from, [...from, ...commit]), /^$|^n\d leaves the cluster: .* member remove ID.*$/)
-    }
-  })
-}
-
-test("following corosync's recommendations for a VPN resolves them, and can be deployed", () => {
-  const recommend = (patches: Patches) =>
-    collectFaultToleranceAdvice(requireValidLabState(buildSmallLab(...patches)).lab, [], renderers).filter(
-      ({ at }) => at.file === 'services/corosync.yaml',
-    )
-  const lab = [...addVpn('tinc'), links('vpn')]
-  const suggested = recommend(lab).map(({ help }) => / {2}(\w+: .+?);? {2}/.exec(help)?.[1])
-  assert.is(suggested.length, 2)
-  const followed = [...lab, patchService('corosync', suggested.join(', '))]
-  assert.equal(recommend(followed), [])
-  assert.is(listRefusalAdvice(lab, followed), '')
-})
-
-test.run()

@@ -1,0 +1,49 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { collectFaultToleranceAdvice } from '../../../scripts/lib/analysis/service-advice.ts'
+import type { Problem } from '../../../scripts/lib/definition/problem.ts'
+import { requireValidLabState } from '../../settings/state.ts'
+import { checkLab } from './check-lab.ts'
+import { listMistakes, type subjects } from './index.ts'
+import { applyEdits, type Edits } from './mistake.ts'
+
+type Report = Pick<Problem, 'rule' | 'file' | 'message' | 'help'> & { readonly severity: string }
+
+/** Defines a test for each row of the subject's tables. */
+export function defineMistakeTests(subject: keyof typeof subjects): void {
+  for (const { name, row } of listMistakes(subject)) {
+    const [problem, mistake, text, ...fixes] = row
+    test(`${name}: ${problem} is reported with ${text}`, async () => {
+      const found = problem.startsWith('advice ') ? listAdvice(mistake) : await checkLab(mistake)
+      const printed = found.map((each) => `${label(each)}: ${each.message}\n  help: ${each.help}`).join('\n')
+      const match = found.find((each) => label(each) === problem && hasText(each, text))
+      assert.ok(match, printed)
+      assert.ok(match.help.length > 5, match.help)
+      if (text instanceof RegExp) assert.ok(match.file.endsWith('.yaml'), match.file)
+
+      if (fixes.length > 0) assert.equal(withoutWatchdog(found).map(label), [problem], printed)
+      for (const fix of fixes.map((each) => [each].flat()))
+        assert.equal(withoutWatchdog(await checkLab([...mistake, ...fix])), [], fix.join('\n'))
+    })
+  }
+}
+
+function label({ severity, rule }: Report): string {
+  return `${severity} ${rule}`
+}
+
+function hasText({ message, help }: Report, text: RegExp | string): boolean {
+  return typeof text === 'string' ? help.includes(text) : text.test(message)
+}
+
+/** The watchdog's warning comes with HA, and has a row of its own. */
+function withoutWatchdog(found: readonly Report[]): readonly Report[] {
+  return found.filter(({ rule }) => rule !== 'ha-arms-watchdog')
+}
+
+/** `check` prints its optional recommendations without their rules. */
+function listAdvice(edits: Edits): readonly Report[] {
+  const advice = collectFaultToleranceAdvice(requireValidLabState(applyEdits(edits)).lab, [], renderers)
+  return advice.map(({ rule, at, message, help }) => ({ severity: 'advice', rule, file: at.file, message, help }))
+}

@@ -1,0 +1,98 @@
+import { patchNode } from '../small-lab-patches.ts'
+import { example } from './labs.ts'
+import type { Mistake } from './mistake.ts'
+import {
+  custom,
+  customFile,
+  ha,
+  interfaces,
+  iot,
+  iotPort,
+  managed,
+  network,
+  node,
+  proxmox,
+  separateSites,
+} from './patches.ts'
+
+const interfaceOptions = (keys: string, hosts = 'nodes') => interfaces(`hosts: [${hosts}], options: { ${keys} }`)
+const aware = (host: string, line = 'mtu 1500') =>
+  interfaceOptions(`${host}: { vmbr0: [bridge-vlan-aware yes, ${line}] }`)
+const wanGateway = (id: number) => patchNode(id, `addresses: { wan: { gateway: 192.168.${id}.254 } }`)
+const iotVlan = 'networks.yaml: { iot: { carrier: physical, bridge: vmbr0, vlan: 30, subnets: [10.9.30.0/24] } }'
+const tagged = [iotVlan, 'guests/web.yaml: { addresses: { iot: 10.9.30.20 } }']
+
+export const interfacesMistakes: readonly Mistake[] = [
+  [
+    'warning port-not-made',
+    [example, node('pve1', 'addresses: { public: { port: bond0 } }')],
+    /ports of "bond0", so pve1 will lose/,
+  ],
+  [
+    'warning port-not-made',
+    [managed, patchNode(1, 'addresses: { lan: { port: bond0 } }')],
+    'bond: { ports: [eno1, eno2] }',
+    patchNode(1, 'addresses: { lan: { bond: { ports: [eno1, eno2] } } }'),
+  ],
+  [
+    'warning port-not-made',
+    [managed, iot(''), iotPort('vlan30')],
+    'vlan-raw-device eno1',
+    [
+      ...customFile('/etc/network/interfaces.d/vlan30', 'onChange: [{ run: [ifreload, -a] }]'),
+      custom('mine: { layer: interfaces }'),
+      String.raw`files/nodes/etc/network/interfaces.d/vlan30: "iface vlan30 inet manual\n  vlan-raw-device eno1\n"`,
+    ],
+  ],
+  [
+    'error vlan-port',
+    [
+      example,
+      network('iot', 'carrier: physical, bridge: vmbr0, vlan: 20'),
+      node('pve1', 'addresses: { iot: { port: vmbr0.20, address: 10.20.0.2/24 } }'),
+    ],
+    /vmbr0 is not VLAN-aware on pve1/,
+  ],
+  ['error unknown-host', [example, interfaces('hosts: [ndoes]')], /no host and no group "ndoes"/],
+  ['warning unknown-host', [aware('nodes')], 'each node: n1, n2, n3', [interfaceOptions('nodes: null'), aware('n1')]],
+  ['warning unknown-host', [aware('n11')], 'n1', [interfaceOptions('n11: null'), aware('n1')]],
+  ['error interfaces-of-a-guest', [example, interfaces('hosts: [all]')], /dns1.* is a guest/],
+  [
+    'warning port-not-set-up',
+    [example, node('pve1', 'addresses: { public: { port: eno1.20 } }'), 'services/interfaces.yaml: null'],
+    /not create eno1\.20 on pve1/,
+  ],
+  ['warning port-not-set-up', [iot(''), iotPort('eno1.30')], 'hosts: [nodes]', managed],
+  ['error no-route', [example, node('pve2', 'addresses: { public: { gateway: null } }')], /cannot reach pve1/],
+  ['warning no-route', [managed, ...separateSites, wanGateway(2)], '"gateway:"', wanGateway(1)],
+  ['warning no-effect', [aware('n2'), interfaceOptions('', 'n1')], 'add n2 to "hosts"', interfaceOptions('', 'n1, n2')],
+  [
+    'warning unknown-bridge',
+    [interfaceOptions('n1: { vmbr7: [bridge-stp on] }')],
+    'bridge-ports none',
+    interfaceOptions('n1: { vmbr7: [bridge-stp on, bridge-ports none] }'),
+  ],
+  [
+    'warning vlan-not-on-bridge',
+    [...tagged, aware('n1', 'bridge-vids 2-29 300'), aware('n2')],
+    'bridge-vids 2-29 300 30',
+    aware('n1', 'bridge-vids 2-29 300 30'),
+    aware('n1', 'bridge_vids 2-4094'),
+    aware('n1', 'bridge-pvid 30'),
+    interfaceOptions('n1: { eno1: [bridge-vids 30] }'),
+  ],
+  [
+    'warning vlan-not-on-bridge',
+    [...tagged, ha, aware('n2')],
+    'bridge-vids 30',
+    aware('n2', 'bridge-vids 30'),
+    proxmox('ha: { placement: { home: { guests: [web], nodes: { n1: 1, n3: 1 }, only: true } } }'),
+  ],
+  [
+    'warning vlan-not-on-bridge',
+    [iotVlan, 'nodes/n1.yaml: { addresses: { iot: { port: vmbr0.30, address: 10.9.30.1 } } }', aware('n1')],
+    'bridge-vids 30',
+    aware('n1', 'bridge-vids 30'),
+  ],
+  ['warning mtu-too-large', [managed, iot('mtu: 9000'), iotPort('eno1.30')], 'mtu: 1500', iot('mtu: 1500')],
+]

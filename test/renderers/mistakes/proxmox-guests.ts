@@ -1,0 +1,363 @@
+/** Guests and HA in the proxmox service. */
+import { addGuest, addNode, patchWebGuest } from '../small-lab-patches.ts'
+import { everyday, office } from './labs.ts'
+import type { Mistake } from './mistake.ts'
+import {
+  corosync,
+  create,
+  device,
+  guest,
+  ha,
+  labKeys,
+  node,
+  pbs,
+  proxmox,
+  removeKey,
+  repeat,
+  storage,
+  storages,
+  twoNodes,
+  withHa,
+  withSecret,
+} from './patches.ts'
+
+const files = (keys: string) => guest('files1', `create: { ${keys} }`)
+const desk = (keys: string) => guest('desk1', `create: { ${keys} }`)
+const vm = [patchWebGuest('type: vm'), create('image: local:import/a.qcow2')]
+const download = [
+  office,
+  desk(`image: { url: https://images.example.com/a.img, sha256: ${'a'.repeat(64)} }, cloudInit: vendor.yaml`),
+  'files/vendor.yaml: "#cloud-config\\n"',
+]
+/** The text fits the limits of a lab's file, but exceeds 1 MiB once its quotes are escaped. */
+const largeCloudInit = `guests/desk1.yaml: |
+  { type: vm, vmid: 201, node: rack1, addresses: { lan: 192.0.2.201 },
+    create: { image: local:import/a.qcow2, cloudInit: { bootcmd: ['${'"€'.repeat(220_000)}'] } } }`
+const haDesk = [office, guest('desk1', 'survives: { node: 15m }')]
+const haFiles = [office, guest('files1', 'survives: { node: 15m }')]
+const withoutHa = patchWebGuest('survives: null')
+const wiki = (keys: string) => guest('wiki', `create: { ${keys} }`)
+const apart = [everyday, proxmox('antiAffinity: { apps: [wiki, docker] }')]
+const placeBoth = (name: string, nodes: string) =>
+  proxmox(
+    `ha: { resources: { docker: {}, wiki: {} }, placement: { ${name}: { guests: [docker, wiki], nodes: { ${nodes} }, only: true } } }`,
+  )
+const officeVm = [office, desk('image: local:import/debian.qcow2')]
+const usbPorts = (count: number) => `usb: [${repeat(count, (port) => `{ port: 1-${port + 1} }`)}]`
+const ports = (count: number) => create(usbPorts(count))
+const diskOptions = (keys: string) => create(`diskOptions: { ${keys}, ro: false }`)
+const options = (keys: string) => create(`options: { ${keys}, cpuunits: 50 }`)
+const idmap = 'idmap: [u 1000 1000 1]'
+const nicOptions = (keys: string) =>
+  patchWebGuest(`addresses: { lan: { address: 10.9.0.20, options: { ${keys}, rate: 10 } } }`)
+
+export const proxmoxGuestMistakes: readonly Mistake[] = [
+  ['error unknown-node', [office, storages('tank: { nodes: [desk1] }')], /no Proxmox VE node "desk1"/],
+  [
+    'error unknown-guest',
+    [office, proxmox('pools: { desktops: { guests: [desk9] } }')],
+    /no guest or guest tag "desk9"/,
+  ],
+  ['error unknown-guest', [office, proxmox('ha: { resources: { desk9: {} } }')], /no guest "desk9"/],
+  [
+    'error unknown-storage',
+    [office, proxmox('ha: { resources: { desk1: { storage: sahred } } }')],
+    /no storage "sahred"/,
+  ],
+  [
+    'error placed-without-ha',
+    [office, proxmox('ha: { placement: { disks: { guests: [desk2] } } }')],
+    /"desk2" is not an HA resource/,
+  ],
+  [
+    'error placed-twice',
+    [office, proxmox('ha: { placement: { more: { guests: [files1], nodes: { rack1: 1 } } } }')],
+    /files1 is already in the placement "disks"/,
+  ],
+  ['warning ha-arms-watchdog', [office], /^HA enables the watchdog, which resets a node with all its guests/],
+  [
+    'error guest-set-twice',
+    [office, proxmox('guests: { desk1: { boot: true } }')],
+    /"desk(tops|1)" already sets the options of desk1/,
+  ],
+  [
+    'error container-without-screen',
+    [office, proxmox('guests: { files1: { display: vnc } }')],
+    /files1 is a container/,
+  ],
+  ['error only-with-spice', [office, proxmox('guests: { desktops: { display: vnc } }')], /"monitors" requires SPICE/],
+  [
+    'error create-without-service',
+    [office, files(''), 'services/proxmox.yaml: null'],
+    /"create", which requires the proxmox service/,
+  ],
+  ['error create-without-proxmox', [office, files(''), node('rack2', 'platform: debian')], /does not run Proxmox VE/],
+  [
+    'error create-without-proxmox',
+    ['lab.yaml: { platform: debian }', 'services/proxmox.yaml: null', 'guests/web.yaml: { create: {} }'],
+    'remove "create"',
+    'guests/web.yaml: { create: null }',
+  ],
+  ['error image-of-a-container', [office, files('image: local:import/x.qcow2')], /from a template/],
+  removeKey('error image-of-a-container', [], create, 'image: local:import/a.qcow2', 'remove "image"'),
+  ['error container-only', [office, desk('image: local:import/x, swap: 8MiB')], /"swap" applies only to containers/],
+  removeKey('error container-only', vm, create, 'features: [nesting]', 'remove it'),
+  ['error vm-without-image', [office, desk('')], /desk1 .* needs an "image"/],
+  ['error conflicting-sources', [...download, desk('clone: 900')], /both "image" and "clone"/],
+  removeKey('error conflicting-sources', vm, create, 'clone: 9000', 'remove one of them', create('image: null')),
+  ['error source-for-vms-only', [office, files('iso: local:iso/a.iso')], /"iso" applies only to VMs/],
+  removeKey('error source-for-vms-only', [], create, 'iso: local:iso/a.iso', 'remove it'),
+  ['error container-without-template', [office, guest('files1', 'create: {}, os: other')], /no default template/],
+  ['warning installed-by-hand', [office, desk('iso: local:iso/a.iso')], /until you have installed/],
+  ['error clone-of-a-guest', [office, files('clone: 201')], /guest desk1/],
+  ['error download-checksum', [...download, desk('image: { sha256: null }')], /one checksum/],
+  ['error download-credentials', [...download, desk('image: { url: https://a:b@example.com/a.img }')], /credentials/],
+  [
+    'warning download-not-pinned',
+    [...download, desk('image: { url: https://example.com/latest/a.img }')],
+    /changes with each release/,
+  ],
+  [
+    'error storage-without-downloads',
+    [...download, storages('local: { content: [snippets] }')],
+    /cannot keep the "image"/,
+  ],
+  ['error storage-without-snippets', [...download, storages('local: { content: [import] }')], /accepts snippets/],
+  ['error cloud-init-file-missing', [...download, desk('cloudInit: other.yaml')], /does not exist/],
+  ['error cloud-init-without-header', [...download, 'files/vendor.yaml: "packages: []"'], /would ignore/],
+  ['error cloud-init-too-large', [...download, largeCloudInit], /1 MiB/],
+  ['error cloud-init-secret', [...download, desk('cloudInit: { password: hunter2 }')], /a password/],
+  removeKey(
+    'error cloud-init-secret',
+    [...vm, storage('dir: /mnt/data, content: [snippets]')],
+    (keys) => create(`cloudInit: { timezone: UTC, ${keys} }`),
+    'password: example',
+    'remove it',
+  ),
+  [
+    'error survives-without-service',
+    [...haDesk, 'services/proxmox.yaml: null'],
+    /"survives", which requires the proxmox service/,
+  ],
+  [
+    'error survives-anywhere',
+    [...haFiles, proxmox('ha: { placement: { disks: { only: false } } }')],
+    /files1 .* nodes that do not have its disks/,
+  ],
+  [
+    'error survives-without-copies',
+    [...haDesk, proxmox('ha: { resources: { desk1: { storage: fast } } }')],
+    /only replicate disks on ZFS/,
+  ],
+  ['error survives-on-unknown-storage', [...haDesk, desk('storage: local-zfs')], /not in services/],
+  ['error dependency-cycle', [office, guest('files1', 'after: [files1]')], /files1 → files1/],
+  [
+    'error dependency-cycle',
+    [patchWebGuest('after: [db]'), addGuest('db', 1, 'n2', 'after: [web]')],
+    'from "after"',
+    patchWebGuest('after: []'),
+    'guests/db.yaml: { after: [] }',
+  ],
+  [
+    'warning storage-cycle',
+    [office, files('storage: own'), storages('own: { nfs: { server: files1, export: /srv }, content: [rootdir] }')],
+    /which files1 serves/,
+  ],
+  ['warning exclude-without-all', [office, proxmox('backups: { storage: local, exclude: [100] }')], /without "all"/],
+  removeKey(
+    'warning exclude-without-all',
+    [storage('dir: /mnt/data, shared: true, mountpoint: true, content: [backup]'), patchWebGuest('backup: daily')],
+    (keys) => proxmox(`backups: { storage: data, ${keys} }`),
+    'exclude: [999]',
+    'remove "exclude"',
+    proxmox('backups: { all: true }'),
+  ),
+  ['warning backups-unused', [office, proxmox('backups: { storage: local }')], /no guest is backed up/],
+  ['error survives-nowhere', [...haDesk, proxmox('ha: { resources: { desk1: { storage: tank } } }')], /only rack2 has/],
+  [
+    'warning survives-without-memory',
+    [...haDesk, node('rack1', 'memory: 1GiB'), node('rack2', 'memory: 1GiB')],
+    /not enough free memory/,
+  ],
+  ['error survives-tied-to-node', [...haFiles, files('devices: { /dev/dri/card0: {} }')], /card0 ties it to/],
+  [
+    'error survives-tied-to-node',
+    [...withHa, create('bindMounts: { /srv: { source: /srv } }')],
+    'remove "survives"',
+    withoutHa,
+    create('bindMounts: { /srv: { shared: true } }'),
+  ],
+  ['warning survives-with-mapping', [everyday, wiki('usb: [{ mapping: stick }]')], /mapped USB device stick/],
+  [
+    'error survives-without-copies',
+    [everyday, wiki('disks: { scsi1: { disk: 1GiB, storage: spare } }')],
+    /^additional disks/,
+  ],
+  ['error unknown-guest', [everyday, proxmox('antiAffinity: { apps: [wiki, doker] }')], /"doker"/],
+  ['error anti-affinity-same-node', [...apart, guest('docker', 'node: pve1')], /both on pve1/],
+  [
+    'error anti-affinity-too-few-nodes',
+    [...apart, node('pve2', 'platform: debian'), 'nodes/pve3.yaml: null'],
+    /only 1 Proxmox/,
+  ],
+  ['warning anti-affinity-on-version-8', [...apart, proxmox('version: 8')], /8 has no anti-affinity/],
+  ['warning anti-affinity-without-ha', apart, /wiki next to docker/],
+  ['error anti-affinity-name-taken', [...apart, placeBoth('apps', 'pve1: 0, pve2: 0')], /also called "apps"/],
+  ['error anti-affinity-with-priorities', [...apart, placeBoth('near', 'pve1: 0, pve2: 1')], /different priorities/],
+  ['error anti-affinity-too-few-nodes', [...apart, placeBoth('near', 'pve1: 0')], /placed only on pve1/],
+  [
+    'error anti-affinity-too-few-nodes',
+    [
+      addGuest('a', 1, 'n2'),
+      addGuest('b', 2, 'n3'),
+      addGuest('c', 3, 'n1'),
+      proxmox('antiAffinity: { apart: [web, a, b, c] }'),
+    ],
+    'remove guests from the rule',
+    proxmox('antiAffinity: { apart: [web, a, b] }'),
+    [addNode(4), addNode(5), addGuest('c', 3, 'n4')],
+  ],
+  ['warning survives-by-watchdog', [office, guest('desk1', 'survives: { node: 15m }')], /enables the watchdog/],
+  ['error backup-without-storage', [office, guest('desk1', 'backup: daily')], /no backup storage .* desk1/],
+  ['error backups-nowhere', [office, proxmox('backups: { storage: fast }')], /no storage "fast" with "backup"/],
+  ['warning backups-on-the-node', [office, proxmox('backups: { storage: local }')], /"local" is local to each node/],
+  ['advice survives-without-backup', [office, guest('files1', 'survives: { node: 15m }')], /has no backup/],
+  ['advice backups-without-key', [office, pbs('backup'), proxmox('backups: { storage: safe }')], /no encryption key/],
+  ['error storage-without-disks', [office, files('storage: local')], /cannot store container disks/],
+  ['error hardware-of-other-type', [office, files('tpm: true')], /only to VMs/],
+  ['error hardware-of-other-type', [...officeVm, desk('privileged: true')], /only to containers/],
+  removeKey('error hardware-of-other-type', [], create, 'cpu: host', 'remove it'),
+  ['error secure-boot-without-uefi', [...officeVm, desk('secureBoot: true')], /requires UEFI/],
+  ['error disk-slot-taken', [...officeVm, desk('disks: { scsi0: { disk: 1GiB } }')], /first disk/],
+  ['error device-not-named', [...officeVm, desk('usb: [{ port: 1-2, mapping: stick }]')], /one name/],
+  [
+    'error device-listed-twice',
+    [...officeVm, desk('pci: [{ address: 01:00 }, { address: 0000:01:00.1 }]')],
+    /already listed/,
+  ],
+  [
+    'error device-listed-twice',
+    [...vm, create("pci: [{ address: '0000:01:00' }, { address: '0000:01:00.1' }]")],
+    'remove one of the two',
+    create("pci: [{ address: '0000:01:00' }]"),
+  ],
+  ['error pcie-without-q35', [...officeVm, desk('pci: [{ mapping: gpu, pcie: true }]')], /requires q35/],
+  ['error too-many-usb-devices', [...officeVm, desk(usbPorts(14))], /for SPICE/],
+  [
+    'error too-many-usb-devices',
+    [...vm, ports(14), proxmox('guests: { web: { display: spice, usb: 1 } }')],
+    'remove a device or a port',
+    ports(13),
+    proxmox('guests: { web: { usb: null } }'),
+  ],
+  [
+    'error mount-point-taken',
+    [office, files('mounts: { /srv: { disk: 1GiB } }, bindMounts: { /srv: { source: /tank } }')],
+    /has a disk at/,
+  ],
+  ['error mount-on-system', [office, files('bindMounts: { /etc: { source: /tank } }')], /bind mount at/],
+  ['error option-refused', [office, files('options: { forc: 1 }')], /abbreviation.*"force"/],
+  removeKey('error option-refused', [...vm, create('bootDisk: sata0')], diskOptions, 'iothread: true', 'remove it'),
+  ...['file: a', 'media: cdrom', 'format: raw', 'shared: true', 'type: a'].map((setting) =>
+    removeKey('error option-refused', vm, diskOptions, setting, 'remove it'),
+  ),
+  ...['backup: false', 'idmap: a'].map((setting) =>
+    removeKey('error option-refused', [], diskOptions, setting, 'remove it'),
+  ),
+  ...['force: 1', 'hookscript: a', 'lxc: a', 'env: a', 'ciuser: a', 'unused0: a', 'lock: a', 'a1b: a'].map((setting) =>
+    removeKey('error option-refused', [], options, setting, 'remove it'),
+  ),
+  ['error idmap-invalid', [office, files('idmap: [u 5 0 1]')], /rights of root/],
+  removeKey(
+    'error idmap-invalid',
+    [create('privileged: true')],
+    create,
+    idmap,
+    'remove "idmap" or "privileged"',
+    create('privileged: null'),
+  ),
+  removeKey('error idmap-invalid', [create('clone: 9000')], create, idmap, 'remove "idmap"'),
+  ['warning option-risky', [...officeVm, desk('diskOptions: { cache: unsafe }')], /corrupt/],
+  removeKey('warning option-risky', vm, diskOptions, 'cache: unsafe', 'remove "cache"'),
+  ['error option-breaks-guest', [everyday, wiki('diskOptions: { replicate: false }')], /after a failover/],
+  removeKey(
+    'error option-breaks-guest',
+    withHa,
+    diskOptions,
+    'replicate: false',
+    'remove "replicate" or "survives"',
+    withoutHa,
+  ),
+  removeKey('error option-breaks-guest', [create('')], nicOptions, 'link_down: true', 'remove "link_down"'),
+  ['warning survives-with-iso', [everyday, wiki('cdroms: { ide0: local:iso/a.iso }')], /cannot migrate/],
+  [
+    'error nic-conflict',
+    [
+      office,
+      files(''),
+      guest(
+        'files1',
+        'addresses: { lan: { address: 192.0.2.110, bridge: vmbr7 }, storage: { address: 10.6.0.110, bridge: vmbr7 } }',
+      ),
+    ],
+    /has the same ones/,
+  ],
+  ['error option-set-twice', [...officeVm, desk('options: { vga: none }')], /already sets "vga"/],
+  ['error option-value', [office, files('options: { timezone: Zürich }')], /cannot store/],
+  removeKey('error option-value', [create('')], nicOptions, 'ip6: static', 'remove it'),
+  ['error mount-on-system', [office, files('mounts: { /proc: { disk: 1GiB } }')], /from starting/],
+  ['warning no-effect', [...haFiles, files('order: 1')], /HA decides/],
+  [
+    'warning no-effect',
+    [proxmox('repository: enterprise'), labKeys('upkeep: { restart: unattended }')],
+    'window: Sun 03:00-05:00',
+    labKeys('upkeep: { window: Sun 03:00-05:00 }'),
+  ],
+  removeKey('warning no-effect', withHa, create, 'order: 2', 'remove "order" or "survives"', withoutHa),
+  removeKey(
+    'warning no-effect',
+    [...vm, options('scsihw: lsi')],
+    diskOptions,
+    'iothread: true',
+    'remove "iothread"',
+    options('scsihw: virtio-scsi-single'),
+  ),
+  removeKey(
+    'warning no-effect',
+    [patchWebGuest('type: vm'), create('clone: 9000')],
+    create,
+    'firmware: uefi',
+    'remove "firmware"',
+  ),
+  [
+    'warning guest-without-gateway',
+    [everyday, guest('wiki', 'addresses: { lan: { gateway: null } }')],
+    /no default route/,
+  ],
+  [
+    'error backup-key-invalid',
+    [
+      pbs('backup'),
+      storages('safe: { pbs: { encrypted: true } }'),
+      withSecret('proxmox.storage.safe.key'),
+      withSecret('proxmox.storage.safe.password'),
+    ],
+    /too short/,
+  ],
+  [
+    'warning backup-storage-not-on-node',
+    [
+      proxmox(
+        'storage: { nas: { nfs: { server: 10.9.0.9, export: /b }, content: [backup], nodes: [n2] } }, backups: { storage: nas, all: true }',
+      ),
+    ],
+    'add n1 to "nodes"',
+    proxmox('storage: { nas: { nodes: [n1, n2] } }'),
+  ],
+  [
+    'warning ha-with-two-node',
+    [...twoNodes, corosync('twoNode: true'), ha],
+    'with a quorum device',
+    [corosync('twoNode: null'), device()],
+  ],
+]
