@@ -111,7 +111,7 @@ test('no file contains the path of the folder above this checkout', () => {
     '/var/lib/',
   ]
   if ([...common, `${tmpdir()}/`].includes(here)) return
-  const named = readSourceTree('.', /\.(ts|js|json|md|ya?ml|njk|sh|py)$/).filter(({ text }) => text.includes(here))
+  const named = readSourceTree('.', /\.(ts|js|json|md|txt|ya?ml|njk|sh|py)$/).filter(({ text }) => text.includes(here))
   assert.equal(
     named.map(({ path }) => path),
     [],

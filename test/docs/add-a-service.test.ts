@@ -8,6 +8,7 @@ import * as assert from 'uvu/assert'
 import type { Renderer } from '../../renderers/renderer.ts'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
 import { isExhaustiveRun } from '../tools/cases.ts'
+import { parseTextArchive } from '../tools/text-archive.ts'
 
 const page = readFileSync(join(repositoryRoot, 'docs/add-a-service.md'), 'utf8')
 const copy = mkdtempSync(join(tmpdir(), 'quorate-service-'))
@@ -74,8 +75,9 @@ test("the page's commands generate the service's type and goldens, and render it
   run(blockAfter('Generate the derived files'))
   for (const { name, type } of services) {
     assert.match(read(`renderers/${name}/schema.ts`), `export type ${type} =`)
-    for (const folder of ['out', `renderers/${name}/golden/basics`])
-      assert.is(read(`${folder}/host1/etc/${name}`), 'host1: be careful, this is a quorum\n')
+    const [path, golden] = [`host1/etc/${name}`, `renderers/${name}/golden/basics.txt`]
+    for (const text of [read(`out/${path}`), parseTextArchive(read(golden), golden).get(path)])
+      assert.is(text, 'host1: be careful, this is a quorum\n')
   }
 })
 

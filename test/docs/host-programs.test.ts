@@ -2,6 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { readSourceTree } from '../conventions/source-tree.ts'
+import { parseTextArchive } from '../tools/text-archive.ts'
 import { readPage } from './manual.ts'
 
 const quorateUnit = /\bquorate-[a-z-]+@?\.(?:service|timer|path|socket)\b/g
@@ -12,10 +13,9 @@ const findUndocumented = (units: readonly string[]) =>
   [...new Set(units)].filter((unit) => !section.includes(`\`${unit}\``))
 
 /** Leaves out drop-ins, and the units of `custom`, which are the user's. */
-const goldenUnits = readSourceTree(
-  'renderers',
-  /^renderers\/(?!custom\/)[^/]+\/golden\/.*\/systemd\/system\/[^/]+\.(?:service|timer|path|socket)$/,
-).map(({ path }) => path.slice(path.lastIndexOf('/') + 1))
+const goldenUnits = readSourceTree('renderers', /^renderers\/(?!custom\/)[^/]+\/golden\//)
+  .flatMap(({ path, text }) => [...parseTextArchive(text, path).keys()])
+  .flatMap((path) => /(?<=\/systemd\/system\/)[^/]+\.(?:service|timer|path|socket)$/.exec(path) ?? [])
 
 /** The golden labs do not use every feature, and the host script writes units of its own. */
 const sourceUnits = ['renderers', 'scripts/lib/deployment']

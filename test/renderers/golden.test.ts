@@ -1,39 +1,37 @@
 /**
- * Compares every file of every service with renderers/<service>/golden/<lab>/<host>/<path>. QUORATE_UPDATE_GOLDENS=1
- * regenerates the golden files. A file that only consists of static scripts is listed in scripts.txt instead.
+ * Compares the files that each service renders with renderers/<service>/golden/<lab>.txt. QUORATE_UPDATE_GOLDENS=1
+ * rewrites the golden files.
  */
-import { existsSync } from 'node:fs'
-import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { dirname, join, relative } from 'node:path'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { createTwoFilesPatch } from 'diff'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { formatTextWithPlaceholderNames } from '../../scripts/lib/bundle/text.ts'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab, Renderer } from '../../renderers/renderer.ts'
+import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
+import { formatTextArchive, parseTextArchive } from '../tools/text-archive.ts'
 import { labFolders, loadTestLab } from './lab-folder.ts'
 
-const top = new URL('../../renderers/', import.meta.url).pathname
-const names = Object.keys(labFolders) as (keyof typeof labFolders)[]
-const scripts = Object.entries(await readTree(top, (path) => /\.(sh|py)$/.test(path) && !path.includes('/golden/')))
+const isUpdating = process.env['QUORATE_UPDATE_GOLDENS'] === '1'
+const scripts = readSourceTree('renderers', /\.(sh|py)$/).map(
+  ({ path, text }) => [path.slice('renderers/'.length), text] as const,
+)
+const goldenPaths = new Set<string>()
 
-for (const name of names) {
+for (const name of Object.keys(labFolders) as (keyof typeof labFolders)[]) {
   const lab = await loadTestLab(name)
   for (const renderer of renderers) {
-    const folder = join(top, renderer.service, 'golden', name)
     const files = rendered(renderer, lab)
-    if (process.env['QUORATE_UPDATE_GOLDENS'] === '1') await update(folder, files)
-    const hasFiles = Object.keys(files).length > 0
-    // Leftover golden files must fail the test even if the service no longer renders anything in this lab.
-    if (!hasFiles && !existsSync(folder)) continue
-    test(`the ${renderer.service} files of the lab "${name}" match the golden files`, async () => {
-      const golden = await readTree(folder)
-      const paths = [...new Set([...Object.keys(golden), ...Object.keys(files)])].toSorted()
-      const different = paths.filter((path) => golden[path] !== files[path])
-      const diffs = different.map((path) => createTwoFilesPatch(path, path, golden[path] ?? '', files[path] ?? ''))
-      assert.is(diffs.join('\n'), '', `the goldens below ${folder} differ:\n${diffs.join('\n')}`)
+    if (files.size === 0) continue
+    const goldenPath = `renderers/${renderer.service}/golden/${name}.txt`
+    goldenPaths.add(goldenPath)
+    test(`the ${renderer.service} files of the lab "${name}" match the golden files`, () => {
+      if (isUpdating) writeGolden(goldenPath, files)
+      const diff = diffFiles(readGolden(goldenPath), files)
+      assert.ok(diff === '', `the rendered files differ from ${goldenPath}:\n${diff}`)
     })
-    if (!hasFiles) continue
     test(`every file of ${renderer.service} in the lab "${name}" ends with a newline and has a path and mode that a host accepts`, () => {
       for (const file of filesOf(renderer, lab)) {
         const at = `${file.host}:${file.path}`
@@ -47,16 +45,24 @@ for (const name of names) {
   }
 }
 
+test('no golden file is left over from a lab in which its service renders nothing', () => {
+  const listLeftovers = () =>
+    readSourceTree('renderers', /\/golden\//).flatMap(({ path }) => (goldenPaths.has(path) ? [] : [path]))
+  if (isUpdating) for (const path of listLeftovers()) rmSync(join(repositoryRoot, path))
+  assert.equal(listLeftovers(), [])
+})
+
 test('a changed lab no longer matches its golden file', async () => {
   const [renderer] = renderers.filter((one) => one.service === 'dnsmasq')
   assert.ok(renderer)
   const lab = await loadTestLab('example')
   const files = rendered(renderer, { ...lab, domain: 'other.example' })
-  const golden = await readTree(join(top, 'dnsmasq', 'golden', 'example'))
-  assert.is.not(files['dns1/etc/dnsmasq.conf'], golden['dns1/etc/dnsmasq.conf'])
+  const diff = diffFiles(readGolden('renderers/dnsmasq/golden/example.txt'), files)
+  assert.match(diff, '+++ dns1/etc/dnsmasq.conf')
+  assert.match(diff, /^\+.*other\.example/m)
 })
 
-test('a file is listed in scripts.txt only if it is an exact copy of source scripts', () => {
+test('a file is listed as a copied script only if it is an exact copy of source scripts', () => {
   const [[first, firstText] = ['', ''], [second, secondText] = ['', '']] = scripts
   assert.equal(findSourceScripts(firstText + secondText), [first, second])
   for (const text of ['', `${firstText}\n`, firstText.slice(0, -1)]) assert.is(findSourceScripts(text), null)
@@ -72,15 +78,18 @@ function filesOf(renderer: Renderer, lab: Lab) {
   )
 }
 
-function rendered(renderer: Renderer, lab: Lab): Record<string, string> {
-  const files: Record<string, string> = {}
+/** Maps HOST/PATH to the text. Files that only consist of static scripts are listed under "copied scripts" instead. */
+function rendered(renderer: Renderer, lab: Lab): Map<string, string> {
+  const texts: [string, string][] = []
   const copies: string[] = []
   for (const { host, path, shown } of filesOf(renderer, lab)) {
     const sources = findSourceScripts(shown)
-    if (sources === null) files[`${host}${path}`] = shown
+    if (sources === null) texts.push([`${host}${path}`, shown])
     else copies.push(`${host}${path} = ${sources.join(' + ')}\n`)
   }
-  return copies.length === 0 ? files : { ...files, 'scripts.txt': copies.toSorted().join('') }
+  const files = new Map(texts.toSorted(([a], [b]) => (a < b ? -1 : 1)))
+  if (copies.length > 0) files.set('copied scripts', copies.toSorted().join(''))
+  return files
 }
 
 /** The scripts below renderers/ that add up to exactly this text, or null. */
@@ -91,25 +100,22 @@ function findSourceScripts(text: string): readonly string[] | null {
   return rest === null ? null : [path, ...rest]
 }
 
-async function update(folder: string, files: Readonly<Record<string, string>>): Promise<void> {
-  await rm(folder, { recursive: true, force: true })
-  for (const [path, text] of Object.entries(files)) {
-    await mkdir(dirname(join(folder, path)), { recursive: true })
-    await writeFile(join(folder, path), text)
-  }
+function readGolden(path: string): Map<string, string> {
+  const file = join(repositoryRoot, path)
+  return parseTextArchive(existsSync(file) ? readFileSync(file, 'utf8') : '', path)
 }
 
-async function readTree(
-  folder: string,
-  isIncluded: (path: string) => boolean = () => true,
-): Promise<Record<string, string>> {
-  if (!existsSync(folder)) return {}
-  const entries = await readdir(folder, { recursive: true, withFileTypes: true })
-  const files = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name))
-  const read = files
-    .filter(isIncluded)
-    .map(async (file) => [relative(folder, file), await readFile(file, 'utf8')] as const)
-  return Object.fromEntries(await Promise.all(read))
+function writeGolden(path: string, files: ReadonlyMap<string, string>): void {
+  mkdirSync(dirname(join(repositoryRoot, path)), { recursive: true })
+  writeFileSync(join(repositoryRoot, path), formatTextArchive(files))
+}
+
+/** A unified diff of each file that differs, or that only one side has. */
+function diffFiles(golden: ReadonlyMap<string, string>, files: ReadonlyMap<string, string>): string {
+  return [...new Set([...golden.keys(), ...files.keys()])]
+    .filter((path) => golden.get(path) !== files.get(path))
+    .map((path) => createTwoFilesPatch(path, path, golden.get(path) ?? '', files.get(path) ?? ''))
+    .join('\n')
 }
 
 test.run()
