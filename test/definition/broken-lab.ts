@@ -1,19 +1,28 @@
 /**
- * Builds broken labs from the example lab. Files in test/errors/<name>/lab/ replace the example's, and files listed in
- * removed.txt are left out.
+ * Builds broken labs from the example lab. test/errors/<name>.txt is a text archive: its files below lab/ replace the
+ * example's, "removed" lists the files to leave out, and "report" is what quorate must print.
  */
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
+import { formatTextArchive, parseTextArchive } from '../tools/text-archive.ts'
 
 const folder = join(quoratePackageRoot, 'test', 'errors')
+const casePath = (name: string) => join(folder, `${name}.txt`)
+const readCase = (name: string) => parseTextArchive(readFileSync(casePath(name), 'utf8'), casePath(name))
 
 /** Sorted by name. */
-export const brokenLabNames: readonly string[] = readdirSync(folder).toSorted()
+export const brokenLabNames: readonly string[] = readdirSync(folder)
+  .map((file) => basename(file, '.txt'))
+  .toSorted()
 
-export function expectedReportPath(name: string): string {
-  return join(folder, name, 'expected.txt')
+export function readExpectedReport(name: string): string {
+  return readCase(name).get('report') ?? ''
+}
+
+export function writeExpectedReport(name: string, report: string): void {
+  writeFileSync(casePath(name), formatTextArchive(readCase(name).set('report', report)))
 }
 
 export function exampleSources(): readonly LabSourceFile[] {
@@ -21,12 +30,12 @@ export function exampleSources(): readonly LabSourceFile[] {
 }
 
 export function brokenLabSources(name: string): readonly LabSourceFile[] {
-  const changed = join(folder, name, 'lab')
-  const overrides = existsSync(changed) ? readLabSourceFiles(changed) : []
-  const removedFile = join(folder, name, 'removed.txt')
-  const removed = existsSync(removedFile) ? readFileSync(removedFile, 'utf8').trim().split('\n') : []
-  const kept = exampleSources().filter(
-    ({ path }) => !removed.includes(path) && !overrides.some((source) => source.path === path),
-  )
-  return [...kept, ...overrides].toSorted((a, b) => (a.path < b.path ? -1 : 1))
+  const sources = new Map(exampleSources().map((source) => [source.path, source]))
+  for (const [heading, text] of readCase(name)) {
+    const path = heading.slice('lab/'.length)
+    if (heading.startsWith('lab/')) sources.set(path, { path, text })
+    else if (heading === 'removed') for (const removed of text.trim().split('\n')) sources.delete(removed)
+    else if (heading !== 'report') throw new Error(`${casePath(name)}: "${heading}" is not lab/PATH, removed or report`)
+  }
+  return [...sources.values()].toSorted((a, b) => (a.path < b.path ? -1 : 1))
 }

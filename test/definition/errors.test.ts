@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createTwoFilesPatch } from 'diff'
 import { test } from 'uvu'
@@ -9,7 +9,7 @@ import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/forma
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import { applyHelp } from './apply-help.ts'
-import { brokenLabNames, brokenLabSources, expectedReportPath } from './broken-lab.ts'
+import { brokenLabNames, brokenLabSources, readExpectedReport, writeExpectedReport } from './broken-lab.ts'
 
 const update = process.env['QUORATE_UPDATE_GOLDENS'] === '1'
 
@@ -24,11 +24,11 @@ function reportOf(name: string): string {
 }
 
 for (const name of brokenLabNames) {
-  test(`${name.replaceAll('-', ' ')}: the report matches expected.txt`, () => {
+  test(`${name.replaceAll('-', ' ')}: the report is the expected one`, () => {
     const report = reportOf(name)
-    if (update) writeFileSync(expectedReportPath(name), report)
-    const expected = readFileSync(expectedReportPath(name), 'utf8')
-    assert.is(report, expected, createTwoFilesPatch('expected.txt', 'report', expected, report))
+    if (update) writeExpectedReport(name, report)
+    const expected = readExpectedReport(name)
+    assert.ok(report === expected, createTwoFilesPatch(`test/errors/${name}.txt`, 'report', expected, report))
   })
 }
 

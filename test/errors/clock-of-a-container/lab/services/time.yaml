@@ -1,3 +1,0 @@
-# yaml-language-server: $schema=../../lab.schema.json#/$defs/time
-hosts: [nodes, dns1]
-servers: [time.example]

@@ -1,3 +1,0 @@
-tags:
-  small: { memory: 1GiB }
-  large: { memory: 8GiB }

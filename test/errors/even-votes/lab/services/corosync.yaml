@@ -1,3 +1,0 @@
-cluster: example
-links: [cluster]
-votes: { pve1: 2 }

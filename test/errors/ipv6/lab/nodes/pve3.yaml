@@ -1,9 +1,0 @@
-title: Rented server 3
-id: 3
-addresses:
-  public:
-    port: eno1
-    address: [192.0.2.13/24, '2001:db8:3::13/64']
-    gateway: [192.0.2.1, 'fe80::1']
-  cluster: [10.0.0.13, 'fd00:1::13/48']
-  services: [10.0.1.13, 'fe80::99']

@@ -1,6 +1,0 @@
-# yaml-language-server: $schema=../../lab.schema.json#/$defs/guest
-title: Names and leases for everything in example.lab
-type: lxc
-node: pve1
-addresses:
-  services: 10.0.1.53

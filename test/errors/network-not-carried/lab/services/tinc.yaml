@@ -1,5 +1,0 @@
-# yaml-language-server: $schema=../../lab.schema.json#/$defs/tinc
-over: public
-networks:
-  services:
-    port: 656

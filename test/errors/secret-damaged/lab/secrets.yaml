@@ -1,1 +1,0 @@
-tinc: ENC[AES256_GCM,data:aR98afnNal9N61

@@ -1,3 +1,0 @@
-keepalived:
-  password: hunter2
-  password: hunter3

@@ -1,3 +1,0 @@
-# yaml-language-server: $schema=../../lab.schema.json#/$defs/corosync
-cluster: example
-links: [clusters]

@@ -1,7 +1,0 @@
-over: public
-networks:
-  cluster:
-    port: 655
-    keys: on-hosts
-  services:
-    port: 656

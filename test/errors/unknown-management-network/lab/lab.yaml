@@ -1,9 +1,0 @@
-# yaml-language-server: $schema=../lab.schema.json#/$defs/lab
-name: example
-title: My laboratory, three rented Proxmox VE servers that work as one
-domain: example.lab
-platform: proxmox
-management:
-  user: root
-  port: 22
-  network: publik

@@ -1,7 +1,0 @@
-# yaml-language-server: $schema=../../lab.schema.json#/$defs/guest
-title: Names and leases for everything in example.lab
-type: lxc
-vmid: 101
-node: pve4
-addresses:
-  services: 10.0.1.53

@@ -1,9 +1,0 @@
-# yaml-language-server: $schema=../lab.schema.json#/$defs/lab
-name: example
-title: 1.10
-domain: example.lab
-platform: proxmox
-management:
-  user: root
-  port: 22
-  network: public

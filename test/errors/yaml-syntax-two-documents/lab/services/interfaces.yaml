@@ -1,3 +1,0 @@
-hosts: [nodes]
----
-hosts: [all]
