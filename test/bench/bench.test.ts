@@ -7,7 +7,7 @@ import { timeTasksRoundRobin, summarizeTimings } from '../../scripts/lib/bench/t
 import { formatBenchmarkReport } from '../../scripts/lib/review/text/bench-text.ts'
 import { runCli } from '../../scripts/quorate.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { openSshSkipReason } from '../deployment/openssh-skip.ts'
+import { openSshSkipReason } from '../deployment/ssh/loopback-sshd.ts'
 import { recordingTerminal, plainCliHooks } from '../tools/recording-terminal.ts'
 
 const time = summarizeTimings([100, 300, 200])

@@ -14,7 +14,7 @@ import { parseKnownHosts } from '../../scripts/lib/deployment/ssh/known-hosts.ts
 import type { SshHostConnector } from '../../scripts/lib/deployment/ssh/remote.ts'
 import { defaultDeployOptions } from '../../scripts/lib/deployment/request.ts'
 import { cachedFakeSecrets } from '../quick-secrets.ts'
-import { openSshSkipReason } from '../deployment/openssh-skip.ts'
+import { openSshSkipReason } from '../deployment/ssh/loopback-sshd.ts'
 import { createSshConnector } from '../../scripts/lib/deployment/ssh/connector.ts'
 import { testUnlessSkipped } from '../tools/unless.ts'
 import { expectSuccess } from '../tools/succeeded.ts'

@@ -9,7 +9,7 @@ import { emptyLabDesiredState, renderLab } from '../../scripts/lib/bundle/render
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { formatTextWithPlaceholderNames } from '../../scripts/lib/bundle/text.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { renderMeshLab } from '../deployment/labs/mesh-lab.ts'
+import { renderMeshLab } from '../deployment/labs/small-lab.ts'
 import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from './sample.ts'
 
 const hole = { secret: 'toy.key', kind: 'rsa-key-pair', half: 'private' } as const

@@ -4,8 +4,7 @@ import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { openGitRepository, type GitRepository } from '../../scripts/lib/bundle/revisions/git.ts'
 import { suiteWithRepository } from './temporary-repository.ts'
-import { expectFailureMessage } from '../tools/failure-of.ts'
-import { assertRefused } from '../tools/assert-refused.ts'
+import { expectFailureMessage, assertRefused } from '../tools/assert-refused.ts'
 
 const test = suiteWithRepository('git')
 

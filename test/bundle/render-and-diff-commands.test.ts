@@ -12,8 +12,7 @@ import { runRenderCommand } from '../../scripts/render.ts'
 import type { TerminalOutput } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { createTemporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
-import { expectFailure } from '../tools/failure-of.ts'
-import { assertRefused } from '../tools/assert-refused.ts'
+import { expectFailure, assertRefused } from '../tools/assert-refused.ts'
 
 const exampleLab = fileURLToPath(new URL('../../docs/examples/demo', import.meta.url))
 

@@ -9,7 +9,7 @@ import {
   type LabRenderingAtGitRevision,
   type RevisionRenderRequest,
 } from '../../scripts/lib/bundle/revisions/render-revision.ts'
-import { expectFailureMessage } from '../tools/failure-of.ts'
+import { expectFailureMessage } from '../tools/assert-refused.ts'
 import { suiteWithRepository, type TemporaryRepository } from './temporary-repository.ts'
 
 const test = suiteWithRepository('rendering a revision')

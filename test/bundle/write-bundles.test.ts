@@ -6,9 +6,8 @@ import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { writeHostBundlesToFolder } from '../../scripts/lib/bundle/write-bundles.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from './sample.ts'
-import { expectFailureMessage } from '../tools/failure-of.ts'
+import { expectFailureMessage, assertRefused } from '../tools/assert-refused.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
-import { assertRefused } from '../tools/assert-refused.ts'
 
 const test = suiteWithFolder('writing bundles')
 

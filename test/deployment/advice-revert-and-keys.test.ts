@@ -10,7 +10,7 @@ import { parseKnownHosts, sshKeyFingerprint } from '../../scripts/lib/deployment
 import { pinHostKeys } from '../../scripts/lib/deployment/trust/pin-host-keys.ts'
 import { revertCommitInstructionsMarkdown } from '../../scripts/lib/review/github/revert-branch.ts'
 import { createTemporaryRepository } from '../bundle/temporary-repository.ts'
-import { expectFailure } from '../tools/failure-of.ts'
+import { expectFailure } from '../tools/assert-refused.ts'
 import { withTempFolder } from '../tools/folders.ts'
 import { fakePublicKeyBlob } from './public-key.ts'
 

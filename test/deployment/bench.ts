@@ -11,12 +11,12 @@ import { parseKnownHosts } from '../../scripts/lib/deployment/ssh/known-hosts.ts
 import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { SshHostConnector, SshConnectOptions } from '../../scripts/lib/deployment/ssh/remote.ts'
 import { defaultDeployOptions, type DeployRequest } from '../../scripts/lib/deployment/request.ts'
-import { cachedFakeSecrets } from '../quick-secrets.ts'
 import { startSimulatedLab, type SimulatedLab, type SimulatedLabOptions } from '../../scripts/lib/twin/simulated/lab.ts'
-import { createMemoryFolder } from '../memory-folder.ts'
-import { removeHostFolders } from './remove-hosts.ts'
-import { assertNothingToDo, needsSecondRunCheck } from './second-run.ts'
 import { createSshConnector } from '../../scripts/lib/deployment/ssh/connector.ts'
+import { cachedFakeSecrets } from '../quick-secrets.ts'
+import { createMemoryFolder } from '../memory-folder.ts'
+import { isExhaustiveRun } from '../tools/cases.ts'
+import { removeHostFolders } from './remove-hosts.ts'
 
 export interface TestBench {
   readonly lab: SimulatedLab
@@ -25,7 +25,7 @@ export interface TestBench {
   /** Connects with a shorter timeout, in milliseconds. */
   connectWithin(ms: number): SshHostConnector
   readonly events: DeployEvent[]
-  /** Throws if a run exits with 0 but leaves work undone (see second-run.ts). */
+  /** Throws if a run exits with 0 but leaves work undone. */
   deploy(target: LabRendering, more?: Partial<DeployRequest>): Promise<DeployOutcome>
   /** Without that check, for a fault that rightly leaves a lease or drift behind. */
   deployOnce(target: LabRendering, more: Partial<DeployRequest>): Promise<DeployOutcome>
@@ -170,3 +170,33 @@ export const hostFilePath = ({ lab }: TestBench, host: string, path = '/etc/web/
 
 export const readHostFile = (bench: TestBench, host: string, path?: string) =>
   readFileSync(hostFilePath(bench, host, path), 'utf8')
+
+class WouldWrite extends Error {}
+
+/** Whether the run leaves out hosts on purpose, with --only or --without. */
+function isPartial({ only, without }: DeployRequest): boolean {
+  return only.length > 0 || without.length > 0
+}
+
+/** The check costs one more inspection of all hosts. For labs without the service "proxmox" only `npm run test:long` pays that. */
+function needsSecondRunCheck(request: DeployRequest): boolean {
+  const hasProxmox = Object.values(request.target.hosts).some(({ services }) => Object.hasOwn(services, 'proxmox'))
+  return request.apply && !isPartial(request) && (isExhaustiveRun || hasProxmox)
+}
+
+/**
+ * After exit code 0, repeating the deployment must write nothing. Throws if it would take the lease, or fails. Reports
+ * no events.
+ */
+async function assertNothingToDo(request: DeployRequest): Promise<void> {
+  // These options are errors once they have been used.
+  const again = { ...request, reviewed: null, override: [], acceptKey: [], report: () => {} }
+  try {
+    const { exit, failure } = await runDeployment({ ...again, onFirstWrite: () => Promise.reject(new WouldWrite()) })
+    if (exit !== 0) throw new Error(`after exit 0, a second run ends with ${exit}: ${JSON.stringify(failure)}`)
+  } catch (error) {
+    if (!(error instanceof WouldWrite)) throw error
+    const { hosts } = await runDeployment({ ...again, apply: false })
+    throw new Error(`after exit 0, a second run has something to do: ${JSON.stringify(hosts)}`, { cause: error })
+  }
+}

@@ -16,10 +16,9 @@ import { assertContract } from '../contracts/contract.ts'
 import { startTestBench, type TestBench } from './bench.ts'
 import { differingPaths, fullInventory, type FileInventory } from './host-inventory.ts'
 import { renderSmallLab, webRenderer } from './labs/small-lab.ts'
-import { expectFailure } from '../tools/failure-of.ts'
+import { expectFailure, assertFailure } from '../tools/assert-refused.ts'
 import { expectSuccess } from '../tools/succeeded.ts'
 import { useAndClose } from '../tools/closing.ts'
-import { assertFailure } from '../tools/assert-refused.ts'
 
 const test = suite<{ bench: TestBench }>('release')
 const one = renderSmallLab({ body: 'one' })

@@ -3,7 +3,7 @@ import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { writeNewLabRepository } from '../../scripts/lib/repository/write-repository.ts'
-import { expectFailureMessage } from '../tools/failure-of.ts'
+import { expectFailureMessage } from '../tools/assert-refused.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 
 const test = suiteWithFolder('writing a repository')

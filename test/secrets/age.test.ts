@@ -8,7 +8,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { decryptSecretsFile } from '../../scripts/lib/deployment/secrets/decrypt.ts'
 import { ageLines, writeSopsText } from './sops-writer.ts'
-import { expectFailureMessage } from '../tools/failure-of.ts'
+import { expectFailureMessage } from '../tools/assert-refused.ts'
 
 const variables = ['HOME', 'XDG_CONFIG_HOME', 'PATH', 'SOPS_AGE_KEY', 'SOPS_AGE_KEY_FILE', 'SOPS_AGE_KEY_CMD']
 const test = suite<{ folder: string; before: readonly (string | undefined)[] }>('age')

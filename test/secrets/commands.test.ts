@@ -17,9 +17,8 @@ import { runSecretsSetCommand } from '../../scripts/secrets-set.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { ageLines, writeSopsText, type SopsOptions, type SopsEntries } from './sops-writer.ts'
 import { installFakeSops } from './fake-sops.ts'
-import { expectFailure } from '../tools/failure-of.ts'
+import { expectFailure, assertFailure } from '../tools/assert-refused.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
-import { assertFailure } from '../tools/assert-refused.ts'
 
 const exampleLab = fileURLToPath(new URL('../../docs/examples/demo', import.meta.url))
 const mine = await identityToRecipient(await generateIdentity())

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { writeDocsSiteAtomically } from '../../scripts/lib/site/write-site.ts'
-import { expectFailureMessage } from '../tools/failure-of.ts'
+import { expectFailureMessage } from '../tools/assert-refused.ts'
 
 const test = suite<{ folder: string; out: string }>('writing a site')
 test.before.each(async (context) => {

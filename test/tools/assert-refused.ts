@@ -1,7 +1,20 @@
 import * as assert from 'uvu/assert'
 import type { FailureCode } from '../../scripts/lib/failure-codes.ts'
-import type { ExitCode, Failure } from '../../scripts/lib/failure.ts'
-import { expectFailure } from './failure-of.ts'
+import { FailureError, type ExitCode, type Failure } from '../../scripts/lib/failure.ts'
+
+/** Returns the FailureError that an action throws. Throws if the action succeeds or throws any other error. */
+export async function expectFailure(action: Promise<unknown> | (() => unknown)): Promise<FailureError> {
+  try {
+    await (typeof action === 'function' ? action() : action)
+  } catch (error) {
+    if (error instanceof FailureError) return error
+    throw error
+  }
+  throw new Error('it should have been refused')
+}
+
+export const expectFailureMessage = async (action: Parameters<typeof expectFailure>[0]) =>
+  (await expectFailure(action)).message
 
 /** Asserts the code of a failure. `data`: what its message must contain, such as hosts, paths, numbers or another program's output, but no prose. */
 export function assertFailure(

@@ -12,7 +12,7 @@ import {
   type RenderedLabWithSecrets,
 } from '../../scripts/lib/twin/machines/file-states.ts'
 import { generateRehearsalSecrets } from '../../scripts/lib/twin/throwaway-secrets.ts'
-import { renderMeshLab } from '../deployment/labs/mesh-lab.ts'
+import { renderMeshLab } from '../deployment/labs/small-lab.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 
 const test = suiteWithFolder("classifying a host's files as old or new")

@@ -10,8 +10,7 @@ import { renderers } from '../../../renderers/index.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { hostFilePath, readHostFile, startTestBench, type TestBench } from '../bench.ts'
-import { renderGuestLab } from '../labs/guest-lab.ts'
-import { newGuestConfigPaths, renderNewGuestsLab } from '../labs/new-guests-lab.ts'
+import { renderGuestLab, newGuestConfigPaths, renderNewGuestsLab } from '../labs/guest-lab.ts'
 
 function restoreState(bench: TestBench, name: string): Readonly<Record<string, string>> {
   const json = readFileSync(new URL(`release-23013cf3/${name}.json`, import.meta.url), 'utf8')

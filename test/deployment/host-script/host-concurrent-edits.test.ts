@@ -12,7 +12,7 @@ import {
   minimalManifest,
   type LocalHost,
 } from '../local-host.ts'
-import { expectFailureMessage } from '../../tools/failure-of.ts'
+import { expectFailureMessage } from '../../tools/assert-refused.ts'
 
 const test = suite<{ host: LocalHost }>('host script: manual edits during a step')
 

@@ -24,7 +24,7 @@ import {
 } from '../local-host.ts'
 import type { PreparedRolloutStep } from '../../../scripts/lib/deployment/step/job.ts'
 import type { RolloutStepContext } from '../../../scripts/lib/deployment/step/context.ts'
-import { expectFailure } from '../../tools/failure-of.ts'
+import { expectFailure } from '../../tools/assert-refused.ts'
 import { rawWrite, rawQuery, fakeSession } from '../raw-calls.ts'
 import { runProbeCommands } from '../../../scripts/lib/deployment/host/client/commands.ts'
 

@@ -1,7 +1,7 @@
 /** Stopping and disabling a unit that systemd no longer knows. Runs the real host script on a folder. */
 import * as assert from 'uvu/assert'
 import { uploadAndStageHostFiles } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { expectFailure } from '../../tools/failure-of.ts'
+import { expectFailure } from '../../tools/assert-refused.ts'
 import { callFencedVerb, minimalManifest, suiteWithHost, type LocalHost } from '../local-host.ts'
 
 const test = suiteWithHost('host script: missing units')

@@ -13,7 +13,7 @@ import {
 } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { validateStagedFiles } from '../../../scripts/lib/deployment/step/files/validate.ts'
 import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
-import { expectFailure } from '../../tools/failure-of.ts'
+import { expectFailure } from '../../tools/assert-refused.ts'
 import { rawQuery } from '../raw-calls.ts'
 
 const test = suite<{ host: LocalHost }>('host script')

@@ -12,7 +12,7 @@ import {
   refusalSuite,
 } from './refusals/refusal-cases.ts'
 import { rawQuery } from '../raw-calls.ts'
-import { expectFailure } from '../../tools/failure-of.ts'
+import { expectFailure } from '../../tools/assert-refused.ts'
 
 const { test } = refusalSuite('units whose files are removed')
 

@@ -11,7 +11,7 @@ import {
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { createHostDowntimeModel } from '../../../scripts/lib/rollout/safety/host-downtime.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
-import { formatStorages, renderStorageLab } from '../labs/storage-lab.ts'
+import { formatStorages, renderStorageLab } from '../labs/guest-lab.ts'
 
 const lab = renderStorageLab()
 const namesOf = (guests: readonly { readonly name: string }[]) => guests.map(({ name }) => name)

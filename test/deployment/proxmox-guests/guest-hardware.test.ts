@@ -13,7 +13,7 @@ import { openMultiHostSshSession } from '../../../scripts/lib/deployment/host/se
 import { mergeOldAndNewSshRoutes } from '../../../scripts/lib/deployment/ssh/routes.ts'
 import { inspectFilesOnHost } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
-import { hardwareConfigPaths, renderHardwareLab, type HardwareLab } from '../labs/hardware-lab.ts'
+import { hardwareConfigPaths, renderHardwareLab, type HardwareLab } from '../labs/guest-lab.ts'
 
 const test = suite('hardware of guests')
 let bench: TestBench

@@ -7,7 +7,7 @@ import { refuseGuestHardwareConflict } from '../../../scripts/lib/deployment/run
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { startTestBench } from '../bench.ts'
-import { hardwareConfigPaths, renderHardwareLab, type HardwareLab } from '../labs/hardware-lab.ts'
+import { hardwareConfigPaths, renderHardwareLab, type HardwareLab } from '../labs/guest-lab.ts'
 
 const configs = {
   [hardwareConfigPaths.wiki]: 'mp0: disks:vm-110-disk-1,mp=/srv,size=1G\nrootfs: disks:vm-110-disk-0,size=8G\n',

@@ -13,7 +13,7 @@ import { expectSuccess } from '../../tools/succeeded.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { interceptMessages } from '../intercept-messages.ts'
 import { deployWithDisturbance } from '../faults/disturbance.ts'
-import { formatContainer, renderStorageLab } from '../labs/storage-lab.ts'
+import { formatContainer, renderStorageLab } from '../labs/guest-lab.ts'
 
 const render = (nas: string, more: Readonly<Record<string, string | null>> = {}) =>
   renderStorageLab({

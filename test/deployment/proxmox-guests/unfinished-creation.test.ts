@@ -10,7 +10,7 @@ import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { hostFilePath, readHostFile, startTestBench, type TestBench } from '../bench.ts'
 import { withFailingProbe } from '../labs/failing-parts.ts'
-import { newGuestConfigPaths, renderNewGuestsLab as render } from '../labs/new-guests-lab.ts'
+import { newGuestConfigPaths, renderNewGuestsLab as render } from '../labs/guest-lab.ts'
 
 type Guest = keyof typeof newGuestConfigPaths
 

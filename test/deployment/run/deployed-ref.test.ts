@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { buildGitLabFiles, startGitLab, type GitLab } from '../labs/git-lab.ts'
-import { expectFailure } from '../../tools/failure-of.ts'
+import { expectFailure } from '../../tools/assert-refused.ts'
 
 const test = suite<{ lab: GitLab }>('the deployed commit')
 

@@ -10,9 +10,8 @@ import type { HostConfigBundle } from '../../../scripts/lib/bundle/rendering.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { loadHostKeyPairs } from '../../../scripts/lib/deployment/step/files/generated-keys.ts'
 import { defaultDeployOptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import { renderMeshLab } from '../labs/mesh-lab.ts'
-import { expectFailure } from '../../tools/failure-of.ts'
-import { assertFailure } from '../../tools/assert-refused.ts'
+import { renderMeshLab } from '../labs/small-lab.ts'
+import { expectFailure, assertFailure } from '../../tools/assert-refused.ts'
 
 const hosts = ['n1', 'n2', 'n3'] as const
 const target = renderMeshLab(hosts, {}, { keys: 'on-host' })

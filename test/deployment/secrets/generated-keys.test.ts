@@ -9,7 +9,7 @@ import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remot
 import { listEncodedFormsOfSecret } from '../../../scripts/lib/deployment/secrets/secret-encodings.ts'
 import { readHostFile, startTestBench, type TestBench } from '../bench.ts'
 import { deployWithDisturbance } from '../faults/disturbance.ts'
-import { renderMeshLab } from '../labs/mesh-lab.ts'
+import { renderMeshLab } from '../labs/small-lab.ts'
 import { testLeaseSeconds } from '../labs/watched-lab.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 

@@ -8,7 +8,7 @@ import * as assert from 'uvu/assert'
 import { fillSecretAndSerialPlaceholders } from '../../../scripts/lib/bundle/fill-placeholders.ts'
 import { loadSopsSecrets, createFakeSecrets } from '../../../scripts/lib/deployment/secrets/sources.ts'
 import { ageLines, writeSopsText, type SopsEntries } from '../../secrets/sops-writer.ts'
-import { expectFailureMessage } from '../../tools/failure-of.ts'
+import { expectFailureMessage } from '../../tools/assert-refused.ts'
 
 const test = suite<{ folder: string; path: string | undefined }>('secrets')
 test.before.each(async (context) => {

@@ -17,8 +17,7 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
-import { openSshSkipReason } from '../openssh-skip.ts'
-import { createSshSandbox } from './loopback-sshd.ts'
+import { openSshSkipReason, createSshSandbox } from './loopback-sshd.ts'
 
 const box = createSshSandbox()
 test.after(() => box.close())

@@ -6,6 +6,9 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { findFreePort, localSshdBinaryPath, waitForSshdPort } from '../../../scripts/lib/bench/openssh-servers.ts'
 
+/** The reason why tests against OpenSSH cannot run here, or null if they can. */
+export const openSshSkipReason = localSshdBinaryPath === null ? 'no sshd here: apt-get install openssh-server' : null
+
 export interface LoopbackSshd {
   readonly port: number
   /** A line for known_hosts. */

@@ -10,7 +10,7 @@ import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts
 import type { SshConnectOptions } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { defaultDeployOptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
 import { cachedFakeSecrets } from '../../quick-secrets.ts'
-import { openSshSkipReason } from '../openssh-skip.ts'
+import { openSshSkipReason } from './loopback-sshd.ts'
 import {
   assertSshServerUsesSandboxRoot,
   startBenchmarkSshServers,
@@ -19,10 +19,9 @@ import {
 import { generateSshKeyPair } from '../../../scripts/lib/twin/simulated/ssh-server.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
-import { expectFailure } from '../../tools/failure-of.ts'
+import { expectFailure, assertFailure } from '../../tools/assert-refused.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
-import { assertFailure } from '../../tools/assert-refused.ts'
 
 const test = suite<{ lab: BenchmarkSshServers }>('deploy over OpenSSH')
 const real = testUnlessSkipped(openSshSkipReason, test)

@@ -3,9 +3,8 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { openKnownHostsFile } from '../../../scripts/lib/deployment/trust/known-hosts-file.ts'
-import { expectFailure } from '../../tools/failure-of.ts'
+import { expectFailure, assertFailure } from '../../tools/assert-refused.ts'
 import { withTempFolder } from '../../tools/folders.ts'
-import { assertFailure } from '../../tools/assert-refused.ts'
 
 const withFile = (does: (folder: string, file: string) => Promise<void>) =>
   withTempFolder((folder) => does(folder, join(folder, 'known_hosts')))

@@ -14,7 +14,7 @@ import {
 } from '../../../scripts/lib/twin/simulated/ssh-server.ts'
 import { createSshHostKeyScanner } from '../../../scripts/lib/deployment/ssh/key-scan.ts'
 import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
-import { expectFailure } from '../../tools/failure-of.ts'
+import { expectFailure } from '../../tools/assert-refused.ts'
 
 const key = generateSshKeyPair()
 const rejectWith = (line: string) => (socket: Socket) =>

@@ -8,10 +8,9 @@ import * as assert from 'uvu/assert'
 import { waitForSshdPort, findFreePort, localSshdBinaryPath } from '../../../scripts/lib/bench/openssh-servers.ts'
 import { createSshConnectorFromCliOptions } from '../../../scripts/lib/deployment/trust/access.ts'
 import { HostRespondedButUnusableError } from '../../../scripts/lib/deployment/ssh/reachable-host-error.ts'
-import { openSshSkipReason } from '../openssh-skip.ts'
-import { expectFailure } from '../../tools/failure-of.ts'
+import { openSshSkipReason } from './loopback-sshd.ts'
+import { expectFailure, assertFailure } from '../../tools/assert-refused.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
-import { assertFailure } from '../../tools/assert-refused.ts'
 
 const real = testUnlessSkipped(openSshSkipReason, test)
 

@@ -10,7 +10,7 @@ import { refuseStaleGitCheckout } from '../../../scripts/lib/deployment/run/refu
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { runStatusCommand } from '../../../scripts/status.ts'
 import { useAndClose } from '../../tools/closing.ts'
-import { expectFailure } from '../../tools/failure-of.ts'
+import { expectFailure } from '../../tools/assert-refused.ts'
 import { withTempFolder } from '../../tools/folders.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
 import { buildGitLabFiles, startGitLab } from '../labs/git-lab.ts'

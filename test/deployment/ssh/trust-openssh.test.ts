@@ -18,7 +18,7 @@ import { createFakeSecrets } from '../../../scripts/lib/deployment/secrets/sourc
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { runTrustHostKeysCommand, type TrustHostKeysCommandOptions } from '../../../scripts/trust.ts'
 import { assertContract } from '../../contracts/contract.ts'
-import { openSshSkipReason } from '../openssh-skip.ts'
+import { openSshSkipReason } from './loopback-sshd.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { createSshHostKeyScanner } from '../../../scripts/lib/deployment/ssh/key-scan.ts'
 import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'

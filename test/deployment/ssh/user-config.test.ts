@@ -16,8 +16,7 @@ import { openUserSshConfig } from '../../../scripts/lib/deployment/ssh/user-conf
 import { createSshConnectorFromCliOptions } from '../../../scripts/lib/deployment/trust/access.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
-import { openSshSkipReason } from '../openssh-skip.ts'
-import { createSshSandbox, type LoopbackSshd } from './loopback-sshd.ts'
+import { openSshSkipReason, createSshSandbox, type LoopbackSshd } from './loopback-sshd.ts'
 
 const real = testUnlessSkipped(openSshSkipReason, test)
 // test:guards runs the hooks once for each planted fault, so every run needs its own sandbox.

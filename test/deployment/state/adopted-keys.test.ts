@@ -5,7 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { tinc } from '../../../renderers/tinc/index.ts'
 import { startTestBench } from '../bench.ts'
-import { renderMeshLab } from '../labs/mesh-lab.ts'
+import { renderMeshLab } from '../labs/small-lab.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 

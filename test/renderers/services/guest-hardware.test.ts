@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { formatOptionValue, isPassThroughOption } from '../../../renderers/proxmox/guests/pass-through-options.ts'
 import { adaptGuestsForRealPveRehearsal } from '../../../scripts/lib/twin/node-image/adapt-guests.ts'
-import { renderHardwareLab } from '../../deployment/labs/hardware-lab.ts'
+import { renderHardwareLab } from '../../deployment/labs/guest-lab.ts'
 import { applyMergePatch, readLabValues } from '../../settings/lab-files.ts'
 import { planEdit } from '../../review/everyday-lab.ts'
 
