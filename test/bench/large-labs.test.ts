@@ -4,7 +4,7 @@
  */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { runCountingProgram } from './run-counting-program.ts'
+import { runCountingProgram } from './work-counter.ts'
 import type { ScalingCounts } from './counted-labs.ts'
 
 /** The maximum cost of the second thousand items relative to the first. 1 is linear, 3 is quadratic. */

@@ -6,9 +6,8 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
-import { documents, readPage } from './manual.ts'
+import { documents, readPage, applyExample, listYamlBlocks } from './manual.ts'
 import { quorate } from './typing.ts'
-import { applyExample, listYamlBlocks } from './yaml-examples.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-examples-'))
 const here = process.cwd()

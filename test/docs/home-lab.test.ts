@@ -6,9 +6,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import { repositoryRoot } from '../conventions/source-tree.ts'
-import { readPage } from './manual.ts'
+import { readPage, applyExample, listYamlBlocks } from './manual.ts'
 import { quorate } from './typing.ts'
-import { applyExample, listYamlBlocks } from './yaml-examples.ts'
 
 const page = 'docs/home-lab.md'
 const folder = mkdtempSync(join(tmpdir(), 'quorate-home-'))

@@ -18,13 +18,27 @@ import {
 import module from 'node:module'
 import { createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
-import { dirname, join, relative } from 'node:path'
+import { dirname, join, relative, posix } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { generateSingleServiceBenchmarkLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { generateSshKeyPair } from '../../scripts/lib/twin/simulated/ssh-server.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
-import { listRelativeLinks } from './relative-links.ts'
+
+interface RelativeLink {
+  readonly page: string
+  /** Relative to the same folder as `page`, without an anchor. */
+  readonly target: string
+}
+
+/** Finds a Markdown page's links and images: inline, as reference definitions, and in HTML attributes. */
+function listRelativeLinks(page: string, markdown: string): readonly RelativeLink[] {
+  const prose = markdown.replaceAll(/^( *)```[\s\S]*?^\1```$|`[^`\n]*`/gm, '')
+  return [...prose.matchAll(/(?:\]\(|^\[[^\]]+\]: +|\b(?:src|href)=")([^\s)"#]+)/gm)]
+    .map(([, url = '']) => url)
+    .filter((url) => !/^[a-z]+:/.test(url))
+    .map((url) => ({ page, target: posix.join(posix.dirname(page), url).replace(/\/$/, '') }))
+}
 
 /** The inputs of `npm pack`. They are packed from a copy, so that a concurrent build is not disturbed. */
 const packed = [

@@ -6,8 +6,7 @@ import type { Lab } from '../../../renderers/renderer.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { withLabValue } from '../with-lab-value.ts'
 import { loadTestLab } from '../lab-folder.ts'
-import { inNamespaceAsRealRoot, daemonSkipReason } from './namespace.ts'
-import { runWithUnitFunctions } from './with-units.ts'
+import { inNamespaceAsRealRoot, daemonSkipReason, runWithUnitFunctions } from './namespace.ts'
 
 const example = await loadTestLab('example')
 const needsRoot = process.getuid?.() === 0 ? null : 'needs root'

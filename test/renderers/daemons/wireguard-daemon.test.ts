@@ -8,8 +8,7 @@ import { wireguard } from '../../../renderers/wireguard/index.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { withLabValue } from '../with-lab-value.ts'
 import { loadTestLab } from '../lab-folder.ts'
-import { daemonSkipReason } from './namespace.ts'
-import { runWithUnitFunctions } from './with-units.ts'
+import { daemonSkipReason, runWithUnitFunctions } from './namespace.ts'
 
 const it = testUnlessSkipped(daemonSkipReason('wg-quick', 'wireguard-go', 'ip', 'ping'), test)
 const withDetours = await loadTestLab('tunnel')

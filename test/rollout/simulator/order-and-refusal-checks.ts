@@ -1,6 +1,5 @@
 /** Checks that a plan breaks no more ordering rules than necessary, and that a refusal was necessary. */
-import { createCellLookup } from './cells.ts'
-import type { SimulatorFacts } from './facts.ts'
+import { createCellLookup, type SimulatorFacts } from './facts.ts'
 import type { SimulatorJob } from './job.ts'
 import { type JobOrderRules, deriveOrderRules, type OrderStrictness } from './order.ts'
 import type { SimulatedRun } from './run.ts'

@@ -1,8 +1,7 @@
 /** Checks that conflicting steps never share a wave, and that no step could move to the previous wave. */
 import type { Id } from '../../../renderers/renderer.ts'
-import { createCellLookup } from './cells.ts'
+import { createCellLookup, type SimulatorFacts } from './facts.ts'
 import { joinedGroupKind, canMergeJobs, isNonDisruptiveJob, isBrandNewGroup } from './cost.ts'
-import type { SimulatorFacts } from './facts.ts'
 import type { SimulatorJob } from './job.ts'
 import type { SimulatedRun } from './run.ts'
 import { jobReliesOnGroup } from './group-demands.ts'
