@@ -6,9 +6,31 @@ import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { withTempFolder } from '../../tools/folders.ts'
-import { beforeWiki, withWiki } from '../wiki-edits.ts'
 import type { WikiScenarioResult } from './inside/wiki.ts'
+import { wikiFiles, wikiDnsRecord, type WikiPlacement } from '../../deployment/labs/wiki-lab.ts'
+import type { LabEdit } from '../edited-lab.ts'
 import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
+
+const surroundings: WikiPlacement = {
+  network: 'services',
+  front: ['dns1', '10.0.1.53'],
+  node: 'pve1',
+  address: '10.0.1.60',
+}
+const { 'services/custom.yaml': item = '', ...files } = wikiFiles(surroundings)
+const lease = 'lease: 48h\n'
+const named = `${lease}options: ['${wikiDnsRecord(surroundings)}']\n`
+
+const beforeWiki: readonly LabEdit[] = [
+  ['services/proxmox.yaml', null, 'version: 9\n'],
+  ['lab.yaml', 'platform: proxmox', 'platform: proxmox\npackages: install'],
+]
+
+const withWiki: readonly LabEdit[] = [
+  ['services/custom.yaml', 'forwarding:\n', `${item}forwarding:\n`],
+  ['services/dnsmasq.yaml', lease, named],
+  ...Object.entries(files).map(([file, text]): LabEdit => [file, null, text]),
+]
 
 const run = () => runTwinProgram('docs/examples/demo', 'wiki.ts', beforeWiki, withWiki)
 

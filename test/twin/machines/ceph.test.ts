@@ -1,8 +1,31 @@
 /** Tests against Debian 13's real Ceph on three twin nodes. Each test program makes its own assertions. */
 import * as assert from 'uvu/assert'
-import { ensureCephImages } from './ceph/image.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import {
+  ensureRootfsImageWithPackages,
+  rehearsalImageAptPackages,
+  type RehearsalImageCache,
+  type RehearsalRootfsImage,
+} from '../../../scripts/lib/twin/machines/image.ts'
 import { realCephLab } from './ceph/lab-edits.ts'
 import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
+
+/** nftables is for the firewall that a test adds later. */
+const extraPackages = ['ceph-mds', 'ceph-mgr', 'ceph-mon', 'ceph-osd', 'nftables', 'python3-rados']
+
+/**
+ * Returns the same image for every host, separate from the images of rehearsals, which never contain Ceph. It always
+ * has Debian 13, whose Ceph is 18.2.
+ */
+async function ensureCephImages(
+  sides: readonly Pick<LabRendering, 'hosts'>[],
+  cache: RehearsalImageCache,
+): Promise<Readonly<Record<string, RehearsalRootfsImage>>> {
+  const bundles = sides.flatMap(({ hosts }) => Object.values(hosts))
+  const packages = [...new Set([...rehearsalImageAptPackages(bundles), ...extraPackages])].toSorted()
+  const folder = await ensureRootfsImageWithPackages({ packages, debian: 13 }, cache)
+  return Object.fromEntries(bundles.map(({ host }) => [host, { folder, packages }]))
+}
 
 function cephTest(title: string, program: string): void {
   twinTest(title, async () => {

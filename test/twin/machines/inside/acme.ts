@@ -1,20 +1,49 @@
 /** A program for `runTwinProgram`. Takes a certificate on three HAProxy hosts through its whole life. */
-import { spawn } from 'node:child_process'
+import { spawn, execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import * as assert from 'uvu/assert'
 import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
 import { simulatedWanNetnsName } from '../../../../scripts/lib/twin/machines/network-commands.ts'
 import { stepThresholdToShortenAllSoaks } from '../../../../scripts/lib/twin/rehearsal-context.ts'
 import { withFailingProbe } from '../../../deployment/labs/failing-parts.ts'
-import { cloudflareToken } from '../../../renderers/acme-dns/name-servers.ts'
+import { cloudflareToken, tsigSecret } from '../../../renderers/acme-dns/name-servers.ts'
 import type { LabEdit } from '../../edited-lab.ts'
-import { startCloudflareZone } from '../acme/cloudflare-zone.ts'
 import { requestVerified, underLoad, type HttpsTarget } from '../acme/https-client.ts'
 import { authorityAddress, trustAuthority, useCertificate, withCertificate, withWildcard } from '../acme/lab-edits.ts'
 import { startPebble } from '../acme/pebble.ts'
 import { waitUntil } from './wait-until.ts'
 import { startOperatedTwin } from './operator.ts'
+
+const double = join(import.meta.dirname, '../../../renderers/acme-dns/cloudflare-double.py')
+
+/**
+ * Serves the zone example.com from a real BIND, behind the test double of Cloudflare's API. `enter` is a command that
+ * enters the twin's namespace with `address`. The servers end with the twin.
+ */
+function startCloudflareZone(folder: string, address: string, enter: readonly string[]) {
+  const zone = { zones: ['example.com'], nameServers: [], records: [], primary: address, keyFile: 'key' }
+  const files = {
+    key: `key "acme" { algorithm hmac-sha256; secret "${tsigSecret}"; };\n`,
+    zone: `$TTL 60\n@ SOA ns admin 1 60 60 600 1\n@ NS ns\nns A ${address}\n`,
+    'named.conf': `include "${folder}/key"; controls { };
+options {
+  directory "${folder}"; pid-file none; session-keyfile none; recursion no; notify no; dnssec-validation no;
+  listen-on { ${address}; }; listen-on-v6 { none; };
+};
+zone "example.com" { type primary; file "zone"; update-policy { grant acme zonesub TXT; }; };\n`,
+    'api.json': JSON.stringify({ address, port: 8054, token: cloudflareToken, delaySeconds: 2, ...zone }),
+  }
+  mkdirSync(folder)
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text)
+  const start = (...argv: readonly string[]) => spawn('env', [...enter, ...argv], { cwd: folder, stdio: 'ignore' })
+  start('named', '-g', '-n', '1', '-c', join(folder, 'named.conf'))
+  start('/usr/bin/python3', double, 'api.json')
+  return {
+    readTxt: (name: string) => execFileSync('dig', [`@${address}`, '+short', name, 'TXT'], { encoding: 'utf8' }),
+  }
+}
 
 const virtualIp = '192.0.2.2'
 const addresses = ['192.0.2.11', '192.0.2.12', '192.0.2.13']
