@@ -4,6 +4,9 @@ import * as assert from 'uvu/assert'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import { sourceLineExcerpt } from '../../scripts/lib/definition/excerpt.ts'
 import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/format-problems.ts'
+import { renderers } from '../../renderers/index.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 
 const line = '  cluster: 10.0.2.12'
 const problem: Problem = {
@@ -72,6 +75,37 @@ test('the carets align with the value, however long its line is', () => {
 test('escape sequences and bidirectional controls in a source line are replaced', () => {
   const excerpt = sourceLineExcerpt('a\u001b[2J\u202eb\u2028c\td', 0)
   assert.is(excerpt, 'a\uFFFD[2J\uFFFDb\uFFFDc d')
+})
+
+/** The example lab, with a guest's addresses replaced by `count` numbers, one per line. */
+function mistaken(count: number) {
+  const addresses = Array.from({ length: count }, () => '    - 7\n').join('')
+  const sources = readLabSourceFiles('lab').map((source) =>
+    source.path === 'guests/front1.yaml'
+      ? { ...source, text: `title: A guest\ntype: lxc\nvmid: 103\nnode: pve1\naddresses:\n  services:\n${addresses}` }
+      : source,
+  )
+  const definition = parseAndValidateLab(sources, 'lab', renderers)
+  const problems = definition.problems.filter(({ file }) => file === 'lab/guests/front1.yaml')
+  return { problems, report: formatLabProblemsForTerminal(definition, { colour: false }), errors: definition.errors }
+}
+
+test('up to 100 problems per file are listed, each with its line', () => {
+  const { problems, report } = mistaken(100)
+  assert.equal(
+    problems.map((each) => each.line),
+    Array.from({ length: 100 }, (_, index) => index + 7),
+  )
+  assert.match(report, /^100 errors in /m)
+})
+
+test('problems beyond the first 100 in a file are only counted', () => {
+  const { problems, report, errors } = mistaken(1500)
+  assert.is(problems.length, 101)
+  assert.equal([problems.at(-1)?.line, problems.at(-1)?.severity], [106, 'error'])
+  assert.match(report, 'and 1,400 more in this file')
+  assert.match(report, /^more than 100 errors in /m)
+  assert.is(errors.filter(({ at }) => at.file === 'guests/front1.yaml').length, 1500)
 })
 
 test.run()

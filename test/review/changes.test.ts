@@ -1,11 +1,13 @@
+import { stripVTControlCharacters } from 'node:util'
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { stripVTControlCharacters } from 'node:util'
-import type { FileDiff } from '../../scripts/lib/bundle/diff.ts'
+import { unifiedDiff, type FileDiff } from '../../scripts/lib/bundle/diff.ts'
 import { formatFileDiffsAsMarkdown } from '../../scripts/lib/review/markdown/changes-markdown.ts'
 import { formatFileDiffs } from '../../scripts/lib/review/text/changes-text.ts'
 import { escapeInvisibleChars } from '../../scripts/lib/review/escape-invisible.ts'
+import type { ManualFileEditDiff } from '../../scripts/lib/deployment/state/manual-edits.ts'
+import { formatManualFileEditDiff } from '../../scripts/lib/review/text/manual-edit-text.ts'
 
 function diff(over: Partial<FileDiff> = {}): FileDiff {
   const hunks = '@@ -1,2 +1,2 @@\n same\n-old\n+new\n'
@@ -132,6 +134,15 @@ test('invisible, bidirectional and control characters are shown as code points',
   }
   assert.is(escapeInvisibleChars('\ta b ä 中 é → '), '\ta b ä 中 é → ')
   assert.match(formatFileDiffs([diff({ hunks: '@@ -1 +1 @@\n+\u001b]0;x\u0007\n' })], colourless), /‹U\+001B›/)
+})
+
+const shown = (from: ManualFileEditDiff['from'], hunks: string | null) =>
+  formatManualFileEditDiff({ host: 'n1', path: '/etc/a', kind: 'edited', from, hunks, why: null }).split('\n').slice(2)
+
+test('"-" is what is on the host and "+" what would be written, as in a plan', () => {
+  const wanted = 'a\n-b\nc\nd\n'
+  for (const there of ['a\n+x\ny\nc\n', 'a\n-b\nc\nd', 'z\r+y\na\n-b\nc\nd\n', ''])
+    assert.equal(shown('wanted', unifiedDiff(wanted, there, 3)), shown('deployed', unifiedDiff(there, wanted, 3)))
 })
 
 test.run()

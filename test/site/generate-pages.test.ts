@@ -6,8 +6,11 @@ import { generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { emptyLabDesiredState } from '../../scripts/lib/bundle/render.ts'
 import type { LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import { generateDocsSitePages } from '../../scripts/lib/site/generate-pages.ts'
+import type { LiveLabState } from '../../scripts/lib/site/live-state.ts'
+import { fillHtmlTemplate, html } from '../../scripts/lib/site/markup.ts'
 import { passedRehearsal } from '../review/rehearsal-reports.ts'
 import { buildSiteInput, planBetween, sizedLab } from './sized-lab.ts'
+import { mixedLiveState, sampleLiveState, healthyHostState } from './live-states.ts'
 
 const example = sizedLab(3, 2)
 
@@ -113,6 +116,61 @@ test('the site of the example lab is smaller than 2 MB', () => {
     0,
   )
   assert.ok(size < 2_000_000, `${size} bytes`)
+})
+
+const siteInput = buildSiteInput(sizedLab(3, 3))
+
+function pagesWithState(live: LiveLabState | null): ReadonlyMap<string, string> {
+  return new Map(
+    generateDocsSitePages({ ...siteInput, live }).map(({ file, text }) => [file, text.replaceAll(/\s+/g, ' ')]),
+  )
+}
+
+test("the front page shows each host's status and the time of the check, with problem hosts first", () => {
+  const front = pagesWithState(mixedLiveState).get('index.html') ?? ''
+  assert.match(front, 'As of 2026-01-03 10:20 UTC.')
+  assert.match(front, '1 host unreachable, drift on 1, unfinished deployment on 1')
+  const table = front.split('aria-label="Host status"')[1]?.split('</table>')[0] ?? ''
+  const hosts = [...table.matchAll(/<th scope="row"><a href="host-(\w+)/g)].map(([, name]) => name)
+  assert.equal(hosts, ['pve2', 'pve3', 'pve1'])
+  assert.match(
+    pagesWithState(sampleLiveState({ pve1: healthyHostState })).get('index.html') ?? '',
+    '1 host as deployed',
+  )
+})
+
+test("a host's page shows its status, and shows no commit or drift for an unreachable host", () => {
+  const found = pagesWithState(mixedLiveState)
+  const now = (name: string) => found.get(`host-${name}.html`)?.split('<h2>Status</h2>')[1]?.split('<h2')[0] ?? ''
+  assert.match(now('pve1'), /a1b2c3d.*2026-01-02 03:04 UTC.*none/)
+  assert.match(now('pve2'), /\/etc\/hosts&lt;b&gt;<\/span> edited/)
+  assert.match(now('pve3'), 'timed out &lt;script&gt;')
+  assert.not.match(now('pve3'), /Commit|Drift/)
+  assert.match(now('app3'), 'Not checked')
+})
+
+test('without live state, no page has a status section', () => {
+  for (const [file, text] of pagesWithState(null)) assert.not.match(text, /Host status|<h2>Status/, file)
+})
+
+test('a value is escaped, both between tags and in an attribute', () => {
+  const value = `</script><img src=x onerror="alert('1')"> & more`
+  const escaped = '&lt;/script&gt;&lt;img src=x onerror=&quot;alert(&#39;1&#39;)&quot;&gt; &amp; more'
+  assert.is(html`<p title="${value}">${value}</p>`.toString(), `<p title="${escaped}">${escaped}</p>`)
+})
+
+test('nested markup and lists are inserted without escaping the markup, and null inserts nothing', () => {
+  assert.is(html`${[html`<b>${1}</b>`, null, ['<', [html`<i></i>`]]]}`.toString(), '<b>1</b>&lt;<i></i>')
+})
+
+test('bidirectional, invisible and control characters become U+FFFD, except for line feeds and tabs', () => {
+  assert.is(html`${'a\u202Eb\u200Bc\u0007d\u2028e\n\tf\r'}`.toString(), 'a\uFFFDb\uFFFDc\uFFFDd\uFFFDe\n\tf\uFFFD')
+})
+
+test('a value that contains a placeholder is not expanded again', () => {
+  const file = { text: '<p><!-- a --></p><p><!-- b --></p>' }
+  assert.is(fillHtmlTemplate(file, { a: '<!-- b --> $&', b: 1 }).toString(), '<p>&lt;!-- b --&gt; $&amp;</p><p>1</p>')
+  assert.throws(() => fillHtmlTemplate(file, { a: 1 }), /<!-- b -->/)
 })
 
 test.run()

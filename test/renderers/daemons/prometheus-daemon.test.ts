@@ -8,12 +8,13 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { sha256 } from '../../../scripts/lib/bundle/canonical.ts'
 import type { Json } from '../../../renderers/renderer.ts'
+import { alertRuleTestsPath } from '../../../renderers/prometheus/paths.ts'
 import { withLabValue } from '../with-lab-value.ts'
 import { withFilledFiles } from '../filled-files.ts'
 import { loadTestLab } from '../lab-folder.ts'
-import { inNamespace, daemonSkipReason } from './namespace.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { withTempFolder } from '../../tools/folders.ts'
+import { inNamespace, daemonSkipReason } from './namespace.ts'
 
 const watched = await loadTestLab('watched')
 
@@ -135,5 +136,16 @@ real("Prometheus scrapes the node exporter with the host's facts, and Alertmanag
     }),
   ),
 )
+
+testUnlessSkipped(daemonSkipReason('promtool'), test)("promtool's tests pass for the Ceph alerts", () => {
+  const lab = withLabValue(watched, ['services', 'ceph'], { network: 'guests', monitors: ['nodes'], osds: ['nodes'] })
+  return withFilledFiles(lab, (hosts) => {
+    const script = `for host in "$1"/*; do [ ! -f "$host${alertRuleTestsPath}" ] || break; done
+      mount --bind "$host/etc/prometheus" /etc/prometheus && grep -q QuorateCephError ${alertRuleTestsPath} && promtool test rules ${alertRuleTestsPath}`
+    const { status, stdout, stderr } = inNamespace(script, hosts)
+    assert.is(status, 0, `${stdout}${stderr}`)
+    return Promise.resolve()
+  })
+})
 
 test.run()

@@ -1,4 +1,4 @@
-/** Tests virtual ports that are set up outside quorate: a bond, a VLAN or a VPN. */
+/** The interfaces service's warnings, transitions and config check. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { interfaces } from '../../../renderers/interfaces/index.ts'
@@ -30,6 +30,32 @@ test('there is no warning if a custom file for the host or its group creates the
   assert.equal(found(having('pve1/etc/network/interfaces.d/bond0')), [])
   assert.equal(found(having('nodes/etc/network/interfaces.d/bonds')), [])
   assert.equal(found(having('pve2/etc/network/interfaces.d/bond0')), ['warning port-not-made'])
+})
+
+/** Switching between DHCP and a static address is allowed only if ifupdown2 stops the DHCP client. */
+const attachment = ['hosts', 'pve1', 'addresses', 'public']
+const both = example.hosts['pve1']!.addresses['public']!
+const fixed = withLabValue(example, [...attachment, 'addresses'], [{ ...both.addresses[0]! }])
+const leased = withLabValue(fixed, [...attachment, 'byDhcp'], true)
+const way = (before: typeof example, after: typeof example) =>
+  interfaces.transition(interfaces.settings(before), interfaces.settings(after)).kind
+
+test('switching between DHCP and a static address is refused only if another address is added or removed with it', () => {
+  assert.equal(both.addresses.length, 2)
+  assert.equal([way(fixed, leased), way(leased, fixed), way(fixed, example)], ['rolling', 'rolling', 'rolling'])
+  assert.equal([way(example, leased), way(leased, example)], ['refuse', 'refuse'])
+})
+
+const [part] = interfaces.parts('pve1', { links: [], networks: [] })
+const unwanted = part?.check?.flatMap(({ stderrNot }) => stderrNot ?? []) ?? []
+
+/** Whether this output of ifupdown2's check counts as an error. Matches it as the deployer does (probe.ts). */
+const counts = (said: string) => unwanted.some((pattern) => new RegExp(pattern, 'mi').test(said))
+
+test('a transient socket error of ifupdown2 is ignored, but does not hide a syntax error', () => {
+  const hiccup = 'error: recv() error: [Errno 22] Invalid argument'
+  assert.is(counts(hiccup), false)
+  assert.is(counts(`${hiccup}\nerror: /etc/network/interfaces: line4: iface eno1: invalid syntax`), true)
 })
 
 test.run()
