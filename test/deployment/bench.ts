@@ -1,6 +1,6 @@
 /** A lab of simulated hosts, and a deployer configured for it. */
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readFileSync, mkdirSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { HostAction, Renderer } from '../../renderers/renderer.ts'
 import type { SecretValueProvider } from '../../scripts/lib/bundle/fill-placeholders.ts'
@@ -199,4 +199,10 @@ async function assertNothingToDo(request: DeployRequest): Promise<void> {
     const { hosts } = await runDeployment({ ...again, apply: false })
     throw new Error(`after exit 0, a second run has something to do: ${JSON.stringify(hosts)}`, { cause: error })
   }
+}
+
+export function enableUnitAtBoot(bench: TestBench, host: string, unit: string): void {
+  const wants = join(bench.lab.folder(host), 'etc/systemd/system/multi-user.target.wants')
+  mkdirSync(wants, { recursive: true })
+  symlinkSync(`/lib/systemd/system/${unit}`, join(wants, unit))
 }

@@ -6,8 +6,14 @@ import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { DeployEvent } from '../../scripts/lib/deployment/event.ts'
 import { formatDeploymentOutcome } from '../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { readHostFile, hostFilePath, startTestBench, startDeployedBench, type TestBench } from './bench.ts'
-import { enableUnitAtBoot } from './enabled-unit.ts'
+import {
+  readHostFile,
+  hostFilePath,
+  startTestBench,
+  startDeployedBench,
+  enableUnitAtBoot,
+  type TestBench,
+} from './bench.ts'
 import { withQuorumGroups } from './labs/ha-lab.ts'
 import { renderSmallLab, webRenderer } from './labs/small-lab.ts'
 import { expectSuccess } from '../tools/succeeded.ts'

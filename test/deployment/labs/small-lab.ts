@@ -1,5 +1,5 @@
 /** A small lab for deployment tests: hosts with one web service, of which two must be up at all times. */
-import type { Host, Lab, Renderer, Json } from '../../../renderers/renderer.ts'
+import type { Host, Lab, Renderer, Json, Probe } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { tinc } from '../../../renderers/tinc/index.ts'
@@ -176,4 +176,17 @@ export function renderMeshLab(
     services: { tinc: { over: 'public', networks: { mesh: { port: 655, ...network } } } },
   } as unknown as Lab
   return renderLab(lab, [tinc], fingerprints).rendering
+}
+
+const failingProbe: Probe = { title: 'a probe that always fails', run: ['false'], exit: [0], withinSeconds: 0 }
+
+/** Makes the steps of a service, or of a single part, fail after activation. */
+export function withFailingProbe(rendering: LabRendering, name: string): LabRendering {
+  const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => {
+    const parts = bundle.parts.map((part) =>
+      part.service === name || part.id === name ? { ...part, probe: [...part.probe, failingProbe] } : part,
+    )
+    return [host, { ...bundle, parts }] as const
+  })
+  return { ...rendering, hosts: Object.fromEntries(hosts) }
 }

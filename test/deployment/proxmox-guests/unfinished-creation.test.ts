@@ -9,7 +9,7 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { hostFilePath, readHostFile, startTestBench, type TestBench } from '../bench.ts'
-import { withFailingProbe } from '../labs/failing-parts.ts'
+import { withFailingProbe } from '../labs/small-lab.ts'
 import { newGuestConfigPaths, renderNewGuestsLab as render } from '../labs/guest-lab.ts'
 
 type Guest = keyof typeof newGuestConfigPaths

@@ -6,7 +6,7 @@ import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { checkCommitFixesFailure } from '../../../scripts/lib/deployment/run/after-failure/detect-fix.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { startDeployedBench } from '../bench.ts'
-import { withFailingProbe } from '../labs/failing-parts.ts'
+import { withFailingProbe } from '../labs/small-lab.ts'
 import { renderGuestLab } from '../labs/guest-lab.ts'
 
 function render(wiki: object, blog: object): LabRendering {

@@ -12,7 +12,7 @@ import { testUnlessSkipped } from '../../tools/unless.ts'
 import { rollbackCases } from '../../twin/machines/rollback-cases.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { renderAllServicesLab, removableServiceFiles, type LabFileOverrides } from '../labs/every-service.ts'
-import { withFailingProbe } from '../labs/failing-parts.ts'
+import { withFailingProbe } from '../labs/small-lab.ts'
 import { renderGuestLab } from '../labs/guest-lab.ts'
 
 /** The hosts generate their tinc keys. */

@@ -10,9 +10,8 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { renderEdited, type LabEdit } from '../../twin/edited-lab.ts'
 import { startDeployedBench, type TestBench } from '../bench.ts'
-import { withFailingProbe } from '../labs/failing-parts.ts'
+import { withFailingProbe, renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { simulateHa, withQuorumGroups } from '../labs/ha-lab.ts'
-import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { actionTakes, slowLabEdits, slowLabFolder, withLabFactor, withMaxSeconds, withNodeFactor } from './slow-lab.ts'
 
 const render = async (...edits: readonly LabEdit[]): Promise<LabRendering> =>

@@ -14,7 +14,7 @@ import {
 } from '../../../../scripts/lib/twin/rehearsal-context.ts'
 import { startRehearsalAvailabilitySampler } from '../../../../scripts/lib/twin/sampling/start-sampling.ts'
 import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/twin/machines/topology.ts'
-import { withFailingProbe } from '../../../deployment/labs/failing-parts.ts'
+import { withFailingProbe } from '../../../deployment/labs/small-lab.ts'
 import { fakeProxmoxPrograms } from '../../../deployment/labs/fake-cluster.ts'
 import { repositoryRoot } from '../../../conventions/source-tree.ts'
 import { applyLabEdit, type LabEdit } from '../../edited-lab.ts'

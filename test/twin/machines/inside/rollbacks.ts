@@ -13,7 +13,7 @@ import {
 } from '../../../../scripts/lib/twin/rehearsal-context.ts'
 import { listRenderedAvailabilityGroups } from '../../../../scripts/lib/bundle/list-groups.ts'
 import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
-import { withFailingProbe } from '../../../deployment/labs/failing-parts.ts'
+import { withFailingProbe } from '../../../deployment/labs/small-lab.ts'
 import { addedCases, everyAddition, rollbackCases } from '../rollback-cases.ts'
 import { cutPowerInStep, type AfterPowerCut } from './power-cut.ts'
 import { openTestTwin } from './test-twin.ts'
