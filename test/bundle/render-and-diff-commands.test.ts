@@ -1,6 +1,5 @@
-import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join, relative } from 'node:path'
-import { tmpdir } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -13,6 +12,7 @@ import type { TerminalOutput } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { createTemporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
 import { expectFailure, assertRefused } from '../tools/assert-refused.ts'
+import { withTempFolder } from '../tools/folders.ts'
 
 const exampleLab = fileURLToPath(new URL('../../docs/examples/demo', import.meta.url))
 
@@ -93,14 +93,11 @@ test("the example lab's rendering matches its contract, and is reproducible", as
 test("the rendering does not depend on the lab's folder or on the order of YAML keys", async ({ lab }) => {
   const text = await rendered(lab)
   assert.is(await rendered(relative(process.cwd(), lab)), text)
-  const other = await mkdtemp(join(tmpdir(), 'quorate-test-'))
-  try {
+  await withTempFolder(async (other) => {
     await cp(lab, join(other, 'labs', 'other'), { recursive: true })
     await shuffleKeys(join(other, 'labs', 'other'))
     assert.is(await rendered(join(other, 'labs', 'other')), text)
-  } finally {
-    await rm(other, { recursive: true, force: true })
-  }
+  })
 })
 
 test('--host selects hosts, and an unknown host is refused', async ({ lab }) => {
