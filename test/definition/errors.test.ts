@@ -1,31 +1,41 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { appendFileSync, cpSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createTwoFilesPatch } from 'diff'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { stringify } from 'yaml'
 import { renderers } from '../../renderers/index.ts'
-import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { runCheckCommand } from '../../scripts/check.ts'
+import { parseAndValidateLab, type LabDefinitionWithProblems } from '../../scripts/lib/definition/definition.ts'
 import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/format-problems.ts'
+import { maxLabFiles, maxLabHosts } from '../../scripts/lib/definition/lab-size.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
+import { definitionRules, rendererRules } from '../renderers/mistakes/released-rules.ts'
+import { withTempFolder } from '../tools/folders.ts'
+import { recordingTerminal } from '../tools/recording-terminal.ts'
 import { applyHelp } from './apply-help.ts'
-import { brokenLabNames, brokenLabSources, readExpectedReport, writeExpectedReport } from './broken-lab.ts'
+import {
+  brokenLabNames,
+  brokenLabSources,
+  exampleSources,
+  readExpectedReport,
+  writeExpectedReport,
+} from './broken-lab.ts'
 
 const update = process.env['QUORATE_UPDATE_GOLDENS'] === '1'
 
-const reports = new Map<string, string>()
+const definitions = new Map<string, LabDefinitionWithProblems>()
 
-function reportOf(name: string): string {
-  const report =
-    reports.get(name) ??
-    formatLabProblemsForTerminal(parseAndValidateLab(brokenLabSources(name), 'lab', renderers), { colour: false })
-  reports.set(name, report)
-  return report
+function validateBrokenLab(name: string): LabDefinitionWithProblems {
+  const definition = definitions.get(name) ?? parseAndValidateLab(brokenLabSources(name), 'lab', renderers)
+  definitions.set(name, definition)
+  return definition
 }
 
 for (const name of brokenLabNames) {
   test(`${name.replaceAll('-', ' ')}: the report is the expected one`, () => {
-    const report = reportOf(name)
+    const report = formatLabProblemsForTerminal(validateBrokenLab(name), { colour: false })
     if (update) writeExpectedReport(name, report)
     const expected = readExpectedReport(name)
     assert.ok(report === expected, createTwoFilesPatch(`test/errors/${name}.txt`, 'report', expected, report))
@@ -46,7 +56,7 @@ function isSolved(problem: Problem, before: readonly Problem[], after: readonly 
 test('applying the value or YAML that a help line suggests resolves the problem', () => {
   const results = brokenLabNames.flatMap((name) => {
     const sources = brokenLabSources(name)
-    const { problems } = parseAndValidateLab(sources, 'lab', renderers)
+    const { problems } = validateBrokenLab(name)
     return problems.flatMap((problem) =>
       applyHelp(sources, problem).map(({ suggestion, labs }) => ({
         label: `${name}: "${suggestion}" does not end ${problem.rule} at ${problem.file}:${problem.line}`,
@@ -59,25 +69,62 @@ test('applying the value or YAML that a help line suggests resolves the problem'
   assert.ok(results.length >= 40, `only ${results.length} suggestions were applied`)
 })
 
-test('every validation rule has a broken lab that triggers it', () => {
-  const broken = new Set(
-    brokenLabNames.flatMap((name) =>
-      [...reportOf(name).matchAll(/^\S+:\d+:\d+ {2}(?:error|warning) {2}(\S+)$/gm)].map(([, rule]) => rule),
-    ),
+/** The rules for mistakes that a text in test/errors/ cannot hold, or that only `quorate check` as a whole reports. */
+async function listRulesOfGeneratedLabs(): Promise<readonly string[]> {
+  const emptyFiles = (count: number, path: (index: number) => string) =>
+    Array.from({ length: count }, (_, index) => ({ path: path(index), text: '' }))
+  const unknownKeys = Array.from({ length: 101 }, (_, index) => `key${index}: 1\n`).join('')
+  const problems = [
+    emptyFiles(maxLabHosts + 1, (index) => `guests/g${index}.yaml`),
+    emptyFiles(maxLabFiles + 1, (index) => `files/all/${index}`),
+    [{ path: 'nodes/pve4.yaml', text: unknownKeys }],
+  ].flatMap((added) => parseAndValidateLab([...exampleSources(), ...added], 'lab', renderers).problems)
+
+  const unreadable = await checkEditedExample((lab) => {
+    writeFileSync(join(lab, 'files/a name'), '')
+    writeFileSync(join(lab, 'files/large'), 'a'.repeat(1024 * 1024 + 1))
+    writeFileSync(join(lab, 'files/binary'), '\0')
+    symlinkSync('nothing', join(lab, 'files/dangling'))
+    symlinkSync('.', join(lab, 'files/folder'))
+  })
+  const longPassword = await checkEditedExample((lab) => {
+    const password = `ENC[AES256_GCM,data:${Buffer.alloc(9).toString('base64')},iv:aXY=,tag:dGFn,type:str]`
+    writeFileSync(join(lab, 'secrets.yaml'), stringify({ keepalived: { services: { password } } }))
+  })
+  const unusedAcceptance = await checkEditedExample((lab) =>
+    appendFileSync(join(lab, 'lab.yaml'), 'acceptWarnings: [{ rule: no-effect, subject: dns1, reason: Known }]\n'),
   )
-  // The file-* rules are tested in read-sources.test.ts, because most of their cases cannot be stored in git. Password
-  // length is checked when the lab is rendered.
-  const isElsewhere = (rule: string) => rule.startsWith('file-') || rule === 'password-too-long'
-  const unbroken = rulesInCode().filter((rule) => !broken.has(rule) && !isElsewhere(rule))
-  assert.equal(unbroken, [])
+  return [...problems, ...unreadable, ...longPassword, ...unusedAcceptance].map(({ rule }) => rule)
+}
+
+function checkEditedExample(edit: (lab: string) => void): Promise<readonly Problem[]> {
+  return withTempFolder(async (folder) => {
+    const lab = join(folder, 'lab')
+    cpSync(join(quoratePackageRoot, 'docs/examples/demo'), lab, { recursive: true })
+    edit(lab)
+    const { printed, terminal } = recordingTerminal()
+    await runCheckCommand({ lab, json: true }, terminal)
+    return (JSON.parse(printed.out) as { problems: Problem[] }).problems
+  })
+}
+
+const reportedRules = new Set([
+  ...brokenLabNames.flatMap((name) => validateBrokenLab(name).problems.map(({ rule }) => rule)),
+  ...(await listRulesOfGeneratedLabs()),
+])
+
+test('every validation rule has a broken lab that triggers it', () => {
+  assert.equal(
+    [...definitionRules].filter((rule) => !reportedRules.has(rule)),
+    [],
+  )
 })
 
-function rulesInCode(): readonly string[] {
-  const folder = join(quoratePackageRoot, 'scripts', 'lib', 'definition')
-  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'))
-  const code = files.map((file) => readFileSync(join(folder, file), 'utf8')).join('\n')
-  const named = code.matchAll(/(?:errorFinding|keyErrorFinding|report)\(\s*'([a-z-]+)'|\brule: '([a-z-]+)'/g)
-  return [...new Set([...named].map(([, said, kept]) => said ?? kept!))].toSorted()
-}
+test('every rule that a broken lab triggers is listed as released', () => {
+  assert.equal(
+    [...reportedRules].filter((rule) => !definitionRules.has(rule) && !rendererRules.has(rule)),
+    [],
+  )
+})
 
 test.run()

@@ -10,3 +10,4 @@ function readRules(path: string): ReadonlySet<string> {
 }
 
 export const rendererRules = readRules('released-rules.txt')
+export const definitionRules = readRules('../../definition/released-rules.txt')
