@@ -6,7 +6,7 @@ import { appendFileSync, chmodSync, existsSync, readFileSync, rmSync, writeFileS
 import { join, relative } from 'node:path'
 import type { Plugin } from 'esbuild'
 import { textFile, withoutComments } from '../../scripts/build/text-files.js'
-import { deploymentSourceFolder } from './refusals.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 
 /** Skips the statement or shell command that starts at `at`, or replaces the TypeScript expression from `at` to `end`. */
 export interface PlantedFault {
@@ -21,8 +21,8 @@ export interface FaultSwitches {
   during<Result>(planted: number | null, action: () => Promise<Result>): Promise<readonly [Result, readonly number[]]>
 }
 
-/** The part of the host script that gets the shell function for the switches. */
-const shellBase = 'host-script/base.sh'
+/** The shell function for the switches is inserted before this one, which every form of the host script contains. */
+const refuseDefinition = /^(?=refuse\(\) \{)/m
 
 /** `folder` is empty and holds the switches. */
 export function createFaultSwitches(faults: readonly PlantedFault[], folder: string): FaultSwitches {
@@ -43,11 +43,12 @@ export function createFaultSwitches(faults: readonly PlantedFault[], folder: str
       name: 'fault-switches',
       setup: ({ onLoad }) =>
         onLoad({ filter: /\.(ts|sh)$/ }, ({ path }) => {
-          const file = relative(deploymentSourceFolder, path)
-          if (file !== shellBase && !faults.some((fault) => fault.file === file)) return null
-          const source = withSwitches(readFileSync(path, 'utf8'), file, faults)
+          const file = relative(repositoryRoot, path)
+          const original = readFileSync(path, 'utf8')
+          const source = withSwitches(original, file, faults)
+          if (source === original && !refuseDefinition.test(source)) return null
           if (file.endsWith('.ts')) return { contents: source, loader: 'ts' }
-          const text = withoutComments(source) + (file === shellBase ? shellSwitch : '')
+          const text = withoutComments(source).replace(refuseDefinition, () => shellSwitch)
           return { contents: `export default ${JSON.stringify({ ...textFile(path), text })}` }
         }),
     },

@@ -1,14 +1,11 @@
 /**
- * Finds the refusals in the source of scripts/lib/deployment: `throw` in TypeScript, `refuse` in the host script, and in both the calls of functions
- * that are named refuseSomething or refuse_something.
+ * Finds the refusals in source text: `throw` in TypeScript, `refuse` in the host script, and in both the calls of functions that are named
+ * refuseSomething or refuse_something.
  */
-import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
-
-export const deploymentSourceFolder = join(import.meta.dirname, '../../scripts/lib/deployment')
+import type { SourceFile } from '../conventions/source-tree.ts'
 
 export interface RefusalSite {
-  /** Relative to `deploymentSourceFolder`. */
+  /** Relative to the repository. */
   readonly file: string
   /** Offset of the statement or command in the file. */
   readonly at: number
@@ -16,16 +13,6 @@ export interface RefusalSite {
   readonly owner: string
   /** The statement and the condition directly before it, on one line. */
   readonly text: string
-}
-
-/** Source text by file, relative to `deploymentSourceFolder`. */
-export type DeploymentSources = ReadonlyMap<string, string>
-
-export function readDeploymentSources(): DeploymentSources {
-  const files = readdirSync(deploymentSourceFolder, { recursive: true, encoding: 'utf8' }).filter((file) =>
-    /\.(ts|sh)$/.test(file),
-  )
-  return new Map(files.toSorted().map((file) => [file, readFileSync(join(deploymentSourceFolder, file), 'utf8')]))
 }
 
 const syntax = {
@@ -45,17 +32,17 @@ export function enclosingFunctionName(file: string, source: string, at: number):
   return [...source.slice(0, at).matchAll(fileSyntax(file).owner)].at(-1)?.[1] ?? ''
 }
 
-export function findRefusalSites(sources: DeploymentSources): readonly RefusalSite[] {
-  return [...sources].flatMap(([file, source]) => {
-    const { refusal, comment } = fileSyntax(file)
-    return [...source.matchAll(refusal)].flatMap(({ index: at }) => {
-      const lines = source.slice(0, at).split('\n')
-      if (comment.test(lines.at(-1) ?? '')) return []
-      const condition = conditionAbove(lines.at(-2) ?? '', lines.at(-1) ?? '')
-      const text = `${condition} ${lines.at(-1)}${statementText(source.slice(at))}`.replaceAll(/\s+/g, ' ').trim()
-      return [{ file, at, owner: enclosingFunctionName(file, source, at), text }]
-    })
-  })
+export function findRefusalSites({ path: file, text: source }: SourceFile): readonly RefusalSite[] {
+  const { refusal, comment } = fileSyntax(file)
+  const sites: RefusalSite[] = []
+  for (const { index: at } of source.matchAll(refusal)) {
+    const lines = source.slice(0, at).split('\n')
+    if (comment.test(lines.at(-1) ?? '')) continue
+    const condition = conditionAbove(lines.at(-2) ?? '', lines.at(-1) ?? '')
+    const text = `${condition} ${lines.at(-1)}${statementText(source.slice(at))}`.replaceAll(/\s+/g, ' ').trim()
+    sites.push({ file, at, owner: enclosingFunctionName(file, source, at), text })
+  }
+  return sites
 }
 
 /** The previous line, if the refusal starts a line of its own and depends on it. `before` is the text before the refusal on its line. */

@@ -1,10 +1,14 @@
 /** Matches the rows of the table with the source. */
+import { readSourceTree, type SourceFile } from '../conventions/source-tree.ts'
 import type { PlantedFault } from './fault-switches.ts'
-import { findRefusalSites, enclosingFunctionName, type RefusalSite, type DeploymentSources } from './refusals.ts'
+import { enclosingFunctionName, findRefusalSites, type RefusalSite } from './refusals.ts'
 
-/** Rows by source file. table.ts explains them. */
-export type GuardTable = Readonly<Record<string, readonly Row[]>>
-type Row = readonly [guard: string, testFile: string, testName: string] | readonly [guard: string, whyUntested: string]
+/** table.ts explains the rows. */
+export interface GuardTable {
+  readonly tested: Readonly<Record<string, readonly (readonly [guard: string, testName: string])[]>>
+  readonly untested: readonly (readonly [guard: string, reason: string])[]
+  readonly exemptFolders: readonly string[]
+}
 
 export interface TestedFault extends PlantedFault {
   readonly guard: string
@@ -16,52 +20,76 @@ export interface TestedFault extends PlantedFault {
 
 export interface ResolvedGuardTable {
   readonly faults: readonly TestedFault[]
-  readonly untested: number
-  /** Rows that match no location or several, and refusals without a row. */
+  /** Rows that match no place or several, refusals without a row, and exempt folders that do not exist. */
   readonly problems: readonly string[]
 }
 
-export function resolveGuardTable(table: GuardTable, sources: DeploymentSources): ResolvedGuardTable {
-  const refusals = findRefusalSites(sources)
-  const rows = Object.entries(table).flatMap(([file, fileRows]) =>
-    fileRows.map((row) => ({ file, row, places: findGuardLocations(file, row[0], sources.get(file) ?? '', refusals) })),
-  )
-  const ambiguous = rows.filter(({ places }) => places.length !== 1)
-  const listed = new Set(rows.flatMap(({ places }) => places.map(({ file, at }) => `${file} ${at}`)))
-  const unlisted = refusals.filter(({ file, at }) => !listed.has(`${file} ${at}`))
-  return {
-    faults: rows.flatMap(({ row: [guard, testFile, testName], places }) =>
-      testName === undefined
-        ? []
-        : places.map((place) => ({ ...place, guard, testFile: `${testFile}.test.ts`, testName })),
-    ),
-    untested: rows.filter(({ row }) => row.length === 2).length,
-    problems: [
-      ...ambiguous.map(({ file, row, places }) => `${file}: the row "${row[0]}" matches ${places.length} places`),
-      ...unlisted.map(({ file, owner, text }) => `${file}: this refusal in ${owner} has no row: ${text}`),
-    ],
+export function resolveGuardTable(
+  table: GuardTable,
+  sources = readSourceTree('scripts', /\.(ts|sh)$/),
+): ResolvedGuardTable {
+  const refusals = sources.flatMap(findRefusalSites)
+  const faults: TestedFault[] = []
+  const problems: string[] = []
+  const listed: PlantedFault[] = []
+
+  function locate(guard: string): PlantedFault | undefined {
+    const places = findGuard(guard, sources, refusals)
+    listed.push(...places)
+    if (places.length === 1) return places[0]
+    const files = [...new Set(places.map(({ file }) => file))].join(' and ')
+    problems.push(
+      places.length === 0
+        ? `the row "${guard}" matches nothing: correct its function name or its text`
+        : `the row "${guard}" matches ${places.length} places in ${files}: add text that only one of them has`,
+    )
+    return undefined
   }
+
+  for (const [testFile, rows] of Object.entries(table.tested)) {
+    for (const [guard, testName] of rows) {
+      const place = locate(guard)
+      if (place !== undefined) faults.push({ ...place, guard, testFile: `${testFile}.test.ts`, testName })
+    }
+  }
+  for (const [guard] of table.untested) locate(guard)
+
+  // The table lists the exceptions, so that code which moves to a new folder is still searched.
+  const exempt = table.exemptFolders.map((name) => `scripts/lib/${name}/`)
+  for (const folder of exempt) {
+    if (!sources.some(({ path }) => path.startsWith(folder))) problems.push(`the exempt folder ${folder} does not exist`)
+  }
+  for (const { file, at, owner, text } of refusals) {
+    const inSameFile = listed.filter((place) => place.file === file)
+    const isExempt = !file.startsWith('scripts/lib/') || exempt.some((folder) => file.startsWith(folder))
+    if (isExempt && inSameFile.length === 0) continue
+    if (!inSameFile.some((place) => place.at === at)) problems.push(`${file}: this refusal in ${owner} has no row: ${text}`)
+  }
+  return { faults, problems }
 }
 
-function findGuardLocations(
-  file: string,
+function findGuard(
   guard: string,
-  source: string,
+  sources: readonly SourceFile[],
   refusals: readonly RefusalSite[],
 ): readonly PlantedFault[] {
   const [, owner = '', code = '', nth] = /^(\w+)(?:: (.*?))?(?: #(\d))?$/.exec(guard) ?? []
   const places = code.includes('«')
-    ? findMarkedLocations(file, code, source).filter(({ at }) => enclosingFunctionName(file, source, at) === owner)
-    : refusals.filter((refusal) => refusal.file === file && refusal.owner === owner && refusal.text.includes(code))
-  return nth === undefined ? places : places.slice(Number(nth) - 1, Number(nth))
+    ? sources.filter(({ text }) => text.includes(owner)).flatMap((source) => findMarkedCode(source, owner, code))
+    : refusals.filter((refusal) => refusal.owner === owner && refusal.text.includes(code))
+  // A number must not choose between files, because their order changes when one of them moves.
+  if (nth === undefined || places.some(({ file }) => file !== places[0]?.file)) return places
+  return places.slice(Number(nth) - 1, Number(nth))
 }
 
-function findMarkedLocations(file: string, code: string, source: string): readonly PlantedFault[] {
+function findMarkedCode({ path: file, text: source }: SourceFile, owner: string, code: string): readonly PlantedFault[] {
   const [before = '', marked = '', after = '', instead] = code.split(/«|»| → /)
   // Line breaks and indentation do not matter.
   const pattern = (text: string) => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&').replaceAll(' ', '\\s+')
   const found = source.matchAll(new RegExp(`(?<=${pattern(before)})${pattern(marked)}(?=${pattern(after)})`, 'g'))
-  return [...found].map(({ 0: text, index: at }) =>
-    instead === undefined ? { file, at } : { file, at, replace: { end: at + text.length, instead } },
-  )
+  return [...found]
+    .filter(({ index }) => enclosingFunctionName(file, source, index) === owner)
+    .map(({ 0: text, index: at }) =>
+      instead === undefined ? { file, at } : { file, at, replace: { end: at + text.length, instead } },
+    )
 }

@@ -1,5 +1,5 @@
 /**
- * Plants the faults of table.ts one at a time, and fails unless the test of each row catches its fault.
+ * Plants the faults of table.ts, and fails unless the test of each row catches its fault. Each core tries one fault at a time.
  *
  *   npm run test:guards -- [--verbose] [--again] [--since COMMIT] [--status] [PATTERN …]
  *
@@ -8,12 +8,13 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { availableParallelism, tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { parseArgs } from 'node:util'
+import pLimit from 'p-limit'
+import { formatCounts } from '../runner/counts.ts'
 import { resumeOptions, resumeSuite } from '../runner/resume.ts'
 import { nodeTypeScriptArgs } from '../tools/typescript.ts'
-import { readDeploymentSources } from './refusals.ts'
 import { resolveGuardTable } from './resolve-table.ts'
 import { table } from './table.ts'
 import type { FaultWorkerProgress, FaultVerdict } from './worker.ts'
@@ -24,29 +25,23 @@ const { values, positionals: patterns } = parseArgs({
   allowPositionals: true,
   options: { ...resumeOptions, verbose: { type: 'boolean', default: false } },
 })
-const { faults, untested, problems } = resolveGuardTable(table, readDeploymentSources())
+const { faults, problems } = resolveGuardTable(table)
 const names = faults.map(({ file, guard, testFile }) => `${file} ${guard} (${testFile})`)
 const selected = [...names.keys()].filter(
   (index) => patterns.length === 0 || patterns.some((pattern) => names[index]?.includes(pattern)),
 )
-// Several rows can have the same name, and then have one result together.
-const results = await resumeSuite('guards', [...new Set(selected.map((index) => names[index] ?? ''))], values)
+const results = await resumeSuite(
+  'guards',
+  selected.map((index) => names[index] ?? ''),
+  values,
+)
 const pending = selected.filter((index) => results.pending.includes(names[index] ?? ''))
 const verdicts = new Map<number, FaultVerdict>()
-let testStart = performance.now()
 
-function record(verdict: FaultVerdict): void {
+function record(verdict: FaultVerdict, seconds: number): void {
   const { index, isCaught, detail } = verdict
   verdicts.set(index, verdict)
-  const rows = pending.filter((other) => names[other] === names[index])
-  if (rows.every((row) => verdicts.has(row))) {
-    const passed = rows.filter((row) => verdicts.get(row)?.isCaught).length
-    results.record(
-      names[index] ?? '',
-      { passed, failed: rows.length - passed, skipped: 0 },
-      (performance.now() - testStart) / 1000,
-    )
-  }
+  results.record(names[index] ?? '', { passed: isCaught ? 1 : 0, failed: isCaught ? 0 : 1, skipped: 0 }, seconds)
   if (!isCaught || values.verbose)
     process.stdout.write(`${isCaught ? 'caught' : 'MISSED'} ${names[index]}: ${detail}\n`)
 }
@@ -58,28 +53,34 @@ async function runWorker(indexes: readonly number[]): Promise<void> {
   const worker = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
   const timer = setTimeout(() => worker.kill('SIGKILL'), testTimeoutMs)
   let trying = indexes
+  let testStart = performance.now()
+  const seconds = () => (performance.now() - testStart) / 1000
   worker.on('message', (progress: FaultWorkerProgress) => {
     timer.refresh()
     if ('trying' in progress) {
       trying = progress.trying
       testStart = performance.now()
-    } else progress.verdicts.forEach(record)
+    } else for (const verdict of progress.verdicts) record(verdict, seconds())
   })
   await once(worker, 'close')
   clearTimeout(timer)
   rmSync(folder, { recursive: true })
   const unfinished = trying.filter((index) => !verdicts.has(index))
-  for (const index of unfinished) record({ index, isCaught: false, detail: 'the test hangs or crashes' })
+  for (const index of unfinished) record({ index, isCaught: false, detail: 'the test hangs or crashes' }, seconds())
 }
 
 // Tests of one folder share a worker, because they copy the same deployed hosts.
 const testFolder = (index: number) => dirname(faults[index]?.testFile ?? '')
-for (const folder of new Set(pending.map(testFolder))) {
+await pLimit(availableParallelism()).map(new Set(pending.map(testFolder)), async (folder) => {
   const remaining = () => pending.filter((index) => testFolder(index) === folder && !verdicts.has(index))
   while (remaining().length > 0) await runWorker(remaining())
-}
+})
 
 const caught = results.earlier.passed + [...verdicts.values()].filter(({ isCaught }) => isCaught).length
-for (const problem of problems) process.stdout.write(`${problem}\n`)
-process.stdout.write(`${caught} caught, ${selected.length - caught} missed, ${untested} rows without a test\n`)
-process.exitCode = caught > 0 && caught === selected.length && problems.length === 0 ? 0 : 1
+const missed = selected.length - caught
+const errors = selected.length === 0 ? [...problems, `no row matches ${patterns.join(' or ')}`] : problems
+for (const problem of errors) process.stdout.write(`${problem}\n`)
+process.stdout.write(`${caught} caught, ${missed} missed, ${table.untested.length} rows without a test\n`)
+const failed = missed + errors.length
+process.stdout.write(formatCounts({ passed: caught, failed, skipped: 0 }))
+process.exitCode = failed === 0 ? 0 : 1

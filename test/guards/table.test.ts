@@ -1,16 +1,12 @@
 /** The table of planted faults matches the source and the tests. `npm run test:guards` plants the faults. */
-import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { isExhaustiveRun } from '../tools/cases.ts'
-import { nodeTypeScriptArgs } from '../tools/typescript.ts'
-import { readDeploymentSources } from './refusals.ts'
 import { resolveGuardTable, type GuardTable } from './resolve-table.ts'
 import { table } from './table.ts'
 
-const { faults, problems } = resolveGuardTable(table, readDeploymentSources())
+const { faults, problems } = resolveGuardTable(table)
 
 test('every refusal of the deployment has a row in guards/table.ts, and every row matches one place', () => {
   assert.equal(problems, [])
@@ -26,16 +22,6 @@ test('every row in guards/table.ts names a test that exists', () => {
     [],
   )
 })
-
-// It takes about ten minutes, so only `npm run test:long` runs it.
-if (isExhaustiveRun) {
-  test('every planted fault makes the test of its row fail', () => {
-    const { QUORATE_EVERY_CASE: _, ...env } = process.env
-    const run = nodeTypeScriptArgs(join(import.meta.dirname, 'run.ts'), '--again')
-    const { status, stdout, stderr } = spawnSync(process.execPath, run, { env, encoding: 'utf8' })
-    assert.is(status, 0, stdout + stderr)
-  })
-}
 
 const gate = `// We throw a FailureError here.
 export function gate(votes: number) {
@@ -57,45 +43,80 @@ verb_arm() {
   start_timer || refuse timer 'no timer'
 }
 `
-const sources = new Map([
-  ['gate.ts', gate],
-  ['arm.sh', arm],
-])
+const gateFile = { path: 'scripts/lib/step/gate.ts', text: gate }
+const armFile = { path: 'scripts/lib/arm.sh', text: arm }
+const sources = [gateFile, armFile]
+const empty: GuardTable = { tested: {}, untested: [], exemptFolders: [] }
 const complete: GuardTable = {
-  'gate.ts': [
-    ['gate: refuseLate', 'gate', 'is late'],
-    ['gate: votes < 2', 'gate', 'has no quorum'],
-    ['gate: no spare vote', 'a reason'],
-  ],
-  'arm.sh': [
-    ['verb_arm', 'arm', 'has no timer'],
-    ['verb_arm: «check_fence»', 'arm', 'is fenced'],
-  ],
+  tested: {
+    gate: [
+      ['gate: refuseLate', 'is late'],
+      ['gate: votes < 2', 'has no quorum'],
+    ],
+    arm: [
+      ['verb_arm', 'has no timer'],
+      ['verb_arm: «check_fence»', 'is fenced'],
+    ],
+  },
+  untested: [['gate: no spare vote', 'a reason']],
+  exemptFolders: [],
 }
 
-test('a row finds its guard by function and text', () => {
-  const resolved = resolveGuardTable(complete, sources)
-  assert.equal([resolved.problems, resolved.untested], [[], 1])
-  assert.equal(
-    resolved.faults.map(({ file, at }) => sources.get(file)?.slice(at).split('\n')[0]),
-    ['refuseLate()', "throw stop('no quorum')", "refuse timer 'no timer'", 'check_fence'],
-  )
+/** The problems of the complete table with further rows. */
+function problemsWith(guards: readonly string[], files = sources): readonly string[] {
+  const untested = [...complete.untested, ...guards.map((guard) => [guard, 'a reason'] as const)]
+  return resolveGuardTable({ ...complete, untested }, files).problems
+}
+
+test('a row finds its guard by function and text, wherever its file is', () => {
+  for (const path of [gateFile.path, 'scripts/cli/moved.ts']) {
+    const resolved = resolveGuardTable(complete, [{ path, text: gate }, armFile])
+    assert.equal(resolved.problems, [])
+    assert.equal(
+      resolved.faults.map(({ file, at }) => [file, (file === path ? gate : arm).slice(at).split('\n')[0]]),
+      [
+        [path, 'refuseLate()'],
+        [path, "throw stop('no quorum')"],
+        [armFile.path, "refuse timer 'no timer'"],
+        [armFile.path, 'check_fence'],
+      ],
+    )
+  }
 })
 
 test('a refusal without a row is reported, but not a comment, a rethrow or a bug', () => {
-  assert.equal(resolveGuardTable({}, sources).problems, [
-    'gate.ts: this refusal in gate has no row: refuseLate()',
-    "gate.ts: this refusal in gate has no row: if (votes < 2) throw stop('no quorum')",
-    "gate.ts: this refusal in gate has no row: if (votes < 3) throw stop('no spare vote')",
-    "arm.sh: this refusal in verb_arm has no row: start_timer || refuse timer 'no timer'",
+  assert.equal(resolveGuardTable(empty, sources).problems, [
+    'scripts/lib/step/gate.ts: this refusal in gate has no row: refuseLate()',
+    "scripts/lib/step/gate.ts: this refusal in gate has no row: if (votes < 2) throw stop('no quorum')",
+    "scripts/lib/step/gate.ts: this refusal in gate has no row: if (votes < 3) throw stop('no spare vote')",
+    "scripts/lib/arm.sh: this refusal in verb_arm has no row: start_timer || refuse timer 'no timer'",
   ])
 })
 
 test('a row that matches no place, or several, is reported', () => {
-  const rows = [...(complete['gate.ts'] ?? []), ['gate: votes < 9', 'a reason'], ['gate: stop', 'a reason']] as const
-  assert.equal(resolveGuardTable({ ...complete, 'gate.ts': rows }, sources).problems, [
-    'gate.ts: the row "gate: votes < 9" matches 0 places',
-    'gate.ts: the row "gate: stop" matches 2 places',
+  assert.equal(problemsWith(['gate: votes < 9', 'gate: stop']), [
+    'the row "gate: votes < 9" matches nothing: correct its function name or its text',
+    'the row "gate: stop" matches 2 places in scripts/lib/step/gate.ts: add text that only one of them has',
+  ])
+})
+
+test('a number chooses between the matches in one file, but not between files', () => {
+  assert.equal(problemsWith(['gate: stop #2']), [])
+  const namesake = { path: 'scripts/other.ts', text: `function gate() {\n  throw stop('closed')\n}\n` }
+  assert.equal(problemsWith(['gate: stop #2'], [...sources, namesake]), [
+    'the row "gate: stop #2" matches 3 places in scripts/lib/step/gate.ts and scripts/other.ts: add text that only one of them has',
+  ])
+})
+
+test('a refusal in an exempt folder needs a row only if its file has one', () => {
+  const exempt = { ...empty, exemptFolders: ['step'] }
+  assert.equal(resolveGuardTable(exempt, [gateFile]).problems, [])
+  assert.is(resolveGuardTable({ ...exempt, untested: complete.untested }, [gateFile]).problems.length, 2)
+})
+
+test('an exempt folder that does not exist is reported', () => {
+  assert.equal(resolveGuardTable({ ...complete, exemptFolders: ['gone'] }, sources).problems, [
+    'the exempt folder scripts/lib/gone/ does not exist',
   ])
 })
 

@@ -4,7 +4,6 @@ import fc from 'fast-check'
 import { createFaultSwitches } from './fault-switches.ts'
 import { createTestLoader } from './load-tests.ts'
 import { allowOnlyLoopback } from './loopback-only.ts'
-import { readDeploymentSources } from './refusals.ts'
 import { resolveGuardTable, type TestedFault } from './resolve-table.ts'
 import { table } from './table.ts'
 
@@ -20,7 +19,7 @@ export type FaultWorkerProgress =
   { readonly trying: readonly number[] } | { readonly verdicts: readonly FaultVerdict[] }
 
 const [folder = '', ...args] = process.argv.slice(2)
-const { faults } = resolveGuardTable(table, readDeploymentSources())
+const { faults } = resolveGuardTable(table)
 const testFilePath = ({ testFile }: TestedFault) => join(import.meta.dirname, '..', testFile)
 const send = (progress: FaultWorkerProgress) => new Promise((resolve) => process.send?.(progress, resolve))
 
