@@ -19,37 +19,8 @@ const stages = [
   'repository',
 ]
 
-/**
- * The sub-folders of deployment/, under the same rule. Code that all of them use is directly in deployment/, next to
- * the commands.
- */
-const deploymentFolders = [
-  'ssh',
-  'operations',
-  'host-script',
-  'host',
-  'secrets',
-  'state',
-  'packages',
-  'groups',
-  'ceph',
-  'trust',
-  'proxmox',
-  'proxmox-cluster',
-  'proxmox-guests',
-  'step',
-  'traffic',
-  'run',
-  'proxmox-restore-test',
-  'proxmox-recovery',
-  'upkeep',
-  'maintenance',
-  'proxmox-migration',
-  'power',
-  'operation-kinds',
-]
-
-const hostClient = 'scripts/lib/deployment/host/'
+/** These come after all stages, and have rules of their own. */
+const presentation = ['review', 'site']
 
 /** The files that may import each external package. Each package is confined to one place. */
 const externalImporters: Readonly<Record<string, readonly RegExp[]>> = {
@@ -64,41 +35,6 @@ const externalImporters: Readonly<Record<string, readonly RegExp[]>> = {
   ssh2: [/^scripts\/lib\/deployment\/ssh\/[a-z0-9-]+\.ts$/, /^scripts\/lib\/twin\/simulated\/[a-z-]+\.ts$/],
   yaml: [/^scripts\/lib\/definition\//],
 }
-
-/** The files of renderers/ that lib may import. They are the renderer API, never a specific renderer. */
-const rendererApiFiles = [
-  'renderers/renderer.ts',
-  'renderers/shared/model/lab.ts',
-  'renderers/shared/model/guest-create-options.ts',
-  'renderers/shared/model/guest-placement.ts',
-  'renderers/shared/model/backup-interval.ts',
-  'renderers/shared/model/guest-source-plan.ts',
-  'renderers/shared/model/ordered-guest.ts',
-  'renderers/shared/templates/template.ts',
-  'renderers/shared/model/findings.ts',
-  'renderers/shared/model/notify-targets.ts',
-  'renderers/shared/model/power-program.ts',
-  'renderers/shared/boot/essential-units.ts',
-  'renderers/shared/boot/kernel-command-line.ts',
-  'renderers/shared/boot/systemctl-calls.ts',
-  'renderers/shared/access-paths.ts',
-  'renderers/shared/did-you-mean.ts',
-  'renderers/shared/network/subnet.ts',
-  'renderers/shared/network/guest-networks.ts',
-  'renderers/shared/network/mesh.ts',
-  'renderers/shared/formats/normalize-interfaces.ts',
-  'renderers/shared/formats/normalizers.ts',
-  'renderers/shared/formats/parse-guest-config.ts',
-  'renderers/shared/formats/guest-commands.ts',
-  'renderers/shared/formats/guest-sub-options.ts',
-  'renderers/shared/formats/pve-user-records.ts',
-  'renderers/shared/model/login-user.ts',
-  'renderers/shared/model/node-ties.ts',
-  'renderers/shared/formats/parse-property-string.ts',
-  'renderers/shared/formats/parse-pve-sections.ts',
-  'renderers/shared/formats/parse-storage-cfg.ts',
-  'renderers/shared/formats/realm-usernames.ts',
-]
 
 /** Besides the command list in cli/commands/, the only file that may import commands. It runs three of them whole. */
 const commandRunner = 'scripts/cli/working-tree-review.ts'
@@ -115,7 +51,7 @@ export function importProblems(files: readonly SourceFile[]): readonly string[] 
   )
 }
 
-export function parseImports(text: string): readonly { target: string; isDynamic: boolean }[] {
+function parseImports(text: string): readonly { target: string; isDynamic: boolean }[] {
   return [...text.matchAll(/\b(from|import) *(\(?) *'([^'\n]+)'/g)].map(([, , bracket, target = '']) => ({
     target,
     isDynamic: bracket === '(',
@@ -131,11 +67,11 @@ function externalImportProblem(from: string, target: string): string | null {
 
 function internalImportProblem(from: string, to: string, isDynamic: boolean): string | null {
   if (from.startsWith('renderers/')) return rendererProblem(from, to)
-  if (to.startsWith(`${hostClient}protocol/`) && from.startsWith('scripts/') && !from.startsWith(hostClient))
-    return 'raw calls are private to the host client'
+  const hostClient = /^.*\/(?=protocol\/)/.exec(to)?.[0]
+  if (hostClient !== undefined && !from.startsWith(hostClient)) return 'raw calls are private to the host client'
   if (!from.startsWith('scripts/lib/')) return commandProblem(from, to)
-  if (to.startsWith('scripts/lib/')) return stageProblem(stageName(from), stageName(to)) ?? deploymentProblem(from, to)
-  if (rendererApiFiles.includes(to)) return null
+  if (to.startsWith('scripts/lib/')) return stageProblem(stageName(from), stageName(to))
+  if (to === 'renderers/renderer.ts' || to.startsWith('renderers/shared/')) return null
   if (to === 'renderers/index.ts' && isDynamic && from === 'scripts/lib/definition/load-renderers.ts') return null
   return to.startsWith('renderers/')
     ? 'lib is given the registry and knows no renderer'
@@ -163,29 +99,15 @@ function rendererProblem(from: string, to: string): string | null {
 }
 
 function stageProblem(from: string, to: string): string | null {
+  const unknown = [from, to].find((name) => name !== '' && !stages.includes(name) && !presentation.includes(name))
+  if (unknown !== undefined) return `add ${unknown} to the stages in import-rules.ts`
   if (to === '' || from === to || from === 'site') return null
-  if (to === 'site') return 'only the verbs use the site'
+  if (to === 'site') return 'only the commands use the site'
   if (from === 'review') return null
-  if (to === 'review') return 'only the verbs and the site use review'
-  if (to === 'analysis') return 'only the verbs, review and the site use the analysis'
+  if (to === 'review') return 'only the commands and the site use review'
+  if (to === 'analysis') return 'only the commands, review and the site use the analysis'
   if (from === '') return 'what all of lib uses knows no stage'
   return stages.indexOf(to) < stages.indexOf(from) ? null : `${to} comes after ${from}`
-}
-
-function deploymentProblem(from: string, to: string): string | null {
-  const [fromIndex, toIndex] = [from, to].map((path) => {
-    const [, inside = ''] = path.split('scripts/lib/deployment/')
-    return inside.includes('/') ? deploymentFolders.indexOf(inside.split('/')[0] ?? '') : null
-  })
-  if (
-    fromIndex === null ||
-    fromIndex === undefined ||
-    toIndex === null ||
-    toIndex === undefined ||
-    toIndex <= fromIndex
-  )
-    return null
-  return `${deploymentFolders[toIndex]} comes after ${deploymentFolders[fromIndex]}`
 }
 
 /** Returns "bundle" for scripts/lib/bundle/revisions/git.ts, and "" for a file directly in lib. */

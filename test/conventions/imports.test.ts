@@ -1,8 +1,11 @@
+import { spawnSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { dirname, join, relative } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { findImportCycles } from './import-cycles.ts'
+import { withTempFolder } from '../tools/folders.ts'
 import { importProblems } from './import-rules.ts'
-import { readSourceTree } from './source-tree.ts'
+import { findExportingFile, readSourceTree, repositoryRoot } from './source-tree.ts'
 
 const code = /\.(ts|js)$/
 const sources = [...readSourceTree('scripts', code), ...readSourceTree('renderers', code)]
@@ -25,7 +28,7 @@ const planted: readonly (readonly [path: string, text: string])[] = [
   ['scripts/lib/failure.ts', `import { define } from './definition/definition.ts'`],
   ['scripts/lib/bundle/render.ts', `import { parse } from 'yaml'`],
   ['scripts/lib/deployment/step/step.ts', `import { Client } from 'ssh2'`],
-  ['scripts/lib/deployment/state/x.ts', `import { carryOut } from '../step/step.ts'`],
+  ['scripts/lib/bundle/x.ts', `import { connect } from '../unlisted/connect.ts'`],
   ['scripts/lib/deployment/step/x.ts', `import { call } from '../host/protocol/call.ts'`],
   ['scripts/deploy.ts', `import SftpClient from 'ssh2-sftp-client'`],
   ['scripts/drift.ts', `import type { Options } from './status.ts'`],
@@ -61,24 +64,27 @@ test('allowed imports are not reported', () => {
   assert.equal(importProblems(files), [])
 })
 
-test('there are no import cycles, not even through types', () => {
-  assert.equal(
-    findImportCycles(sources),
-    [],
-    'move what the files share to the one that it describes, or to its own file',
+test('the rules for commands and raw calls apply to the files where these are', () => {
+  const path = findExportingFile('runDriftCommand')
+  const problems = ['runStatusCommand', 'callHostScriptVerb'].flatMap((name) =>
+    importProblems([{ path, text: `import { ${name} } from './${relative(dirname(path), findExportingFile(name))}'` }]),
   )
+  assert.match(problems.join('\n'), /no command imports another.*\n.*raw calls are private/)
 })
 
-test('a cycle through a value, a re-export and a type is found, but not one through a dynamic import', () => {
-  const files = (lastImport: string) => [
-    { path: 'scripts/a.ts', text: `import { c } from './lib/b.ts'\nimport type { C } from './lib/c.ts'` },
-    { path: 'scripts/lib/b.ts', text: `export * from './c.ts'` },
-    { path: 'scripts/lib/c.ts', text: lastImport },
-  ]
-  assert.equal(findImportCycles(files(`import type {\n  A,\n} from '../a.ts'`)), [
-    'scripts/a.ts → scripts/lib/b.ts → scripts/lib/c.ts → scripts/a.ts',
-  ])
-  assert.equal(findImportCycles(files(`const { a } = await import('../a.ts')`)), [])
-})
+test('the linter finds a cycle through a value, a re-export and a type, but not one through a dynamic import', () =>
+  withTempFolder((folder) => {
+    const lint = (lastImport: string) => {
+      writeFileSync(join(folder, 'a.ts'), `import { c } from './b.ts'\nexport type A = typeof c\nexport const a = c\n`)
+      writeFileSync(join(folder, 'b.ts'), `export * from './c.ts'\n`)
+      writeFileSync(join(folder, 'c.ts'), lastImport)
+      const oxlint = join(repositoryRoot, 'node_modules/oxlint/bin/oxlint')
+      const args = [oxlint, '--config', join(repositoryRoot, '.oxlintrc.json')]
+      return spawnSync(process.execPath, args, { cwd: folder, encoding: 'utf8' })
+    }
+    assert.match(lint(`import type { A } from './a.ts'\nexport const c: A[] = []\n`).stdout, 'no-cycle')
+    const { status, stdout } = lint(`export const c = () => import('./a.ts')\n`)
+    assert.is(status, 0, stdout)
+  }))
 
 test.run()

@@ -13,11 +13,25 @@ export interface SourceFile {
   readonly text: string
 }
 
-/** Reads all files below a folder of the repository, sorted by path. */
+/**
+ * Reads the files below a folder of the repository, sorted by path. Throws if none matches, because a check of no files
+ * would always pass.
+ */
 export function readSourceTree(folder: string, pattern = /./): readonly SourceFile[] {
-  return listPaths(folder)
-    .filter((path) => pattern.test(path))
-    .map((path) => ({ path, text: readFileSync(join(repositoryRoot, path), 'utf8') }))
+  const paths = listPaths(folder).filter((path) => pattern.test(path))
+  if (paths.length === 0) throw new Error(`no file below ${folder}/ matches ${pattern}`)
+  return paths.map((path) => ({ path, text: readFileSync(join(repositoryRoot, path), 'utf8') }))
+}
+
+let scripts: readonly SourceFile[] | undefined
+
+/** The path of the file below scripts/ that declares an export. Throws unless there is exactly one. */
+export function findExportingFile(name: string): string {
+  scripts ??= readSourceTree('scripts', /\.ts$/)
+  const declaration = new RegExp(`^export (?:async )?(?:function|const|class) ${name}\\b`, 'm')
+  const [file, ...others] = scripts.filter(({ text }) => declaration.test(text))
+  if (file === undefined || others.length > 0) throw new Error(`exactly one file below scripts/ must export ${name}`)
+  return file.path
 }
 
 function listPaths(folder: string): readonly string[] {

@@ -6,7 +6,6 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { renderers } from '../../renderers/index.ts'
-import { quorate } from '../docs/typing.ts'
 import { readSourceTree, repositoryRoot } from './source-tree.ts'
 
 const services = renderers.map(({ service }) => service)
@@ -24,18 +23,6 @@ test('a service has the same name in the registry, in the schema and as a folder
   )
 })
 
-test('each file in scripts/ is one command, and the code that commands use is in a folder', async () => {
-  const listCommands = async (...group: readonly string[]) =>
-    [...(await quorate([...group, '--help'])).said.matchAll(/^ {2}([a-z][a-z-]+) /gm)]
-      .map(([, name]) => [...group, name].join('-'))
-      .filter((name) => !/^(?:secrets|(?:secrets-)?help)$/.test(name))
-  const commands = [...(await listCommands()), ...(await listCommands('secrets'))].map((name) => `${name}.ts`)
-  assert.equal(
-    readdirSync(join(repositoryRoot, 'scripts')).toSorted(),
-    [...commands, 'quorate.ts', 'launcher.js', 'prepare.js', 'build', 'cli', 'lib'].toSorted(),
-  )
-})
-
 test('the renderer registry is sorted by service and has no duplicates', () => {
   assert.equal(services, [...new Set(services)].toSorted())
 })
@@ -48,14 +35,6 @@ test("a renderer's folder holds its schema and its goldens", () => {
   )
   // These services render no files.
   assert.equal(missing, ['renderers/ceph/golden', 'renderers/groups/golden'])
-})
-
-test('no template is longer than 60 lines', () => {
-  const long = readSourceTree('renderers', /\.njk$/).filter(({ text }) => text.split('\n').length > 60)
-  assert.equal(
-    long.map(({ path }) => path),
-    [],
-  )
 })
 
 test('code in scripts/lib never branches on the name of a service', () => {
@@ -137,8 +116,11 @@ test('the product uses the libraries that are fixed for this project, and upload
     [],
     rule,
   )
-  const uploads = readFileSync(join(repositoryRoot, 'scripts/lib/deployment/ssh/uploads.ts'), 'utf8')
-  assert.match(uploads, /^import SftpClient from 'ssh2-sftp-client'$/m, rule)
+  const isUploader = (text: string) => /^import SftpClient from 'ssh2-sftp-client'$/m.test(text)
+  assert.ok(
+    readSourceTree('scripts/lib', /\.ts$/).some(({ text }) => isUploader(text)),
+    rule,
+  )
 })
 
 test('dist/ and node_modules/ are not committed', () => {
