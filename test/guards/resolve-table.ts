@@ -57,13 +57,15 @@ export function resolveGuardTable(
   // The table lists the exceptions, so that code which moves to a new folder is still searched.
   const exempt = table.exemptFolders.map((name) => `scripts/lib/${name}/`)
   for (const folder of exempt) {
-    if (!sources.some(({ path }) => path.startsWith(folder))) problems.push(`the exempt folder ${folder} does not exist`)
+    if (!sources.some(({ path }) => path.startsWith(folder)))
+      problems.push(`the exempt folder ${folder} does not exist`)
   }
   for (const { file, at, owner, text } of refusals) {
     const inSameFile = listed.filter((place) => place.file === file)
     const isExempt = !file.startsWith('scripts/lib/') || exempt.some((folder) => file.startsWith(folder))
     if (isExempt && inSameFile.length === 0) continue
-    if (!inSameFile.some((place) => place.at === at)) problems.push(`${file}: this refusal in ${owner} has no row: ${text}`)
+    if (!inSameFile.some((place) => place.at === at))
+      problems.push(`${file}: this refusal in ${owner} has no row: ${text}`)
   }
   return { faults, problems }
 }
@@ -82,7 +84,11 @@ function findGuard(
   return places.slice(Number(nth) - 1, Number(nth))
 }
 
-function findMarkedCode({ path: file, text: source }: SourceFile, owner: string, code: string): readonly PlantedFault[] {
+function findMarkedCode(
+  { path: file, text: source }: SourceFile,
+  owner: string,
+  code: string,
+): readonly PlantedFault[] {
   const [before = '', marked = '', after = '', instead] = code.split(/«|»| → /)
   // Line breaks and indentation do not matter.
   const pattern = (text: string) => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&').replaceAll(' ', '\\s+')

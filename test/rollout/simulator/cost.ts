@@ -1,7 +1,7 @@
 /** The worst-case cost of a job, and which jobs on one host may be merged. */
 import type { Id } from '../../../renderers/renderer.ts'
-import type { SimulatorFacts, GroupPair } from './facts.ts'
-import type { SimulatorJob } from './job.ts'
+import type { SimulatorFacts } from './facts.ts'
+import type { GroupPair, SimulatorJob } from './job.ts'
 
 /** Whether the job affects no network, SSH access or quorum. */
 function isLowRisk({ layer }: SimulatorJob): boolean {

@@ -2,7 +2,7 @@
 import type { Group, Id, GroupMember } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { type SimulatedCascade, createSimulatedCascade, idsLostWithHost } from './cascade.ts'
-import { type SimulatorJob, deriveJobs } from './job.ts'
+import { type CreatesMember, type GroupPair, type SimulatorJob, deriveJobs } from './job.ts'
 import type { PlannerCase } from './lab-case.ts'
 
 export interface SimulatorFacts extends PlannerCase {
@@ -20,18 +20,6 @@ export interface SimulatorFacts extends PlannerCase {
   readonly jobs: readonly SimulatorJob[]
   /** Whether the member is present on that side, judging by the parts on its host. */
   isIn(side: 'before' | 'after', id: Id): boolean
-}
-
-/** One group before and after the change. */
-export interface GroupPair {
-  readonly id: Id
-  readonly kind: Group['kind']
-  readonly before: Group | undefined
-  readonly after: Group | undefined
-  /** The members on either side. */
-  readonly ids: ReadonlySet<Id>
-  /** Whether the group met its minimum before the change and before any hosts were lost. */
-  readonly worked: boolean
 }
 
 export function deriveSimulatorFacts(lab: PlannerCase): SimulatorFacts {
@@ -75,9 +63,6 @@ function uniqueMemberDefinitions(groups: readonly Group[]): readonly GroupMember
 function groupsById({ hosts }: LabRendering): ReadonlyMap<Id, Group> {
   return new Map(Object.values(hosts).flatMap((bundle) => bundle.groups.map((group) => [group.id, group] as const)))
 }
-
-/** Whether a part creates a member on its own host. */
-export type CreatesMember = (part: string, member: Id) => boolean
 
 /**
  * A member is created by the parts with its name ("vote" and "vote.unit"), or by its service's parts if there are none.

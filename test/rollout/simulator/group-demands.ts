@@ -1,7 +1,7 @@
 /** Computes which members are present at an instant of a rollout, and what a group needs at that instant. */
 import type { Group, Id } from '../../../renderers/renderer.ts'
-import type { SimulatorFacts, GroupPair } from './facts.ts'
-import type { SimulatorJob } from './job.ts'
+import type { SimulatorFacts } from './facts.ts'
+import type { GroupPair, SimulatorJob } from './job.ts'
 
 /** One requirement on a group: the votes that are present (for a pool, the members), and how many are needed. */
 export interface SimulatedDemand {

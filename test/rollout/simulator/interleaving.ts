@@ -1,6 +1,7 @@
 /** Checks that all groups keep their minimum at every instant of a wave whose steps run in parallel. */
 import { type Dice, seededDice } from './dice.ts'
-import type { SimulatorFacts, GroupPair } from './facts.ts'
+import type { SimulatorFacts } from './facts.ts'
+import type { GroupPair } from './job.ts'
 import type { SimulatedRun, SimulatedStep } from './run.ts'
 import { groupDemandsAtInstant, type RolloutInstant, jobReliesOnGroup, availableWeight } from './group-demands.ts'
 

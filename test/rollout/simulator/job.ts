@@ -1,10 +1,24 @@
 /** Splits a change into indivisible jobs: one part on one host, or on all hosts that share the part. */
-import type { HostEffect, Id, GroupMember, LockstepMove } from '../../../renderers/renderer.ts'
+import type { Group, HostEffect, Id, GroupMember, LockstepMove } from '../../../renderers/renderer.ts'
 import type { FileChange } from '../../../scripts/lib/bundle/file-change.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
 import type { SimulatedCascade } from './cascade.ts'
-import type { CreatesMember, GroupPair } from './facts.ts'
 import type { PlannerCase } from './lab-case.ts'
+
+/** One group before and after the change. */
+export interface GroupPair {
+  readonly id: Id
+  readonly kind: Group['kind']
+  readonly before: Group | undefined
+  readonly after: Group | undefined
+  /** The members on either side. */
+  readonly ids: ReadonlySet<Id>
+  /** Whether the group met its minimum before the change and before any hosts were lost. */
+  readonly worked: boolean
+}
+
+/** Whether a part creates a member on its own host. */
+export type CreatesMember = (part: string, member: Id) => boolean
 
 export interface SimulatorJob {
   /** "part@host+host", with the hosts sorted. */
