@@ -14,6 +14,10 @@ test('the work grows linearly with the number of guests, files, entries, secrets
   const all = Object.entries(runCountingProgram('./counted-labs.ts') as Readonly<Record<string, ScalingCounts>>)
   assert.ok(all.length > 0)
   for (const [what, { few, verbs }] of all) {
+    assert.ok(
+      Object.values(verbs).some(([none, some]) => some - none > few),
+      `the counter misses the work for ${what}`,
+    )
     for (const [verb, [none, some, twice]] of Object.entries(verbs)) {
       // If the items cost almost nothing, noise in the count exceeds the limit. The baseline therefore has a floor,
       // which is far below the number of pairs.

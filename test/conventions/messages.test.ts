@@ -23,8 +23,11 @@ test('every command, option, lab file and lab key that a message names exists', 
     .filter(({ exists }) => !exists)
     .map(({ path, kind, name, text }) => `${path}: no ${kind} "${name}": ${text.slice(0, 160)}`)
   assert.ok(unknown.length === 0, unknown.join('\n'))
-  for (const kind of ['command', 'option', 'topic', 'file', 'key'])
-    assert.ok(names.filter((name) => name.kind === kind).length >= 5, `messages name almost no ${kind}`)
+  // The patterns miss a message that is put together from pieces, so a rewrite could hide many names from them.
+  for (const [kind, minimum] of Object.entries({ command: 250, option: 220, topic: 6, file: 130, key: 200 })) {
+    const { length } = names.filter((name) => name.kind === kind)
+    assert.ok(length >= minimum, `the search finds only ${length} names of the kind "${kind}"`)
+  }
 })
 
 for (const [message, name] of [

@@ -38,6 +38,7 @@ const tree = ['.ci', '.github', 'docs', 'lab', 'renderers', 'scripts', 'test'].f
   readSourceTree(folder),
 )
 const { linted, typed } = selectFiles(tree)
+assert.ok(typed.length > 0, 'the search finds Python files')
 
 test('new files are linted, and also type-checked unless they are tests', () => {
   const paths = ['renderers/acme/new.py', 'test/new.py', 'renderers/acme/golden/new.py', 'scripts/new.sh', ...unchecked]

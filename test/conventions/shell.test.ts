@@ -1,10 +1,11 @@
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { fullHostShellScript } from '../../scripts/lib/deployment/host-script/host-script.ts'
+import { simulatedProgramsFolder } from '../../scripts/lib/twin/simulated/lab.ts'
 import { withoutComments } from '../../scripts/build/text-files.js'
 import { readSourceTree, repositoryRoot } from './source-tree.ts'
 import { isExhaustiveRun } from '../tools/cases.ts'
@@ -12,17 +13,18 @@ import { testUnlessSkipped } from '../tools/unless.ts'
 
 const missing = spawnSync('shellcheck', ['--version']).error !== undefined
 const shellcheckTest = testUnlessSkipped(missing ? 'shellcheck is not installed' : null, test)
-const simulated = readSourceTree('scripts/lib/twin/simulated/bin').filter(({ text }) => /^#!.*sh\n/.test(text))
+const simulatedFolder = relative(repositoryRoot, simulatedProgramsFolder)
+const simulated = readSourceTree(simulatedFolder).filter(({ text }) => /^#!.*sh\n/.test(text))
 const ends = ['scripts', 'renderers', '.github', 'test'].flatMap((folder) => readSourceTree(folder, /\.sh$/))
 /** These files form one script and are checked together, because one part reads variables that another sets. */
-const isPart = ({ path }: { readonly path: string }) => path.startsWith('scripts/lib/deployment/host-script/')
+const isPart = ({ path }: { readonly path: string }) => /^scripts\/.*\/host-script\//.test(path)
 const upkeepParts = ends.filter(({ path }) => /\/upkeep\/(ceph-daemons|kernel-trial-boot|upkeep)\.sh$/.test(path))
 const scripts = [
   ...ends.filter((file) => !isPart(file) && !upkeepParts.includes(file)),
   ...simulated.filter(({ path }) => !path.endsWith('.sh')),
   ...readSourceTree('.ci'),
 ]
-const isPlayed = (path: string) => path.startsWith('scripts/lib/twin/simulated/bin/')
+const isPlayed = (path: string) => path.startsWith(`${simulatedFolder}/`)
 const placeOf = ({ text }: { readonly text: string }) => fullHostShellScript.indexOf(withoutComments(text))
 const parts = ends.filter(isPart).toSorted((a, b) => placeOf(a) - placeOf(b))
 const folder = mkdtempSync(join(tmpdir(), 'quorate-shell-'))
@@ -67,6 +69,7 @@ test('the checked scripts include the host script, the simulated programs and .c
     parts.filter((part) => placeOf(part) < 0).map(({ path }) => path),
     [],
   )
+  assert.is(parts.map(({ text }) => withoutComments(text)).join('\n').length, fullHostShellScript.length)
   assert.is(upkeepParts.length, 3)
   assert.ok(paths.includes('.ci/run'))
   assert.ok(simulated.length > 0)

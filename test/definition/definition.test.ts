@@ -211,6 +211,7 @@ test('validation never throws on randomly edited YAML, and every problem has a p
     what: fc.constantFrom(...words, ...junk),
     where: fc.nat(40),
   })
+  const rules = new Set<string>()
   fc.assert(
     fc.property(fc.array(edit, { minLength: 1, maxLength: 6 }), (edits) => {
       const sources = edits.reduce<readonly LabSourceFile[]>(
@@ -218,14 +219,19 @@ test('validation never throws on randomly edited YAML, and every problem has a p
           all.map((source, index) => (index === file ? { ...source, text: edited(source.text, change) } : source)),
         example,
       )
-      for (const { line, column, length, message, help, excerpt } of parseAndValidateLab(sources, 'lab', renderers)
-        .problems) {
+      for (const { rule, line, column, length, message, help, excerpt } of parseAndValidateLab(
+        sources,
+        'lab',
+        renderers,
+      ).problems) {
+        rules.add(rule)
         assert.ok(line > 0 && column > 0 && length > 0 && message !== '' && help !== '')
         assert.ok(Array.from(excerpt).length <= 120 && !/[\p{Cc}\p{Cf}]/u.test(excerpt + message + help), message)
       }
     }),
     propertyRuns(300),
   )
+  assert.ok(rules.size >= 5, `the edits break only these rules: ${[...rules].join(', ')}`)
 })
 
 interface Edit {

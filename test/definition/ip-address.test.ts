@@ -34,6 +34,8 @@ function text({ version, value }: { version: 4 | 6; value: bigint }): string {
   ).join(separator)
 }
 
+const v4 = (value: bigint) => ({ version: 4 as const, value })
+const v6 = (value: bigint) => ({ version: 6 as const, value })
 const cidr = (net: { version: 4 | 6; value: bigint; prefix: number }) => parseIpAddress(`${text(net)}/${net.prefix}`)!
 const canonical = (net: { version: 4 | 6; value: bigint; prefix: number }) =>
   subnetOfInterfaceAddress({ ip: cidr(net).ip, prefix: net.prefix })
@@ -55,6 +57,15 @@ test('two addresses have the same canonical form only if they are equal', () => 
       const isSame = one.version === other.version && one.value === other.value
       assert.is(parseIpAddress(text(one))!.ip === parseIpAddress(text(other))!.ip, isSame)
     }),
+    // Random addresses are almost never equal, or nearly so.
+    {
+      examples: [
+        [v6(0xc0000201n), v6(0xc0000201n)],
+        [v6(0xc0000201n), v6(0xc0000202n)],
+        [v4(0xc0000201n), v6(0xc0000201n)],
+        [v4(0xc0000201n), v6(0xffffc0000201n)],
+      ],
+    },
   )
 })
 
@@ -80,6 +91,19 @@ test('two subnets overlap if and only if the wider one contains the narrower one
       assert.is(doSubnetsOverlap(canonical(a), canonical(b)), expected)
       assert.is(doSubnetsOverlap(canonical(b), canonical(a)), expected)
     }),
+    // Random subnets seldom overlap or touch.
+    {
+      examples: [
+        [
+          { ...v4(0xc0000200n), prefix: 24 },
+          { ...v4(0xc00002fcn), prefix: 30 },
+        ],
+        [
+          { ...v4(0xc0000200n), prefix: 25 },
+          { ...v4(0xc0000280n), prefix: 25 },
+        ],
+      ],
+    },
   )
 })
 
@@ -106,6 +130,8 @@ test('the next free address is in the subnet, assignable and unused, or null if 
         )
       else assert.ok(isIpInSubnet(free, canonical(net)) && !taken.has(free) && all.includes(free), free)
     }),
+    // A full subnet.
+    { examples: [[{ ...v4(0xc0000200n), prefix: 30 }, [1, 2]]] },
   )
 })
 

@@ -51,6 +51,7 @@ async function checked(topic: string, file: string, text: string) {
 /** The example lab's nodes have only one NIC. */
 const sharedNicWarning = `warning: Ceph's network "services" shares eno1 on pve1 with corosync's link "cluster", so Ceph's recovery traffic can delay corosync until nodes lose quorum`
 
+assert.ok(topics.length >= renderers.length, 'the schema has a topic for each service')
 for (const { key, file, example } of topics) {
   test(`${key} has an example that is valid in the example lab`, async () => {
     assert.ok(example)

@@ -88,7 +88,9 @@ function findShape(block: string, previous: Shape): Shape {
 
 /** These pages have tests of their own. */
 const pages = documents.filter((path) => path.startsWith('docs/') && !/services|add-a-service|home-lab/.test(path))
-for (const page of pages.filter((path) => listYamlBlocks(path).length > 0))
+const pagesWithExamples = pages.filter((path) => listYamlBlocks(path).length > 0)
+assert.ok(pagesWithExamples.length >= 10, 'the search finds the examples')
+for (const page of pagesWithExamples)
   test(`each example in ${page} passes check`, async () => {
     let shape: Shape = 'rented'
     for (const block of listYamlBlocks(page)) {

@@ -18,7 +18,7 @@ const goldenUnits = readSourceTree('renderers', /^renderers\/(?!custom\/)[^/]+\/
   .flatMap((path) => /(?<=\/systemd\/system\/)[^/]+\.(?:service|timer|path|socket)$/.exec(path) ?? [])
 
 /** The golden labs do not use every feature, and the host script writes units of its own. */
-const sourceUnits = ['renderers', 'scripts/lib/deployment']
+const sourceUnits = ['renderers', 'scripts']
   .flatMap((folder) => readSourceTree(folder, /\.(?:ts|sh|njk)$/))
   .flatMap(({ text }) => text.match(quorateUnit) ?? [])
 

@@ -20,6 +20,7 @@ test('every sh block in the manual is run by a test', () => {
   const others = documents.filter((path) => !known.includes(path)).flatMap((path) => stepsOf(readPage(path)))
   const unknown = others.filter(({ line }) => testedElsewhere[line] === undefined)
   assert.equal(unknown, [])
+  for (const path of typedPages) assert.ok(stepsOf(readPage(path)).length > 0, `the search finds no command in ${path}`)
   const gone = Object.values(testedElsewhere).filter((path) => !existsSync(join(repositoryRoot, path)))
   assert.equal(gone, [])
 })
@@ -37,16 +38,21 @@ const anchorOf = (heading: string) =>
     .replaceAll(/[^\w\s-]/g, '')
     .replaceAll(' ', '-')
 
+const listAnchors = (path: string) =>
+  [...readPage(path).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) => anchorOf(heading))
+
 test('every link points to an existing file and heading', () => {
-  const broken = documents.flatMap((path) =>
-    [...readPage(path).matchAll(/\]\((?!https?:)([^)#\s]*)(?:#([^)]+))?\)/g)].flatMap(([link, to = '', anchor]) => {
+  const broken: string[] = []
+  let links = 0
+  for (const path of documents) {
+    for (const [link, to = '', anchor] of readPage(path).matchAll(/\]\((?!https?:)([^)#\s]*)(?:#([^)]+))?\)/g)) {
+      links += 1
       const target = to === '' ? path : join(dirname(path), to)
-      if (!existsSync(join(repositoryRoot, target))) return [`${path}: ${link}`]
-      if (anchor === undefined) return []
-      const headings = [...readPage(target).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) => anchorOf(heading))
-      return headings.includes(anchor) ? [] : [`${path}: ${link}`]
-    }),
-  )
+      const exists = existsSync(join(repositoryRoot, target))
+      if (!exists || (anchor !== undefined && !listAnchors(target).includes(anchor))) broken.push(`${path}: ${link}`)
+    }
+  }
+  assert.ok(links > 200, `the search finds only ${links} links`)
   assert.equal(broken, [])
 })
 

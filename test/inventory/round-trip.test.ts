@@ -77,6 +77,9 @@ test('a guest that is imported and created again differs only in generated IDs, 
       }
     })
   const guests = [...sample('lxc', container, 200), ...sample('vm', vm, 300)]
+  const sampled = guests.map(({ text }) => text).join('')
+  for (const key of ['startup', 'hookscript', 'mp1', 'features', 'dev0', 'swap', 'lxc.idmap', 'virtio3', 'sata1'])
+    assert.ok(sampled.includes(`\n${key}: `), `no guest of this seed has ${key}`)
   const { sources, remarks } = importNodeWithGuests(Object.fromEntries(guests.map(({ path, text }) => [path, text])))
   const files = guests.map(({ type, name }) => {
     const path = `guests/${name}.yaml`

@@ -175,10 +175,15 @@ const anyReview: fc.Arbitrary<PullRequestReviewCommentData> = fc
   )
 
 test("for any review, the comment fits GitHub's limit, is well-formed Markdown and mentions no user", () => {
+  const plans = new Set<string | undefined>()
   fc.assert(
-    fc.property(anyReview, (review) => assertWhole(reviewCommentBody(review, null))),
+    fc.property(anyReview, (review) => {
+      assertWhole(reviewCommentBody(review, null))
+      plans.add(review.plan?.kind)
+    }),
     propertyRuns(40),
   )
+  assert.ok(plans.has('rollout') && plans.has('refused'), 'the few reviews have both kinds of plan')
 })
 
 test('a change to 2,000 hosts fits in the comment, which counts the omitted items and links to the artifact', () => {

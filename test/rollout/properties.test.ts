@@ -13,6 +13,7 @@ import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
+import { findExportingFile } from '../conventions/source-tree.ts'
 import { plannerMutations } from './planted-faults.ts'
 import { replaceByShape } from './same-shape.ts'
 import { randomCephCase } from './simulator/ceph-labs.ts'
@@ -121,7 +122,7 @@ function deadMaster(): PlannerCase {
  * depend on a variable name.
  */
 async function plannerSource(): Promise<string> {
-  const entryPoints = [join(quoratePackageRoot, 'scripts/lib/rollout/plan.ts')]
+  const entryPoints = [join(quoratePackageRoot, findExportingFile('planRollout'))]
   const options = { write: false, bundle: true, format: 'cjs', platform: 'node', minifyIdentifiers: true } as const
   return (await build({ entryPoints, ...options })).outputFiles[0]?.text ?? ''
 }

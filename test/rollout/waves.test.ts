@@ -40,6 +40,7 @@ const asking = (id: number, group: string) => ({ id, writes: [], gate: [group], 
 
 test('steps in different strands share no conflicting lock and no gate, and no step is lost', () => {
   const asked = fc.array(fc.record({ claims, group: fc.integer({ min: 0, max: 20 }) }), { minLength: 1, maxLength: 12 })
+  let divided = 0
   fc.assert(
     fc.property(asked, (all) => {
       const numbers = packStepsIntoParallelWaves(all.map((each) => each.claims))
@@ -57,6 +58,7 @@ test('steps in different strands share no conflicting lock and no gate, and no s
       )
       const found = strands.map((strand) => strand.flat().map(({ id }) => inOrder[id]!))
       assert.is(found.flat().length, all.length)
+      if (found.length > 1) divided += 1
       for (const [index, one] of found.entries())
         for (const other of found.slice(index + 1).flat())
           for (const each of one) assert.ok(!clash(each.claims, other.claims) && each.group !== other.group)
@@ -67,6 +69,7 @@ test('steps in different strands share no conflicting lock and no gate, and no s
         )
     }),
   )
+  assert.ok(divided > 0, 'some rollouts have several strands')
 })
 
 test('steps without a common lock share a wave', () => {

@@ -22,6 +22,7 @@ test('a sample of settings can be changed together, removed and set again on sim
   const keys = batches[0]?.keys.join(', ')
   process.stdout.write(`QUORATE_SEED=${seed}: ${deployments} deployments of the lab "${lab}" with ${keys}\n`)
   assert.equal(wrong, [])
+  assert.ok(deployments > 0, 'the sample has a setting that changes a host')
 })
 
 test.run()

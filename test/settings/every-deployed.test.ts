@@ -11,6 +11,7 @@ for (const lab of deployedLabNames) {
     const { deployments, wrong } = await deploySettingBatches(batchSettingCases(known.map(buildSettingCase)))
     process.stdout.write(`${lab}: ${known.length} settings in ${deployments} deployments\n`)
     assert.equal(wrong, [])
+    assert.ok(deployments > 0)
   })
 }
 

@@ -25,6 +25,7 @@ const freeNames = [
   /^zerotier\.(access|users)$/,
 ]
 
+let maps = 0
 for (const {
   asked: { key, schema },
   set,
@@ -32,6 +33,7 @@ for (const {
 } of locateAllSettings()) {
   const forms = [schema, ...(schema.anyOf ?? []), ...(schema.oneOf ?? [])]
   if (!forms.some((form) => isRecord(form.additionalProperties)) || freeNames.some((free) => free.test(key))) continue
+  maps += 1
   test(`${key} reports an unknown name`, () => {
     const value = getLabValue(set, path)!
     const map = isRecord(value) ? { ...value, stray: Object.values(value)[0]! } : { stray: value }
@@ -39,5 +41,6 @@ for (const {
     assert.match(messages.join('\n'), 'stray')
   })
 }
+assert.ok(maps >= 10, `the search of the schema finds only ${maps} maps`)
 
 test.run()

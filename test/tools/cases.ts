@@ -8,5 +8,8 @@ export const propertyRuns = (all: number) => ({ numRuns: isExhaustiveRun ? all :
  * Returns every `nth` case, starting at `offset`. Varying the offset between rounds covers every case and every round,
  * though not every combination.
  */
-export const sampleCases = <T>(all: readonly T[], nth: number, offset = 0): readonly T[] =>
-  all.filter((_case, index) => isExhaustiveRun || index % nth === offset % nth)
+export function sampleCases<T>(all: readonly T[], nth: number, offset = 0): readonly T[] {
+  const sample = all.filter((_case, index) => isExhaustiveRun || index % nth === offset % nth)
+  if (sample.length === 0) throw new Error(`the sample of ${all.length} cases is empty, so nothing would be tested`)
+  return sample
+}

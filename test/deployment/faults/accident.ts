@@ -23,8 +23,16 @@ export const accidentPhases = {
 } as const
 export type AccidentPhase = keyof typeof accidentPhases
 
-const kinds = ['power cut', 'out of memory', 'deployer killed', 'network cut', 'disk full', 'slow', 'edit'] as const
-export type AccidentKind = (typeof kinds)[number]
+export const accidentKinds = [
+  'power cut',
+  'out of memory',
+  'deployer killed',
+  'network cut',
+  'disk full',
+  'slow',
+  'edit',
+] as const
+export type AccidentKind = (typeof accidentKinds)[number]
 
 export interface Accident {
   readonly host: string
@@ -46,7 +54,7 @@ export function randomAccident(
   phase: AccidentPhase,
   programs: number,
   line: string,
-  allowedKinds: readonly AccidentKind[] = kinds,
+  allowedKinds: readonly AccidentKind[] = accidentKinds,
 ): Accident {
   const kind = dice.pick(allowedKinds)
   return {

@@ -19,6 +19,7 @@ import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
 import { seededDice } from '../../rollout/simulator/dice.ts'
 import {
   randomAccident,
+  accidentKinds,
   accidentPhases,
   deployWithAccident,
   type Accident,
@@ -53,14 +54,15 @@ test('a fault at a random moment of a step loses nothing, and the next deploymen
   const [first = 0, last] = (wanted ?? `0-${runs - 1}`).split('-').map(Number)
   const chosen = upTo(first, last)
   const seeds = chosen.values()
-  const met = new Map<AccidentPhase, number>()
+  const met = new Map<AccidentPhase | AccidentKind, number>()
   const violations: string[] = []
   await mapConcurrently(Array.from({ length: Math.min(concurrency, chosen.length) }), () =>
     useAndClose(startLab(), async (lab) => {
       const programs = await countProgramsPerPhase(lab)
       for (const seed of seeds) {
         const { accident, happened, found } = await runCase(lab, seed, programs)
-        if (happened.wasInjected) met.set(accident.phase, (met.get(accident.phase) ?? 0) + 1)
+        if (happened.wasInjected)
+          for (const key of [accident.phase, accident.kind]) met.set(key, (met.get(key) ?? 0) + 1)
         if (found.length === 0) continue
         violations.push(`QUORATE_SEED=${seed}, ${describeAccident(accident)}: ${found.join('; ')}`)
         // Start a new lab, because later failures in this one might only be consequences of this failure.
@@ -72,11 +74,9 @@ test('a fault at a random moment of a step loses nothing, and the next deploymen
   const counts = all.map((phase) => `${met.get(phase) ?? 0} while it was ${accidentPhases[phase]}`)
   process.stdout.write(`${chosen.length} accidents in a step: ${counts.join(', ')}; ${violations.length} violations\n`)
   assert.equal(violations, [])
-  if (wanted === undefined)
-    assert.ok(
-      all.every((phase) => (met.get(phase) ?? 0) >= 20),
-      counts.join(),
-    )
+  if (wanted !== undefined) return
+  for (const key of [...all, ...accidentKinds])
+    assert.ok((met.get(key) ?? 0) >= 20, `${key}: only ${met.get(key) ?? 0}`)
 })
 
 test('the check for lost edits detects a host script that misses a last-moment manual edit', () =>

@@ -131,7 +131,10 @@ const cases = faultyHosts.flatMap((host) =>
 test('a kill or reboot at any lockstep message leaves no mixed passwords, and the next run updates all routers', async ({
   labs,
 }) => {
-  const left = sampleCases(cases, 3).values()
+  const sample = sampleCases(cases, 3)
+  const kinds = new Set(sample.map((each) => JSON.stringify({ ...each, at: null })))
+  assert.is(kinds.size, 3, 'the sample has a kill before a message, a kill after one, and a reboot')
+  const left = sample.values()
   const found: string[] = []
   await Promise.all(
     labs.map(async (lab) => {

@@ -1,6 +1,4 @@
 /** The client's table of verbs and records (host/protocol/verbs.ts) matches the shell code. */
-import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import {
@@ -10,6 +8,7 @@ import {
 import { hostScriptSectionDeclarations } from '../../../scripts/lib/deployment/host-script/parts.ts'
 import type { ReplyRecordLayout } from '../../../scripts/lib/deployment/host/protocol/records.ts'
 import { hostScriptVerbs, type HostScriptVerb } from '../../../scripts/lib/deployment/host/protocol/verbs.ts'
+import { readSourceTree } from '../../conventions/source-tree.ts'
 
 const verbs = Object.entries<HostScriptVerb>(hostScriptVerbs)
 
@@ -85,8 +84,7 @@ test('the client has every verb of the script, except the internal ones', () => 
 })
 
 test('every verb in the table has a function in client/', () => {
-  const folder = join(import.meta.dirname, '../../../scripts/lib/deployment/host/client')
-  const source = readdirSync(folder).map((name) => readFileSync(join(folder, name), 'utf8'))
+  const source = readSourceTree('scripts', /\/client\/[^/]+\.ts$/).map(({ text }) => text)
   const called = Array.from(
     source.join('').matchAll(/(?:call|try)HostScriptVerb\(\s*session,\s*\w+,\s*'([a-z-]+)'/g),
     ([, verb = '']) => verb,

@@ -17,7 +17,8 @@ import { isExhaustiveRun } from '../../tools/cases.ts'
 import { useAndClose } from '../../tools/closing.ts'
 
 const seed = Number(process.env['QUORATE_SEED'] ?? 1)
-const edits = isExhaustiveRun ? 25 : 12
+/** Each round makes every kind of edit once, in a random order. */
+const rounds = isExhaustiveRun ? 2 : 1
 const nodes = ['pve1', 'pve2']
 
 /** The word on each disk, keyed by node and volume. */
@@ -45,10 +46,9 @@ test('no sequence of edits to a guest recreates, replaces or removes an existing
       let create: Says | null = {}
       let isThere = true
       const did: string[] = []
-      const ends = new Set<number>()
       const turn = (words: Says, key: string, values: readonly (string | null)[]): Says => {
         const { [key]: _, ...others } = words
-        const value = dice.pick(values)
+        const value = dice.pick(values.filter((each) => each !== (words[key] ?? null)))
         return value === null ? others : { ...others, [key]: value }
       }
       const kinds: readonly (() => void)[] = [
@@ -56,20 +56,17 @@ test('no sequence of edits to a guest recreates, replaces or removes an existing
         () => void (says = turn(says, 'node', nodes)),
         () => void (says = turn(says, 'memory', [null, '1GiB', '2GiB'])),
         () => void (says = turn(says, 'tags', [null, '[web]', '[docs, web]'])),
-        () => void (create = turn(create ?? {}, 'disk', [null, '8GiB', '9GiB', '12GiB'])),
+        () => void (create = turn(create ?? {}, 'disk', [null, '9GiB', '12GiB'])),
         () => void (create = turn(create ?? {}, 'cores', [null, '1', '2'])),
-        () => void (create = turn(create ?? {}, 'storage', [null, 'local-lvm', 'fast'])),
+        () => void (create = turn(create ?? {}, 'storage', [null, 'fast'])),
         () => void (create = turn(create ?? {}, 'features', [null, '[]', '[keyctl, nesting]'])),
         () => void (create = turn(create ?? {}, 'mounts', [null, '{ /a: { disk: 1GiB } }', '{ /b: { disk: 2GiB } }'])),
-        () => void (create = dice.pick([null, {}])),
-        () => void (isThere = !isThere),
+        () => void (create = create === null ? {} : null),
+        () => void (isThere = false),
       ]
       let former = renderGuestLab()
       let disks = disksOn(bench)
-      for (let count = 0; count < edits; count += 1) {
-        // A guest that was removed from the lab is added again, because otherwise later edits would have no effect.
-        if (isThere) dice.pick(kinds)()
-        else isThere = true
+      const deployAndCheckDisks = async (): Promise<number> => {
         const written = (words: Says) => Object.entries(words).map(([key, value]) => `${key}: ${value}`)
         const file = [...written(says), ...(create === null ? [] : [`create: { ${written(create).join(', ')} }`])].join(
           '\n',
@@ -78,13 +75,33 @@ test('no sequence of edits to a guest recreates, replaces or removes an existing
         const target = renderGuestLab({ 'guests/wiki.yaml': isThere ? `${file}\n` : null })
         const previousRoutes = Object.fromEntries(Object.values(former.hosts).map(({ host, way }) => [host, way]))
         const { exit } = await bench.deploy(target, { previousRoutes })
-        ends.add(exit)
         const now = disksOn(bench)
         assert.equal(lost(disks, now), [], did.join('\n'))
         disks = now
         if (exit === 0) former = target
+        return exit
       }
-      assert.ok(ends.has(0) && disks.size > 0, `a guest was created: ${did.join('\n')}`)
+      assert.is(await deployAndCheckDisks(), 0)
+      assert.ok(disks.size > 0, 'the guest was created')
+      const exits: number[] = []
+      for (let round = 0; round < rounds; round += 1) {
+        const left = [...kinds]
+        while (left.length > 0) {
+          const before: readonly [Says, Says | null] = [says, create]
+          left.splice(dice.below(left.length), 1)[0]?.()
+          exits.push(await deployAndCheckDisks())
+          // A refused edit is undone, and a removed guest is added again, because later edits would have no effect.
+          if (exits.at(-1) !== 0) [says, create] = before
+          if (isThere) continue
+          isThere = true
+          await deployAndCheckDisks()
+        }
+      }
+      assert.ok(exits.filter((exit) => exit === 0).length >= 5, `few edits were applied: ${did.join('\n')}`)
+      assert.ok(
+        exits.some((exit) => exit !== 0),
+        `no edit was refused: ${did.join('\n')}`,
+      )
       const [first] = disks.keys()
       const [node = '', volume = ''] = (first ?? '').split(' ')
       const vmid = /vm-(\d+)-/.exec(volume)?.[1] ?? ''

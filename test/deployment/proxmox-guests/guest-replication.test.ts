@@ -142,10 +142,11 @@ test('after any migrations and edits, a guest has one replication job to each ot
   const nodes = ['pve1', 'pve2', 'pve3']
   const turns = fc.tuple(fc.constantFrom(...nodes), fc.constantFrom(plain, every15m, every5m))
   let at = 'pve3'
-  for (const [to, target] of fc.sample(turns, {
-    seed: 7,
-    numRuns: isExhaustiveRun ? 25 : 2,
-  })) {
+  const written = [
+    ['pve3', every15m],
+    ['pve1', every5m],
+  ] as const
+  for (const [to, target] of [...written, ...(isExhaustiveRun ? fc.sample(turns, { seed: 7, numRuns: 25 }) : [])]) {
     if (to !== at) move(bench, at, to)
     at = to
     await deployUntilIdle(bench, target)

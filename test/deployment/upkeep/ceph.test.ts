@@ -118,7 +118,12 @@ test('after a run that was killed at any command, the next run keeps the order a
     assert.equal([(await run()).failure, interruptions], [null, [...restarts, ...reboots]])
   })
   const all = [...isFlagged.keys()].toSorted((a, b) => Number(isFlagged[b]) - Number(isFlagged[a]))
-  for (const writes of sampleCases(all, all.length, 13)) await withHosts(archive, afterKill(writes))
+  const sample = sampleCases(all, all.length, 13)
+  assert.ok(
+    sample.some((writes) => isFlagged[writes]),
+    'a run is killed while a flag is set',
+  )
+  for (const writes of sample) await withHosts(archive, afterKill(writes))
 })
 
 test.run()
