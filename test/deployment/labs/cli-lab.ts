@@ -6,13 +6,17 @@ import { plainCliHooks, recordingTerminal } from '../../tools/recording-terminal
 /** `line` has the words after "quorate". `printed` is standard output and standard error, in their order. */
 export async function runCommandLine(transport: HostConnectorAndClock, line: string) {
   let printed = ''
-  const print = (text: string) => void (printed += text)
+  const streams = { out: '', note: '' }
+  const printTo = (stream: keyof typeof streams) => (text: string) => {
+    printed += text
+    streams[stream] += text
+  }
   const original = { ...sshConnectorAndClock }
   Object.assign(sshConnectorAndClock, { findJumpHosts: () => Promise.resolve([]) }, transport)
   try {
-    const { terminal } = recordingTerminal({ out: print, note: print, columns: 120 })
+    const { terminal } = recordingTerminal({ out: printTo('out'), note: printTo('note'), columns: 120 })
     const exit = await runCli(line.split(' '), terminal, plainCliHooks)
-    return { exit, printed }
+    return { exit, printed, ...streams }
   } finally {
     Object.assign(sshConnectorAndClock, original)
   }
