@@ -3,6 +3,8 @@ import { certified } from './labs.ts'
 import type { Mistake } from './mistake.ts'
 import { acme, acmeWith, frontend, haproxy, listen, names, proxy, repeat, tlsProxy, withSecret } from './patches.ts'
 
+const zone = (keys: string) => acme(`dns: { zone: { ${keys} } }`)
+const wiki = (keys: string) => acme(`certificates: { wiki: { ${keys} } }`)
 const certificate = (name: string, keys: string) => acme(`certificates: { ${name}: { ${keys} } }`)
 const https = [
   ...proxy,
@@ -16,6 +18,20 @@ const certificates = (count: number, format: (index: number) => string) => [
 ]
 
 export const acmeMistakes: readonly Mistake[] = [
+  ['error bad-address', [certified, zone('cloudflare: {}, nameServers: [192.0.2.300]')], /not an IP address/],
+  ['error ca-file-invalid', [certified, acme('caFile: ca.pem'), 'files/ca.pem: "text\\n"'], /contains no certificate/],
+  [
+    'error certificate-ambiguous',
+    [certified, acme('certificates: { old: { names: [old.example.com] } }'), withSecret('haproxy.certificates.old')],
+    /both an ACME certificate and the secret/,
+  ],
+  [
+    'warning certificate-domain-limit',
+    [...proxy, ...certificates(17, (index) => `h${index}.example.org`)],
+    'several names',
+    [acmeWith('c16: null'), ...certificates(16, (index) => `h${index}.example.org, h16.example.org`)],
+    certificates(17, (index) => `example${index}.co.uk`),
+  ],
   [
     'warning certificate-duplicate',
     [certified, acme('certificates: { www: { names: [www.example.com, wiki.example.com] } }')],
@@ -34,9 +50,10 @@ export const acmeMistakes: readonly Mistake[] = [
     [acme('certificates: { twin: null }'), listen('port: 443, certificate: site')],
   ],
   [
-    'error certificate-ambiguous',
-    [certified, acme('certificates: { old: { names: [old.example.com] } }'), withSecret('haproxy.certificates.old')],
-    /both an ACME certificate and the secret/,
+    'warning certificate-limit',
+    [...https, addNode(4), addNode(5)],
+    'at most 4 hosts',
+    haproxy('hosts: [n1, n2, n3, n4]'),
   ],
   [
     'warning certificate-unused',
@@ -55,13 +72,32 @@ export const acmeMistakes: readonly Mistake[] = [
     'remove the certificate',
     acme('certificates: { old: null }'),
   ],
-  ['error terms-not-accepted', [certified, acme('agreeToTerms: false')], /terms of service/],
-  ['error ca-file-invalid', [certified, acme('caFile: ca.pem'), 'files/ca.pem: "text\\n"'], /contains no certificate/],
-  ['error unknown-dns-provider', [certified, acme('certificates: { wiki: { dns: zone } }')], /no DNS provider "zone"/],
+  ['warning dns-api-unencrypted', [certified, zone('cloudflare: { api: http://api.example.com }')], /unencrypted/],
   [
-    'error wildcard-needs-dns',
-    [certified, acme('certificates: { wiki: { names: ["*.example.com"] } }')],
-    /only be validated by the DNS/,
+    'warning dns-api-unencrypted',
+    [...https, acme("dns: { cf: { cloudflare: { api: 'http://dns.example.org' } } }")],
+    'remove api',
+    acme('dns: { cf: { cloudflare: { api: null } } }'),
+    acme("dns: { cf: { cloudflare: { api: 'https://dns.example.org' } } }"),
+  ],
+  ['error dns-provider-type', [certified, acme('dns: { zone: {} }')], /has no type/],
+  ['warning dns-provider-unused', [certified, zone('cloudflare: {}')], /no certificate uses/],
+  [
+    'warning dns-provider-unused',
+    [...https, acme('dns: { old: { cloudflare: {} } }')],
+    'remove the provider',
+    acme('dns: { old: null }'),
+  ],
+  [
+    'error dns-script-interpreter',
+    [certified, zone('script: { file: dns.sh }'), 'files/dns.sh: "#!/bin/sh\\r\\n"'],
+    /no valid #! line/,
+  ],
+  [
+    'error name-covered-by-wildcard',
+    [...tlsProxy, names("'*.example.org', a.example.org")],
+    'remove a.example.org',
+    names("'*.example.org', example.org, b.a.example.org"),
   ],
   [
     'warning name-not-public',
@@ -75,53 +111,7 @@ export const acmeMistakes: readonly Mistake[] = [
     https,
     acme("directory: 'https://ca.lan/directory'"),
   ],
-  ['warning dns-provider-unused', [certified, acme('dns: { zone: { cloudflare: {} } }')], /no certificate uses/],
-  [
-    'warning dns-provider-unused',
-    [...https, acme('dns: { old: { cloudflare: {} } }')],
-    'remove the provider',
-    acme('dns: { old: null }'),
-  ],
-  ['error dns-provider-type', [certified, acme('dns: { zone: {} }')], /has no type/],
-  [
-    'error bad-address',
-    [certified, acme('dns: { zone: { cloudflare: {}, nameServers: [192.0.2.300] } }')],
-    /not an IP address/,
-  ],
-  [
-    'warning dns-api-unencrypted',
-    [certified, acme('dns: { zone: { cloudflare: { api: http://api.example.com } } }')],
-    /unencrypted/,
-  ],
-  [
-    'warning dns-api-unencrypted',
-    [...https, acme("dns: { cf: { cloudflare: { api: 'http://dns.example.org' } } }")],
-    'remove api',
-    acme('dns: { cf: { cloudflare: { api: null } } }'),
-    acme("dns: { cf: { cloudflare: { api: 'https://dns.example.org' } } }"),
-  ],
-  [
-    'error dns-script-interpreter',
-    [certified, acme('dns: { zone: { script: { file: dns.sh } } }'), 'files/dns.sh: "#!/bin/sh\\r\\n"'],
-    /no valid #! line/,
-  ],
-  [
-    'error name-covered-by-wildcard',
-    [...tlsProxy, names("'*.example.org', a.example.org")],
-    'remove a.example.org',
-    names("'*.example.org', example.org, b.a.example.org"),
-  ],
-  [
-    'warning certificate-domain-limit',
-    [...proxy, ...certificates(17, (index) => `h${index}.example.org`)],
-    'several names',
-    [acmeWith('c16: null'), ...certificates(16, (index) => `h${index}.example.org, h16.example.org`)],
-    certificates(17, (index) => `example${index}.co.uk`),
-  ],
-  [
-    'warning certificate-limit',
-    [...https, addNode(4), addNode(5)],
-    'at most 4 hosts',
-    haproxy('hosts: [n1, n2, n3, n4]'),
-  ],
+  ['error terms-not-accepted', [certified, acme('agreeToTerms: false')], /terms of service/],
+  ['error unknown-dns-provider', [certified, wiki('dns: zone')], /no DNS provider "zone"/],
+  ['error wildcard-needs-dns', [certified, wiki('names: ["*.example.com"]')], /only be validated by the DNS/],
 ]

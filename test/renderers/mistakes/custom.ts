@@ -2,6 +2,7 @@ import { everyday, example } from './labs.ts'
 import type { Mistake } from './mistake.ts'
 import { custom, customFile } from './patches.ts'
 
+const forwarding = (keys: string) => custom(`forwarding: { ${keys} }`)
 const removeFile = (path: string) => `files/nodes${path}: null`
 const conflictedMotd = String.raw`files/nodes/etc/motd: "<<<<<<< HEAD\na\n=======\nb\n>>>>>>> main\n"`
 const sshdFile = (text: string) => [
@@ -11,92 +12,21 @@ const sshdFile = (text: string) => [
 
 export const customMistakes: readonly Mistake[] = [
   [
-    'warning secret-in-file',
-    [example, 'files/nodes/etc/sysctl.d/60-forwarding.conf: "password=hunter22\\n"'],
-    /looks like a plaintext secret/,
-  ],
-  [
-    'warning secret-in-file',
-    [...customFile('/etc/app.conf'), 'files/nodes/etc/app.conf: "password = x7Kq9mPz2Lw8Rt4v\\n"'],
-    'secrets: [password]',
-    [
-      removeFile('/etc/app.conf'),
-      'files/nodes/etc/app.conf.njk: "password = {{ secrets.password }}\\n"',
-      custom('mine: { files: [{ path: /etc/app.conf, secrets: [password] }] }'),
-    ],
-  ],
-  [
-    'error secret-without-template',
-    [example, custom('forwarding: { files: [{ path: /etc/sysctl.d/60-forwarding.conf, secrets: [password] }] }')],
-    /is not a template/,
-  ],
-  ['error unknown-host', [example, custom('forwarding: { hosts: [node] }')], /no host and no group "node"/],
-  [
-    'error source-missing',
-    [example, custom('forwarding: { files: [/etc/sysctl.d/60-forwardng.conf] }')],
-    /has no source/,
-  ],
-  ['warning source-unused', [example, custom('forwarding: null')], /60-forwarding\.conf is not used/],
-  ['warning source-unused', ['files/nodes/etc/motd: "x\\n"'], 'or remove the file', 'files/nodes/etc/motd: null'],
-  [
-    'warning source-unused',
-    [...customFile('/etc/motd'), 'files/nodes/etc/issue: "# empty\\n"'],
-    'remove the file',
-    removeFile('/etc/issue'),
-    custom('mine: { files: [/etc/motd, /etc/issue] }'),
-  ],
-  [
-    'error template-fails',
-    [example, 'files/nodes/etc/nftables.conf.njk: "a\\n{{ nope }}\\n"'],
-    /nftables\.conf\.njk:2: "nope" is not defined/,
-  ],
-  [
-    'error bad-pattern',
-    [
-      example,
-      custom(
-        'forwarding: { probe: [{ title: packets are forwarded, run: [sysctl, -n, net.ipv4.ip_forward], stdout: ( }] }',
-      ),
-    ],
-    /not a valid regular expression/,
-  ],
-  [
-    'error file-taken',
-    [example, custom('masquerade: { files: [/etc/sysctl.d/60-forwarding.conf] }')],
-    /"forwarding" already writes/,
-  ],
-  [
-    'error path-not-plain',
-    [example, custom('forwarding: { files: [/etc/../root/.ssh/authorized_keys] }')],
-    /not a normalized path/,
-  ],
-  ['error path-in-pmxcfs', [example, custom('forwarding: { files: [/etc/pve/storage.cfg] }')], /cluster file system/],
-  [
-    'error path-in-pmxcfs',
-    [
-      custom('mine: { hosts: [nodes], title: Mine, layer: access, files: [/etc/pve/mine.cfg] }'),
-      'files/nodes/etc/pve/mine.cfg: "x\\n"',
-    ],
-    'remove the entry',
-    ['services/custom.yaml: null', 'files/nodes/etc/pve/mine.cfg: null'],
-  ],
-  [
     'error access-layer',
-    [example, custom('forwarding: { files: [/etc/ssh/sshd_config.d/10-lab.conf] }')],
+    [example, forwarding('files: [/etc/ssh/sshd_config.d/10-lab.conf]')],
     /controls access to the host, .*"forwarding" is in the layer "router"/,
   ],
   [
-    'error firewall-port',
-    [
-      example,
-      'files/nodes/etc/nftables.conf.njk: "table inet x {\\n  chain y {\\n    type filter hook input priority 0\\n    tcp dport 22 drop\\n  }\\n}\\n"',
-    ],
-    /"tcp dport 22 drop" .* blocks port 22.* pve1/,
+    'error bad-pattern',
+    [example, forwarding('probe: [{ title: a, run: [id], stdout: ( }]')],
+    /not a valid regular expression/,
   ],
+  ['warning file-not-loaded', [everyday, ...customFile('/etc/nftables.conf')], /does not load/],
   [
-    'error no-key',
-    [example, custom('forwarding: { files: [/root/.ssh/authorized_keys] }')],
-    /no public key, .* pve1 as root/,
+    'warning file-not-loaded',
+    customFile('/etc/default/ssh'),
+    'onChange: [{ unit: ssh.service, do: restart }]',
+    customFile('/etc/default/ssh', 'onChange: [{ unit: ssh.service, do: restart }]'),
   ],
   ['warning file-not-read', [everyday, ...customFile('/etc/sysctl.conf')], /Debian 13/],
   [
@@ -123,25 +53,83 @@ export const customMistakes: readonly Mistake[] = [
     '/etc/ntpsec/ntp.conf',
     [removeFile('/etc/ntp.conf'), ...customFile('/etc/ntpsec/ntp.conf')],
   ],
-  ['warning file-not-loaded', [everyday, ...customFile('/etc/nftables.conf')], /does not load/],
   [
-    'warning file-not-loaded',
-    customFile('/etc/default/ssh'),
-    'onChange: [{ unit: ssh.service, do: restart }]',
-    customFile('/etc/default/ssh', 'onChange: [{ unit: ssh.service, do: restart }]'),
+    'error file-taken',
+    [example, custom('masquerade: { files: [/etc/sysctl.d/60-forwarding.conf] }')],
+    /"forwarding" already writes/,
   ],
   [
-    'warning unknown-interruption',
-    [everyday, ...customFile('/etc/motd', 'interrupts: [nonsense]')],
-    /protects nothing/,
+    'error firewall-port',
+    [
+      example,
+      'files/nodes/etc/nftables.conf.njk: "table inet x {\\n  chain y {\\n    type filter hook input priority 0\\n    tcp dport 22 drop\\n  }\\n}\\n"',
+    ],
+    /"tcp dport 22 drop" .* blocks port 22.* pve1/,
   ],
   ['warning merge-conflict', [everyday, ...customFile('/etc/motd'), conflictedMotd], /merge conflict/],
   ['warning merge-conflict', [...customFile('/etc/motd'), conflictedMotd], 'keep one side', customFile('/etc/motd')],
-  ['error sshd-port', sshdFile('Port 2222'), 'add "Port 22"', sshdFile('Port 22')],
+  ['error no-key', [example, forwarding('files: [/root/.ssh/authorized_keys]')], /no public key, .* pve1 as root/],
+  ['error path-in-pmxcfs', [example, forwarding('files: [/etc/pve/storage.cfg]')], /cluster file system/],
+  [
+    'error path-in-pmxcfs',
+    [
+      custom('mine: { hosts: [nodes], title: Mine, layer: access, files: [/etc/pve/mine.cfg] }'),
+      'files/nodes/etc/pve/mine.cfg: "x\\n"',
+    ],
+    'remove the entry',
+    ['services/custom.yaml: null', 'files/nodes/etc/pve/mine.cfg: null'],
+  ],
+  [
+    'error path-not-plain',
+    [example, forwarding('files: [/etc/../root/.ssh/authorized_keys]')],
+    /not a normalized path/,
+  ],
+  [
+    'warning secret-in-file',
+    [example, 'files/nodes/etc/sysctl.d/60-forwarding.conf: "password=hunter22\\n"'],
+    /looks like a plaintext secret/,
+  ],
+  [
+    'warning secret-in-file',
+    [...customFile('/etc/app.conf'), 'files/nodes/etc/app.conf: "password = x7Kq9mPz2Lw8Rt4v\\n"'],
+    'secrets: [password]',
+    [
+      removeFile('/etc/app.conf'),
+      'files/nodes/etc/app.conf.njk: "password = {{ secrets.password }}\\n"',
+      custom('mine: { files: [{ path: /etc/app.conf, secrets: [password] }] }'),
+    ],
+  ],
+  [
+    'error secret-without-template',
+    [example, forwarding('files: [{ path: /etc/sysctl.d/60-forwarding.conf, secrets: [password] }]')],
+    /is not a template/,
+  ],
+  ['error source-missing', [example, forwarding('files: [/etc/sysctl.d/60-forwardng.conf]')], /has no source/],
+  ['warning source-unused', [example, custom('forwarding: null')], /60-forwarding\.conf is not used/],
+  ['warning source-unused', ['files/nodes/etc/motd: "x\\n"'], 'or remove the file', 'files/nodes/etc/motd: null'],
+  [
+    'warning source-unused',
+    [...customFile('/etc/motd'), 'files/nodes/etc/issue: "# empty\\n"'],
+    'remove the file',
+    removeFile('/etc/issue'),
+    custom('mine: { files: [/etc/motd, /etc/issue] }'),
+  ],
   [
     'error sshd-key',
     sshdFile('PubkeyAuthentication no'),
     'PubkeyAuthentication yes',
     sshdFile('PubkeyAuthentication yes'),
+  ],
+  ['error sshd-port', sshdFile('Port 2222'), 'add "Port 22"', sshdFile('Port 22')],
+  [
+    'error template-fails',
+    [example, 'files/nodes/etc/nftables.conf.njk: "a\\n{{ nope }}\\n"'],
+    /nftables\.conf\.njk:2: "nope" is not defined/,
+  ],
+  ['error unknown-host', [example, forwarding('hosts: [node]')], /no host and no group "node"/],
+  [
+    'warning unknown-interruption',
+    [everyday, ...customFile('/etc/motd', 'interrupts: [nonsense]')],
+    /protects nothing/,
   ],
 ]

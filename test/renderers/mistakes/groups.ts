@@ -9,24 +9,6 @@ const probe = (keys: string) =>
   patchService('groups', `site: { guests: [web, spare], minimum: 1, probe: { port: 80, ${keys} } }`)
 
 export const groupsMistakes: readonly Mistake[] = [
-  ['error unknown-host', [...grouped, apps('guests: [wiki, doker]')], /"doker"/],
-  ['error unknown-network', [...grouped, apps('probe: { network: wan }')], /"wan"/],
-  ['error probe-http-and-https', [...grouped, apps('probe: { http: /, https: / }')], /both/],
-  [
-    'error probe-http-and-https',
-    [addGuest('spare', 1, 'n2'), probe('http: /, https: /')],
-    'remove one of them',
-    probe('http: null'),
-    probe('https: null'),
-  ],
-  ['error probe-status-without-path', [...grouped, apps('probe: { status: 401 }')], /sends no request/],
-  [
-    'error probe-without-address',
-    [...grouped, guest('wiki', 'addresses: { lan: { dhcp: true, address: null, gateway: null } }')],
-    /^wiki has no/,
-  ],
-  ['error group-with-node', [...grouped, apps('guests: [wiki, pve1]')], /^pve1 is a node/],
-  ['error group-too-small', [...grouped, apps('minimum: 3')], /has 2 guests/],
   ['warning group-needs-one-node', [...grouped, guest('docker', 'node: pve1')], /without pve1/],
   [
     'warning group-needs-one-node',
@@ -41,4 +23,22 @@ export const groupsMistakes: readonly Mistake[] = [
     patchService('groups', 'db: { minimum: 1 }'),
     [addGuest('b', 2, 'n3'), patchService('groups', 'db: { guests: [web, a, b] }')],
   ],
+  ['error group-too-small', [...grouped, apps('minimum: 3')], /has 2 guests/],
+  ['error group-with-node', [...grouped, apps('guests: [wiki, pve1]')], /^pve1 is a node/],
+  ['error probe-http-and-https', [...grouped, apps('probe: { http: /, https: / }')], /both/],
+  [
+    'error probe-http-and-https',
+    [addGuest('spare', 1, 'n2'), probe('http: /, https: /')],
+    'remove one of them',
+    probe('http: null'),
+    probe('https: null'),
+  ],
+  ['error probe-status-without-path', [...grouped, apps('probe: { status: 401 }')], /sends no request/],
+  [
+    'error probe-without-address',
+    [...grouped, guest('wiki', 'addresses: { lan: { dhcp: true, address: null, gateway: null } }')],
+    /^wiki has no/,
+  ],
+  ['error unknown-host', [...grouped, apps('guests: [wiki, doker]')], /"doker"/],
+  ['error unknown-network', [...grouped, apps('probe: { network: wan }')], /"wan"/],
 ]

@@ -23,6 +23,11 @@ const iotVlan = 'networks.yaml: { iot: { carrier: physical, bridge: vmbr0, vlan:
 const tagged = [iotVlan, 'guests/web.yaml: { addresses: { iot: 10.9.30.20 } }']
 
 export const interfacesMistakes: readonly Mistake[] = [
+  ['error interfaces-of-a-guest', [example, interfaces('hosts: [all]')], /dns1.* is a guest/],
+  ['warning mtu-too-large', [managed, iot('mtu: 9000'), iotPort('eno1.30')], 'mtu: 1500', iot('mtu: 1500')],
+  ['warning no-effect', [aware('n2'), interfaceOptions('', 'n1')], 'add n2 to "hosts"', interfaceOptions('', 'n1, n2')],
+  ['error no-route', [example, node('pve2', 'addresses: { public: { gateway: null } }')], /cannot reach pve1/],
+  ['warning no-route', [managed, ...separateSites, wanGateway(2)], '"gateway:"', wanGateway(1)],
   [
     'warning port-not-made',
     [example, node('pve1', 'addresses: { public: { port: bond0 } }')],
@@ -45,33 +50,20 @@ export const interfacesMistakes: readonly Mistake[] = [
     ],
   ],
   [
-    'error vlan-port',
-    [
-      example,
-      network('iot', 'carrier: physical, bridge: vmbr0, vlan: 20'),
-      node('pve1', 'addresses: { iot: { port: vmbr0.20, address: 10.20.0.2/24 } }'),
-    ],
-    /vmbr0 is not VLAN-aware on pve1/,
-  ],
-  ['error unknown-host', [example, interfaces('hosts: [ndoes]')], /no host and no group "ndoes"/],
-  ['warning unknown-host', [aware('nodes')], 'each node: n1, n2, n3', [interfaceOptions('nodes: null'), aware('n1')]],
-  ['warning unknown-host', [aware('n11')], 'n1', [interfaceOptions('n11: null'), aware('n1')]],
-  ['error interfaces-of-a-guest', [example, interfaces('hosts: [all]')], /dns1.* is a guest/],
-  [
     'warning port-not-set-up',
     [example, node('pve1', 'addresses: { public: { port: eno1.20 } }'), 'services/interfaces.yaml: null'],
     /not create eno1\.20 on pve1/,
   ],
   ['warning port-not-set-up', [iot(''), iotPort('eno1.30')], 'hosts: [nodes]', managed],
-  ['error no-route', [example, node('pve2', 'addresses: { public: { gateway: null } }')], /cannot reach pve1/],
-  ['warning no-route', [managed, ...separateSites, wanGateway(2)], '"gateway:"', wanGateway(1)],
-  ['warning no-effect', [aware('n2'), interfaceOptions('', 'n1')], 'add n2 to "hosts"', interfaceOptions('', 'n1, n2')],
   [
     'warning unknown-bridge',
     [interfaceOptions('n1: { vmbr7: [bridge-stp on] }')],
     'bridge-ports none',
     interfaceOptions('n1: { vmbr7: [bridge-stp on, bridge-ports none] }'),
   ],
+  ['error unknown-host', [example, interfaces('hosts: [ndoes]')], /no host and no group "ndoes"/],
+  ['warning unknown-host', [aware('nodes')], 'each node: n1, n2, n3', [interfaceOptions('nodes: null'), aware('n1')]],
+  ['warning unknown-host', [aware('n11')], 'n1', [interfaceOptions('n11: null'), aware('n1')]],
   [
     'warning vlan-not-on-bridge',
     [...tagged, aware('n1', 'bridge-vids 2-29 300'), aware('n2')],
@@ -94,5 +86,13 @@ export const interfacesMistakes: readonly Mistake[] = [
     'bridge-vids 30',
     aware('n1', 'bridge-vids 30'),
   ],
-  ['warning mtu-too-large', [managed, iot('mtu: 9000'), iotPort('eno1.30')], 'mtu: 1500', iot('mtu: 1500')],
+  [
+    'error vlan-port',
+    [
+      example,
+      network('iot', 'carrier: physical, bridge: vmbr0, vlan: 20'),
+      node('pve1', 'addresses: { iot: { port: vmbr0.20, address: 10.20.0.2/24 } }'),
+    ],
+    /vmbr0 is not VLAN-aware on pve1/,
+  ],
 ]

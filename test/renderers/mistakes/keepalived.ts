@@ -4,43 +4,19 @@ import type { Mistake } from './mistake.ts'
 import { node } from './patches.ts'
 
 const keepalived = (keys: string) => patchService('keepalived', keys)
+const exampleRouter = (keys: string) => keepalived(`routers: { services: { ${keys} } }`)
+const mailRouter = (keys: string) => keepalived(`routers: { mail: { ${keys} } }`)
 const lan = (keys: string) => `networks.yaml: { lan: { ${keys} } }`
 const router = (keys: string) => keepalived(`routers: { main: { ${keys} } }`)
 const vrrp = [lan('router: 10.9.0.200'), router('network: lan, id: 1, priorities: { n1: 250, n2: 230 }')]
 
 export const keepalivedMistakes: readonly Mistake[] = [
   [
-    'error unknown-network',
-    [example, keepalived('routers: { services: { network: servces } }')],
-    /no network "servces"/,
+    'error found-in-part',
+    [example, 'as-found/pve1/etc/keepalived/keepalived.conf: ""'],
+    /as found on pve1 but generated on pve2, pve3/,
   ],
-  [
-    'error no-virtual-address',
-    [example, keepalived('routers: { services: { network: cluster } }')],
-    /has no address for its virtual router/,
-  ],
-  [
-    'error unknown-host',
-    [example, keepalived('routers: { services: { priorities: { pve4: 240, pve2: null, pve3: null } } }')],
-    /no host "pve4"/,
-  ],
-  [
-    'error router-is-a-guest',
-    [example, keepalived('routers: { services: { priorities: { dns1: 250, pve1: 240, pve2: null, pve3: null } } }')],
-    /dns1.* is a guest/,
-  ],
-  ['error router-without-address', [example, node('pve2', 'addresses: { services: null }')], /no IPv4 address/],
-  [
-    'warning priority-taken',
-    [example, keepalived('routers: { services: { priorities: { pve2: 250 } } }')],
-    /pve2 and pve1 both have priority 250/,
-  ],
-  ['warning priority-taken', [...vrrp, router('priorities: { n2: 250 }')], 'different priority', vrrp],
-  [
-    'error prefix-too-long',
-    [example, keepalived('routers: { services: { prefix: 64 } }')],
-    /64 is too long for .* 10\.0\.1\.1/,
-  ],
+  ['error no-virtual-address', [example, exampleRouter('network: cluster')], /has no address for its virtual router/],
   [
     'error open-block',
     [example, keepalived('routers: { services: { options: { pve1: ["track_script {"] } } }')],
@@ -48,7 +24,7 @@ export const keepalivedMistakes: readonly Mistake[] = [
   ],
   [
     'error option-of-the-lab',
-    [example, keepalived('routers: { services: { options: { pve1: [priority 9] } } }')],
+    [example, exampleRouter('options: { pve1: [priority 9] }')],
     /"priority 9" sets an option/,
   ],
   [
@@ -57,11 +33,40 @@ export const keepalivedMistakes: readonly Mistake[] = [
     'remove the line',
     router('options: null'),
   ],
+  ['error password-needs-whole-seconds', [example, exampleRouter('interval: 0.5')], /version 3/],
   [
-    'warning slow-takeover',
-    [example, keepalived('routers: { services: { priorities: { pve1: 100, pve2: 75, pve3: null } } }')],
-    /by 0\.71 s/,
+    'error password-needs-whole-seconds',
+    [...vrrp, router('interval: 0.5, password: true')],
+    'remove the password',
+    router('password: null'),
+    router('interval: 1'),
   ],
+  ['error prefix-too-long', [example, exampleRouter('prefix: 64')], /64 is too long for .* 10\.0\.1\.1/],
+  [
+    'warning priority-taken',
+    [example, exampleRouter('priorities: { pve2: 250 }')],
+    /pve2 and pve1 both have priority 250/,
+  ],
+  ['warning priority-taken', [...vrrp, router('priorities: { n2: 250 }')], 'different priority', vrrp],
+  [
+    'error router-id-taken',
+    [example, keepalived('routers: { z: { network: services, id: 10, priorities: { pve1: 1 } } }')],
+    /ID 10/,
+  ],
+  ['error router-id-taken', [front, mailRouter('id: 8')], /ID 8 is already used by "ingress"/],
+  [
+    'error router-is-a-guest',
+    [example, exampleRouter('priorities: { dns1: 250, pve1: 240, pve2: null, pve3: null }')],
+    /dns1.* is a guest/,
+  ],
+  [
+    'error router-is-a-guest',
+    [front, keepalived('routers: { apps: { priorities: { mail1: 250, edge1: null, edge2: null } } }')],
+    /mail1 is a guest/,
+  ],
+  ['warning router-unheld', [lan('router: 10.9.0.200')], 'remove "router:"', lan('router: null'), vrrp],
+  ['error router-without-address', [example, node('pve2', 'addresses: { services: null }')], /no IPv4 address/],
+  ['warning slow-takeover', [example, exampleRouter('priorities: { pve1: 100, pve2: 75, pve3: null }')], /by 0\.71 s/],
   [
     'warning slow-takeover',
     [...vrrp, router('priorities: { n1: 100, n2: 50 }')],
@@ -77,42 +82,23 @@ export const keepalivedMistakes: readonly Mistake[] = [
     router('interval: 1'),
   ],
   [
-    'error password-needs-whole-seconds',
-    [example, keepalived('routers: { services: { interval: 0.5 } }')],
-    /version 3/,
-  ],
-  [
-    'error password-needs-whole-seconds',
-    [...vrrp, router('interval: 0.5, password: true')],
-    'remove the password',
-    router('password: null'),
-    router('interval: 1'),
-  ],
-  [
-    'error found-in-part',
-    [example, 'as-found/pve1/etc/keepalived/keepalived.conf: ""'],
-    /as found on pve1 but generated on pve2, pve3/,
-  ],
-  [
-    'error router-id-taken',
-    [example, keepalived('routers: { z: { network: services, id: 10, priorities: { pve1: 1 } } }')],
-    /ID 10/,
-  ],
-  [
     'error two-routers',
     [example, keepalived('routers: { z: { network: services, id: 11, priorities: { pve1: 1 } } }')],
     /already/,
   ],
   [
-    'error unknown-virtual-address',
-    [front, keepalived('routers: { mail: { address: mial } }')],
-    /no virtual IP "mial"/,
+    'error two-routers',
+    [front, mailRouter('address: ingress')],
+    /"ingress" already manages .* "ingress" of network "apps"/,
   ],
   [
-    'warning virtual-address-unheld',
-    [front, keepalived('routers: { mail: { address: ingress } }')],
-    /no router manages .* "mail"/,
+    'error unknown-host',
+    [example, exampleRouter('priorities: { pve4: 240, pve2: null, pve3: null }')],
+    /no host "pve4"/,
   ],
+  ['error unknown-network', [example, exampleRouter('network: servces')], /no network "servces"/],
+  ['error unknown-virtual-address', [front, mailRouter('address: mial')], /no virtual IP "mial"/],
+  ['warning virtual-address-unheld', [front, mailRouter('address: ingress')], /no router manages .* "mail"/],
   [
     'warning virtual-address-unheld',
     [...vrrp, lan('virtual: { www: 10.9.0.201 }')],
@@ -120,16 +106,4 @@ export const keepalivedMistakes: readonly Mistake[] = [
     lan('virtual: null'),
     keepalived('routers: { www: { network: lan, address: www, id: 2, priorities: { n1: 250 } } }'),
   ],
-  [
-    'error two-routers',
-    [front, keepalived('routers: { mail: { address: ingress } }')],
-    /"ingress" already manages .* "ingress" of network "apps"/,
-  ],
-  ['error router-id-taken', [front, keepalived('routers: { mail: { id: 8 } }')], /ID 8 is already used by "ingress"/],
-  [
-    'error router-is-a-guest',
-    [front, keepalived('routers: { apps: { priorities: { mail1: 250, edge1: null, edge2: null } } }')],
-    /mail1 is a guest/,
-  ],
-  ['warning router-unheld', [lan('router: 10.9.0.200')], 'remove "router:"', lan('router: null'), vrrp],
 ]

@@ -3,12 +3,19 @@ import { example } from './labs.ts'
 import type { Mistake } from './mistake.ts'
 import { labKeys, slackUrl, target, webhook } from './patches.ts'
 
-const mailTo = (keys: string) => target(`email: { to: [a@example.com], from: b@example.com, ${keys} }`)
 const mail = (keys: string) => target(`email: { to: [a@example.org], from: b@example.org, ${keys} }`)
 
 export const notifyMistakes: readonly Mistake[] = [
-  ['error notify-port', [example, mailTo('server: mx:99999')], /not a port/],
-  ['error notify-plain-password', [example, mailTo('server: mx:25, user: a, starttls: false')], /unencrypted/],
+  ['warning nobody-is-told', [target('heartbeat: {}')], 'add a target', labKeys('notify: { chat: { slack: {} } }')],
+  ['error notify-ca', [example, mail('server: mx:25, caFile: ca.pem')], /does not exist/],
+  ['warning notify-inside-lab', [example, mail('server: dns1:25')], /is on dns1/],
+  [
+    'warning notify-inside-lab',
+    [webhook("url: 'https://10.9.0.20'")],
+    'outside the lab',
+    labKeys('notify: { chat: { slack: {} } }'),
+  ],
+  ['error notify-plain-password', [example, mail('server: mx:25, user: a, starttls: false')], /unencrypted/],
   [
     'error notify-plain-password',
     [mail("server: 'mail.example.org:587', user: me, starttls: false")],
@@ -16,14 +23,14 @@ export const notifyMistakes: readonly Mistake[] = [
     mail('starttls: null'),
     mail('user: null'),
   ],
-  ['error notify-ca', [example, mailTo('server: mx:25, caFile: ca.pem')], /does not exist/],
-  ['warning notify-inside-lab', [example, mailTo('server: dns1:25')], /is on dns1/],
+  ['warning notify-plain-token', [example, webhook('url: http://a.example/, token: true')], /unencrypted/],
   [
-    'warning notify-inside-lab',
-    [webhook("url: 'https://10.9.0.20'")],
-    'outside the lab',
-    labKeys('notify: { chat: { slack: {} } }'),
+    'warning notify-plain-token',
+    [webhook("url: 'http://alerts.example.org', token: true")],
+    'https://',
+    webhook("url: 'https://alerts.example.org'"),
   ],
+  ['error notify-port', [example, mail('server: mx:99999')], /not a port/],
   ['error notify-url', [example, webhook('token: true')], /has no URL/],
   [
     'error notify-url',
@@ -31,13 +38,6 @@ export const notifyMistakes: readonly Mistake[] = [
     'remove one of them',
     target('webhook: { url: null }'),
     target('webhook: { secretUrl: null }'),
-  ],
-  ['warning notify-plain-token', [example, webhook('url: http://a.example/, token: true')], /unencrypted/],
-  [
-    'warning notify-plain-token',
-    [webhook("url: 'http://alerts.example.org', token: true")],
-    'https://',
-    webhook("url: 'https://alerts.example.org'"),
   ],
   [
     'error secret-in-url',
@@ -58,5 +58,4 @@ export const notifyMistakes: readonly Mistake[] = [
     'remove this file',
     ['services/notify.yaml: null', target('slack: {}')],
   ],
-  ['warning nobody-is-told', [target('heartbeat: {}')], 'add a target', labKeys('notify: { chat: { slack: {} } }')],
 ]
