@@ -7,6 +7,7 @@ import { requireValidLabState } from '../../settings/state.ts'
 import { checkLab } from './check-lab.ts'
 import { listMistakes, type subjects } from './index.ts'
 import { applyEdits, type Edits } from './mistake.ts'
+import { definitionRules, rendererRules } from './released-rules.ts'
 
 type Report = Pick<Problem, 'rule' | 'file' | 'message' | 'help'> & { readonly severity: string }
 
@@ -21,6 +22,8 @@ export function defineMistakeTests(subject: keyof typeof subjects): void {
       assert.ok(match, printed)
       assert.ok(match.help.length > 5, match.help)
       if (text instanceof RegExp) assert.ok(match.file.endsWith('.yaml'), match.file)
+      for (const { rule } of found)
+        assert.ok(rendererRules.has(rule) || definitionRules.has(rule), `add ${rule} to released-rules.txt`)
 
       if (fixes.length > 0) assert.equal(withoutWatchdog(found).map(label), [problem], printed)
       for (const fix of fixes.map((each) => [each].flat()))
