@@ -2,7 +2,6 @@
  * A simulated lab runs one real SSH server per host in this process, each backed by a folder. It serves the demo and
  * the tests, never rehearsals.
  */
-import { spawnSync } from 'node:child_process'
 import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
@@ -79,12 +78,6 @@ export interface SimulatedLab {
 
 export const simulatedProgramsFolder = join(quoratePackageRoot, 'scripts/lib/twin/simulated/bin')
 
-/**
- * These programs need no simulation if this process runs as root and every file owner exists on this machine. The real
- * programs are then used, because they are faster.
- */
-const ownershipPrograms = ['chgrp', 'chown', 'install', 'stat']
-
 const corosyncConf = '/etc/pve/corosync.conf'
 
 /** How long a connection to an unreachable host takes to time out, in simulated time. */
@@ -108,7 +101,6 @@ export async function startSimulatedLab({
   // beside the hosts.
   cpSync(simulatedProgramsFolder, join(shared, 'bin'), { recursive: true })
   for (const name of readdirSync(join(shared, 'bin'))) chmodSync(join(shared, 'bin', name), 0o755)
-  if (canSetOwners(rendering)) for (const name of ownershipPrograms) rmSync(join(shared, 'bin', name))
   const client = generateSshKeyPair()
   const processes = startSimulatedHostProcessManager()
   const nodes = new Map<
@@ -265,26 +257,6 @@ function hasCorosync({ hosts }: LabRendering): boolean {
   return Object.values(hosts).some(({ parts }) =>
     parts.some(({ files }) => files.some(({ path }) => path === corosyncConf)),
   )
-}
-
-function canSetOwners({ hosts }: LabRendering): boolean {
-  if (process.getuid?.() !== 0) return false
-  const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
-  const owners = new Set(files.filter(({ store }) => store === 'disk').map(({ owner }) => owner))
-  return [...owners].every((owner) => {
-    const [user = '', group = ''] = owner.split(':')
-    return isInDatabase('passwd', user) && isInDatabase('group', group)
-  })
-}
-
-/** Caches the user and group lookups on this machine. */
-const getentCache = new Map<string, boolean>()
-
-function isInDatabase(database: 'passwd' | 'group', name: string): boolean {
-  const key = `${database} ${name}`
-  const exists = getentCache.get(key) ?? spawnSync('getent', [database, name]).status === 0
-  getentCache.set(key, exists)
-  return exists
 }
 
 function includesEndpoint(
