@@ -12,6 +12,7 @@ export const longFiles: readonly string[] = [
   'deployment/faults/accidents',
   'deployment/faults/every-message',
   'deployment/guest-advice',
+  'deployment/histories/random',
   'deployment/histories/regressions',
   'deployment/maintenance/commands',
   'deployment/maintenance/deploy',

@@ -214,7 +214,7 @@ const anyCall = fc.oneof(
   fc.record({ among: fc.constant('changing' as const), nth: fc.constantFrom(1, 1, 2, 3) }),
   fc.record({ among: fc.constant('any' as const), nth: upTo(8) }),
 )
-const anyFault: fc.Arbitrary<RunFault | null> = fc.oneof(
+export const anyFault: fc.Arbitrary<RunFault | null> = fc.oneof(
   fc.constant(null),
   fc
     .tuple(anyCall, fc.constantFrom('fails', 'keeps-failing', 'fails-afterwards'))

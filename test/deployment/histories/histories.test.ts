@@ -1,48 +1,29 @@
-/** Random histories of a lab on simulated hosts. docs/testing.md describes the long mode. */
-import { randomInt } from 'node:crypto'
+/** Written histories of a lab on simulated hosts. After every run, invariants.ts and recovery.ts must hold. */
+import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { isExhaustiveRun } from '../../tools/cases.ts'
-import { formatHistoryCounts, runRandomHistory, type HistoryCounts } from './run-histories.ts'
+import { anyFault, commandArbitraries, removeGuest } from './commands.ts'
+import { runWrittenHistory, type HistoryCounts } from './run-histories.ts'
+import { writtenHistories } from './written-histories.ts'
 
-const minutes = Number(process.env['QUORATE_HISTORY_MINUTES'] ?? (isExhaustiveRun ? 5 : 0))
-const givenSeed = process.env['QUORATE_HISTORY_SEED']
-const longHistory = 30
+const counts: HistoryCounts = new Map()
 
-async function assertShortHistories(): Promise<void> {
-  // Between them, these have a kill, a revert, a rollback, a call that keeps failing and a slow one.
-  for (const seed of [26, 35, 331]) {
-    const failure = await runRandomHistory({ seed, maxCommands: 5 }, new Map())
-    assert.ok(failure === null, failure ?? '')
-  }
-}
+for (const [story, commands] of Object.entries(writtenHistories))
+  test(`every run reports the true state, loses nothing, and gives advice that works, if ${story}`, () =>
+    runWrittenHistory(commands, counts))
 
-/** Goes on after a failure, so that one fault does not hide the others. */
-async function assertLongHistories(): Promise<void> {
-  const counts: HistoryCounts = new Map()
-  const deadline = Date.now() + minutes * 60_000
-  const failedSeeds: number[] = []
-  let histories = 0
-  for (; Date.now() < deadline; histories += 1) {
-    const seed = randomInt(2 ** 31)
-    const failure = await runRandomHistory({ seed, maxCommands: longHistory }, counts)
-    if (failure === null) continue
-    failedSeeds.push(seed)
-    process.stdout.write(`\n${failure}\n`)
-  }
-  process.stdout.write(`\n${histories} histories in ${minutes} minutes\n${formatHistoryCounts(counts)}`)
-  assert.equal(failedSeeds, [], 'repeat a history with QUORATE_HISTORY_SEED')
-}
+test('the written histories reach every command and fault of the random ones, and the exit codes 0, 3 and 4', () => {
+  const reached = (group: string) => [...(counts.get(group)?.keys() ?? [])].toSorted()
+  const distinct = (names: readonly string[]) => [...new Set(names)].toSorted()
+  const commands = commandArbitraries.flatMap((arbitrary) => fc.sample(arbitrary, 1))
+  assert.equal(reached('commands'), distinct(commands.map((command) => command.toString().replace(/\(.*/s, ''))))
+  assert.equal(reached('faults'), distinct(fc.sample(anyFault, 1000).flatMap((fault) => fault?.how ?? [])))
+  assert.equal(reached('exit codes'), ['exit 0', 'exit 3', 'exit 4', 'killed'])
+})
 
-async function assertOneHistory(): Promise<void> {
-  const options = { seed: Number(givenSeed), maxCommands: longHistory, shrinkMs: minutes * 60_000 }
-  const failure = await runRandomHistory(options, new Map())
-  assert.ok(failure === null, failure ?? '')
-}
-
-test('in random histories, every run reports the true state, loses nothing, and gives advice that works', () => {
-  if (givenSeed !== undefined) return assertOneHistory()
-  return minutes > 0 ? assertLongHistories() : assertShortHistories()
+test('a written history fails if one of its commands is not possible', async () => {
+  const failure = await runWrittenHistory([removeGuest(130)]).then(() => '', String)
+  assert.match(failure, 'removeGuest(130) is not possible here')
 })
 
 test.run()

@@ -32,6 +32,28 @@ export function runHistory(commands: Iterable<HistoryCommand>, counts: HistoryCo
   })
 }
 
+/**
+ * Unlike a random history, a written one fails if a command is not possible at its position, or if a run ends before it
+ * meets its fault. Otherwise it could stop testing what it was written for, and still pass.
+ */
+export function runWrittenHistory(
+  commands: readonly HistoryCommand[],
+  counts: HistoryCounts = new Map(),
+): Promise<void> {
+  const countMissedFaults = () => counts.get('faults')?.get('not reached')
+  const strict = commands.map((command): HistoryCommand => ({
+    ...command,
+    check: () => true,
+    async run(model, system) {
+      if (!command.check(model)) throw new Error(`${command.toString()} is not possible here`)
+      const missed = countMissedFaults()
+      await command.run(model, system)
+      if (countMissedFaults() !== missed) throw new Error(`${command.toString()} ended before it met its fault`)
+    },
+  }))
+  return runHistory(strict, counts)
+}
+
 export interface RandomHistoryOptions {
   readonly seed: number
   readonly maxCommands: number

@@ -1,0 +1,54 @@
+/**
+ * Short histories that together use every command and meet every kind of fault. `npm run test:release` runs them too,
+ * so each must send the same calls every time: kill the deployer only while it talks to a single host.
+ */
+import {
+  addGuest,
+  changeGuest,
+  changeService,
+  deploy,
+  editAndPull,
+  editFileByHand,
+  makeMistake,
+  moveGuest,
+  removeGuest,
+  renameGuest,
+  type HistoryCommand,
+} from './commands.ts'
+
+/** Whatever a history leaves undeployed is deployed at its end. */
+export const writtenHistories: Readonly<Record<string, readonly HistoryCommand[]>> = {
+  'a VM is renamed': [renameGuest(120)],
+  'a migration is followed by a failing probe and a revert': [
+    moveGuest(110),
+    makeMistake('failing probe'),
+    deploy({}, null, 'revert'),
+  ],
+  'a shorter retention would prune backups': [makeMistake('short retention')],
+  'the deployer is killed while it creates a guest': [
+    addGuest(130, 'pve1'),
+    deploy({}, { how: 'killed', nth: 1, when: 'before' }, 'recover'),
+  ],
+  'a call fails once while a disk grows': [
+    changeGuest(120, 'larger disk'),
+    deploy({}, { among: 'changing', nth: 1, how: 'fails' }, 'recover'),
+  ],
+  'a call keeps failing while a guest gets more memory': [
+    changeGuest(110, 'memory'),
+    deploy({}, { among: 'changing', nth: 1, how: 'keeps-failing' }, 'revert'),
+  ],
+  'a call does its work and then reports a failure, while a VM migrates': [
+    moveGuest(120),
+    deploy({}, { among: 'changing', nth: 1, how: 'fails-afterwards' }, 'recover'),
+  ],
+  'the backup before a restart is slow': [
+    changeGuest(110, 'with a restart'),
+    deploy({ backupFirst: true }, { among: 'changing', nth: 1, how: 'slow', seconds: 45 }, 'recover'),
+  ],
+  'an administrator edits a file and a guest, and another guest leaves the lab': [
+    editAndPull(120, 'memory'),
+    editFileByHand('pve1'),
+    changeService('motd on nodes'),
+    removeGuest(110),
+  ],
+}
