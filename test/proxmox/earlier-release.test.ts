@@ -2,12 +2,12 @@
  * This version takes over a rented lab that release 23013cf3 deployed. The release is built from the git history, so a
  * shallow clone cannot run this file.
  */
-import { readdirSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { runProcessOrThrow } from '../../scripts/lib/twin/run-process.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { initOptions } from '../docs/first-day.ts'
+import { checkOutCommit } from '../release/versions.ts'
 import { bootLab, createScratchFolder, type ProxmoxNodes } from './harness/nodes.ts'
 import {
   assertFileIsServed,
@@ -44,16 +44,9 @@ const access = `users: { tofu@pve: { tokens: { ci: {} } } }
 access: [{ path: /vms, tokens: [tofu@pve!ci], roles: [PVEAuditor] }]
 `
 
-/** The release needs no package that this version lacks. */
 async function checkOutRelease(): Promise<string> {
   const folder = await createScratchFolder('release')
-  const extract = 'git -C "$1" archive "$2" | tar -x -C "$3"'
-  await runProcessOrThrow(['bash', '-o', 'pipefail', '-c', extract, 'bash', repositoryRoot, release, folder])
-  mkdirSync(join(folder, 'node_modules'))
-  for (const name of readdirSync(join(repositoryRoot, 'node_modules')).filter((each) => each !== '.cache')) {
-    const target = name === 'quorate' ? folder : join(repositoryRoot, 'node_modules', name)
-    symlinkSync(target, join(folder, 'node_modules', name))
-  }
+  checkOutCommit(release, folder)
   return folder
 }
 

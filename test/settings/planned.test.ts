@@ -6,9 +6,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { planEdit } from '../review/everyday-lab.ts'
-import { buildSettingCase, locateAllSettings, type SettingCase } from './setting-cases.ts'
+import { buildSettingCase, listSettingCommits, locateAllSettings, type SettingCase } from './setting-cases.ts'
 import { planCommitJourney } from './journey.ts'
-import type { LabValues } from './lab-files.ts'
 import { renderLabValues, requireValidLabState, checkLabValues } from './state.ts'
 
 /** Settings that affect no host. They are for readers, for quorate failures, keep and upkeep, and for rehearsals. */
@@ -28,19 +27,6 @@ const always = ['lab.name', 'lab.platform', 'lab.management', 'lab.management.ne
 
 const all = locateAllSettings().map(buildSettingCase)
 
-/** Returns "set", "changed" and "taken out" as consecutive commits. */
-function commitsOf({
-  without,
-  set,
-  changed,
-}: SettingCase): readonly (readonly [what: string, from: LabValues, to: LabValues])[] {
-  return [
-    ...(without === null ? [] : [['set', without, set] as const]),
-    ...(changed === null ? [] : [['changed', set, changed] as const]),
-    ...(without === null ? [] : [['taken out', changed ?? set, without] as const]),
-  ]
-}
-
 test('every optional setting can be removed, alone or with its related settings', () => {
   assert.equal(
     all.filter(({ without }) => without === null).map(({ key }) => key),
@@ -52,7 +38,7 @@ test("every setting can be set, changed and removed, directly or by following th
   const wrong: string[] = []
   const count = { commits: 0, refused: 0, byHand: 0 }
   for (const course of all) {
-    for (const [what, from, to] of commitsOf(course)) {
+    for (const [what, from, to] of listSettingCommits(course)) {
       const state = checkLabValues(to)
       if (state.kind === 'broken') {
         wrong.push(`${course.key} ${what}: ${state.mistakes.join(' | ')}`)

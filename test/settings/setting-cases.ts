@@ -102,6 +102,19 @@ export function buildSettingCase({ asked, lab, set, path, told }: LocatedSetting
   }
 }
 
+/** Returns "set", "changed" and "taken out" as consecutive commits. */
+export function listSettingCommits({
+  without,
+  set,
+  changed,
+}: SettingCase): readonly (readonly [what: string, from: LabValues, to: LabValues])[] {
+  return [
+    ...(without === null ? [] : [['set', without, set] as const]),
+    ...(changed === null ? [] : [['changed', set, changed] as const]),
+    ...(without === null ? [] : [['taken out', changed ?? set, without] as const]),
+  ]
+}
+
 /** Uses the value from the "-changed" file, or else derives one from the schema. */
 function changedValue(asked: SchemaKey, value: Json, told: Json | undefined): Json | undefined {
   return told === undefined ? alternativeValue(asked, value) : applyMergePatch(value, told)

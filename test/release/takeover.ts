@@ -1,0 +1,89 @@
+/** The old version deploys, and this one continues. The hosts and the invariants are this version's. */
+import { join } from 'node:path'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../renderers/index.ts'
+import { encryptBenchmarkSecrets } from '../../scripts/lib/bench/secrets-file.ts'
+import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
+import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
+import { createTemporaryRepository } from '../bundle/temporary-repository.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
+import { startTestBench } from '../deployment/bench.ts'
+import type { DeployerKill } from '../deployment/histories/run-deployer.ts'
+import { useAndClose } from '../tools/closing.ts'
+import { withTempFolder } from '../tools/folders.ts'
+import { customCommand, type Harness } from './with-hosts.ts'
+
+export interface TakeoverCase {
+  readonly kind: 'takeover'
+  readonly name: string
+  /** Null if the old version finishes its run. */
+  readonly kill: DeployerKill | null
+  /** With "retry", this version starts while the killed run's timers and jobs are still working. */
+  readonly reaction: 'retry' | 'recover'
+}
+
+export interface ExampleTakeoverCase {
+  readonly kind: 'example takeover'
+  readonly name: string
+  /** The lab's folder in this repository. */
+  readonly folder: string
+}
+
+/** `now` must not have run a history before, or else its initial lab is already deployed by this version. */
+export async function assertTakeover(old: Harness, now: Harness, { kill, reaction }: TakeoverCase): Promise<void> {
+  let hasOldRun = false
+  now.replace(old.runDeployer)
+  // The old version gets the next run, and this version all later ones.
+  const handOver = customCommand(async () =>
+    now.replace(async (...args) => {
+      now.replace(now.runDeployer)
+      const run = await old.runDeployer(...args)
+      assert.is(run.outcome?.exit, kill === null ? 0 : undefined, `the old version printed:\n${run.printed}`)
+      hasOldRun = true
+      return run
+    }),
+  )
+  const checkIdleRun = customCommand(async (_model, { bench }) => {
+    assert.ok(hasOldRun, 'the old version did not run')
+    await assertNothingToDo(now, bench)
+  })
+  await now.runHistory([
+    now.addGuest(130, 'pve1'),
+    now.moveGuest(110),
+    now.renameGuest(120),
+    now.changeGuest(110, 'with a restart'),
+    now.changeService('motd on all'),
+    handOver,
+    now.deploy({}, kill, reaction),
+    checkIdleRun,
+  ])
+}
+
+async function assertNothingToDo(now: Harness, bench: Parameters<Harness['runDeployer']>[0]): Promise<void> {
+  const { outcome, calls, printed } = await now.runDeployer(bench, {}, null)
+  const sent = calls.map(({ host, verb }) => `${host} ${verb}`).join(', ')
+  assert.ok(outcome?.exit === 0 && sent === '', `this version has something to do: ${sent}\n${printed}`)
+}
+
+/** Unlike the lab of the histories, this one has secrets, VPNs and groups. Its hosts were set up by hand. */
+export async function assertExampleTakeover(old: Harness, now: Harness, { folder }: ExampleTakeoverCase) {
+  const source = join(repositoryRoot, folder)
+  const rendering = await renderLabOrThrow(source, repositoryRoot, renderers, { note: () => {}, colour: false })
+  const repository = await createTemporaryRepository()
+  const commit = (sources: readonly LabSourceFile[]) =>
+    repository.commit(Object.fromEntries(sources.map(({ path, text }) => [`lab/${path}`, text])))
+  await withTempFolder((keys) =>
+    useAndClose(startTestBench(rendering, 20, renderers, { configured: true }), async ({ lab: hosts, secrets }) => {
+      const keyFile = (process.env['SOPS_AGE_KEY_FILE'] = join(keys, 'age.key'))
+      await repository.write({ '.gitignore': 'node_modules/\n' })
+      await commit([
+        ...readLabSourceFiles(source),
+        ...(await encryptBenchmarkSecrets(rendering.secrets, secrets, keyFile)),
+      ])
+      const bench = { hosts, lab: join(repository.folder, 'lab') }
+      const { outcome, printed } = await old.runDeployer(bench, { adopt: true }, null)
+      assert.is(outcome?.exit, 0, `the old version printed:\n${printed}`)
+      await assertNothingToDo(now, bench)
+    }),
+  ).finally(() => repository.remove())
+}
