@@ -4,13 +4,11 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { encryptBenchmarkSecrets } from '../../scripts/lib/bench/secrets-file.ts'
 import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
-import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
+import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 import { createTemporaryRepository } from '../bundle/temporary-repository.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { startTestBench } from '../deployment/bench.ts'
 import type { DeployerKill } from '../deployment/histories/run-deployer.ts'
-import { useAndClose } from '../tools/closing.ts'
-import { withTempFolder } from '../tools/folders.ts'
 import { customCommand, type Harness } from './with-hosts.ts'
 
 export interface TakeoverCase {
@@ -70,20 +68,22 @@ export async function assertExampleTakeover(old: Harness, now: Harness, { folder
   const source = join(repositoryRoot, folder)
   const rendering = await renderLabOrThrow(source, repositoryRoot, renderers, { note: () => {}, colour: false })
   const repository = await createTemporaryRepository()
-  const commit = (sources: readonly LabSourceFile[]) =>
-    repository.commit(Object.fromEntries(sources.map(({ path, text }) => [`lab/${path}`, text])))
-  await withTempFolder((keys) =>
-    useAndClose(startTestBench(rendering, 20, renderers, { configured: true }), async ({ lab: hosts, secrets }) => {
-      const keyFile = (process.env['SOPS_AGE_KEY_FILE'] = join(keys, 'age.key'))
-      await repository.write({ '.gitignore': 'node_modules/\n' })
-      await commit([
-        ...readLabSourceFiles(source),
-        ...(await encryptBenchmarkSecrets(rendering.secrets, secrets, keyFile)),
-      ])
-      const bench = { hosts, lab: join(repository.folder, 'lab') }
-      const { outcome, printed } = await old.runDeployer(bench, { adopt: true }, null)
-      assert.is(outcome?.exit, 0, `the old version printed:\n${printed}`)
-      await assertNothingToDo(now, bench)
-    }),
-  ).finally(() => repository.remove())
+  const { lab: hosts, secrets, close } = await startTestBench(rendering, 20, renderers, { configured: true })
+  try {
+    // git ignores its own folder, so the key is not committed.
+    const keyFile = (process.env['SOPS_AGE_KEY_FILE'] = join(repository.folder, '.git/age.key'))
+    const sources = [
+      ...readLabSourceFiles(source),
+      ...(await encryptBenchmarkSecrets(rendering.secrets, secrets, keyFile)),
+    ]
+    const files = Object.fromEntries(sources.map(({ path, text }) => [`lab/${path}`, text]))
+    await repository.commit({ '.gitignore': 'node_modules/\n', ...files })
+    const bench = { hosts, lab: join(repository.folder, 'lab') }
+    const { outcome, printed } = await old.runDeployer(bench, { adopt: true }, null)
+    assert.is(outcome?.exit, 0, `the old version printed:\n${printed}`)
+    await assertNothingToDo(now, bench)
+  } finally {
+    await close()
+    await repository.remove()
+  }
 }
