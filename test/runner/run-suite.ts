@@ -82,7 +82,7 @@ export async function runSuite(suite: SuiteName, args: readonly string[], launch
     return outcome
   }
 
-  const extras = { hasStaticChecks: suite === 'quick', hasBare: values.bare }
+  const extras = { isQuick: suite === 'quick', hasBare: values.bare }
   const outcomes = isExclusive
     ? await pLimit(1).map(files, (file) => runFiles([file], launch ?? launchDirectly))
     : await runInLanes(files, extras, estimate, runFiles)
@@ -115,11 +115,12 @@ const startsDaemons = (file: string) => file.startsWith('renderers/')
 
 /**
  * Files that boot machines mostly wait, so they run three at a time, each in its own process. Most other files run
- * beside them at a lower priority, because their simulated hosts run faster than real time and tolerate delays.
+ * beside them at a lower priority, because their simulated hosts run faster than real time and tolerate delays. The
+ * quick suite has no such machines to yield to, and runs the static checks in one of its lanes.
  */
 async function runInLanes(
   files: readonly string[],
-  { hasStaticChecks, hasBare }: { readonly hasStaticChecks: boolean; readonly hasBare: boolean },
+  { isQuick, hasBare }: { readonly isQuick: boolean; readonly hasBare: boolean },
   estimate: Estimate,
   runFiles: (batch: readonly string[], launcher: Launcher) => Promise<Outcome>,
 ): Promise<readonly Outcome[]> {
@@ -133,7 +134,7 @@ async function runInLanes(
       .flatMap((kind) => groupIntoBatches(kind, lanes.concurrency, estimate))
       .concat(some.filter((file) => longFiles.includes(file)).map((file) => [file]))
       .toSorted((a, b) => sumSeconds(b, estimate) - sumSeconds(a, estimate))
-    return lanes.map(batches, (batch) => runFiles(batch, launcherAt(batch.some(startsDaemons) ? 0 : 10)))
+    return lanes.map(batches, (batch) => runFiles(batch, launcherAt(isQuick || batch.some(startsDaemons) ? 0 : 10)))
   }
   const machineFiles = files.filter(bootsMachines).toSorted((a, b) => estimate(b) - estimate(a))
   const others = files.filter((file) => !bootsMachines(file))
@@ -155,7 +156,7 @@ async function runInLanes(
   }
 
   const outcomes = await Promise.all([
-    hasStaticChecks ? lanes(runStaticChecks) : [],
+    isQuick ? lanes(runStaticChecks) : [],
     hasBare ? runBare() : [],
     machineFiles.length > 0 ? runMachines() : [],
     runBatches(others.filter((file) => !bareFiles.includes(file))),
