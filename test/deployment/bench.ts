@@ -128,6 +128,8 @@ export async function startTestBench(
   }
 }
 
+type DeployedBenchOptions = Pick<TestBenchOptions, 'proxmox' | 'configured' | 'extraEndpoints'>
+
 /** The folders of hosts that were deployed and shut down, by what was deployed. */
 const deployedFolders = new Map<string, Promise<string>>()
 
@@ -140,19 +142,19 @@ export async function startDeployedBench(
   rendering: LabRendering,
   pace: number,
   registry: readonly Renderer[],
-  { first = rendering, ...more }: Pick<TestBenchOptions, 'proxmox'> & { readonly first?: LabRendering } = {},
+  { first = rendering, ...more }: DeployedBenchOptions & { readonly first?: LabRendering } = {},
 ): Promise<TestBench> {
   const cacheKey = JSON.stringify([rendering, first, more])
   const cached = deployedFolders.get(cacheKey) ?? deployOnce(rendering, registry, first, more)
   deployedFolders.set(cacheKey, cached)
-  return startTestBench(rendering, pace, registry, { ...more, copyFrom: await cached })
+  return startTestBench(rendering, pace, registry, { ...more, configured: false, copyFrom: await cached })
 }
 
 async function deployOnce(
   rendering: LabRendering,
   registry: readonly Renderer[],
   first: LabRendering,
-  more: Pick<TestBenchOptions, 'proxmox'>,
+  more: DeployedBenchOptions,
 ): Promise<string> {
   // Uses a lower pace than most tests, because many tests depend on this deployment.
   const bench = await startTestBench(rendering, 10, registry, more)

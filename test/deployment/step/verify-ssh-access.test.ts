@@ -6,7 +6,7 @@ import { renderers } from '../../../renderers/index.ts'
 import type { SshEndpoint } from '../../../scripts/lib/bundle/ssh-endpoint.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import { startTestBench, type TestBench } from '../bench.ts'
+import { startDeployedBench, type TestBench } from '../bench.ts'
 import { renderSshAccessLab, oldN1Address, newN1Address } from '../labs/ssh-access-lab.ts'
 import { runShellAsRoot } from '../run-shell-as-root.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -32,7 +32,7 @@ test.before.each(async (context) => {
     n2: [{ address: '203.0.113.12', port: 2222 }],
     n3: [{ address: '192.0.2.13', port: 2222 }],
   }
-  const bench = await startTestBench(start, 20, renderers, { configured: true, extraEndpoints })
+  const bench = await startDeployedBench(start, 20, renderers, { configured: true, extraEndpoints })
   const entered: SshEndpoint[] = []
   Object.assign(context, {
     bench,
@@ -48,18 +48,10 @@ test.before.each(async (context) => {
         ...more,
       }),
   } satisfies AccessContext)
-  await adopt(context)
 })
 test.after.each(async ({ bench }) => {
   await bench.close()
 })
-
-/** Adopts hosts that already match the definition, so nothing changes on them. */
-async function adopt({ deploy, entered, bench }: AccessContext): Promise<void> {
-  await expectSuccess(deploy(start, start))
-  entered.length = 0
-  bench.events.length = 0
-}
 
 const at = (entries: readonly SshEndpoint[]) => [...new Set(entries.map(({ address, port }) => `${address}:${port}`))]
 const interfaces = ({ bench }: AccessContext) =>
