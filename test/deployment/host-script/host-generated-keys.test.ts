@@ -10,8 +10,11 @@ import { uploadAndStageHostFiles, type FileStagingRequest } from '../../../scrip
 import { suiteWithHost, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { rawWrite } from '../raw-calls.ts'
+import { findSystemProgram } from '../../tools/system-path.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
 
 const test = suiteWithHost('host script: generated keys')
+const withOpenssl = testUnlessSkipped(findSystemProgram('openssl') === null ? 'openssl not installed' : null, test)
 
 const id = 'tinc.mesh.n1'
 const place = `/var/lib/quorate/keys/${id}.pem`
@@ -20,7 +23,7 @@ const make = (host: LocalHost, name = id) => rawWrite(host.session, 'host', 'key
 const known = async (host: LocalHost): Promise<KeyPairGeneratedOnHost | undefined> =>
   (await inspectHost('host', host.session, { paths: [], requiredPaths: [], serials: [], keys: [id] })).keys[id]
 
-test('two concurrent calls generate one key, and return only its public key and a hash', async ({ host }) => {
+withOpenssl('two concurrent calls generate one key, and return only its public key and a hash', async ({ host }) => {
   assert.is(await known(host), undefined)
   const answers = await Promise.all([make(host), make(host)])
   const pem = host.read(place) ?? ''
@@ -37,27 +40,30 @@ test('two concurrent calls generate one key, and return only its public key and 
   )
 })
 
-test('after a kill at any point of key generation, the next run leaves one complete key and no other file', async () => {
-  let kills = 0
-  for (let at = 1, killed = true; killed; at++) {
-    killed = await useAndClose(createLocalHost(), async (host) => {
-      host.killAt(at)
-      await make(host).catch(() => {})
-      const isKilled = host.wasKilled()
-      if (isKilled) kills++
-      const before = host.read(place)
-      await make(host)
-      const pem = host.read(place) ?? ''
-      assert.ok(createPrivateKey(pem))
-      assert.ok(before === null || before === pem, 'a key that was generated is kept')
-      assert.equal(readdirSync(join(host.root, 'var/lib/quorate/keys')), [`${id}.pem`])
-      return isKilled
-    })
-  }
-  assert.ok(kills > 3)
-})
+withOpenssl(
+  'after a kill at any point of key generation, the next run leaves one complete key and no other file',
+  async () => {
+    let kills = 0
+    for (let at = 1, killed = true; killed; at++) {
+      killed = await useAndClose(createLocalHost(), async (host) => {
+        host.killAt(at)
+        await make(host).catch(() => {})
+        const isKilled = host.wasKilled()
+        if (isKilled) kills++
+        const before = host.read(place)
+        await make(host)
+        const pem = host.read(place) ?? ''
+        assert.ok(createPrivateKey(pem))
+        assert.ok(before === null || before === pem, 'a key that was generated is kept')
+        assert.equal(readdirSync(join(host.root, 'var/lib/quorate/keys')), [`${id}.pem`])
+        return isKilled
+      })
+    }
+    assert.ok(kills > 3)
+  },
+)
 
-test('a manually created key is adopted, unless it is too short', async ({ host }) => {
+withOpenssl('a manually created key is adopted, unless it is too short', async ({ host }) => {
   const pem = (modulusLength: number) =>
     generateKeyPairSync('rsa', { modulusLength }).privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
   const byHand = pem(2048)
@@ -107,21 +113,22 @@ const wanted = (hash: string): FileStagingRequest => ({
   record: { manifest: minimalManifest, deployed: '{"commit":null}\n' },
 })
 
-test("a generated private key is installed from the host's own copy, which survives a discarded generation", async ({
-  host,
-}) => {
-  await make(host)
-  const pem = host.read(place) ?? ''
-  await uploadAndStageHostFiles(host.session, wanted(contentSha256(pem)))
-  await rawWrite(host.session, 'host', 'discard', ['g1'], [], 10_000)
-  assert.is(host.read(place), pem)
-  await uploadAndStageHostFiles(host.session, wanted(contentSha256(pem)))
-  for (const verb of ['arm', 'activate', 'confirm'])
-    await rawWrite(host.session, 'host', verb, verb === 'arm' ? ['g1', '600'] : ['g1'], [], 60_000)
-  assert.is(host.read('/etc/web/key.priv'), pem)
-})
+withOpenssl(
+  "a generated private key is installed from the host's own copy, which survives a discarded generation",
+  async ({ host }) => {
+    await make(host)
+    const pem = host.read(place) ?? ''
+    await uploadAndStageHostFiles(host.session, wanted(contentSha256(pem)))
+    await rawWrite(host.session, 'host', 'discard', ['g1'], [], 10_000)
+    assert.is(host.read(place), pem)
+    await uploadAndStageHostFiles(host.session, wanted(contentSha256(pem)))
+    for (const verb of ['arm', 'activate', 'confirm'])
+      await rawWrite(host.session, 'host', verb, verb === 'arm' ? ['g1', '600'] : ['g1'], [], 60_000)
+    assert.is(host.read('/etc/web/key.priv'), pem)
+  },
+)
 
-test('staging is refused if the generated key does not have the expected hash', async ({ host }) => {
+withOpenssl('staging is refused if the generated key does not have the expected hash', async ({ host }) => {
   await make(host)
   const refused = await uploadAndStageHostFiles(host.session, wanted(contentSha256('another'))).catch(
     (error: unknown) => error,

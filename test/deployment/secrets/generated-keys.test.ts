@@ -12,11 +12,14 @@ import { deployWithDisturbance } from '../faults/disturbance.ts'
 import { renderMeshLab } from '../labs/small-lab.ts'
 import { testLeaseSeconds } from '../labs/watched-lab.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
+import { findSystemProgram } from '../../tools/system-path.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
 
 const hosts = ['n1', 'n2'] as const
 const own = renderMeshLab(hosts, {}, { keys: 'on-host' })
 
 const test = suite<{ bench: TestBench }>('keys that are generated on their hosts')
+const withOpenssl = testUnlessSkipped(findSystemProgram('openssl') === null ? 'openssl not installed' : null, test)
 
 test.before(async (context) => {
   context.bench = await startTestBench(own, 40, [tinc], { keepaliveMs: 150 })
@@ -56,33 +59,34 @@ function recordTraffic(connect: SshHostConnector, traffic: string[]): SshHostCon
   }
 }
 
-test("a dry run generates no key, a killed run's keys are reused, and no private key is ever transmitted", async ({
-  bench,
-}) => {
-  const plan = await expectSuccess(bench.deploy(own, { apply: false }))
-  assert.throws(() => keyOf(bench, 'n1'), /ENOENT/)
-  const killed = { kind: 'fault', fault: 'killed', when: 'after', at: { host: 'n1', verb: 'keys', nth: 1 } } as const
-  const { wasInjected } = await deployWithDisturbance({ bench, clock: bench.lab.clock, note: () => {} }, killed, own)
-  assert.ok(wasInjected)
-  await bench.lab.clock.sleep(testLeaseSeconds * 1000)
-  const made = keyOf(bench, 'n1')
-  const traffic: string[] = []
-  const outcome = await expectSuccess(bench.deploy(own, { connect: recordTraffic(bench.connect, traffic) }))
-  assert.is(outcome.rollout, plan.rollout, 'the deployed rollout is the reviewed one')
-  assert.is(keyOf(bench, 'n1'), made)
-  assertMatching(bench)
-  const all = [...traffic, JSON.stringify(bench.events), JSON.stringify(outcome)].join('\n')
-  for (const host of hosts) {
-    // The first lines contain the modulus, which is also part of the public key.
-    const lines = keyOf(bench, host).split('\n')
-    const privateLines = lines.slice(8, -2).join('\n')
-    assert.ok(all.includes(lines[3]?.slice(10, 40) ?? ''), 'the public modulus appears in the recorded traffic')
-    for (const { text } of listEncodedFormsOfSecret(privateLines))
-      assert.not.ok(all.includes(text), `the private key of ${host} was transmitted`)
-  }
-})
+withOpenssl(
+  "a dry run generates no key, a killed run's keys are reused, and no private key is ever transmitted",
+  async ({ bench }) => {
+    const plan = await expectSuccess(bench.deploy(own, { apply: false }))
+    assert.throws(() => keyOf(bench, 'n1'), /ENOENT/)
+    const killed = { kind: 'fault', fault: 'killed', when: 'after', at: { host: 'n1', verb: 'keys', nth: 1 } } as const
+    const { wasInjected } = await deployWithDisturbance({ bench, clock: bench.lab.clock, note: () => {} }, killed, own)
+    assert.ok(wasInjected)
+    await bench.lab.clock.sleep(testLeaseSeconds * 1000)
+    const made = keyOf(bench, 'n1')
+    const traffic: string[] = []
+    const outcome = await expectSuccess(bench.deploy(own, { connect: recordTraffic(bench.connect, traffic) }))
+    assert.is(outcome.rollout, plan.rollout, 'the deployed rollout is the reviewed one')
+    assert.is(keyOf(bench, 'n1'), made)
+    assertMatching(bench)
+    const all = [...traffic, JSON.stringify(bench.events), JSON.stringify(outcome)].join('\n')
+    for (const host of hosts) {
+      // The first lines contain the modulus, which is also part of the public key.
+      const lines = keyOf(bench, host).split('\n')
+      const privateLines = lines.slice(8, -2).join('\n')
+      assert.ok(all.includes(lines[3]?.slice(10, 40) ?? ''), 'the public modulus appears in the recorded traffic')
+      for (const { text } of listEncodedFormsOfSecret(privateLines))
+        assert.not.ok(all.includes(text), `the private key of ${host} was transmitted`)
+    }
+  },
+)
 
-test('a second deployment has nothing to do', async ({ bench }) => {
+withOpenssl('a second deployment has nothing to do', async ({ bench }) => {
   const again = await bench.deploy(own)
   assert.equal(again.steps, [])
   assert.equal(
@@ -91,7 +95,7 @@ test('a second deployment has nothing to do', async ({ bench }) => {
   )
 })
 
-test('a reinstalled host is refused until --accept-key, and then gets a new key', async ({ bench }) => {
+withOpenssl('a reinstalled host is refused until --accept-key, and then gets a new key', async ({ bench }) => {
   const before = keyOf(bench, 'n2')
   const root = bench.lab.folder('n2')
   await bench.lab.node('n2').kill()

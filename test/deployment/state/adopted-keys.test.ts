@@ -8,8 +8,12 @@ import { startTestBench } from '../bench.ts'
 import { renderMeshLab } from '../labs/small-lab.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
+import { findSystemProgram } from '../../tools/system-path.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
 
-test('adopted VPN hosts keep their keys, and no step runs', async () => {
+const withOpenssl = testUnlessSkipped(findSystemProgram('openssl') === null ? 'openssl not installed' : null, test)
+
+withOpenssl('adopted VPN hosts keep their keys, and no step runs', async () => {
   const target = renderMeshLab(['n1', 'n2'], {}, { keys: 'on-host' })
   await useAndClose(startTestBench(target, 40, [tinc], { configured: true }), async (bench) => {
     const keys = () =>
