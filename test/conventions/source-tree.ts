@@ -17,29 +17,32 @@ export interface SourceFile {
  * Reads the files below a folder of the repository, sorted by path. Throws if none matches, because a check of no files
  * would always pass.
  */
-export function readSourceTree(folder: string, pattern = /./): readonly SourceFile[] {
-  const paths = listPaths(folder).filter((path) => pattern.test(path))
+export function readSourceTree(folder: string, pattern = /./, root = repositoryRoot): readonly SourceFile[] {
+  const paths = listPaths(root, folder).filter((path) => pattern.test(path))
   if (paths.length === 0) throw new Error(`no file below ${folder}/ matches ${pattern}`)
-  return paths.map((path) => ({ path, text: readFileSync(join(repositoryRoot, path), 'utf8') }))
+  return paths.map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }))
 }
 
-let scripts: readonly SourceFile[] | undefined
+const modulesByRoot = new Map<string, readonly SourceFile[]>()
 
-/** The path of the file below scripts/ that declares an export. Throws unless there is exactly one. */
-export function findExportingFile(name: string): string {
-  scripts ??= readSourceTree('scripts', /\.ts$/)
+/** The path of the file below scripts/ or test/ that declares an export. Throws unless there is exactly one. */
+export function findExportingFile(name: string, root = repositoryRoot): string {
+  const modules =
+    modulesByRoot.get(root) ?? ['scripts', 'test'].flatMap((folder) => readSourceTree(folder, /\.[jt]s$/, root))
+  modulesByRoot.set(root, modules)
   const declaration = new RegExp(`^export (?:async )?(?:function|const|class) ${name}\\b`, 'm')
-  const [file, ...others] = scripts.filter(({ text }) => declaration.test(text))
-  if (file === undefined || others.length > 0) throw new Error(`exactly one file below scripts/ must export ${name}`)
-  return file.path
+  const files = modules.filter(({ text }) => declaration.test(text))
+  if (files[0] === undefined || files.length > 1)
+    throw new Error(`one file of ${root} must export ${name}, but ${files.length} do`)
+  return files[0].path
 }
 
-function listPaths(folder: string): readonly string[] {
-  return readdirSync(join(repositoryRoot, folder), { withFileTypes: true })
+function listPaths(root: string, folder: string): readonly string[] {
+  return readdirSync(join(root, folder), { withFileTypes: true })
     .filter((entry) => !ignoredNames.has(entry.name) && !entry.name.endsWith('.tgz'))
     .flatMap((entry) => {
       const path = folder === '.' ? entry.name : `${folder}/${entry.name}`
-      return entry.isDirectory() ? listPaths(path) : [path]
+      return entry.isDirectory() ? listPaths(root, path) : [path]
     })
     .toSorted()
 }

@@ -2,9 +2,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { runCli } from '../../scripts/quorate.ts'
-import { repositoryRoot } from '../conventions/source-tree.ts'
+import { findExportingFile, repositoryRoot } from '../conventions/source-tree.ts'
 import { compareObservations, formatDifferences, sortOutIntended } from './differences.ts'
-import { findExport } from './versions.ts'
 import { harnessExports } from './with-hosts.ts'
 import { observeHelp, observeLab } from './without-hosts.ts'
 
@@ -54,8 +53,8 @@ test('the same change in several places is printed once', () => {
 
 test('this checkout has the exports that a later version needs to compare itself with it', () => {
   for (const name of ['freshBuild', 'importBundled', 'runDeployer', ...harnessExports])
-    assert.ok(findExport(repositoryRoot, name).startsWith(repositoryRoot))
-  assert.throws(() => findExport(repositoryRoot, 'noSuchFunction'), /needs one export named noSuchFunction/)
+    assert.match(findExportingFile(name), /\.[jt]s$/)
+  assert.throws(() => findExportingFile('noSuchFunction'), /must export noSuchFunction, but 0 do/)
 })
 
 test('the help of commands and subcommands is observed', async () => {

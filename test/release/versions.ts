@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url'
 import type { Plugin } from 'esbuild'
 import type { freshBuild } from '../../scripts/build/build.js'
 import type { runCli } from '../../scripts/quorate.ts'
-import { repositoryRoot } from '../conventions/source-tree.ts'
+import { findExportingFile, repositoryRoot } from '../conventions/source-tree.ts'
 import type { importBundled } from '../tools/bundle.js'
 
 /** Extracts a commit of this repository into an empty folder, and gives it its packages. */
@@ -30,28 +30,7 @@ function readDependencies(root: string): Readonly<Record<string, string>> {
   return { ...dependencies, ...devDependencies }
 }
 
-/** Returns the file that exports a function or constant. Throws unless there is exactly one. */
-export function findExport(root: string, name: string): string {
-  const definition = new RegExp(String.raw`^export (?:async )?(?:function|const) ${name}\b`, 'm')
-  const files = readSources(root).filter(({ text }) => definition.test(text))
-  if (files.length === 1) return files[0]!.path
-  throw new Error(`the comparison needs one export named ${name}, but ${root} has ${files.length}`)
-}
-
-const sourcesByRoot = new Map<string, readonly { path: string; text: string }[]>()
-
-function readSources(root: string) {
-  const sources =
-    sourcesByRoot.get(root) ??
-    ['scripts', 'test']
-      .flatMap((folder) =>
-        readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((name) => join(root, folder, name)),
-      )
-      .filter((path) => /\.[jt]s$/.test(path))
-      .map((path) => ({ path, text: readFileSync(path, 'utf8') }))
-  sourcesByRoot.set(root, sources)
-  return sources
-}
+const findExport = (root: string, name: string) => join(root, findExportingFile(name, root))
 
 async function importJavaScript<Value>(root: string, name: string): Promise<Value> {
   return (await import(pathToFileURL(findExport(root, name)).href))[name]
