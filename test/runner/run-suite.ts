@@ -1,6 +1,8 @@
 /**
  * Runs the files of a suite in test/run.ts processes. The failures and the most expensive files are repeated at the
- * end, and the last line is the total: "N passed, N failed, N skipped". docs/testing.md describes the options.
+ * end, and the last line is the total: "N passed, N failed, N skipped". docs/testing.md describes the other options.
+ *
+ * --bare also runs .ci/bare, and --no-skips counts a skipped test outside it as a failure.
  */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -27,6 +29,7 @@ import { resumeOptions, resumeSuite } from './resume.ts'
 import { bootsMachines, estimateSeconds, listSuiteFiles, suiteOf, testFolder, type SuiteName } from './suites.ts'
 import { summarizeDurations, summarizeTestFailures } from './summary.ts'
 
+const bare = join(testFolder, '../.ci/bare')
 const options = {
   ...resumeOptions,
   bare: { type: 'boolean', default: false },
@@ -82,7 +85,8 @@ export async function runSuite(suite: SuiteName, args: readonly string[], launch
     return outcome
   }
 
-  const extras = { isQuick: suite === 'quick', hasBare: values.bare }
+  const listed = values.bare ? execFileSync(bare, ['--list'], { encoding: 'utf8' }).trim().split('\n') : []
+  const extras = { isQuick: suite === 'quick', bareFiles: filterByPatterns(listed, patterns) }
   const outcomes = isExclusive
     ? await pLimit(1).map(files, (file) => runFiles([file], launch ?? launchDirectly))
     : await runInLanes(files, extras, estimate, runFiles)
@@ -98,14 +102,16 @@ export async function runSuite(suite: SuiteName, args: readonly string[], launch
   process.exitCode = total.failed === 0 ? 0 : 1
 }
 
+const filterByPatterns = (files: readonly string[], patterns: readonly string[]) =>
+  files.filter((file) => patterns.length === 0 || patterns.some((pattern) => file.includes(pattern)))
+
 /** Exits if a pattern matches nothing, or if the part is empty. */
 function selectFiles(all: readonly string[], patterns: readonly string[], part: string, estimate: Estimate) {
   const unknown = patterns.filter((pattern) => !all.some((file) => file.includes(pattern)))
   if (unknown.length > 0)
     failSuite(`no file of this suite matches ${unknown.join(', ')}`, 'see docs/testing.md for the other suites')
-  const matching = all.filter((file) => patterns.length === 0 || patterns.some((pattern) => file.includes(pattern)))
   const [, index = 0, count = 1] = /^(\d+)\/([1-9]\d*)$/.exec(part)?.map(Number) ?? []
-  const files = divideIntoParts(matching, count, estimate)[index - 1] ?? []
+  const files = divideIntoParts(filterByPatterns(all, patterns), count, estimate)[index - 1] ?? []
   if (files.length === 0) failSuite(`--part ${part} has no files`, 'choose a part such as 2/8')
   return files
 }
@@ -120,7 +126,7 @@ const startsDaemons = (file: string) => file.startsWith('renderers/')
  */
 async function runInLanes(
   files: readonly string[],
-  { isQuick, hasBare }: { readonly isQuick: boolean; readonly hasBare: boolean },
+  { isQuick, bareFiles }: { readonly isQuick: boolean; readonly bareFiles: readonly string[] },
   estimate: Estimate,
   runFiles: (batch: readonly string[], launcher: Launcher) => Promise<Outcome>,
 ): Promise<readonly Outcome[]> {
@@ -138,8 +144,6 @@ async function runInLanes(
   }
   const machineFiles = files.filter(bootsMachines).toSorted((a, b) => estimate(b) - estimate(a))
   const others = files.filter((file) => !bootsMachines(file))
-  const bare = join(testFolder, '../.ci/bare')
-  const bareFiles = hasBare ? execFileSync(bare, ['--list'], { encoding: 'utf8' }).trim().split('\n') : []
 
   /** The files of .ci/bare also run on this machine, except slow ones in which nothing was skipped there. */
   async function runBare(): Promise<readonly Outcome[]> {
@@ -157,7 +161,7 @@ async function runInLanes(
 
   const outcomes = await Promise.all([
     isQuick ? lanes(runStaticChecks) : [],
-    hasBare ? runBare() : [],
+    bareFiles.length > 0 ? runBare() : [],
     machineFiles.length > 0 ? runMachines() : [],
     runBatches(others.filter((file) => !bareFiles.includes(file))),
   ])
