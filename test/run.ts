@@ -60,7 +60,9 @@ process.on('exit', () => {
 const found = await parse(values.dir, String.raw`\.test\.ts$`)
 // The tests in proxmox/ need the namespaces and the image that "npm run test:proxmox" provides.
 const suites = found.suites.filter(({ name }) => !name.startsWith('proxmox/'))
-const matched = (positionals.length === 0 ? [''] : positionals).flatMap((pattern) => {
+// A shell completes a path from the repository's root.
+const stripTestFolder = (pattern: string) => pattern.replace(/^(\.\/)?test\//, '')
+const matched = (positionals.length === 0 ? [''] : positionals.map(stripTestFolder)).flatMap((pattern) => {
   const exact = suites.filter(({ name }) => name === pattern)
   const matches = exact.length > 0 ? exact : suites.filter(({ name }) => name.includes(pattern))
   if (matches.length === 0) problems.push(`no test file matches "${pattern}" below ${values.dir}/`)

@@ -80,7 +80,7 @@ const caught = results.earlier.passed + [...verdicts.values()].filter(({ isCaugh
 const missed = selected.length - caught
 const errors = selected.length === 0 ? [...problems, `no row matches ${patterns.join(' or ')}`] : problems
 for (const problem of errors) process.stdout.write(`${problem}\n`)
-process.stdout.write(`${caught} caught, ${missed} missed, ${table.untested.length} rows without a test\n`)
+process.stdout.write(`planted faults: ${caught} caught, ${missed} missed\n`)
 const failed = missed + errors.length
 process.stdout.write(formatCounts({ passed: caught, failed, skipped: 0 }))
 process.exitCode = failed === 0 ? 0 : 1

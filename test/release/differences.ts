@@ -13,7 +13,7 @@ export interface Difference {
 
 export interface IntendedDifference {
   readonly reason: string
-  /** Matches `Difference.where`. */
+  /** Matches the heading that is printed above a difference. */
   readonly where: RegExp
   /** Matches every changed line, including its "-" or "+". */
   readonly lines: RegExp
@@ -62,11 +62,8 @@ export function sortOutIntended(differences: readonly Difference[], intended: re
   return { used, unexplained }
 }
 
-const maxLines = 20
-const maxColumns = 400
-
 /** One reworded message differs in hundreds of cases, so equal changes are printed once, the most frequent first. */
-export function formatDifferences(differences: readonly Difference[]): string {
+export function formatDifferences(differences: readonly Difference[], maxLines = Infinity): string {
   const groups = new Map<string, Difference[]>()
   for (const difference of differences) {
     const key = difference.lines.join('\n').replaceAll(/\b[0-9a-f]{12,}\b/g, '')
@@ -78,8 +75,8 @@ export function formatDifferences(differences: readonly Difference[]): string {
   for (const group of [...groups.values()].toSorted((a, b) => b.length - a.length)) {
     const { where, lines } = group[0]!
     text += `\n${where}${group.length > 1 ? `, and in ${group.length - 1} more places` : ''}\n`
-    for (const line of lines.slice(0, maxLines)) text += `  ${line.slice(0, maxColumns)}\n`
-    if (lines.length > maxLines) text += `  … ${lines.length - maxLines} more lines\n`
+    for (const line of lines.slice(0, maxLines)) text += `  ${maxLines === Infinity ? line : line.slice(0, 400)}\n`
+    if (lines.length > maxLines) text += `  … ${lines.length - maxLines} more lines, which --only shows\n`
   }
   return text
 }

@@ -1,11 +1,12 @@
 /**
- * The differences from an earlier commit that are meant, each with its reason. Keep the patterns narrow, because they
- * also hide faults. For example:
+ * The intended differences from an earlier commit, each with its reason. `where` must match the heading above a
+ * difference, and `lines` each changed line. Keep the patterns narrow, because they also hide faults. For example:
  *
  *   { reason: 'The help names the unit.', where: /^help: deploy --help/, lines: /^[-+] +--timeout/ }
  */
 import type { IntendedDifference } from './differences.ts'
 
+/** After a release, set this to its commit and empty the list. */
 export const lastRelease = '1726e8c3'
 
 /** By the first eight digits of the commit that this checkout is compared with. */

@@ -1,7 +1,7 @@
 /**
  * Compares this checkout with an earlier commit from the outside. docs/testing.md says what is compared.
  *
- * npm run test:release -- [COMMIT] [--quick] [--only PATTERN …] [--every-command] [--again]
+ * npm run test:release -- [COMMIT] [--quick] [--only TEXT] [--list] [--every-command] [--again]
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -9,6 +9,7 @@ import { mkdirSync, readdirSync, realpathSync, rmSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { pluralize } from '../../scripts/lib/plural.ts'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
 import { writtenHistories } from '../deployment/histories/written-histories.ts'
 import { formatCounts, oneFailure } from '../runner/counts.ts'
@@ -22,12 +23,15 @@ import type { CaseResult, ReleaseCase } from './worker.ts'
 
 const print = (text: string) => void process.stdout.write(text)
 
+/** Exiting at once would cut off a long text that goes to a pipe. */
+const printAndExit = (text: string) => new Promise(() => process.stdout.write(text, () => process.exit()))
+
 function refuse(what: string, next: string): never {
   print(`${what}\nnext: ${next}\n${formatCounts(oneFailure)}`)
   process.exit(2)
 }
 
-const usage = 'npm run test:release -- [COMMIT] [--quick] [--only PATTERN] [--every-command] [--again]'
+const usage = 'npm run test:release -- [COMMIT] [--quick] [--only TEXT] [--list] [--every-command] [--again]'
 
 function readArguments() {
   try {
@@ -37,13 +41,15 @@ function readArguments() {
         quick: { type: 'boolean', default: false },
         only: { type: 'string', multiple: true, default: [] },
         'every-command': { type: 'boolean', default: false },
+        list: { type: 'boolean', default: false },
+        help: { type: 'boolean', default: false },
         again: { type: 'boolean', default: false },
       },
     })
     if (positionals.length > 1) throw new Error(`expected one commit, but got ${positionals.join(' ')}`)
     return { ...values, revision: positionals[0] ?? lastRelease }
   } catch (error) {
-    return refuse((error as Error).message, usage)
+    return refuse((error as Error).message.split('. ')[0] ?? '', usage)
   }
 }
 
@@ -97,7 +103,6 @@ async function runCases(cases: readonly ReleaseCase[], args: readonly string[], 
       worker.on('message', (message: CaseResult | 'ready') => {
         if (message !== 'ready' && current !== undefined) {
           results.set(current.name, message)
-          if (results.size % 500 === 0) print(`${results.size} cases after ${Math.round(process.uptime())} s\n`)
           current = pending.shift()
         }
         if (current === undefined) worker.disconnect()
@@ -116,13 +121,13 @@ async function runCases(cases: readonly ReleaseCase[], args: readonly string[], 
 }
 
 /** Returns the number of cases that failed or differ without a listed reason. */
-function report(results: ReadonlyMap<string, CaseResult>, commit: string, isComplete: boolean): number {
+function report(results: ReadonlyMap<string, CaseResult>, commit: string): number {
   const intended = intendedDifferences[commit.slice(0, 8)] ?? []
   const { used, unexplained } = sortOutIntended(
     [...results.values()].flatMap(({ differences }) => differences),
     intended,
   )
-  print(formatDifferences(unexplained))
+  print(formatDifferences(unexplained, only.length === 0 ? 20 : Infinity))
   let failed = 0
   for (const [name, { differences, error }] of results) {
     if (error !== undefined) print(`\n${name} failed:\n${error.trimEnd()}\n`)
@@ -131,14 +136,15 @@ function report(results: ReadonlyMap<string, CaseResult>, commit: string, isComp
   print('\n')
   for (const entry of intended) {
     if (used.has(entry)) print(`intended, in ${used.get(entry)} places: ${entry.reason}\n`)
-    else if (isComplete) print(`listed as intended, but not found: ${entry.reason}\n`)
+    else if (!quick && only.length === 0) print(`listed as intended, but not found: ${entry.reason}\n`)
   }
   if (unexplained.length > 0)
-    print('Lines with "-" are old. List the differences that are meant in test/release/intended-differences.ts.\n')
+    print('Lines with "-" are old. List intended differences in test/release/intended-differences.ts.\n')
   return failed
 }
 
-const { revision, quick, only, again, 'every-command': everyCommand } = readArguments()
+const { revision, quick, only, again, list, help, 'every-command': everyCommand } = readArguments()
+if (help) await printAndExit(`${usage}\ndocs/testing.md describes the options.\n`)
 const commit = resolveCommit(revision)
 const isWanted: CaseFilter = (name, isQuick) =>
   (isQuick || !quick) && (only.length === 0 || only.some((pattern) => name.includes(pattern)))
@@ -146,14 +152,13 @@ const hostCases = listHostCases(isWanted)
 const labCases: ReleaseCase[] = [...listLabCases(isWanted, everyCommand)]
 if (isWanted('help', true)) labCases.unshift({ kind: 'help', name: 'help' })
 const total = hostCases.length + labCases.length
-if (total === 0)
-  refuse(
-    `no case matches ${only.join(', ')}`,
-    'the names start with help, labs/, errors/, mistakes/, settings/, histories/ or takeover/',
-  )
+if (total === 0) refuse(`no case matches ${only.join(', ')}`, 'list the cases with --list')
 
-print(`comparing this checkout with ${commit.slice(0, 8)} in ${total} cases\n`)
+if (list) await printAndExit([...hostCases, ...labCases].map(({ name }) => `${name}\n`).join(''))
+
+print(`comparing this checkout with ${commit.slice(0, 8)} in ${pluralize(total, 'case')}\n`)
 const results = new Map<string, CaseResult>()
+setInterval(() => print(`${results.size} of ${total} cases are done\n`), 30_000).unref()
 await withTempFolder(async (folder) => {
   const oldRoot = realpathSync(folder)
   checkOutCommit(commit, oldRoot)
@@ -163,7 +168,7 @@ await withTempFolder(async (folder) => {
   await runCases(hostCases, args, results)
   await runCases(labCases, args, results)
 })
-const failed = report(results, commit, !quick && only.length === 0)
-print(`${total} cases in ${Math.round(process.uptime())} s\n`)
+const failed = report(results, commit)
+print(`the comparison took ${Math.round(process.uptime())} s\n`)
 print(formatCounts({ passed: total - failed, failed, skipped: 0 }))
 process.exitCode = failed === 0 ? 0 : 1

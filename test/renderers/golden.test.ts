@@ -30,7 +30,10 @@ for (const name of Object.keys(labFolders) as (keyof typeof labFolders)[]) {
     test(`the ${renderer.service} files of the lab "${name}" match the golden files`, () => {
       if (isUpdating) writeGolden(goldenPath, files)
       const diff = diffFiles(readGolden(goldenPath), files)
-      assert.ok(diff === '', `the rendered files differ from ${goldenPath}:\n${diff}`)
+      assert.ok(
+        diff === '',
+        `the rendered files differ from ${goldenPath}; QUORATE_UPDATE_GOLDENS=1 rewrites it:\n${diff}`,
+      )
     })
     test(`every file of ${renderer.service} in the lab "${name}" ends with a newline and has a path and mode that a host accepts`, () => {
       for (const file of filesOf(renderer, lab)) {

@@ -55,7 +55,8 @@ export function failSuite(what: string, next: string): never {
 }
 
 export async function runSuite(suite: SuiteName, args: readonly string[], launch?: Launcher): Promise<void> {
-  const { values, positionals: patterns } = parseArgs({ args: [...args], allowPositionals: true, options })
+  const { values, positionals } = parseArgs({ args: [...args], allowPositionals: true, options })
+  const patterns = positionals.map((pattern) => pattern.replace(/^(\.\/)?test\//, ''))
   const durations = readDurations()
   const estimate = (file: string) => estimateSeconds(file, durations)
   // These suites need the whole machine. Their files are named relative to their own folder.

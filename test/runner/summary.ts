@@ -25,5 +25,5 @@ export function summarizeDurations(files: readonly FileResult[], limit: number):
       .map((result) => `${result.file.replace(/\.test\.ts$/, '')} ${Math.round(result[metric])}`)
       .join(', ') || 'none'
   const total = Math.round(files.reduce((sum, { cpu }) => sum + cpu, 0))
-  return `most of ${total} CPU seconds: ${topFiles('cpu')}\nlongest, in seconds: ${topFiles('wall')}\n`
+  return `CPU time: ${total} s; most expensive files: ${topFiles('cpu')}\nslowest files, in seconds: ${topFiles('wall')}\n`
 }
