@@ -25,9 +25,9 @@ export const writtenHistories: Readonly<Record<string, readonly HistoryCommand[]
     deploy({}, null, 'revert'),
   ],
   'a shorter retention would prune backups': [makeMistake('short retention')],
-  'the deployer is killed while it creates a guest': [
-    addGuest(130, 'pve1'),
-    deploy({}, { how: 'killed', nth: 1, when: 'before' }, 'recover'),
+  'the deployer is killed between the rename of a VM and its reboot': [
+    renameGuest(120),
+    deploy({}, { how: 'killed', nth: 2, when: 'before' }, 'recover'),
   ],
   'a call fails once while a disk grows': [
     changeGuest(120, 'larger disk'),
@@ -45,10 +45,11 @@ export const writtenHistories: Readonly<Record<string, readonly HistoryCommand[]
     changeGuest(110, 'with a restart'),
     deploy({ backupFirst: true }, { among: 'changing', nth: 1, how: 'slow', seconds: 45 }, 'recover'),
   ],
-  'an administrator edits a file and a guest, and another guest leaves the lab': [
+  'an administrator edits a file and a guest, and one guest replaces another': [
     editAndPull(120, 'memory'),
     editFileByHand('pve1'),
     changeService('motd on nodes'),
     removeGuest(110),
+    addGuest(130, 'pve1'),
   ],
 }
