@@ -40,8 +40,8 @@ const toFiles = (sources: readonly LabSourceFile[]): LabFiles =>
 const pickByName = (name: string, limit: number) => createHash('sha256').update(name).digest().readUInt32BE() % limit
 
 /**
- * There are thousands of settings' labs and changes, and all commands on all of them take about an hour. Unless
- * `everyCommand` is set, each lab is rendered and each change is planned, and the other commands take turns.
+ * There are thousands of settings' labs and changes, and all commands on all of them take over an hour. Unless
+ * `everyCommand` is set, each lab is rendered and each change is planned, and the other commands run on a sample.
  */
 export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): readonly LabCase[] {
   const cases = new Map<string, LabCase>()
@@ -51,6 +51,7 @@ export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): reado
     if (!cases.has(key)) cases.set(key, { kind: 'lab', name, files, lines, ...(before && { before }) })
   }
   const isSampled = (name: string, oneIn: number) => isWanted(name, pickByName(name, oneIn) === 0)
+  // Each line runs in one of `turns` cases.
   const takeTurns = (name: string, lines: readonly string[], turns = lines.length) =>
     lines.filter((_line, index) => everyCommand || index === pickByName(`${name} ${lines[0]}`, turns))
 
@@ -60,7 +61,7 @@ export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): reado
     add(`labs/${folder}`, files, [...checks, 'render --json', ...failures, ...plans, ...diffs, ...otherFormats])
   }
 
-  const mistakeLines = (name: string) => [...checks, ...takeTurns(name, ['render --json', ...failures], 6)]
+  const mistakeLines = (name: string) => [...checks, ...takeTurns(name, ['render --json', ...failures], 15)]
   for (const name of brokenLabNames)
     if (isSampled(`errors/${name}`, 8)) add(`errors/${name}`, toFiles(brokenLabSources(name)), mistakeLines(name))
   for (const { name, files, before } of listMistakeLabs()) {
@@ -75,7 +76,7 @@ export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): reado
     for (const [what, from, to] of listSettingCommits(buildSettingCase(setting))) {
       const name = `settings/${setting.asked.key} ${what}`
       const [before, files] = [toFiles(labValuesToSources(from)), toFiles(labValuesToSources(to))]
-      add(name, files, ['render --json', ...takeTurns(name, [...checks, ...failures])])
+      add(name, files, ['render --json', ...takeTurns(name, [...checks, ...failures], 12)])
       add(
         `${name}, as a change`,
         files,

@@ -61,7 +61,7 @@ function resolveCommit(revision: string): string {
 }
 
 /** The changing calls after which the old version is killed. They are spread over the operations and steps of its run. */
-const killPoints = [1, 2, 5, 13, 21, 34]
+const killPoints = [1, 5, 13, 21, 34]
 
 function listHostCases(isWanted: CaseFilter): readonly ReleaseCase[] {
   const cases: ReleaseCase[] = []

@@ -67,7 +67,7 @@ function createRepository(folder: string, committed: LabFiles | undefined): void
   writeFileSync(join(folder, '.gitignore'), 'node_modules/\nout/\n')
   if (committed !== undefined) writeLab(folder, committed)
   const commit = committed === undefined ? '' : '&& git add --all && git commit -qm base'
-  execFileSync('sh', ['-c', `git init -q -b main ${commit}`], { cwd: folder, env })
+  execFileSync('sh', ['-c', `git init -q --template= -b main ${commit}`], { cwd: folder, env })
 }
 
 function writeLab(folder: string, files: LabFiles): void {
