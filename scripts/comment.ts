@@ -22,14 +22,16 @@ import {
 } from './lib/review/github/pull-request.ts'
 import { readGitHubWorkflowEvent } from './lib/review/github/read-event.ts'
 import { readPullRequestReviewJsonFiles } from './lib/review/github/review-folder.ts'
+import { findReviewRuns, parseReviewRuns } from './lib/review/github/review-runs.ts'
+import type { PullRequestReviewCommentData, RehearsalJob } from './lib/review/review-data.ts'
 import { formatReviewVerdict } from './lib/review/verdict.ts'
 import { setGitHubActionsStepOutputs } from './lib/review/github/workflow-commands.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 
 export interface PullRequestCommentOptions {
   /**
-   * Folder with the JSON output of the other commands. Defaults to "review". If that default does not exist, a dry run
-   * reviews the working tree.
+   * Folder with the JSON output of the other commands. Defaults to "review". If that default does not exist or
+   * `base` is given, a dry run reviews the working tree.
    */
   readonly review?: string
   /** The lab's folder. Like `base`, it is used only by a dry run that reviews the working tree. */
@@ -39,6 +41,10 @@ export interface PullRequestCommentOptions {
   readonly pullRequest?: string
   readonly artifact?: string
   readonly author?: string
+  /** Only set the step outputs that name the runs of the latest push. */
+  readonly findRuns?: boolean
+  /** The step output "runs" of `findRuns`. */
+  readonly runs?: string
   readonly dryRun: boolean
   readonly json: boolean
 }
@@ -49,14 +55,18 @@ export async function runPullRequestCommentCommand(
   terminal: TerminalOutput,
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<ExitCode> {
-  const event = await readGitHubWorkflowEvent(environment['GITHUB_EVENT_PATH'])
+  const received = await readGitHubWorkflowEvent(environment['GITHUB_EVENT_PATH'])
+  if (options.findRuns === true) return await writeRunOutputs(options, received, terminal, environment)
+  const runs = options.runs === undefined ? null : parseReviewRuns(options.runs)
+  const event: GitHubWorkflowEvent =
+    runs === null || received.triggeringRun === null
+      ? received
+      : { ...received, triggeringRun: { ...received.triggeringRun, head: runs.head, url: runs.url } }
   const artifact = validateArtifactUrl(options.artifact ?? event.triggeringRun?.url ?? null)
-  const reviewsWorkingTree = options.dryRun && options.review === undefined && !existsSync('review')
-  const review = reviewsWorkingTree
-    ? await (
-        await import('./cli/working-tree-review.ts')
-      ).buildWorkingTreeReview(options.lab ?? 'lab', options.base, terminal)
-    : await readPullRequestReviewJsonFiles(options.review ?? 'review')
+  const review = {
+    ...(await loadReview(options, terminal)),
+    rehearsalJob: runs?.rehearsalJob ?? inferRehearsalJob(event),
+  }
   if (options.dryRun) {
     const head = event.pullRequest?.head ?? event.triggeringRun?.head ?? null
     const body = reviewCommentBody({ ...review, head, artifact }, null)
@@ -64,9 +74,7 @@ export async function runPullRequestCommentCommand(
     await writeStepOutputs(environment, review, null)
     return 0
   }
-  const repository = requireRepository(options.repository ?? environment['GITHUB_REPOSITORY'] ?? event.repository)
-  const url = environment['GITHUB_API_URL'] ?? 'https://api.github.com'
-  const github = createGitHubClient(url, environment['GITHUB_TOKEN'] ?? '')
+  const { repository, github } = connect(options, event, environment)
   const pullRequest = await findPullRequest(options.pullRequest, event, repository, github)
   if (pullRequest === null) {
     terminal.note(
@@ -93,12 +101,64 @@ export async function runPullRequestCommentCommand(
   return 0
 }
 
-/** Sets outputs for later steps of the job. They contain no user-supplied text, and the URL comes from GitHub. */
-async function writeStepOutputs(
+type Review = Omit<PullRequestReviewCommentData, 'head' | 'artifact'>
+
+async function loadReview(options: PullRequestCommentOptions, terminal: TerminalOutput): Promise<Review> {
+  const { dryRun, review, lab = 'lab', base } = options
+  if (!dryRun || review !== undefined || (base === undefined && existsSync('review')))
+    return await readPullRequestReviewJsonFiles(review ?? 'review')
+  return await (await import('./cli/working-tree-review.ts')).buildWorkingTreeReview(lab, base, terminal)
+}
+
+/** In older workflows, the rehearsal is a job of the review's run. If that run fails after a valid review, so did the job. */
+function inferRehearsalJob({ triggeringRun: run }: GitHubWorkflowEvent): RehearsalJob | undefined {
+  if (run === null || run.conclusion === null || run.conclusion === 'success') return undefined
+  return { state: 'failed', url: null }
+}
+
+function connect(
+  options: PullRequestCommentOptions,
+  event: GitHubWorkflowEvent,
   environment: NodeJS.ProcessEnv,
-  review: Awaited<ReturnType<typeof readPullRequestReviewJsonFiles>>,
-  url: string | null,
-): Promise<void> {
+): { readonly repository: string; readonly github: GitHubClient } {
+  const repository = requireRepository(options.repository ?? environment['GITHUB_REPOSITORY'] ?? event.repository)
+  const url = environment['GITHUB_API_URL'] ?? 'https://api.github.com'
+  return { repository, github: createGitHubClient(url, environment['GITHUB_TOKEN'] ?? '') }
+}
+
+/** Tells later steps which artifacts to download. The outputs are empty if there is nothing to post yet. */
+async function writeRunOutputs(
+  options: PullRequestCommentOptions,
+  event: GitHubWorkflowEvent,
+  terminal: TerminalOutput,
+  environment: NodeJS.ProcessEnv,
+): Promise<ExitCode> {
+  const { triggeringRun } = event
+  if (triggeringRun === null) {
+    const what = "--find-runs works only in a workflow that a pull request's run has started"
+    const next = 'omit --find-runs, or use the event "workflow_run"'
+    throw new FailureError({ code: 'usage', what, where: 'comment', now: 'nothing was sent', next }, 2)
+  }
+  const { repository, github } = connect(options, event, environment)
+  const isOff = environment['QUORATE_REHEARSAL']?.toLowerCase() === 'false'
+  const found = await findReviewRuns(triggeringRun, isOff, repository, github)
+  terminal.note(
+    found === null
+      ? 'there is nothing to post, because the branch has no open pull request or the review of its latest push has not ended\n'
+      : `the review of ${found.runs.head.slice(0, 7)} has ended; rehearsal: ${found.runs.rehearsalJob.state}\n`,
+  )
+  if (options.json) terminal.out(formatJson({ action: 'none', number: null, url: null, body: null }))
+  if ((environment['GITHUB_OUTPUT'] ?? '') === '') return 0
+  await setGitHubActionsStepOutputs({
+    review: String(found?.reviewId ?? ''),
+    rehearsal: String(found?.rehearsalId ?? ''),
+    runs: found === null ? '' : JSON.stringify(found.runs),
+  })
+  return 0
+}
+
+/** Sets outputs for later steps of the job. They contain no user-supplied text, and the URL comes from GitHub. */
+async function writeStepOutputs(environment: NodeJS.ProcessEnv, review: Review, url: string | null): Promise<void> {
   const file = environment['GITHUB_OUTPUT']
   if (file === undefined || file === '') return
   const verdict = formatReviewVerdict(review)

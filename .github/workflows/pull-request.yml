@@ -1,5 +1,6 @@
 # Shows what a pull request changes on the hosts, and how it would be rolled out. It needs no secrets and contacts no host, so it works for forks.
 # The workflow "comment" posts the results. In a merge queue, the same checks run on the queued commit, and no comment is posted.
+# The rehearsal runs separately, in rehearsal.yml.
 name: pull-request
 on:
   pull_request:
@@ -22,8 +23,6 @@ jobs:
       # GitHub checks out the pull request's merge commit, whose first parent is the current head of the target branch. A merge queue
       # may add several commits, so it names its base.
       BASE: ${{ github.event.merge_group.base_sha || 'HEAD^1' }}
-    outputs:
-      hosts: ${{ steps.summary.outputs.hosts }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -31,8 +30,8 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
 
-      # The next deployment includes commits that are merged but not yet deployed, so the review lists them.
-      - name: Fetch the deployed ref
+      # The next deployment includes commits that are merged but not yet deployed, and may be held by one that failed.
+      - name: Fetch the deployed and unfinished refs
         env:
           GH_TOKEN: ${{ github.token }}
         run: bash .github/actions/deployed.sh fetch
@@ -63,6 +62,8 @@ jobs:
       - name: Write the job summary
         id: summary
         if: ${{ !cancelled() }}
+        env:
+          QUORATE_DEPLOY: ${{ vars.QUORATE_DEPLOY }}
         run: node_modules/.bin/quorate comment --review "$RUNNER_TEMP/review" --dry-run >>"$GITHUB_STEP_SUMMARY"
 
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
@@ -70,42 +71,4 @@ jobs:
         with:
           name: review
           path: ${{ runner.temp }}/review
-          if-no-files-found: ignore
-
-  # If any host changes, rehearses the rollout on temporary Debian or Ubuntu machines with real daemons. Using root is safe, because the runner is
-  # discarded afterwards and the author of a pull request can already run anything on it.
-  rehearse:
-    needs: review
-    if: needs.review.outputs.hosts != '0'
-    runs-on: ubuntu-24.04
-    timeout-minutes: 360 # the maximum on GitHub's runners
-    permissions:
-      contents: read # to check out the revision
-    env:
-      BASE: ${{ github.event.merge_group.base_sha || 'HEAD^1' }}
-    steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with:
-          fetch-depth: 0
-          persist-credentials: false
-      - uses: ./.github/actions/setup
-
-      - name: Install the rehearsal's dependencies
-        run: |
-          sudo apt-get update -qq
-          sudo apt-get install -y -qq --no-install-recommends debian-archive-keyring iputils-ping mmdebstrap procps systemd-container
-
-      - name: Rehearse the rollout
-        run: |
-          set -o pipefail
-          mkdir -p "$RUNNER_TEMP/rehearsal"
-          sudo env "PATH=$PATH" GITHUB_ACTIONS=true node_modules/.bin/quorate rehearse --base "$BASE" \
-            --report "$RUNNER_TEMP/rehearsal/rehearsal.json" --format markdown |
-            tee "$RUNNER_TEMP/rehearsal/rehearsal.md" "$GITHUB_STEP_SUMMARY"
-
-      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
-        if: ${{ !cancelled() }}
-        with:
-          name: rehearsal
-          path: ${{ runner.temp }}/rehearsal
           if-no-files-found: ignore

@@ -64,6 +64,19 @@ test('outdated workflows are updated, and a deleted workflow is not restored', a
   assert.is(await readFile(join(folder, workflow), 'utf8'), own)
 })
 
+test("the rehearsal's workflow is added to a lab that predates it, but not restored once deleted", async ({
+  folder,
+}) => {
+  const [review, rehearsal] = ['.github/workflows/pull-request.yml', '.github/workflows/rehearsal.yml']
+  const upgradedFiles = async () => (JSON.parse(await runUpgrade(folder, true)) as { files: string[] }).files
+  await rm(join(folder, rehearsal))
+  commit(folder)
+  assert.equal(await upgradedFiles(), [])
+  await writeFile(join(folder, review), 'name: pull-request\njobs: { review: {}, rehearse: {} }\n')
+  commit(folder)
+  assert.equal(await upgradedFiles(), [review, rehearsal])
+})
+
 test('a repository without workflows gets none', async ({ folder }) => {
   await rm(join(folder, '.github'), { recursive: true })
   commit(folder)

@@ -213,6 +213,30 @@ test("if GitHub's file list is truncated, the comment warns that the remaining f
   assert.match(context.github.comments[0]?.body ?? '', /^> `anything beyond the 3000 files that GitHub lists`$/m)
 })
 
+test('in a merge queue, nothing is posted', async (context) => {
+  await writeReviewFiles(context.folder, 'nothing')
+  const { exit } = await runComment(context, { event: { merge_group: { head_sha: second } } })
+  assert.equal([exit, context.github.asked], [0, []])
+})
+
+test('in an older workflow, a run that fails after a valid review counts as a failed rehearsal', async (context) => {
+  await writeReviewFiles(context.folder, 'password', { rehearsal: null })
+  const headline = async (conclusion: string) => {
+    const call = { options: { dryRun: true }, event: followingEvent(sampleHeadCommit, { conclusion }) }
+    return /^### (.*) &nbsp;/m.exec((await runComment(context, call)).out)?.[1]
+  }
+  assert.is(await headline('success'), '✅ Configures keepalived on 3 hosts.')
+  for (const conclusion of ['failure', 'timed_out'])
+    assert.is(await headline(conclusion), '⚠️ Configures keepalived on 3 hosts. The rehearsal did not finish.')
+})
+
+test('--runs is refused unless it is the output of --find-runs', async (context) => {
+  const runs = { head: second, url: 'https://github.example/)', rehearsalJob: { state: 'off', url: null } }
+  for (const text of ['', '{', 'null', JSON.stringify(runs)])
+    assert.is((await runComment(context, { options: { runs: text } })).exit, 2, text)
+  assert.is((await runComment(context, { options: { findRuns: true } })).exit, 2, 'not a workflow_run event')
+})
+
 test('--pull-request selects the pull request', async (context) => {
   await writeReviewFiles(context.folder, 'nothing')
   context.github.pulls.push(pull(5, second))

@@ -11,6 +11,8 @@ export interface FakeGithub {
   readonly url: string
   readonly comments: StoredComment[]
   readonly pulls: StoredPull[]
+  /** Workflow runs, in the form of the `workflow_run` of an event. */
+  readonly runs: StoredRun[]
   readonly afterMerge: AfterMergeState
   /** The files that pull request 5 changes. */
   readonly files: { readonly filename: string; readonly previous_filename?: string }[]
@@ -42,6 +44,19 @@ export interface StoredPull {
   readonly head: { readonly sha: string; readonly repo: { readonly full_name: string } | null; readonly ref: string }
 }
 
+export interface StoredRun {
+  readonly id: number
+  readonly name: string
+  readonly event: string
+  readonly run_attempt?: number
+  /** Null while the run is in progress. */
+  readonly conclusion: string | null
+  readonly head_sha: string
+  readonly head_branch: string
+  readonly head_repository: { readonly full_name: string }
+  readonly html_url: string
+}
+
 export async function startFakeGithub(token: string): Promise<FakeGithub> {
   const server = createServer((request, response) => {
     void handleRequest(request, response)
@@ -52,6 +67,7 @@ export async function startFakeGithub(token: string): Promise<FakeGithub> {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/api/v3`,
     comments: [],
     pulls: [],
+    runs: [],
     afterMerge: { issues: [], comments: [], statuses: [], deployments: [], merged: [] },
     files: [],
     asked: [],
@@ -105,6 +121,10 @@ export async function startFakeGithub(token: string): Promise<FakeGithub> {
     if (requestLine === 'GET /repos/o/r/issues/5/comments') return paginate(state.comments.map(withHtmlUrl), url)
     if (/^GET \/repos\/o\/r\/pulls\/\d+\/files$/.test(requestLine)) return paginate(state.files, url)
     if (requestLine === 'GET /repos/o/r/pulls') return paginate(state.pulls.filter(matchesBranch(url)), url)
+    if (requestLine === 'GET /repos/o/r/actions/runs') {
+      const runs = state.runs.filter(({ head_sha }) => head_sha === url.searchParams.get('head_sha'))
+      return [200, { total_count: runs.length, workflow_runs: runs }]
+    }
     const pull = state.pulls.find(({ number }) => requestLine === `GET /repos/o/r/pulls/${number}`)
     if (pull !== undefined) return [200, pull]
     if ((sent.body ?? '').length > 65_536)

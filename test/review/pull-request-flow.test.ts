@@ -1,4 +1,4 @@
-/** Runs the scripts of both pull request workflows against a bare git repository and a fake GitHub. */
+/** Runs the scripts of the pull request workflows against a bare git repository and a fake GitHub. */
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises'
@@ -10,7 +10,7 @@ import { createTemporaryRepository, type TemporaryRepository } from '../bundle/t
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { refuseNewWorkflowFiles } from '../workflows/deployed-script.ts'
 import { runJob, type JobRun } from '../workflows/job-run.ts'
-import { startFakeGithub, type FakeGithub } from './fake-github.ts'
+import { startFakeGithub, type FakeGithub, type StoredRun } from './fake-github.ts'
 import { passedRehearsal } from './rehearsal-reports.ts'
 
 const token = 'ghs_poisonousToken'
@@ -29,6 +29,8 @@ interface World {
   /** The repository in which the author writes the change: a clone or a fork. */
   author: TemporaryRepository
   runs: number
+  /** The folder of each artifact, by "RUN-ID/NAME". */
+  artifacts: Map<string, string>
 }
 
 interface Push {
@@ -43,6 +45,7 @@ interface Push {
 const test = suite<World>('both workflows')
 test.before.each(async (world) => {
   world.runs = 0
+  world.artifacts = new Map()
   world.github = await startFakeGithub(token)
   world.folder = await mkdtemp(join(tmpdir(), 'quorate-flow-'))
   world.author = await createTemporaryRepository()
@@ -100,25 +103,33 @@ async function reviewed(
   return { ...run, artifact: join(temp, 'review') }
 }
 
-/** Runs the second workflow, which uses the default branch's code. */
-async function commented(world: World, push: Push, artifact: string, standsAt = push.head): Promise<JobRun> {
+/** Adds a workflow run to GitHub's list. `artifact` is the folder that it has uploaded. */
+function addRun(world: World, push: Push, name: string, conclusion: string, artifact: string | null): StoredRun {
+  const id = world.github.runs.length + 1
+  const source = { head_sha: push.head, head_branch: push.branch, head_repository: { full_name: push.from } }
+  const html_url = `https://github.example/o/r/actions/runs/${id}`
+  world.github.runs.push({ id, name, event: 'pull_request', conclusion, html_url, ...source })
+  if (artifact !== null) world.artifacts.set(`${id}/${name === 'rehearsal' ? name : 'review'}`, artifact)
+  return world.github.runs[id - 1]!
+}
+
+/** Runs the workflow "comment" after a review. */
+async function commented(world: World, push: Push, artifact: string | null, standsAt = push.head): Promise<JobRun> {
+  return await commentedAfter(world, addRun(world, push, 'pull-request', 'success', artifact), standsAt)
+}
+
+/** Runs the workflow "comment", which uses the default branch's code. */
+async function commentedAfter(world: World, run: StoredRun, standsAt = run.head_sha): Promise<JobRun> {
   const { checkout, temp } = await checkedOut(world, null)
-  await cp(artifact, join(temp, 'review'), { recursive: true })
   const payload = payloads['workflow_run completed'] as { readonly workflow_run: object; readonly repository: object }
-  const ran = {
-    ...payload.workflow_run,
-    event: 'pull_request',
-    head_sha: push.head,
-    head_branch: push.branch,
-    head_repository: { full_name: push.from },
-  }
+  const ran = { ...payload.workflow_run, ...run }
   const event = { ...payload, workflow_run: ran, repository: { ...payload.repository, full_name: 'o/r' } }
   const env = { ...(await surroundings(temp, event)), GITHUB_API_URL: world.github.url }
   world.github.pulls.splice(0, Infinity, {
     number: 5,
-    head: { sha: standsAt, ref: push.branch, repo: { full_name: push.from } },
+    head: { sha: standsAt, ref: run.head_branch, repo: run.head_repository },
   })
-  return await runJob('comment', 'comment', { checkout, temp, token, env })
+  return await runJob('comment', 'comment', { checkout, temp, token, env, artifacts: world.artifacts })
 }
 
 async function surroundings(temp: string, event: object): Promise<Readonly<Record<string, string>>> {
@@ -154,21 +165,26 @@ test('a pull request gets one comment, which follows new pushes and reports a co
   const first = push(await author.commit(await edited(world, 'lab/networks.yaml', 'mtu: 1400', 'mtu: 1380')))
   const opened = await reviewed(world, first, 'opened')
   assert.ok(opened.ok, opened.log)
-  await writeFile(join(opened.artifact, 'rehearsal.json'), JSON.stringify(passedRehearsal))
-  const posted = await commented(world, first, opened.artifact)
+  assert.ok((await commented(world, first, opened.artifact)).ok)
+  assert.match(verdict(), 'Rehearsal not started.')
+  const report = join(world.folder, 'rehearsal')
+  await mkdir(report)
+  await writeFile(join(report, 'rehearsal.json'), JSON.stringify(passedRehearsal))
+  const posted = await commentedAfter(world, addRun(world, first, 'rehearsal', 'success', report))
   assert.ok(posted.ok, posted.log)
   assert.match(posted.outputs, /^url<<.*\nhttps:\/\/github\.example\/o\/r\/pull\/5#issuecomment-1$/m)
   assert.match(verdict(), /^✅ Interrupts .*Quorum is maintained\. Rehearsed\. &nbsp; /)
   assert.match(verdict(), `\`${merged.slice(0, 7)} → ${first.head.slice(0, 7)}\``)
   assert.match(body(), '#### Rehearsal')
   assert.match(body(), /#### Merged but not deployed\n\n```\n1 commit in the base changes the lab/)
-  assert.match(body(), 'in the [artifact](https://github.com/octo-org/octo-repo/actions/runs/')
+  assert.match(body(), 'in the [artifact](https://github.example/o/r/actions/runs/1)')
   assert.match(opened.summary, /<summary>\d+ files on 3 hosts/)
 
   const second = push(await author.commit(await edited(world, 'lab/networks.yaml', 'mtu: 1380', 'mtu: 1360')))
   await commented(world, second, (await reviewed(world, second, 'synchronize')).artifact)
   assert.match(verdict(), second.head.slice(0, 7))
   assert.match(body(), /^\+.*1360/m)
+  assert.not.match(body(), /Rehearsed|#### Rehearsal/, 'the rehearsal of the first push no longer counts')
 
   const third = push(await author.commit(await edited(world, 'lab/lab.yaml', 'three rented', 'some rented')))
   await commented(world, third, (await reviewed(world, third, 'synchronize')).artifact)
@@ -187,7 +203,7 @@ test('a pull request gets one comment, which follows new pushes and reports a co
   assert.match(verdict(), '❌ 1 error in the lab')
 
   const inPlace = 'PATCH /repos/o/r/issues/comments/1'
-  assert.equal(writing(github), ['POST /repos/o/r/issues/5/comments', inPlace, inPlace, inPlace])
+  assert.equal(writing(github), ['POST /repos/o/r/issues/5/comments', inPlace, inPlace, inPlace, inPlace])
 })
 
 test('a hostile title, branch, commit, value or file name injects no shell command, workflow command or Markdown', async (world) => {
@@ -232,16 +248,15 @@ test('a hostile title, branch, commit, value or file name injects no shell comma
 })
 
 test('a review that left no files is reported as unknown, and a late run for an earlier push posts nothing', async (world) => {
-  const { author, github, folder } = world
+  const { author, github } = world
   const early = author.git('rev-parse', 'main').trim()
   const push: Push = { head: early, branch: 'b', from: 'fork/r', title: 't' }
-  await mkdir(join(folder, 'nothing'))
-  await commented(world, push, join(folder, 'nothing'))
+  await commented(world, push, null)
   assert.match(github.comments[0]?.body ?? '', '### ❌ result unknown: the review did not finish')
   const before = JSON.stringify(github.comments)
-  const late = await commented(world, push, join(folder, 'nothing'), '7'.repeat(40))
+  const late = await commented(world, push, null, '7'.repeat(40))
   assert.ok(late.ok)
-  assert.match(late.log, 'not the head of an open pull request')
+  assert.match(late.log, 'there is nothing to post')
   assert.is(JSON.stringify(github.comments), before)
 })
 
@@ -257,9 +272,23 @@ test('in a merge queue, the review covers every queued commit and posts nothing'
   const review = await runJob('pull-request', 'review', { checkout, temp, token, env, queueBase })
   assert.ok(review.ok, review.log)
   assert.match(review.outputs, /^hosts<<.*\n3$/m)
-  const comment = await runJob('comment', 'comment', { checkout, temp, token, env })
-  assert.ok(comment.ok, comment.log)
   assert.equal(github.asked, [])
+})
+
+test('the rehearsal installs nothing unless a host changes and the review accepts the change', async (world) => {
+  const { author, folder } = world
+  await writeFile(join(folder, 'sudo'), '#!/bin/sh\necho "sudo $*"\nexit 1\n', { mode: 0o755 })
+  author.git('checkout', '-q', '-b', 'change')
+  const rehearse = async (files: Readonly<Record<string, string>>) => {
+    const head = await author.commit(files)
+    const { checkout, temp } = await checkedOut(world, { head, branch: 'change', from: 'o/r', title: 't' })
+    const env = { PATH: `${folder}:${process.env['PATH']}` }
+    const { ok, log } = await runJob('rehearsal', 'rehearse', { checkout, temp, token, env })
+    return [ok, log.includes('sudo apt-get')]
+  }
+  assert.equal(await rehearse({ 'review/notes.md': 'No host changes.\n' }), [true, false])
+  assert.equal(await rehearse(await edited(world, 'lab/networks.yaml', 'mtu: 1400', 'mtu: 1380')), [false, true])
+  assert.equal(await rehearse(await edited(world, 'lab/networks.yaml', 'mtu: 1380', 'mtu: big')), [true, false])
 })
 
 test.run()

@@ -86,7 +86,14 @@ const checkedOut = ['actions/checkout', './.github/actions/setup', 'actions/down
 const writers: Readonly<Record<string, { readonly permissions: object; readonly runs: readonly string[] }>> = {
   'comment.yml comment': {
     permissions: { actions: 'read', contents: 'read', 'pull-requests': 'write' },
-    runs: [...checkedOut, 'node_modules/.bin/quorate comment --review "$RUNNER_TEMP/review"'],
+    runs: [
+      'actions/checkout',
+      './.github/actions/setup',
+      'node_modules/.bin/quorate comment --find-runs',
+      'actions/download-artifact',
+      'actions/download-artifact',
+      'node_modules/.bin/quorate comment --review "$RUNNER_TEMP/review" --runs "$RUNS"',
+    ],
   },
   'deploy.yml begin': {
     permissions: { contents: 'write' },
@@ -161,15 +168,20 @@ test('only the listed jobs have write access, with fixed permissions and command
   }
 })
 
-test('the pull request workflow has no secrets and a read-only token', () => {
-  const text = readFileSync(join(repositoryRoot, '.github/workflows/pull-request.yml'), 'utf8')
-  const { on, jobs } = parse(text) as Jobs & { on: object }
-  assert.equal(Object.keys(on), ['pull_request', 'merge_group'])
-  for (const [name, { permissions, environment }] of Object.entries(jobs)) {
-    assert.equal([permissions, environment], [{ contents: 'read' }, undefined], name)
-  }
-  assert.not.match(text, /secrets\.|self-hosted/)
-})
+for (const workflow of ['pull-request', 'rehearsal']) {
+  test(`the ${workflow} workflow has no secrets and a read-only token, and a later push cancels it`, () => {
+    const text = readFileSync(join(repositoryRoot, `.github/workflows/${workflow}.yml`), 'utf8')
+    const { on, jobs, concurrency } = parse(text) as Jobs & { on: object; concurrency: object }
+    assert.equal(Object.keys(on), ['pull_request', 'merge_group'])
+    assert.equal(
+      Object.values(jobs).map(({ permissions, environment }) => [permissions, environment]),
+      [[{ contents: 'read' }, undefined]],
+    )
+    assert.not.match(text, /secrets\.|self-hosted|QUORATE_RUNNER/)
+    const group = `${workflow}-\${{ github.event.pull_request.number || github.ref }}`
+    assert.equal(concurrency, { group, 'cancel-in-progress': true })
+  })
+}
 
 test("only the listed jobs get secrets or the lab's runner, and their token is read-only", () => {
   const jobs = workflows.flatMap(({ path, text }) =>

@@ -12,7 +12,7 @@ export function registerGitHubCliCommands(add: RegisterCliCommand): void {
   )
     .option(
       '--review <dir>',
-      'folder with saved --json output: problems.json, changes.json, rollout.json and rehearsal.json. Missing files are skipped. If the default folder does not exist, --dry-run reviews the working tree (default: review)',
+      'folder with saved --json output: problems.json, changes.json, rollout.json and rehearsal.json. Missing files are skipped. With --base, or if the default folder does not exist, --dry-run reviews the working tree (default: review)',
     )
     .option('--lab <dir>', "with --dry-run: the lab's folder (default: lab)")
     .option('--base <rev>', 'with --dry-run: revision to compare with (default: the merge base with the main branch)')
@@ -20,6 +20,11 @@ export function registerGitHubCliCommands(add: RegisterCliCommand): void {
     .option('--pull-request <number>', "the pull request's number (default: read from GITHUB_EVENT_PATH)")
     .option('--artifact <url>', 'link to the full results (default: the workflow run)')
     .option('--author <login>', 'author of the comment to update (default: the account of GITHUB_TOKEN)')
+    .option(
+      '--find-runs',
+      "post nothing, but set the step outputs review and rehearsal (the run IDs for the pull request's latest push) and runs",
+    )
+    .option('--runs <json>', 'the step output runs of --find-runs')
     .option('--dry-run', 'print the comment instead of posting it; also works outside a workflow', false)
 
   add(

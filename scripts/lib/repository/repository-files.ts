@@ -23,6 +23,7 @@ export const bundledGitHubWorkflowPaths = [
   '.github/workflows/deploy.yml',
   '.github/workflows/drift.yml',
   '.github/workflows/pull-request.yml',
+  '.github/workflows/rehearsal.yml',
   '.github/workflows/restore-test.yml',
   '.github/workflows/site.yml',
   '.github/workflows/upkeep.yml',

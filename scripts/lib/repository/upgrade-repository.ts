@@ -89,8 +89,13 @@ async function outdatedWorkflows(
     ({ there, isWorkflow }) => there !== null && (!isWorkflow || there.includes('.github/actions/')),
   )
   if (!usesBundledFiles) return []
+  // The rehearsal used to be a job in pull-request.yml. Until that file refers to rehearsal.yml, the user has not deleted it.
+  const predatesRehearsal = all.some(
+    ({ path, there }) => path.endsWith('/pull-request.yml') && there?.includes('rehearsal.yml') === false,
+  )
+  const isNew = (path: string) => predatesRehearsal && path.endsWith('/rehearsal.yml')
   return all.flatMap(({ path, own, there, isWorkflow }) =>
-    own === there || (there === null && isWorkflow) ? [] : [[path, own] as const],
+    own === there || (there === null && isWorkflow && !isNew(path)) ? [] : [[path, own] as const],
   )
 }
 

@@ -10,6 +10,15 @@ import type { TopologyDiff } from './markdown/topology-diff.ts'
 import type { AvailabilityRequirementReport } from './text/requirements-text.ts'
 import type { KnownWarning } from './introduced-problems.ts'
 
+/** absent: the workflow has no run, for example because it was deleted. failed: also if cancelled or out of time. */
+export const rehearsalJobStates = ['absent', 'off', 'pending', 'passed', 'failed'] as const
+
+export interface RehearsalJob {
+  readonly state: (typeof rehearsalJobStates)[number]
+  /** URL of its workflow run. */
+  readonly url: string | null
+}
+
 /** Everything known about a pull request. A null field was not produced or could not be determined. */
 export interface PullRequestReviewCommentData {
   /** The lab's name, or null if its definition has an error. */
@@ -32,6 +41,8 @@ export interface PullRequestReviewCommentData {
   readonly code: readonly string[]
   readonly plan: RolloutPlan | null
   readonly rehearsal: RehearsalReport | null
+  /** Absent if nothing is known about the job, as outside a workflow. */
+  readonly rehearsalJob?: RehearsalJob | undefined
   /** Full hash of the reviewed commit. */
   readonly head: string | null
   /** URL of the artifact with the complete results. */

@@ -14,6 +14,7 @@ export function formatReviewVerdict({
   changes,
   plan,
   rehearsal,
+  rehearsalJob,
   code,
 }: Omit<PullRequestReviewCommentData, 'head' | 'artifact'>): string {
   const errors = (problems ?? []).filter(({ severity }) => severity === 'error').length
@@ -21,26 +22,38 @@ export function formatReviewVerdict({
   if (problems === null || changes === null || plan === null)
     return '❌ result unknown: the review did not finish; see the workflow log'
   if (plan.kind === 'refused') return `❌ ${summarizeFileChangeCounts(changes.diffs)}: not safe in any order`
-  return rolloutVerdict(plan, splitProblemsByAge(problems, changes.baseWarnings).introduced, { rehearsal, code })
+  const { introduced } = splitProblemsByAge(problems, changes.baseWarnings)
+  return rolloutVerdict(plan, introduced, { rehearsal, rehearsalJob, code })
 }
 
 function rolloutVerdict(
   { rollout, effects = [] }: Extract<RolloutPlan, { kind: 'rollout' }>,
   problems: readonly Problem[],
-  { rehearsal, code }: Pick<PullRequestReviewCommentData, 'rehearsal' | 'code'>,
+  { rehearsal, rehearsalJob, code }: Pick<PullRequestReviewCommentData, 'rehearsal' | 'rehearsalJob' | 'code'>,
 ): string {
   const remarks = [
+    rehearsalJob?.state === 'failed' && rehearsal?.well !== false && 'The rehearsal did not finish.',
     problems.length > 0 && `Has ${pluralize(problems.length, 'warning')}.`,
     !code.every(isKnownHostsOrSopsConfig) && 'Also changes code.',
     code.some(isKnownHostsOrSopsConfig) && 'Also changes trusted keys.',
     hasManualTask(rollout) && 'Needs a manual step.',
   ].filter((remark) => remark !== false)
   const headline = formatLabChangeHeadline(effects, rollout)
-  const isRehearsed = rehearsal !== null && rollout.waves.length > 0
-  if (isRehearsed && !rehearsal.well) return ['❌ The rehearsal found a problem.', headline, ...remarks].join(' ')
+  if (rehearsal?.well === false) return ['❌ The rehearsal found a problem.', headline, ...remarks].join(' ')
   const isNotable = remarks.length > 0 || rollout.byHand !== undefined || hasNotableLabChangeEffects(effects)
   const icon = isNotable ? '⚠️' : '✅'
-  return [isSafe(rollout) ? icon : '❌', headline, ...(isRehearsed ? ['Rehearsed.'] : []), ...remarks].join(' ')
+  const note = rehearsalNotes[rehearsalJob?.state ?? 'passed']
+  const notes =
+    rollout.waves.length === 0 || note === null || (note === 'Rehearsed.' && rehearsal === null) ? [] : [note]
+  return [isSafe(rollout) ? icon : '❌', headline, ...notes, ...remarks].join(' ')
+}
+
+const rehearsalNotes = {
+  absent: 'Rehearsal not started.',
+  off: 'Rehearsal turned off.',
+  pending: 'Rehearsal pending.',
+  passed: 'Rehearsed.',
+  failed: null,
 }
 
 function isSafe({ waves }: Rollout): boolean {

@@ -18,14 +18,21 @@ export interface GitHubWorkflowEvent {
   /** Set in the pull request's own run. */
   readonly pullRequest: PullRequest | null
   /** Set in a `workflow_run` that was triggered by a pull request's run. */
-  readonly triggeringRun: TriggeringRun | null
+  readonly triggeringRun: PullRequestRun | null
   /** True in a merge queue's run, which checks a temporary commit and belongs to no single pull request. */
   readonly isMergeGroup: boolean
   /** The commits that a merge queue pushed at once, oldest first. Empty for any other event. */
   readonly queuedCommits: readonly string[]
 }
 
-interface TriggeringRun {
+/** A workflow run that a pull request started. */
+export interface PullRequestRun {
+  readonly id: number
+  readonly attempt: number
+  /** The workflow's name. */
+  readonly workflow: string | null
+  /** Such as "success" or "cancelled". Null until the run has ended. */
+  readonly conclusion: string | null
   readonly head: string
   readonly branch: string
   /** "owner/name" of the repository that has the branch, which may be a fork. */
@@ -41,7 +48,7 @@ export function parseGitHubWorkflowEvent(document: unknown): GitHubWorkflowEvent
   return {
     repository: nonEmptyString(getNestedProperty(document, 'repository', 'full_name')),
     pullRequest: Number.isSafeInteger(number) && head !== null ? { number: number as number, head } : null,
-    triggeringRun: parseTriggeringRun(getNestedProperty(document, 'workflow_run')),
+    triggeringRun: parsePullRequestRun(getNestedProperty(document, 'workflow_run')),
     isMergeGroup: getNestedProperty(document, 'merge_group') !== undefined,
     queuedCommits: parseQueuedCommits(document),
   }
@@ -56,15 +63,40 @@ function parseQueuedCommits(push: unknown): readonly string[] {
   return commits.slice(-maxQueuedCommits).flatMap((commit) => asCommitHash(getNestedProperty(commit, 'id')) ?? [])
 }
 
-function parseTriggeringRun(run: unknown): TriggeringRun | null {
+/** Returns null for a run that was not started by a pull request. */
+export function parsePullRequestRun(run: unknown): PullRequestRun | null {
   const head = asCommitHash(getNestedProperty(run, 'head_sha'))
   const branch = nonEmptyString(getNestedProperty(run, 'head_branch'))
   const headRepository = nonEmptyString(getNestedProperty(run, 'head_repository', 'full_name'))
   const url = nonEmptyString(getNestedProperty(run, 'html_url'))
   if (getNestedProperty(run, 'event') !== 'pull_request') return null
-  return head === null || branch === null || headRepository === null || url === null
-    ? null
-    : { head, branch, headRepository, url }
+  if (head === null || branch === null || headRepository === null || url === null) return null
+  return {
+    id: Number(getNestedProperty(run, 'id') ?? 0),
+    attempt: Number(getNestedProperty(run, 'run_attempt') ?? 1),
+    workflow: nonEmptyString(getNestedProperty(run, 'name')),
+    conclusion: nonEmptyString(getNestedProperty(run, 'conclusion')),
+    head,
+    branch,
+    headRepository,
+    url,
+  }
+}
+
+/** Lists the open pull requests from the run's branch, with the head that they have now. */
+export async function listPullRequestsOfBranch(
+  run: PullRequestRun,
+  repository: string,
+  github: GitHubClient,
+): Promise<readonly PullRequest[]> {
+  const owner = run.headRepository.split('/')[0] ?? ''
+  const headFilter = encodeURIComponent(`${owner}:${run.branch}`)
+  const all = await github.list(`/repos/${repository}/pulls?state=open&per_page=100&head=${headFilter}`)
+  return all.flatMap((item) => {
+    const [number, head] = [getNestedProperty(item, 'number'), asCommitHash(getNestedProperty(item, 'head', 'sha'))]
+    const isFromBranch = getNestedProperty(item, 'head', 'repo', 'full_name') === run.headRepository
+    return isFromBranch && Number.isSafeInteger(number) && head !== null ? [{ number: number as number, head }] : []
+  })
 }
 
 /**
@@ -72,22 +104,12 @@ function parseTriggeringRun(run: unknown): TriggeringRun | null {
  * FailureError if there are several.
  */
 export async function findPullRequestForWorkflowRun(
-  run: TriggeringRun,
+  run: PullRequestRun,
   repository: string,
   github: GitHubClient,
 ): Promise<PullRequest | null> {
-  const owner = run.headRepository.split('/')[0] ?? ''
-  const headFilter = encodeURIComponent(`${owner}:${run.branch}`)
-  const all = await github.list(`/repos/${repository}/pulls?state=open&per_page=100&head=${headFilter}`)
-  const matching = all.filter(
-    (item) =>
-      getNestedProperty(item, 'head', 'sha') === run.head &&
-      getNestedProperty(item, 'head', 'repo', 'full_name') === run.headRepository,
-  )
-  const numbers = matching.flatMap((item) => {
-    const number = getNestedProperty(item, 'number')
-    return Number.isSafeInteger(number) ? [number as number] : []
-  })
+  const all = await listPullRequestsOfBranch(run, repository, github)
+  const numbers = all.filter(({ head }) => head === run.head).map(({ number }) => number)
   if (numbers.length > 1) {
     const what = `${numbers.length} open pull requests have ${run.head} as their latest commit: ${numbers.join(', ')}`
     const next = 'close all but one, or choose one with --pull-request NUMBER'
@@ -164,6 +186,6 @@ function nonEmptyString(value: unknown): string | null {
   return typeof value === 'string' && value !== '' ? value : null
 }
 
-function asCommitHash(value: unknown): string | null {
+export function asCommitHash(value: unknown): string | null {
   return typeof value === 'string' && /^[0-9a-f]{40,64}$/.test(value) ? value : null
 }
