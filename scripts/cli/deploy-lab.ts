@@ -6,11 +6,6 @@ import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { refuseUncreatableGuests } from '../lib/bundle/unknown-hosts.ts'
 import { checkAllHostsReachedCommit } from '../lib/deployment/run/deployment-coverage.ts'
 import { runDeployment as rollOut } from '../lib/deployment/deploy.ts'
-import { checkCommitFixesFailure } from '../lib/deployment/run/after-failure/detect-fix.ts'
-import {
-  abbreviateFileList,
-  addHintToDeployNextCommit,
-} from '../lib/deployment/run/after-failure/unfinished-deployment.ts'
 import type { DeployRequest } from '../lib/deployment/request.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/deployment/ssh/routes.ts'
 import type { ExitCode } from '../lib/failure.ts'
@@ -28,13 +23,11 @@ import type { HostCommandOptions } from './options.ts'
 import {
   describeMissingHistory,
   readDeploymentGitRefs,
-  checkUnfinishedDeploymentHold,
   createDeploymentGitRefUpdater,
   createGitHistoryCallbacks,
   isRollbackToEarlierCommit,
-  type UnfinishedDeploymentVerdict,
 } from '../lib/deployment/run/git-refs.ts'
-import { printDeployOutcome, createDeployProgressPrinter } from './deploy-output.ts'
+import { createDeployProgressPrinter } from './deploy-output.ts'
 import { selectHostsToDeploy } from '../lib/deployment/run/select-hosts.ts'
 import { loadDeploySecrets } from './deploy-secrets.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
@@ -90,30 +83,16 @@ export async function deployLab(
     formatDeploymentCommitRange(refs.since, target.commit, target.uncommitted) + (await describeMissingHistory(refs)),
   )
 
-  const isForAllHosts = [options.only, options.cells, options.without].every(({ length }) => length === 0)
-  const findFix = () =>
-    checkCommitFixesFailure(
-      target.rendering,
-      () => transport.connect(mergeOldAndNewSshRoutes(target.rendering, {}), options),
-      transport.clock,
-    )
-  const hold = await checkUnfinishedDeploymentHold(refs, { isForAllHosts, findFix })
-  if (hold.kind === 'held' && (options.apply || options.removedNode !== undefined)) {
-    printDeployOutcome(hold.outcome, options, terminal)
-    return hold.outcome.exit
-  }
-  terminal.note(describeHold(hold))
-
   const { wholeLab, ...hosts } = await selectHostsToDeploy(refs, options.cells)
   const connect = await transport.connect(mergeOldAndNewSshRoutes(wholeLab, hosts.previousRoutes), options)
   const secrets = await loadDeploySecrets(hosts.target, options, terminal)
   const printer = await createDeployProgressPrinter(refs, options, terminal)
   const refUpdater = createDeploymentGitRefUpdater(refs, options)
-  const result = await rollOut({
+  const outcome = await rollOut({
     ...options,
     ...hosts,
     ...(await hostsToDeployLast(hosts.target, transport)),
-    ...createGitHistoryCallbacks(refs, { isForAllHosts }),
+    ...createGitHistoryCallbacks(refs),
     ...createLockHolderIdentity(),
     renderers: target.renderers,
     commit: target.commit,
@@ -127,8 +106,6 @@ export async function deployLab(
     report: printer.report,
   })
 
-  const canSuggestAtOption = target.git !== null && options.apply && options.outerCommand !== 'rebuild'
-  const outcome = canSuggestAtOption ? addHintToDeployNextCommit(result) : result
   printer.finish(outcome)
   const only = options.cells.length === 0 ? options.only : Object.keys(hosts.target.hosts)
   terminal.note(
@@ -138,12 +115,6 @@ export async function deployLab(
     ),
   )
   return outcome.exit
-}
-
-function describeHold(hold: UnfinishedDeploymentVerdict): string {
-  if (hold.kind === 'free') return ''
-  if (hold.kind === 'held') return `with --apply, this deployment would be refused: ${hold.outcome.failure?.what}\n`
-  return `the deployment of ${hold.commit.slice(0, 7)} was rolled back, and this commit changes what failed: ${abbreviateFileList(hold.files)}\n`
 }
 
 /** The jump hosts of guests, plus the hosts that this process runs on or is routed through. */

@@ -81,7 +81,7 @@ export async function loadRecoveryTools(
         {
           ...wholeLab,
           ...options,
-          // A deployment without some guests counts as unfinished, which must not hold back a corrected commit.
+          // A step may have failed only because a guest was missing, so it is not held.
           ...(options.apply && commit !== null && { at: commit }),
           // After the first deployment, the files are no longer edited.
           override: deployments++ === 0 ? (options.override ?? []) : [],

@@ -99,7 +99,7 @@ export const failureCodeDescriptions = {
   'lease-lost': 'The lease could not be renewed, or a later run took it over.',
   'step-pending': 'A step of an earlier run is neither confirmed nor rolled back.',
   'step-undecidable': 'The host that decides a pending step is not available.',
-  'deployment-held': 'An unfinished deployment holds later commits back.',
+  'deployment-held': 'The commit would repeat a failed step unchanged.',
   'deployed-commit-unknown': 'Nothing records which commit all hosts are at.',
   'hosts-ahead': 'Hosts are at a commit that is not in the checked-out history.',
   'foreign-lab': 'Hosts were deployed under another lab name.',

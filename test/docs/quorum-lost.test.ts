@@ -135,20 +135,14 @@ async function deployed(folder: string): Promise<LabRendering> {
   return await rendered()
 }
 
-/**
- * The deployment that was running when the server failed is unfinished and blocks the next commit. The replacement
- * succeeds once --at names the commit.
- */
+/** The deployment that was running when the server failed is unfinished, which does not block the replacement. */
 async function diedWhileDeploying({ folder, lab, rendering }: Desk): Promise<void> {
   const [address = ''] = rendering.hosts['pve2']?.way.addresses ?? []
   inShell(`sed -i 's/203.0.113.12/${address}/' lab/nodes/pve2.yaml && git commit -qam 'Another server'`, folder)
   inShell('git update-ref refs/quorate/unfinished HEAD~1', folder)
   writeFileSync(join(folder, 'known'), lab.knownHosts)
   const words = ['replace', 'pve2', '--known-hosts', join(folder, 'known')]
-  const held = await quorate(words)
-  assert.is(held.exit, 4)
-  assert.match(held.said, 'run quorate replace pve2 again (add --at COMMIT')
-  const named = await quorate([...words, '--at', 'HEAD'])
+  const named = await quorate(words)
   assert.is(named.exit, 0, named.said)
   assert.match(named.out, /^estimated time: about \d+ min/m)
   inShell('git update-ref -d refs/quorate/unfinished && git reset -q --hard HEAD~1', folder)

@@ -725,10 +725,14 @@ const tested: GuardTable['tested'] = {
     ['refuseUnfinished: lease-held', 'no host is released while another run holds the lease or a step is unfinished'],
     ['refuseFenceLoss', 'releasing two of three nodes is refused'],
   ],
+  'deployment/run/hold': [
+    ['preflightChecks: refuseRepeatedFailure', 'a commit that would repeat the failed step'],
+    ['refuseRepeatedFailure', 'a commit that would repeat the failed step'],
+  ],
   'deployment/run/cells': [
     ['restrictToIndependentHostCells: deployed === null', "a cell's run contacts no host if the deployed commit is unknown"],
     ['restrictToIndependentHostCells: deployment-held', "a cell's run contacts no host if the deployed commit is unknown"],
-    ['restrictToIndependentHostCells: no-safe-order', 'no cell is deployed if the whole lab'],
+    ['listCells', 'no cell is deployed if the whole lab'],
     ['restrictToIndependentHostCells: unknown-host', "a cell's run contacts no host if the deployed commit is unknown"],
   ],
   'deployment/run/failure-reports': [

@@ -7,7 +7,6 @@ import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { runAnnounceCommand } from '../../scripts/announce.ts'
-import { openGitRepository } from '../../scripts/lib/bundle/revisions/git.ts'
 import type { RevertBranchState } from '../../scripts/lib/review/github/revert-branch.ts'
 import { buildGitLabFiles, startGitLab, type GitLab } from '../deployment/labs/git-lab.ts'
 import { refuseNewWorkflowFiles, runDeployedScript } from '../workflows/deployed-script.ts'
@@ -17,7 +16,7 @@ import { hostileTexts } from './reviews.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
 
 const token = 'ghs_poisonousToken'
-const probe = '  probe: [{ title: it is well, run: [systemctl, is-active, missing.service], withinSeconds: 1 }]\n'
+const probe = `  probe: [{ title: it is well, run: [sh, -c, 'test -e "$QUORATE_ROOT/etc/repaired"'], withinSeconds: 1 }]\n`
 const items = (isBad: boolean) =>
   `banner:\n  title: A banner\n  hosts: [nodes]\n  layer: monitoring\n  files: [/etc/motd.d/banner]\n${isBad ? probe : ''}`
 const labWithBanner = (text: string, isBad = false) =>
@@ -135,7 +134,7 @@ test('a failed deployment is reported, gets a revert branch, and blocks later co
     .replaceAll('\n', ' ')
   const hostile = `${words} $(touch owned) \`touch owned\`; touch owned`
   // This commit does not fix the failed change.
-  const three = await merge(context, 3, labWithBanner('two'))
+  const three = await merge(context, 3, { ...labWithBanner('two', true), 'README.md': 'Our lab\n' })
   context.lab.repository.git('commit', '-q', '--amend', '--cleanup=verbatim', '-m', hostile)
   const amended = context.lab.repository.git('rev-parse', 'HEAD').trim()
   context.lab.repository.git('push', '-q', '--force', 'origin', 'main')
@@ -151,6 +150,8 @@ test('a failed deployment is reported, gets a revert branch, and blocks later co
   assert.not.match(JSON.stringify(afterMerge), token)
   assert.not.ok(existsSync(join(context.lab.repository.folder, 'owned')))
 
+  writeFileSync(join(context.lab.hosts.folder('n1'), 'etc/repaired'), '')
+  writeFileSync(join(context.lab.hosts.folder('n2'), 'etc/repaired'), '')
   assert.is((await run(context, { by: amended })).exit, 0)
   assert.is(banner(context), 'two\n')
   assert.equal([at(context, 'refs/quorate/deployed'), at(context, 'refs/quorate/unfinished')], [amended, ''])
@@ -217,7 +218,7 @@ test('merging the revert branch restores the deployed state, and is not blocked'
   assert.equal([banner(context), afterMerge.issues[0]?.state], ['one\n', 'closed'])
 })
 
-test('a lost runner blocks later commits and reports an unknown result, and rerunning its commit continues', async (context) => {
+test('a lost runner reports an unknown result, and the next merge continues', async (context) => {
   const { afterMerge } = context.github
   await merge(context, 1, labWithBanner('one'))
   await run(context)
@@ -225,11 +226,9 @@ test('a lost runner blocks later commits and reports an unknown result, and reru
   await run(context, { breaksOff: true })
   assert.is(at(context, 'refs/quorate/unfinished'), two)
   assert.match(afterMerge.issues[0]?.body ?? '', '❌ result unknown')
-  await merge(context, 3, labWithBanner('three'))
-  assert.is((await run(context)).exit, 4)
-  context.lab.repository.git('checkout', '-q', two)
+  const three = await merge(context, 3, labWithBanner('three'))
   assert.is((await run(context)).exit, 0)
-  assert.equal([at(context, 'refs/quorate/deployed'), at(context, 'refs/quorate/unfinished')], [two, ''])
+  assert.equal([at(context, 'refs/quorate/deployed'), at(context, 'refs/quorate/unfinished')], [three, ''])
   assert.is(afterMerge.issues[0]?.state, 'closed')
 })
 
@@ -262,10 +261,7 @@ test('the revert branch of a failed upgrade keeps the workflows, and is deployed
   repository.git('fetch', '-q', 'origin')
   repository.git('merge', '-q', `origin/quorate/revert-${two.slice(0, 12)}`)
   assert.is(await repository.read('.github/workflows/deploy.yml'), '# version 2\n')
-  // Without the hosts' record of the failure, only git can tell that this commit is a revert.
-  const git = await openGitRepository(context.lab.lab)
-  const compare = (other: string) => git?.haveSameTree('HEAD', other)
-  assert.equal([await compare('refs/quorate/deployed'), await compare(two)], [true, false])
+  assert.is(repository.git('diff', 'refs/quorate/deployed', 'HEAD', '--', ':!.github'), '')
   repository.git('push', '-q', 'origin', 'main')
   assert.is((await run(context)).exit, 0)
   assert.is(at(context, 'refs/quorate/unfinished'), '')

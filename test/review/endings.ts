@@ -1,5 +1,4 @@
 /** Sample results of finished deployments, as input for their announcements. */
-import { buildBlockedDeploymentOutcome } from '../../scripts/lib/deployment/run/after-failure/unfinished-deployment.ts'
 import type { HostDeployOutcome, DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { DeploymentReportContext } from '../../scripts/lib/review/github/deployment-report.ts'
 import type { DeploymentExitInfo } from '../../scripts/lib/review/text/deployment-status.ts'
@@ -144,14 +143,23 @@ export const sampleEndings: Readonly<Record<string, DeploymentExitInfo>> = {
   nothing: toEnding(unchanged),
   reverted: toEnding({ ...reverted, failedFiles: ['pve2:/etc/keepalived/keepalived.conf'] }),
   person: toEnding(needsOperator),
-  held: toEnding(
-    buildBlockedDeploymentOutcome(
-      'example',
-      later,
-      { unfinished: commit, deployed: deployedCommit, carries },
-      'quorate cannot tell whether this commit fixes the cause',
-    ),
-  ),
+  held: toEnding({
+    format: 1,
+    lab: 'example',
+    rollout: null,
+    commit: later,
+    exit: 4,
+    hosts: {},
+    steps: [],
+    failure: {
+      code: 'deployment-held',
+      what: 'the deployment of 9e8d7c6 failed, and this commit would repeat its failed step unchanged (pve2:/etc/keepalived/keepalived.conf)',
+      where: 'pve2:/etc/keepalived/keepalived.conf',
+      now: 'nothing was changed on any host',
+      next: 'correct or revert that change, commit, and deploy again; if the cause was elsewhere and is fixed, run "quorate deploy --apply --at 5f6a7b8"',
+    },
+    held: { unfinished: commit, deployed: deployedCommit, carries },
+  }),
   'broke-off': { outcome: null, commit, exit: null },
   untouched: { outcome: null, commit, exit: 'skipped' },
   hostile: toEnding(hostileOutcome()),

@@ -3,8 +3,7 @@ import { pluralize } from '../plural.ts'
 import { operationKinds } from './operation-kinds/index.ts'
 import type { DeployOutcome } from './outcome.ts'
 import type { DeployRequest } from './request.ts'
-import { recordFilesOfFailedSteps } from './run/after-failure/failed-files.ts'
-import { wasRunRolledBack } from './run/after-failure/unfinished-deployment.ts'
+import { recordFailedSteps } from './run/after-failure/failed-files.ts'
 import { createLockedContext, executePlan, prepareRollout, resumeEarlierRuns, toRunFailure } from './run/execute-run.ts'
 import { exitInfoForPendingManualSteps } from './run/exit-code.ts'
 import { buildDeploymentOutcome } from './run/outcome.ts'
@@ -79,7 +78,5 @@ async function deployWithLease(run: LockedDeploymentRun, describeTime: () => str
     return outcome
   }
   report({ kind: 'waiting', detail: `the run took ${describeTime()}` })
-  if (run.lastDeployed === undefined || progress.maintenance !== undefined || !wasRunRolledBack(outcome)) return outcome
-  const failedFiles = await recordFilesOfFailedSteps(run, plan.state, await run.lastDeployed())
-  return failedFiles.length === 0 ? outcome : { ...outcome, failedFiles }
+  return await recordFailedSteps(run, outcome)
 }

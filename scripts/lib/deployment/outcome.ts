@@ -38,9 +38,8 @@ export interface DeployOutcome {
   /** What a dry run or a refused run could not check. Absent if there is nothing. */
   readonly unchecked?: readonly string[]
   /**
-   * The files of the failed steps, as "host:path". Set only if everything was rolled back. A later commit is deployed
-   * automatically if it changes at least one file of each failed step. If this field is absent, no other commit is
-   * deployed automatically.
+   * The files of the failed steps, as "host:path". Set if the hosts have recorded these steps. A later commit is held
+   * only if it would repeat one of them unchanged.
    */
   readonly failedFiles?: readonly string[]
   /**
@@ -72,13 +71,13 @@ export interface DeployOutcome {
   readonly warnings?: readonly string[]
   /** Lines to paste that fix the failure or a warning. Absent if there are none. */
   readonly snippets?: readonly ConfigSnippet[]
-  /** Set if no host was contacted because the previous deployment is unfinished. */
+  /** Set if the run was refused because it would repeat a failed step. */
   readonly held?: UnfinishedDeployment
 }
 
 /** A deployment that did not bring all hosts to its commit, and the commits that the next deployment would include. */
 export interface UnfinishedDeployment {
-  /** The commit of the unfinished deployment. */
+  /** The commit whose step failed. */
   readonly unfinished: string
   /** The commit that was last deployed to all hosts, or null if unknown. */
   readonly deployed: string | null

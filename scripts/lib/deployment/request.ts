@@ -1,9 +1,10 @@
 /** The options and dependencies of a deployment. */
 import type { Id, PerHost, Renderer } from '../../../renderers/renderer.ts'
 import type { SecretValueProvider } from '../bundle/fill-placeholders.ts'
-import type { HostConfigBundle, LabRendering, SshRoute } from '../bundle/rendering.ts'
+import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
 import type { Clock } from './clock.ts'
 import type { DeployEventListener } from './event.ts'
+import type { UnfinishedDeployment } from './outcome.ts'
 import type { SshHostConnector } from './ssh/remote.ts'
 
 export interface DeployRequest {
@@ -86,16 +87,17 @@ export interface DeployRequest {
   readonly clock: Clock
   readonly report: DeployEventListener
   /**
-   * Returns the file bundles that were last deployed to all hosts, or none if they are unknown. Called after a failure
-   * that was fully rolled back, to decide which later commits may deploy automatically. Absent if that decision does
-   * not depend on the failed step.
+   * Set if the commit is held should it repeat a failed step. `rendering` is the whole lab, as `renderCommit` would
+   * return it. Absent if the user chose the revision explicitly.
    */
-  lastDeployed?(): Promise<PerHost<HostConfigBundle>>
+  readonly hold?: Omit<UnfinishedDeployment, 'unfinished'> & { readonly rendering: LabRendering }
   /**
    * Whether a host's commit (full hash) is an ancestor of the commit being deployed. Absent if the user chose the
    * revision explicitly, because the user may want an older one.
    */
   isInHistory?(commit: string): Promise<boolean>
+  /** Whether a host's commit is neither an ancestor nor a descendant of the one being deployed, as after a squash merge. */
+  isOnOtherBranch?(commit: string): Promise<boolean>
   /** In a shallow clone, `isInHistory` is false for the older commits too. */
   isShallowClone?(): Promise<boolean>
   /**

@@ -43,7 +43,7 @@ test('after a failed step, a commit that gives the step more time is deployed wi
       labWithItem({ '/etc/app.conf': 'a\n' }, { onChange: [{ run: ['true'] }], maxSeconds, ...keys })
     await deploy(lab, labWithItem({}), 0)
     await deploy(lab, item(20), 3)
-    assert.match(await deploy(lab, item(10), 4), 'does not change the files that failed')
+    assert.match(await deploy(lab, item(10), 4), 'would repeat its failed step unchanged')
     await deploy(lab, item(30), 3)
     const files = item(30, {})
     await deploy(lab, { ...files, 'lab.yaml': `${files['lab.yaml']}timeoutFactor: 2\n` }, 0)

@@ -61,7 +61,7 @@ test('runs for different cells work in parallel, and a later full run only moves
   assert.match(whole.note, 'nothing was written')
 })
 
-test("a cell's run contacts no host if the deployed commit is unknown, the name is unknown or a run is unfinished", async ({
+test("a cell's run contacts no host if the deployed commit is unknown, the name is unknown or a run may have connected cells", async ({
   lab,
 }) => {
   const refused = async (cells: readonly string[]) => {
@@ -77,15 +77,21 @@ test("a cell's run contacts no host if the deployed commit is unknown, the name 
   assert.is((await lab.deploy()).exit, 0)
   const before = lab.hosts.messages()
   assertFailure(await refused(['n7']), 'unknown-host', ['"n7"'])
-  // Simulates an unfinished deployment of another commit that reached an unknown set of hosts.
-  const other = lab.repository.git('rev-parse', 'HEAD').trim()
-  const later = await lab.commit(labWithText('two\n'))
+  const grouped = labWithText('two\n')
+  const items = `${grouped['services/custom.yaml']}  minimum: 1\n  probe: [{ title: it runs, run: ['true'] }]\n`
+  const other = await lab.commit({ ...grouped, 'services/custom.yaml': items })
+  await lab.commit(labWithText('three\n'))
   lab.repository.git('update-ref', 'refs/quorate/unfinished', other)
-  await lab.deploy({ cells: ['n1'], at: later }).then(
-    () => assert.unreachable(),
-    (error: FailureError) => assertFailure(error.failure, 'deployment-held', [other.slice(0, 7)]),
-  )
+  assertFailure(await refused(['n1']), 'deployment-held', [other.slice(0, 7)])
   assert.is(lab.hosts.messages(), before)
+})
+
+test('the correction of an unfinished deployment can be deployed by cell', async ({ lab }) => {
+  assert.is((await lab.deploy()).exit, 0)
+  lab.repository.git('update-ref', 'refs/quorate/unfinished', await lab.commit(labWithText('two\n')))
+  await lab.commit(labWithText('three\n'))
+  const { exit, note } = await lab.deploy({ cells: ['n1'] })
+  assert.is(exit, 0, note)
 })
 
 test('no cell is deployed if the whole lab has no safe order', async ({ lab }) => {

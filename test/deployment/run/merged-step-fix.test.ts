@@ -3,7 +3,6 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { checkCommitFixesFailure } from '../../../scripts/lib/deployment/run/after-failure/detect-fix.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { startDeployedBench } from '../bench.ts'
 import { withFailingProbe } from '../labs/small-lab.ts'
@@ -24,11 +23,18 @@ const deployed = render({ cores: 1 }, { cores: 1 })
 /** Deploys `failing`, and returns the files that failed and the verdict on each of the `next` commits. */
 function judgeAfter(failing: LabRendering, next: readonly LabRendering[]) {
   return useAndClose(startDeployedBench(deployed, 20, renderers, { proxmox: 'clustered' }), async (bench) => {
-    const outcome = await bench.deploy(failing, { lastDeployed: () => Promise.resolve(deployed.hosts) })
+    const renderCommit = () => Promise.resolve(failing)
+    const outcome = await bench.deploy(failing, { commit: 'a'.repeat(40), renderCommit })
     assert.match(outcome.failure?.where ?? '', 'steps 1, 2')
-    const connect = () => Promise.resolve(bench.connect)
-    const verdicts = await Promise.all(next.map((lab) => checkCommitFixesFailure(lab, connect, bench.lab.clock)))
-    return [outcome.failedFiles?.map((file) => file.split('/').at(-1)), verdicts.map(({ kind }) => kind)]
+    const verdicts: string[] = []
+    for (const rendering of next) {
+      const events: unknown[] = []
+      const hold = { rendering, deployed: null, carries: [] }
+      const report = (event: unknown) => void events.push(event)
+      await bench.deploy(rendering, { apply: false, commit: 'b'.repeat(40), renderCommit, hold, report })
+      verdicts.push(JSON.stringify(events).includes('would be refused') ? 'other' : 'fix')
+    }
+    return [outcome.failedFiles?.map((file) => file.split('/').at(-1)), verdicts]
   })
 }
 
@@ -39,9 +45,9 @@ test('if the failure names the file of one guest, changing that guest is a fix, 
 })
 
 test('if the failure names no file, a change to any of the merged steps is a fix', async () => {
-  const failing = render({ cores: 2 }, { cores: 2 })
-  const next = [render({ cores: 1 }, { cores: 2 }), failing]
-  assert.equal(await judgeAfter(withFailingProbe(failing, 'proxmox.guest.wiki'), next), [
+  const withProbe = (wiki: object) => withFailingProbe(render(wiki, { cores: 2 }), 'proxmox.guest.blog')
+  const failing = withProbe({ cores: 2 })
+  assert.equal(await judgeAfter(failing, [withProbe({ cores: 3 }), failing]), [
     ['110.conf', '111.conf'],
     ['fix', 'other'],
   ])

@@ -276,8 +276,6 @@ test('GitHub Actions gets add-mask for every encoding of a secret, unless standa
 test('a tampered secrets file is refused before any host is contacted, also in a dry run', async (context) => {
   const { lab } = context
   const files = await labWith(1)
-  // The failed deployments above would block the next one.
-  lab.repository.git('update-ref', '-d', 'refs/quorate/unfinished')
   await lab.commit({ ...files, 'secrets.yaml': files['secrets.yaml']!.replace('2026-01-02', '2026-01-03') })
   for (const apply of [false, true]) {
     const connect = async () => assert.unreachable('a host was asked') as never

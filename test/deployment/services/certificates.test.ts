@@ -5,7 +5,6 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
-import { addHintToDeployNextCommit } from '../../../scripts/lib/deployment/run/after-failure/unfinished-deployment.ts'
 import { checkAllHostsReachedCommit } from '../../../scripts/lib/deployment/run/deployment-coverage.ts'
 import { renderLabValues } from '../../settings/state.ts'
 import { buildWikiLab } from '../../renderers/acme/wiki-lab.ts'
@@ -53,7 +52,7 @@ it('certificates are ordered once all hosts answer the challenge, and runs fail 
     assert.ok(failed.steps.every(({ outcome }) => outcome === 'confirmed'))
     // The commit that fixes the order must not be held back.
     assert.is(checkAllHostsReachedCommit(failed, { apply: true, only: [], without: [] }, hosts).kind, 'complete')
-    assert.equal(addHintToDeployNextCommit(failed), failed)
+    assert.is(failed.failedFiles, undefined)
 
     const status = await queryLabDriftStatus(target, hosts, bench.connect)
     assert.equal([status.hosts['n1']?.troubles, status.hosts['n1']?.drift], [['it is missing'], []])

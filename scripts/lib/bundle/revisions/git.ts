@@ -45,6 +45,8 @@ export interface GitRepository {
   unfinishedCommit(): Promise<string | null>
   /** Points refs/quorate/unfinished to a commit, or deletes the ref if the commit is null. */
   setUnfinished(commit: string | null): Promise<void>
+  /** Whether a commit, given by its full hash, is `to` or one of its ancestors. False if the repository lacks either. */
+  isAncestor(commit: string, to: string): Promise<boolean>
   /**
    * Whether a commit, given by its full hash, is in the history of `to`. A squash merge counts too, and is recognized
    * by a later commit with the same tree. False if the repository does not have the commit.
@@ -53,8 +55,6 @@ export interface GitRepository {
   isShallow(): Promise<boolean>
   /** The patches of the commits that added or deleted files below `path`, newest first. */
   addedAndDeletedFiles(path: string): Promise<readonly string[]>
-  /** Whether two commits contain identical files outside .github, which a revert branch cannot change. */
-  haveSameTree(one: string, other: string): Promise<boolean>
   /**
    * Lists the commits in `to` but not in `from` that touch the path, newest first. The path is relative to the folder.
    */
@@ -125,7 +125,15 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
   if (isInside !== 'true') return null
   const prefix = rawPrefix.replace(/\/$/, '')
   // Cached because a commit's history never changes, and a run queries it both before and after taking the lease.
-  const historyCache = new Map<string, Promise<boolean>>()
+  const cache = (query: (commit: string, to: string) => Promise<boolean>) => {
+    const results = new Map<string, Promise<boolean>>()
+    return (commit: string, to: string) => {
+      const result = results.get(`${commit} ${to}`) ?? query(commit, to)
+      if (isHash(to)) results.set(`${commit} ${to}`, result)
+      return result
+    }
+  }
+  const isCachedAncestor = cache((commit, to) => isAncestor(git, commit, to))
   return {
     prefix,
     current: () => readStatus(git),
@@ -138,8 +146,7 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
     deployedCommit: () => findRecordedCommit(git, lastDeployedCommitGitRef),
     moveDeployed: (to, from) => moveDeployed(git, to, from),
     unfinishedCommit: async () => {
-      // for-each-ref is used because it lists the ref even if its commit cannot be read. Such a ref must still block a
-      // deployment.
+      // for-each-ref is used because it lists the ref even if its commit cannot be read.
       const ref = await git.raw('for-each-ref', '--format=%(objectname)', unfinishedDeploymentGitRef)
       return ref.trim() === '' ? null : ((await findRecordedCommit(git, ref.trim())) ?? ref.trim())
     },
@@ -149,11 +156,10 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
         ...(commit === null ? ['-d', unfinishedDeploymentGitRef] : [unfinishedDeploymentGitRef, commit]),
       )
     },
-    isInHistory(commit, to) {
-      const result = historyCache.get(`${commit} ${to}`) ?? isInHistory(git, commit, to)
-      if (isHash(to)) historyCache.set(`${commit} ${to}`, result)
-      return result
-    },
+    isAncestor: isCachedAncestor,
+    isInHistory: cache(
+      async (commit, to) => (await isCachedAncestor(commit, to)) || (await isSquashed(git, commit, to)),
+    ),
     isShallow: () => isShallow(git),
     addedAndDeletedFiles: async (path) => {
       const patches = [
@@ -166,10 +172,6 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
         '--no-textconv',
       ]
       return (await git.raw('log', ...patches, '--diff-filter=AD', '--format=%x00', '--', path)).split('\0')
-    },
-    haveSameTree: async (one, other) => {
-      const trees = await Promise.all([one, other].map((commit) => git.raw('ls-tree', '--full-tree', commit)))
-      return new Set(trees.map((tree) => tree.replace(/^.*\t\.github\n/m, ''))).size === 1
     },
     commitsBetween: (from, to, path) => commitsBetween(git, from, to, path),
     changedPaths: (commit, paths) => changedPaths(git, commit, paths),
@@ -324,10 +326,15 @@ async function moveDeployed(git: SimpleGit, to: string, from: string | null): Pr
   }
 }
 
-async function isInHistory(git: SimpleGit, commit: string, to: string): Promise<boolean> {
-  if (isHash(commit) && commit === to) return true
+async function isAncestor(git: SimpleGit, commit: string, to: string): Promise<boolean> {
+  if (!isHash(commit)) return false
+  if (commit === to) return true
+  const found = await Promise.all([findCommit(git, commit), findCommit(git, to)])
+  return !found.includes(null) && (await git.raw('rev-list', '--max-count=1', `${to}..${commit}`)).trim() === ''
+}
+
+async function isSquashed(git: SimpleGit, commit: string, to: string): Promise<boolean> {
   if (!isHash(commit) || (await findCommit(git, commit)) === null) return false
-  if ((await git.raw('rev-list', '--max-count=1', `${to}..${commit}`)).trim() === '') return true
   const [tree, since] = await Promise.all([
     git.raw('rev-parse', `${commit}^{tree}`),
     git.raw('log', '--format=%T', `${commit}..${to}`),

@@ -14,6 +14,8 @@ export interface TargetHeadAndDeployedCommits {
   readonly head: string | null
   /** The last commit that was deployed to all hosts. Null if unknown. */
   readonly deployed: string | null
+  /** A commit whose deployment reached only some hosts. */
+  readonly unfinished?: string | null
 }
 
 /**
@@ -21,6 +23,7 @@ export interface TargetHeadAndDeployedCommits {
  * - The last fully deployed commit.
  * - HEAD's parent, unless the last deployed commit is being deployed again. The parent's run may have stopped halfway,
  * and the parent is the best guess if no deployed commit is known.
+ * - The commit of an unfinished deployment.
  * - HEAD, if another commit is being deployed.
  * `deployed` has only the hosts of the first kind. A renamed guest has the name that it has in `target`.
  * Throws a FailureError if the deployed commit cannot be rendered.
@@ -28,7 +31,7 @@ export interface TargetHeadAndDeployedCommits {
 export async function loadHostsFromEarlierRevisions(
   request: Omit<RevisionRenderRequest, 'revision'>,
   git: GitRepository,
-  { commit, head, deployed }: TargetHeadAndDeployedCommits,
+  { commit, head, deployed, unfinished = null }: TargetHeadAndDeployedCommits,
   target: PerHost<HostConfigBundle>,
 ): Promise<{ readonly all: PerHost<HostConfigBundle>; readonly deployed: PerHost<HostConfigBundle> }> {
   const hostsAt = async (revision: string) => {
@@ -47,8 +50,10 @@ export async function loadHostsFromEarlierRevisions(
   }
   const isAlreadyDeployed = deployed !== null && deployed === commit
   const last = deployed === null || isAlreadyDeployed ? {} : await hostsAt(deployed)
+  const parent = isAlreadyDeployed ? null : await git.parent()
   const all = mergeHosts([
-    isAlreadyDeployed ? {} : await hostsIfRenderable(await git.parent()),
+    [commit, head, parent].includes(unfinished) ? {} : await hostsIfRenderable(unfinished),
+    await hostsIfRenderable(parent),
     head === commit ? {} : await hostsIfRenderable(head),
     last,
   ])

@@ -1,19 +1,19 @@
 /**
- * The policy for refs/quorate/deployed and refs/quorate/unfinished: when they block the deployment of a commit, and how
- * a run moves them.
+ * Reads and moves refs/quorate/deployed and refs/quorate/unfinished. They are a copy for the review, which cannot ask
+ * the hosts. The hosts' records decide which commit may be deployed.
  */
 import type { RenderedRevisionToDeploy } from '../../bundle/revisions/deploy-target.ts'
-import { lastDeployedCommitGitRef, unshallowAdvice, type GitRepository } from '../../bundle/revisions/git.ts'
-import { tryRenderLabAtGitRevision, renderLabAtGitRevision } from '../../bundle/revisions/render-revision.ts'
+import {
+  lastDeployedCommitGitRef,
+  unfinishedDeploymentGitRef,
+  unshallowAdvice,
+  type GitRepository,
+} from '../../bundle/revisions/git.ts'
+import { tryRenderLabAtGitRevision } from '../../bundle/revisions/render-revision.ts'
 import { commitsSinceDeployment, type CommitsSinceDeployment } from '../../bundle/revisions/since-deployed.ts'
 import type { DeployOutcome } from '../outcome.ts'
 import type { DeployRequest } from '../request.ts'
-import type { CommitFixesFailureVerdict } from './after-failure/detect-fix.ts'
-import {
-  findBlockingUnfinishedDeployment,
-  buildBlockedDeploymentOutcome,
-  updateUnfinishedDeployGitRef,
-} from './after-failure/unfinished-deployment.ts'
+import { hasStartedStep } from './after-failure/failed-files.ts'
 import type { AllHostsDeployedStatus } from './deployment-coverage.ts'
 
 /** The repository as it was when the run began. */
@@ -26,7 +26,7 @@ export interface DeploymentGitRefs {
   readonly unfinished: string | null
   readonly head: string | null
   /**
-   * True if the commit was named with --at. Such a commit is never blocked, and may be older than the commit on the
+   * True if the commit was named with --at. Such a commit is never held, and may be older than the commit on the
    * hosts.
    */
   readonly isExplicit: boolean
@@ -56,54 +56,34 @@ export async function describeMissingHistory({ target: { git }, since }: Deploym
     : ''
 }
 
-export type UnfinishedDeploymentVerdict =
-  | { readonly kind: 'free' }
-  | Extract<CommitFixesFailureVerdict, { readonly kind: 'fix' }>
-  | { readonly kind: 'held'; readonly outcome: DeployOutcome }
-
-/**
- * An unfinished deployment blocks later commits, except a fix, which is a commit that changes the files that failed.
- * `findFix` queries the hosts to decide that. A run that skips hosts never counts as a fix, because the state of those
- * hosts would be unknown afterwards.
- */
-export async function checkUnfinishedDeploymentHold(
-  { target: { git, commit, rendering }, unfinished, since, isExplicit }: DeploymentGitRefs,
-  {
-    isForAllHosts,
-    findFix,
-  }: { readonly isForAllHosts: boolean; readonly findFix: () => Promise<CommitFixesFailureVerdict> },
-): Promise<UnfinishedDeploymentVerdict> {
-  if (git === null || commit === null || isExplicit) return { kind: 'free' }
-  const blocker = await findBlockingUnfinishedDeployment(git, commit, unfinished, since)
-  if (blocker === null) return { kind: 'free' }
-  const fix: CommitFixesFailureVerdict = isForAllHosts
-    ? await findFix()
-    : { kind: 'other', why: 'this run would not include all hosts' }
-  return fix.kind === 'fix'
-    ? fix
-    : { kind: 'held', outcome: buildBlockedDeploymentOutcome(rendering.lab, commit, blocker, fix.why) }
-}
-
 /** Builds the callbacks of a DeployRequest that read the git history. */
-export function createGitHistoryCallbacks(
-  { target: { git, commit, revisionRequest }, deployed, isExplicit }: DeploymentGitRefs,
-  { isForAllHosts }: { readonly isForAllHosts: boolean },
-): Pick<DeployRequest, 'lastDeployed' | 'renderCommit' | 'isInHistory' | 'isShallowClone'> {
+export function createGitHistoryCallbacks({
+  target: { git, commit, rendering, revisionRequest },
+  since,
+  deployed,
+  isExplicit,
+}: DeploymentGitRefs): Pick<
+  DeployRequest,
+  'hold' | 'renderCommit' | 'isInHistory' | 'isOnOtherBranch' | 'isShallowClone'
+> {
   if (git === null) return {}
-  const lastDeployed = async () =>
-    deployed === null ? {} : (await renderLabAtGitRevision({ ...revisionRequest, revision: deployed })).rendering.hosts
   return {
     renderCommit: (revision) => tryRenderLabAtGitRevision({ ...revisionRequest, revision }),
     isShallowClone: () => git.isShallow(),
-    ...(isForAllHosts && { lastDeployed }),
-    ...(commit !== null && !isExplicit && { isInHistory: (other: string) => git.isInHistory(other, commit) }),
+    ...(commit !== null && {
+      isOnOtherBranch: async (other: string) =>
+        !((await git.isAncestor(other, commit)) || (await git.isAncestor(commit, other)) || (await git.isShallow())),
+    }),
+    ...(commit !== null &&
+      !isExplicit && {
+        hold: { rendering, deployed, carries: since?.ahead ?? [] },
+        isInHistory: (other: string) => git.isInHistory(other, commit),
+      }),
   }
 }
 
 export interface DeploymentGitRefUpdater {
-  /**
-   * Call this before the first write to a host. If the run is then killed, no other commit is deployed automatically.
-   */
+  /** Call this before the first write to a host, because a run that is killed cannot do it later. */
   readonly markUnfinished: () => Promise<void>
   /** Moves both refs after the run, and returns the text that says where they are. */
   finish(outcome: DeployOutcome, arrival: AllHostsDeployedStatus): Promise<string>
@@ -124,11 +104,24 @@ export function createDeploymentGitRefUpdater(
     async finish(outcome, arrival) {
       const deployedText = await moveDeployedRef(git, outcome, arrival, refs.deployed)
       if (!apply || git === null || !isMarked) return deployedText
-      return (
-        deployedText + (await updateUnfinishedDeployGitRef(git, outcome, arrival.kind === 'complete', refs.unfinished))
-      )
+      return deployedText + (await moveUnfinishedRef(git, outcome, arrival.kind === 'complete', refs.unfinished))
     },
   }
+}
+
+/** `from` is where the ref was when the run began. It returns there if the run started no step. */
+async function moveUnfinishedRef(
+  git: GitRepository,
+  outcome: DeployOutcome,
+  isComplete: boolean,
+  from: string | null,
+): Promise<string> {
+  const ref = unfinishedDeploymentGitRef
+  const hasFailed = (outcome.exit === 3 || outcome.exit === 4) && outcome.failure?.code !== 'task-failed'
+  if (hasFailed && hasStartedStep(outcome))
+    return `${ref} is at ${outcome.commit?.slice(0, 7)} (to share this: git push --force origin ${ref})\n`
+  await git.setUnfinished(isComplete ? null : from)
+  return isComplete && from !== null ? `${ref} was deleted (to share this: git push origin :${ref})\n` : ''
 }
 
 /** `from` is where the ref was when the run began. */

@@ -21,6 +21,7 @@ import {
   resolveDeployedAndTargetState,
   type TargetVsHostsComparison,
 } from './compare-with-hosts.ts'
+import { planHostCommits } from './host-commits.ts'
 import { planSafeRolloutOrThrow, type RolloutPlannerInput } from './plan-or-refuse.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
 import type { DeploymentRun } from './run.ts'
@@ -47,6 +48,7 @@ export async function planDeployment(run: DeploymentRun, facts: ReadonlyMap<stri
 
   const unchecked = {
     ...initialState(run, comparison, rollout),
+    ...(await planHostCommits(run, [...comparison.facts.values()], rollout)),
     sequences,
     running,
     assumed: plannerInput.before.hosts,

@@ -27,6 +27,7 @@ import { refuseFirewallBlockingLabTraffic } from './refusals/refuse-blocked-traf
 import { refuseDestructivePveConfigChange } from './refusals/refuse-cluster-damage.ts'
 import { refuseOutageOfMovedGuests } from './refusals/refuse-outage-of-moved-guests.ts'
 import { refuseUnsafePassthrough } from './refusals/refuse-unsafe-passthrough.ts'
+import { refuseRepeatedFailure } from './refusals/refuse-repeated-failure.ts'
 import { refuseStaleGitCheckout } from './refusals/refuse-stale-checkout.ts'
 import { refuseDuringShutdown } from './refusals/refuse-during-shutdown.ts'
 import { refuseGuestHardwareConflict } from './refusals/refuse-hardware-conflict.ts'
@@ -138,6 +139,9 @@ const preflightChecks: PreflightChecks = {
   },
 
   rollout: {
+    async noFailedStepIsRepeated({ run, state }) {
+      await refuseRepeatedFailure(run, state)
+    },
     hostsCanRunRollbackTimers({ state }) {
       refuseHostsWithoutSystemd(state.facts, state.rollout)
     },

@@ -13,7 +13,7 @@ import { uploadAndStageHostFiles } from '../host/client/stage.ts'
 import { maxConcurrentHosts, inspectHostsConcurrently } from '../state/survey.ts'
 import { buildDesiredFile, type DesiredFile } from '../state/desired-file.ts'
 import { stageUnchangedFile, listAdoptedFilePaths } from '../step/files/staged-files.ts'
-import type { RolloutState } from '../step/rollout-state.ts'
+import { buildDeployedRecord, type RolloutState } from '../step/rollout-state.ts'
 import { pruneOldFileGenerations, recordUnchangedGeneration } from '../host/client/generation.ts'
 
 /**
@@ -36,7 +36,7 @@ export async function updateHostManifests(
     const generation = formatConfigGenerationName(session.fence, 0, false)
     const stale = staleByHost.get(host)
     if (stale !== undefined) {
-      const deployed = { commit: state.commit, rollout: state.rollout.digest, at: state.deployedAt }
+      const deployed = buildDeployedRecord(state, host, true)
       const documents = { manifest: `${canonicalJson(stale.bundle)}\n`, deployed: `${canonicalJson(deployed)}\n` }
       const staged = {
         files: stale.files.map(stageUnchangedFile),
@@ -77,7 +77,8 @@ export function findStaleHostManifests(
     // A newly created guest without files has nothing to record.
     if (bundle === undefined || (fact.isUncreated === true && bundle.parts.length === 0)) return []
     const files = findUnrecordedFiles(state, facts, fact, bundle, live)
-    return files.length > 0 || !isHostManifestUpToDate(fact, bundle) ? [{ host, bundle, files }] : []
+    const isStale = files.length > 0 || state.staleRecords?.has(host) === true || !isHostManifestUpToDate(fact, bundle)
+    return isStale ? [{ host, bundle, files }] : []
   })
 }
 

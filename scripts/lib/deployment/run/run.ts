@@ -51,8 +51,8 @@ export interface DeploymentRunProgress {
   ceph?: CephReading
   /** The run deploys an earlier commit. Determined only if nodes run Ceph. */
   isRollback?: boolean
-  /** The findings of the firewall and Ceph checks. */
-  notices?: Pick<DeployOutcome, 'warnings' | 'snippets'>
+  /** The findings of the checks. */
+  notices?: Pick<DeployOutcome, 'warnings' | 'snippets' | 'held'>
   /** By host, the units that were made to start at boot outside of a step, or would be in a dry run. */
   repairedUnits?: Map<string, readonly string[]>
   /** Set if a node is in maintenance. `skipped` includes it. It is declared lost if --without names it. */

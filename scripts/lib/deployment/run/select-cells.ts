@@ -7,7 +7,11 @@ import { listRenderedFileChanges } from '../../bundle/compare.ts'
 import { lastDeployedCommitGitRef } from '../../bundle/revisions/git.ts'
 import { restrictRenderingToHosts } from '../../bundle/select-hosts.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { renderLabAtGitRevision, type RevisionRenderRequest } from '../../bundle/revisions/render-revision.ts'
+import {
+  renderLabAtGitRevision,
+  tryRenderLabAtGitRevision,
+  type RevisionRenderRequest,
+} from '../../bundle/revisions/render-revision.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { partitionHostsForSeparateDeploys } from '../../rollout/ordering/partition-hosts.ts'
@@ -30,7 +34,7 @@ export interface DeploymentCellSelectionInput {
  * independently, and any of its hosts names it. Cells are computed from the last fully deployed commit. Throws a
  * FailureError:
  * - exit 2 if that commit is unknown or a name is not a host
- * - exit 4 if a deployment is unfinished or no safe order exists
+ * - exit 4 if no safe order exists, or if an unfinished deployment may have connected these cells with others
  */
 export async function restrictToIndependentHostCells(
   names: readonly string[],
@@ -43,24 +47,8 @@ export async function restrictToIndependentHostCells(
       'deploy to all hosts first',
       2,
     )
-  if (unfinished !== null) {
-    const what = `the deployment of ${unfinished.slice(0, 7)} is unfinished, and it is not known which hosts have that commit`
-    throw cellsError('deployment-held', what, 'deploy to all hosts', 4)
-  }
   const { rendering: before } = await renderLabAtGitRevision({ ...renderRequest, revision: deployed })
-  const result = planRollout(before, target, listRenderedFileChanges(before, target), renderers, {
-    last: listJumpHosts(target),
-  })
-  if (result.kind === 'refused') {
-    const [first] = result.refusals
-    throw cellsError(
-      'no-safe-order',
-      `no safe order exists: ${first?.why}`,
-      'check "quorate plan" and deploy to all hosts',
-      4,
-    )
-  }
-  const cells = Object.values(partitionHostsForSeparateDeploys(before.hosts, target, result.sequences))
+  const cells = listCells(before, target, renderers)
   const wanted = names.flatMap((name) => {
     const cell = cells.find((hosts) => hosts.includes(name))
     if (cell !== undefined) return cell
@@ -71,11 +59,35 @@ export async function restrictToIndependentHostCells(
       2,
     )
   })
+  if (unfinished !== null) {
+    const failed = await tryRenderLabAtGitRevision({ ...renderRequest, revision: unfinished })
+    const isSplit = (cell: readonly string[]) =>
+      new Set(cell.filter((host) => Object.hasOwn(target.hosts, host)).map((host) => wanted.includes(host))).size > 1
+    if (failed === null || listCells(failed, target, renderers).some(isSplit)) {
+      const what = `the deployment of ${unfinished.slice(0, 7)} is unfinished, and may have connected these cells with other hosts`
+      throw cellsError('deployment-held', what, 'deploy to all hosts', 4)
+    }
+  }
   // A guest that was removed from the lab is no longer managed.
   return restrictRenderingToHosts(
     target,
     [...new Set(wanted)].filter((host) => Object.hasOwn(target.hosts, host)),
   )
+}
+
+function listCells(
+  before: LabRendering,
+  target: LabRendering,
+  renderers: readonly Renderer[],
+): readonly (readonly string[])[] {
+  const result = planRollout(before, target, listRenderedFileChanges(before, target), renderers, {
+    last: listJumpHosts(target),
+  })
+  if (result.kind === 'refused') {
+    const what = `no safe order exists: ${result.refusals[0]?.why}`
+    throw cellsError('no-safe-order', what, 'check "quorate plan" and deploy to all hosts', 4)
+  }
+  return Object.values(partitionHostsForSeparateDeploys(before.hosts, target, result.sequences))
 }
 
 function cellsError(code: FailureCode, what: string, next: string, exit: 2 | 4): FailureError {

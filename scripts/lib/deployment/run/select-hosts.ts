@@ -22,13 +22,13 @@ export async function selectHostsToDeploy(
 ): Promise<DeploymentHostSelection> {
   const { deployed, head } = refs
   const { rendering, git, commit, uncommitted, renderers, revisionRequest } = refs.target
-  const commits = { commit: uncommitted ? null : commit, head, deployed }
+  const unfinished = refs.unfinished === commit ? null : refs.unfinished
+  const commits = { commit: uncommitted ? null : commit, head, deployed, unfinished }
   const { all: previous, deployed: deployedHosts } =
     git === null
       ? { all: {}, deployed: {} }
       : await loadHostsFromEarlierRevisions(revisionRequest, git, commits, rendering.hosts)
   const wholeLab = addEmptyBundlesForRemovedNodes(rendering, previous)
-  const unfinished = refs.unfinished === commit ? null : refs.unfinished
   return {
     wholeLab,
     target:

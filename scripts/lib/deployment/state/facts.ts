@@ -132,6 +132,8 @@ export interface KeyPairGeneratedOnHost {
 /** Which commit a host is at. */
 export interface DeployedCommitRecord {
   readonly commit: string | null
+  /** If `commit` is null: the last commit that was completely deployed to the host. Older releases do not write it. */
+  readonly lastCommit?: string
   readonly rollout: string
   /** ISO 8601. */
   readonly at: string

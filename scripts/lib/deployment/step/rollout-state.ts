@@ -9,7 +9,7 @@ import type { HostConfigBundle, LabRendering, SshRoute } from '../../bundle/rend
 import type { RunningServicePartsByHost } from '../state/running-parts.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { FileSerialNumber, DesiredFile } from '../state/desired-file.ts'
-import type { HostFacts } from '../state/facts.ts'
+import type { DeployedCommitRecord, HostFacts } from '../state/facts.ts'
 import { isServicePartOfGroupMember } from '../state/intermediate-member.ts'
 import type { RolloutProgressLookup } from '../groups/rollout-progress.ts'
 import type { CoManagedFileWrite } from './files/co-managed-write.ts'
@@ -56,6 +56,10 @@ export interface RolloutState {
   /** The checks to run through Proxmox VE's API after a step has written one of its files. */
   readonly readBacks?: readonly PveConfigReadBackCheck[]
   readonly commit: string | null
+  /** By host, the commit that its record keeps while it is between two commits, or after its steps were rolled back. */
+  readonly lastCommits?: PerHost<string>
+  /** The hosts that no step writes to, but whose record of their commit or of a failure would refuse a later commit. */
+  readonly staleRecords?: ReadonlySet<string>
   readonly confirmedParts: ConfirmedServicePartsByHost
   /** The deployment's timestamp, in ISO 8601. */
   readonly deployedAt: string
@@ -63,6 +67,18 @@ export interface RolloutState {
 
 /** The parts whose step is confirmed, by host. */
 export type ConfirmedServicePartsByHost = ReadonlyMap<string, ReadonlySet<string>>
+
+/** The host's record of what is deployed. `isComplete` says whether all of its steps are confirmed. */
+export function buildDeployedRecord(state: RolloutState, host: string, isComplete: boolean): DeployedCommitRecord {
+  const commit = isComplete ? state.commit : null
+  const lastCommit = commit === null ? state.lastCommits?.[host] : undefined
+  return {
+    commit,
+    ...(lastCommit !== undefined && { lastCommit }),
+    rollout: state.rollout.digest,
+    at: state.deployedAt,
+  }
+}
 
 export function markRolloutStepConfirmed(
   state: RolloutState,

@@ -1,6 +1,6 @@
 /** The deployment report on GitHub. The job summary, the merged pull request and the issue share one text. Pure. */
 import { unfinishedDeploymentGitRef } from '../../bundle/revisions/git.ts'
-import { abbreviateFileList } from '../../deployment/run/after-failure/unfinished-deployment.ts'
+import { abbreviateFileList } from '../../deployment/run/after-failure/failed-files.ts'
 import { buildHiddenCommentMarker } from './comment-marker.ts'
 import {
   classifyDeploymentResult,

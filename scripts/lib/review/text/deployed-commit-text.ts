@@ -38,7 +38,7 @@ export function formatDeployedCommit(since: CommitsSinceDeployment | null): stri
 /** For `status`: `unfinished` is the full commit hash of a deployment that did not finish. Empty if there is none. */
 export function formatUnfinishedDeployment(unfinished: string | null): string {
   if (unfinished === null) return ''
-  return `the deployment of ${shortHash(unfinished)} did not reach all hosts (${unfinishedDeploymentGitRef}); to deploy a different commit, use --at COMMIT\n`
+  return `the deployment of ${shortHash(unfinished)} did not reach all hosts (${unfinishedDeploymentGitRef}); retry it, or deploy a revert or a correction\n`
 }
 
 /** Says from which commit to which a deployment goes. `to` is a full hash, or null if the target is not a commit. */

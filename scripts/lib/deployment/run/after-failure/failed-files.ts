@@ -1,22 +1,15 @@
-/**
- * Records the files of a deployment's failed steps on their hosts, so that a later run from any machine knows what a
- * new commit must change.
- */
-import type { PerHost } from '../../../../../renderers/renderer.ts'
+/** Records a deployment's failed steps on their hosts, so that a later run from any machine does not repeat them. */
 import { canonicalJson } from '../../../bundle/canonical.ts'
-import { listRenderedFileChanges } from '../../../bundle/compare.ts'
 import type { FileChange } from '../../../bundle/file-change.ts'
-import { findFileInHostBundle } from '../../../bundle/file-index.ts'
-import type { HostConfigBundle, LabRendering, Sha256 } from '../../../bundle/rendering.ts'
-import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
+import type { Sha256 } from '../../../bundle/rendering.ts'
 import { FailureError } from '../../../failure.ts'
 import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
-import { mapConcurrently } from '../../map-concurrently.ts'
-import type { HostFacts } from '../../state/facts.ts'
-import type { DeploymentRun } from '../run.ts'
-import type { RolloutState } from '../../step/rollout-state.ts'
-import type { RolloutStepResult } from '../../step/step-result.ts'
 import { storeFailedRunOnHost } from '../../host/client/host-state.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import type { DeployOutcome } from '../../outcome.ts'
+import type { HostFacts } from '../../state/facts.ts'
+import type { RolloutStepResult } from '../../step/step-result.ts'
+import type { DeploymentRun } from '../run.ts'
 
 export interface FailedDeploymentRecord {
   /** The commit that was being deployed. */
@@ -25,51 +18,29 @@ export interface FailedDeploymentRecord {
   readonly fence: number
   /** For each failure, the intended renderHash by "host:path", or null for a file that was to be removed. */
   readonly steps: readonly Readonly<Record<string, Sha256 | null>>[]
-  /** By "host:path", the time settings with which the step ran. Absent in the records of older releases. */
-  readonly limits?: Readonly<Record<string, FileTimeLimits>> | undefined
-}
-
-export interface FileTimeLimits {
-  readonly maxSeconds: number
-  readonly hostFactor: number
-  /** The highest factor in the lab, because the step may have waited for another host. */
-  readonly labFactor: number
-}
-
-export function readFileTimeLimits(target: LabRendering, host: string, path: string): FileTimeLimits {
-  const bundle = Object.hasOwn(target.hosts, host) ? target.hosts[host] : undefined
-  return {
-    maxSeconds: findFileInHostBundle(bundle, path)?.file.onChange.maxSeconds ?? 0,
-    hostFactor: timeoutFactor(target, host),
-    labFactor: timeoutFactor(target),
-  }
 }
 
 /**
- * Call this after a complete rollback. Returns the failed files as "host:path". Returns an empty list if the lab cannot
- * be assumed consistent, which is the case if:
- * - a host was not at `deployed` (the last fully deployed state) before the run, or
- * - no host could store the record
+ * Stores the failed steps, and adds their files to the outcome. Stores nothing outside a repository, if the run started
+ * no step, or if no step failed because of its files.
  */
-export async function recordFilesOfFailedSteps(
-  { session, target, progress: { stepResults } }: Pick<DeploymentRun, 'progress' | 'target' | 'session'>,
-  state: RolloutState,
-  deployed: PerHost<HostConfigBundle>,
-): Promise<readonly string[]> {
-  const { commit } = state
-  const changes = state.rollout.waves.flatMap(mergeSameHostStepsInWave).flatMap((step) => {
-    const result = stepResults.get(step.id)
+export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutcome): Promise<DeployOutcome> {
+  const { session, commit, progress } = run
+  const { failure } = outcome
+  if (commit === null || run.renderCommit === undefined || failure === null || !hasStartedStep(outcome)) return outcome
+  const changes = (progress.rollout?.waves ?? []).flatMap(mergeSameHostStepsInWave).flatMap((step) => {
+    const result = progress.stepResults.get(step.id)
     return isCausedByFiles(result) ? [listSuspectChanges(step, result.why)] : []
   })
-  if (changes.length === 0 || commit === null || !wereHostsAtDeployed(state, deployed)) return []
-  const steps = changes.map((stepChanges) =>
-    Object.fromEntries(stepChanges.map(({ host, path, after }) => [`${host}:${path}`, after])),
+  const steps = changes.flatMap((each) =>
+    each.length === 0 ? [] : [Object.fromEntries(each.map(({ host, path, after }) => [`${host}:${path}`, after]))],
   )
-  const limits = Object.fromEntries(
-    changes.flat().map(({ host, path }) => [`${host}:${path}`, readFileTimeLimits(target, host, path)]),
+  const json = `${canonicalJson({ commit, fence: session.fence, steps })}\n`
+  // A host whose state is unknown may not answer, and the run would only wait for it again.
+  const hosts = [...new Set(changes.flat().map(({ host }) => host))].filter(
+    (host) => outcome.hosts[host]?.outcome !== 'unknown',
   )
-  const json = `${canonicalJson({ commit, fence: session.fence, steps, limits })}\n`
-  const stored = await mapConcurrently([...new Set(changes.flat().map(({ host }) => host))], async (host) => {
+  const stored = await mapConcurrently(hosts, async (host) => {
     try {
       await storeFailedRunOnHost(session, host, json)
       return true
@@ -78,7 +49,14 @@ export async function recordFilesOfFailedSteps(
       throw error
     }
   })
-  return stored.includes(true) ? steps.flatMap((files) => Object.keys(files)).toSorted() : []
+  if (!stored.includes(true)) return outcome
+  const failedFiles = steps.flatMap((files) => Object.keys(files)).toSorted()
+  const hint = `a commit that reverts or corrects the step (${abbreviateFileList(failedFiles)}) is deployed as usual`
+  return { ...outcome, failedFiles, failure: { ...failure, next: `${failure.next}; ${hint}` } }
+}
+
+export function hasStartedStep({ steps }: Pick<DeployOutcome, 'steps'>): boolean {
+  return steps.some(({ outcome }) => outcome !== 'not-started' && outcome !== 'nothing-to-do')
 }
 
 /** Merged steps fail together. If the reason names files, only the parts that have those files are suspected. */
@@ -93,14 +71,6 @@ type FailedStepResult = Exclude<RolloutStepResult, { readonly kind: 'confirmed' 
 /** A step that did not start for another reason, such as an unhealthy group, did not fail because of its files. */
 function isCausedByFiles(result: RolloutStepResult | undefined): result is FailedStepResult {
   return result?.kind === 'undone' || (result?.kind === 'not-started' && result.exit === 3)
-}
-
-/** Compares file contents only, because a rendering does not know the keys generated on the hosts. */
-function wereHostsAtDeployed({ before, facts }: RolloutState, deployed: PerHost<HostConfigBundle>): boolean {
-  const inspected = Object.fromEntries(Object.entries(deployed).filter(([host]) => facts.has(host)))
-  return listRenderedFileChanges({ hosts: before }, { hosts: inspected }).every(
-    (change) => change.before === change.after,
-  )
 }
 
 /** The record of the last failed run. Returns null if there is none, or if anything has been deployed since. */
@@ -118,10 +88,16 @@ export function findLastFailedDeployment(facts: readonly HostFacts[]): FailedDep
 /** Returns null for a record that is not in this version's format. */
 function parseFailedRun(json: string): FailedDeploymentRecord | null {
   try {
-    const { commit, fence, steps, limits } = JSON.parse(json) as Partial<FailedDeploymentRecord>
+    const { commit, fence, steps } = JSON.parse(json) as Partial<FailedDeploymentRecord>
     const isValid = Array.isArray(steps) && steps.length > 0 && steps.every((files) => Object.keys(files).length > 0)
-    return typeof commit === 'string' && typeof fence === 'number' && isValid ? { commit, fence, steps, limits } : null
+    const isCommit = typeof commit === 'string' && /^[0-9a-f]{40,64}$/.test(commit)
+    return isCommit && typeof fence === 'number' && isValid ? { commit, fence, steps } : null
   } catch {
     return null
   }
+}
+
+/** Shortens a long list, for example to "n1:/etc/a, n2:/etc/a and 4 more". */
+export function abbreviateFileList(files: readonly string[]): string {
+  return files.length <= 3 ? files.join(', ') : `${files.slice(0, 2).join(', ')} and ${files.length - 2} more`
 }

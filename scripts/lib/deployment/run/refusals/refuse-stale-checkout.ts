@@ -3,6 +3,7 @@ import { unshallowAdvice } from '../../../bundle/revisions/git.ts'
 import { FailureError, nothingChangedMessage } from '../../../failure.ts'
 import { abbreviateHostList } from '../../host-selection.ts'
 import type { HostFacts } from '../../state/facts.ts'
+import { readLastCommit } from '../host-commits.ts'
 import { isHostManifestUpToDate } from '../record-manifests.ts'
 import type { DeployRequest } from '../../request.ts'
 
@@ -50,7 +51,7 @@ export async function refuseStaleGitCheckout(
   pullAdvice = 'run "git pull" and deploy again; to roll back deliberately: quorate deploy --apply --at HEAD',
 ): Promise<void> {
   if (isInHistory === undefined) return
-  const all = [...facts.values()].map((fact) => ({ host: fact.host, commit: fact.deployed?.commit ?? null, fact }))
+  const all = [...facts.values()].map((fact) => ({ host: fact.host, commit: readLastCommit(fact), fact }))
   const newer = await findHostsAheadOfCheckout(all, isInHistory)
   const changing = newer.filter(({ host, fact }) => !isHostManifestUpToDate(fact, target.hosts[host]))
   if (changing.length === 0) return

@@ -3,7 +3,12 @@
  * record.
  */
 import type { Session } from '../../host/session.ts'
-import { markRolloutStepConfirmed, changedServicePartsByHost, type RolloutState } from '../rollout-state.ts'
+import {
+  markRolloutStepConfirmed,
+  buildDeployedRecord,
+  changedServicePartsByHost,
+  type RolloutState,
+} from '../rollout-state.ts'
 import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
 import type { StepChangesOnHost } from '../../../rollout/rollout.ts'
 import type { FileStagingRequest, StagedFile } from '../../host/client/stage.ts'
@@ -65,7 +70,7 @@ export async function buildHostFileStagingRequest(
   const target = state.target.hosts[host]
   const before = state.before[host] ?? null
   const manifest = target === undefined ? before : buildMidRolloutHostBundle(before, target, changed, confirmed)
-  const deployed = { commit: complete ? state.commit : null, rollout: state.rollout.digest, at: state.deployedAt }
+  const deployed = buildDeployedRecord(state, host, complete)
   return {
     host,
     generation,
