@@ -3,6 +3,7 @@
  * access and no lab secrets.
  */
 import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import type { DeployOutcome } from './lib/deployment/outcome.ts'
 import { sanitizeForDisplay } from './lib/definition/display-value.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
@@ -22,6 +23,8 @@ import { readGitHubWorkflowEvent } from './lib/review/github/read-event.ts'
 import type { RevertBranchState } from './lib/review/github/revert-branch.ts'
 import { reportUpdatesInGitHubIssue, rollingUpdateSummaryMarkdown } from './lib/review/github/announce-upkeep.ts'
 import type { RollingUpdateOutcome } from './lib/deployment/upkeep/rolling-update.ts'
+import { doesRevertHelp } from './lib/review/github/next-steps.ts'
+import { setStepFlag } from './cli/workflow-step.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 
 export interface AnnounceCommandOptions {
@@ -33,10 +36,12 @@ export interface AnnounceCommandOptions {
   readonly upkeep?: string
   /** The commit that was being deployed. Used if the outcome does not name it. */
   readonly commit?: string
+  /** The head of the main branch when the deployment began. */
+  readonly head?: string
   /** Exit code of `deploy`. Used if there is no outcome. */
   readonly exit?: string
   readonly revert?: RevertBranchState
-  /** Whether later commits are blocked until an operator intervenes. Defaults to "yes". */
+  /** Ignored, because the outcome says this. Earlier workflows derive it from a ref, which no longer decides. */
   readonly held?: 'yes' | 'no'
   readonly repository?: string
   readonly author?: string
@@ -74,16 +79,27 @@ async function reportDeployment(
   if (options.outcome === undefined)
     throw usageError('no file to report on was given', 'add --outcome FILE or --drift FILE')
   const outcome = await readOutcome(options.outcome, terminal)
-  const commit = outcome?.commit ?? parseCommitHash(options.commit)
-  const result = { outcome, commit, exit: options.exit ?? null }
-  const context = workflowContext(options, environment)
+  const commit = outcome?.commit ?? parseCommitHash('--commit', options.commit)
+  const result = { outcome, commit, head: parseCommitHash('--head', options.head), exit: options.exit ?? null }
+  // An unreadable event must not prevent the report.
+  const event = await readGitHubWorkflowEvent(environment['GITHUB_EVENT_PATH']).catch(() => null)
+  const context = {
+    ...workflowContext(options, environment),
+    inputs: event?.inputs ?? {},
+    isWorkflowOutdated: await isDeployWorkflowOutdated(environment),
+  }
+  if (doesRevertHelp(outcome)) setStepFlag('revert', environment)
   if (!options.dryRun) {
-    // An unreadable event must not prevent the report.
-    const event = await readGitHubWorkflowEvent(environment['GITHUB_EVENT_PATH']).catch(() => null)
     const target = await resolveReportTarget(options, environment)
     await reportDeploymentToGitHub(result, context, target, log, event?.queuedCommits)
   }
   return deploymentSummaryMarkdown(result, context)
+}
+
+/** The workflows stay as they are if someone installs a new quorate and does not run `upgrade`. */
+async function isDeployWorkflowOutdated({ GITHUB_WORKSPACE: root = '.' }: NodeJS.ProcessEnv): Promise<boolean> {
+  const text = await readFile(join(root, '.github/workflows/deploy.yml'), 'utf8').catch(() => null)
+  return text !== null && !text.includes('inputs.adopt')
 }
 
 async function reportDrift(
@@ -158,15 +174,12 @@ async function readDocument<Document>(file: string, name: JsonOutputSchemaName):
   return document as Document
 }
 
-function workflowContext(
-  { revert, held }: AnnounceCommandOptions,
-  environment: NodeJS.ProcessEnv,
-): DeploymentReportContext {
+function workflowContext({ revert }: AnnounceCommandOptions, environment: NodeJS.ProcessEnv): DeploymentReportContext {
   const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name, GITHUB_RUN_ID: id } = environment
   const linkOrNull = (url: string) => (isSafeLinkUrl(url) ? url : null)
   const repository = server === undefined || name === undefined ? null : linkOrNull(`${server}/${name}`)
   const run = repository === null || id === undefined ? null : linkOrNull(`${repository}/actions/runs/${id}`)
-  return { run, repository, revert: revert ?? null, isHeld: held !== 'no' }
+  return { run, repository, revert: revert ?? null }
 }
 
 async function resolveReportTarget(
@@ -186,11 +199,11 @@ async function resolveReportTarget(
 }
 
 /** Validates the hash, because it becomes part of a URL. */
-function parseCommitHash(hash: string | undefined): string | null {
+function parseCommitHash(option: string, hash: string | undefined): string | null {
   if (hash === undefined || hash === '') return null
   if (/^[0-9a-f]{40,64}$/.test(hash)) return hash
   throw usageError(
-    `--commit ${JSON.stringify(hash)} is not a full commit hash`,
+    `${option} ${JSON.stringify(hash)} is not a full commit hash`,
     'use the full hash, as printed by "git rev-parse HEAD"',
   )
 }

@@ -12,8 +12,13 @@ export function githubStepOutputFilePaths(environment: Environment): readonly st
   return names.map((name) => environment[name] ?? '').filter((path) => path !== '')
 }
 
+/** Sets a step output to "true". Does nothing outside a workflow. */
+export function setStepFlag(name: string, environment: Environment): void {
+  const outputs = environment['GITHUB_OUTPUT'] ?? ''
+  if (outputs !== '') appendFileSync(outputs, `${name}=true\n`)
+}
+
 /** Sets the step output "leak", so that later steps do not publish what this step wrote. */
 export function setSecretLeakStepOutput(environment: Environment): void {
-  const outputs = environment['GITHUB_OUTPUT'] ?? ''
-  if (outputs !== '') appendFileSync(outputs, 'leak=true\n')
+  setStepFlag('leak', environment)
 }

@@ -181,7 +181,10 @@ test("a merged fix is deployed automatically, by a runner that has only git and 
   await run(context)
   await merge(context, 2, labWithBanner('two', true))
   await run(context)
-  assert.match(afterMerge.issues[0]?.body ?? '', 'Fix: merge a change to the files that failed (`n1:/etc/motd.d/banner')
+  assert.match(
+    afterMerge.issues[0]?.body ?? '',
+    'Fix: merge a commit that corrects the failed step (`n1:/etc/motd.d/banner',
+  )
   const three = await merge(context, 3, labWithBanner('three'))
   assert.is((await run(context)).exit, 0)
   assert.equal([at(context, 'refs/quorate/deployed'), at(context, 'refs/quorate/unfinished')], [three, ''])
@@ -196,7 +199,7 @@ test('a deployment that is refused before its first step does not block later co
   writeFileSync(theirs, 'by hand\n', { mode: 0o644 })
   assert.is((await run(context)).exit, 4)
   assert.is(at(context, 'refs/quorate/unfinished'), '')
-  assert.match(afterMerge.issues[0]?.body ?? '', 'Nothing was changed, and later commits are not blocked')
+  assert.match(afterMerge.issues[0]?.body ?? '', /Later commits are not held[^]*`adopt` set to/)
   const two = await merge(context, 2, labWithBanner('by hand'))
   assert.is((await run(context)).exit, 0)
   assert.equal([at(context, 'refs/quorate/deployed'), afterMerge.issues[0]?.state], [two, 'closed'])

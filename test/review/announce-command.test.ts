@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -7,6 +7,7 @@ import { runAnnounceCommand, type AnnounceCommandOptions } from '../../scripts/a
 import { FailureError } from '../../scripts/lib/failure.ts'
 import type { DriftJsonOutput } from '../../scripts/lib/review/github/announce-drift.ts'
 import { assertContract } from '../contracts/contract.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 import { commit, sampleEndings } from './endings.ts'
 import { startFakeGithub, type FakeGithub } from './fake-github.ts'
 import { assertSafeMarkdown } from './markdown-rules.ts'
@@ -141,6 +142,57 @@ test('a blocked commit is reported in one comment on the open issue, and gets no
   afterMerge.issues[0]!.state = 'closed'
   await announceEnding(context, 'held')
   assert.equal([afterMerge.issues.length, afterMerge.issues[1]?.state], [2, 'open'], 'closing it resolves nothing')
+})
+
+test('the outcome decides whether later commits are held and a revert is offered, whatever the workflow says', async (context) => {
+  const outputs = join(context.folder, 'outputs')
+  const say = async (name: string, held: 'yes' | 'no') => {
+    const outcome = join(context.folder, 'outcome.json')
+    await writeFile(outcome, JSON.stringify(sampleEndings[name]?.outcome))
+    await writeFile(outputs, '')
+    const options = { outcome, commit, held, revert: 'made', dryRun: true } as const
+    const { out } = await runAnnounce(context, options, { GITHUB_OUTPUT: outputs })
+    return [
+      out.includes('Later commits are not held'),
+      out.includes('quorate/revert-'),
+      await readFile(outputs, 'utf8'),
+    ]
+  }
+  assert.equal(await say('reverted', 'no'), [false, true, 'revert=true\n'])
+  assert.equal(await say('person', 'yes'), [true, true, 'revert=true\n'])
+  assert.equal(await say('held', 'yes'), [false, false, ''])
+  assert.equal(await say('broke-off', 'yes'), [true, false, ''])
+})
+
+async function writeRefusal({ folder }: Context, code: string): Promise<string> {
+  const failure = { code, what: 'the cause', where: 'pve1', now: 'nothing was changed', next: 'ask' }
+  const file = join(folder, 'outcome.json')
+  await writeFile(file, JSON.stringify({ ...sampleEndings['nothing']?.outcome, exit: 4, failure }))
+  return file
+}
+
+test('an older commit that runs last is not reported, but hosts that are ahead of main are', async (context) => {
+  const outcome = await writeRefusal(context, 'hosts-ahead')
+  assert.match((await runAnnounce(context, { outcome, head: 'f'.repeat(40) })).note, 'nothing was reported')
+  const { issues, comments, statuses, deployments } = context.github.afterMerge
+  assert.equal([issues, comments, statuses, deployments], [[], [], [], []])
+  await runAnnounce(context, { outcome, head: commit })
+  assert.match(issues[0]?.body ?? '', '`at` set to `9e8d7c6`')
+})
+
+test("the advice fits the repository's workflow and the inputs of the run", async (context) => {
+  const options = { outcome: await writeRefusal(context, 'unmanaged-files'), dryRun: true }
+  const event = join(context.folder, 'event.json')
+  await writeFile(event, JSON.stringify({ inputs: { at: '', without: 'pve3' } }))
+  const say = async (root: string) =>
+    (await runAnnounce(context, options, { GITHUB_EVENT_PATH: event, GITHUB_WORKSPACE: root })).out
+  assert.match(await say(repositoryRoot), 'with `adopt` set to `9e8d7c6` and `without` set to `pve3`')
+  await mkdir(join(context.folder, '.github/workflows'), { recursive: true })
+  await writeFile(
+    join(context.folder, '.github/workflows/deploy.yml'),
+    'on: { workflow_dispatch: { inputs: { at: } } }',
+  )
+  assert.match(await say(context.folder), 'add `--adopt --without pve3`')
 })
 
 test('a missing or incomplete outcome file never counts as a success', async (context) => {

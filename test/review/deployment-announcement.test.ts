@@ -28,12 +28,6 @@ for (const [name, ending] of Object.entries(sampleEndings)) {
   })
 }
 
-test('if no deployment is unfinished, the summary says that later commits are not blocked', () => {
-  const summary = deploymentSummaryMarkdown(sampleEndings['untouched']!, { ...sampleSurroundings, isHeld: false })
-  assert.match(summary, 'later commits are not blocked')
-  assert.not.match(summary, /refs\/quorate\/unfinished|`at`/)
-})
-
 test("the sample outcomes match the contract of deploy's output", () => {
   const outcomes = Object.values(sampleEndings).flatMap(({ outcome }) => outcome ?? [])
   for (const outcome of outcomes) assertContract('outcome', outcome)

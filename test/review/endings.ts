@@ -12,7 +12,6 @@ export const sampleSurroundings: DeploymentReportContext = {
   run: 'https://github.example/o/r/actions/runs/7',
   repository: 'https://github.example/o/r',
   revert: 'made',
-  isHeld: true,
 }
 
 const upToDate: HostDeployOutcome = { outcome: 'unchanged', detail: 'up to date' }
@@ -111,7 +110,13 @@ function hostileOutcome(): DeployOutcome {
       detail: text,
       faults: [joined, text],
     })),
-    failure: { code: 'group-unhealthy', what: joined, where: hostileTexts.join(''), now: joined, next: joined },
+    failure: {
+      code: 'group-unhealthy',
+      what: hostileTexts.join('  '),
+      where: hostileTexts.join(''),
+      now: joined,
+      next: joined,
+    },
     logs: hostileTexts,
     failedFiles: hostileTexts,
     edits: hostileTexts.map((text) => ({

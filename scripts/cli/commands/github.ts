@@ -40,15 +40,16 @@ export function registerGitHubCliCommands(add: RegisterCliCommand): void {
     .option('--drift <file>', 'output of "drift --json"; keeps an issue open while there is drift')
     .option('--upkeep <file>', 'output of "upkeep --json"; keeps an issue open while updates are pending')
     .option('--commit <hash>', 'the commit being deployed, if the outcome file does not name it')
+    .option('--head <hash>', 'the head of the main branch; a commit that a later one has overtaken is not reported')
     .option('--exit <code>', 'exit code of "deploy", used if there is no outcome file')
     .addOption(
       new Option('--revert <state>', 'state of the branch that reverts the change').choices(revertBranchStates),
     )
     .addOption(
-      new Option(
-        '--held <state>',
-        'whether to report that the failed deployment blocks later commits (default: yes)',
-      ).choices(['yes', 'no']),
+      new Option('--held <state>', 'ignored, because the outcome says whether later commits are held').choices([
+        'yes',
+        'no',
+      ]),
     )
     .option('--repository <owner/name>', 'the repository to report to (default: GITHUB_REPOSITORY)')
     .option('--author <login>', 'author of earlier reports, which are updated (default: the account of GITHUB_TOKEN)')

@@ -22,7 +22,7 @@ for (const isDropped of [false, true])
           server.asked.filter((each) => each === line).length === 1 ? { isDropped, isExecuted } : null
         const github = createGitHubClient(server.url, 'token', noPause)
         const target = { github, repository: 'o/r', author: 'github-actions[bot]' }
-        const context = { run: null, repository: null, revert: null, isHeld: true }
+        const context = { run: null, repository: null, revert: null }
         for (const name of ['reverted', 'applied'])
           await reportDeploymentToGitHub({ ...sampleEndings[name]!, commit }, context, target, () => {})
         assert.equal(

@@ -49,6 +49,8 @@ export async function reportDeploymentToGitHub(
   queuedCommits: readonly string[] = [],
 ): Promise<void> {
   const status = classifyDeploymentResult(result)
+  // The run of the later commit reports for the lab.
+  if (status.kind === 'superseded') return log(`nothing was reported (${status.description})`)
   const { commit } = result
   const commented = new Set<number>()
   const commentOnce = async (merged: string) => {

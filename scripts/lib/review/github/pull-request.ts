@@ -4,6 +4,7 @@
  */
 import { FailureError } from '../../failure.ts'
 import type { GitHubClient } from './github-api.ts'
+import { manualRunInputNames, type ManualRunInputs } from './manual-run.ts'
 
 export interface PullRequest {
   readonly number: number
@@ -23,6 +24,8 @@ export interface GitHubWorkflowEvent {
   readonly isMergeGroup: boolean
   /** The commits that a merge queue pushed at once, oldest first. Empty for any other event. */
   readonly queuedCommits: readonly string[]
+  /** Set in a manual run. */
+  readonly inputs?: ManualRunInputs
 }
 
 /** A workflow run that a pull request started. */
@@ -51,7 +54,17 @@ export function parseGitHubWorkflowEvent(document: unknown): GitHubWorkflowEvent
     triggeringRun: parsePullRequestRun(getNestedProperty(document, 'workflow_run')),
     isMergeGroup: getNestedProperty(document, 'merge_group') !== undefined,
     queuedCommits: parseQueuedCommits(document),
+    ...(getNestedProperty(document, 'inputs') != null && { inputs: parseInputs(document) }),
   }
+}
+
+function parseInputs(event: unknown): ManualRunInputs {
+  return Object.fromEntries(
+    manualRunInputNames.flatMap((name) => {
+      const value = nonEmptyString(getNestedProperty(event, 'inputs', name))
+      return value === null ? [] : [[name, value] as const]
+    }),
+  )
 }
 
 /** Each commit costs a request, and a workflow may send 1,000 an hour. */

@@ -24,10 +24,12 @@ export function revertCommitInstructionsMarkdown(
       : `[${markdownCodeSpan(branch)}](${repository}/compare/${branch}?expand=1)`
   switch (revert) {
     case 'made':
-      return [`Revert: open a pull request from ${name} and merge it; that branch matches what is deployed`]
+      return [
+        `Revert: open a pull request from ${name} and merge it; that branch restores the last commit that is recorded as deployed`,
+      ]
     case 'conflicts':
       return [
-        `Revert: ${name} matches what is deployed, but conflicts with later merges; resolve the conflicts and merge it`,
+        `Revert: ${name} restores the last commit that is recorded as deployed, but conflicts with later merges; resolve the conflicts and merge it`,
       ]
     case 'refused':
       return [

@@ -22,6 +22,7 @@ import { describeOperationTiming, listNotableOperations } from '../text/operatio
 import { describeHostPackageInstallState } from '../text/packages-text.ts'
 import { formatPasteableConfigSnippets } from '../text/snippets-text.ts'
 import { formatCommitList } from '../text/deployed-commit-text.ts'
+import type { Failure } from '../../failure.ts'
 import { pluralize } from '../../plural.ts'
 
 /** The size limit of each section. Their sum stays below GitHub's limit for a comment. */
@@ -41,14 +42,18 @@ const maxSectionChars = {
 
 /**
  * Returns one block per section, such as the failure and its remedy, the hosts, the steps and the logs. `artifactHint`
- * says where omitted content is.
+ * says where omitted content is. `isAdviceReplaced` selects the failures for which the caller has better advice.
  */
-export function deployOutcomeMarkdownBlocks(outcome: DeployOutcome, artifactHint: string): readonly string[] {
-  const { held, logs = [], edits = [], packages = [], snippets = [], steps } = outcome
+export function deployOutcomeMarkdownBlocks(
+  outcome: DeployOutcome,
+  artifactHint: string,
+  isAdviceReplaced: (failure: Failure) => boolean = () => false,
+): readonly string[] {
+  const { held, logs = [], edits = [], packages = [], snippets = [] } = outcome
   const warnings = [...(outcome.warnings ?? []), ...describeFilesStillInEffect(outcome.left ?? [])]
   const blocks = [
-    failureBlock(outcome, artifactHint),
-    furtherRefusalsBlock(outcome, artifactHint),
+    failureBlock(outcome, artifactHint, isAdviceReplaced),
+    furtherRefusalsBlock(outcome, artifactHint, isAdviceReplaced),
     warnings.length === 0
       ? ''
       : `Warnings:\n\n${truncatedCodeBlock('', warnings.join('\n'), maxSectionChars.warnings, artifactHint)}`,
@@ -57,7 +62,7 @@ export function deployOutcomeMarkdownBlocks(outcome: DeployOutcome, artifactHint
       : truncatedCodeBlock('', formatPasteableConfigSnippets(snippets).trim(), maxSectionChars.snippets, artifactHint),
     held === undefined ? '' : carriedCommitsBlock(held.carries, artifactHint),
     hostsBlock(outcome, artifactHint),
-    stepsBlock(steps, artifactHint),
+    stepsBlock(outcome, artifactHint),
     operationsBlock(outcome, artifactHint),
     packagesBlock(packages, artifactHint),
     logs.length === 0
@@ -75,12 +80,21 @@ export function deployOutcomeMarkdownBlocks(outcome: DeployOutcome, artifactHint
   return blocks.filter((block) => block !== '')
 }
 
-function failureBlock({ failure }: DeployOutcome, artifactHint: string): string {
+function failureBlock(
+  { failure }: DeployOutcome,
+  artifactHint: string,
+  isAdviceReplaced: (failure: Failure) => boolean,
+): string {
   if (failure === null) return ''
   const { what, where, now, next } = failure
-  const lines = Object.entries({ why: what, where, now, next }).map(
-    ([name, text]) => `- **${name}** ${truncatedMarkdownCodeSpan(text, 1200)}`,
-  )
+  // A list of files is often both the end of the cause and its location.
+  const fields = {
+    why: what,
+    ...(!(where.includes(':') && what.includes(where)) && { where }),
+    now: omitCause(now, failure),
+    ...(!isAdviceReplaced(failure) && { next }),
+  }
+  const lines = Object.entries(fields).map(([name, text]) => `- **${name}** ${truncatedMarkdownCodeSpan(text, 1200)}`)
   return joinTextBlocksWithinLimit(
     lines,
     maxSectionChars.failure,
@@ -89,10 +103,22 @@ function failureBlock({ failure }: DeployOutcome, artifactHint: string): string 
   )
 }
 
-function furtherRefusalsBlock({ refusals = [] }: DeployOutcome, artifactHint: string): string {
+/** The failure states its cause first, so the rest of the report only refers to it. */
+function omitCause(text: string, failure: Failure | null): string {
+  return failure === null || failure.what === '' ? text : text.replaceAll(failure.what, 'see "why" above')
+}
+
+function furtherRefusalsBlock(
+  { refusals = [] }: DeployOutcome,
+  artifactHint: string,
+  isAdviceReplaced: (failure: Failure) => boolean,
+): string {
   const rows = refusals
     .slice(1)
-    .map(({ what, next }) => [what, next].map((text) => truncatedMarkdownCodeSpan(text, 600)))
+    .map((refusal) => [
+      truncatedMarkdownCodeSpan(refusal.what, 600),
+      isAdviceReplaced(refusal) ? 'see below' : truncatedMarkdownCodeSpan(refusal.next, 600),
+    ])
   return truncatedMarkdownTable(['also refused', 'next'], rows, maxSectionChars.refusals, 'refusal', artifactHint)
 }
 
@@ -150,7 +176,7 @@ export function hostDeployOutcomeLabel(
   }
 }
 
-function hostsBlock({ hosts, steps }: DeployOutcome, artifactHint: string): string {
+function hostsBlock({ hosts, steps, failure }: DeployOutcome, artifactHint: string): string {
   const entries = Object.entries(hosts).map(([name, host]) => ({
     name,
     host,
@@ -160,7 +186,7 @@ function hostsBlock({ hosts, steps }: DeployOutcome, artifactHint: string): stri
   const rows = sorted.map(({ name, host, state }) => [
     truncatedMarkdownCodeSpan(name, 80),
     state,
-    truncatedMarkdownCodeSpan(host.detail, 300),
+    truncatedMarkdownCodeSpan(omitCause(host.detail, failure), 300),
   ])
   return truncatedMarkdownTable(['host', 'state', 'details'], rows, maxSectionChars.hosts, 'host', artifactHint)
 }
@@ -183,16 +209,19 @@ const stepOutcomeLabels: Readonly<Record<RolloutStepOutcome['outcome'], string>>
   'nothing-to-do': 'nothing to do',
 }
 
-function stepsBlock(steps: readonly RolloutStepOutcome[], artifactHint: string): string {
+function stepsBlock({ steps, failure }: DeployOutcome, artifactHint: string): string {
   if (steps.length === 0) return ''
   const counts = Object.entries(stepOutcomeLabels).flatMap(([kind, label]) => {
     const count = steps.filter(({ outcome }) => outcome === kind).length
     return count === 0 ? [] : [`${count} ${label}`]
   })
+  const isInCause = (fault: string) => failure?.what.includes(fault) === true
   const rows = steps.map(({ id, outcome, detail, faults = [], ha }) => [
     String(id),
     `${stepOutcomeLabels[outcome]}${ha === 'disarmed' ? ', ❌ HA is still disarmed' : ''}`,
-    [detail, ...faults.slice(0, 5)].map((text) => truncatedMarkdownCodeSpan(text, 300)).join('<br>'),
+    [detail, ...faults.filter((fault) => !isInCause(fault)).slice(0, 5)]
+      .map((text) => truncatedMarkdownCodeSpan(omitCause(text, failure), 300))
+      .join('<br>'),
   ])
   const all = truncatedMarkdownTable(['step', 'result', 'details'], rows, maxSectionChars.steps, 'step', artifactHint)
   return `<details><summary>${pluralize(steps.length, 'step')}: ${counts.join(', ')}</summary>\n\n${all}\n\n</details>`

@@ -10,17 +10,21 @@ export interface DeploymentExitInfo {
   readonly exit: string | null
   /** Full hash of the commit that was being deployed. */
   readonly commit: string | null
+  /** Full hash of the head of the main branch when the run began, if known. */
+  readonly head?: string | null
 }
 
 export interface FinishedDeploymentStatus {
   /**
    * The less obvious kinds:
-   * - held: the previous deployment is unfinished
+   * - held: the commit would repeat a failed step
+   * - superseded: the run of a later commit came first
    * - untouched: no host was contacted
    * - busy: another deployment is running
    * - unknown: the run was aborted
    */
-  readonly kind: 'deployed' | 'nothing' | 'reverted' | 'needs-attention' | 'held' | 'busy' | 'untouched' | 'unknown'
+  readonly kind:
+    'deployed' | 'nothing' | 'reverted' | 'needs-attention' | 'held' | 'busy' | 'superseded' | 'untouched' | 'unknown'
   /** Contains only fixed wording and numbers, and no untrusted text. */
   readonly description: string
 }
@@ -31,8 +35,16 @@ export function isDeploymentSuccessful({ kind }: FinishedDeploymentStatus): bool
 }
 
 /** A run without an outcome counts as unknown, unless it is certain that no host was touched. */
-export function classifyDeploymentResult({ outcome, exit }: DeploymentExitInfo): FinishedDeploymentStatus {
+export function classifyDeploymentResult({
+  outcome,
+  exit,
+  commit,
+  head,
+}: DeploymentExitInfo): FinishedDeploymentStatus {
   if (outcome === null) return classifyByExitCode(exit)
+  const isBehindHosts = [outcome.failure, ...(outcome.refusals ?? [])].some((each) => each?.code === 'hosts-ahead')
+  if (isBehindHosts && (head ?? commit) !== commit)
+    return { kind: 'superseded', description: 'skipped: the hosts are ahead of this commit, and main has a later one' }
   if (outcome.held !== undefined) return { kind: 'held', description: deploymentFailureHeading(outcome) }
   switch (outcome.exit) {
     case 0:

@@ -1,0 +1,46 @@
+/** Translates the options that a refusal suggests into the inputs of a manual run of deploy.yml. Pure. */
+import type { DeployOutcome } from '../../deployment/outcome.ts'
+import type { Failure } from '../../failure.ts'
+import { markdownCodeSpan, truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'
+
+export const manualRunInputNames = ['at', 'adopt', 'override', 'without'] as const
+
+/** The inputs that are set. Their values are untrusted text. */
+export type ManualRunInputs = Readonly<Partial<Record<(typeof manualRunInputNames)[number], string>>>
+
+/** Empty if no input answers this failure. `commit` is the hash that was being deployed. */
+export function findAnsweringInputs(
+  { code, next }: Failure,
+  { hosts }: DeployOutcome,
+  commit: string,
+): ManualRunInputs {
+  if (code === 'unmanaged-files') return { adopt: commit }
+  if (code === 'deployment-held' || code === 'hosts-ahead') return { at: commit }
+  const files = [...next.matchAll(/--override ([a-z][a-z0-9-]*:\/\S*[^\s,;"])/g)].map(([, file]) => file)
+  // The names are followed by the rest of the sentence.
+  const down = [...next.matchAll(/--without((?: [a-z][a-z0-9-]*)+)/g)].flatMap(([, words = '']) => {
+    const names = [...words.trim().split(' '), '']
+    return names.slice(
+      0,
+      names.findIndex((name) => !Object.hasOwn(hosts, name)),
+    )
+  })
+  return mergeManualRunInputs([{ override: files.join(' '), without: down.join(' ') }])
+}
+
+/** Joins the lists of files and hosts. Of several commits, the last one counts. */
+export function mergeManualRunInputs(all: readonly ManualRunInputs[]): ManualRunInputs {
+  const entries = manualRunInputNames.map((name) => {
+    const words = all.flatMap((inputs) => inputs[name]?.match(/\S+/g) ?? [])
+    return [name, (name === 'at' || name === 'adopt' ? words.slice(-1) : [...new Set(words)]).join(' ')] as const
+  })
+  return Object.fromEntries(entries.filter(([, value]) => value !== ''))
+}
+
+/** For example: run the workflow "deploy" manually, with `at` set to `9e8d7c6`. */
+export function manualRunMarkdown(inputs: ManualRunInputs): string {
+  const settings = Object.entries(inputs).map(
+    ([name, value]) => `${markdownCodeSpan(name)} set to ${truncatedMarkdownCodeSpan(value, 1500)}`,
+  )
+  return `run the workflow "deploy" manually, with ${settings.join(' and ')}`
+}
