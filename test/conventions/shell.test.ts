@@ -50,7 +50,8 @@ function findings(shell: 'sh' | 'bash', paths: readonly string[], how = withSour
 
 for (const shell of ['sh', 'bash'] as const) {
   shellcheckTest(`every script for ${shell} passes shellcheck`, () => {
-    const isBash = (text: string) => text.startsWith('#!/usr/bin/env bash')
+    const isBash = (text: string) =>
+      /^#!\/usr\/bin\/env bash|^# shellcheck shell=bash$/m.test(text.split('\n', 2).join('\n'))
     const paths = scripts.filter(({ text }) => isBash(text) === (shell === 'bash')).map(({ path }) => path)
     assert.ok(paths.length > 0)
     const [played, real] = [paths.filter(isPlayed), paths.filter((path) => !isPlayed(path))]

@@ -69,12 +69,23 @@ test('deployments are queued, are never cancelled, and run in the production env
 
 interface Jobs {
   readonly jobs: Readonly<
-    Record<string, { environment?: unknown; permissions?: unknown; 'timeout-minutes'?: number; steps: readonly Step[] }>
+    Record<
+      string,
+      {
+        needs?: unknown
+        if?: string
+        environment?: unknown
+        permissions?: unknown
+        'timeout-minutes'?: number
+        steps: readonly Step[]
+      }
+    >
   >
 }
 
 interface Step {
   readonly name?: string
+  readonly if?: string
   readonly uses?: string
   readonly env?: Readonly<Record<string, unknown>>
   readonly run?: string
@@ -95,18 +106,6 @@ const writers: Readonly<Record<string, { readonly permissions: object; readonly 
       'node_modules/.bin/quorate comment --review "$RUNNER_TEMP/review" --runs "$RUNS"',
     ],
   },
-  'deploy.yml begin': {
-    permissions: { contents: 'write' },
-    runs: [
-      'actions/checkout',
-      `commit=$(git rev-parse --verify --end-of-options "\${AT:-HEAD}^{commit}")
-echo "commit=$commit" >>"$GITHUB_OUTPUT"
-`,
-      `marked=$(bash .github/actions/deployed.sh begin "$COMMIT")
-echo "marked=$marked" >>"$GITHUB_OUTPUT"
-`,
-    ],
-  },
   'deploy.yml record': {
     permissions: { contents: 'write' },
     runs: [
@@ -118,6 +117,7 @@ bash .github/actions/deployed.sh move unfinished "$UNFINISHED_FROM" "$UNFINISHED
 revert=$(bash .github/actions/deployed.sh revert "$COMMIT")
 echo "revert=$revert" >>"$GITHUB_OUTPUT"
 `,
+      'bash .github/actions/deployed.sh prune "$TO"',
     ],
   },
   'deploy.yml announce': {
@@ -130,8 +130,8 @@ echo "revert=$revert" >>"$GITHUB_OUTPUT"
     },
     runs: [
       ...checkedOut,
-      `node_modules/.bin/quorate announce --outcome "$RUNNER_TEMP/outcome/outcome.json" --commit "$COMMIT" --exit "$EXIT" \\
-  --revert "$REVERT" --held "$HELD"
+      `node_modules/.bin/quorate announce --outcome "$RUNNER_TEMP/outcome/outcome.json" --commit "$COMMIT" --head "$HEAD" --exit "$EXIT" \\
+  --revert "$REVERT"
 `,
     ],
   },
@@ -253,6 +253,7 @@ test('the refs are fetched and moved in both directions, but only from the expec
       ['move', 'deployed', first, option],
       ['move', 'deployed', option, first],
       ['revert', 'main'],
+      ['prune', 'main'],
     ]
     for (const args of wrong) assert.is(run(...args).status, 2, args.join(' '))
   } finally {
@@ -314,6 +315,46 @@ test('the revert branch undoes all undeployed commits, runs no git hook, and is 
     assert.is(at(branch), later, 'other commits on the branch are kept')
     clone.git('update-ref', 'refs/quorate/deployed', later)
     assert.match(run('revert', failed).words, /^none$/m, 'a failed rollback needs no revert')
+  } finally {
+    await close()
+  }
+})
+
+test('a new revert branch replaces the earlier ones, and a deployment deletes it unless someone has changed it', async () => {
+  const { origin, clone, run, close } = await remote()
+  const list = () => origin.git('-C', 'bare.git', 'branch', '--format=%(refname:short)', '--list', 'quorate/*').trim()
+  const branch = (commit: string) => `quorate/revert-${commit.slice(0, 12)}`
+  try {
+    const good = await clone.commit({ a: '1' })
+    clone.git('update-ref', 'refs/quorate/deployed', good)
+    const [first, second, fix] = [
+      await clone.commit({ a: '2' }),
+      await clone.commit({ a: '3' }),
+      await clone.commit({ b: '1' }),
+    ]
+    clone.git('push', '-q', 'origin', 'main')
+    for (const failed of [first, second]) run('revert', failed)
+    assert.is(list(), branch(second))
+    assert.is(run('prune', good).status, 0)
+    assert.is(list(), branch(second), 'after a rollback, main still needs the revert')
+    clone.git('push', '-q', 'origin', `${second}:refs/heads/${branch(first)}`)
+    assert.is(run('prune', fix).status, 0)
+    assert.is(list(), branch(first), 'a person pushed this one')
+    assert.is(run('revert', await clone.commit({ a: '4' })).printed, 'none', 'the commit is not on main')
+    assert.is(run('head').printed, fix)
+  } finally {
+    await close()
+  }
+})
+
+test('a runner that keeps its workspace forgets the refs that the origin lacks', async () => {
+  const { clone, run, close } = await remote()
+  try {
+    const [first, second] = [await clone.commit({ a: '1' }), await clone.commit({ a: '2' })]
+    clone.git('push', '-q', 'origin', 'main', `${first}:refs/quorate/deployed`)
+    for (const name of ['deployed', 'unfinished']) clone.git('update-ref', `refs/quorate/${name}`, second)
+    assert.is(run('fetch').status, 0)
+    assert.is(run('show').printed, `deployed=${first}\nunfinished=`)
   } finally {
     await close()
   }
@@ -402,10 +443,11 @@ function stepOf(job: string, name: string, exit: number, env: Readonly<Record<st
   assert.ok(script, name)
   const cwd = mkdtempSync(join(folder, 'step-'))
   mkdirSync(join(cwd, 'node_modules/.bin'), { recursive: true })
-  const quorate = `#!/bin/sh\nprintf '%s|' "$@" >>said\necho "\${PLAN-document}"\nexit ${exit}\n`
+  const quorate = `#!/bin/sh\nprintf '%s|' "$@" >>said\necho $$ >pid\necho "\${PLAN-document}"\nexit ${exit}\n`
   writeFileSync(join(cwd, 'node_modules/.bin/quorate'), quorate, { mode: 0o755 })
   const files = { GITHUB_OUTPUT: join(cwd, 'output'), GITHUB_STEP_SUMMARY: join(cwd, 'summary'), RUNNER_TEMP: cwd }
-  const { status, stderr } = spawnSync('bash', ['-e', '-c', script], {
+  writeFileSync(join(cwd, 'step.sh'), script)
+  const { status, stdout, stderr, pid } = spawnSync('bash', ['-e', 'step.sh'], {
     cwd,
     encoding: 'utf8',
     env: { PATH: process.env['PATH'], ...files, ...env },
@@ -413,7 +455,9 @@ function stepOf(job: string, name: string, exit: number, env: Readonly<Record<st
   const read = (file: string) => (existsSync(join(cwd, file)) ? readFileSync(join(cwd, file), 'utf8') : null)
   return {
     status,
+    stdout,
     stderr,
+    isSignalled: read('pid') === `${pid}\n`,
     said: read('said'),
     output: read('output'),
     outcome: read('outcome.json'),
@@ -421,18 +465,57 @@ function stepOf(job: string, name: string, exit: number, env: Readonly<Record<st
   }
 }
 
-test('the Deploy step saves the outcome and exit code even on failure, and passes the commit as one argument', () => {
+const noInputs = { AT: '', ADOPT: '', OVERRIDE: '', WITHOUT: '' }
+
+test("the Deploy step saves the outcome even on failure, and quorate gets the step's signals", () => {
   for (const exit of [0, 3, 4]) {
-    const { status, said, output, outcome } = stepOf('deploy', 'Deploy', exit, { AT: '' })
-    assert.equal([status, output, outcome], [exit, `exit=${exit}\n`, 'document\n'])
+    const { status, said, outcome, isSignalled } = stepOf('deploy', 'Deploy', exit, noInputs)
+    assert.equal([status, outcome, isSignalled], [exit, 'document\n', true])
     assert.match(
       said ?? '',
       /^deploy\|--apply\|--identity\|[^|]+\/identity\|--json\|--artifacts\|[^|]+\/outcome\.json\|$/,
     )
   }
-  const { said, owned } = stepOf('deploy', 'Deploy', 0, { AT: '$(touch owned); touch owned' })
-  assert.match(said ?? '', '--at|$(touch owned); touch owned|--identity')
+  const applying = workflows.flatMap(({ text }) =>
+    Object.values((parse(text) as Jobs).jobs).flatMap(({ steps }) =>
+      steps.filter(({ run }) => run?.includes('--apply')),
+    ),
+  )
+  assert.is(applying.length, 4)
+  for (const { run = '' } of applying) assert.match(run, /^exec node_modules\/\.bin\/quorate /m)
+})
+
+test('the inputs reach quorate as values, and never as options or shell code', () => {
+  const inputs = {
+    AT: '$(touch owned); touch owned',
+    ADOPT: 'abcdef0',
+    OVERRIDE: 'n1:/etc/a,b\n* $(>owned)',
+    WITHOUT: 'n2,n3 --accept-loss all\n-h',
+  }
+  const { said, owned } = stepOf('deploy', 'Deploy', 0, inputs)
+  assert.equal(said?.split('|').slice(2, -6), [
+    '--at',
+    inputs.AT,
+    '--adopt',
+    ...['n1:/etc/a,b', '*', '$(>owned)'].map((value) => `--override=${value}`),
+    ...['n2', 'n3', '--accept-loss', 'all', '-h'].map((value) => `--without=${value}`),
+  ])
   assert.is(owned, null)
+})
+
+test('the job that reaches the hosts refuses another branch before it checks anything out', () => {
+  const { jobs } = parse(readFileSync(join(repositoryRoot, '.github/workflows/deploy.yml'), 'utf8')) as Jobs
+  const { name = '', if: condition } = jobs['deploy']?.steps[0] ?? {}
+  assert.is(condition, "github.ref != 'refs/heads/main'")
+  const { status, stdout } = stepOf('deploy', name, 0, {})
+  assert.is(status, 1)
+  assert.match(stdout, 'enter the branch in "at"')
+  // The cells are the only earlier jobs, and any input skips them.
+  assert.equal([jobs['deploy']?.needs, jobs['cells']?.needs, jobs['plan']?.needs], ['cells', 'plan', undefined])
+  assert.match(
+    jobs['plan']?.if ?? '',
+    "github.ref == 'refs/heads/main' && !(inputs.at || inputs.adopt || inputs.override || inputs.without)",
+  )
 })
 
 const cellsTitle = 'cells are spread over at most 200 jobs, and their names are passed as literal arguments'
@@ -464,18 +547,33 @@ const cellsNamed = async () => {
 if (spawnSync('jq', ['--version']).status === 0) test(cellsTitle, cellsNamed)
 else test.skip(`${cellsTitle} (skipped: jq not installed)`, cellsNamed)
 
-test('the commit to deploy is resolved first, and an invalid revision fails the job', async () => {
+test('the commit to deploy is resolved first, and an invalid input stops the job', async () => {
   const repository = await createTemporaryRepository()
   try {
-    const commit = await repository.commit({ a: '1' })
-    const env = { GIT_DIR: join(repository.folder, '.git') }
-    const at = (AT: string) => stepOf('begin', 'Resolve the commit', 0, { ...env, AT })
-    for (const right of ['', 'main', commit.slice(0, 7)]) assert.is(at(right).output, `commit=${commit}\n`)
-    for (const wrong of ['--help', '$(touch owned)', 'nobody', ':/']) {
-      const { status, output, owned } = at(wrong)
-      assert.is.not(status, 0, wrong)
-      assert.equal([output, owned], [null, null])
+    const [older, commit] = [await repository.commit({ a: '1' }), await repository.commit({ a: '2' })]
+    repository.git('update-ref', 'refs/remotes/origin/feature', older)
+    const check = (inputs: Partial<typeof noInputs>) =>
+      stepOf('deploy', 'Check the inputs', 0, { GIT_DIR: join(repository.folder, '.git'), ...noInputs, ...inputs })
+    const right = [
+      {},
+      { AT: 'main' },
+      { AT: commit.slice(0, 7), ADOPT: commit },
+      { ADOPT: commit.slice(0, 7), OVERRIDE: 'n1:/etc/a  n-2:/etc/b@c.d', WITHOUT: 'n3, n4 n5' },
+    ]
+    for (const inputs of right) assert.is(check(inputs).output, `commit=${commit}\n`)
+    assert.is(check({ AT: 'feature', ADOPT: older }).output, `commit=${older}\n`)
+    const wrong = [
+      ...['--help', '$(touch owned)', 'nobody', ':/', '^main'].map((AT) => ({ AT })),
+      ...[older, 'main', 'true', '*', commit.slice(0, 3), `${commit}\n`].map((ADOPT) => ({ ADOPT })),
+      { AT: older, ADOPT: commit },
+      ...['/etc/a', 'n1:/a --adopt', 'n1:/a\n-h'].map((OVERRIDE) => ({ OVERRIDE })),
+      ...['x --accept-loss all', '-h', 'n1\n-h', 'n*'].map((WITHOUT) => ({ WITHOUT })),
+    ]
+    for (const inputs of wrong) {
+      const { status, output, owned } = check(inputs)
+      assert.equal([status, output, owned], [1, 'invalid=true\n', null], JSON.stringify(inputs))
     }
+    assert.match(check({ ADOPT: older }).stdout, `would deploy ${commit.slice(0, 7)}`)
   } finally {
     await repository.remove()
   }
@@ -520,7 +618,9 @@ test('an outcome that contains a secret is deleted before any later step reads i
     steps.findIndex((step) => step.name === name),
   ) as [number, number]
   assert.is(steps[withholds]?.if, "always() && steps.deploy.outputs.leak == 'true'")
-  const readers = steps.flatMap((step, index) => (JSON.stringify(step).includes('outcome.json') ? [index] : []))
+  const readers = steps.flatMap((step, index) =>
+    index >= deploys && JSON.stringify(step).includes('outcome.json') ? [index] : [],
+  )
   assert.equal(readers.slice(0, 2), [deploys, withholds])
   assert.ok(readers.length > 2)
   const temporary = mkdtempSync(join(folder, 'leak-'))
