@@ -43,6 +43,7 @@ export async function runMaintenanceCommand(
     apply,
     without,
     acceptOutage,
+    interruption,
   } = options
   const hold = parseAlertHold(options)
   const { lab, target, renderers, reportProgress, onHosts } = await loadHostMaintenanceContext(
@@ -57,7 +58,18 @@ export async function runMaintenanceCommand(
   if (target.hosts[node]?.kind !== 'node') throw refuse(`${node} is a guest`, 'name a node')
   if (without.includes(node)) throw refuse(`${node} is also listed in --without`, `omit ${node} from --without`)
   const deployerHosts = await findHostsThisProcessDependsOn(omitNodesOfGuests(target), transport)
-  const given = { lab, target, node, apply, without, acceptOutage, deployerHosts, reportProgress, ...hold }
+  const given = {
+    lab,
+    target,
+    node,
+    apply,
+    without,
+    acceptOutage,
+    deployerHosts,
+    reportProgress,
+    interruption,
+    ...hold,
+  }
   const guests = Object.keys(target.hosts).filter((host) => target.hosts[host]?.kind === 'guest')
   const waitForNode = () =>
     onHosts(({ clock }, session, facts) => waitUntilNodeAnswers({ session, clock, target }, facts, node), {

@@ -1,5 +1,6 @@
 /** The CLI entry point. Runs one command and turns its result or error into a message and an exit code. */
 import { createCliRunner, type CliProcessEnvironment } from './cli/command-line.ts'
+import { listenForSignals } from './cli/interruption.ts'
 import { createRedactingTerminal, type RedactingTerminal } from './cli/redacting-terminal.ts'
 import { findSecretLeak, readFilesToScanForSecrets } from './lib/deployment/secrets/leaks.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
@@ -19,7 +20,7 @@ export async function main(): Promise<void> {
     ...(await readFilesToScanForSecrets(githubStepOutputFilePaths(process.env))),
   ]
   const onLeak = () => setSecretLeakStepOutput(process.env)
-  process.exitCode = await runCli(args, terminal, { onInterrupt, isWorkflow, readOutput, onLeak })
+  process.exitCode = await runCli(args, terminal, { onInterrupt: listenForSignals, isWorkflow, readOutput, onLeak })
 }
 
 /**
@@ -118,12 +119,4 @@ function formatInternalError(error: unknown): string {
 function formatStackTrace(error: Error): string {
   const stack = `${error.stack ?? error.message}\n`
   return error.cause instanceof Error ? `${stack}caused by ${formatStackTrace(error.cause)}` : stack
-}
-
-/** In a run that changes hosts, the first Ctrl-C only prints a warning. The second one exits. */
-function onInterrupt(warn: () => void): void {
-  process.once('SIGINT', () => {
-    warn()
-    process.once('SIGINT', () => process.exit(130))
-  })
 }

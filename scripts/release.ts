@@ -45,6 +45,7 @@ export async function runReleaseHostsCommand(
     rendering,
     hosts: options.positionals,
     apply: options.apply,
+    interruption: options.interruption,
     connect,
     ...lockOwner,
     ...(await createGitAncestryCheck(lab, terminal)),

@@ -30,6 +30,7 @@ type SharedOptionNames =
   | 'identity'
   | 'knownHosts'
   | 'json'
+  | 'interruption'
 
 export interface ReplaceNodeCommandOptions extends Pick<DeployCommandOptions, SharedOptionNames> {
   /** Confirms that the old server will never boot again from its old disks. */
@@ -57,6 +58,7 @@ export async function runReplaceNodeCommand(
     isOldServerOff: options.offForGood,
     apply: options.apply,
     without: options.without,
+    interruption: options.interruption,
     target,
     renderers,
     ...(options.at === undefined ? await createGitAncestryCheck(lab, terminal) : {}),

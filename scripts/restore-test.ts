@@ -6,7 +6,7 @@ import { findBackupInterval } from '../renderers/shared/model/backup-interval.ts
 import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from './cli/maintenance-context.ts'
 import { sanitizeForDisplay } from './lib/definition/display-value.ts'
 import { runRestoreTest, type RestoreTestResult } from './lib/deployment/proxmox-restore-test/restore-test.ts'
-import { isTimeLimitReached } from './lib/deployment/run/time-limit.ts'
+import { findStopReason, type StopReason } from './lib/deployment/run/stop.ts'
 import { refuseUnknownHostNames } from './lib/bundle/unknown-hosts.ts'
 import { FailureError, type ExitCode, type Failure } from './lib/failure.ts'
 import { sshConnectorAndClock } from './cli/host-transport.ts'
@@ -23,7 +23,7 @@ export async function runBackupRestoreTestCommand(
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const { positionals, apply } = options
-  const limit = { clock: transport.clock, ...parseTimeLimit(options, transport.clock) }
+  const limit = { ...options, clock: transport.clock, ...parseTimeLimit(options, transport.clock) }
   const { lab, onHosts, ...work } = await loadHostMaintenanceContext(options, terminal, transport)
   refuseUnknownHostNames(work.target, positionals, 'quorate restore-test')
   const hosts = Object.values(lab.hosts).filter((host) =>
@@ -39,12 +39,12 @@ export async function runBackupRestoreTestCommand(
   }
   const guests: RestoreTestResult[] = []
   await onHosts(async (context) => {
-    for (const host of hosts)
+    for (const host of hosts) {
+      const stop = findStopReason(limit)
       guests.push(
-        isTimeLimitReached(limit)
-          ? untestedResult(host.name)
-          : await runRestoreTest({ ...context, ...work, apply }, host),
+        stop === null ? await runRestoreTest({ ...context, ...work, apply }, host) : untestedResult(host.name, stop),
       )
+    }
   })
   const estimate = apply ? undefined : estimateTests(guests.filter(({ failure }) => failure === null))
   const lines = [...guests.flatMap(formatRestoreResult), ...formatDurationLines(estimate)]
@@ -57,10 +57,9 @@ function estimateTests(guests: readonly RestoreTestResult[]): DurationEstimate {
   return addDurations(guests.flatMap(({ guest }) => [estimateRestoreAndStart(guest), typicalTime('stopGuests')]))
 }
 
-function untestedResult(guest: string): RestoreTestResult {
+function untestedResult(guest: string, reason: StopReason): RestoreTestResult {
   const failure: Failure = {
-    code: 'time-limit-reached',
-    what: 'the run reached its time limit',
+    ...reason,
     where: guest,
     now: 'its backup was not tested',
     next: `run "quorate restore-test ${guest} --apply"`,

@@ -15,12 +15,12 @@ import { registerHostCliCommands } from './commands/hosts.ts'
 import { registerShellCompletionCommand, registerSubprocessCliCommands } from './commands/internal.ts'
 import { registerReviewCliCommands } from './commands/review.ts'
 import { registerSecretsCliCommands } from './commands/secrets.ts'
+import { watchForInterruption, type InterruptListener } from './interruption.ts'
 import { reportWaitsDuring } from './report-waits.ts'
 
 /** What the CLI needs from the process that it runs in. */
 export interface CliProcessEnvironment {
-  /** Registers a callback for Ctrl-C. */
-  readonly onInterrupt: (warn: () => void) => void
+  readonly onInterrupt: InterruptListener
   /** True in GitHub Actions, where standard output is parsed for workflow commands. */
   readonly isWorkflow: boolean
   /** Returns everything that the process has written so far. */
@@ -45,20 +45,22 @@ export function createCliRunner(
       .addHelpText('after', formatExample(example))
       .action(async (...actionArgs: unknown[]) => {
         const { args: positionals } = actionArgs.at(-1) as Command
-        const options = { ...(actionArgs.at(-2) as object), positionals } as Parameters<
-          Awaited<ReturnType<typeof load>>
-        >[0]
+        const given = actionArgs.at(-2) as { readonly json: boolean; readonly apply?: boolean }
         const run = await load()
-        const live = terminal.live && !(actionArgs.at(-1) as Command).opts()['json']
+        const start = (output: TerminalOutput) => {
+          const interruption = watchForInterruption(name, given, onInterrupt, output)
+          return run({ ...given, positionals, interruption } as Parameters<typeof run>[0], output)
+        }
+        const live = terminal.live && !given.json
         exit = await (simulatingCommands.has(name)
-          ? run(options, terminal)
-          : reportWaitsDuring(name, { ...terminal, live }, (watched) => run(options, watched)))
+          ? start(terminal)
+          : reportWaitsDuring(name, { ...terminal, live }, start))
       })
   registerReviewCliCommands(add, isWorkflow)
   registerGitHubCliCommands(add)
   registerGettingStartedCliCommands(add)
   registerSecretsCliCommands(add)
-  registerHostCliCommands(add, () => onInterrupt(() => terminal.note(interruptWarning)))
+  registerHostCliCommands(add)
   registerShellCompletionCommand(add, program)
   registerSubprocessCliCommands(program, async (parent, part, lab) => {
     const run =
@@ -97,12 +99,6 @@ const groupDescriptions: Readonly<Record<string, string>> = {
   maintenance: 'take a node out of service, and bring it back',
   secrets: "check, set, edit or rotate the lab's encrypted secrets",
 }
-
-const interruptWarning = `
-Ctrl-C: the deployment continues, so that no host is left in the middle of a step.
-  Press Ctrl-C again to quit now. Hosts roll back an unconfirmed step automatically,
-  and the next deployment finishes or rolls back the rest.
-`
 
 function createProgram(terminal: TerminalOutput): Command {
   const { version } = JSON.parse(readFileSync(join(quoratePackageRoot, 'package.json'), 'utf8')) as { version: string }

@@ -16,11 +16,12 @@ import type { SshAccessOptions } from '../lib/deployment/trust/access.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import { createGitAncestryCheck } from './git-history.ts'
 import { createLockHolderIdentity, type HostConnectorAndClock } from './host-transport.ts'
+import type { InterruptibleOptions } from './options.ts'
 import type { TerminalOutput } from './terminal.ts'
 import { refuseIfPreflightCheckFails } from '../lib/deployment/run/preflight.ts'
 import { timeoutFactor } from '../lib/bundle/timeout-factors.ts'
 
-export interface HostMaintenanceCommandOptions extends SshAccessOptions {
+export interface HostMaintenanceCommandOptions extends SshAccessOptions, InterruptibleOptions {
   readonly apply: boolean
   readonly json: boolean
   readonly without?: readonly string[]
@@ -79,7 +80,10 @@ export async function loadHostMaintenanceContext(
         pullAdvice: 'run "git pull" and try again',
       })
       if (apply)
-        return await withDeploymentLock({ session, clock, target, holder }, (context) => work(context, session, facts))
+        return await withDeploymentLock(
+          { session, clock, target, holder, report: warn, interruption: options.interruption },
+          (context) => work(context, session, facts),
+        )
       return await work(
         { commands: createHostCommandRunner(session, clock, () => Promise.resolve()), clock },
         session,

@@ -1,4 +1,5 @@
 /** Options shared by several commands. */
+import type { StopConditions } from '../lib/deployment/run/stop.ts'
 
 export interface LabCommandOptions {
   /** The lab's folder. */
@@ -7,10 +8,13 @@ export interface LabCommandOptions {
 }
 
 /** Options of a command that connects to hosts. */
-export interface HostCommandOptions extends LabCommandOptions {
+export interface HostCommandOptions extends LabCommandOptions, InterruptibleOptions {
   readonly identity?: string
   readonly knownHosts?: string
 }
+
+/** Set by the command line for a run with --apply. */
+export type InterruptibleOptions = Pick<StopConditions, 'interruption'>
 
 /** Options of a command that takes the name of a secret. */
 export interface SecretCommandOptions extends LabCommandOptions {

@@ -128,6 +128,7 @@ export const failureCodeDescriptions = {
   'group-below-minimum': 'A group would fall below its minimum.',
   'step-too-long': 'A step does not fit into the time that its rollback timer or the HA watchdog allows.',
   'time-limit-reached': 'The run reached its --time-limit, and started no further work.',
+  'run-interrupted': 'The run received SIGINT or SIGTERM, and started no further work.',
   'timer-skew': 'The rollback timers of a step were armed too far apart.',
   'rollback-stuck': 'A host could not roll a step back.',
   'manual-action-needed': 'The rest of the rollout has to be done by hand.',

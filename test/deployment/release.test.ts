@@ -68,6 +68,11 @@ function others(bench: TestBench, host: string): FileInventory {
 const stateLeft = (bench: TestBench, host: string) =>
   [...fullInventory(bench.lab.folder(host)).keys()].filter((path) => /var\/lib\/quorate|quorate-guard/.test(path))
 
+test('an interrupted release leaves the remaining hosts as they are', async ({ bench }) => {
+  const { hosts: ends, exit, failure } = await released(bench, ['n1'], { interruption: AbortSignal.abort() })
+  assert.equal([exit, failure?.code, ends['n1']?.outcome], [4, 'run-interrupted', 'held'])
+})
+
 test('a released host keeps every file and unit, and the next deployment adopts it without any step', async ({
   bench,
 }) => {

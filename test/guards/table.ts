@@ -333,6 +333,7 @@ const tested: GuardTable['tested'] = {
     ['refuseClusterChangesInMaintenance', 'a VPN change is refused during a maintenance'],
   ],
   'deployment/maintenance/start-and-end': [
+    ['runMaintenance: refuseIfStopped', 'an interrupted start or end stops only where'],
     ['placeHaGuests', 'an HA guest that fits on no other node blocks a start unless its outage is accepted'],
     ['planMaintenanceEnd: refuseReturnToOlderVersion', 'no guest migrates to an older'],
     ['planMaintenanceStart', 'if it would stop quorate'],
@@ -369,7 +370,6 @@ const tested: GuardTable['tested'] = {
     ['runPartTasks', 'a failed task leaves the steps applied'],
     ["preflightChecks: 'edited'", 'one run reports all refusals'],
     ['inspectAndCheckHosts: refuseUnreachableHosts', 'if a host is unreachable'],
-    ['backUp', 'no backup starts after the time limit'],
   ],
   'deployment/operations/runner': [
     ['createOperationRunner', 'after a failure no operation starts'],
@@ -505,7 +505,6 @@ const tested: GuardTable['tested'] = {
   ],
   'deployment/proxmox-guests/relocation': [
     ['waitOrThrow', 'leaves the guest where it was'],
-    ['migrateOrRenameGuest: refuseAfterTimeLimit', 'no guest is migrated after the time limit'],
     ['waitOrFail', 'a VM that does not start again'],
     ['planGuestMigrationsAndRenames: refusal.why', 'does not rename a member of etcd'],
     ['planGuestMigrationsAndRenames: node-excluded', 'a guest does not migrate to a node that is excluded from the run'],
@@ -534,7 +533,7 @@ const tested: GuardTable['tested'] = {
     ['readStoppedDependants', 'after a killed run'],
     ['withDependantsStopped: new FailureError', 'while a container that serves storage migrates'],
     ['requireHealthy', 'a group with a dependant must be healthy'],
-    ['inspectHostsAfterStartingDependants: dependant-not-started', 'after a killed run'],
+    ['inspectOrStartDependants: dependant-not-started', 'after a killed run'],
   ],
   'deployment/recovery/backup-safety': [
     ['prepareEmptyGuest', 'an empty guest is not created while'],
@@ -605,10 +604,8 @@ const tested: GuardTable['tested'] = {
     ['findRestorableBackup: backup-not-found #2', 'a restore test fails for a guest without'],
     ['findRestorableBackup: Number.isNaN(diskBytes)', 'a backup whose disks have no size'],
     ['findOriginalGuest: guest-missing', 'a restore test fails for a guest that'],
-    ['createAndInspectGuest: refuseAfterTimeLimit', 'a guest is not created after the time limit'],
     ['requireNodeInRun', 'a guest is not created on a'],
     ['createAndInspectGuest: refuseHostsNotReadyToDeploy', 'a new guest gets no files if its disk is full'],
-    ['refuseAfterTimeLimit', 'a guest is not created after the time limit'],
   ],
   'deployment/refusals/identity': [
     ['verb_volumes', 'volumes cannot be listed'],
@@ -665,7 +662,7 @@ const tested: GuardTable['tested'] = {
     ['deployWithLease', 'a deployment is refused if a newer'],
     ['limitTargetToSelectedHosts', '--only is refused for a host that is not in the lab'],
     ['releaseHostsFromManagement: refuseUnreachable', 'a host that does not answer is'],
-    ['releaseUnderLease', 'a host is not released while a'],
+    ['releaseUnderLease: unfinishedStepError', 'a host is not released while a'],
     ['refuseUnreachable: host-unreachable', 'a host that does not answer is'],
     ['decidePreparedGeneration', 'a prepared step is neither confirmed nor'],
     ['planAndCheckRun: membership', 'a deployment is refused if a node'],
@@ -676,8 +673,10 @@ const tested: GuardTable['tested'] = {
     ['preflightChecks: refuseReinstalledClusterNode', 'a plan is refused if a reinstalled'],
     ['preflightChecks: refusePartialClusterJoinOrLeave', '--only is refused if it leaves out nodes'],
     ['refuseStaleGitCheckout', 'a deployment is refused if a newer'],
-    ['lockHostsAndStartDeployment', 'a deployment is refused while an update'],
-    ['refuseBusy', 'a deployment is refused while an update'],
+    ['takeDeployLeaseOnceExpired: lease-held', 'a run is refused if the holder of the lock renews or releases it'],
+    ['inspectAfterKilledRun: refuseIfStopped', 'an interruption ends the wait for a host'],
+    ['waitForTasksOfKilledRun: refuseIfStopped', 'an interruption ends the wait for the update'],
+    ['waitForTasksOfKilledRun: host-busy', 'a deployment is refused while an update'],
     ['inspectAndCheckHosts: «await checks.attempt»', 'a deployment is refused while a network'],
     ['validateManifest', 'a host that belongs to another lab'],
     ['refusePendingNetworkChanges', 'a deployment is refused while a network'],
@@ -719,6 +718,7 @@ const tested: GuardTable['tested'] = {
     ['installUpdates', 'an interrupted update does not continue if'],
   ],
   'deployment/release': [
+    ['releaseUnderLease: refuseIfStopped', 'an interrupted release leaves'],
     ['releaseHostsFromManagement: refuseUnfinished', 'no host is released while another run holds the lease or a step is unfinished'],
     ['releaseHostsFromManagement: refuseFenceLoss', 'releasing two of three nodes is refused'],
     ['refuseUnfinished: unfinishedStepError', 'no host is released while another run holds the lease or a step is unfinished'],
@@ -759,8 +759,11 @@ const tested: GuardTable['tested'] = {
     ['takeDeployLeaseOnMajority: «lockedNodes.length >= needed» → lockedNodes.length >= 1', 'two of three nodes do not answer'],
     ['takeDeployLeaseOnMajority: «await releaseDeployLeaseOnNodes» #2', 'two of three nodes do not answer'],
   ],
-  'deployment/run/time-limit': [
-    ['runStepWithRetry: refuseAfterTimeLimit', 'at the time limit, a deployment finishes and keeps the running step'],
+  'deployment/run/stop': [
+    ['refuseIfStopped', 'at the time limit, a deployment finishes and keeps the running step'],
+    ['createDeploymentRun', 'after a stop, only the operations start'],
+    ['takeLeaseAfterKilledRun', 'a step that fails after an interruption'],
+    ['runStepWithRetry: refuseIfStopped', 'at the time limit, a deployment finishes and keeps the running step'],
   ],
   'deployment/run/without': [
     ['assertStepSafeToStart: belowMinimum.length > 0', 'the gate counts again'],
@@ -903,6 +906,8 @@ const tested: GuardTable['tested'] = {
     ['verb_repository: cannot write', 'if it cannot be saved'],
   ],
   'deployment/upkeep/rolling-update': [
+    ['runRollingHostUpdate: refuseIfInterrupted', 'after an interruption, the current host is finished'],
+    ['refuseIfInterrupted', 'after an interruption, the current host is finished'],
     ['refuseSourceError', 'a package source that returns 401 stops the run before any host is updated'],
     ['queryPendingAptUpdates', 'a package source that returns 401 stops the run before any host is updated'],
     ['runUpdateScriptActionOnHost', 'a package source that returns 401 stops the run before any host is updated'],

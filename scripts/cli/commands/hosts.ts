@@ -11,14 +11,10 @@ import { registerMaintenanceCliCommands } from './maintenance.ts'
 import { registerPowerCliCommands } from './power.ts'
 import { registerRecoveryCliCommands } from './recovery.ts'
 
-/** Registers the commands that connect to hosts. `onDeploy` is called when a deployment begins. */
-export function registerHostCliCommands(addCommand: RegisterCliCommand, onDeploy: () => void): void {
+/** Registers the commands that connect to hosts. */
+export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
   const add = withAdviceNotes(addCommand)
-  const loadDeploy = async () => {
-    const { runDeployCommand } = await import('../../deploy.ts')
-    onDeploy()
-    return runDeployCommand
-  }
+  const loadDeploy = async () => (await import('../../deploy.ts')).runDeployCommand
   addSshAccessCliOptions(
     add('deploy', 'deploy the lab to its hosts (a dry run without --apply)', 'deploy --apply', loadDeploy),
   )
@@ -109,8 +105,8 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand, onDeploy
     .argument('<host...>', 'the hosts to release; their files and units are left in place')
     .option('--apply', 'make the changes', false)
 
-  addReplace(add, onDeploy)
-  registerRecoveryCliCommands(add, onDeploy)
+  addReplace(add)
+  registerRecoveryCliCommands(add)
   registerPowerCliCommands(add)
   addRestoreTest(add)
   addUpkeep(add)
@@ -185,12 +181,8 @@ function addRestoreTest(add: RegisterHostCliCommand): void {
     )
 }
 
-function addReplace(add: RegisterHostCliCommand, onDeploy: () => void): void {
-  const load = async () => {
-    const { runReplaceNodeCommand } = await import('../../replace.ts')
-    onDeploy()
-    return runReplaceNodeCommand
-  }
+function addReplace(add: RegisterHostCliCommand): void {
+  const load = async () => (await import('../../replace.ts')).runReplaceNodeCommand
   const summary = 'replace a dead node (a dry run without --apply)'
   addSshAccessCliOptions(add('replace', summary, 'replace pve2 --off-for-good --apply', load))
     .argument('<node>', "the node to replace; its file in the lab must have the new server's address")

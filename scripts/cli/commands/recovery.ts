@@ -1,13 +1,9 @@
 import type { Command } from 'commander'
 import { type RegisterHostCliCommand, addSshAccessCliOptions } from './add-command.ts'
 
-/** Registers `restore` and `rebuild`. `onDeploy` is called when one of them begins. */
-export function registerRecoveryCliCommands(add: RegisterHostCliCommand, onDeploy: () => void): void {
-  const loadRestore = async () => {
-    const { runRestoreCommand } = await import('../../restore.ts')
-    onDeploy()
-    return runRestoreCommand
-  }
+/** Registers `restore` and `rebuild`. */
+export function registerRecoveryCliCommands(add: RegisterHostCliCommand): void {
+  const loadRestore = async () => (await import('../../restore.ts')).runRestoreCommand
   addRecoveryOptions(
     add('restore', 'restore missing guests (a dry run without --apply)', 'restore wiki --apply', loadRestore),
   )
@@ -15,11 +11,7 @@ export function registerRecoveryCliCommands(add: RegisterHostCliCommand, onDeplo
     .option('--backup <volume>', 'restore this backup, whatever its name, size or verification')
     .option('--without <host...>', 'treat these hosts as down', [])
 
-  const loadRebuild = async () => {
-    const { runRebuildCommand } = await import('../../rebuild.ts')
-    onDeploy()
-    return runRebuildCommand
-  }
+  const loadRebuild = async () => (await import('../../rebuild.ts')).runRebuildCommand
   addRecoveryOptions(
     add(
       'rebuild',

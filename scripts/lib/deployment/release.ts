@@ -13,6 +13,7 @@ import {
   renewDeployLeaseOnNodes,
   takeDeployLeaseOnMajority,
 } from './run/lease/lease.ts'
+import { refuseIfStopped, type StopConditions } from './run/stop.ts'
 import type { DeployLeaseHolder } from './host/client/lease.ts'
 import { describeKilledRunLeftovers } from './run/after-failure/finish-killed-run.ts'
 import type { SshHostConnector } from './ssh/remote.ts'
@@ -24,7 +25,8 @@ import { refuseOtherGuestNames } from '../bundle/unknown-hosts.ts'
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import { mergeOldAndNewSshRoutes } from './ssh/routes.ts'
 
-export interface UnmanageHostsRequest extends Pick<HostOwnershipCheckRequest, 'isInHistory'> {
+export interface UnmanageHostsRequest
+  extends Pick<HostOwnershipCheckRequest, 'isInHistory'>, Pick<StopConditions, 'interruption'> {
   readonly rendering: LabRendering
   /** At least one host of the rendering. */
   readonly hosts: readonly string[]
@@ -136,6 +138,8 @@ async function releaseUnderLease(
     // Taking the lease created a state folder on nodes that had none.
     const touched = statelessNodes.filter((node) => !managedHosts.includes(node) && lease.hosts.includes(node))
     for (const host of [...managedHosts, ...touched]) {
+      if (managedHosts.includes(host))
+        refuseIfStopped({ ...request, clock: wallClock }, host, `${host} was not released`)
       await renewDeployLeaseOnNodes(session, leased, holder, leased.length).renewalCount
       await fenceOutOlderDeployRuns(session, host, lease.fence, holder)
       const before = results.get(host)

@@ -24,7 +24,10 @@ import { createLockedContext, resumeEarlierRuns, toRunFailure } from './run/exec
 type SharedRequestKeys =
   'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
 
-export interface NodeReplacementRequest extends Pick<DeployRequest, SharedRequestKeys | 'isInHistory'> {
+export interface NodeReplacementRequest extends Pick<
+  DeployRequest,
+  SharedRequestKeys | 'isInHistory' | 'interruption'
+> {
   readonly node: string
   /** The administrator confirms that the old server is off and will never boot from its old disks again. */
   readonly isOldServerOff: boolean

@@ -5,9 +5,11 @@ import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
 import type { Clock } from './clock.ts'
 import type { DeployEventListener } from './event.ts'
 import type { UnfinishedDeployment } from './outcome.ts'
+import type { StopConditions } from './run/stop.ts'
 import type { SshHostConnector } from './ssh/remote.ts'
 
-export interface DeployRequest {
+/** Once the run has to stop, no step starts, not even to roll back earlier steps. */
+export interface DeployRequest extends StopConditions {
   /** The desired state of the hosts. */
   readonly target: LabRendering
   readonly renderers: readonly Renderer[]
@@ -56,8 +58,6 @@ export interface DeployRequest {
   readonly acceptKey: readonly Id[]
   /** After a failure, keep the earlier steps instead of rolling them back. */
   readonly keep: boolean
-  /** No step starts after this time on `clock`, not even to roll back earlier steps. Absent if there is no limit. */
-  readonly stopAt?: number
   /**
    * A node that will be removed from the cluster just before this deployment, but that the other nodes still count as a
    * member. For dry runs only.
@@ -115,8 +115,8 @@ export interface DeployRequest {
   readonly run: string
   readonly token: string
   /**
-   * The lease duration (default 60). A killed run blocks the next one for this long, and until its rollback timers have
-   * fired.
+   * The lease duration (default 60). After a killed run, the next one waits for this long, and until the rollback timers
+   * have fired.
    */
   readonly leaseSeconds?: number
 }

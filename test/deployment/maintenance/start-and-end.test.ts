@@ -53,6 +53,30 @@ test('start drains a node, which stays drained after a reboot, and end restores 
   assert.equal((await cluster.run('end')).operations, [])
 })
 
+test('an interrupted start or end stops only where that leaves no guest shut down, and the next run continues', async () => {
+  for (const action of ['start', 'end'] as const) {
+    const exits = new Set<number>()
+    for (let changes = 0, isEarly = true; isEarly; changes += 3) {
+      const cluster = createClusterDouble()
+      if (action === 'end') await cluster.run('start')
+      const before = cluster.changes.length
+      const interruption = {
+        get aborted() {
+          return cluster.changes.length >= before + changes
+        },
+      } as AbortSignal
+      const { exit, failure } = await cluster.run(action, { interruption })
+      isEarly = interruption.aborted
+      exits.add(exit)
+      if (exit !== 0) assertFailure(failure, 'run-interrupted')
+      const stopped = cluster.describe().filter((line) => line.includes(' stopped '))
+      if (exit !== 0 && changes > 0) assert.equal(stopped, ['idle stopped on pve1'], `${action} after ${changes}`)
+      await expectState(cluster, action, action === 'start' ? inMaintenance : initialState)
+    }
+    assert.equal([...exits], [4, 0], action)
+  }
+})
+
 test('the dry run changes nothing, and says what will be down and what a second failure would cost', async () => {
   const cluster = createClusterDouble()
   const outcome = await cluster.run('start', { apply: false, holdAlertsHours: 72 })

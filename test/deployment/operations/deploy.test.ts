@@ -153,20 +153,6 @@ test('a missing storage that the steps may provide is checked only after the ste
   )
 })
 
-test('no backup starts after the time limit', () => {
-  const nas = withVm('disk: 10GiB')
-  return useAndClose(
-    startTestBench(nas, 20, renderers, { proxmox: 'clustered', uncreatedGuests: ['nas'] }),
-    async (bench) => {
-      writeHostFile(bench, 'pve1', 'var/lib/vz/import/nas.qcow2', '')
-      await expectSuccess(bench.deploy(nas))
-      writeHostFile(bench, 'pve1', 'run/sim/api/cluster/backup.json', '[{"vmid":"120","storage":"local"}]')
-      const { failure } = await bench.deploy(withVm('disk: 20GiB'), { backupFirst: true, stopAt: 0 })
-      assert.equal([failure?.code, failure?.where], ['time-limit-reached', 'backing up nas'])
-    },
-  )
-})
-
 const small = (body: string) => renderSmallLab({ body })
 
 test('one run reports all refusals, and the first decides the exit code', () =>

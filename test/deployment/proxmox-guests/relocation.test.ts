@@ -284,15 +284,4 @@ test('a renamed guest keeps its files, and is not created again', () => {
   )
 })
 
-test('no guest is migrated after the time limit', async () => {
-  const relocation = { host: 'wiki', needsMove: true } as Parameters<typeof migrateOrRenameGuest>[3]
-  const commands = { run: () => Promise.reject(new Error('a command ran')) } as unknown as Parameters<
-    typeof migrateOrRenameGuest
-  >[1]
-  await assertRefused(
-    migrateOrRenameGuest(runFor(moved, { stopAt: 0 }), commands, new Map(), relocation),
-    'time-limit-reached',
-  )
-})
-
 test.run()

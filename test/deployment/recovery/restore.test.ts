@@ -50,6 +50,13 @@ test("a lost guest is restored with its data and its pool, and with the lab's cu
     assert.match(bench.read('pve1', wikiConfig), 'memory: 2048')
   }))
 
+test('no restore starts after an interruption', () =>
+  withBackedUpLab(async (bench) => {
+    await bench.loseWiki()
+    assert.equal((await bench.restore({ interruption: AbortSignal.abort() })).results, ['wiki run-interrupted'])
+    assert.equal(bench.readVolumes(), [])
+  }))
+
 test('a backup of another guest is skipped, and one that is damaged or much smaller stops the restore', () =>
   withBackedUpLab(async (bench) => {
     await bench.loseWiki()

@@ -59,16 +59,6 @@ test('a guest is not created on a node that is left out of the run', async () =>
   assert.equal(hosts.verbs, [])
 })
 
-test('a guest is not created after the time limit', async () => {
-  const hosts = createScriptedHosts({}, ['n1', 'wiki'])
-  const facts = new Map([
-    ['n1', { host: 'n1' }],
-    ['wiki', { host: 'wiki', isUncreated: true }],
-  ])
-  const state = { facts, target: { guests: { wiki } } } as unknown as RolloutState
-  await assertRefused(checkAndCreateGuests({ ...hosts, only: [], stopAt: 0 }, state), 'time-limit-reached')
-})
-
 test('a new guest gets no files if its disk is full', () => {
   const hosts = createScriptedHosts(
     { ask: [['ended', '0', encodeBase64Text('[]'), '']], made: [['making', '0', '-']], inspect: [['free', '12']] },

@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert'
 import { assertRefused, assertFailure, expectFailure } from '../../tools/assert-refused.ts'
 import { renderers } from '../../../renderers/index.ts'
 import { runDeployment } from '../../../scripts/lib/deployment/deploy.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
 import type { TabSeparatedFields } from '../../../scripts/lib/deployment/host/script-call.ts'
 import { releaseHostsFromManagement } from '../../../scripts/lib/deployment/release.ts'
 import { defaultDeployOptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
@@ -68,6 +69,30 @@ test('a deployment is refused if a disk is full', () =>
 
 test('a deployment is refused while an update of an earlier run is running', () =>
   assertStops(() => [['task-running']], ['host-busy', ['n1'], 5]))
+
+test('a deployment waits for the update of a killed run, and then looks at the hosts again', () => {
+  let inspections = 0
+  const said = (host: string, hasLease: boolean) =>
+    host === 'n1' && hasLease ? [(inspections += 1) < 4 ? ['task-running'] : ['interfaces-new']] : []
+  return assertStops(said, ['network-change-pending', ['n1'], 4])
+})
+
+test('an interruption ends the wait for the update of a killed run', () => {
+  const controller = new AbortController()
+  const report = ({ kind }: DeployEvent) => void (kind === 'lease' && controller.abort())
+  return assertStops(() => [['task-running']], ['run-interrupted', [], 4], {
+    report,
+    interruption: controller.signal,
+  })
+})
+
+test('an interruption ends the wait for a host that a killed run has made unreachable', () => {
+  const said = (host: string) => {
+    if (host !== 'n1') return [['lease', '50', encodeBase64Text('somebody'), encodeBase64Text('by hand')]]
+    throw new FailureError({ code: 'host-unreachable', what: 'down', where: host, now: '-', next: '-' }, 4)
+  }
+  return assertStops(said, ['run-interrupted', [], 4], { interruption: AbortSignal.abort() })
+})
 
 test('a deployment is refused if a newer commit was deployed just before it got the lease', () =>
   assertStops(
@@ -136,6 +161,33 @@ const maintenance = (script: ReplyScript) =>
     { ...createScriptedHosts(script), target, holder },
     () => assert.unreachable('the work began') as never,
   )
+
+test('a run is refused if the holder of the lock renews or releases it, and starts if the lock expires', async () => {
+  const lockWith = (readSecondsLeft: (elapsed: number) => number) => {
+    const hosts = createScriptedHosts({
+      lease() {
+        const left = readSecondsLeft(Math.floor((hosts.clock.now() - start) / 1000))
+        const held = ['held', String(left), encodeBase64Text('somebody'), encodeBase64Text('by hand')]
+        return left > 0 ? [held, ...refusalReply('held')] : [['fence', '1']]
+      },
+    })
+    const start = hosts.clock.now()
+    return withDeploymentLock({ ...hosts, target, holder }, () => Promise.resolve('started'))
+  }
+  await assertRefused(
+    lockWith((elapsed) => 60 - (elapsed % 20)),
+    'lease-held',
+    ['somebody is deploying'],
+    5,
+  )
+  await assertRefused(
+    lockWith((elapsed) => (elapsed < 10 ? 60 - elapsed : 0)),
+    'lease-held',
+    ['just released'],
+    5,
+  )
+  assert.is(await lockWith((elapsed) => 60 - elapsed), 'started')
+})
 
 test('maintenance does not start while a rollback timer is pending', () =>
   assertRefused(maintenance({ lease: pendingTimer }), 'step-pending', ['n1']))

@@ -268,4 +268,16 @@ test('at the time limit, the current host is finished and the others wait for th
   assert.equal(outcome.hosts.at(-1)?.notes, ['the run reached its time limit'])
 })
 
+test('after an interruption, the current host is finished, no other is updated, and the exit code is 4', async () => {
+  const { run } = createFakeUpkeepHosts(everything)
+  const controller = new AbortController()
+  const reportProgress = (_host: string, detail: string) => void (detail === 'updating packages' && controller.abort())
+  const outcome = await run({ interruption: controller.signal, reportProgress })
+  assert.equal(
+    [states(outcome), outcome.exit, outcome.failure?.code],
+    ['updated waiting waiting', 4, 'run-interrupted'],
+  )
+  assert.is(states(await run({})).replaceAll('up-to-date', 'updated'), 'updated updated updated')
+})
+
 test.run()

@@ -10,9 +10,10 @@ import {
 import { addDurations, type DurationEstimate } from '../../rollout/typical-times.ts'
 import { collectChecks } from '../operations/checks.ts'
 import type { OperationRecord } from '../operations/operation.ts'
-import { createOperationRunner } from '../operations/runner.ts'
+import { createOperationRunner, type OperationRunner } from '../operations/runner.ts'
 import type { OperationOutcome } from '../outcome.ts'
 import { toOperationOutcome } from '../run/operations-outcome.ts'
+import { refuseIfStopped } from '../run/stop.ts'
 import type { MaintenanceRecord } from '../state/maintenance-record.ts'
 import { runGuestOperations } from '../upkeep/guest-operations.ts'
 import { planLeftDependantStart } from '../upkeep/migrate-drained-guest.ts'
@@ -51,7 +52,10 @@ export async function runMaintenance(
   action: MaintenanceAction,
 ): Promise<MaintenanceOutcome> {
   const { node, facts, target, apply } = request
-  const [checks, runner] = [collectChecks(), createOperationRunner()]
+  const checks = collectChecks()
+  const runner: OperationRunner = createOperationRunner(({ title, subject }) => {
+    if (!wouldStrandGuests(runner.listRecords())) refuseIfStopped(request, `${title} (${subject})`)
+  })
   const found = findMaintenance(facts, target.hosts)
   const before = found?.node === node ? found : undefined
   let plan: MaintenancePlan | undefined
@@ -104,6 +108,17 @@ export async function runMaintenance(
     // Exit code 3 would claim a rollback.
     exit: error === undefined ? 0 : error.exit === 3 ? 4 : error.exit,
   }
+}
+
+const shutdownKinds = new Set(['stop-dependants', 'shut-down-guests'])
+const startKinds = new Set(['start-dependants', 'start-guests', 'leave-ha-maintenance'])
+
+/** Whether a stop would leave guests shut down that this run has stopped, or has begun to bring back. */
+function wouldStrandGuests(records: readonly OperationRecord[]): boolean {
+  return (
+    records.some(({ status }) => status !== 'not-started') &&
+    records.some(({ kind, status }) => (status === 'not-started' ? startKinds : shutdownKinds).has(kind))
+  )
 }
 
 /** The operations run one at a time. Those that `upkeep` shares know a guest only by its VMID. */

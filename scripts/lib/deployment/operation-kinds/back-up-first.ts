@@ -5,7 +5,6 @@ import { transferTime } from '../../rollout/typical-times.ts'
 import { createHostCommandRunner } from '../host/command-runner.ts'
 import { backUpGuest, findBackupJob } from '../proxmox-guests/back-up-guest.ts'
 import type { DeployOperation, OperationKind, PlanInput } from '../run/operation-kind.ts'
-import { refuseAfterTimeLimit } from '../run/time-limit.ts'
 
 export const backUpFirst: OperationKind = {
   plan({ run, facts, state }) {
@@ -35,7 +34,6 @@ function backUp(planned: PlanInput['run'], host: string, node: string, vmid: num
       await findBackupJob(queries, node, vmid)
     },
     async run({ run, commands }) {
-      refuseAfterTimeLimit(run, `backing up ${host}`)
       run.report({ kind: 'guest', host, detail: 'backing up before its disks are changed' })
       await backUpGuest(commands, node, vmid)
     },

@@ -21,7 +21,6 @@ import { collectRecoveries } from '../state/recovery-records.ts'
 import type { DeployOperation, OperationKind } from '../run/operation-kind.ts'
 import { hasConfirmedStepOnHost } from '../run/outcome.ts'
 import type { LockedDeploymentRun } from '../run/run.ts'
-import { refuseAfterTimeLimit } from '../run/time-limit.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { inspectHostsConcurrently, refuseHostsNotReadyToDeploy } from '../state/survey.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
@@ -161,14 +160,13 @@ function findGuestNode(facts: RolloutState['facts'], { vmid }: GuestCreationPlan
 async function createAndInspectGuest(
   run: Pick<
     LockedDeploymentRun,
-    'createEmpty' | 'keepLease' | 'raiseFence' | 'progress' | 'stopAt' | 'clock' | 'report' | 'session'
+    'createEmpty' | 'keepLease' | 'raiseFence' | 'progress' | 'clock' | 'report' | 'session'
   >,
   state: RolloutState,
   host: string,
   guest: GuestCreationPlan,
   queries: GuestCreationQueries | null,
 ): Promise<HostFacts> {
-  refuseAfterTimeLimit(run, `creating ${host}`)
   try {
     await createAndStartGuest(
       run,

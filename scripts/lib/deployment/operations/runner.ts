@@ -26,7 +26,8 @@ export interface OperationRunner {
 
 const maxConcurrentOperations = 32
 
-export function createOperationRunner(): OperationRunner {
+/** If `beforeStart` throws, the operation does not start, and does not count as failed. */
+export function createOperationRunner(beforeStart?: (operation: OperationDescription) => void): OperationRunner {
   const records = new Map<string, OperationRecord>()
   const started = new Map<string, Promise<unknown>>()
   const queues = new Map<string, LimitFunction>()
@@ -36,6 +37,7 @@ export function createOperationRunner(): OperationRunner {
 
   const execute = async <Context>(operation: Operation<Context>, context: Context) => {
     if (errors.length > 0 && operation.when !== 'after-rollback') throw errors[0]
+    beforeStart?.(operation)
     const id = operationId(operation)
     try {
       const effect = (await operation.run(context, () => void (blocker ??= operation.pointOfNoReturn ?? null))) ?? {}

@@ -12,7 +12,6 @@ import { disableHostKeyRegeneration } from '../proxmox-guests/vm-host-keys.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import type { LockedDeploymentRun, DeploymentRun } from '../run/run.ts'
-import { refuseAfterTimeLimit } from '../run/time-limit.ts'
 import type { GuestRenameOrMove } from '../state/guest-edits.ts'
 import { rebuildDeployedStateFromManifests } from '../state/deployed-rendering.ts'
 import { withDependantsStopped } from '../run/stopped-dependants.ts'
@@ -28,10 +27,7 @@ export interface GuestMigrationOrRename extends GuestRenameOrMove {
   readonly waitsFor?: readonly string[]
 }
 
-type RelocatingRun = Pick<
-  DeploymentRun,
-  'target' | 'without' | 'acceptOutage' | 'stopAt' | 'session' | 'clock' | 'report'
-> &
+type RelocatingRun = Pick<DeploymentRun, 'target' | 'without' | 'acceptOutage' | 'session' | 'clock' | 'report'> &
   Partial<Pick<LockedDeploymentRun, 'keepLease'>>
 type AllFacts = ReadonlyMap<string, HostFacts>
 
@@ -85,7 +81,6 @@ export async function migrateOrRenameGuest(
 ): Promise<void> {
   const { host, guest, node, needsMove, needsRename, restarts, live } = relocation
   if (!needsMove && !needsRename) return
-  refuseAfterTimeLimit(run, `migrating or renaming ${host}`)
   const touched = new Set(listGroupMargins(run, facts, relocation).map(({ group }) => group))
   const groups = listRenderedAvailabilityGroups(deployedLab(run, facts)).filter(
     ({ id }) => touched.has(id) && !run.acceptOutage.includes(id),

@@ -5,6 +5,7 @@ import { writeRecoveryRecords } from '../host/client/recovery.ts'
 import type { Operation } from '../operations/operation.ts'
 import { createOperationRunner } from '../operations/runner.ts'
 import { listBackups } from '../proxmox/backups.ts'
+import { refuseIfStopped } from '../run/stop.ts'
 import { planNodeFiles, type NodeArchive } from './node-files.ts'
 import type { GuestWhereabouts } from './plan-restore.ts'
 import { listUnrestored, type RecoveryOutcome, type RecoveryTools } from './recovery.ts'
@@ -57,7 +58,7 @@ async function prepareNodes(
   { guests }: GuestSurvey,
   { archives }: RebuildRequest,
 ): Promise<readonly string[]> {
-  const runner = createOperationRunner()
+  const runner = createOperationRunner(({ title, subject }) => refuseIfStopped(context, `${title} (${subject})`))
   const operations = [
     ...guests.filter(({ record }) => record === undefined).map(recordAsLost),
     ...planNodeFiles(context.target, archives),

@@ -3,6 +3,7 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Clock } from '../clock.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
 import type { Session } from '../host/session.ts'
+import type { StopConditions } from '../run/stop.ts'
 
 export interface RestoreChoices {
   /** Use the newest backup before this time, in milliseconds. */
@@ -17,7 +18,7 @@ export interface RestoreChoices {
   readonly acceptIncomplete: readonly string[]
 }
 
-export interface RestoreContext extends RestoreChoices {
+export interface RestoreContext extends RestoreChoices, StopConditions {
   readonly target: LabRendering
   readonly apply: boolean
   readonly session: Session

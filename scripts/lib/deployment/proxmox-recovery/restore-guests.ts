@@ -4,6 +4,7 @@ import type { DurationEstimate } from '../../rollout/typical-times.ts'
 import { estimateRunDuration } from '../operations/estimate-duration.ts'
 import type { OperationRecord } from '../operations/operation.ts'
 import { createOperationRunner } from '../operations/runner.ts'
+import { refuseIfStopped } from '../run/stop.ts'
 import { planGuestRestore, type GuestRestorePlan, type GuestWhereabouts } from './plan-restore.ts'
 import type { RestoreContext } from './restore-context.ts'
 import type { RestoreSpace } from './restore-volumes.ts'
@@ -78,7 +79,10 @@ async function restoreGuest(
   if (isAlreadyRestored(context, found)) return createGuestOutcome(found, 'already-restored')
   const runner = createOperationRunner()
   let outcome = createGuestOutcome(found, context.apply ? 'restored' : 'planned')
+  // A restore that has begun is finished, so that the guest runs again.
+  const checkForStop = () => refuseIfStopped(context, name)
   try {
+    checkForStop()
     refuseMissingDependencies(
       name,
       after.filter((each) => missing.has(each)),
@@ -95,6 +99,7 @@ async function restoreGuest(
       hosts: [name],
       when: 'before-rollout' as const,
     }))
+    checkForStop()
     runner.setPlan(operations)
     if (context.apply) await runner.run(operations, context)
     else outcome = { ...outcome, estimate: estimateRunDuration(operations) }

@@ -11,7 +11,7 @@ import { findCephFootprint, findCephNodesTouchedByStep } from '../ceph/touched-n
 import type { RolloutState } from '../step/rollout-state.ts'
 import { reportDeploymentWarningsOnce } from './report-warnings.ts'
 import type { DeploymentRun, LockedDeploymentRun } from './run.ts'
-import { refuseAfterTimeLimit } from './time-limit.ts'
+import { refuseIfStopped } from './stop.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** How long a step waits for Ceph to recover from an earlier one. Proxmox VE's own rolling restart waits as long. */
@@ -69,7 +69,7 @@ export function createCephStepScheduler(run: LockedDeploymentRun, state: Rollout
     const nodes = touchedNodes(step)
     if (nodes.length === 0) return execute()
     const onPoll = async () => {
-      refuseAfterTimeLimit(run, `step ${step.id}`)
+      refuseIfStopped(run, `step ${step.id}`)
       await run.keepLease()
     }
     return oneAtATime(async () => {

@@ -13,6 +13,7 @@ import { planAndCheckRun, planResumption, type RunPlan } from './plan-run.ts'
 import { refuseStepClosingUsedPorts } from './refusals/refuse-blocked-traffic.ts'
 import { addStoppedDependantsToFailure, createDependantsWrapper } from './restart-storage-server.ts'
 import type { LockedDeploymentRun } from './run.ts'
+import { isStop } from './stop.ts'
 import { executeRollout } from './waves.ts'
 
 type Facts = ReadonlyMap<string, HostFacts>
@@ -82,8 +83,10 @@ export async function executePlan(
       { ...failed, ...(rollbackBlocker !== null && { rollbackBlocker }) },
       wrapStep,
     )
+    // After a stop nothing is undone, so new guests keep running.
+    const isNeeded = ({ isRoutine }: DeployOperation) => isRoutine === true || !isStop(runFailure.failure)
     for (const kind of kinds.toReversed())
-      await runner.run(kind.planCleanup?.(context) ?? [], context).catch(toRunFailure)
+      await runner.run((kind.planCleanup?.(context) ?? []).filter(isNeeded), context).catch(toRunFailure)
     return { runFailure: await addStoppedDependantsToFailure(context, runFailure), hasRolloutFailed: true }
   }
   const required = last.filter(({ isOptional }) => isOptional !== true)

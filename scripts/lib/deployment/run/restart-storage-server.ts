@@ -24,7 +24,7 @@ import {
   recordAndStopDependants,
   startRecordedDependants,
 } from './stopped-dependants.ts'
-import { refuseAfterTimeLimit } from './time-limit.ts'
+import { refuseIfStopped } from './stop.ts'
 
 /** `runFailure` is set if the step was confirmed, but what had to follow it has failed. */
 export type StepWrapper = (
@@ -55,11 +55,11 @@ export function planDependantsStop(step: MergedRolloutStep): DeployOperation {
     duration: typicalTime('stopGuests'),
     async run(context) {
       const { run, state } = context
-      refuseAfterTimeLimit(run, `step ${step.id}`)
       // The step's own gate comes too late for the groups of the dependants.
       const expectedDown = [...probedMembersOnGuests(state.target, [server]), ...groupMembersOnReaddressedGuests(step)]
       const gate = buildMidRolloutGroupSpecs(state, step.gate, () => [...step.missing, ...expectedDown])
       await requireHealthy(context, gate, server, `it is not safe to shut down the guests that need ${server}`)
+      refuseIfStopped(run, `step ${step.id}`)
       const stopped = await recordAndStopDependants(context, node, server)
       return stopped.length === 0 ? 'nothing-to-do' : { done: `shut down ${listNames(stopped)}` }
     },

@@ -4,6 +4,7 @@ import type { Rollout } from '../../rollout/rollout.ts'
 import type { CephReading } from '../ceph/read-cluster.ts'
 import { openMultiHostSshSession } from '../host/session.ts'
 import { collectChecks, type CollectedChecks } from '../operations/checks.ts'
+import type { OperationDescription } from '../operations/operation.ts'
 import { createOperationRunner, type OperationRunner } from '../operations/runner.ts'
 import type { DeployOutcome } from '../outcome.ts'
 import type { PackageInstallResult } from '../packages/install-packages.ts'
@@ -14,6 +15,7 @@ import type { ManualFileEditDiff } from '../state/manual-edits.ts'
 import type { HostFacts } from '../state/facts.ts'
 import type { RolloutStepResult } from '../step/step-result.ts'
 import type { RolloutStepContext } from '../step/context.ts'
+import { refuseIfStopped } from './stop.ts'
 
 export interface DeploymentRun extends DeployRequest, RolloutStepContext {
   readonly progress: DeploymentRunProgress
@@ -79,11 +81,18 @@ export function createDeploymentRun(request: DeployRequest): DeploymentRun {
       facts: new Map(),
       rollout: null,
       checks: collectChecks(),
-      operations: createOperationRunner(),
+      operations: createOperationRunner((operation) => {
+        if (!isWindingUp(operation)) refuseIfStopped(request, `${operation.title} (${operation.subject})`)
+      }),
       stepResults: new Map(),
       rollbackResults: new Map(),
       recorded: new Set(),
       installed: [],
     },
   }
+}
+
+/** These operations run even after a stop, because they start guests again or record what the steps have done. */
+function isWindingUp({ when, isRoutine }: OperationDescription): boolean {
+  return when === 'after-step' || when === 'after-rollback' || (when === 'after-rollout' && isRoutine === true)
 }

@@ -2,6 +2,7 @@
 import { createRunRefusedError, FailureError } from '../../failure.ts'
 import { createPveQueryRunner } from '../proxmox/pvesh.ts'
 import type { HostFacts } from '../state/facts.ts'
+import { inspectAfterKilledRun } from './after-failure/wait-for-killed-run.ts'
 import { createLockedContext, resumeEarlierRuns } from './execute-run.ts'
 import type { OperationKind } from './operation-kind.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
@@ -10,7 +11,14 @@ import { inspectHostsBeforeLocking, listSkippedHosts, lockHostsAndStartDeploymen
 import { readStoppedDependants } from './stopped-dependants.ts'
 
 /** Like `inspectHostsBeforeLocking`. If recorded guests do not answer, it finishes the earlier run under a lease. */
-export async function inspectHostsAfterStartingDependants(
+export function inspectHostsAfterStartingDependants(
+  run: DeploymentRun,
+  kinds: readonly OperationKind[],
+): Promise<ReadonlyMap<string, HostFacts>> {
+  return inspectAfterKilledRun(run, () => inspectOrStartDependants(run, kinds))
+}
+
+async function inspectOrStartDependants(
   run: DeploymentRun,
   kinds: readonly OperationKind[],
 ): Promise<ReadonlyMap<string, HostFacts>> {

@@ -3,7 +3,6 @@
  * fencing number.
  */
 import pLimit from 'p-limit'
-import { FailureError, nothingChangedMessage } from '../../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { findDriftedFiles } from '../state/assess.ts'
 import { uncollectedChecks, type Checks } from '../operations/checks.ts'
@@ -12,9 +11,10 @@ import { assumeQuorumDeviceSetUp } from '../proxmox-cluster/quorum-device/plan-s
 import { dedupeFilesSharedByPmxcfs } from '../state/pmxcfs-sharing.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { keepDeployLeaseAlive } from './lease/keep-lease.ts'
-import { fenceOutOlderDeployRuns, takeDeployLeaseOnMajority } from './lease/lease.ts'
+import { fenceOutOlderDeployRuns } from './lease/lease.ts'
 import type { DeployLeaseHolder } from '../host/client/lease.ts'
 import { describeKilledRunLeftovers } from './after-failure/finish-killed-run.ts'
+import { takeLeaseAfterKilledRun, waitForTasksOfKilledRun } from './after-failure/wait-for-killed-run.ts'
 import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
 import { findSelectedUnitBootProblems } from '../state/boot-units/unit-drift.ts'
 import type { DeployRequest } from '../request.ts'
@@ -74,7 +74,7 @@ export async function lockHostsAndStartDeployment(run: DeploymentRun): Promise<L
   const nodes = Object.values(run.target.hosts)
     .filter(({ kind }) => kind === 'node')
     .map(({ host }) => host)
-  const { held, fence: next } = await acquireLease(run, nodes.length > 0 ? nodes : hosts, holder)
+  const { hosts: held, fence: next } = await takeLeaseAfterKilledRun(run, nodes.length > 0 ? nodes : hosts, holder)
   // A restored guest may bring a higher number from an earlier cluster.
   const fence = Math.max(next, ...[...progress.facts.values()].map((fact) => fact.fence + 1))
   const { keep, release } = keepDeployLeaseAlive(session, clock, held, nodes.length, holder)
@@ -86,23 +86,14 @@ export async function lockHostsAndStartDeployment(run: DeploymentRun): Promise<L
     await mapConcurrently(existingHosts, (host) => limit(raise, host))
     report({ kind: 'lease', hosts: held, fence, seconds })
     // Inspects the hosts again, because another run may have changed them before the fencing number was raised.
-    const fresh = await inspectAndCheckHosts(run, 'again')
-    refuseBusy(fresh)
     const inspectHosts = () => inspectAndCheckHosts(run, 'again')
+    const found = await inspectHosts()
+    const fresh = (await waitForTasksOfKilledRun(run, found, keep)) ? await inspectHosts() : found
     return { ...run, facts: fresh, inspectHosts, keepLease: keep, release, raiseFence: raise }
   } catch (error) {
     await release()
     throw error
   }
-}
-
-/** An update started by a killed run may restart a daemon at any moment. */
-function refuseBusy(facts: ReadonlyMap<string, HostFacts>): void {
-  const host = [...facts.values()].find(({ isBusy }) => isBusy)?.host
-  if (host === undefined) return
-  const what = `an update, migration or backup from an earlier run is still running on ${host}`
-  const next = `deploy again when it has finished; /var/lib/quorate/task/log on ${host} shows its progress`
-  throw new FailureError({ code: 'host-busy', what, where: host, now: nothingChangedMessage, next }, 5)
 }
 
 /** The hosts of --without, and those that are down for maintenance. The latter are known after the first inspection. */
@@ -159,21 +150,4 @@ async function inspectAndCheckHosts(
 
 function hasUnitDrift(run: Pick<DeploymentRun, 'target' | 'only'>, facts: ReadonlyMap<string, HostFacts>): boolean {
   return [...facts.values()].some((fact) => findSelectedUnitBootProblems(run, fact).some(({ isDrift }) => isDrift))
-}
-
-async function acquireLease(
-  { session, clock, report }: Pick<DeploymentRun, 'clock' | 'report' | 'session'>,
-  nodes: readonly string[],
-  holder: DeployLeaseHolder,
-) {
-  for (;;) {
-    const result = await takeDeployLeaseOnMajority(session, nodes, holder)
-    if (result.kind === 'held') return { held: result.hosts, fence: result.fence }
-    const { host, seconds } = result
-    report({
-      kind: 'waiting',
-      detail: `waiting up to ${seconds} s for the rollback timer that a killed run left on ${host}`,
-    })
-    await clock.sleep((seconds + 3) * 1000)
-  }
 }

@@ -1,6 +1,6 @@
 /**
  * Runs a rollout's waves in order within each independent sequence of waves. No further step starts
- * after the first failure.
+ * after the first failure, or once the run has to stop.
  */
 import pLimit from 'p-limit'
 import { FailureError } from '../../failure.ts'
@@ -17,7 +17,7 @@ import { prepareRolloutStep } from '../step/job.ts'
 import type { DeployEvent } from '../event.ts'
 import type { LockedDeploymentRun } from './run.ts'
 import { createStepLimit, maxBusySteps } from './step-limit.ts'
-import { refuseAfterTimeLimit } from './time-limit.ts'
+import { findStopReason, isStop, refuseIfStopped } from './stop.ts'
 import { executeRolloutStep } from '../step/step.ts'
 import { markRolloutStepConfirmed, type RolloutState } from '../step/rollout-state.ts'
 import type { RolloutStepResult } from '../step/step-result.ts'
@@ -47,6 +47,10 @@ export async function executeRollout(
   const prestager = createNextStepFileUploader(run)
   let failed: RolloutFailure | null = null
   let hasThrown = false
+  // A step that fails while the run is stopping matters more than the stop.
+  const recordFailure = (next: RolloutFailure) => {
+    if (failed === null || (isMereStop(failed) && !isMereStop(next))) failed = next
+  }
   const scheduleForCeph = createCephStepScheduler(run, state)
   const runStep = async (step: MergedRolloutStep, current: RolloutState, slot: WaveSlot): Promise<boolean> => {
     // A step that adds a group's last new members needs the whole group to be healthy. The step waits only for earlier
@@ -79,8 +83,8 @@ export async function executeRollout(
     )
     for (const id of step.ids) run.progress.stepResults.set(id, result)
     if (result.ha?.kind === 'disarmed' || result.kind !== 'confirmed')
-      failed ??= stepResultToRolloutFailure(step, result)
-    if (runFailure !== undefined) failed ??= { step: step.id, runFailure }
+      recordFailure(stepResultToRolloutFailure(step, result))
+    if (runFailure !== undefined) recordFailure({ step: step.id, runFailure })
     return result.kind === 'confirmed'
   }
   const confirmedParts = new Set<string>()
@@ -101,7 +105,7 @@ export async function executeRollout(
       const before = current
       const steps = mergeSameHostStepsInWave(wave)
       const prestageNextWave = () => {
-        if (failed === null)
+        if (failed === null && findStopReason(run) === null)
           prestager.prestage(
             steps.reduce(markRolloutStepConfirmed, before),
             steps,
@@ -125,6 +129,10 @@ export async function executeRollout(
     await prestager.discardUnused()
   }
   return failed === null ? null : addConcurrentStepFailures(failed, state, run.progress)
+}
+
+function isMereStop({ runFailure, rollbackBlocker }: RolloutFailure): boolean {
+  return isStop(runFailure.failure) && rollbackBlocker === undefined
 }
 
 /** Synchronizes a step with the other steps of its wave. */
@@ -160,7 +168,7 @@ function createWaveSlots(
 async function runStepWithRetry(
   run: Pick<
     LockedDeploymentRun,
-    'keepLease' | 'stopAt' | 'clock' | 'report' | 'session' | 'onSoakStart' | 'ceph' | 'timer'
+    'keepLease' | 'stopAt' | 'interruption' | 'clock' | 'report' | 'session' | 'onSoakStart' | 'ceph' | 'timer'
   >,
   step: MergedRolloutStep,
   prestager: NextStepFileUploader,
@@ -168,11 +176,13 @@ async function runStepWithRetry(
 ): Promise<RolloutStepResult> {
   try {
     return await retryOnConcurrentWrite(run, async (previousAttempts) => {
-      refuseAfterTimeLimit(run, `step ${step.id}`)
       await run.keepLease()
       // Discards files that were uploaded in advance for later steps, because the retry may need the same hosts.
       if (previousAttempts > 0) await prestager.discardUnused()
-      const job = await prepareRolloutStep(run.session, await prepareState(), step, previousAttempts)
+      const state = await prepareState()
+      // Checked last, because creating a guest for the step may have taken minutes.
+      refuseIfStopped(run, `step ${step.id}`)
+      const job = await prepareRolloutStep(run.session, state, step, previousAttempts)
       return executeRolloutStep(run, await prestager.claim(job))
     })
   } catch (error) {

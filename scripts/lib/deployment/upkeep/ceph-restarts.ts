@@ -11,7 +11,7 @@ import {
 } from './ceph-waits.ts'
 import { rollingUpdateAbortedError } from './health-gates.ts'
 import { queryUpdateAndKernelStatus, type HostUpdateAndKernelStatus } from './host-status.ts'
-import { hasRunEnded } from './maintenance-window.ts'
+import { describeEndOfRun } from './maintenance-window.ts'
 import type { RollingUpdateRequest } from './request.ts'
 
 /** Ceph lists a stopped manager or metadata server for this long, which would hide a failed restart. */
@@ -56,7 +56,7 @@ export async function restartOutdatedCephDaemons(
   return restarted
 }
 
-/** Returns false if the run has no time left. */
+/** Returns false if the run has to end. */
 async function restartDaemons(
   request: RollingUpdateRequest,
   host: string,
@@ -65,7 +65,7 @@ async function restartDaemons(
   names: readonly string[],
 ): Promise<boolean> {
   const reading = await waitUntilCephCanSpareNode(request, host, { type, endsWithRun: true })
-  if (hasRunEnded(request, request.clock.now())) return false
+  if (describeEndOfRun(request, request.clock.now()) !== null) return false
   const releaseChange = await findCephReleaseChange(request, host, status)
   if (releaseChange !== null) throw rollingUpdateAbortedError('upkeep-blocked', `on ${host}, ${releaseChange}`)
   if (type === 'osd') await setNooutOnNode(request, host, reading)

@@ -8,7 +8,7 @@ import {
 } from '../ceph/may-stop.ts'
 import { readCephCluster, type CephReading } from '../ceph/read-cluster.ts'
 import type { CephDaemon, CephReport } from '../ceph/report.ts'
-import { hasRunEnded } from './maintenance-window.ts'
+import { describeEndOfRun } from './maintenance-window.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { pollUntil } from '../host/poll-until.ts'
@@ -41,7 +41,7 @@ interface CephGateOptions {
   readonly type?: string
   /** Tolerate that the node's own daemons are down, so that a fix can be installed. */
   readonly isRepair?: boolean
-  /** Return without an error when the time limit or the end of the window is reached. The caller must check that. */
+  /** Return without an error if the run has to stop, or its window has ended. The caller must check that. */
   readonly endsWithRun?: boolean
 }
 
@@ -100,7 +100,7 @@ export async function waitUntilCephCanSpareNode(
       const why = found.map((obstacle) => obstacle.why).join('; ')
       if (why !== reason) [reason, changedAt] = [why, now]
       if (isRecovering(current, found)) recoveringAt = now
-      const hasEnded = options.endsWithRun === true && hasRunEnded(request, now)
+      const hasEnded = options.endsWithRun === true && describeEndOfRun(request, now) !== null
       return { reading: current, obstacles: found, isOver: found.length === 0 || hasEnded }
     },
     isDone: (result) => result.isOver,

@@ -1,4 +1,5 @@
 /** The weekly maintenance window in which unattended updates may run. Pure. */
+import { findStopReason } from '../run/stop.ts'
 import type { HostDowntimeRequest } from './request.ts'
 
 const weekdays = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat']
@@ -33,10 +34,12 @@ export function isInMaintenanceWindow(window: string | undefined, now: number): 
   return (since + 14 * minutesPerDay) % (7 * minutesPerDay) < minutes
 }
 
-/** Whether the run has reached its time limit, or an unattended run the end of its window. */
-export function hasRunEnded(
-  { lab, unattended, stopAt = Infinity }: Pick<HostDowntimeRequest, 'lab' | 'unattended' | 'stopAt'>,
+/** Why no further host may be updated, or null. */
+export function describeEndOfRun(
+  request: Pick<HostDowntimeRequest, 'lab' | 'unattended' | 'stopAt' | 'interruption'>,
   now: number,
-): boolean {
-  return now >= stopAt || (unattended && !isInMaintenanceWindow(lab.upkeep?.window, now))
+): string | null {
+  const { lab, unattended } = request
+  if (unattended && !isInMaintenanceWindow(lab.upkeep?.window, now)) return 'the maintenance window has ended'
+  return findStopReason({ ...request, clock: { now: () => now } })?.what ?? null
 }

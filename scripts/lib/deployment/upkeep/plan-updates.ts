@@ -23,7 +23,7 @@ import {
 } from './pending-updates.ts'
 import type { RollingUpdateRequest } from './request.ts'
 import type { HostPendingUpdatesReport } from './survey-updates.ts'
-import { isInMaintenanceWindow } from './maintenance-window.ts'
+import { describeEndOfRun } from './maintenance-window.ts'
 
 export interface HostUpdatePlan extends PendingAptUpdates, HostDowntimeImpact, DurationEstimate {
   readonly host: string
@@ -259,8 +259,8 @@ function waitReason(
   const { lab, only, unattended, programs } = request
   const { host } = hostSurvey
   if (only.length > 0 && !only.includes(host)) return 'excluded by --only'
-  if (unattended && !isInMaintenanceWindow(lab.upkeep?.window, now)) return 'the maintenance window has ended'
-  if (now >= (request.stopAt ?? Infinity)) return 'the run reached its time limit'
+  const end = describeEndOfRun(request, now)
+  if (end !== null) return end
   const isNode = (name: string) => lab.hosts[name]?.kind === 'node'
   const restarted = surveys.find((each) => isNode(each.host) && now - (each.progress.restarted ?? 0) < 24 * hourMs)
   if (unattended && isNode(host) && restarted !== undefined)

@@ -2,10 +2,11 @@
 import type { Group, Id, Lab, PerHost, UpgradableProgram } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { DeploymentLockContext } from '../run/lease/with-lock.ts'
+import type { StopConditions } from '../run/stop.ts'
 import type { CephUpdateAccess } from './ceph-access.ts'
 
 /** What it takes to drain a host and to bring it back, for an update or for maintenance. */
-export interface HostDowntimeRequest extends DeploymentLockContext {
+export interface HostDowntimeRequest extends DeploymentLockContext, StopConditions {
   readonly lab: Lab
   readonly target: LabRendering
   /** The command that errors say to run again, such as "maintenance end pve2". The default is "upkeep". */
@@ -16,8 +17,6 @@ export interface HostDowntimeRequest extends DeploymentLockContext {
   readonly acceptOutage: readonly Id[]
   /** True if no person is supervising the run. */
   readonly unattended: boolean
-  /** No host's update starts after this time on `clock`. Absent if there is no limit. */
-  readonly stopAt?: number
   /** Absent if no node is a member of a Ceph cluster. */
   readonly ceph?: CephUpdateAccess
   /** The Debian release that each host runs. Each major version of Proxmox VE has its own. */

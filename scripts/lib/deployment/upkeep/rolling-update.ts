@@ -1,5 +1,6 @@
 /** Updates and reboots the hosts one at a time. The run stops at the first host that fails. */
 import { FailureError, type ExitCode, type Failure } from '../../failure.ts'
+import { refuseIfStopped } from '../run/stop.ts'
 import { hostsToInspect } from '../state/survey.ts'
 import { addCephFindingsToSurveys, addCephNotesToPlan } from './ceph-findings.ts'
 import { removeLeftoverNoout, removeNooutAfterFailure, removeNooutFromNode } from './ceph-noout.ts'
@@ -66,6 +67,7 @@ export async function runRollingHostUpdate(request: RollingUpdateRequest): Promi
     await resumeUnfinishedUpdates(request, plans)
     if (request.apply) await removeLeftoverNoout(request)
     await updateHosts(request, plans)
+    refuseIfInterrupted(request, plans)
     return outcome(null, 0)
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
@@ -81,6 +83,13 @@ export async function runRollingHostUpdate(request: RollingUpdateRequest): Promi
       error.exit,
     )
   }
+}
+
+/** The time limit is no error here, because a scheduled run is meant to continue in the next window. */
+function refuseIfInterrupted({ clock, interruption }: RollingUpdateRequest, plans: HostPlans): void {
+  const left = [...plans.values()].filter(({ state, notes }) => state === 'waiting' || notes.length > 0)
+  const now = 'no update is in progress, and the list of hosts shows what is left'
+  if (left.length > 0) refuseIfStopped({ clock, interruption }, left.map(({ host }) => host).join(', '), now)
 }
 
 /** Skips a node that does not answer, so that the failure that ended the run is the one reported. */

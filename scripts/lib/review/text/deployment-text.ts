@@ -142,6 +142,7 @@ function formatFurtherRefusal({ what, where, next }: Failure): string {
 export function deploymentFailureHeading(outcome: DeployOutcome): string {
   const { exit, steps, held, rollout } = outcome
   if (held !== undefined) return 'not deployed: the previous deployment is unfinished'
+  if (outcome.failure?.code === 'run-interrupted') return 'interrupted: the deployment is incomplete'
   const rolledBack = steps.filter((step) => step.outcome === 'reverted').length
   if (exit === 3 && rolledBack > 0)
     return `rolled back: all changes from this run were undone${describeExceptions(outcome)}`

@@ -14,7 +14,7 @@ import { describeLastingChanges } from '../../operations/describe-changes.ts'
 import { appendStatusToFailureMessage, markFailureAsNeedingAdminCheck, type RolloutFailure } from '../exit-code.ts'
 import { retryStuckGuestRollbacks, isRollbackBlockedByGuestIpChange } from './readdressed-guests.ts'
 import type { StepWrapper } from '../restart-storage-server.ts'
-import { isTimeLimitReached } from '../time-limit.ts'
+import { findStopReason, isStop } from '../stop.ts'
 import { executeRollout } from '../waves.ts'
 import { buildMidRolloutHostBundle } from '../../state/deployed-rendering.ts'
 import type { LockedDeploymentRun, DeploymentRunProgress, DeploymentRun } from '../run.ts'
@@ -53,7 +53,14 @@ export async function rollBackConfirmedSteps(
   const remainApplied = `${steps} ${isSingle ? 'remains' : 'remain'} applied`
   if (failed.rollbackBlocker !== undefined)
     return markFailureAsNeedingAdminCheck(runFailure, `${remainApplied}: ${failed.rollbackBlocker}`)
-  if (isTimeLimitReached(run)) return markFailureAsNeedingAdminCheck(runFailure, `${remainApplied} (--time-limit)`)
+  const stop = findStopReason(run)
+  if (stop !== null) {
+    const cause = stop.code === 'time-limit-reached' ? '--time-limit' : 'interrupted'
+    const undo =
+      isStop(runFailure.failure) && run.outerCommand === undefined ? '; to undo, revert the commit and deploy' : ''
+    const failure = { ...runFailure.failure, next: `${runFailure.failure.next}${undo}` }
+    return markFailureAsNeedingAdminCheck({ ...runFailure, failure }, `${remainApplied} (${cause})`)
+  }
   if (run.keep) return markFailureAsNeedingAdminCheck(runFailure, `${remainApplied} (--keep)`)
   if ([...progress.stepResults.values()].some((result) => mayStillBeApplied(result, confirmed))) {
     return markFailureAsNeedingAdminCheck(
@@ -103,7 +110,7 @@ export async function rollBackConfirmedSteps(
       `of ${steps}, ${stuck.map(({ id }) => id).join(', ')} could not be rolled back completely`,
     )
   const { what, now, next } = rollbackFailure.runFailure.failure
-  const reason = `the rollback failed: ${what} (${now})`
+  const reason = `the rollback ${isStop(rollbackFailure.runFailure.failure) ? 'is incomplete' : 'failed'}: ${what} (${now})`
   const combined = { ...runFailure, failure: { ...runFailure.failure, next: `${next}; ${runFailure.failure.next}` } }
   return markFailureAsNeedingAdminCheck(rollbackFailure.rollbackBlocker === undefined ? runFailure : combined, reason)
 }

@@ -1,6 +1,6 @@
 /** Allows one deployment at a time, using a lease on a majority of the nodes and a fencing number on every host. */
 import pLimit from 'p-limit'
-import { createRunRefusedError, FailureError } from '../../../failure.ts'
+import { createRunRefusedError, FailureError, nothingChangedMessage } from '../../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { Session } from '../../host/session.ts'
 import { maxConcurrentHosts } from '../../state/survey.ts'
@@ -143,13 +143,20 @@ function denialError(
   node: string,
   denial: Exclude<DeployLeaseDenial, { readonly kind: 'timer-pending' }>,
 ): FailureError {
-  if (denial.kind === 'refused') return denial.refusal
-  const { owner, run, leftSeconds: seconds } = denial
-  return createRunRefusedError(
-    'lease-held',
-    `${owner} is deploying and holds the lock on ${node} (${run}); the lock expires in ${seconds} s unless that run renews it`,
-    node,
-    `wait for that run to finish; if it was killed, run again in ${seconds} s, and quorate first finishes or rolls back its work`,
-    5,
-  )
+  return denial.kind === 'refused' ? denial.refusal : new LeaseHeldError(node, denial)
+}
+
+type HeldLease = Extract<DeployLeaseDenial, { readonly kind: 'held' }>
+
+export class LeaseHeldError extends FailureError {
+  readonly node: string
+  readonly lease: HeldLease
+
+  constructor(node: string, lease: HeldLease) {
+    const what = `${lease.owner} is deploying and holds the lock on ${node} (${lease.run}); the lock expires in ${lease.leftSeconds} s unless that run renews it`
+    const next = 'wait for that run to finish, then run again'
+    super({ code: 'lease-held', what, where: node, now: nothingChangedMessage, next }, 5)
+    this.node = node
+    this.lease = lease
+  }
 }

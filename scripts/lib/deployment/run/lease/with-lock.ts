@@ -3,11 +3,11 @@ import type { LabRendering } from '../../../bundle/rendering.ts'
 import { FailureError } from '../../../failure.ts'
 import type { Clock } from '../../clock.ts'
 import { createHostCommandRunner, waitForHostTask, type HostCommandRunner } from '../../host/command-runner.ts'
-import type { Session } from '../../host/session.ts'
 import { inspectHost } from '../../state/inspect.ts'
 import { describeKilledRunLeftovers } from '../after-failure/finish-killed-run.ts'
 import { keepDeployLeaseAlive } from './keep-lease.ts'
-import { fenceOutOlderDeployRuns, takeDeployLeaseOnMajority } from './lease.ts'
+import { fenceOutOlderDeployRuns } from './lease.ts'
+import { takeDeployLeaseOnceExpired, type WaitingRun } from './wait-for-lease.ts'
 import type { DeployLeaseHolder } from '../../host/client/lease.ts'
 
 export interface DeploymentLockContext {
@@ -21,21 +21,12 @@ export interface DeploymentLockContext {
  * FailureError (exit 5) if another run holds the lock.
  */
 export async function withDeploymentLock<T>(
-  {
-    session,
-    clock,
-    target,
-    holder,
-  }: {
-    readonly session: Session
-    readonly clock: Clock
-    readonly target: LabRendering
-    readonly holder: DeployLeaseHolder
-  },
+  run: WaitingRun & { readonly target: LabRendering; readonly holder: DeployLeaseHolder },
   work: (context: DeploymentLockContext) => Promise<T>,
 ): Promise<T> {
+  const { session, clock, target, holder } = run
   const nodes = Object.keys(target.hosts).filter((host) => target.hosts[host]?.kind === 'node')
-  const lease = await takeDeployLeaseOnMajority(session, nodes, holder)
+  const lease = await takeDeployLeaseOnceExpired(run, nodes, holder)
   if (lease.kind === 'wait') throw unfinishedDeploymentError(lease.host)
   session.setFence(lease.fence)
   const { keep, release } = keepDeployLeaseAlive(session, clock, lease.hosts, nodes.length, holder)

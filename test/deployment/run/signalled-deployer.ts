@@ -1,0 +1,47 @@
+/** quorate's real entry point, connected to the simulated hosts of the parent process. See signals.test.ts. */
+import { once } from 'node:events'
+import { connect } from 'node:net'
+import { sshConnectorAndClock, type HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
+import type { Clock } from '../../../scripts/lib/deployment/clock.ts'
+import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
+import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
+import { wallClock } from '../../../scripts/lib/deployment/wall-clock.ts'
+import { main } from '../../../scripts/quorate.ts'
+import { interceptMessages } from '../intercept-messages.ts'
+
+export interface SimulatedHostAccess {
+  readonly knownHosts: string
+  readonly privateKey: string
+  /** The loopback port of each address. */
+  readonly ports: Readonly<Record<string, number>>
+}
+
+const { knownHosts, privateKey, ports } = JSON.parse(process.env['HOSTS'] ?? '') as SimulatedHostAccess
+
+async function dial(address: string) {
+  const socket = connect({ host: '127.0.0.1', port: ports[address]!, noDelay: true })
+  await once(socket, 'connect')
+  return socket
+}
+
+let isFirstConfirmation = true
+const connectToHosts: HostConnectorAndClock['connect'] = (routes) => {
+  const access = { routes, knownHosts: parseKnownHosts(knownHosts), identity: { privateKey }, dial }
+  // The first step stays in progress until the parent writes a line.
+  const paused = interceptMessages(createSshConnector(access), async ({ verb }, send) => {
+    if (verb === 'confirm' && isFirstConfirmation) {
+      isFirstConfirmation = false
+      process.stderr.write('paused\n')
+      await once(process.stdin, 'data')
+    }
+    return await send()
+  })
+  return Promise.resolve(paused)
+}
+
+// The hosts' time runs faster, so the lease must be renewed more often.
+const clock: Clock = { ...wallClock, after: (ms, callback) => wallClock.after(ms / 100, callback) }
+
+Object.assign(sshConnectorAndClock, { connect: connectToHosts, clock, findJumpHosts: () => Promise.resolve([]) })
+await main()
+process.stdout.write('', () => process.exit())
