@@ -1,13 +1,13 @@
 /** `quorate drift`: compares the hosts with what was last deployed to them. Needs no secrets. */
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
-import { haveAllHostsAnswered, type LabDriftStatus } from './lib/deployment/drift.ts'
+import { hasStuckRollback, haveAllHostsAnswered, type LabDriftStatus } from './lib/deployment/drift.ts'
 import type { ExitCode } from './lib/failure.ts'
 import { formatDriftReport } from './lib/review/text/lab-state-text.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 import { sshConnectorAndClock } from './cli/host-transport.ts'
 import { queryHostsDeploymentStatus, type StatusCommandOptions } from './cli/query-status.ts'
 
-/** Returns 0 if every file and unit is as deployed, 1 if there is drift, and 4 if a host is unreachable. */
+/** Returns 0 if every file and unit is as deployed, 1 if there is drift, and 4 if a host is unreachable or its rollback is stuck. */
 export async function runDriftCommand(
   options: StatusCommandOptions,
   terminal: TerminalOutput,
@@ -17,6 +17,7 @@ export async function runDriftCommand(
   terminal.out(
     options.json ? `${JSON.stringify(sortKeysDeep(buildDriftJsonOutput(state)), null, 2)}\n` : formatDriftReport(state),
   )
+  if (hasStuckRollback(state)) return 4
   if (state.missingGuests !== undefined) return 1
   const states = Object.values(state.hosts)
   if (states.some(({ drift: files, units, behind }) => files.length > 0 || units !== undefined || behind !== undefined))
@@ -25,17 +26,20 @@ export async function runDriftCommand(
 }
 
 export function buildDriftJsonOutput({ format, lab, hosts, settings, missingGuests }: LabDriftStatus) {
-  const entries = Object.entries(hosts).map(([host, { reachable, why, commit, behind, drift: files, units }]) => [
-    host,
-    {
-      reachable,
-      why,
-      commit,
-      drift: files,
-      ...(units === undefined ? {} : { units }),
-      ...(behind === undefined ? {} : { behind }),
-    },
-  ])
+  const entries = Object.entries(hosts).map(
+    ([host, { reachable, why, commit, behind, drift: files, units, stuckRollback }]) => [
+      host,
+      {
+        reachable,
+        why,
+        commit,
+        drift: files,
+        ...(units === undefined ? {} : { units }),
+        ...(behind === undefined ? {} : { behind }),
+        ...(stuckRollback === undefined ? {} : { stuckRollback }),
+      },
+    ],
+  )
   return {
     format,
     lab,

@@ -5,7 +5,7 @@
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
 import { openGitRepository, unshallowAdvice, type GitRepository } from './lib/bundle/revisions/git.ts'
 import { commitsSinceDeployment, type CommitsSinceDeployment } from './lib/bundle/revisions/since-deployed.ts'
-import { haveAllHostsAnswered, type LabDriftStatus } from './lib/deployment/drift.ts'
+import { hasStuckRollback, haveAllHostsAnswered, type LabDriftStatus } from './lib/deployment/drift.ts'
 import {
   findHostsAheadOfCheckout,
   describeHostsAheadOfCheckout,
@@ -18,7 +18,7 @@ import { sshConnectorAndClock } from './cli/host-transport.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 import { type StatusCommandOptions, queryHostsDeploymentStatus } from './cli/query-status.ts'
 
-/** Returns 0 if every host responded or is down for maintenance, otherwise 4. */
+/** Returns 0 if every host responded or is down for maintenance, and no rollback is stuck. Otherwise 4. */
 export async function runStatusCommand(
   options: StatusCommandOptions,
   terminal: TerminalOutput,
@@ -38,7 +38,7 @@ export async function runStatusCommand(
     )
     if (git !== null && head !== null) terminal.out(await formatUnknownCommits(state, git, head))
   }
-  return haveAllHostsAnswered(state) ? 0 : 4
+  return haveAllHostsAnswered(state) && !hasStuckRollback(state) ? 0 : 4
 }
 
 /** Empty if every host's commit is in the local history. */

@@ -59,7 +59,7 @@ const tested: GuardTable['tested'] = {
     ['show_probe_results: cannot record the exit code of', 'a command whose result cannot be recorded counts as failed'],
     ["stage_file: printf '%s", 'the previous state of a file'],
     ['refuse_hash_mismatch: cannot read the staged files back', 'if checksums cannot be computed'],
-    ['recoverGeneration', 'a rollback command that keeps failing is given up and named once the files are restored and a deployer connects'],
+    ['recoverGeneration', 'a rollback that cannot reload the network keeps retrying'],
     ['parseHostStateJsonFile: what, undefined,', 'a manifest that is not valid JSON is reported as corrupt'],
   ],
   'deployment/host-script/host-generated-keys': [

@@ -33,6 +33,7 @@ import { createHostCommandRunner } from './host/command-runner.ts'
 import { queryOtherGuestStatus, type OtherGuestStatus } from './proxmox-guests/other-guest-status.ts'
 import { queryRebuildReadiness, type RebuildReadiness } from './proxmox-recovery/rebuild-readiness.ts'
 import { mergeOldAndNewSshRoutes } from './ssh/routes.ts'
+import { findStuckRollbackProblem } from './state/stuck-rollback.ts'
 import { describeDrift, type DriftDetails } from './state/drift-details.ts'
 import { queryGuestOverview, type GuestOverview } from './proxmox-guests/guest-overview.ts'
 import { cacheQueries } from './proxmox/pvesh.ts'
@@ -62,6 +63,8 @@ export interface HostDriftStatus {
    * update. Absent if there are none.
    */
   readonly troubles?: readonly string[]
+  /** What an unfinished rollback cannot restore. Absent if no rollback is stuck. */
+  readonly stuckRollback?: string
   /** The files and units whose change the host has not booted with yet. Absent if there are none. */
   readonly nextBoot?: readonly string[]
   readonly lease: HostFacts['lease']
@@ -173,6 +176,10 @@ export function haveAllHostsAnswered({ hosts, maintenance }: LabDriftStatus): bo
   return Object.entries(hosts).every(([host, { reachable }]) => reachable || maintenance?.hosts.includes(host) === true)
 }
 
+export function hasStuckRollback({ hosts }: Pick<LabDriftStatus, 'hosts'>): boolean {
+  return Object.values(hosts).some(({ stuckRollback }) => stuckRollback !== undefined)
+}
+
 function describeMaintenance(
   { facts }: HostInspectionResults,
   rendering: LabRendering,
@@ -238,6 +245,7 @@ function toHostStatus(
     ...describeLeftoverMaintenance(fact, facts),
     ...describeUbuntuMismatch(fact, bundle),
   ]
+  const stuckRollback = findStuckRollbackProblem(fact)
   const other = findDebianReleaseMismatch(fact, bundle)
   return {
     reachable: true,
@@ -254,6 +262,7 @@ function toHostStatus(
       ...describeHeldHaFiles(hold, fact),
     ],
     ...(troubles.length === 0 ? {} : { troubles }),
+    ...(stuckRollback === null ? {} : { stuckRollback }),
     ...(fact.nextBoot === undefined ? {} : { nextBoot: fact.nextBoot }),
     lease: fact.lease,
     ha: fact.ha,

@@ -18,6 +18,7 @@ import type { DeployLeaseHolder } from './host/client/lease.ts'
 import { describeKilledRunLeftovers } from './run/after-failure/finish-killed-run.ts'
 import type { SshHostConnector } from './ssh/remote.ts'
 import { openMultiHostSshSession, type Session } from './host/session.ts'
+import { findStuckRollbackProblem } from './state/stuck-rollback.ts'
 import { inspectHostsConcurrently } from './state/survey.ts'
 import { wallClock } from './wall-clock.ts'
 import { previewHostStateRemoval, removeQuorateStateFromHost } from './host/client/host-state.ts'
@@ -191,6 +192,7 @@ function refuseUnfinished(facts: readonly HostFacts[]): void {
     throw unfinishedStepError(
       describeKilledRunLeftovers(withPendingSteps).join('; '),
       withPendingSteps.map(({ host }) => host).join(', '),
+      withPendingSteps.some((fact) => findStuckRollbackProblem(fact) !== null),
     )
   const leased = facts.find(({ lease }) => lease !== null)
   if (leased?.lease === undefined || leased.lease === null) return
@@ -208,9 +210,10 @@ function refuseUnfinished(facts: readonly HostFacts[]): void {
   )
 }
 
-function unfinishedStepError(what: string, where: string): FailureError {
-  const next =
-    'wait for the active run to finish; if it was killed, "quorate deploy --apply" finishes or rolls back its work'
+function unfinishedStepError(what: string, where: string, isStuck = false): FailureError {
+  const next = isStuck
+    ? 'run "quorate deploy --apply" with the last commit that worked, which ends the rollback or says what to repair; then run again'
+    : 'wait for the active run to finish; if it was killed, "quorate deploy --apply" finishes or rolls back its work'
   return new FailureError(
     { code: 'step-pending', what: `a step is unfinished: ${what}`, where, now: nothingChangedMessage, next },
     5,

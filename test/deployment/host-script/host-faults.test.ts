@@ -385,7 +385,7 @@ async function runRetries(host: LocalHost, times: number): Promise<readonly numb
   return [...(host.read('/timers') ?? '').matchAll(/--on-active=(\d+)/g)].map(([, seconds]) => Number(seconds))
 }
 
-test('a rollback command that keeps failing is given up and named once the files are restored and a deployer connects', async ({
+test('a rollback that cannot reload the network keeps retrying, and blocks a deployer that connects', async ({
   host,
 }) => {
   host.replace('ifreload', 'exit 0')
@@ -395,11 +395,7 @@ test('a rollback command that keeps failing is given up and named once the files
   const before = count(host, 'restart web.service')
   const pauses = await runRetries(host, 33)
   assert.equal([...new Set(pauses.slice(0, 29))], [10], 'every ten seconds for five minutes')
-  assert.equal(
-    [...new Set(pauses.slice(29))],
-    [300],
-    'retries continue until a deployer connects, because SSH may depend on the command',
-  )
+  assert.equal([...new Set(pauses.slice(29))], [300], 'then every five minutes')
   assert.is(host.read('/etc/web/web.conf'), 'old\n')
   assert.is(count(host, 'restart web.service'), before + 1)
   const generation = async () => (await inspectHost('host', host.session)).generations[0]
@@ -411,10 +407,12 @@ test('a rollback command that keeps failing is given up and named once the files
   const { code, what, now, next } = (error as FailureError).failure
   assert.is(code, 'rollback-stuck')
   assert.match(what, /^host .*: ifreload -a \(no such folder\)$/)
-  assert.match(now, /all its files are restored.*; host does not retry/)
+  assert.match(now, /all its files are restored.*; host retries every 5 min/)
   assert.match(next, 'run that command')
-  assert.is((await runRetries(host, 1)).length, pauses.length, 'no timer is started any more')
-  assert.is((await generation())?.rollbackFailure?.willRetry, false)
+  assert.not.match(next, /reboot/i)
+  host.write('/var/lib/quorate/generations/g1/again', '0 past\n')
+  assert.is((await runRetries(host, 1)).length, pauses.length + 2, 'the deployer and the timer each start a timer')
+  assert.is((await generation())?.rollbackFailure?.willRetry, true)
 
   host.replace('ifreload', 'exit 0')
   assert.is(await recoverFromKilledDeployment(tools(host), [facts]), true)

@@ -190,7 +190,10 @@ test('the state is restored if the action fails halfway, and also if the old com
   const before = observe(host)
   await expectFailure(activate(host, 'ip -4 address flush dev eno1; exit 1', { old: 'exit 1' }))
   const { records } = await callFencedVerb(host, 'revert', 'g1')
-  assert.is(decodeStuckRollback(records)?.on, 'units')
+  assert.equal(
+    records.filter(([kind]) => kind === 'unrestored' || kind === 'reverted').map(([kind, how]) => `${kind} ${how}`),
+    ['unrestored old', 'reverted deployer'],
+  )
   assert.equal(observe(host), before)
 })
 

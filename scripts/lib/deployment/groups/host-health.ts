@@ -43,6 +43,19 @@ export function buildHostHealthCheckSpec(
   }
 }
 
+/** Removes what `buildHostHealthCheckSpec` has added for these units. The service's own probes stay. */
+export function omitUnitChecks(spec: GroupHealthCheckSpec, units: readonly string[]): GroupHealthCheckSpec {
+  if (units.length === 0) return spec
+  const checks = units.flatMap((unit) => [
+    unitNotFailedProbe(unit),
+    unitNotExitedProbe(unit),
+    sameInvocationCheck(unit),
+  ])
+  const isKept = ({ title }: { readonly title: string }) => !checks.some((check) => check.title === title)
+  const members = spec.members.map((member) => ({ ...member, up: member.up.filter(isKept) }))
+  return { ...spec, members, group: { ...spec.group, members, agree: spec.group.agree.filter(isKept) } }
+}
+
 /** Whether one of the service's own probes already requires the unit to be active, which is the stricter check. */
 function isProbedAsActive(unit: string, probes: readonly Probe[]): boolean {
   return probes.some(

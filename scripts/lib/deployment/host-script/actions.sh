@@ -48,7 +48,16 @@ run_action() {
   read_deadline "${G##*/}"
   left=$((deadline_left - 3))
   [ "$left" -gt 0 ] || refuse late 'no time is left before the rollback timer fires'
-  is_guest_off=no
+  is_guest_off=no is_optional=
+  if plan_has "optional$TAB$action_kind $number" && { [ "$1" = systemctl ] || ! is_vital_action "$@"; }; then
+    is_optional=yes
+    # If it hangs, the rest of the step needs the time that the deployer has added to the timer for that.
+    left=$((left - 15 * timeout_factor > left / 3 ? left - 15 * timeout_factor : left / 3 + 1))
+    if ! is_sshd_load "$@" && find_opposite_verb "$@"; then
+      set -- systemctl "$opposite_verb" "$3"
+      record skipped "$number"
+    fi
+  fi
   if is_sshd_load "$@"; then
     choose_sshd_verb "$2" "$3" || fail_action "sshd -t rejects the new configuration: $(print_excerpt "$T/sshd")"
     if [ -n "$sshd_verb" ]; then set -- systemctl "$sshd_verb" "$3"; else set -- true; fi
@@ -64,9 +73,36 @@ run_action() {
   output=
   [ ! -s "$T/err" ] || output=$(head -c 4096 "$T/err" | base64 -w0)
   record told "$number" "$action_exit" "$output"
+  if [ "$action_exit" -ne 0 ] && [ -n "$is_optional" ] && ! has_unit_rejected_files "$@"; then
+    [ "$action_exit" -ne 124 ] || print_too_slow "$left" >"$T/err"
+    [ -s "$T/err" ] || echo "exited with $action_exit" >"$T/err"
+    output="$* ($(print_excerpt "$T/err"))"
+    record tolerated "$number" "$(printf '%s' "$output" | base64 -w0)"
+    action_exit=0
+  fi
   ! has_action_timed_out || fail_action "$* exited with $action_exit, because it did not finish in the $left s that remained on the rollback timer" slow
   [ "$action_exit" -eq 0 ] || fail_action "$* exited with $action_exit: $(print_excerpt "$T/err")"
   append_journal "$action_kind $number done" || refuse state 'cannot write the journal'
+}
+
+# $1 … an action that is repeated in the rollback of confirmed steps. Sets opposite_verb if those steps found its unit stopped or disabled.
+find_opposite_verb() {
+  case "$# $1 ${2-}" in
+  '3 systemctl enable') opposite_verb=disable ;;
+  '3 systemctl start' | '3 systemctl restart' | '3 systemctl reload') opposite_verb=stop ;;
+  *) return 1 ;;
+  esac
+  case $opposite_verb:$(print_undone_units | awk -v "unit=$3" '$1 == unit { print $2, $3; exit }') in stop:inactive* | disable:*disabled) ;; *) return 1 ;; esac
+}
+
+print_undone_units() {
+  sed -n "s/^undoes$TAB//p" "$plan_file" | while IFS= read -r undone_name; do cat "$S/generations/$undone_name/units" 2>/dev/null; done
+}
+
+# $1 … an action that failed. Whether a running unit could not load the files, rather than systemd refusing the action itself.
+has_unit_rejected_files() {
+  case "$# $1 ${2-}" in '3 systemctl restart' | '3 systemctl reload') ;; *) return 1 ;; esac
+  grep -qxF -e "$3 active enabled" -e "$3 active disabled" "$G/units" && ! grep -q -e ' not found' -e ' is masked' -e ' not applicable' "$T/err"
 }
 
 # An action that ignores SIGTERM ends with 137, but so does one that runs out of memory.

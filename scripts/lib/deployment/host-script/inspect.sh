@@ -133,7 +133,8 @@ ${free_lines##*"$NL"}
 LINE
 }
 
-# $1 a generation in the state "reverting". Reports what the last attempt could not restore, and whether it will be retried.
+# $1 a generation in the state "reverting". Reports what the last attempt could not restore, and whether it will be retried. Only the timers of earlier
+# versions give up.
 show_rollback_error() {
   last_error=$(sed -n 's/^stuck *//p' "$S/generations/$1/journal" 2>/dev/null | tail -n 1)
   [ -n "$last_error" ] || return 0

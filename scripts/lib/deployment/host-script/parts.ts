@@ -57,6 +57,7 @@ import repository from './repository.sh'
 import restartGuest from './restart-guest.sh'
 import rollback from './rollback.sh'
 import rollbackAtBoot from './rollback-at-boot.sh'
+import rollbackFailures from './rollback-failures.sh'
 import rollbackFiles from './rollback-files.sh'
 import rollbackLocalCopies from './rollback-local-copies.sh'
 import rollbackSshd from './rollback-sshd.sh'
@@ -80,6 +81,7 @@ import updateGuest from './update-guest.sh'
 import updateHardware from './update-hardware.sh'
 import validate from './validate.sh'
 import vendorFile from './vendor-file.sh'
+import vitalActions from './vital-actions.sh'
 import writeFiles from './write-files.sh'
 
 interface PartDeclaration {
@@ -140,18 +142,20 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'write-files': { file: writeFiles, requires: ['file-status', 'pmxcfs-locks', 'swap-files'] },
   sshd: { file: sshd, requires: ['plan', 'unit-state'] },
   'file-origins': { file: fileOrigins, requires: ['plan'] },
-  actions: { file: actions, requires: ['generations', 'plan', 'restart-guest', 'sshd', 'state-snapshot'] },
+  'vital-actions': { file: vitalActions },
+  actions: { file: actions, requires: ['generations', 'plan', 'restart-guest', 'sshd', 'state-snapshot', 'vital-actions'] },
   activate: { file: activate, verbs: ['begin', 'activate'], requires: ['actions', 'ceph-keys', 'file-status', 'generations', 'guest-config', 'next-boot', 'plan', 'pmxcfs-locks', 'sshd', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
   confirm: { file: confirm, verbs: ['prepare', 'confirm', 'settle', 'prune'], requires: ['file-origins', 'file-status', 'generations', 'lease', 'lockstep', 'managed-files', 'plan', 'rollback-timer', 'write-files'] },
   lockstep: { file: lockstep, verbs: ['hold'], requires: ['generations', 'lease', 'plan', 'rollback-units'] },
   record: { file: record, verbs: ['record', 'failed'], requires: ['confirm', 'generations', 'lease', 'plan'] },
   // Parts that roll a step back.
-  rollback: { file: rollback, verbs: ['revert', 'timer'], requires: ['generations', 'lease', 'lockstep', 'plan', 'rollback-at-boot', 'rollback-files', 'rollback-local-copies', 'rollback-timer', 'rollback-units', 'state-restore', 'unit-state'] },
+  rollback: { file: rollback, verbs: ['revert', 'timer'], requires: ['generations', 'lease', 'lockstep', 'plan', 'rollback-at-boot', 'rollback-failures', 'rollback-files', 'rollback-local-copies', 'rollback-timer', 'rollback-units', 'state-restore', 'unit-state'] },
+  'rollback-failures': { file: rollbackFailures, requires: ['plan', 'restart-guest', 'rollback-units', 'unit-state', 'vital-actions'] },
   'rollback-files': { file: rollbackFiles, requires: ['ceph-keys', 'file-status', 'guest-config', 'plan', 'pmxcfs-locks', 'serials', 'swap-files', 'update-guest', 'write-files'] },
-  'rollback-units': { file: rollbackUnits, requires: ['generations', 'plan', 'restart-guest', 'rollback-sshd', 'sshd', 'unit-state'] },
+  'rollback-units': { file: rollbackUnits, requires: ['generations', 'plan', 'restart-guest', 'rollback-failures', 'rollback-sshd', 'sshd', 'unit-state', 'vital-actions'] },
   'rollback-sshd': { file: rollbackSshd, requires: ['rollback-units', 'sshd'] },
   'rollback-local-copies': { file: rollbackLocalCopies, requires: ['file-status', 'managed-files', 'plan', 'pmxcfs-locks', 'rollback-files', 'rollback-units', 'serials', 'write-files'] },
-  'rollback-at-boot': { file: rollbackAtBoot, verbs: ['early', 'guard'], requires: ['generations', 'ha-status', 'lockstep', 'plan', 'rollback', 'rollback-files', 'rollback-timer', 'rollback-units'] },
+  'rollback-at-boot': { file: rollbackAtBoot, verbs: ['early', 'guard'], requires: ['generations', 'ha-status', 'lockstep', 'plan', 'rollback', 'rollback-failures', 'rollback-files', 'rollback-timer', 'rollback-units'] },
   'state-differences': { file: stateDifferences },
   'state-restore': { file: stateRestore, requires: ['plan', 'rollback-units', 'state-differences', 'state-snapshot'] },
   // Parts that manage guests.

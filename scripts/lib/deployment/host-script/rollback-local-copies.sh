@@ -152,7 +152,10 @@ run_requested_reloads() {
     case $line in copied"$TAB"*) with_fields "${line#*"$TAB"}" reload_daemon ;; esac
   done
   unset IFS
-  [ "$action_errors" = "$errors_before_reload" ] || return 0
+  if [ "$action_errors" != "$errors_before_reload" ]; then
+    has_vital_error=yes
+    return 0
+  fi
   while [ "$(grep -cxF 'copies told' "$G/journal")" -lt "$reloads_due" ]; do append_journal 'copies told' || return 0; done
 }
 

@@ -60,12 +60,38 @@ undo_action_once() {
   if journal_has "$undo_mark" && { [ "$1" = rerun_action ] || ! was_rerun_early; }; then return 0; fi
   shift 2
   errors_before_undo=$action_errors
-  "$undo_phase" "$undo_by" "$@"
+  if [ "$undo_phase" = rerun_action ] && [ "$undo_by" != guard ] && has_ended_attempts "$@"; then
+    add_rollback_error "$* (the host or the rollback stopped twice while it ran)"
+  else
+    "$undo_phase" "$undo_by" "$@"
+  fi
+  [ -n "$stuck_files" ] || [ "$action_errors" = "$errors_before_undo" ] || classify_failed_action "$@"
+  [ "$undo_phase" != rerun_action ] || [ "$undo_by" = guard ] || [ -n "$stuck_files" ] || run_replaced_commands
   if [ -n "$stuck_files" ] || { [ "$action_errors" = "$errors_before_undo" ] && ! has_line "$act_name" "$unstopped"; }; then
     append_journal "$undo_mark"
   else
     unstopped=$unstopped$act_name$NL
   fi
+}
+
+# $1 … an action. Counts the attempts at a new command, because one that reboots the host would otherwise do so after every boot.
+has_ended_attempts() {
+  [ -z "$stuck_files" ] && plan_has rerun && is_new_action && ! is_vital_action "$@" && ! needs_retry "$@" || return 1
+  [ "$(grep -cxF "$act_name tried" "$G/journal")" -lt 2 ] || return 0
+  append_journal "$act_name tried"
+  return 1
+}
+
+# Runs the commands of the deployed commit that the action act_name has replaced.
+run_replaced_commands() {
+  errors_before_action=$errors_before_undo errors_before_undo=$action_errors
+  read_plan
+  for replaced_line in $plan; do
+    case $replaced_line in "replaced$TAB$act_name$TAB"*) with_fields "${replaced_line#*"$TAB"*"$TAB"}" run_rollback_command ;; esac
+  done
+  unset IFS
+  [ "$action_errors" = "$errors_before_undo" ] || report_last_error old
+  errors_before_undo=$errors_before_action
 }
 
 was_rerun_early() { journal_has "$act_name told again, with files missing"; }
@@ -83,14 +109,18 @@ stop_new_unit() {
   [ "$2" = systemctl ] && [ $# -eq 4 ] || return 0
   read_saved_unit_state "$4"
   case $3 in
-  stop) case $act_name in first*) run_rollback_command systemctl stop "$4" ;; *) ! was_rerun_early || run_rollback_command systemctl stop "$4" ;; esac ;;
-  start | restart | reload) [ "$was_active" = active ] || [ "$1" = guard ] || run_rollback_command systemctl stop "$4" ;;
-  enable) [ "$was_enabled" = enabled ] || run_rollback_command systemctl disable "$4" ;;
+  stop) case $act_name in first*) stop_unit "$4" ;; *) ! was_rerun_early || stop_unit "$4" ;; esac ;;
+  start | restart | reload) [ "$was_active" = active ] || [ "$1" = guard ] || stop_unit "$4" ;;
+  enable) [ "$was_enabled" = enabled ] || disable_unit "$4" ;;
   esac
   case $1:$3:$was_active:$was_enabled in
   guard:enable:inactive:disabled | guard:*start:inactive:disabled) cancel_start_job "$4" ;;
   esac
 }
+
+# systemctl fails for a unit that does not exist, which is as stopped and disabled as it can be.
+stop_unit() { try_rollback_command systemctl stop "$1" || ! may_be_running "$1" || add_command_error systemctl stop "$1"; }
+disable_unit() { try_rollback_command systemctl disable "$1" || ! unit_is enabled "$1" || add_command_error systemctl disable "$1"; }
 
 # $1 unit that was neither active nor enabled before the step. systemd queued its start before the guard ran, and disabling a unit leaves that job in the queue.
 # A unit that systemd does not know has no job.
@@ -108,6 +138,7 @@ rerun_action() {
     guard:stop) [ "$was_active:$was_saved" != active:active ] || run_rollback_command systemctl --no-block start "$3" ;;
     guard:*) ;;
     *:disable) [ "$was_enabled" != enabled ] || run_rollback_command systemctl enable "$3" ;;
+    *:*-restart) [ "$was_active" != active ] || run_rollback_command "$@" ;;
     *:start | *:stop | *:restart | *:reload)
       [ "$was_active" = active ] || return 0
       # This resets the start limit, which would block a unit that has failed repeatedly.
@@ -143,14 +174,19 @@ try_rollback_command() {
 
 # $1 … a command. Reports the result, and adds a failure to action_errors.
 run_rollback_command() {
-  if try_rollback_command "$@"; then
-    record undid "$*"
-  else
-    undo_error="$* ($(print_excerpt "$T/err"))"
-    append_journal "could not: $*"
-    action_errors="$action_errors $undo_error"
-    record trouble "$(printf '%s' "$undo_error" | base64 -w0)"
-  fi
+  if try_rollback_command "$@"; then record undid "$*"; else add_command_error "$@"; fi
+}
+
+# $1 … the command that try_rollback_command has just run.
+add_command_error() {
+  append_journal "could not: $*"
+  [ -s "$T/err" ] || echo "exited with ${undo_exit-1}" >"$T/err"
+  add_rollback_error "$* ($(print_excerpt "$T/err"))"
+}
+
+add_rollback_error() {
+  action_errors="$action_errors $1"
+  record trouble "$(printf '%s' "$1" | base64 -w0)"
 }
 
 # After the actions of a rollback: systemctl may exit 0 although the unit has died since. Adds what differs to action_errors.
@@ -182,11 +218,13 @@ compare_unit() {
 restore_unit() {
   ! has_line "$1 $2" "$compared" || return 0
   compared=$compared$1\ $2$NL
+  case $action_errors in *" $1 ("*) return 0 ;; esac
   ! is_unit_restored "$@" || return 0
   try_rollback_command systemctl "$4" "$1"
   ! is_unit_restored "$@" || return 0
   if [ "$3" = yes ]; then unit_fault="it was $2 before the step, but no longer is"; else unit_fault="it is $2, but was not before the step"; fi
   action_errors="$action_errors systemctl $4 $1 ($unit_fault)"
+  if [ "$4" = start ] && is_vital_unit "$1"; then has_vital_error=yes; fi
 }
 
 is_unit_restored() {

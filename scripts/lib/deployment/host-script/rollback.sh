@@ -1,10 +1,11 @@
 # Rolls a step back. The "caller" that many functions take is deployer, timer or guard (the boot guard).
 
-# $1 generation. Called by the deployer.
+# $1 generation, $2 "final" if the deployer has logged in again and will not wait for further attempts.
 verb_revert() {
   trap '' HUP PIPE
   check_fence
   select_generation "$1"
+  [ "${2-}" != final ] || is_final_call=yes
   roll_back "$1" deployer
 }
 
@@ -23,8 +24,8 @@ verb_timer() {
   }
 }
 
-# $1 generation, $2 caller. It can be interrupted anywhere and run again. If the deployer does not finish it, the timer does, and retries until everything is
-# restored.
+# $1 generation, $2 caller. It can be interrupted anywhere and run again. If the deployer does not finish it, the timer does. rollback-failures.sh says what is
+# retried, and for how long.
 roll_back() {
   ensure_temp_dir
   lock_rollback
@@ -65,7 +66,7 @@ roll_back() {
   ! plan_has_unit_files || systemctl daemon-reload </dev/null >/dev/null 2>&1
   reboot_if_files_were_read "$1"
   [ -n "$later" ] || undo_actions_after_files "$2"
-  [ "$2" = guard ] || [ -n "$stuck_files$action_errors" ] || compare_units
+  [ "$2" = guard ] || [ -n "$stuck_files$has_vital_error" ] || compare_units
   [ "$2" = guard ] || forget_removed_units
   restore_state
   [ -n "$stuck_files" ] || adopt_restored_serials || stuck_files=' /var/lib/quorate/files'
@@ -76,10 +77,12 @@ roll_back() {
   if [ -n "$stuck_files$action_errors$differences" ]; then
     if [ -n "$stuck_files" ]; then stuck_kind=files; elif [ -n "$action_errors" ]; then stuck_kind=units; else stuck_kind=state; fi
     [ -z "$differences" ] || action_errors="$action_errors${action_errors:+;} $differences"
-    append_journal "stuck$stuck_files$action_errors"
-    schedule_retry "$1" "$2"
-    record stuck "$(printf '%s' "$stuck_files$action_errors" | base64 -w0)" "$stuck_kind" "$retry_pause"
-    return 0
+    if ! may_close_rollback "$2" || ! report_failure old "$action_errors"; then
+      append_journal "stuck$stuck_files$action_errors"
+      schedule_retry "$1" "$2"
+      record stuck "$(printf '%s' "$stuck_files$action_errors" | base64 -w0)" "$stuck_kind" "$retry_pause"
+      return 0
+    fi
   fi
   if [ -n "$has_deferred" ]; then
     rerun_after_boot "$1"
@@ -97,7 +100,7 @@ begin_rollback() {
   append_journal "reverting by $1"
   unlock
   detect_interrupted_activation
-  stuck_files='' action_errors='' has_deferred='' unstopped=$NL
+  stuck_files='' action_errors='' has_vital_error='' has_deferred='' unstopped=$NL
 }
 
 # $1 a prepared generation. Its timer may have fired already and only stopped the units. A new timer then finishes the rollback if the deployer is lost.
@@ -106,20 +109,11 @@ ensure_rollback_timer() {
   [ "$deadline_left" -gt 0 ] || start_rollback_timer "$1" "$quick_pause" "-begun-$own_pid" '' || append_journal 'no timer for what a deployer begins'
 }
 
-# $1 generation, $2 caller. Schedules another attempt, because the host may be unattended. Files are retried forever. If only actions or the running state still
-# fail, the retries slow down after some minutes. They end only if a deployer has connected since, because SSH access may depend on the failing action. Sets
-# retry_pause to the seconds between attempts, or to 0 if there are no more.
+# $1 generation, $2 caller. Schedules another attempt, because the host may be unattended. If only actions or the running state still fail, the retries slow down
+# after some minutes. Sets retry_pause to the seconds between attempts, or to 0 if none could be scheduled.
 schedule_retry() {
   retry_pause=$quick_pause
-  if [ -z "$stuck_files" ] && [ "$(grep -c '^stuck' "$G/journal")" -ge "$quick_tries" ]; then
-    retry_pause=$slow_pause
-    if has_deployer_reconnected; then
-      retry_pause=0
-      journal_has 'given up' || log_to_journald "$1 is rolled back except for the following, which keeps failing and will not be retried:$action_errors. All files are restored. Fix the error and run quorate deploy, or reboot this host to finish the rollback."
-      append_journal 'given up'
-      return 0
-    fi
-  fi
+  if [ -z "$stuck_files" ] && has_used_quick_tries; then retry_pause=$slow_pause; fi
   retry_until=0 retry_boot=
   [ ! -f "$G/again" ] || IFS=' ' read -r retry_until retry_boot <"$G/again"
   read_boot_id
@@ -137,13 +131,7 @@ schedule_retry() {
     [ "$2" = timer ] || retry_pause=0
   fi
 }
-quick_pause=10 quick_tries=30 slow_pause=300 is_last_try=
-
-# $1 a message for an administrator on this host, who reads it with "journalctl -t quorate". Simulated hosts have no journald.
-log_to_journald() { [ -n "$R" ] || printf '%s\n' "$1" | systemd-cat -t quorate -p err 2>/dev/null; }
-
-# Whether a deployer has called the rollback after a failed attempt.
-has_deployer_reconnected() { sed -n '/^stuck/,$p' "$G/journal" | grep -qx 'reverting by deployer'; }
+quick_pause=10 slow_pause=300 is_last_try=
 
 # If the journal does not say how the activation ended, it was killed or a disk error truncated the journal. The live files then show how far it got. Sets
 # interrupted_in to "files", or to "units" if any new file is in place, so that every action counts as started.
@@ -163,9 +151,10 @@ detect_interrupted_activation() {
   done
 }
 
-# Reports co-managed files whose changes could not be undone ("left"), and files without an intact old copy ("lost").
+# Reports co-managed files whose changes could not be undone ("left"), files without an intact old copy ("lost"), and what was given up ("failed").
 show_unrestored_files() {
   [ ! -f "$G/journal" ] || while IFS=' ' read -r left_word left_path; do
     case $left_word in left | lost) record "$left_word" "$left_path" ;; esac
+    case "$left_word $left_path" in 'failed new '?* | 'failed old '?*) record unrestored "${left_path%% *}" "$(printf '%s' "${left_path#* }" | base64 -w0)" ;; esac
   done <"$G/journal"
 }

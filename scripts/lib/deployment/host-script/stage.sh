@@ -33,6 +33,10 @@ remove_sudo_upload_folder() { [ -n "$R" ] || rm -rf "/run/quorate-upload-${G##*/
 #   act ARGUMENT …     an action that runs after the files are written
 #   first ARGUMENT …   an action that runs before the files change on any host
 #   copied ARGUMENT …  an action that runs if a local copy had to be restored without pmxcfs
+#   new NAME           the deployed commit does not have the action NAME, such as "act 0"
+#   optional NAME      the step goes on if that action fails
+#   replaced NAME ARGUMENT …  a command of the deployed commit that a rollback runs after that action
+#   essential          the step may break SSH access or a network
 #   lockstep           the step is confirmed or rolled back together with other hosts
 #   strange PATH       the old content is archived, for example because it was edited by hand
 #   among PATH         the file is co-managed: other programs or users also write it
@@ -67,8 +71,8 @@ verb_stage() {
     fence) ;;
     sum) expect_hash "$G/$2" "$3" ;;
     undoes) stage_undo "$2" >>"$G/plan" || refuse state 'cannot write the plan' ;;
-    act | copied | first | lockstep | made | strange | among | origin | state | boot | rerun) printf '%s\n' "$line" >>"$G/plan" || refuse state 'cannot write the plan' ;;
-    *) refuse input 'the stage command accepts only file, act, copied, first, lockstep, made, strange, among, origin, state, boot, rerun, undoes and sum' ;;
+    new | optional | replaced | essential | act | copied | first | lockstep | made | strange | among | origin | state | boot | rerun) printf '%s\n' "$line" >>"$G/plan" || refuse state 'cannot write the plan' ;;
+    *) refuse input 'the stage command accepts only file, act, copied, first, new, optional, replaced, essential, lockstep, made, strange, among, origin, state, boot, rerun, undoes and sum' ;;
     esac
   done
   refuse_hash_mismatch

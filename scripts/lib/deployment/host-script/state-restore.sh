@@ -15,7 +15,16 @@ restore_state() {
   find_snapshots "${G##*/}"
   [ -d "$snapshots/before" ] || return 0
   [ -f "$snapshots/left" ] || : >"$snapshots/left"
-  if converge_state "$G" rollback "$start_snapshot" "$snapshots/left"; then cp "$T/differences" "$snapshots/left"; fi
+  if converge_state "$G" rollback "$start_snapshot" "$snapshots/left"; then
+    cp "$T/differences" "$snapshots/left"
+    [ -n "$differences" ] && has_network_difference || return 0
+  fi
+  has_vital_error=yes
+}
+
+# An additional interface does not count. Some kernel modules create one that cannot be deleted, such as tunl0.
+has_network_difference() {
+  awk -F "$TAB" '!($1 ~ /^(setting|pending|file)$/ || ($1 == "sysctl" && $3 !~ /^net\./) || ($1 == "link" && $5 == "-")) { found = 1 } END { exit !found }' "$T/differences"
 }
 
 # $1 undo-first or undo, in a step that rolls confirmed steps back: restores what those changed, the newest first. Refuses if something still differs.

@@ -3,6 +3,7 @@ import { variableTime } from '../../rollout/typical-times.ts'
 import { recoverInterruptedClusterJoins } from '../proxmox-cluster/recover-cluster-jobs.ts'
 import { describeKilledRunLeftovers, recoverFromKilledDeployment } from '../run/after-failure/finish-killed-run.ts'
 import type { OperationKind } from '../run/operation-kind.ts'
+import { reportDeploymentWarningsOnce } from '../run/report-warnings.ts'
 
 export const killedRun: OperationKind = {
   resume({ facts }) {
@@ -20,7 +21,7 @@ export const killedRun: OperationKind = {
         unchecked: 'the plan may change afterwards',
         duration: variableTime('earlier-run', ...hosts),
         async run({ run }) {
-          await recoverFromKilledDeployment(run, all)
+          await recoverFromKilledDeployment(run, all, (warning) => reportDeploymentWarningsOnce(run, [warning]))
           await recoverInterruptedClusterJoins(run, all)
         },
       },

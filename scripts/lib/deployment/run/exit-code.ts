@@ -52,14 +52,22 @@ function stepExitInfo(
     result.code === 'host-too-slow'
       ? 'give the step more time, or wait until the host is less busy'
       : 'fix the problem in the lab or on the host'
+  const toCheck = Object.keys(result.hosts).filter((host) => result.hosts[host]?.needsCheck === true)
   const next = isRolledBack
-    ? `${result.hadConcurrentWrite === true ? 'check who else is making changes there' : remedy}, then deploy again`
+    ? `${adviseOnFailedActions(toCheck)}${result.hadConcurrentWrite === true ? 'check who else is making changes there' : remedy}, then deploy again`
     : `check ${unresolved.join(', ')}, then deploy again; quorate first finishes any pending work there`
   // The failure's `code` says why the step failed. The exit code says whether the step's rollback worked.
   return {
     failure: { code: result.code, what: result.why, where, now: now.join('; '), next },
-    exit: isRolledBack ? 3 : 4,
+    exit: isRolledBack && toCheck.length === 0 ? 3 : 4,
   }
+}
+
+/** The start of the advice if something that used to work failed in a rollback. Empty without `hosts`. */
+export function adviseOnFailedActions(hosts: readonly string[]): string {
+  return hosts.length === 0
+    ? ''
+    : `check what failed in the rollback on ${hosts.join(', ')}, because it used to work (it does not block a deployment); `
 }
 
 /** Adds the steps that ran concurrently with the first failed step and were also rolled back. */

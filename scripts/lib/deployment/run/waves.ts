@@ -16,6 +16,7 @@ import { isQuorumAtRisk } from '../step/deadline.ts'
 import { prepareRolloutStep } from '../step/job.ts'
 import type { DeployEvent } from '../event.ts'
 import type { LockedDeploymentRun } from './run.ts'
+import { warnOfFailedActions } from './after-failure/failed-actions.ts'
 import { createStepLimit, maxBusySteps } from './step-limit.ts'
 import { findStopReason, isStop, refuseIfStopped } from './stop.ts'
 import { executeRolloutStep } from '../step/step.ts'
@@ -82,6 +83,7 @@ export async function executeRollout(
       },
     )
     for (const id of step.ids) run.progress.stepResults.set(id, result)
+    if (result.kind === 'confirmed') warnOfFailedActions(run, result.failures)
     if (result.ha?.kind === 'disarmed' || result.kind !== 'confirmed')
       recordFailure(stepResultToRolloutFailure(step, result))
     if (runFailure !== undefined) recordFailure({ step: step.id, runFailure })

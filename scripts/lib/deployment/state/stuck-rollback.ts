@@ -3,12 +3,19 @@
  */
 import type { StuckRollback } from '../host/client/generation.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
+import type { HostFacts } from './facts.ts'
 
 /** For example "pve3 tries again every 10 s". */
 export function describeRollbackRetries(host: string, { failedPart, retrySeconds }: StuckRollback): string {
   if (failedPart === 'unfinished') return `${host} continues on its own`
   if (retrySeconds === 0) return `${host} does not retry automatically`
   return `${host} retries every ${retrySeconds < 120 ? `${retrySeconds} s` : `${retrySeconds / 60} min`}`
+}
+
+/** What the last attempt of each unfinished rollback on the host could not restore. Null if there is no such rollback. */
+export function findStuckRollbackProblem({ generations }: Pick<HostFacts, 'generations'>): string | null {
+  const problems = generations.flatMap(({ rollbackFailure }) => rollbackFailure?.what ?? [])
+  return problems.length === 0 ? null : problems.join('; ')
 }
 
 export function describeHostWithStuckRollback({ failedPart }: StuckRollback): string {
@@ -25,6 +32,6 @@ export function stuckRollbackRemedy(host: string, { failedPart, problem }: Stuck
   if (failedPart === 'state')
     return `as root on ${host}: fix each listed difference, reboot the host, or accept all differences with "rm -r /run/quorate-state"; then run again`
   return failedPart === 'units'
-    ? `on ${host}: run that command and fix its errors until it succeeds; then run again. Rebooting ${host} also works, because it boots with the restored files`
+    ? `on ${host}: run that command and fix its errors until it succeeds; then run again`
     : `find out why these files cannot be written on ${host}${problem.includes('/etc/pve') ? ' (/etc/pve is read-only without quorum)' : ''}, then run again`
 }

@@ -17,6 +17,9 @@ export const haDeadlineSeconds = 24
 const reserveSeconds = 15
 const haReserveSeconds = 8
 
+/** What an optional action leaves for the rest of the step if it hangs. host-script/actions.sh has the same number. */
+const optionalActionSeconds = 15
+
 /** The minimum time reserved for the confirmation. */
 export const secondsReservedForStepConfirm = 3
 
@@ -42,6 +45,7 @@ export interface StepRollbackDeadlineOptions {
   readonly guestSeconds?: number
   /** The time that Ceph may need to return. */
   readonly cephSeconds?: number
+  readonly hasOptionalActions?: boolean
   /** The highest timeout factor of the step's hosts. It never lengthens a timer beyond what the watchdog allows. */
   readonly factor?: number
 }
@@ -53,12 +57,21 @@ export interface StepRollbackDeadlineOptions {
  */
 export function computeStepRollbackDeadline(
   step: TimedStep,
-  { healthChecks, watchdogHosts, pace, guestSeconds = 0, cephSeconds = 0, factor = 1 }: StepRollbackDeadlineOptions,
+  {
+    healthChecks,
+    watchdogHosts,
+    pace,
+    guestSeconds = 0,
+    cephSeconds = 0,
+    factor = 1,
+    hasOptionalActions = false,
+  }: StepRollbackDeadlineOptions,
 ): StepRollbackDeadline {
   const soakSeconds = Math.max(0, ...healthChecks.map(({ group }) => group.soakSeconds))
   const probeSeconds = Math.max(0, ...awaitedProbes(step, healthChecks).map((probe) => probe.withinSeconds))
   const paceAllowance = (pace - 1) * 0.8
-  const needed = (step.maxSeconds + probeSeconds + guestSeconds + cephSeconds) * factor + soakSeconds + paceAllowance
+  const actionSeconds = step.maxSeconds + (hasOptionalActions ? optionalActionSeconds : 0)
+  const needed = (actionSeconds + probeSeconds + guestSeconds + cephSeconds) * factor + soakSeconds + paceAllowance
   const atRisk = quorumsAtRisk(step)
   if (atRisk.length === 0 || watchdogHosts.length === 0)
     return { kind: 'armed', seconds: Math.ceil(needed + reserveSeconds * factor), soakSeconds }

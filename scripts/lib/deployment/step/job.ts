@@ -73,6 +73,8 @@ export interface PreparedRolloutStep {
   /** The nodes that receive what the step writes to /etc/pve. */
   readonly nodes: readonly string[]
   readonly guests: readonly RestartedOrReaddressedGuest[]
+  /** The guests that lose an address in this rollout. Their units may not start before the NIC is rolled back too. */
+  readonly readdressedGuests?: readonly string[]
   /** The VMs whose SSH host keys must be preserved because their NICs change. */
   readonly reconfiguredVms: readonly VmWithChangedNics[]
 }
@@ -167,6 +169,9 @@ export async function prepareRolloutStep(
         .map((readBack) => ({ ...readBack, host })),
     ),
     guests: findRestartedOrReaddressedGuests(state, step),
+    readdressedGuests: state.rollout.waves
+      .flat()
+      .flatMap(({ readdresses = [] }) => readdresses.flatMap(({ guest, loses }) => (loses.length > 0 ? [guest] : []))),
     reconfiguredVms: findVmsWithChangedNics(state, sharedWrites),
     nodes: nodesSharingPmxcfs(
       state.facts,

@@ -7,6 +7,7 @@ import { HostRefusedCallError } from '../host/host-refusal.ts'
 import { stuckRollbackRemedy, describeHostWithStuckRollback, describeRollbackRetries } from '../state/stuck-rollback.ts'
 import { type PreparedRolloutStep, stepNumbersForProgressEvents } from './job.ts'
 import {
+  type ActionFailure,
   type HostFileGenerationRef,
   rollBackHostFileGeneration,
   type CompletedRollback,
@@ -36,7 +37,7 @@ export async function rollBackStepOnAllHosts(
 ): Promise<Readonly<Record<string, HostRollbackOutcome>>> {
   const outcomes = await mapConcurrently(job.stages, async (stage) => {
     const { host } = stage
-    const outcome = await rollBackStepOnHost(context, stage, until)
+    const outcome = await rollBackStepOnHost(context, stage, until, job.readdressedGuests?.includes(host) !== true)
     context.report({ kind: 'reverted', ...stepNumbersForProgressEvents(job), host, detail: outcome.detail })
     return [host, outcome] as const
   })
@@ -61,16 +62,18 @@ function resolveCopyOnlyHost(
   return { state: 'reverted', detail: 'has the content that was restored in /etc/pve' }
 }
 
-/** `until` is when the host's rollback timer fires. */
+/** `until` is when the host's rollback timer fires. Without `isFinal`, a step whose units do not come back stays open. */
 export async function rollBackStepOnHost(
   context: RolloutStepContext,
   stage: HostFileGenerationRef,
   until: number,
+  isFinal = true,
 ): Promise<HostRollbackOutcome> {
   const { clock, report, session } = context
   const { host } = stage
   const response = await requestRollback(context, stage)
-  if (response !== null) return response.state === 'stuck' ? waitForHostRetries(context, stage, response.why) : response
+  if (response !== null)
+    return response.state === 'stuck' ? waitForHostRetries(context, stage, response.why, isFinal) : response
   const wait = Math.max(0, until - clock.now())
   const deadline = clock.now() + wait + graceSeconds(context, host) * 1000
   const seconds = Math.ceil(wait / 1000)
@@ -92,7 +95,7 @@ export async function rollBackStepOnHost(
     }
   }
   // The host is reachable again but its rollback has not finished, so ask what remains.
-  const last = state === 'reverting' ? await requestRollback(context, stage) : null
+  const last = state === 'reverting' ? await requestRollback(context, stage, isFinal) : null
   if (last === null) return unknownOutcome(host, state)
   return last.state === 'stuck' ? stuckOutcome(stage, last.why) : last
 }
@@ -102,8 +105,9 @@ async function waitForHostRetries(
   context: RolloutStepContext,
   stage: HostFileGenerationRef,
   stuck: StuckRollback,
+  isFinal: boolean,
 ): Promise<HostRollbackOutcome> {
-  const { clock, report } = context
+  const { clock, report, session } = context
   const { host } = stage
   const deadline = clock.now() + graceSeconds(context, host) * 1000
   const detail = `${host} cannot roll back the step yet: ${stuck.problem}; ${describeRollbackRetries(host, stuck)}`
@@ -113,10 +117,11 @@ async function waitForHostRetries(
     await clock.sleep(pollIntervalMs)
     isRolledBack = (await readConfigGenerationState(context, stage)) === 'reverted'
   }
-  // Request the rollback once more. The host keeps retrying until it sees a later login, because it might be
-  // unreachable without the rollback.
-  const last = (await requestRollback(context, stage)) ?? (isRolledBack ? rolledBackByTimer : null)
-  if (last?.state === 'reverted' && isRolledBack) return { ...last, detail: `${last.detail} after retrying` }
+  // Only a new login shows that the host is reachable without whatever still fails.
+  if (!isRolledBack) session.reconnect(host)
+  const last = (await requestRollback(context, stage, isFinal)) ?? (isRolledBack ? rolledBackByTimer : null)
+  if (last?.state === 'reverted' && isRolledBack)
+    return { ...last, detail: last.detail.replace(/,|$/, ' after retrying$&') }
   if (last !== null && last.state !== 'stuck') return last
   return stuckOutcome(stage, last?.why ?? stuck)
 }
@@ -139,15 +144,24 @@ interface StuckResponse {
 async function requestRollback(
   context: RolloutStepContext,
   stage: HostFileGenerationRef,
+  isFinal = false,
 ): Promise<HostRollbackOutcome | StuckResponse | null> {
   const { host } = stage
   for (let attempt = 0; attempt < 2; attempt += 1) {
     try {
-      const result = await rollBackHostFileGeneration(context.session, stage, context.timer?.seconds)
+      const result = await rollBackHostFileGeneration(context.session, stage, {
+        timerSeconds: context.timer?.seconds,
+        isFinal,
+      })
       if (result.kind === 'stuck') return { state: 'stuck', why: result }
       const exceptions = describeIncompleteRollback(host, result)
-      if (exceptions !== null) return { state: 'unknown', detail: `rolled back, except for ${exceptions}` }
-      return result.wasAlreadyDone ? rolledBackByTimer : { state: 'reverted', detail: 'rolled back by quorate' }
+      const failures = result.failures.map((failure) => `, but ${describeActionFailure(failure)}`).join('')
+      if (exceptions !== null) return { state: 'unknown', detail: `rolled back, except for ${exceptions}${failures}` }
+      return {
+        state: 'reverted',
+        detail: `${result.wasAlreadyDone ? rolledBackByTimer.detail : 'rolled back by quorate'}${failures}`,
+        ...(result.failures.some(({ usedToWork }) => usedToWork) && { needsCheck: true }),
+      }
     } catch (error) {
       // A step that revokes the user's sudo rule is a lockout, which only the timer can roll back.
       if (error instanceof HostRefusedCallError && error.reason !== 'user')
@@ -157,6 +171,10 @@ async function requestRollback(
     }
   }
   return null
+}
+
+export function describeActionFailure({ problem, usedToWork }: ActionFailure): string {
+  return `${usedToWork ? 'this' : 'this new action'} failed with the restored files: ${problem}`
 }
 
 /** Describes what a rollback could not restore on a host. Returns null if it restored everything. */

@@ -1,11 +1,18 @@
 import type { ExitCode, Failure } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
+import type { ActionFailure } from '../host/client/generation.ts'
 import type { CoManagedFileWrite } from './files/co-managed-write.ts'
 
 export type RolloutStepResult =
   /** `generation` is the name under which the hosts store the previous files. */
   (
-    | { readonly kind: 'confirmed'; readonly generation: string; readonly sharedWrites?: readonly CoManagedFileWrite[] }
+    | {
+        readonly kind: 'confirmed'
+        readonly generation: string
+        readonly sharedWrites?: readonly CoManagedFileWrite[]
+        /** The optional actions that failed. Absent if there are none. */
+        readonly failures?: readonly HostActionFailure[]
+      }
     /** Nothing was activated on any host. */
     | {
         readonly kind: 'not-started'
@@ -43,6 +50,12 @@ export interface HostRollbackOutcome {
    * rollback is not stuck.
    */
   readonly stuckGeneration?: string
+  /** The step is closed, but something that used to work has failed, which an administrator must check. */
+  readonly needsCheck?: true
+}
+
+export interface HostActionFailure extends ActionFailure {
+  readonly host: string
 }
 
 export type HaRearmResult = { readonly kind: 'armed-again' } | { readonly kind: 'disarmed'; readonly failure: Failure }

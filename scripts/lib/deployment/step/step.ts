@@ -5,6 +5,7 @@
 import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
+import { omitUnitChecks } from '../groups/host-health.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { verifyConfigThroughPveApi } from '../proxmox-cluster/config/api-read-back.ts'
 import { restartFailedGuestUnits, stoppedGuestNames } from './changed-guests.ts'
@@ -19,7 +20,7 @@ import { rollBackLockstepChange } from './roll-back-lockstep.ts'
 import { HostRefusedCallError } from '../host/host-refusal.ts'
 import type { RolloutStepContext } from './context.ts'
 import { type PreparedRolloutStep, stepNumbersForProgressEvents } from './job.ts'
-import type { RolloutStepResult } from './step-result.ts'
+import type { HostActionFailure, RolloutStepResult } from './step-result.ts'
 import { activateStagedGeneration } from '../host/client/generation.ts'
 import { describeGuestChangeNeedingRestart } from '../state/guest-options.ts'
 import { adviseOnSlowStep } from './slow-step.ts'
@@ -97,7 +98,7 @@ async function runPhases(
     await armStepRollbackTimers(context, job, seconds)
     reportPhase(context, job, 'armed', `${seconds} s`)
     phase = 'activating'
-    const { disconnected, stopped } = await activateStep(context, job, seconds)
+    const { disconnected, stopped, failures, idleUnits } = await activateStep(context, job, seconds)
     phase = 'probing'
     isLate = clock.now() >= until
     reportPhase(
@@ -113,7 +114,9 @@ async function runPhases(
     const running = job.guests.filter(({ host }) => !stopped.includes(host))
     for (const { host, newEndpoints } of running) session.reconnect(host, newEndpoints)
     await mapConcurrently(running, (guest) => restartFailedGuestUnits(session, guest))
-    const runningHostChecks = job.hostHealthChecks.filter(({ group }) => !stopped.includes(group.id))
+    const runningHostChecks = job.hostHealthChecks
+      .filter(({ group }) => !stopped.includes(group.id))
+      .map((spec) => omitUnitChecks(spec, idleUnits.get(spec.group.id) ?? []))
     const checks = [
       verifyHealth(context, { ...job, hostHealthChecks: runningHostChecks }, until, soakSeconds),
       detectLockout(context, endpoints, until, peerLogins),
@@ -148,7 +151,12 @@ async function runPhases(
       return rollBack(error.failure.code, `the step could not be confirmed: ${error.failure.what}`)
     }
     reportPhase(context, job, 'confirmed', '')
-    return { kind: 'confirmed', generation: job.stages[0]?.generation ?? '', sharedWrites: job.sharedWrites }
+    return {
+      kind: 'confirmed',
+      generation: job.stages[0]?.generation ?? '',
+      sharedWrites: job.sharedWrites,
+      ...(failures.length > 0 && { failures }),
+    }
   }
 }
 
@@ -162,6 +170,10 @@ interface ActivationResult {
   readonly disconnected: readonly string[]
   /** The guests that were due to be restarted but are powered off. */
   readonly stopped: readonly string[]
+  /** The optional actions that failed. */
+  readonly failures: readonly HostActionFailure[]
+  /** By host, the units whose optional action failed or was skipped. They need not be running. */
+  readonly idleUnits: ReadonlyMap<string, readonly string[]>
 }
 
 /** Activates the hosts without unit actions first. */
@@ -172,14 +184,23 @@ async function activateStep(
 ): Promise<ActivationResult> {
   const disconnected: string[] = []
   const stopped: string[] = []
+  const failures: HostActionFailure[] = []
+  const idleUnits = new Map<string, readonly string[]>()
   if (job.step.lockstep !== undefined) {
     await activateLockstepChange(context, chooseLockstepLeader(job, job.step.lockstep), seconds)
-    return { disconnected, stopped }
+    return { disconnected, stopped, failures, idleUnits }
   }
-  for (const { host, generation } of job.stages) {
+  for (const { host, generation, actions, actionNotes } of job.stages) {
     try {
       const result = await activateStagedGeneration(context.session, { host, generation }, { seconds })
       stopped.push(...stoppedGuestNames(job.guests, result.stoppedGuests))
+      for (const { index, problem } of result.tolerated)
+        failures.push({ host, problem, usedToWork: actionNotes?.restored.includes(index) === true })
+      const idle = [...result.skipped, ...result.tolerated.map(({ index }) => index)]
+      idleUnits.set(
+        host,
+        actions.flatMap((action, index) => ('unit' in action && idle.includes(index) ? [action.unit] : [])),
+      )
       // A guest that has just been restarted has no pending changes.
       const pendingChanges =
         job.step.restarts === undefined ? result.pendingChanges.map(describeGuestChangeNeedingRestart) : []
@@ -189,5 +210,5 @@ async function activateStep(
       disconnected.push(host)
     }
   }
-  return { disconnected, stopped }
+  return { disconnected, stopped, failures, idleUnits }
 }

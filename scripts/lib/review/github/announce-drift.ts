@@ -20,6 +20,7 @@ interface DriftedHost {
   readonly reachable: boolean
   readonly why: string | null
   readonly behind?: string
+  readonly stuckRollback?: string
   readonly units?: readonly UnitDrift[]
   readonly drift: readonly Pick<FileDrift, 'path' | 'kind'>[]
 }
@@ -45,12 +46,18 @@ export function driftSummaryMarkdown(
   const unreachableNote = unreachable.length === 0 ? '' : `; ${pluralize(unreachable.length, 'host')} unreachable`
   const behind = Object.keys(hosts).filter((host) => hosts[host]?.behind !== undefined)
   const units = Object.entries(hosts).flatMap(([host, state]) => (state.units ?? []).map((unit) => ({ host, ...unit })))
-  const otherHosts = new Set([...behind, ...missingGuests, ...units.map(({ host }) => host)])
+  const stuck = Object.keys(hosts).filter((host) => hosts[host]?.stuckRollback !== undefined)
+  const otherHosts = new Set([...stuck, ...behind, ...missingGuests, ...units.map(({ host }) => host)])
   const [number, noun] = drifted.length === 0 ? [otherHosts.size, 'host'] : [drifted.length, 'file']
   const count = `${pluralize(number, noun)} ${number === 1 ? 'differs' : 'differ'} from what was deployed`
   const artifactHint =
     run === null ? 'in the artifact "drift"' : `in the artifact "drift" of the [workflow run](${run})`
   const rows = [
+    ...stuck.map((host) => [
+      truncatedMarkdownCodeSpan(host, 80),
+      '–',
+      `its rollback is stuck: ${truncatedMarkdownCodeSpan(hosts[host]?.stuckRollback ?? '', 300)}`,
+    ]),
     ...behind.map((host) => [
       truncatedMarkdownCodeSpan(host, 80),
       '–',
@@ -105,6 +112,7 @@ export async function reportDriftInGitHubIssue(
   const hosts = Object.values(document.hosts)
   const isDrifted =
     document.missingGuests !== undefined ||
+    hosts.some(({ stuckRollback }) => stuckRollback !== undefined) ||
     hosts.some(({ drift, units, behind }) => drift.length > 0 || units !== undefined || behind !== undefined)
   const before = await findOpenTrackingIssue(github, { repository, author, lab: document.lab, topic: 'drift' })
   if (before === null && !isDrifted) return 'no drift, and no open drift issue'

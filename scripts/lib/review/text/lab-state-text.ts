@@ -39,8 +39,15 @@ export function formatDriftReport({ hosts, settings = [], missingGuests = [] }: 
     ...missingGuestLines,
     ...(missingGuestLines.length > 0 ? [] : adviseOnSettings(settings)),
     driftSummary(Object.values(hosts), missingGuestLines.length),
+    ...adviseOnStuckRollbacks(hosts),
     '',
   ].join('\n')
+}
+
+function adviseOnStuckRollbacks(hosts: LabDriftStatus['hosts']): readonly string[] {
+  const stuck = Object.keys(hosts).filter((host) => hosts[host]?.stuckRollback !== undefined)
+  if (stuck.length === 0) return []
+  return [`a rollback is stuck on ${stuck.join(', ')}; "quorate deploy --apply" ends it, or says what to repair first`]
 }
 
 function adviseOnSettings(settings: NonNullable<LabDriftStatus['settings']>): readonly string[] {
@@ -103,6 +110,7 @@ export function formatLabStatus(
     ...Object.entries(groups).flatMap(formatGroupStatus),
     ...(ceph === undefined ? [] : formatCephStatus(ceph)),
     ...(rebuild === undefined ? [] : formatRebuildReadiness(rebuild)),
+    ...adviseOnStuckRollbacks(hosts),
     '',
   ].join('\n')
 }
@@ -187,7 +195,7 @@ function formatCephStatus({ health, why, checks, monitors, osds }: CephStatus): 
 
 function formatHostStatus(state: HostDriftStatus, now: number): string {
   if (!state.reachable) return `unknown: ${sanitizeForDisplay(state.why ?? '')}`
-  if (state.behind !== undefined) return formatBehind(state)
+  if (state.behind !== undefined && state.stuckRollback === undefined) return formatBehind(state)
   const deployed =
     state.deployedAt === null
       ? 'nothing deployed yet'

@@ -13,6 +13,7 @@ export function matchEffectsToUndoneSteps(
   const write = step?.writes.find(isOnHost)
   if (step === undefined || write === undefined) return hostChange
   if (write.acts.length === 0 && removalLeavesAllFilesOnHost(write.changes)) return { ...hostChange, effects: [] }
+  if (step.service === 'custom') return repeatCustomActions(hostChange, step, write)
   const [, guest] = step.part.split('.guest.')
   if (guest === undefined) return hostChange
   const effects = hostChange.effects.map((effect) => renameGuest(effect, guest))
@@ -20,6 +21,31 @@ export function matchEffectsToUndoneSteps(
   const restart = effects.some(({ restarts }) => restarts !== undefined) ? [] : repeatRestart(step, write)
   const readdress = effects.some(({ readdresses }) => readdresses !== undefined) ? [] : reverseAddressChanges(step)
   return { ...hostChange, effects: [...effects, ...restart, ...readdress] }
+}
+
+/**
+ * The previous commit may lack the actions that loaded the files, such as a reload or update-grub. They run again,
+ * unless that commit has its own way to restore the same thing.
+ */
+function repeatCustomActions(
+  hostChange: ServicePartChangeOnHost,
+  { interrupts, maxSeconds }: Step,
+  write: Step['writes'][number],
+): ServicePartChangeOnHost {
+  const planned = hostChange.effects.flatMap((effect) => effect.acts)
+  const removedUnits = hostChange.changes.flatMap(({ kind, path }) =>
+    kind === 'removed' ? (/^\/etc\/systemd\/system\/([^/]+)$/.exec(path)?.[1] ?? []) : [],
+  )
+  // A command would keep a removed unit from being stopped while it still has its file.
+  const omitsCommands = removedUnits.length > 0 || planned.some((act) => 'run' in act || hostChange.kind === 'removed')
+  const handledUnits = [...removedUnits, ...planned.flatMap((act) => ('unit' in act ? [act.unit] : []))]
+  const acts = write.acts.filter((act) =>
+    'run' in act ? !omitsCommands : ['reload', 'restart'].includes(act.do) && !handledUnits.includes(act.unit),
+  )
+  // The actions of a removal would not load the files that come back.
+  if (acts.length === 0 || hostChange.kind === 'new') return hostChange
+  const effect = { acts, maxSeconds, interrupts: interrupts.filter((id) => id.endsWith(`@${hostChange.host}`)) }
+  return { ...hostChange, effects: [...hostChange.effects, effect] }
 }
 
 /** A guest that the run has renamed keeps its new name, while the previous commit has the old one. */

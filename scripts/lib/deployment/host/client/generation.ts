@@ -17,6 +17,18 @@ export interface StagedFilesActivationResult {
   /** VMIDs of guests that were not restarted because they are stopped. */
   readonly stoppedGuests: readonly number[]
   readonly pendingChanges: readonly GuestChangeAwaitingRestart[]
+  /** The indexes of the optional actions that did not run, because their unit has to be off. */
+  readonly skipped: readonly number[]
+  /** The optional actions that failed. */
+  readonly tolerated: HostScriptVerbReply<'activate'>['tolerated']
+}
+
+/** An action that failed, or a part of the running state that differs, although the step is closed. */
+export interface ActionFailure {
+  /** The command, and its error in parentheses. */
+  readonly problem: string
+  /** Whether the commit that the host has now relies on it. */
+  readonly usedToWork: boolean
 }
 
 /** A rollback that the host could not finish. */
@@ -25,7 +37,7 @@ export interface StuckRollback {
   readonly problem: string
   /** The first thing that is not restored. The host restores files, then units, then the running state. "unfinished" if it is still at work. */
   readonly failedPart: 'files' | 'units' | 'state' | 'unfinished'
-  /** The pause between the host's own retries, or 0 if it has given up. */
+  /** The pause between the host's own retries, or 0 if it could not start a timer. */
   readonly retrySeconds: number
 }
 
@@ -37,6 +49,7 @@ export interface CompletedRollback {
   readonly conflictingFiles: readonly string[]
   /** Files that keep their new content, because the saved copy is damaged. */
   readonly unrestorableFiles: readonly string[]
+  readonly failures: readonly ActionFailure[]
 }
 
 export type RollbackResult = CompletedRollback | ({ readonly kind: 'stuck' } & StuckRollback)
@@ -44,6 +57,11 @@ export type RollbackResult = CompletedRollback | ({ readonly kind: 'stuck' } & S
 /** Lets a caller override the command's default time limit. */
 interface TimeLimit {
   readonly timeoutMs?: number
+}
+
+interface RollbackOptions {
+  readonly timerSeconds?: number | undefined
+  readonly isFinal?: boolean
 }
 
 /** A rollback timer already includes the factor by which the connection multiplies a call's limit. */
@@ -92,11 +110,16 @@ export async function activateStagedGeneration(
   { host, generation }: HostFileGenerationRef,
   { seconds }: { readonly seconds: number },
 ): Promise<StagedFilesActivationResult> {
-  const { off, waits } = await callHostScriptVerb(session, host, 'activate', {
+  const { off, waits, skipped, tolerated } = await callHostScriptVerb(session, host, 'activate', {
     args: [generation],
     timeoutMs: timerCallMs(session, host, seconds),
   })
-  return { stoppedGuests: off.map(({ vmid }) => vmid), pendingChanges: waits }
+  return {
+    stoppedGuests: off.map(({ vmid }) => vmid),
+    pendingChanges: waits,
+    skipped: skipped.map(({ index }) => index),
+    tolerated,
+  }
 }
 
 /**
@@ -143,15 +166,16 @@ export async function finishInterruptedConfirmation(
 
 /**
  * `timerSeconds` is the duration of the step's rollback timer. The host may wait that long for a rollback that is already
- * running, and then need as long itself. The default is for a step of an earlier run.
+ * running, and then need as long itself. The default is for a step of an earlier run. With `isFinal`, the host
+ * stops retrying and closes the step, unless files, SSH access, the network or corosync are not restored.
  */
 export async function rollBackHostFileGeneration(
   session: Session,
   { host, generation }: HostFileGenerationRef,
-  timerSeconds = 660 * timeoutFactor(session, host),
+  { timerSeconds = 660 * timeoutFactor(session, host), isFinal = false }: RollbackOptions = {},
 ): Promise<RollbackResult> {
-  const { reverted, stuck, left, lost } = await callHostScriptVerb(session, host, 'revert', {
-    args: [generation],
+  const { reverted, stuck, left, lost, unrestored } = await callHostScriptVerb(session, host, 'revert', {
+    args: isFinal ? [generation, 'final'] : [generation],
     timeoutMs: 120_000 + 3 * Math.max(0, timerCallMs(session, host, timerSeconds) - 60_000),
   })
   if (stuck !== undefined)
@@ -163,6 +187,7 @@ export async function rollBackHostFileGeneration(
     wasAlreadyDone: reverted.by === 'already',
     conflictingFiles: left.map(({ path }) => path),
     unrestorableFiles: lost.map(({ path }) => path),
+    failures: unrestored.map(({ age, problem }) => ({ problem, usedToWork: age === 'old' })),
   }
 }
 

@@ -17,6 +17,7 @@ import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 export interface FileStagingRequest extends HostFileGenerationRef {
   readonly files: readonly StagedFile[]
   readonly actions: readonly HostAction[]
+  readonly actionNotes?: ActionNotes
   /** The running state that the host saves before the step. */
   readonly rollback?: RollbackScope
   /**
@@ -37,6 +38,20 @@ export interface FileStagingRequest extends HostFileGenerationRef {
   readonly unmanaged?: readonly string[]
   /** What the host records when the change is confirmed. Null for a host that only gets a rollback timer. */
   readonly record: HostDeploymentRecord | null
+}
+
+/** What decides how a failed action is handled. The numbers are indexes in `actions`. */
+export interface ActionNotes {
+  /** The step may break SSH access or a network. */
+  readonly isEssential: boolean
+  /** The actions that the deployed commit does not run when its files change. */
+  readonly added: readonly number[]
+  /** The actions that only the deployed commit asks for. The step goes on if they fail. */
+  readonly retired: readonly number[]
+  /** In a rollback of confirmed steps, the commands of the commit that is restored. The step goes on if they fail. */
+  readonly restored: readonly number[]
+  /** The commands of the deployed commit that a rollback runs, each after the action that replaced it. */
+  readonly replaced: readonly { readonly after: number; readonly action: HostAction }[]
 }
 
 /** What a host remembers about a user's essential file. See host-script/file-origins.sh. */
@@ -145,6 +160,7 @@ export async function uploadAndStageHostFiles(session: Session, request: FileSta
     ...lockstepLines,
     ...folderLines,
     ...actionLines,
+    ...(request.actionNotes === undefined ? [] : actionNoteLines(request.actionNotes)),
     ...stateLines(request),
     ...unmanaged,
     ...(request.origins ?? []).map(originLine),
@@ -159,6 +175,15 @@ function actionLine(kind: 'act' | 'copied' | 'first', action: HostAction): TabSe
   return 'run' in action
     ? [kind, ...encodeArgvAsTabSeparatedFields(action.run)]
     : [kind, 'systemctl', action.do, action.unit]
+}
+
+function actionNoteLines(notes: ActionNotes): readonly TabSeparatedFields[] {
+  return [
+    ...notes.added.map((index) => ['new', `act ${index}`]),
+    ...[...notes.retired, ...notes.restored].map((index) => ['optional', `act ${index}`]),
+    ...notes.replaced.map(({ after, action }) => ['replaced', `act ${after}`, ...actionLine('act', action).slice(1)]),
+    ...(notes.isEssential ? [['essential']] : []),
+  ]
 }
 
 function originLine({ path, origin, hash }: FileOrigin): TabSeparatedFields {

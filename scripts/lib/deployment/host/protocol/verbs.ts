@@ -241,7 +241,13 @@ export const hostScriptVerbs = {
   arm: fenced({ armed: requiredRecord({ seconds: integerField }) }),
   begin: fenced({ begun: done }),
   activate: {
-    ...fenced({ activated: done, off: repeatedRecord({ vmid: integerField }), waits: pendingChanges }),
+    ...fenced({
+      activated: done,
+      off: repeatedRecord({ vmid: integerField }),
+      waits: pendingChanges,
+      skipped: repeatedRecord({ index: integerField }),
+      tolerated: repeatedRecord({ index: integerField, problem: base64TextField }),
+    }),
     purpose: 'activate',
   },
   prepare: fenced({ prepared: done }),
@@ -258,6 +264,7 @@ export const hostScriptVerbs = {
     // A full disk may have cut the journal's line off before the path.
     left: repeatedRecord({ path: anyTextField }),
     lost: repeatedRecord({ path: anyTextField }),
+    unrestored: repeatedRecord({ age: enumField('new', 'old'), problem: base64TextField }),
   }),
 
   // quorate's own state

@@ -3,7 +3,7 @@ import { FailureError } from '../../../failure.ts'
 import { rearmHaAfterKilledRun } from '../../step/proxmox-ha/rearm.ts'
 import { describeInterruptedClusterJoins } from '../../proxmox-cluster/recover-cluster-jobs.ts'
 import type { HostFacts, HostConfigGeneration, ConfigGenerationState } from '../../state/facts.ts'
-import { describeIncompleteRollback } from '../../step/roll-back-step.ts'
+import { describeActionFailure, describeIncompleteRollback } from '../../step/roll-back-step.ts'
 import type { RolloutStepContext } from '../../step/context.ts'
 import {
   stuckRollbackRemedy,
@@ -34,6 +34,7 @@ type RecoveryAction = (typeof recoveryActions)[keyof typeof recoveryActions] | '
 export async function recoverFromKilledDeployment(
   run: RolloutStepContext,
   facts: readonly HostFacts[],
+  warn: (warning: string) => void = (detail) => run.report({ kind: 'warning', detail }),
 ): Promise<boolean> {
   const wasDisarmed = await rearmHaAfterKilledRun(run, facts)
   const all = facts.flatMap(({ host, generations }) => generations.map((generation) => ({ host, generation })))
@@ -41,7 +42,7 @@ export async function recoverFromKilledDeployment(
   for (const { host, generation } of unfinished) {
     const { state } = generation
     if (state === 'done' || state === 'reverted' || state === 'prepared') continue
-    await recoverGeneration(run, host, generation, recoveryActions[state])
+    await recoverGeneration({ ...run, warn }, host, generation, recoveryActions[state])
   }
   // Changes in the state "prepared" are handled last. They belong to a multi-host step and follow the outcome on
   // another host, which is final by now.
@@ -49,7 +50,7 @@ export async function recoverFromKilledDeployment(
     const others = all
       .filter((entry) => entry.generation.name === generation.name)
       .map((entry) => entry.generation.state)
-    await recoverGeneration(run, host, generation, decidePreparedGeneration(host, generation, others))
+    await recoverGeneration({ ...run, warn }, host, generation, decidePreparedGeneration(host, generation, others))
   }
   return wasDisarmed || unfinished.length > 0
 }
@@ -97,7 +98,7 @@ function formatRollbackProblem(rollbackFailure: HostConfigGeneration['rollbackFa
 }
 
 async function recoverGeneration(
-  { session, report }: RolloutStepContext,
+  { session, report, warn }: RolloutStepContext & { readonly warn: (warning: string) => void },
   host: string,
   { name, state }: HostConfigGeneration,
   action: RecoveryAction,
@@ -119,12 +120,19 @@ async function recoverGeneration(
   const exceptions = result === null ? null : describeIncompleteRollback(host, result)
   const detail = `${actionText} generation ${name} of an earlier run (it was ${state})${exceptions === null ? '' : `, except for ${exceptions}`}`
   report({ kind: 'recovered', host, detail })
+  for (const failure of result?.failures ?? [])
+    warn(`${host} has rolled back a step of an earlier run, but ${describeActionFailure(failure)}`)
 }
 
-/** The host is busy if its own timer is still rolling the step back. */
-function toUnfinishedRollback(error: unknown): RollbackResult {
-  if (!(error instanceof HostRefusedCallError) || error.reason !== 'busy') throw error
-  return { kind: 'stuck', problem: error.detail, failedPart: 'unfinished', retrySeconds: 10 }
+/** The host is busy while its own timer makes an attempt, which outlasts one wait if a command hangs. */
+async function finishRollback(session: Session, ref: HostFileGenerationRef, tries = 3): Promise<RollbackResult> {
+  try {
+    return await rollBackHostFileGeneration(session, ref, { isFinal: true })
+  } catch (error) {
+    if (!(error instanceof HostRefusedCallError) || error.reason !== 'busy') throw error
+    if (tries > 1) return await finishRollback(session, ref, tries - 1)
+    return { kind: 'stuck', problem: error.detail, failedPart: 'unfinished', retrySeconds: 10 }
+  }
 }
 
 /** Returns the rollback's result, or null if the recovery action is not a rollback. */
@@ -133,7 +141,7 @@ async function runRecoveryAction(
   ref: HostFileGenerationRef,
   action: RecoveryAction,
 ): Promise<RollbackResult | null> {
-  if (action === 'revert') return await rollBackHostFileGeneration(session, ref).catch(toUnfinishedRollback)
+  if (action === 'revert') return await finishRollback(session, ref)
   // The host may still be busy with the killed run's last call.
   const limit = { timeoutMs: 120_000 }
   if (action === 'discard') await discardStagedGeneration(session, ref, limit)

@@ -11,7 +11,13 @@ import { mergeSameHostStepsInWave } from '../../../rollout/steps/merge-steps.ts'
 import { listIrreversibleChanges } from '../../../rollout/steps/rollback.ts'
 import type { Rollout, Step } from '../../../rollout/rollout.ts'
 import { describeLastingChanges } from '../../operations/describe-changes.ts'
-import { appendStatusToFailureMessage, markFailureAsNeedingAdminCheck, type RolloutFailure } from '../exit-code.ts'
+import { describeActionFailure } from '../../step/roll-back-step.ts'
+import {
+  adviseOnFailedActions,
+  appendStatusToFailureMessage,
+  markFailureAsNeedingAdminCheck,
+  type RolloutFailure,
+} from '../exit-code.ts'
 import { retryStuckGuestRollbacks, isRollbackBlockedByGuestIpChange } from './readdressed-guests.ts'
 import type { StepWrapper } from '../restart-storage-server.ts'
 import { findStopReason, isStop } from '../stop.ts'
@@ -82,12 +88,9 @@ export async function rollBackConfirmedSteps(
   const rollback = await planRollback(run, state, confirmed)
   if (typeof rollback === 'string') return markFailureAsNeedingAdminCheck(runFailure, `${remainApplied}: ${rollback}`)
   const ends: DeploymentRunProgress['stepResults'] = new Map()
-  const rollbackFailure = await executeRollout(
-    { ...run, progress: { ...progress, stepResults: ends } },
-    rollback,
-    undefined,
-    wrapStep,
-  )
+  const rollbackProgress = { ...progress, stepResults: ends }
+  const rollbackFailure = await executeRollout({ ...run, progress: rollbackProgress }, rollback, undefined, wrapStep)
+  if (rollbackProgress.notices !== undefined) progress.notices = rollbackProgress.notices
   const stuck = confirmed.filter((step) => !isFullyRolledBack(step, rollback, ends))
   for (const step of confirmed) {
     if (!stuck.includes(step)) progress.rollbackResults.set(step.id, 'reverted')
@@ -99,9 +102,10 @@ export async function rollBackConfirmedSteps(
     const last = await retryStuckGuestRollbacks(run, state, confirmed, failed)
     if ([...progress.stepResults.values()].some((result) => mayStillBeApplied(result)))
       return markFailureAsNeedingAdminCheck(last.runFailure, `${steps} ${isSingle ? 'was' : 'were'} rolled back`)
+    const ended = addRollbackActionFailures(last.runFailure, ends)
     return appendStatusToFailureMessage(
-      last.runFailure,
-      `${steps} ${isSingle ? 'was' : 'were'} rolled back, so all ${hasOtherChanges ? 'files' : 'hosts'} are in their previous state${except}`,
+      ended,
+      `${steps} ${isSingle ? 'was' : 'were'} rolled back, so all ${hasOtherChanges || needsCheck([...progress.stepResults.values(), ...ends.values()]) ? 'files' : 'hosts'} are in their previous state${except}`,
     )
   }
   if (rollbackFailure === null)
@@ -113,6 +117,26 @@ export async function rollBackConfirmedSteps(
   const reason = `the rollback ${isStop(rollbackFailure.runFailure.failure) ? 'is incomplete' : 'failed'}: ${what} (${now})`
   const combined = { ...runFailure, failure: { ...runFailure.failure, next: `${next}; ${runFailure.failure.next}` } }
   return markFailureAsNeedingAdminCheck(rollbackFailure.rollbackBlocker === undefined ? runFailure : combined, reason)
+}
+
+/** Adds the commands that failed while the confirmed steps were rolled back. One that used to work causes exit code 4. */
+function addRollbackActionFailures(
+  { failure, exit }: RunFailureWithExitCode,
+  ends: DeploymentRunProgress['stepResults'],
+): RunFailureWithExitCode {
+  const failures = [...new Set(ends.values())].flatMap((end) => (end.kind === 'confirmed' ? (end.failures ?? []) : []))
+  const toCheck = [...new Set(failures.filter(({ usedToWork }) => usedToWork).map(({ host }) => host))]
+  const now = [failure.now, ...failures.map((each) => `${each.host}: ${describeActionFailure(each)}`)].join('; ')
+  const next = `${adviseOnFailedActions(toCheck)}${failure.next}`
+  return { failure: { ...failure, now, next }, exit: toCheck.length > 0 ? 4 : exit }
+}
+
+function needsCheck(results: readonly RolloutStepResult[]): boolean {
+  return results.some((result) =>
+    result.kind === 'undone'
+      ? Object.values(result.hosts).some((host) => host.needsCheck === true)
+      : result.kind === 'confirmed' && result.failures?.some(({ usedToWork }) => usedToWork) === true,
+  )
 }
 
 /**

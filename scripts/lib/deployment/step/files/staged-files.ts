@@ -35,6 +35,7 @@ import type { ManagedFileMetadata } from '../../../bundle/rendering.ts'
 import { findBundleFileByPath, findBundleServicePartById } from '../../state/bundle-lookup.ts'
 import { isPmxcfsPath } from '../../proxmox-cluster/predict-joined-facts.ts'
 import { FailureError } from '../../../failure.ts'
+import { buildActionNotes } from '../action-notes.ts'
 import { addBootUnitActions } from '../enable-at-boot.ts'
 import { addFirstStartUnitActions } from '../first-start.ts'
 import { describeFileOrigin } from './file-origins.ts'
@@ -71,6 +72,11 @@ export async function buildHostFileStagingRequest(
   const before = state.before[host] ?? null
   const manifest = target === undefined ? before : buildMidRolloutHostBundle(before, target, changed, confirmed)
   const deployed = buildDeployedRecord(state, host, complete)
+  const facts = state.facts.get(host)
+  const actions =
+    state.rollbackSources === null
+      ? addBootUnitActions(addFirstStartUnitActions(acts, facts?.heldBack ?? []), facts, target)
+      : acts
   return {
     host,
     generation,
@@ -79,14 +85,8 @@ export async function buildHostFileStagingRequest(
       ...(await stageUserLoginFiles(session, state, host, files)),
       ...upToDateFiles.map(stageUnchangedFile),
     ],
-    actions:
-      state.rollbackSources === null
-        ? addBootUnitActions(
-            addFirstStartUnitActions(acts, state.facts.get(host)?.heldBack ?? []),
-            state.facts.get(host),
-            target,
-          )
-        : acts,
+    actions,
+    actionNotes: buildActionNotes(state, step, host, actions),
     folders: step.parts.flatMap(
       (part) =>
         (findBundleServicePartById(target, part) ?? findBundleServicePartById(before ?? undefined, part))?.needs.made ??

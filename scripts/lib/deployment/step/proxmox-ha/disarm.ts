@@ -93,6 +93,9 @@ export async function computeDeadlineDisarmingHaIfNeeded(
     factor: stepTimeoutFactor(session, job),
     guestSeconds: estimateGuestReconfigureSeconds(job.sharedWrites) + estimatePveApiReadBackSeconds(job.readBacks),
     cephSeconds: ceph === undefined ? 0 : cephReturnSeconds,
+    hasOptionalActions: job.stages.some(
+      ({ actionNotes: notes }) => notes !== undefined && notes.retired.length + notes.restored.length > 0,
+    ),
   }
   const watchdogHosts = hostsWithActiveWatchdog(facts)
   const deadline = computeStepRollbackDeadline(job.step, { ...options, watchdogHosts })
