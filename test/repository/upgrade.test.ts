@@ -9,6 +9,7 @@ import { renderers } from '../../renderers/index.ts'
 import type { LabFormatMigration } from '../../scripts/lib/definition/format-migrations.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { collectInitWizardAnswers } from '../../scripts/lib/repository/collect-answers.ts'
+import { checksumsPath, formatChecksums } from '../../scripts/lib/repository/generated-files.ts'
 import { generateNewLabRepositoryFiles } from '../../scripts/lib/repository/repository-files.ts'
 import { upgradeLabRepoToInstalledVersion } from '../../scripts/lib/repository/upgrade-repository.ts'
 import { writeNewLabRepository } from '../../scripts/lib/repository/write-repository.ts'
@@ -75,6 +76,52 @@ test("the rehearsal's workflow is added to a lab that predates it, but not resto
   await writeFile(join(folder, review), 'name: pull-request\njobs: { review: {}, rehearse: {} }\n')
   commit(folder)
   assert.equal(await upgradedFiles(), [review, rehearsal])
+})
+
+async function replaceInFile(folder: string, path: string, from: string | RegExp, to: string): Promise<void> {
+  const text = await readFile(join(folder, path), 'utf8')
+  assert.match(text, from)
+  await writeFile(join(folder, path), text.replace(from, to))
+}
+
+test("the user's edits and newer pins are named, but not an older pin or quorate's own changes", async ({ folder }) => {
+  // An earlier version wrote these files.
+  const paths = [workflow, site, action]
+  for (const path of paths) await appendFile(join(folder, path), '# an earlier version\n')
+  const written = await Promise.all(
+    paths.map(async (path) => [path, await readFile(join(folder, path), 'utf8')] as const),
+  )
+  await writeFile(join(folder, checksumsPath), formatChecksums(written))
+  commit(folder)
+  await replaceInFile(folder, workflow, '      - name: Deploy\n', '      - run: tailscale up\n      - name: Deploy\n')
+  await replaceInFile(folder, site, /actions\/checkout@.*/, `actions/checkout@${'a'.repeat(40)} # v70.0.0`)
+  await replaceInFile(folder, site, /actions\/deploy-pages@.*/, `actions/deploy-pages@${'b'.repeat(40)} # v1.0.0`)
+  commit(folder)
+  const lines = (await runUpgrade(folder)).split('\n')
+  assert.equal(
+    lines.slice(5, -2).map((line) => line.replace(/^warning: .*|v[\d.]+$/, '…')),
+    ['…', `  ${workflow}:`, '    +      - run: tailscale up', '…', `  ${site}: actions/checkout v70.0.0 is now …`],
+  )
+  execFileSync('git', ['restore', '.'], { cwd: folder })
+  const document = JSON.parse(await runUpgrade(folder, true)) as Record<string, unknown[]>
+  assertContract('upgrade', document)
+  assert.equal([document['replacedEdits']?.length, document['replacedPins']?.length], [1, 1])
+})
+
+test('an edit that was committed together with the generated file is named too', async ({ folder }) => {
+  await writeFile(join(folder, checksumsPath), formatChecksums([[site, 'as an earlier version wrote it']]))
+  await appendFile(join(folder, site), '# mine\n')
+  commit(folder)
+  assert.match(await runUpgrade(folder), `${site}: git has no unedited version`)
+})
+
+test('a new window is not an edit', async ({ folder }) => {
+  await appendFile(join(folder, 'lab/lab.yaml'), 'upkeep: { window: Sun 03:00-05:00 }\n')
+  commit(folder)
+  await runUpgrade(folder)
+  await replaceInFile(folder, 'lab/lab.yaml', '{ window: Sun', '{ window: Mon')
+  commit(folder)
+  assert.match(await runUpgrade(folder), '1 file updated:\n  .github/workflows/upkeep.yml\nnext:')
 })
 
 test('a repository without workflows gets none', async ({ folder }) => {

@@ -16,6 +16,15 @@ import {
 import { readLabSourceFiles } from '../definition/read-sources.ts'
 import { FailureError } from '../failure.ts'
 import { quoratePackageRoot } from '../roots.ts'
+import {
+  checksumsPath,
+  findReplacedEdit,
+  formatChecksums,
+  listReplacedPins,
+  type GeneratedFile,
+  type ReplacedEdit,
+  type ReplacedPin,
+} from './generated-files.ts'
 import { addNpmSettings, npmSettingsPath } from './npm-settings.ts'
 import { bundledGitHubWorkflowPaths } from './repository-files.ts'
 import { upkeepWorkflowPath, insertCronIntoUpkeepWorkflow } from './upkeep-schedule.ts'
@@ -23,6 +32,10 @@ import { upkeepWorkflowPath, insertCronIntoUpkeepWorkflow } from './upkeep-sched
 export interface LabRepoUpgradeResult extends Omit<LabFormatMigrationResult, 'sources' | 'invalidFiles'> {
   /** All files that were written, relative to the repository and sorted. */
   readonly files: readonly string[]
+  /** The user's edits that were overwritten. Absent if there are none. */
+  readonly replacedEdits?: readonly ReplacedEdit[]
+  /** The newer pins of actions that were overwritten. Absent if there are none. */
+  readonly replacedPins?: readonly ReplacedPin[]
 }
 
 /**
@@ -38,11 +51,13 @@ export async function upgradeLabRepoToInstalledVersion(
   if (format.from > format.to) throw formatTooNewError(labFolder, format)
   if (invalidFiles.length > 0) throw unreadableFilesError(labFolder, invalidFiles)
   const lab = relative(repoRoot, labFolder).split(sep).join('/')
+  const workflows = await outdatedWorkflows(repoRoot, readUpkeepWindow(labFolder))
   const texts = new Map([
     ...sources.map(({ path, text }) => [lab === '' ? path : `${lab}/${path}`, text] as const),
-    ...(await outdatedWorkflows(repoRoot, readUpkeepWindow(labFolder))),
+    ...workflows.map(({ path, own }) => [path, own] as const),
   ])
   await requireCommitted(repoRoot, [...texts.keys()].toSorted())
+  const replaced = await listReplacedChanges(repoRoot, workflows)
   // An .npmrc need not be committed, because it may hold a token and the upgrade only appends to it.
   const npmSettings = await outdatedNpmSettings(repoRoot)
   if (npmSettings !== null) await appendFile(join(repoRoot, npmSettingsPath), npmSettings)
@@ -51,7 +66,25 @@ export async function upgradeLabRepoToInstalledVersion(
     await mkdir(dirname(join(repoRoot, path)), { recursive: true })
     await writeFile(join(repoRoot, path), text)
   }
-  return { ...format, files }
+  return { ...format, files, ...replaced }
+}
+
+/** `there` is null if the file does not exist yet. */
+type OutdatedFile = Omit<GeneratedFile, 'there'> & { readonly there: string | null }
+
+async function listReplacedChanges(
+  repoRoot: string,
+  outdated: readonly OutdatedFile[],
+): Promise<Pick<LabRepoUpgradeResult, 'replacedEdits' | 'replacedPins'>> {
+  const files = outdated.flatMap(({ path, own, there }) =>
+    there === null || path === checksumsPath ? [] : [{ path, own, there }],
+  )
+  const checksums = (await readIfExists(join(repoRoot, checksumsPath))) ?? ''
+  const listVersions = async (path: string) => (await (await openGitRepository(repoRoot))?.fileVersions(path)) ?? []
+  const edits = await Promise.all(files.map((file) => findReplacedEdit(file, checksums, () => listVersions(file.path))))
+  const replacedEdits = edits.filter((edit) => edit !== null)
+  const replacedPins = files.flatMap(listReplacedPins)
+  return { ...(replacedEdits.length > 0 && { replacedEdits }), ...(replacedPins.length > 0 && { replacedPins }) }
 }
 
 /** Returns the lines that the .npmrc lacks, or null if there are none. */
@@ -67,10 +100,7 @@ function readUpkeepWindow(labFolder: string): string | undefined {
 }
 
 /** A workflow that the user deleted is not restored. The actions and scripts that workflows use are always included. */
-async function outdatedWorkflows(
-  repoRoot: string,
-  window: string | undefined,
-): Promise<readonly (readonly [string, string])[]> {
+async function outdatedWorkflows(repoRoot: string, window: string | undefined): Promise<readonly OutdatedFile[]> {
   const all = await Promise.all(
     bundledGitHubWorkflowPaths.map(async (path) => {
       const [own, existing] = await Promise.all(
@@ -94,9 +124,13 @@ async function outdatedWorkflows(
     ({ path, there }) => path.endsWith('/pull-request.yml') && there?.includes('rehearsal.yml') === false,
   )
   const isNew = (path: string) => predatesRehearsal && path.endsWith('/rehearsal.yml')
-  return all.flatMap(({ path, own, there, isWorkflow }) =>
-    own === there || (there === null && isWorkflow && !isNew(path)) ? [] : [[path, own] as const],
-  )
+  const checksums = {
+    path: checksumsPath,
+    own: formatChecksums(all.map(({ path, own }) => [path, own])),
+    there: await readIfExists(join(repoRoot, checksumsPath)),
+  }
+  const present = all.filter(({ path, there, isWorkflow }) => there !== null || !isWorkflow || isNew(path))
+  return [...present, checksums].filter(({ own, there }) => own !== there)
 }
 
 /** Returns null if the file does not exist. */

@@ -41,6 +41,11 @@ export function insertCronIntoUpkeepWorkflow(text: string, window: string | unde
   )
 }
 
+/** The reverse of insertCronIntoUpkeepWorkflow, for any window. */
+export function removeCronFromUpkeepWorkflow(text: string): string {
+  return text.replace(new RegExp(String.raw`(${marker.source})(?: *- cron: '\d+ \d+ \* \* \d'\n){1,2}`, 'm'), '$1')
+}
+
 /** `workflow` is the text of the repository's upkeep workflow; null if there is none. */
 export function findUpkeepCronProblems(window: string | undefined, workflow: string | null): readonly Finding[] {
   if (window === undefined) return []

@@ -55,6 +55,8 @@ export interface GitRepository {
   isShallow(): Promise<boolean>
   /** The patches of the commits that added or deleted files below `path`, newest first. */
   addedAndDeletedFiles(path: string): Promise<readonly string[]>
+  /** The last 100 committed texts of a file, newest first. The path is relative to the folder. */
+  fileVersions(path: string): Promise<readonly string[]>
   /**
    * Lists the commits in `to` but not in `from` that touch the path, newest first. The path is relative to the folder.
    */
@@ -161,6 +163,12 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
       async (commit, to) => (await isCachedAncestor(commit, to)) || (await isSquashed(git, commit, to)),
     ),
     isShallow: () => isShallow(git),
+    fileVersions: async (path) => {
+      const log = await git.raw('log', '--max-count=100', '--diff-filter=AM', '--format=%H', '--', path)
+      return await Promise.all(
+        (log.match(/\w+/g) ?? []).map((commit) => git.raw('cat-file', 'blob', `${commit}:./${path}`)),
+      )
+    },
     addedAndDeletedFiles: async (path) => {
       const patches = [
         '--first-parent',
