@@ -55,7 +55,7 @@ async function merge(context: Context, number: number, files: Parameters<GitLab[
   return commit
 }
 
-/** Runs the jobs of deploy.yml. With `breaksOff`, the runner dies during the deployment and reports no result. */
+/** Runs the jobs of the earlier deploy.yml, with its job "begin" and --held. With `breaksOff`, the runner dies during the deployment and reports no result. */
 async function run(context: Context, { by, breaksOff = false }: { by?: string; breaksOff?: boolean } = {}) {
   const { lab } = context
   const { git, folder } = lab.repository
