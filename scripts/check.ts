@@ -17,6 +17,7 @@ import {
 import { findRepoRoot } from './lib/roots.ts'
 import type { Finding, Lab, Renderer } from '../renderers/renderer.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { printResult } from './cli/print-result.ts'
 import { pluralize } from './lib/plural.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 import { addLateFindings } from './cli/late-findings.ts'
@@ -41,17 +42,16 @@ export async function runCheckCommand(options: CheckCommandOptions, terminal: Te
     options,
   )
   const { problems } = definition
-  terminal.out(
-    options.json
-      ? formatJson(definition, requirements)
-      : formatLabProblemsForTerminal(definition, terminal) +
-          wrapLines(
-            `${formatSummary(definition)}${formatLabRequirementsStatus(requirements ?? [])}${formatServiceRecommendations(advice)}`,
-            terminal.wrapColumns ?? Infinity,
-          ),
-  )
+  const exit = problems.some(({ severity }) => severity === 'error') ? 1 : 0
+  const formatText = () =>
+    formatLabProblemsForTerminal(definition, terminal) +
+    wrapLines(
+      `${formatSummary(definition)}${formatLabRequirementsStatus(requirements ?? [])}${formatServiceRecommendations(advice)}`,
+      terminal.wrapColumns ?? Infinity,
+    )
+  printResult(terminal, exit, options.json ? formatJson(definition, requirements) : null, formatText)
   terminal.show?.(problems)
-  return problems.some(({ severity }) => severity === 'error') ? 1 : 0
+  return exit
 }
 
 interface CheckResult {

@@ -4,6 +4,7 @@ import { hasStuckRollback, haveAllHostsAnswered, type LabDriftStatus } from './l
 import type { ExitCode } from './lib/failure.ts'
 import { formatDriftReport } from './lib/review/text/lab-state-text.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { printResult } from './cli/print-result.ts'
 import { sshConnectorAndClock } from './cli/host-transport.ts'
 import { queryHostsDeploymentStatus, type StatusCommandOptions } from './cli/query-status.ts'
 
@@ -14,9 +15,11 @@ export async function runDriftCommand(
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const state = await queryHostsDeploymentStatus(options, terminal, false, transport)
-  terminal.out(
-    options.json ? `${JSON.stringify(sortKeysDeep(buildDriftJsonOutput(state)), null, 2)}\n` : formatDriftReport(state),
-  )
+  const json = options.json ? `${JSON.stringify(sortKeysDeep(buildDriftJsonOutput(state)), null, 2)}\n` : null
+  return printResult(terminal, toDriftExitCode(state), json, () => formatDriftReport(state))
+}
+
+function toDriftExitCode(state: LabDriftStatus): ExitCode {
   if (hasStuckRollback(state)) return 4
   if (state.missingGuests !== undefined) return 1
   const states = Object.values(state.hosts)

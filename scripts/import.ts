@@ -22,6 +22,7 @@ import { buildImportJsonOutput, isImportedLabDeployable } from './lib/review/imp
 import { formatLabImportReport } from './lib/review/text/import-text.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { printResult } from './cli/print-result.ts'
 import { readEarlierSettings } from './lib/inventory/earlier-settings.ts'
 
 export interface ImportCommandOptions {
@@ -72,8 +73,8 @@ export async function runImportCommand(options: ImportCommandOptions, terminal: 
     await writeFile(join(lab, path), text)
   }
   const document = buildImportJsonOutput(relative('', lab), stripped.inventory, secrets)
-  redacted.out(
-    options.json ? `${JSON.stringify(document, null, 2)}\n` : formatLabImportReport(document, terminal.colour),
+  const exit = isImportedLabDeployable(document) ? 0 : 1
+  return printResult(redacted, exit, options.json ? `${JSON.stringify(document, null, 2)}\n` : null, () =>
+    formatLabImportReport(document, terminal.colour),
   )
-  return isImportedLabDeployable(document) ? 0 : 1
 }

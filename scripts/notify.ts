@@ -2,6 +2,7 @@
 import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from './cli/maintenance-context.ts'
 import { sshConnectorAndClock } from './cli/host-transport.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { printResult } from './cli/print-result.ts'
 import { refuseUnknownHostNames } from './lib/bundle/unknown-hosts.ts'
 import { sanitizeForDisplay } from './lib/definition/display-value.ts'
 import { testNotifyTargets, type NodeNotifyResult } from './lib/deployment/host/test-notify-targets.ts'
@@ -29,8 +30,10 @@ export async function runNotifyCommand(
   )
   const text = nodes.flatMap(formatResult).map(sanitizeForDisplay).join('\n')
   const document = { format: 1, lab: lab.name, applied: options.apply, nodes }
-  terminal.out(`${options.json ? JSON.stringify(document, null, 2) : text}\n`)
-  return nodes.every(({ failure, targets }) => failure === null && targets.every(({ sent }) => sent !== false)) ? 0 : 4
+  const exit = nodes.every(({ failure, targets }) => failure === null && targets.every(({ sent }) => sent !== false))
+    ? 0
+    : 4
+  return printResult(terminal, exit, options.json ? `${JSON.stringify(document, null, 2)}\n` : null, () => `${text}\n`)
 }
 
 function usageError(what: string, next: string): FailureError {

@@ -11,9 +11,9 @@ import { rolloutMermaidDiagram } from './lib/review/markdown/rollout-mermaid.ts'
 import { formatRolloutPlan } from './lib/review/text/rollout-text.ts'
 import { formatNeverDeployedWarning, formatUndeployedCommits } from './lib/review/text/deployed-commit-text.ts'
 import { readableColumns, wrapLines } from './lib/wrap-lines.ts'
-import type { RolloutPlan } from './lib/rollout/rollout.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { printResult } from './cli/print-result.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 import { addPredictedDuration } from './lib/review/predict-duration.ts'
 
@@ -54,17 +54,10 @@ export async function runPlanCommand(options: PlanCommandOptions, output: Termin
     lines: createChangedLineCounter(before, after),
   }
   const document = () => buildPlanJsonOutput(result, before.hosts, after, effects)
-  terminal.out(formatPlan(result, options, document, () => formatRolloutPlan(result, { ...textOptions, effects })))
-  return result.kind === 'rollout' ? 0 : 4
-}
-
-function formatPlan(
-  result: RolloutPlan,
-  { format, json }: PlanCommandOptions,
-  document: () => object,
-  text: () => string,
-): string {
-  if (json || format === 'json') return `${JSON.stringify(document(), null, 2)}\n`
-  if (format === 'mermaid' && result.kind === 'rollout') return rolloutMermaidDiagram(result.rollout)
-  return text()
+  const json = options.json || options.format === 'json' ? `${JSON.stringify(document(), null, 2)}\n` : null
+  return printResult(output, result.kind === 'rollout' ? 0 : 4, json, () =>
+    options.format === 'mermaid' && result.kind === 'rollout'
+      ? rolloutMermaidDiagram(result.rollout)
+      : formatRolloutPlan(result, { ...textOptions, effects }),
+  )
 }

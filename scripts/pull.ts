@@ -6,6 +6,7 @@ import { sshConnectorAndClock, type HostConnectorAndClock } from './cli/host-tra
 import { loadHostMaintenanceContext } from './cli/maintenance-context.ts'
 import type { HostCommandOptions } from './cli/options.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { printResult } from './cli/print-result.ts'
 import type { HostFacts } from './lib/deployment/state/facts.ts'
 import { mergeOldAndNewSshRoutes } from './lib/deployment/ssh/routes.ts'
 import { createCliUsageError, createRunRefusedError, type ExitCode } from './lib/failure.ts'
@@ -68,8 +69,10 @@ export async function runPullCommand(
     await writeFile(join(folder, path), after)
   }
   const document = buildPullDocument(lab.name, plan, options.apply)
-  terminal.out(options.json ? `${JSON.stringify(document, null, 2)}\n` : formatPullReport(document))
-  return plan.conflicts.length + plan.left.length > 0 ? 1 : 0
+  const exit = plan.conflicts.length + plan.left.length > 0 ? 1 : 0
+  return printResult(terminal, exit, options.json ? `${JSON.stringify(document, null, 2)}\n` : null, () =>
+    formatPullReport(document),
+  )
 }
 
 /** A step that may still be rolled back would look like an edit, and an unmounted /etc/pve like a deletion. */

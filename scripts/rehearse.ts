@@ -27,6 +27,7 @@ import { buildRehearsalRequest } from './lib/twin/build-request.ts'
 import type { RehearsalRequest } from './lib/twin/request.ts'
 import type { Lab } from '../renderers/renderer.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { printResult } from './cli/print-result.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 import { whileWaiting } from './lib/waits.ts'
 import type { RehearsalSubprocessMessage } from './cli/rehearse/subprocess-message.ts'
@@ -166,16 +167,14 @@ async function truncateReportFile(file: string): Promise<void> {
 
 function printReport(report: RehearsalReport, options: RehearseCommandOptions, terminal: TerminalOutput): void {
   if (options.report !== undefined) writeFileSync(options.report, formatJson(report))
-  terminal.out(formatReport(report, options, terminal.columns))
+  const json = options.json || options.format === 'json' ? formatJson(report) : null
+  printResult(terminal, report.well ? 0 : 3, json, () =>
+    options.format === 'markdown' ? rehearsalReportMarkdown(report) : formatRehearsalReport(report, terminal.columns),
+  )
   if (options.keep)
     terminal.note(
       'the rehearsal hosts are still running: open a shell with "quorate rehearse --shell HOST", or press Ctrl-C here to stop them\n',
     )
-}
-
-function formatReport(report: RehearsalReport, { format, json }: RehearseCommandOptions, columns: number): string {
-  if (json || format === 'json') return formatJson(report)
-  return format === 'markdown' ? rehearsalReportMarkdown(report) : formatRehearsalReport(report, columns)
 }
 
 function formatJson(report: RehearsalReport): string {

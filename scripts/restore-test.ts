@@ -11,6 +11,7 @@ import { refuseUnknownHostNames } from './lib/bundle/unknown-hosts.ts'
 import { FailureError, type ExitCode, type Failure } from './lib/failure.ts'
 import { sshConnectorAndClock } from './cli/host-transport.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { printResult } from './cli/print-result.ts'
 import { parseTimeLimit, type TimeLimitOptions } from './cli/time-limit.ts'
 import { estimateRestoreAndStart } from './lib/deployment/proxmox-recovery/estimate-recovery.ts'
 import { formatDurationLines } from './lib/review/text/duration-text.ts'
@@ -49,8 +50,13 @@ export async function runBackupRestoreTestCommand(
   const estimate = apply ? undefined : estimateTests(guests.filter(({ failure }) => failure === null))
   const lines = [...guests.flatMap(formatRestoreResult), ...formatDurationLines(estimate)]
   const document = { format: 1, lab: lab.name, guests, estimate }
-  terminal.out(`${options.json ? JSON.stringify(document, null, 2) : lines.map(sanitizeForDisplay).join('\n')}\n`)
-  return guests.every(({ failure }) => failure === null) ? 0 : 4
+  const exit = guests.every(({ failure }) => failure === null) ? 0 : 4
+  return printResult(
+    terminal,
+    exit,
+    options.json ? `${JSON.stringify(document, null, 2)}\n` : null,
+    () => `${lines.map(sanitizeForDisplay).join('\n')}\n`,
+  )
 }
 
 function estimateTests(guests: readonly RestoreTestResult[]): DurationEstimate {

@@ -7,6 +7,7 @@ import { formatLabProblemsForTerminal } from './lib/definition/format-problems.t
 import type { ExitCode } from './lib/failure.ts'
 import { inspectLabSecrets, type LabSecretsReport } from './lib/secrets/lab-secrets.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { printResult } from './cli/print-result.ts'
 import { pluralize } from './lib/plural.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 
@@ -14,8 +15,10 @@ import type { LabCommandOptions } from './cli/options.ts'
 export async function runSecretsCheckCommand(options: LabCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const secrets = await inspectLabSecrets(resolve(options.lab))
   const document = buildSecretsCheckJsonOutput(secrets)
-  terminal.out(options.json ? `${JSON.stringify(document, null, 2)}\n` : formatText(secrets, terminal.colour))
-  return secrets.problems.some(({ severity }) => severity === 'error') ? 1 : 0
+  const exit = secrets.problems.some(({ severity }) => severity === 'error') ? 1 : 0
+  return printResult(terminal, exit, options.json ? `${JSON.stringify(document, null, 2)}\n` : null, () =>
+    formatText(secrets, terminal.colour),
+  )
 }
 
 export function buildSecretsCheckJsonOutput({ lab, declared, metadata, rule, problems }: LabSecretsReport) {

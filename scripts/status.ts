@@ -16,6 +16,7 @@ import { formatDeployedCommit, formatUnfinishedDeployment } from './lib/review/t
 import { findRepoRoot } from './lib/roots.ts'
 import { sshConnectorAndClock } from './cli/host-transport.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { printResult } from './cli/print-result.ts'
 import { type StatusCommandOptions, queryHostsDeploymentStatus } from './cli/query-status.ts'
 
 /** Returns 0 if every host responded or is down for maintenance, and no rollback is stuck. Otherwise 4. */
@@ -30,15 +31,17 @@ export async function runStatusCommand(
   const since = await commitsSinceDeployment(options.lab, head)
   const unfinished = (await git?.unfinishedCommit()) ?? null
   const document = buildStatusJsonOutput(state, since, unfinished)
-  if (options.json) terminal.out(`${JSON.stringify(sortKeysDeep(document), null, 2)}\n`)
-  else {
-    const isAnyBehind = Object.values(state.hosts).some(({ behind }) => behind !== undefined)
-    terminal.out(
-      `${formatLabStatus(state, Date.now())}${isAnyBehind ? '' : formatDeployedCommit(since)}${formatUnfinishedDeployment(unfinished)}`,
-    )
-    if (git !== null && head !== null) terminal.out(await formatUnknownCommits(state, git, head))
+  const exit = haveAllHostsAnswered(state) && !hasStuckRollback(state) ? 0 : 4
+  if (options.json) {
+    const json = `${JSON.stringify(sortKeysDeep(document), null, 2)}\n`
+    return printResult(terminal, exit, json, () => formatLabStatus(state, Date.now()))
   }
-  return haveAllHostsAnswered(state) && !hasStuckRollback(state) ? 0 : 4
+  const isAnyBehind = Object.values(state.hosts).some(({ behind }) => behind !== undefined)
+  terminal.out(
+    `${formatLabStatus(state, Date.now())}${isAnyBehind ? '' : formatDeployedCommit(since)}${formatUnfinishedDeployment(unfinished)}`,
+  )
+  if (git !== null && head !== null) terminal.out(await formatUnknownCommits(state, git, head))
+  return exit
 }
 
 /** Empty if every host's commit is in the local history. */

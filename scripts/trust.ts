@@ -18,6 +18,7 @@ import type { ExitCode } from './lib/failure.ts'
 import { buildHostKeyTrustJsonOutput, formatHostKeyReport } from './lib/review/text/host-keys-text.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { printResult } from './cli/print-result.ts'
 import type { HostCommandOptions } from './cli/options.ts'
 
 export type TrustHostKeysCommandOptions = HostCommandOptions & TrustCommandArguments
@@ -56,10 +57,10 @@ export async function runTrustHostKeysCommand(
   const pinnedAfter = parseKnownHostsFile(change.text, file)
   const keys = [...presented].map(([host, entry]) => compareScannedWithPinnedKeys(host, entry, pinnedAfter))
   const document = buildHostKeyTrustJsonOutput(rendering.lab, keys, change)
-  terminal.out(options.json ? `${JSON.stringify(sortKeysDeep(document), null, 2)}\n` : formatHostKeyReport(document))
+  const json = options.json ? `${JSON.stringify(sortKeysDeep(document), null, 2)}\n` : null
   const isSettled = (entry: (typeof keys)[number]) => {
     const status = classifyHostKeyPinStatus(entry)
     return status === 'pinned' || (status !== 'changed' && request.optional.includes(entry.host))
   }
-  return keys.every(isSettled) ? 0 : 4
+  return printResult(terminal, keys.every(isSettled) ? 0 : 4, json, () => formatHostKeyReport(document))
 }

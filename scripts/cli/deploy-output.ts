@@ -64,7 +64,7 @@ export async function createDeployProgressPrinter(
 function printDeployOutcome(outcome: DeployOutcome, { json, apply }: OutputOptions, terminal: TerminalOutput): void {
   if (json) terminal.out(`${JSON.stringify(sortKeysDeep(outcome), null, 2)}\n`)
   else if (outcome.failure === null) terminal.out(formatDeploymentOutcome(outcome, apply))
-  else terminal.note(formatDeploymentOutcome(outcome, apply))
+  if (outcome.failure !== null) terminal.note(formatDeploymentOutcome(outcome, apply))
 }
 
 /**

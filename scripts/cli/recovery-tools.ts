@@ -21,6 +21,7 @@ import type { HostConnectorAndClock } from './host-transport.ts'
 import { loadHostMaintenanceContext } from './maintenance-context.ts'
 import type { HostCommandOptions } from './options.ts'
 import type { TerminalOutput } from './terminal.ts'
+import { printResult } from './print-result.ts'
 import { deployLab, type DeployCommandOptions } from './deploy-lab.ts'
 
 export interface RecoveryCommandOptions
@@ -104,12 +105,9 @@ export async function loadRecoveryTools(
       const isPlan = !options.apply && exit === 0
       const outcome = isPlan ? { ...result, estimate: estimateRecovery(target.lab, result.guests, estimates) } : result
       const document = sortKeysDeep({ format: 1, lab: target.lab, exit, ...outcome })
-      terminal.out(
-        options.json
-          ? `${JSON.stringify(document, null, 2)}\n`
-          : formatRecoveryOutcome(outcome, { command, apply: options.apply, now: Date.now() }),
+      return printResult(terminal, exit, options.json ? `${JSON.stringify(document, null, 2)}\n` : null, () =>
+        formatRecoveryOutcome(outcome, { command, apply: options.apply, now: Date.now() }),
       )
-      return exit
     },
   }
 }

@@ -11,5 +11,16 @@ export const lastRelease = '1726e8c3'
 
 /** By the first eight digits of the commit that this checkout is compared with. */
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
-  [lastRelease]: [],
+  [lastRelease]: [
+    {
+      reason: 'With --json, a failure is also logged as text.',
+      where: /(?:--json|--format json).*: stderr$/,
+      lines: /^\+/,
+    },
+    {
+      reason: 'announce has --head, and ignores --held.',
+      where: /^help: announce --help/,
+      lines: /^[-+] +(?:--head|--held|[a-z("])/,
+    },
+  ],
 }

@@ -301,7 +301,7 @@ test('drift opens one issue, which is updated until the drift ends and is then c
   assert.equal([issues[0]?.state, comments], ['open', []])
   assert.match((await announceDrift(context, { pve1: fine, pve2: fine })).note, 'issue 10 was closed')
   assert.equal([issues.length, issues[0]?.state, comments[0]?.issue], [1, 'closed', 10])
-  assert.match((await announceDrift(context, { pve2: away })).note, 'no open drift issue')
+  assert.match((await announceDrift(context, { pve2: away })).note, /^1 of 1 host could not be checked/)
   assert.match((await announceDrift(context, { pve1: edited })).note, 'issue 11 was opened')
 })
 

@@ -71,6 +71,7 @@ test('--format mermaid prints a diagram for a rollout, and plain text for a refu
   assert.match((await printed(repository, { format: 'mermaid' })).out, /^flowchart LR\n/)
   await change(repository, 'lab/services/tinc.yaml', 'port: 655', 'port: 700')
   assert.match((await printed(repository, { format: 'mermaid' })).out, /^not safe: /)
+  assert.match((await printed(repository, { json: true })).note, /^not safe: /m, 'the log gets the reason too')
 })
 
 test('against a base without a lab, everything is planned, with a note', async ({ repository }) => {

@@ -56,7 +56,7 @@ test('an unreachable host is reported as unknown, never as free of drift', async
   const state = await queryLabDriftStatus(one, ['n2'], bench.connect)
   assertContract('status', buildStatusJsonOutput(state, null, null))
   assert.is(state.hosts['n2']?.reachable, false)
-  assert.match(formatDriftReport(state), /n2 {2}unknown: .*\nno drift on 0 hosts, 1 host unreachable/)
+  assert.match(formatDriftReport(state), /n2 {2}unknown: .*\nnothing was checked, 1 host unreachable/)
 })
 
 test.run()

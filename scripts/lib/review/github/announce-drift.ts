@@ -50,6 +50,9 @@ export function driftSummaryMarkdown(
   const otherHosts = new Set([...stuck, ...behind, ...missingGuests, ...units.map(({ host }) => host)])
   const [number, noun] = drifted.length === 0 ? [otherHosts.size, 'host'] : [drifted.length, 'file']
   const count = `${pluralize(number, noun)} ${number === 1 ? 'differs' : 'differ'} from what was deployed`
+  const checkedNote = Object.values(hosts).some(({ reachable }) => reachable)
+    ? '❓ no drift found'
+    : '❓ nothing was checked'
   const artifactHint =
     run === null ? 'in the artifact "drift"' : `in the artifact "drift" of the [workflow run](${run})`
   const rows = [
@@ -86,7 +89,7 @@ export function driftSummaryMarkdown(
     ]),
   ]
   const blocks = [
-    `### ${number === 0 ? (unreachable.length === 0 ? '✅ no drift' : '❓ no drift found') : `⚠️ ${count}`}${unreachableNote}`,
+    `### ${number === 0 ? (unreachable.length === 0 ? '✅ no drift' : checkedNote) : `⚠️ ${count}`}${unreachableNote}`,
     truncatedMarkdownTable(['host', 'file', 'drift'], rows, maxTableChars, 'line', artifactHint),
     drifted.length === 0 ? '' : nextSteps,
     settings.length === 0
@@ -98,7 +101,7 @@ export function driftSummaryMarkdown(
 }
 
 const nextSteps = `**What now?** A deployment does not overwrite manual edits. Run \`quorate deploy\` to see the edit, then add it to the lab or overwrite it
-with \`--override HOST:PATH\`. This issue closes automatically when a run finds no drift on any host.`
+with \`--override HOST:PATH\`, or with the input \`override\` of the workflow "deploy". This issue closes automatically when a run finds no drift on any host.`
 
 /**
  * Opens, updates or closes the issue, and returns a line that says which. An unreachable host does not open an issue,
@@ -115,7 +118,11 @@ export async function reportDriftInGitHubIssue(
     hosts.some(({ stuckRollback }) => stuckRollback !== undefined) ||
     hosts.some(({ drift, units, behind }) => drift.length > 0 || units !== undefined || behind !== undefined)
   const before = await findOpenTrackingIssue(github, { repository, author, lab: document.lab, topic: 'drift' })
-  if (before === null && !isDrifted) return 'no drift, and no open drift issue'
+  const unchecked = hosts.filter(({ reachable }) => !reachable).length
+  if (before === null && !isDrifted)
+    return unchecked === 0
+      ? 'no drift, and no open drift issue'
+      : `${unchecked} of ${pluralize(hosts.length, 'host')} could not be checked, and there is no open drift issue`
   if (before !== null && !isDrifted && hosts.every(({ reachable }) => reachable)) {
     await closeIssue(
       github,

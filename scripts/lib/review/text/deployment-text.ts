@@ -196,6 +196,7 @@ function formatInspection({
 }: Extract<DeployEvent, { readonly kind: 'inspected' }>): string {
   const count = `${hosts.length} ${hosts.length === 1 ? 'host' : 'hosts'}`
   const unreachableNote = unreachable.length === 0 ? '' : ` · unreachable: ${unreachable.join(' ')}`
+  if (hosts.length === 0) return `${count}${unreachableNote}`
   const withoutFiles = hasUnitDrift === true ? 'drift in units' : 'no drift'
   const drift = driftCount === 0 ? withoutFiles : `drift in ${driftCount} ${driftCount === 1 ? 'file' : 'files'}`
   return `${count}${unreachableNote} · ${drift}`

@@ -78,6 +78,7 @@ function driftSummary(states: readonly HostDriftStatus[], missingGuests: number)
   if (drifted === 0 && missingGuests > 0) return `${pluralize(missingGuests, 'guest')} missing${unreachableNote}`
   if (drifted === 0 && units > 0) return `${unitNote}${unreachableNote}`
   if (drifted === 0 && behind > 0) return `${behind} ${behind === 1 ? 'host is' : 'hosts are'} behind${unreachableNote}`
+  if (unreachable > 0 && unreachable === states.length) return `nothing was checked${unreachableNote}`
   if (drifted === 0)
     return `no drift on ${states.length - unreachable} ${states.length - unreachable === 1 ? 'host' : 'hosts'}${unreachableNote}`
   return `${drifted} ${drifted === 1 ? 'file differs' : 'files differ'} from what was deployed${units === 0 ? '' : `, ${unitNote}`}${unreachableNote}`
