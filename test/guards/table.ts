@@ -735,6 +735,10 @@ const tested: GuardTable['tested'] = {
     ['listCells', 'no cell is deployed if the whole lab'],
     ['restrictToIndependentHostCells: unknown-host', "a cell's run contacts no host if the deployed commit is unknown"],
   ],
+  'deployment/run/corrections': [
+    ['createAndInspectGuest: new FailureError', 'a new guest gets its corrected gateway'],
+    ['finishInterruptedInstallation', 'a package that cannot be configured is removed'],
+  ],
   'deployment/run/failure-reports': [
     ['preflightChecks: refuseHostsWithoutSystemd', 'a host without systemd is refused both in a dry run and with --apply'],
     ['refuseHostsWithoutSystemd', 'a host without systemd is refused both in a dry run and with --apply'],
@@ -944,6 +948,7 @@ const untested: GuardTable['untested'] = [
   ['verb_activate: remove_undone_ceph_keys', 'needs a pmxcfs that writes storage.cfg and then refuses to remove a file'],
   ['cluster_tell', 'needs a host without a root folder'],
   ['setUpQuorumDevice', 'repeats checkSetup, because installing packages may have taken minutes'],
+  ['retryInstallation', 'repeats the checks of every inspection, for the paths that the packages should have brought'],
   ['create_sudo_upload_folder', 'a failed write to /run, only on a real host that is reached with sudo'],
   ['import_sudo_uploads', 'a failed write to /run, only on a real host that is reached with sudo'],
   ['computeDeadlineDisarmingHaIfNeeded: withoutHa.why', 'unreachable, because computeStepRollbackDeadline refuses nothing without fencing'],

@@ -23,6 +23,7 @@ import { guestIpChangeOrderingLocks, findGuestIpChangeSteps } from './ordering/g
 import { sortRolloutRefusals } from './refusals.ts'
 import type { RolloutManualTask, GuestToCreate, RolloutPlan, RolloutPlanRefusal, Step } from './rollout.ts'
 import { type FinalizedRolloutWaves, finalizeDraftRolloutSteps } from './steps/finalize-steps.ts'
+import { assignRetryPhases } from './ordering/retried-steps.ts'
 import { sortStepsByOrderingRules } from './ordering/sort-steps.ts'
 import { findReloadChecks } from './steps/reload-checks.ts'
 import { addRollbackScopesToSteps } from './steps/rollback.ts'
@@ -72,10 +73,13 @@ export function planRollout(
   const { refusals, steps } = draftAllSteps(model, currentChanges, transitions, renderers, options)
   if (refusals.length > 0) return { kind: 'refused', refusals: sortRolloutRefusals(refusals) }
   const precedence = buildStepOrderingRules(model, steps, options.last)
-  const defaultOrder = sortStepsByOrderingRules(precedence)
+  const byRisk = sortStepsByOrderingRules(precedence)
+  const phases = assignRetryPhases(model, byRisk, precedence, options)
+  const defaultOrder = byRisk.toSorted((a, b) => (phases.get(a) ?? 0) - (phases.get(b) ?? 0))
   const { claims, ...result } = buildWaves(
     model,
     findSafeStepOrder(model, defaultOrder, precedence, options) ?? defaultOrder,
+    phases,
     renderers,
     options,
   )
@@ -123,6 +127,7 @@ function pendingManualTasks(
 function buildWaves(
   model: RolloutPlannerModel,
   safeOrder: readonly DraftRolloutStep[],
+  retryPhases: ReadonlyMap<DraftRolloutStep, number>,
   renderers: readonly Renderer[],
   options: RolloutPlannerOptions,
 ): FinalizedRolloutWaves & { readonly claims: readonly StepResourceLocks[] } {
@@ -152,6 +157,7 @@ function buildWaves(
           ...jumpHostOrderingLocks(touched, jumpHostsFor),
           ...newVirtualIpOrderingLocks(draft, newVips),
           ...guestIpChangeOrderingLocks(draft, readdressed),
+          ...(retryPhases.has(draft) ? [['retry', `phase ${retryPhases.get(draft)}`] as const] : []),
         ]),
       ]
     }),

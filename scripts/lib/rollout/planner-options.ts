@@ -18,6 +18,10 @@ export interface RolloutPlannerOptions {
   readonly existingHosts?: readonly string[]
   /** By path, the "key: value" lines that changing guest configurations have on the hosts. */
   readonly liveGuestSettings?: Readonly<Record<string, readonly string[]>>
+  /** Guests whose creation an earlier run did not finish. Their steps run as late as possible. */
+  readonly unfinishedGuests?: readonly string[]
+  /** By host, the parts that wait for packages which other steps may make installable. Their steps run last. */
+  readonly partsAwaitingPackages?: ReadonlyMap<string, readonly string[]>
   /** Groups that may fall below their minimum in this rollout. */
   readonly acceptOutage?: readonly Id[]
   /** Do not restart any guest; report the changes that wait for a restart instead. */

@@ -88,6 +88,7 @@ function compareGuest(run: ObservedRun, wanted: ModelGuest): readonly string[] {
   const settings = isRestartReported ? { ...guest.settings, ...guest.pending } : guest.settings
   const mayStay = run.mayStay.has(vmid) || isMoveReportedAsPending(run, wanted)
   const hasExtra = type === 'lxc' ? settings['features']?.includes('keyctl=1') === true : settings['cores'] === '2'
+  const diskSize = diskGiB(settings[firstDiskKey(vmid)])
   // The lab does not say whether a guest runs, and stopped guests stay stopped.
   const mustRun = run.before.guests.get(vmid)?.isRunning !== false
   return [
@@ -96,7 +97,9 @@ function compareGuest(run: ObservedRun, wanted: ModelGuest): readonly string[] {
     ...(mayStay ? [] : differ('node', guest.node, wanted.node)),
     ...(mustRun ? differ('running', guest.isRunning, true) : []),
     ...differ('memory', Number(settings['memory']), wanted.memoryMiB),
-    ...differ('disk', diskGiB(settings[firstDiskKey(vmid)]), wanted.diskGiB),
+    ...(run.printed.includes(`the disk of ${name} stays at ${diskSize}GiB`)
+      ? []
+      : differ('disk', diskSize, wanted.diskGiB)),
     ...(wanted.hasSecondDisk ? differ('second disk', diskGiB(settings[secondDiskKey(vmid)]), 2) : []),
     ...differ('keyctl or second core', hasExtra, wanted.hasExtra),
     ...(wanted.hasBadOption ? ['the option that Proxmox VE rejects is missing'] : []),

@@ -1,6 +1,32 @@
 /** The lines of a guest's view (host-script/guest-config.sh) that start with the size of a disk. */
 const diskLine = /^(disk|(?:disk|drive|mount)\/[^:\n]+): ([^,\n]*)(.*)\n/gm
 
+const mebibytesPerUnit: Readonly<Record<string, number>> = { K: 1 / 1024, M: 1, G: 1024, T: 1024 * 1024 }
+
+/** NaN for a value that is not a size, such as the version of a TPM. */
+function parseMebibytes(size: string): number {
+  return Number(size.slice(0, -1)) * (mebibytesPerUnit[size.slice(-1)] ?? NaN)
+}
+
+/** Lists the disks that are larger in the `current` view than in the `wanted` one, as a rollback leaves them. */
+export function findLargerDisks(
+  wanted: string,
+  current: string,
+): readonly { readonly key: string; readonly wanted: string; readonly size: string; readonly line: string }[] {
+  const sizes = new Map([...current.matchAll(diskLine)].map(([, key, size]) => [key, size]))
+  return [...wanted.matchAll(diskLine)].flatMap(([, key = '', wantedSize = '', rest]) => {
+    const size = sizes.get(key) ?? ''
+    const isLarger = parseMebibytes(size) > parseMebibytes(wantedSize)
+    return isLarger ? [{ key, wanted: wantedSize, size, line: `${key}: ${size}${rest}\n` }] : []
+  })
+}
+
+/** Returns the lab's entries with the sizes of the disks that are already larger, because a disk cannot shrink. */
+export function keepLargerDisks(entries: ReadonlyMap<string, string>, current: string): ReadonlyMap<string, string> {
+  const larger = findLargerDisks([...entries.values()].join(''), current)
+  return new Map([...entries, ...larger.map(({ key, line }) => [key, line] as const)])
+}
+
 /**
  * Returns the `reverted` view with the disks of the `current` one, because a disk cannot shrink and is never removed.
  * Backup flags are still reverted.

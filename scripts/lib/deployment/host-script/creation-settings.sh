@@ -1,7 +1,7 @@
 # Gives a guest the lab's current settings before its first start, for create-guest.sh.
 #
 # If an earlier attempt created the guest, the lab may have been corrected since. The plans of those attempts are collected in $S/making/VMID.earlier. What they
-# set and the lab no longer asks for is removed or gets the new default, unless an administrator has changed it. Disks are never removed.
+# set and the lab no longer asks for is removed or gets the new default, unless an administrator has changed it. Disks never shrink, and are never removed.
 
 # $1 VMID. Call it before the plan is replaced.
 remember_creation_plan() {
@@ -45,6 +45,13 @@ function note_option(key, text) {
   else { note(key); option[key] = text }
 }
 function is_ours(key) { return key in now && key in was_set && (key ~ /^card\// || (key, now[key]) in was_set) }
+# An earlier attempt may have made the disk larger than the lab asks for now.
+function keep_size(key, text,  size) {
+  if (key !~ /^(disk$|(disk|drive|mount)\/)/ || !is_ours(key)) return text
+  size = now[key]
+  sub(/,.*/, "", size)
+  return mebibytes(size) > mebibytes(substr(text, 1, index(text ",", ",") - 1)) ? size substr(text, index(text ",", ",")) : text
+}
 function put(file, key, text) { print key ": " text >file }
 part == "earlier" { is_continued = 1 }
 part == "now" { now[key_of($0)] = value_of($0); next }
@@ -67,7 +74,7 @@ END {
   }
   for (i = 1; i <= count; i++) {
     key = order[i]
-    if (key in wanted) put(to, key, wanted[key])
+    if (key in wanted) put(to, key, keep_size(key, wanted[key]))
     else if (!is_continued || key == "machine/unpinned" || (key == "machine" && "machine/unpinned" in wanted)) continue
     else if (key in option && (is_ours(key) || !(key in now || key in was_set))) put(to, key, option[key])
     # Every guest needs a memory size.

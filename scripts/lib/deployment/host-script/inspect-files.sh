@@ -104,6 +104,7 @@ show_path() {
 # Answers the input lines other than "path".
 answer_queries() {
   [ ! -e "$packages/begun" ] || record half-installed
+  if { IFS= read -r line <"$packages/ended"; } 2>/dev/null && [ "$line" != 'install 0' ]; then record install-failed; fi
   IFS=$NL
   for line in $input; do
     case $line in path"$TAB"*) ;; *) with_fields "$line" answer_query ;; esac

@@ -121,8 +121,9 @@ apt_get() {
 }
 
 plan_packages() {
-  rm -f "$packages/plan" "$packages/room" "$packages/running"
+  # The repair needs the plan of the unfinished installation.
   repair_dpkg || return
+  rm -f "$packages/plan" "$packages/room" "$packages/running"
   # Word splitting is intended, here and below.
   # shellcheck disable=SC2046
   set -- $(cat "$packages/wanted")
@@ -221,6 +222,7 @@ install_packages() {
     set -- -o "DPkg::Pre-Install-Pkgs::=/bin/sh $packages/host.sh holding" install "$@"
     if grep -q '^Remv ' "$packages/plan"; then apt_get "$@"; else apt_get --no-remove "$@"; fi
     installed=$?
+    [ "$installed" -eq 0 ] || remove_unconfigured_packages
   fi
   ! is_dpkg_consistent || finish_installation || return
   return "$installed"
@@ -252,12 +254,29 @@ repair_dpkg() {
     cat "$packages/configured"
     fix_tries=$((fix_tries - 1))
     if [ "$fix_tries" -eq 0 ] || ! grep -q 'lock' "$packages/configured"; then
-      dpkg --audit
-      printf 'E: some packages are only partly installed, and "dpkg --configure -a" does not fix it\n'
+      remove_unconfigured_packages
+      ! is_dpkg_consistent || return 0
+      printf 'E: these packages are only partly installed, and cannot be configured: %s\n' "$(list_unconfigured_packages | paste -sd ' ')"
       return 1
     fi
     sleep 10
   done
+}
+
+list_unconfigured_packages() {
+  dpkg --audit 2>/dev/null | sed -n 's/^ \([a-z0-9][a-z0-9.+-]*\).*/\1/p' | sort -u
+}
+
+# A package that cannot be configured makes every later call of apt fail. So the packages that the unfinished installation has added, and that have never
+# worked, are removed. They are not purged, because that could delete the data of an earlier installation.
+remove_unconfigured_packages() {
+  [ -e "$packages/begun" ] && [ -f "$packages/plan" ] || return 0
+  set --
+  for each in $(list_unconfigured_packages); do
+    ! grep -qF "Inst $each (" "$packages/plan" || set -- "$@" "$each"
+  done
+  [ $# -gt 0 ] || return 0
+  (umask 022 && exec dpkg --force-remove-reinstreq --remove "$@") && printf 'W: removed again: %s\n' "$*"
 }
 
 # Prints only a failure, because systemctl explains at length that a unit has no [Install] section.
@@ -272,6 +291,8 @@ disable_new_unit() {
 finish_installation() {
   [ -f "$packages/fresh" ] || return 0
   unmask_new_units || return
+  read_managed_files
+  unset IFS
   while IFS=' ' read -r new_kind new_name; do
     case $new_kind in
     unit)
@@ -280,7 +301,11 @@ finish_installation() {
       printf '%s\n' "$new_name" >>"$packages/held" || return
       ;;
     other) ! unit_exists "$new_name" || disable_new_unit "$new_name" || return ;;
-    path) [ ! -f "$R$new_name" ] || mv -fT "$R$new_name" "$R$new_name.dpkg-dist" || return ;;
+    path)
+      # Steps may have run since the installation began.
+      case $NL$managed_files in *"$NL$new_name$TAB"*) continue ;; esac
+      [ ! -f "$R$new_name" ] || mv -fT "$R$new_name" "$R$new_name.dpkg-dist" || return
+      ;;
     esac
   done <"$packages/fresh"
   rm -f "$preset" "$packages/begun" "$packages/fresh"

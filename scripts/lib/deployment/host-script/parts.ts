@@ -185,7 +185,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'quorum-device': { file: quorumDevice, requires: ['managed-files', 'serials'] },
   // Parts that change a host outside of a rollout step.
   keys: { file: keys, verbs: ['keys'], requires: ['file-status', 'lease'] },
-  packages: { file: packages, verbs: ['packages', 'installing', 'installer', 'holding', 'held'], requires: ['job', 'lease', 'package-status'] },
+  packages: { file: packages, verbs: ['packages', 'installing', 'installer', 'holding', 'held'], requires: ['job', 'lease', 'managed-files', 'package-status'] },
   'enable-units': { file: enableUnits, verbs: ['enable'], requires: ['lease'] },
   unarchive: { file: unarchive, verbs: ['unarchive'], requires: ['cluster-settings', 'lease'] },
   qnetd: { file: qnetd, verbs: ['qnetd'], requires: ['packages'] },

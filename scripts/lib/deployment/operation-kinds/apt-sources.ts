@@ -3,17 +3,25 @@ import { typicalTime } from '../../rollout/typical-times.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { setProxmoxRepository } from '../host/client/packages.ts'
 import type { DeployOperation, OperationKind } from '../run/operation-kind.ts'
+import { awaitFirstAttempt, planPackageRetries } from './package-retries.ts'
 
 export const aptSources: OperationKind = {
-  plan: ({ run, facts }) =>
-    [...facts.values()].flatMap(({ host, repositoryFiles: files }) => {
+  plan({ run, facts, state }) {
+    const retries = planPackageRetries({ run, facts, state })
+    return [...facts.values()].flatMap(({ host, repositoryFiles: files }) => {
       const repository = run.target.repositories?.[host]
       if (files === undefined || repository === undefined || !isHostSelectedByOnlyOption(run, host)) return []
-      return [switchRepository(host, repository, files)]
-    }),
+      return [switchRepository(host, repository, files, retries.has(host))]
+    })
+  },
 }
 
-function switchRepository(host: string, repository: string, files: readonly string[]): DeployOperation {
+function switchRepository(
+  host: string,
+  repository: string,
+  files: readonly string[],
+  isRetried: boolean,
+): DeployOperation {
   const done = `switched to the ${repository} repositories`
   return {
     kind: 'apt-sources',
@@ -23,10 +31,12 @@ function switchRepository(host: string, repository: string, files: readonly stri
     hosts: [host],
     when: 'before-rollout',
     needsFreshFacts: true,
+    supersedesReview: isRetried,
     duration: typicalTime('hostCommands'),
     async run({ run: { session, report } }) {
-      await setProxmoxRepository(session, host, repository)
-      report({ kind: 'installing', host, detail: `${done} (${files.join(', ')})` })
+      const result = await awaitFirstAttempt({ report }, setProxmoxRepository(session, host, repository), isRetried)
+      if (result === undefined) report({ kind: 'installing', host, detail: `${done} (${files.join(', ')})` })
+      return result
     },
   }
 }

@@ -11,6 +11,7 @@ import { hostKeys } from './host-keys.ts'
 import { hostRecords } from './host-records.ts'
 import { killedRun } from './killed-run.ts'
 import { newGuests } from './new-guests.ts'
+import { packageRetries } from './package-retries.ts'
 import { packages } from './packages.ts'
 import { partTasks } from './part-tasks.ts'
 import { quorumDevice } from './quorum-device.ts'
@@ -34,6 +35,7 @@ export const operationKinds: readonly OperationKind[] = [
   guestRecords,
   clusterMembership,
   newGuests,
+  packageRetries,
   dependants,
   vendorFiles,
   hostRecords,

@@ -3,7 +3,7 @@
  * after the rollout.
  */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import { createRunRefusedError, FailureError } from '../../failure.ts'
+import { createRunRefusedError, FailureError, nothingChangedMessage } from '../../failure.ts'
 import { createLookupOfGuestsNeededByWrites } from '../../rollout/steps/new-guests.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
@@ -16,6 +16,7 @@ import { createAndStartGuest, stopUnusedNewGuest } from '../proxmox-guests/creat
 import { findBackupPolicy } from '../proxmox-guests/creation-checks.ts'
 import type { GuestCreationQueries } from '../proxmox-guests/creation-queries.ts'
 import { prepareEmptyGuest } from '../proxmox-guests/empty-guest.ts'
+import { formatGuestLabel } from '../proxmox-guests/missing-guests.ts'
 import { reportDeploymentWarningsOnce } from '../run/report-warnings.ts'
 import { collectRecoveries } from '../state/recovery-records.ts'
 import type { DeployOperation, OperationKind } from '../run/operation-kind.ts'
@@ -24,9 +25,10 @@ import type { LockedDeploymentRun } from '../run/run.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { inspectHostsConcurrently, refuseHostsNotReadyToDeploy } from '../state/survey.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
+import { awaitFirstAttempt, planPackageRetries } from './package-retries.ts'
 
 export const newGuests: OperationKind = {
-  async plan({ run, state, earlier, checks }) {
+  async plan({ run, facts, state, earlier, checks }) {
     if (state === null) return []
     const missing = [...state.facts.values()].filter(
       ({ host, isUncreated }) => isUncreated === true && isHostSelectedByOnlyOption(run, host),
@@ -38,6 +40,7 @@ export const newGuests: OperationKind = {
     const queries = await checkNewGuests(run, state, new Map(absent), checks)
     const findNeededGuests = createLookupOfGuestsNeededByWrites(state.target.guests ?? {})
     const needs = state.rollout.waves.flat().map(({ id, writes }) => ({ id, guests: findNeededGuests(writes) }))
+    const retries = planPackageRetries({ run, facts, state })
     const positions = new Map(state.target.guestOrder?.map(({ name }, index) => [name, index]))
     const position = ({ host }: HostFacts) => positions.get(host) ?? 0
     return missing
@@ -47,7 +50,7 @@ export const newGuests: OperationKind = {
         const mayBeOutdated =
           mayChangeStorages(state, listEarlierSteps(state, steps)) ||
           earlier.some(({ isRoutine }) => isRoutine !== true)
-        const creation = planCreation(state, host, steps, mayBeOutdated ? null : queries)
+        const creation = planCreation(state, host, steps, mayBeOutdated ? null : queries, retries.has(host))
         return run.createEmpty?.includes(host) === true ? protectEarlierBackups(state, creation) : creation
       })
   },
@@ -85,6 +88,7 @@ function planCreation(
   host: string,
   steps: readonly number[],
   queries: GuestCreationQueries | null,
+  arePackagesRetried: boolean,
 ): DeployOperation {
   const guest = resolveGuestNode(state, host)
   const exists = findGuestNode(state.facts, guest) !== null
@@ -105,7 +109,7 @@ function planCreation(
     duration: estimateGuestCreation(state.target, host, guest, exists),
     check: () => requireNodeInRun(state, host, guest),
     async run({ run }) {
-      const fresh = await createAndInspectGuest(run, state, host, guest, queries)
+      const fresh = await createAndInspectGuest(run, state, host, guest, queries, arePackagesRetried)
       if (steps.length === 0) return
       return {
         update: (context) => ({
@@ -166,7 +170,9 @@ async function createAndInspectGuest(
   host: string,
   guest: GuestCreationPlan,
   queries: GuestCreationQueries | null,
+  arePackagesRetried: boolean,
 ): Promise<HostFacts> {
+  let isRunning = false
   try {
     await createAndStartGuest(
       run,
@@ -177,19 +183,24 @@ async function createAndInspectGuest(
       findBackupPolicy(state.target, run.createEmpty, host),
       queries,
     )
+    isRunning = true
+    if (state.target.hosts[host]?.os === 'other') return state.facts.get(host) as HostFacts
+    // Prevents older runs from writing to the newly added host.
+    await run.raiseFence(host)
+    const installed = await awaitFirstAttempt(run, installMissingPackages(run, state.target, host), arePackagesRetried)
+    if (installed !== null && installed !== 'nothing-to-do') run.progress.installed.push(installed)
+    const inspection = await inspectHostsConcurrently(run.session, state.target, [host])
+    refuseHostsNotReadyToDeploy(inspection, state.target, [])
+    return inspection.facts.get(host) as HostFacts
   } catch (error) {
-    // Later runs need a login to a guest with files, so no step could correct its network settings.
+    if (!(error instanceof FailureError) || error.exit === 5) throw error
+    // The next run then gives the guest the lab's current settings, before it needs a login or packages there.
     const hasFiles = (state.target.hosts[host]?.parts ?? []).length > 0
-    if (hasFiles && error instanceof FailureError && error.failure.code === 'guest-unreachable')
+    if (hasFiles && (isRunning || error.failure.code === 'guest-unreachable'))
       await markCreationAsUnfinished(run.session, host, guest)
-    throw error
+    if (!isRunning) throw error
+    const detail = error.failure.now === nothingChangedMessage ? '' : `; ${error.failure.now}`
+    const now = `${formatGuestLabel(guest)} is running on ${guest.node} without its files${detail}`
+    throw new FailureError({ ...error.failure, now }, error.exit)
   }
-  if (state.target.hosts[host]?.os === 'other') return state.facts.get(host) as HostFacts
-  // Prevents older runs from writing to the newly added host.
-  await run.raiseFence(host)
-  const installed = await installMissingPackages(run, state.target, host)
-  if (installed !== null) run.progress.installed.push(installed)
-  const inspection = await inspectHostsConcurrently(run.session, state.target, [host])
-  refuseHostsNotReadyToDeploy(inspection, state.target, [])
-  return inspection.facts.get(host) as HostFacts
 }

@@ -1,15 +1,18 @@
 /**
  * Installs missing packages before the first step, in rollout order. Hosts that share a group are handled one after
- * another.
+ * another. package-retries.ts has the second attempt.
  */
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { estimatePackageInstall } from '../operations/durations.ts'
 import { operationId } from '../operations/operation.ts'
-import { installMissingPackages } from '../packages/install-packages.ts'
+import { adviseOnRemovingPackages } from '../packages/install-errors.ts'
+import { finishInterruptedInstallation, installMissingPackages } from '../packages/install-packages.ts'
 import { buildPackageInstallQueues } from '../packages/install-queues.ts'
 import type { OperationKind, ResumeInput } from '../run/operation-kind.ts'
+import { reportDeploymentWarningsOnce } from '../run/report-warnings.ts'
 import type { LockedDeploymentRun } from '../run/run.ts'
 import { packagesToInstall } from '../state/prerequisites.ts'
+import { awaitFirstAttempt, planPackageRetries } from './package-retries.ts'
 
 export const packages: OperationKind = {
   // The files of an interrupted installation could be mistaken for unmanaged ones.
@@ -26,16 +29,14 @@ export const packages: OperationKind = {
         queue: `packages of ${queue[0]}`,
         mayResolve: ['unmanaged-files'],
         duration: estimatePackageInstall(host),
-        run: (context) => install(context.run, host),
+        run: (context) => finishInstallation(context.run, host),
       })),
     ),
 
   plan({ run, facts, state, earlier }) {
     const missing = new Map([...facts].map(([host, fact]) => [host, packagesToInstall(fact, run.target).join(', ')]))
-    const interrupted = findInterruptedHosts({ run, facts })
-    const hosts = [...facts.keys()].filter(
-      (host) => missing.get(host) !== '' && isHostSelectedByOnlyOption(run, host) && !interrupted.includes(host),
-    )
+    const retries = planPackageRetries({ run, facts, state })
+    const hosts = [...facts.keys()].filter((host) => missing.get(host) !== '' && isHostSelectedByOnlyOption(run, host))
     return buildPackageInstallQueues(hosts, run.target, state?.rollout ?? { waves: [] }).flatMap((queue) =>
       queue.map((host) => ({
         kind: 'packages',
@@ -48,9 +49,11 @@ export const packages: OperationKind = {
         needs: earlier.filter(({ kind, subject }) => kind === 'apt-sources' && subject === host).map(operationId),
         queue: `packages of ${queue[0]}`,
         needsFreshFacts: true,
+        // If it succeeds, the steps return to their usual order.
+        supersedesReview: retries.has(host),
         unchecked: 'what apt would change, and whether the packages bring files that the lab has too',
         duration: estimatePackageInstall(host),
-        run: (context) => install(context.run, host),
+        run: (context) => awaitFirstAttempt(context.run, install(context.run, host), retries.has(host)),
       })),
     )
   },
@@ -60,6 +63,16 @@ function findInterruptedHosts({ run, facts }: ResumeInput): readonly string[] {
   return [...facts.values()]
     .filter(({ host, halfInstalled }) => halfInstalled === true && isHostSelectedByOnlyOption(run, host))
     .map(({ host }) => host)
+}
+
+async function finishInstallation(run: LockedDeploymentRun, host: string): Promise<'nothing-to-do' | void> {
+  const { installed, unconfigured } = await finishInterruptedInstallation(run, run.target, host)
+  if (unconfigured.length > 0)
+    reportDeploymentWarningsOnce(run, [
+      `apt cannot install anything on ${host}, because it cannot configure ${unconfigured.join(', ')}, which the lab does not need; ${adviseOnRemovingPackages(host, unconfigured)}`,
+    ])
+  if (installed === null) return 'nothing-to-do'
+  run.progress.installed.push(installed)
 }
 
 async function install(

@@ -4,8 +4,13 @@ import { groupByKey } from '../../rollout/group-by-key.ts'
 import { abbreviateHostList } from '../host-selection.ts'
 import type { OperationRecord } from './operation.ts'
 
+/** Whether the hosts differ from before the run, even if every step is rolled back. */
+export function hasLastingChanges(records: readonly OperationRecord[]): boolean {
+  return describeLastingChanges(records) !== '' || records.some(({ leftState }) => leftState !== undefined)
+}
+
 /** For example "installed tinc (pve1, pve2), created on pve1 (wiki)". Empty if only bookkeeping was done. */
-export function describeLastingChanges(records: readonly OperationRecord[]): string {
+function describeLastingChanges(records: readonly OperationRecord[]): string {
   const done = records.filter(({ status, isRoutine }) => status === 'done' && isRoutine !== true)
   return [...groupByKey(done, (record) => record.done)]
     .map(([words, group]) => `${words} (${abbreviateHostList(group.map(({ subject }) => subject))})`)
@@ -23,7 +28,10 @@ export function describeStateAfterFailure(
 ): string {
   const lasting = describeLastingChanges(records)
   const state = local === nothingChangedMessage ? describeProgress(records, hasConfirmedSteps) : local
-  return lasting === '' ? state : `${state}; done by this run and not undone: ${lasting}`
+  const unfinished = records.flatMap(({ subject, leftState }) =>
+    leftState === undefined ? [] : `${subject}: ${leftState}`,
+  )
+  return [state, ...unfinished, ...(lasting === '' ? [] : [`done by this run and not undone: ${lasting}`])].join('; ')
 }
 
 function describeProgress(records: readonly OperationRecord[], hasConfirmedSteps: boolean): string {

@@ -73,6 +73,8 @@ export type OperationEffect<Context> =
 
 export interface OperationRecord extends OperationDescription {
   readonly status: 'not-started' | 'nothing-to-do' | 'done' | 'failed'
+  /** What a failed operation has left, if it ran before a step. The failure itself then describes only that step. */
+  readonly leftState?: string
 }
 
 export function operationId({ kind, subject }: Pick<OperationDescription, 'kind' | 'subject'>): string {

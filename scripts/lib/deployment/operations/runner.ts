@@ -1,5 +1,6 @@
 /** Runs operations, each at most once, and records how they ended. Only a cleanup starts after a failure. */
 import pLimit, { type LimitFunction } from 'p-limit'
+import { FailureError, nothingChangedMessage } from '../../failure.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import {
@@ -50,7 +51,9 @@ export function createOperationRunner(beforeStart?: (operation: OperationDescrip
       return effect
     } catch (error) {
       errors.push(error)
-      records.set(id, { ...operation, status: 'failed' })
+      const leftState = error instanceof FailureError ? error.failure.now : nothingChangedMessage
+      const hasLeftState = operation.when === 'before-step' && leftState !== nothingChangedMessage
+      records.set(id, { ...operation, status: 'failed', ...(hasLeftState && { leftState }) })
       throw error
     }
   }

@@ -4,7 +4,12 @@
  */
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { packagesToInstall } from '../state/prerequisites.ts'
-import { packageFilesMissingError, packageInstallFailedError, packageInstallRefusedError } from './install-errors.ts'
+import {
+  listUnconfiguredPackages,
+  packageFilesMissingError,
+  packageInstallFailedError,
+  packageInstallRefusedError,
+} from './install-errors.ts'
 import { findUnsafeAptInstallReason } from './install-safety.ts'
 import { parseAptSimulation } from './parse-apt-simulation.ts'
 import { runAptJob, type FinishedAptJob, waitForAptJob, type PackageInstallContext } from './apt-job.ts'
@@ -27,7 +32,7 @@ const planChangedExitCode = 7
 /**
  * Queries a host of `target` for missing packages and installs them. Can be called at any time while the run holds the
  * lease, even for a host that was created during the run. Returns null if nothing is missing or the lab leaves packages
- * to the user. Throws a FailureError if the installation fails; the next call completes a partial installation.
+ * to the user. Throws a FailureError if the installation fails. The host then removes what it could not configure.
  */
 export async function installMissingPackages(
   tools: PackageInstallContext,
@@ -38,14 +43,37 @@ export async function installMissingPackages(
   if (bundle === undefined) return null
   let state = await queryMissingPackages(tools, target, bundle)
   if (state.isHalfDone) {
-    await waitForAptJob(tools, host)
+    const finished = await finishInterruptedInstallation(tools, target, host)
     state = await queryMissingPackages(tools, target, bundle)
+    if (state.lacked.length === 0) return finished.installed
   }
-  if (!state.isHalfDone && state.lacked.length === 0) return null
+  if (state.lacked.length === 0) return null
   const installed = await planAndInstall(tools, bundle, state.lacked)
   const { lacked } = await queryMissingPackages(tools, target, bundle)
   if (lacked.length > 0) throw packageFilesMissingError(host, lacked)
   return installed
+}
+
+/**
+ * Configures what an earlier run has unpacked, and downloads nothing. `unconfigured` are the packages that the host can
+ * neither configure nor safely remove. Throws a FailureError if the lab needs one of them.
+ */
+export async function finishInterruptedInstallation(
+  tools: PackageInstallContext,
+  target: LabRendering,
+  host: string,
+): Promise<{ readonly installed: PackageInstallResult | null; readonly unconfigured: readonly string[] }> {
+  const bundle = target.hosts[host]
+  await waitForAptJob(tools, host)
+  if (bundle === undefined || !(await queryMissingPackages(tools, target, bundle)).isHalfDone)
+    return { installed: null, unconfigured: [] }
+  const { exit, log, heldBack } = await runAptJob(tools, host, { action: 'install', packages: [] })
+  if (exit === 0) return { installed: { host, packages: [], heldBack }, unconfigured: [] }
+  const unconfigured = listUnconfiguredPackages(log)
+  const needed = bundle.parts.flatMap(({ needs }) => Object.keys(needs.packages))
+  if (unconfigured.length === 0 || unconfigured.some((name) => needed.includes(name)))
+    throw packageInstallFailedError(host, [], log)
+  return { installed: null, unconfigured }
 }
 
 async function queryMissingPackages(
@@ -72,10 +100,7 @@ async function planAndInstall(
     const planned = await runAptJob(tools, host, { action: 'plan', packages: wanted })
     if (planned.exit !== 0) throw packageInstallFailedError(host, wanted, planned.log)
     const simulation = parseAptSimulation(planned.plan)
-    const objection =
-      wanted.length === 0
-        ? null
-        : findUnsafeAptInstallReason(simulation, wanted, planned, replacedPackages(bundle, wanted))
+    const objection = findUnsafeAptInstallReason(simulation, wanted, planned, replacedPackages(bundle, wanted))
     if (objection !== null) throw packageInstallRefusedError(host, wanted, objection)
     const result: FinishedAptJob = await runAptJob(tools, host, {
       action: 'install',

@@ -130,10 +130,12 @@ function hasChangedIdentity(
   return isOther || (fact?.tool != null && fact.recordedState !== null && fact.tool !== guest.tool)
 }
 
-/** True if an earlier run was refused before it created the guest. The lab may then still change the VMID. */
+/** True if an earlier run ended before it created the guest. The lab may then still change the VMID and the type. */
 function wasNeverCreated(host: string, vmid: number, { facts }: HostInspectionResults): boolean {
   const guests = [...facts.values()].flatMap((each) => each.guests ?? [])
-  return !facts.has(host) && !guests.some((fact) => fact.vmid === vmid && fact.recordedState !== null)
+  const wasCreated = ({ recordedState, node }: GuestCreationStatus) =>
+    recordedState !== null && (recordedState !== 'making' || node !== null)
+  return !facts.has(host) && !guests.some((fact) => fact.vmid === vmid && wasCreated(fact))
 }
 
 function identityChangedError(changed: readonly DeclaredGuest[], previousRoutes: PerHost<SshRoute>): FailureError {

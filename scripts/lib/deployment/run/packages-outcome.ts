@@ -8,14 +8,17 @@ import type { DeploymentRunProgress, DeploymentOutcomeInput } from './run.ts'
 /** Lists the packages installed on each host, and the missing packages of hosts where nothing was installed. */
 export function buildPackageInstallOutcome(run: DeploymentOutcomeInput): Pick<DeployOutcome, 'packages'> {
   const { target, progress } = run
-  const installedHosts = new Set(progress.installed.map(({ host }) => host))
+  // A run may first finish an earlier installation on the same host.
+  const latest = new Map(progress.installed.map((result) => [result.host, result]))
   const missing = [...progress.facts.values()].flatMap((facts): readonly HostPackageInstallOutcome[] => {
     const packages = packagesToInstall(facts, target)
-    return packages.length === 0 || !isHostSelectedByOnlyOption(run, facts.host) || installedHosts.has(facts.host)
+    const isInstalled = (latest.get(facts.host)?.packages ?? []).length > 0
+    return packages.length === 0 || !isHostSelectedByOnlyOption(run, facts.host) || isInstalled
       ? []
       : [{ host: facts.host, state: 'lacking', packages }]
   })
-  const installed = progress.installed.map(({ host, packages, heldBack }): HostPackageInstallOutcome => {
+  for (const { host } of missing) latest.delete(host)
+  const installed = [...latest.values()].map(({ host, packages, heldBack }): HostPackageInstallOutcome => {
     const off = findUnitsNotStartedByRollout(host, heldBack, progress)
     return { host, state: 'installed', packages, ...(off.length === 0 ? {} : { off }) }
   })

@@ -12,6 +12,7 @@ import {
 } from '../state/assumed-state.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { readLiveGuestSettings } from '../state/live-guest-settings.ts'
+import { findPartsAwaitingPackages, listUnfinishedGuests } from '../state/retried-work.ts'
 import { findUnmanagedRunningServiceParts } from '../state/running-parts.ts'
 import { pmxcfsInstanceIdsByHost } from '../state/pmxcfs-sharing.ts'
 import { fileSerialNumbersByPath } from '../state/survey.ts'
@@ -79,7 +80,7 @@ async function planRolloutToCheck(
 }
 
 function toPlannerInput(
-  run: Pick<DeploymentRun, 'target' | 'without'>,
+  run: Pick<DeploymentRun, 'target' | 'without' | 'only'>,
   comparison: TargetVsHostsComparison,
   running: RolloutState['running'],
 ): RolloutPlannerInput {
@@ -96,6 +97,8 @@ function toPlannerInput(
       liveGuestSettings: readLiveGuestSettings(facts, target, assessment.changes),
       pmxcfsByHost: pmxcfsInstanceIdsByHost(facts),
       existingHosts: [...inspected, ...listExistingGuests(facts, target)],
+      unfinishedGuests: listUnfinishedGuests(facts, target),
+      partsAwaitingPackages: findPartsAwaitingPackages(run, facts, assessment.changes),
     },
   }
 }

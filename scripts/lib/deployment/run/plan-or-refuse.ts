@@ -15,7 +15,12 @@ export interface RolloutPlannerInput {
   /** What the planner can only learn from the hosts. */
   readonly observed: Pick<
     RolloutPlannerOptions,
-    'completedManualServices' | 'pmxcfsByHost' | 'existingHosts' | 'liveGuestSettings'
+    | 'completedManualServices'
+    | 'pmxcfsByHost'
+    | 'existingHosts'
+    | 'liveGuestSettings'
+    | 'unfinishedGuests'
+    | 'partsAwaitingPackages'
   >
 }
 

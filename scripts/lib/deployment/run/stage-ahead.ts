@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import pLimit from 'p-limit'
 import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
+import type { HostFacts } from '../state/facts.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
 import { prepareRolloutStep, type PreparedRolloutStep } from '../step/job.ts'
 import { validateStepFilesOnAllHosts, discardStagedFiles, stageStepFiles } from '../step/files/stage-step.ts'
@@ -81,9 +82,10 @@ export function createNextStepFileUploader(
   }
 }
 
-/** Whether the step's guests and the cluster of its nodes already exist. */
+/** Whether the step's guests, its packages and the cluster of its nodes already exist. */
 function arePrerequisitesReady({ membershipPlan, facts }: RolloutState, { writes }: MergedRolloutStep): boolean {
-  return membershipPlan === null && writes.every(({ host }) => facts.get(host)?.isUncreated !== true)
+  const isReady = (fact?: HostFacts) => fact === undefined || (fact.isUncreated !== true && fact.missing.length === 0)
+  return membershipPlan === null && writes.every(({ host }) => isReady(facts.get(host)))
 }
 
 /**

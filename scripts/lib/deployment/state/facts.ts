@@ -84,6 +84,8 @@ export interface HostFacts {
   readonly unavailable?: readonly string[]
   /** Set if a package installation was started and did not finish. */
   readonly halfInstalled?: true
+  /** Set if the last attempt to install packages failed or was refused. */
+  readonly hasFailedInstallation?: true
   /** Units from packages that quorate installed and that no step has enabled yet. Absent if there are none. */
   readonly heldBack?: readonly string[]
   /** What starts the requested units at boot. Absent if all of them clearly start. */

@@ -22,6 +22,8 @@ export interface GuestCreationStatus {
   readonly lock: string | null
   /** Whether this node is creating the guest right now. */
   readonly isCreating: boolean
+  /** Set if this node's last attempt failed, which may be before anything was recorded. */
+  readonly hasCreationFailed?: true
 }
 
 const recordedStates = ['making', 'made', 'stopped'] as const
@@ -37,5 +39,6 @@ export function toGuestCreationStatus({
     recordedState: recordedStates.find((known) => known === note) ?? null,
     recordedName: notedName,
     isCreating: creation === 'running',
+    ...(!['none', 'running', '0'].includes(creation) && { hasCreationFailed: true }),
   }
 }

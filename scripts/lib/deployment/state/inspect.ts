@@ -106,6 +106,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     ...(status['upkeep-open'] !== undefined && { isUpkeepOpen: true }),
     ...(status['shutting-down'] !== undefined && { isShuttingDown: true }),
     ...(status['half-installed'] !== undefined && { halfInstalled: true }),
+    ...(status['install-failed'] !== undefined && { hasFailedInstallation: true }),
     ...(repositoryFiles.length > 0 && { repositoryFiles: repositoryFiles.map(({ path }) => path) }),
     ...(unavailable.length > 0 && { unavailable: unavailable.map(({ name }) => name) }),
     ...(held.length > 0 && { heldBack: [...new Set(held.map(({ unit }) => unit))] }),

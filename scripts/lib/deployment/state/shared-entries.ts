@@ -9,6 +9,7 @@ import { isSecretFieldValue } from '../../bundle/entries/entry-secrets.ts'
 import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
 import { isSamePathIgnoringGuestNode } from '../../bundle/guests/guest-config.ts'
 import { keepUnreadAddresses, removeManagedNicAliases } from '../../bundle/guests/guest-nics.ts'
+import { keepLargerDisks } from '../../bundle/guests/keep-guest-disks.ts'
 import { haveSameManagedFields, isFallbackEntry } from '../../bundle/entries/merge-entry.ts'
 import {
   listLeftoverEntryNames,
@@ -57,7 +58,8 @@ export function mergeEntriesIntoCoManagedFile(
   const previous = removal === null ? live.previous : deployedAndDesiredEntryTexts(file, live)
   const text = file.own.by === 'keys' ? removeManagedNicAliases(live.text, names) : live.text
   const format = selectSharedConfigFileFormat(file.own)
-  const withLabEntries = mergeIntoSharedConfigFile(format, text, names, keepUnreadAddresses(labEntries, text), previous)
+  const wanted = isFileCreatedByOtherProgram(file) ? keepLargerDisks(labEntries, text) : labEntries
+  const withLabEntries = mergeIntoSharedConfigFile(format, text, names, keepUnreadAddresses(wanted, text), previous)
   const merged =
     file.own.by === 'records'
       ? removeReferencesToRemovedAccounts(format, text, withLabEntries, labEntries)

@@ -123,6 +123,7 @@ const fileStatus = {
   text: repeatedRecord({ path: nonEmptyField, content: base64BytesField }),
   missing: repeatedRecord({ path: nonEmptyField }),
   'half-installed': flag,
+  'install-failed': flag,
 }
 
 const hostStatus = {

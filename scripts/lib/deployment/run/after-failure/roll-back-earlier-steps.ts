@@ -10,7 +10,7 @@ import { planRollout } from '../../../rollout/plan.ts'
 import { mergeSameHostStepsInWave } from '../../../rollout/steps/merge-steps.ts'
 import { listIrreversibleChanges } from '../../../rollout/steps/rollback.ts'
 import type { Rollout, Step } from '../../../rollout/rollout.ts'
-import { describeLastingChanges } from '../../operations/describe-changes.ts'
+import { hasLastingChanges } from '../../operations/describe-changes.ts'
 import { describeActionFailure } from '../../step/roll-back-step.ts'
 import {
   adviseOnFailedActions,
@@ -46,7 +46,7 @@ export async function rollBackConfirmedSteps(
   const { progress } = run
   const confirmed = state.rollout.waves.flat().filter(({ id }) => progress.stepResults.get(id)?.kind === 'confirmed')
   const { runFailure } = failed
-  const hasOtherChanges = describeLastingChanges(progress.operations.listRecords()) !== ''
+  const hasOtherChanges = hasLastingChanges(progress.operations.listRecords())
   if (confirmed.length === 0)
     return failed.rollbackBlocker === undefined
       ? appendStatusToFailureMessage(

@@ -1,4 +1,5 @@
 /** Refuses hardware for which a guest's slot or mount point is already in use. */
+import { findLargerDisks } from '../../../bundle/guests/keep-guest-disks.ts'
 import type { HostConfigBundle } from '../../../bundle/rendering.ts'
 import { createRunRefusedError } from '../../../failure.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
@@ -30,11 +31,13 @@ export function refuseGuestHardwareConflict({
   const [old, next] = [indexGuestFiles(Object.values(before)), indexGuestFiles(Object.values(target.hosts))]
   for (const [host, { node, vmid, namedIn }] of Object.entries(target.guests ?? {})) {
     const file = next.get(vmid)
-    const actual = parseLines(facts.get(node)?.texts[file?.path ?? ''] ?? '')
+    const text = facts.get(node)?.texts[file?.path ?? ''] ?? ''
+    const actual = parseLines(text)
     if (file === undefined || actual.size === 0) continue
     const state = { vmid, actual, deployed: parseLines(old.get(vmid)?.text ?? ''), wanted: parseLines(file.text) }
     const conflict = [...state.wanted.keys()].map((key) => findConflict(key, state)).find((found) => found !== null)
     warnings.push(
+      ...describeLargerDisks(host, file.text, text),
       ...findIgnoredIoThreads(host, state),
       ...(namedIn === undefined ? [] : findDisksThatPreventFailover(host, state)),
     )
@@ -42,6 +45,13 @@ export function refuseGuestHardwareConflict({
     throw createRunRefusedError('hardware-conflict', `${host} ${conflict.what}`, host, conflict.next)
   }
   return warnings
+}
+
+function describeLargerDisks(host: string, wantedText: string, actualText: string): readonly string[] {
+  return findLargerDisks(wantedText, actualText).map(({ key, wanted, size }) => {
+    const disk = key.replace(/^mount/, 'disk at ').replace(/^(?:disk|drive)\//, 'disk ')
+    return `the ${disk} of ${host} stays at ${size}iB instead of ${wanted}iB, because a disk cannot shrink; write that size in guests/${host}.yaml`
+  })
 }
 
 function findDisksThatPreventFailover(host: string, { actual }: GuestHardwareState): readonly string[] {

@@ -75,6 +75,16 @@ configure() {
   echo ii >"$DPKG/$1"
 }
 
+# Conffiles stay.
+remove() {
+  printf 'Removing %s (1.0) ...\n' "$1"
+  each path "$1"
+  for path in $found; do rm -f "$QUORATE_ROOT$path"; done
+  each unit "$1"
+  for unit in $found; do rm -f "$QUORATE_ROOT/lib/systemd/system/$unit"; done
+  rm -f "$DPKG/$1"
+}
+
 is_preset_off() {
   for file in "$QUORATE_ROOT"/etc/systemd/system-preset/*.preset; do
     [ ! -e "$file" ] || ! has_line "$file" "disable $1" || return 0

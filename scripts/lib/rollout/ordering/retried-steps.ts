@@ -1,0 +1,50 @@
+/**
+ * Steps that wait for work that has failed before run last, because any other step may be the correction: a gateway, a
+ * DNS server, a firewall rule or a package source.
+ */
+import type { RolloutPlannerModel } from '../planner-model.ts'
+import type { RolloutPlannerOptions } from '../planner-options.ts'
+import type { DraftRolloutStep } from '../steps/draft.ts'
+import { createLookupOfGuestsNeededByWrites } from '../steps/new-guests.ts'
+import type { StepOrderingRules } from './precedence.ts'
+
+/** A guest has to exist before the steps that prepare the installation of its packages. */
+const phases = { ordinary: 0, needsGuest: 1, needsPackages: 2 }
+
+/** Returns the phase of each step, or an empty map if nothing is retried. `ordered` has all steps, in the default order. */
+export function assignRetryPhases(
+  { after }: RolloutPlannerModel,
+  ordered: readonly DraftRolloutStep[],
+  rules: StepOrderingRules,
+  { unfinishedGuests = [], partsAwaitingPackages = new Map() }: RolloutPlannerOptions,
+): ReadonlyMap<DraftRolloutStep, number> {
+  const phaseByStep = new Map<DraftRolloutStep, number>()
+  if (unfinishedGuests.length + partsAwaitingPackages.size === 0) return phaseByStep
+  const findNeededGuests = createLookupOfGuestsNeededByWrites(after.rendering.guests ?? {})
+  const findOwnPhase = ({ part, writes }: DraftRolloutStep) => {
+    if (writes.some(({ host }) => partsAwaitingPackages.get(host)?.includes(part))) return phases.needsPackages
+    const needsGuest = findNeededGuests(writes).some((guest) => unfinishedGuests.includes(guest))
+    return needsGuest ? phases.needsGuest : phases.ordinary
+  }
+  const mustFollow = createPrecedenceTest(rules)
+  for (const draft of ordered) {
+    let phase = findOwnPhase(draft)
+    for (const [earlier, earlierPhase] of phaseByStep)
+      if (earlierPhase > phase && mustFollow(draft, earlier)) phase = earlierPhase
+    phaseByStep.set(draft, phase)
+  }
+  return phaseByStep
+}
+
+/** The members of a group also keep their order, so that the active one is still changed last. */
+function createPrecedenceTest({
+  batches,
+  waitsFor,
+  dependsOn,
+}: StepOrderingRules): (draft: DraftRolloutStep, earlier: DraftRolloutStep) => boolean {
+  const batchByStep = new Map(batches.flatMap((batch) => batch.drafts.map((draft) => [draft, batch] as const)))
+  return (draft, earlier) => {
+    const [batch, other] = [batchByStep.get(draft)!, batchByStep.get(earlier)!]
+    return dependsOn(draft, earlier) || (batch === other ? draft.ownMembers.length > 0 : waitsFor(batch, other))
+  }
+}
