@@ -120,6 +120,29 @@ test('the rollback of a confirmed new item restarts the unit that ran before, an
     assert.match(read(bench, 'run/sim/units/young.service') ?? '', 'ActiveState=inactive')
   }))
 
+test('a confirmed step that repaired a failed unit is rolled back, although the unit fails again', () =>
+  withBase(async (bench) => {
+    const unit = (program: string) =>
+      item(
+        '/etc/systemd/system/job.service',
+        `[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh ${program}`,
+        {
+          onChange: [{ unit: 'job.service', do: 'restart' }],
+        },
+      )
+    for (const name of ['first', 'second']) writeFileSync(at(bench, `etc/${name}`), ':\n')
+    await expectSuccess(bench.deploy(render({ ...base, job: unit('/etc/first') })))
+    writeFileSync(at(bench, 'etc/first'), 'exit 1\n')
+    writeFileSync(at(bench, 'run/sim/units/job.service'), 'ActiveState=failed\n')
+    await expectExit(
+      bench,
+      render({ ...base, job: unit('/etc/second'), last: failingItem }),
+      3,
+      /step 1 was rolled back/,
+    )
+    assert.match(read(bench, 'etc/systemd/system/job.service') ?? '', '/etc/first')
+  }))
+
 test('a revert removes an item whose onRemove fails, with warnings', () =>
   withBase(async (bench) => {
     const onRemove = [shell('sh etc/setup'), { unit: 'ngnix.service', do: 'restart' }]

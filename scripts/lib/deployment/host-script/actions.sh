@@ -49,11 +49,11 @@ run_action() {
   left=$((deadline_left - 3))
   [ "$left" -gt 0 ] || refuse late 'no time is left before the rollback timer fires'
   is_guest_off=no is_optional=
-  if plan_has "optional$TAB$action_kind $number" && { [ "$1" = systemctl ] || ! is_vital_action "$@"; }; then
+  if plan_has "optional$TAB$action_kind $number$TAB*" && { [ "$1" = systemctl ] || ! is_vital_action "$@"; }; then
     is_optional=yes
     # If it hangs, the rest of the step needs the time that the deployer has added to the timer for that.
     left=$((left - 15 * timeout_factor > left / 3 ? left - 15 * timeout_factor : left / 3 + 1))
-    if ! is_sshd_load "$@" && find_opposite_verb "$@"; then
+    if plan_has "optional$TAB$action_kind $number${TAB}retired" && ! is_sshd_load "$@" && find_opposite_verb "$@"; then
       set -- systemctl "$opposite_verb" "$3"
       record skipped "$number"
     fi
@@ -73,6 +73,11 @@ run_action() {
   output=
   [ ! -s "$T/err" ] || output=$(head -c 4096 "$T/err" | base64 -w0)
   record told "$number" "$action_exit" "$output"
+  if [ "$action_exit" -ne 0 ] && [ -n "$is_optional" ] && find_opposite_verb "$@"; then
+    # The unit did not run with these files before either.
+    record skipped "$number"
+    action_exit=0
+  fi
   if [ "$action_exit" -ne 0 ] && [ -n "$is_optional" ] && ! has_unit_rejected_files "$@"; then
     [ "$action_exit" -ne 124 ] || print_too_slow "$left" >"$T/err"
     [ -s "$T/err" ] || echo "exited with $action_exit" >"$T/err"
@@ -85,7 +90,7 @@ run_action() {
   append_journal "$action_kind $number done" || refuse state 'cannot write the journal'
 }
 
-# $1 … an action that is repeated in the rollback of confirmed steps. Sets opposite_verb if those steps found its unit stopped or disabled.
+# $1 … an action in the rollback of confirmed steps. Sets opposite_verb if those steps found its unit stopped or disabled.
 find_opposite_verb() {
   case "$# $1 ${2-}" in
   '3 systemctl enable') opposite_verb=disable ;;

@@ -34,7 +34,7 @@ remove_sudo_upload_folder() { [ -n "$R" ] || rm -rf "/run/quorate-upload-${G##*/
 #   first ARGUMENT …   an action that runs before the files change on any host
 #   copied ARGUMENT …  an action that runs if a local copy had to be restored without pmxcfs
 #   new NAME           the deployed commit does not have the action NAME, such as "act 0"
-#   optional NAME      the step goes on if that action fails
+#   optional NAME WHY  the step goes on if that action fails; WHY is retired or restored, as in ActionNotes
 #   replaced NAME ARGUMENT …  a command of the deployed commit that a rollback runs after that action
 #   essential          the step may break SSH access or a network
 #   lockstep           the step is confirmed or rolled back together with other hosts

@@ -30,9 +30,7 @@ export function buildActionNotes(
   const added = select((action) => isNewAction(versions, action))
   const retired = select((action) => isRetiredAction(versions, action))
   const restored =
-    rollbackSources === null
-      ? []
-      : select((action) => 'run' in action && versions.some((part) => part.isCustom && has(part.next, action)))
+    rollbackSources === null ? [] : select((action) => versions.some((part) => part.isCustom && has(part.next, action)))
   return {
     isEssential: layer === 0 || layer >= 4,
     added,

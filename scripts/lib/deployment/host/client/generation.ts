@@ -17,7 +17,7 @@ export interface StagedFilesActivationResult {
   /** VMIDs of guests that were not restarted because they are stopped. */
   readonly stoppedGuests: readonly number[]
   readonly pendingChanges: readonly GuestChangeAwaitingRestart[]
-  /** The indexes of the optional actions that did not run, because their unit has to be off. */
+  /** The indexes of the optional actions whose unit stays off, as it was before the steps that are rolled back. */
   readonly skipped: readonly number[]
   /** The optional actions that failed. */
   readonly tolerated: HostScriptVerbReply<'activate'>['tolerated']

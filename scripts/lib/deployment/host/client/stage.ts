@@ -48,7 +48,7 @@ export interface ActionNotes {
   readonly added: readonly number[]
   /** The actions that only the deployed commit asks for. The step goes on if they fail. */
   readonly retired: readonly number[]
-  /** In a rollback of confirmed steps, the commands of the commit that is restored. The step goes on if they fail. */
+  /** In a rollback of confirmed steps, the custom actions of the commit that is restored. The step goes on if they fail. */
   readonly restored: readonly number[]
   /** The commands of the deployed commit that a rollback runs, each after the action that replaced it. */
   readonly replaced: readonly { readonly after: number; readonly action: HostAction }[]
@@ -180,7 +180,8 @@ function actionLine(kind: 'act' | 'copied' | 'first', action: HostAction): TabSe
 function actionNoteLines(notes: ActionNotes): readonly TabSeparatedFields[] {
   return [
     ...notes.added.map((index) => ['new', `act ${index}`]),
-    ...[...notes.retired, ...notes.restored].map((index) => ['optional', `act ${index}`]),
+    ...notes.retired.map((index) => ['optional', `act ${index}`, 'retired']),
+    ...notes.restored.map((index) => ['optional', `act ${index}`, 'restored']),
     ...notes.replaced.map(({ after, action }) => ['replaced', `act ${after}`, ...actionLine('act', action).slice(1)]),
     ...(notes.isEssential ? [['essential']] : []),
   ]
