@@ -29,7 +29,7 @@ test('no probe failure message shows a pattern that has lookarounds, spans lines
   const said = probes.flatMap(
     (probe) => describeProbeFailure(probe, { exit: probe.exit[0] ?? 0, stdout: '', stderr: '' }) ?? [],
   )
-  const shown = said.flatMap((text) => /did not print \/(.*)\/$/.exec(text)?.[1] ?? [])
+  const shown = said.flatMap((text) => /does not match \/(.*)\/$/.exec(text)?.[1] ?? [])
   assert.ok(shown.length > 0 && shown.length < said.length)
   assert.equal(
     shown.filter((pattern) => /\(\?<?[=!]|\[\^\]|\\n/.test(pattern) || pattern.length > 80),
@@ -95,7 +95,7 @@ for (const [title, stdout, words] of [
     assert.ok(probe)
     assert.is(
       describeProbeFailure(probe, { exit: 0, stdout, stderr: '' }),
-      `${probe.title}: ${probe.run.join(' ')} reports otherwise (${words})`,
+      `expected "${probe.title}", but ${probe.run.join(' ')} printed "${words}"`,
     )
   })
 }

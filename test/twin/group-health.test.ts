@@ -30,7 +30,7 @@ test('on timeout, every unhealthy group is reported', async () => {
   const { machine } = machineWith({ slow: [1], other: [3] })
   assert.is(
     await waitForHealthyRehearsalGroups(groups, machine, -1),
-    'slow runs: slow exited with 1; other runs: other exited with 3',
+    'expected "slow runs", but slow exited with 1; expected "other runs", but other exited with 3',
   )
 })
 

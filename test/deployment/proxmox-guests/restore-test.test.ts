@@ -55,7 +55,10 @@ for (const [folder, original] of Object.entries(originals)) {
         cluster.state()['started']?.['900000000'] ?? '',
         /^memory: 512\nonboot: 0\nprotection: 0\n\w+: tank:\w+-900000000-disk-0,size=8G\ntags: \S+\n$/,
       )
-      assert.match((await runTest(cluster, {}, 'false')).failure?.what ?? '', 'it serves: false exited with 1')
+      assert.match(
+        (await runTest(cluster, {}, 'false')).failure?.what ?? '',
+        'expected "it serves", but false exited with 1',
+      )
       assert.equal(guestsIn(cluster, folder), ['101.conf'])
       assert.is(cluster.read(`etc/pve/nodes/pve3/${folder}/101.conf`), original)
     },

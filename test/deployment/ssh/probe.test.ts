@@ -96,7 +96,9 @@ test('a pattern with catastrophic backtracking times out, and the failure says s
   const probe = { title: 'it is a word', run: ['x'], exit: [0], stdout: '^(a+)+$', withinSeconds: 0 }
   const said = (stdout: string) => describeProbeFailure(probe, { exit: 0, stdout, stderr: '' })
   assert.is(said('aaa\n'), null)
-  assert.match(said('b\n') ?? '', 'did not print')
+  assert.is(said('b\n'), 'expected "it is a word", but x printed "b", which does not match /^(a+)+$/')
+  assert.match(said('') ?? '', 'but x printed nothing, which')
+  assert.match(said('1\n2\n3\n4\n') ?? '', 'but x printed "… | 2 | 3 | 4", which')
   assert.match(said(`${'a'.repeat(40)}!`) ?? '', 'takes more than a second')
 })
 
@@ -104,11 +106,11 @@ test('a failed probe quotes standard error if there is any, and otherwise the li
   const probe = { title: 'all vote', run: ['x'], exit: [0], stdout: '^votes 3$', quote: '^votes.*', withinSeconds: 0 }
   const said = (exit: number, stdout: string, stderr = '') => describeProbeFailure(probe, { exit, stdout, stderr })
   assert.is(said(0, 'votes 3\nbye\n'), null)
-  assert.is(said(0, 'votes\t 2\nbye\n'), 'all vote: x reports otherwise (votes 2)')
-  assert.is(said(0, 'bye\n'), 'all vote: x reports otherwise')
-  assert.is(said(2, 'votes 1\nbye\n'), 'all vote: x exited with 2 (votes 1)')
-  assert.is(said(1, 'votes 1\n', 'no daemon\n'), 'all vote: x exited with 1 (no daemon)')
-  assert.match(said(0, 'votes 2\n'.repeat(1000)) ?? '', /^.{400,450} …\)$/)
+  assert.is(said(0, 'votes\t 2\nbye\n'), 'expected "all vote", but x printed "votes 2"')
+  assert.is(said(0, 'bye\n'), 'expected "all vote", but x printed "bye"')
+  assert.is(said(2, 'votes 1\nbye\n'), 'expected "all vote", but x exited with 2 (votes 1)')
+  assert.is(said(1, 'votes 1\n', 'no daemon\n'), 'expected "all vote", but x exited with 1 (no daemon)')
+  assert.match(said(0, 'votes 2\n'.repeat(1000)) ?? '', /^.{400,450} …"$/)
 })
 
 test('every argument of a command arrives unchanged, even if it is empty or has several lines', () =>

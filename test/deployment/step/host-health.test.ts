@@ -140,7 +140,7 @@ stable(
     assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
     assert.match(
       outcome.failure?.what ?? '',
-      'did not stay healthy: web is active: systemctl is-active web.service exited with 3 (failed)',
+      'did not stay healthy: expected "web is active", but systemctl is-active web.service exited with 3 (failed)',
     )
   },
 )

@@ -23,7 +23,7 @@ const cases = [
     faults: ['config-refused@1', 'unit-dies@1'],
     ended: [
       'failed with exit code 3: n2 refuses to activate: systemctl restart ssh.service exited with 1',
-      'failed with exit code 3: did not stay healthy: ssh.service has not failed: systemctl is-failed ssh.service exited with 0',
+      'failed with exit code 3: did not stay healthy: expected "ssh.service has not failed", but systemctl is-failed ssh.service exited with 0',
     ],
     hosts: ['new', 'unchanged'],
     slow: null,

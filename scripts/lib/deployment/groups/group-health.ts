@@ -16,7 +16,7 @@ import { updatePeerAddressProbes } from './peer-address-probes.ts'
 import { buildMidRolloutGroupMember } from '../state/intermediate-member.ts'
 import { matchRegexWithTimeout } from '../host/regex-timeout.ts'
 import { runBatchedHostCommands } from '../host/probe.ts'
-import { describeProbeFailure, type CommandResult } from '../host/probe-failure.ts'
+import { describeProbeFailure, isProbeFailureFinal, type CommandResult } from '../host/probe-failure.ts'
 import type { Session } from '../host/session.ts'
 import type { RolloutProgressLookup } from './rollout-progress.ts'
 
@@ -59,6 +59,8 @@ export interface AvailabilityGroupHealth {
   readonly passedOptionalProbes?: ReadonlySet<string>
   /** How long the current failures may be tolerated while the group is monitored. Absent if they are not tolerated. */
   readonly toleratedSeconds?: number
+  /** Set if a probe has failed in a way that more time would not change. */
+  readonly hasFinalFailure?: true
 }
 
 /**
@@ -193,8 +195,11 @@ export async function probeAvailabilityGroupHealth(
           [...member.up, ...agreements, ...optionalProbes].map((each) => each.run),
         )
         const failed = member.up.flatMap((probe, index) => {
-          const reason = describeProbeFailure(probe, outputs[index] as CommandResult)
-          return reason === null ? [] : [{ why: reason, pauses: probe.pausesSeconds ?? 0 }]
+          const output = outputs[index] as CommandResult
+          const reason = describeProbeFailure(probe, output)
+          return reason === null
+            ? []
+            : [{ why: reason, pauses: probe.pausesSeconds ?? 0, isFinal: isProbeFailureFinal(probe, output) }]
         })
         const faults = failed.map(({ why: reason }) => reason)
         const pauses = failed.map((each) => each.pauses)
@@ -208,7 +213,8 @@ export async function probeAvailabilityGroupHealth(
         const passed = optionalProbes.filter(
           (probe, index) => describeProbeFailure(probe, optionalOutputs[index] as CommandResult) === null,
         )
-        return { member, fault: faults.length > 0 ? faults.join('; ') : null, reportedValues, pauses, passed }
+        const isFinal = failed.some((each) => each.isFinal)
+        return { member, fault: faults.length > 0 ? faults.join('; ') : null, reportedValues, pauses, passed, isFinal }
       } catch (error) {
         if (!(error instanceof FailureError)) throw error
         return { member, fault: error.failure.what, reportedValues: null, unreachable: error.failure.what }
@@ -257,6 +263,7 @@ export async function probeAvailabilityGroupHealth(
     agreedValues,
     ...(passed.length > 0 ? { passedOptionalProbes: new Set(passed.map(({ title }) => title)) } : {}),
     ...(toleratedSeconds > 0 ? { toleratedSeconds } : {}),
+    ...(results.some(({ isFinal }) => isFinal === true) ? { hasFinalFailure: true as const } : {}),
     ...(onLostNodes.size > 0 ? { onLostNodes } : {}),
   }
   spec.onResult?.(health)
@@ -296,7 +303,8 @@ export function extractValueMembersMustAgreeOn(agreement: AgreementCheck, result
   return matchRegexWithTimeout(agreement.pick, 'gm', result.stdout, found) ?? ''
 }
 
-function describeDisagreement(
+/** Null if the members agree. */
+export function describeDisagreement(
   agreement: AgreementCheck,
   reportedValues: readonly { readonly host: string; readonly value: string }[],
 ): string | null {
@@ -304,9 +312,9 @@ function describeDisagreement(
   if (agreement.across === 'one') {
     return reportedValues.filter(({ value }) => value !== '').length === 1
       ? null
-      : `${agreement.title}: expected on exactly one host (${list})`
+      : `expected ${agreement.title} on exactly one host, but found ${list}`
   }
   return reportedValues.every(({ value }) => value === reportedValues[0]?.value && value !== '')
     ? null
-    : `${agreement.title}: not the same on all hosts (${list})`
+    : `expected ${agreement.title} to be the same on all hosts, but found ${list}`
 }

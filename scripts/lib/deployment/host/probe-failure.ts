@@ -26,41 +26,57 @@ export function describeTimeout({ limitSeconds }: CommandResult): string {
 }
 
 /**
- * Returns why the probe failed, or null if it passed. `command` is the name that the message uses for the probe's
- * command.
+ * Returns what the probe expected and what it found, or null if it passed. `command` is the name that the message uses
+ * for the probe's command.
  */
 export function describeProbeFailure(
   probe: Probe,
   result: CommandResult,
   command = probe.run.join(' '),
 ): string | null {
-  const { title, stdout, stderrNot } = probe
-  if (hasTimedOut(result)) return `${title}: ${command} ${describeTimeout(result)}`
-  if (!probe.exit.includes(result.exit))
-    return `${title}: ${command} exited with ${result.exit}${outputExcerpt(probe, result)}`
+  const finding = describeFinding(probe, result)
+  return finding === null ? null : `expected "${probe.title}", but ${command} ${finding}`
+}
+
+/**
+ * Whether a failed probe would fail however long it was given: it has to pass at once, its program is missing, or its
+ * unit has ended.
+ */
+export function isProbeFailureFinal({ run, withinSeconds }: Probe, result: CommandResult): boolean {
+  if (hasTimedOut(result)) return false
+  const hasUnitEnded = run[0] === 'systemctl' && /^(?:ActiveState=)?(?:failed|inactive)$/m.test(result.stdout)
+  return withinSeconds === 0 || result.exit === 126 || result.exit === 127 || hasUnitEnded
+}
+
+function describeFinding({ exit, stdout, stderrNot, quote }: Probe, result: CommandResult): string | null {
+  if (hasTimedOut(result)) return describeTimeout(result)
+  const error = lastLine(result.stderr)
+  const readOutput = () =>
+    (quote === undefined ? null : extractMatches(quote, result.stdout)) ?? lastLines(result.stdout)
+  if (!exit.includes(result.exit)) {
+    const excerpt = error ?? readOutput()
+    const wanted = exit.includes(0) ? '' : ` instead of ${exit.join(' or ')}`
+    return `exited with ${result.exit}${wanted}${excerpt === null ? '' : ` (${excerpt})`}`
+  }
   const hasExpectedOutput = stdout === undefined || matchRegexWithTimeout(stdout, 'm', result.stdout, isMatch)
-  if (hasExpectedOutput === null) return describeSlowPattern(title, command, stdout)
+  if (hasExpectedOutput === null) return describeSlowPattern(stdout)
   if (!hasExpectedOutput) {
-    const mismatch = probe.quote === undefined ? `did not print /${stdout}/` : 'reports otherwise'
-    return `${title}: ${command} ${mismatch}${outputExcerpt(probe, result)}`
+    const output = readOutput()
+    // A probe has `quote` if its pattern is too complex to help a reader.
+    const pattern = quote === undefined ? `, which does not match /${stdout}/` : ''
+    return `printed ${output === null ? 'nothing' : `"${output}"`}${pattern}${error === null ? '' : ` (${error})`}`
   }
   const hasForbiddenOutput = stderrNot !== undefined && matchRegexWithTimeout(stderrNot, 'mi', result.stderr, isMatch)
-  if (hasForbiddenOutput === null) return describeSlowPattern(title, command, stderrNot)
-  return hasForbiddenOutput ? `${title}: ${command} reported a problem${outputExcerpt(probe, result)}` : null
+  if (hasForbiddenOutput === null) return describeSlowPattern(stderrNot)
+  return hasForbiddenOutput ? `reported a problem${error === null ? '' : ` (${error})`}` : null
 }
 
 function isMatch(expression: RegExp, text: string): boolean {
   return expression.test(text)
 }
 
-function describeSlowPattern(title: string, command: string, pattern: string | undefined): string {
-  return `${title}: matching the output of ${command} against /${pattern}/ takes more than a second; rewrite the pattern without nested repetition`
-}
-
-/** The relevant output in parentheses, or an empty string if there is none. */
-function outputExcerpt({ quote }: Probe, { stdout, stderr }: CommandResult): string {
-  const excerpt = lastLine(stderr) ?? (quote === undefined ? lastLine(stdout) : extractMatches(quote, stdout))
-  return excerpt === null ? '' : ` (${excerpt})`
+function describeSlowPattern(pattern: string | undefined): string {
+  return `printed text for which /${pattern}/ takes more than a second; rewrite the pattern without nested repetition`
 }
 
 function extractMatches(pattern: string, output: string): string | null {
@@ -73,4 +89,9 @@ function extractMatches(pattern: string, output: string): string | null {
 function lastLine(output: string): string | null {
   const last = output.trim().split('\n').at(-1)?.trim()
   return last === undefined || last === '' ? null : truncateOutput(last, 200)
+}
+
+function lastLines(output: string): string | null {
+  const lines = output.split('\n').flatMap((line) => lastLine(line) ?? [])
+  return lines.length === 0 ? null : [...(lines.length > 3 ? ['…'] : []), ...lines.slice(-3)].join(' | ')
 }

@@ -118,10 +118,10 @@ function requireDeployedServicesHealthy(request: MaintenanceRequest, absent: rea
   const deployed: MaintenanceRequest = {
     ...request,
     target: { ...target, hosts: { ...target.hosts, [node]: { ...target.hosts[node]!, parts } } },
-    checkGroupHealth: (all, lost) =>
+    checkGroupHealth: (all, ...rest) =>
       request.checkGroupHealth(
         all.filter(({ id }) => wanted.has(id)),
-        lost,
+        ...rest,
       ),
   }
   const what = `${node} is not healthy (to skip a check, add --accept-outage with its group, or with ${node} for the node's own services)`

@@ -25,7 +25,7 @@ export async function waitForRouterHandover(request: MaintenanceRequest): Promis
     request,
     what,
     60,
-    () => request.checkGroupHealth(groups, without),
+    (onFinalFailure) => request.checkGroupHealth(groups, without, onFinalFailure),
     'group-unhealthy',
   )
 }

@@ -32,6 +32,8 @@ interface FailedStepTiming {
   readonly seconds: number
   /** The timer ran out before the activation or the confirmation had ended. */
   readonly isLate: boolean
+  /** A probe failed in a way that more time would not change. */
+  readonly isFinal?: boolean
   readonly isAtHaLimit: boolean
 }
 
@@ -49,10 +51,10 @@ export function adviseOnSlowStep(why: string, timing: FailedStepTiming): string 
   )
 }
 
-function addTimeoutAdvice(why: string, { code, seconds, isLate }: FailedStepTiming): string {
+function addTimeoutAdvice(why: string, { code, seconds, isLate, isFinal = false }: FailedStepTiming): string {
   if (isLate)
     return `${why}; the rollback timer of ${seconds} s ran out, because a host was cut off or is too slow (${timeoutAdvice})`
-  if (!expiredWaitCodes.includes(code) || why.includes(timeoutAdvice)) return why
+  if (isFinal || !expiredWaitCodes.includes(code) || why.includes(timeoutAdvice)) return why
   return `${why}; a host may also be too slow (${timeoutAdvice})`
 }
 

@@ -20,6 +20,8 @@ export interface HealthSoakRequest {
 export interface GroupHealthCheckFailure {
   readonly code: Extract<FailureCode, 'group-unhealthy' | 'group-relapsed' | 'group-unstable'>
   readonly why: string
+  /** Set if more time would not have helped. */
+  readonly isFinal?: true
 }
 
 /** The message for a group that was healthy and then failed. */
@@ -60,7 +62,8 @@ export async function waitUntilGroupsStayHealthy(
     deadline,
     pauseMs: doublingPauses(firstPauseMs, clock.maxPollIntervalMs ?? pauseMs),
   })
-  if (snapshot.why !== null) return { code: 'group-unhealthy', why: snapshot.why }
+  if (snapshot.why !== null)
+    return { code: 'group-unhealthy', why: snapshot.why, ...(snapshot.isFinal && { isFinal: true }) }
   onSoakStart?.()
   let soakMs = longestSoakMs(request, snapshot.finished)
   let hasChanged = false
@@ -118,6 +121,7 @@ function longestSoakMs({ groups }: HealthSoakRequest, finished: HealthSnapshot['
 interface HealthSnapshot {
   /** Why something is unhealthy, or null if everything is healthy. */
   readonly why: string | null
+  readonly isFinal: boolean
   /** How long the failure in `why` may be tolerated. */
   readonly toleratedSeconds: number
   /** The values that all members must agree on and that must stay stable, keyed by their description. */
@@ -147,6 +151,7 @@ async function checkAllGroups(session: Session, { groups, lost }: HealthSoakRequ
   )
   return {
     why: reasons.length === 0 ? null : reasons.join('; '),
+    isFinal: results.some(({ health }) => health.hasFinalFailure === true),
     toleratedSeconds,
     agreedValues,
     finished: new Set(finished),

@@ -55,6 +55,7 @@ async function runPhases(
   const until = clock.now() + seconds * 1000
   let phase: 'arming' | 'activating' | 'probing' = 'arming'
   let isLate = false
+  let isFinal = false
   const rollBack = async (
     code: FailureCode,
     reason: string,
@@ -67,6 +68,7 @@ async function runPhases(
       phase,
       seconds,
       isLate,
+      isFinal,
       isAtHaLimit: ready.isAtHaLimit === true,
     })
     context.report({ kind: 'failed', ...stepNumbersForProgressEvents(job), hosts, why })
@@ -125,6 +127,7 @@ async function runPhases(
     const problem =
       (await mapConcurrently(checks, (found) => found)).find((found) => found !== null) ??
       (await detectLockout(context, newAddresses, until))
+    isFinal = problem?.isFinal === true
     if (problem !== null) return rollBack(problem.code, problem.text, problem.faults)
     const cephProblem = (await context.ceph?.waitUntilRecovered(until - secondsReservedForStepConfirm * 1000)) ?? null
     if (cephProblem !== null) return rollBack('ceph-not-recovered', cephProblem, [cephProblem])

@@ -11,6 +11,8 @@ import type { PreparedRolloutStep } from './job.ts'
 
 interface StepFault extends ProbeFailureDiagnosis {
   readonly code: FailureCode
+  /** More time would not have helped. */
+  readonly isFinal?: boolean
 }
 
 /**
@@ -40,9 +42,14 @@ export async function verifyHealth(
   const problem = await waitUntilGroupsStayHealthy(context, request)
   if (problem === null) return null
   const found = diagnoseProbeFailures(recorder.lastResults(hostHealthChecks), recorder.lastResults(groups), job.lost)
-  const { code, why } = problem
-  if (found === null) return { code, text: why, faults: [why] }
-  return { ...found, code, text: code === 'group-relapsed' ? describeGroupUnhealthyAgain(found.text) : found.text }
+  const { code, why, isFinal = false } = problem
+  if (found === null) return { code, isFinal, text: why, faults: [why] }
+  return {
+    ...found,
+    code,
+    isFinal,
+    text: code === 'group-relapsed' ? describeGroupUnhealthyAgain(found.text) : found.text,
+  }
 }
 
 /** Returns null if the deployer can log in at every required endpoint, and the other nodes can log in too. */

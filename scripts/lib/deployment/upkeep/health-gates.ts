@@ -29,7 +29,7 @@ export function adviseToRunAgain({ command = 'upkeep' }: Pick<HostDowntimeReques
  * that the groups stay healthy.
  */
 export function createGroupHealthCheck(session: Session, clock: Clock): HostDowntimeRequest['checkGroupHealth'] {
-  return async (groups, lost) => {
+  return async (groups, lost, onFinalFailure) => {
     for (const host of new Set(
       groups.flatMap(({ members }) => members.map(({ host: name, endpoint }) => endpoint?.nodes[0] ?? name)),
     ))
@@ -46,6 +46,7 @@ export function createGroupHealthCheck(session: Session, clock: Clock): HostDown
       { session, clock },
       { groups: specs, lost: new Set(lost), until: clock.now() + 300_000 * timeoutFactor(session) },
     )
+    if (healthProblem?.isFinal === true) onFinalFailure?.()
     return healthProblem?.why ?? null
   }
 }
@@ -58,15 +59,20 @@ export async function pollUpdateConditionOrThrow(
   request: HostDowntimeRequest,
   what: string,
   timeoutSeconds: number,
-  obstacle: () => Promise<string | null>,
+  obstacle: (onFinalFailure: () => void) => Promise<string | null>,
   code: FailureCode = 'upkeep-timeout',
 ): Promise<void> {
   const { clock, target } = request
-  const reason = await pollUntilNoBlockerRemains(clock, timeoutSeconds * timeoutFactor(target), obstacle, {
+  let advice = ''
+  const poll = () => {
+    advice = `; ${ifOnlyTooSlow}`
+    return obstacle(() => (advice = ''))
+  }
+  const reason = await pollUntilNoBlockerRemains(clock, timeoutSeconds * timeoutFactor(target), poll, {
     problem: what,
   })
   if (reason !== null)
-    throw rollingUpdateAbortedError(code, `${what}: ${reason}`, `${adviseToRunAgain(request)}; ${ifOnlyTooSlow}`)
+    throw rollingUpdateAbortedError(code, `${what}: ${reason}`, `${adviseToRunAgain(request)}${advice}`)
 }
 
 export function rollingUpdateAbortedError(code: FailureCode, what: string, next = adviseToRunAgain()): FailureError {
@@ -113,8 +119,12 @@ export async function requireHostAndGroupsHealthy(
     request,
     what,
     60,
-    () =>
-      request.checkGroupHealth([hostGroup, ...allGroups.filter(({ id }) => touched.has(id))], [...without, ...absent]),
+    (onFinalFailure) =>
+      request.checkGroupHealth(
+        [hostGroup, ...allGroups.filter(({ id }) => touched.has(id))],
+        [...without, ...absent],
+        onFinalFailure,
+      ),
     'group-unhealthy',
   )
 }

@@ -25,9 +25,13 @@ export interface HostDowntimeRequest extends DeploymentLockContext, StopConditio
   readonly deployerHosts: readonly string[]
   /**
    * Returns why the groups are unhealthy, ignoring the `lost` hosts, or why they do not stay healthy for their soak
-   * time. Null if they are healthy.
+   * time. Null if they are healthy. Calls `onFinalFailure` if more time would not help.
    */
-  checkGroupHealth(groups: readonly Group[], lost: readonly string[]): Promise<string | null>
+  checkGroupHealth(
+    groups: readonly Group[],
+    lost: readonly string[],
+    onFinalFailure?: () => void,
+  ): Promise<string | null>
   reportProgress(host: string, detail: string): void
 }
 

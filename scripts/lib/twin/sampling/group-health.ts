@@ -1,7 +1,7 @@
 /** Checks the health of a lab's groups by running probes directly on the rehearsal machines. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Group } from '../../../../renderers/renderer.ts'
-import { extractValueMembersMustAgreeOn } from '../../deployment/groups/group-health.ts'
+import { describeDisagreement, extractValueMembersMustAgreeOn } from '../../deployment/groups/group-health.ts'
 import { describeProbeFailure, type CommandResult } from '../../deployment/host/probe-failure.ts'
 import type { RehearsalMachine } from '../machines/machine.ts'
 
@@ -24,14 +24,11 @@ async function findUnhealthyGroups(
     )
     const disagreements = group.agree.flatMap((agreement) => {
       const key = agreement.run.join('\n')
-      const values = group.members.map(({ host }) =>
-        extractValueMembersMustAgreeOn(agreement, results.get(host)?.get(key) ?? machineOffResult),
-      )
-      const isAgreed =
-        agreement.across === 'one'
-          ? values.filter((value) => value !== '').length === 1
-          : values.every((value) => value !== '' && value === values[0])
-      return isAgreed ? [] : [`${agreement.title}: ${values.join(', ')}`]
+      const values = group.members.map(({ host }) => ({
+        host,
+        value: extractValueMembersMustAgreeOn(agreement, results.get(host)?.get(key) ?? machineOffResult),
+      }))
+      return describeDisagreement(agreement, values) ?? []
     })
     const failures = [...members, ...disagreements]
     return failures.length === 0 ? [] : [{ group, failures }]

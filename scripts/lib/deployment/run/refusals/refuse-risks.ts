@@ -24,7 +24,7 @@ export async function refuseUnacceptedOutageRisks(
     if (why === null) return
     const failure: Failure = {
       code: 'risk-not-accepted',
-      what: `${what}; ${host} could not confirm that ${why}`,
+      what: `${what}; on ${host}, quorate ${why}`,
       where: host,
       now: 'no step was started',
       next: `deploy this once ${unless.title}, or accept the risk with --accept-outage ${id}`,
