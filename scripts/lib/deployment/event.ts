@@ -23,7 +23,7 @@ export type DeployEvent =
   | { readonly kind: 'guest'; readonly host: string; readonly detail: string }
   /** A host generated a key pair. `fingerprint` is that of the public key ("SHA256:…"). */
   | { readonly kind: 'key-generated'; readonly host: string; readonly key: Id; readonly fingerprint: string }
-  /** Output of apt while it installs the packages that services need. */
+  /** An installation of packages starts or ends. After a failure, each line of apt's output follows. */
   | { readonly kind: 'installing'; readonly host: string; readonly detail: string }
   /** `estimate` covers the steps, and the operations that have not run yet. */
   | {

@@ -2,6 +2,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
+import { runAptJob } from '../../../scripts/lib/deployment/packages/apt-job.ts'
 import { installMissingPackages } from '../../../scripts/lib/deployment/packages/install-packages.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
@@ -33,6 +35,22 @@ test('an installation is not retried after apt fails', async () => {
   const { works, ended } = installing(100)
   await assertRefused(ended, 'package-install-failed', ['web', 'n1'])
   assert.equal(works, ['plan', 'install'])
+})
+
+test("apt's output is reported only if apt fails, but the start and the end of an installation always are", async () => {
+  const reportOf = async (exit: number) => {
+    const lines: string[] = []
+    const log = ['log', encodeBase64Text('Unpacking web (1) ...\nSetting up web (1) ...\n')]
+    const hosts = createScriptedHosts({
+      packages: [],
+      installing: ({ words }) => [['installing', 'install', String(exit)], ...(words.includes('0') ? [log] : [])],
+    })
+    const report = (event: DeployEvent) => void lines.push('detail' in event ? event.detail : '')
+    await runAptJob({ ...hosts, report }, 'n1', { action: 'install', packages: ['web'] })
+    return lines
+  }
+  assert.equal(await reportOf(0), ['installing web', 'installed web'])
+  assert.equal(await reportOf(100), ['installing web', 'Unpacking web (1) ...', 'Setting up web (1) ...'])
 })
 
 test('a host that refuses to list missing packages is not taken to have them all', () =>

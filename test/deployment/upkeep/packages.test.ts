@@ -3,6 +3,7 @@ import { existsSync, lstatSync, readFileSync, rmSync, writeFileSync } from 'node
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
+import type { Clock } from '../../../scripts/lib/deployment/clock.ts'
 import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
 import { deployOutcomeMarkdownBlocks } from '../../../scripts/lib/review/markdown/outcome-markdown.ts'
 import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/deployment-text.ts'
@@ -25,6 +26,17 @@ const isEnabled = (bench: TestBench, host: string) =>
     throwIfNoEntry: false,
   }) !== undefined
 const starts = (bench: TestBench, host: string) => journal(bench, host).match(/Started web\.service\./g)?.length ?? 0
+
+/** A clock that calls `act` once, at a pause of the deployer while dpkg is setting the package up on n1. */
+function duringSetup(bench: TestBench, act: () => Promise<void>): Clock {
+  const state = hostFilePath(bench, 'n1', 'run/sim/dpkg/web')
+  let acted: Promise<void> | undefined
+  const sleep = async (ms: number) => {
+    if (existsSync(state) && readFileSync(state, 'utf8') === 'iF\n') await (acted ??= act())
+    await bench.lab.clock.sleep(Math.min(ms, 500))
+  }
+  return { ...bench.lab.clock, sleep }
+}
 
 async function onHosts(act: (bench: TestBench) => Promise<void>): Promise<void> {
   await useAndClose(startTestBench(one, 20, [webRenderer]), async (bench) => {
@@ -125,12 +137,7 @@ test('packages stay installed after a rollback, with their units stopped and dis
 test('the next run finishes an installation that a power cut interrupted, and no unit starts too early', () =>
   onHosts(async (bench) => {
     uninstallSimulatedPackage(bench.lab.folder('n1'), 'web', 'conf /etc/web/web.conf', 'waits 600')
-    let killed = Promise.resolve()
-    const report = (event: DeployEvent) => {
-      if (event.kind === 'installing' && event.detail.startsWith('Setting up')) killed = bench.lab.node('n1').kill()
-    }
-    const lost = await bench.deploy(one, { report })
-    await killed
+    const lost = await bench.deploy(one, { clock: duringSetup(bench, () => bench.lab.node('n1').kill()) })
     assert.is(lost.exit, 4, JSON.stringify(lost.failure))
     assert.match(lost.failure?.what ?? '', 'n1 stopped responding while quorate waited for it to install packages')
     assert.is(readFileSync(hostFilePath(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'iF\n')
@@ -147,10 +154,8 @@ test('an installation continues after the deployer dies, and the next run waits 
   onHosts(async (bench) => {
     uninstallSimulatedPackage(bench.lab.folder('n1'), 'web', 'waits 2')
     const gone = new Error('the deployer is gone')
-    const report = (event: DeployEvent) => {
-      if (event.kind === 'installing' && event.detail.startsWith('Setting up')) throw gone
-    }
-    assert.is(await bench.deploy(one, { report }).catch((error: unknown) => error), gone)
+    const clock = duringSetup(bench, () => Promise.reject(gone))
+    assert.is(await bench.deploy(one, { clock }).catch((error: unknown) => error), gone)
     assert.is(readFileSync(hostFilePath(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'iF\n')
     await expectSuccess(bench.deploy(one))
     assert.is(starts(bench, 'n1'), 1)

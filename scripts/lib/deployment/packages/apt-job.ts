@@ -14,10 +14,17 @@ export interface FinishedAptJob extends AptJobResult {
   readonly log: readonly string[]
 }
 
+const maxLogLines = 200
 const stillRunning = 'apt continues in the background; no file was changed on any host'
 
-/** Starts the job and waits for it to end. Throws a FailureError if it does not, or the host stops responding. */
+/**
+ * Starts the job and waits for it to end. Reports apt's output only if the job fails. Throws a FailureError if it does
+ * not end, or the host stops responding.
+ */
 export async function runAptJob(tools: PackageInstallContext, host: string, job: AptJob): Promise<FinishedAptJob> {
+  const say = (detail: string) => tools.report({ kind: 'installing', host, detail })
+  const names = job.packages.join(', ') || 'the packages of an earlier run'
+  if (job.action === 'install') say(`installing ${names}`)
   const start = () => startAptJob(tools.session, host, job)
   await start().catch(async (error: unknown) => {
     if (!(error instanceof HostRefusedCallError) || error.reason !== 'busy') throw error
@@ -25,7 +32,10 @@ export async function runAptJob(tools: PackageInstallContext, host: string, job:
     await waitForAptJob(tools, host)
     await start()
   })
-  return waitForAptJob(tools, host)
+  const finished = await waitForAptJob(tools, host)
+  if (finished.exit !== 0) for (const line of finished.log.filter(isWorthReporting).slice(-maxLogLines)) say(line)
+  else if (job.action === 'install') say(`installed ${names}`)
+  return finished
 }
 
 /** Waits for the host's current apt job to end, even if another run started it. */
@@ -36,7 +46,7 @@ export async function waitForAptJob(tools: PackageInstallContext, host: string):
     const status = await queryAptJob(session, host, { skipLines: log.length })
     const newLines = completeLines(status.log, status.result !== null)
     log.push(...newLines)
-    for (const detail of newLines.filter(isWorthReporting)) report({ kind: 'installing', host, detail })
+    for (const detail of newLines.filter(isWaitNotice)) report({ kind: 'installing', host, detail })
     // A long log arrives in chunks.
     return status.result !== null && newLines.length > 0 ? await readNewLines() : status
   }
@@ -62,6 +72,11 @@ function completeLines(output: string, isFinished: boolean): readonly string[] {
   const lines = output.split('\n')
   const last = lines.pop() ?? ''
   return isFinished && last !== '' && lines.length === 0 ? [last] : lines
+}
+
+/** packages.sh prints this while another program holds apt's locks, which explains a long wait. */
+function isWaitNotice(line: string): boolean {
+  return line.startsWith('waiting up to ')
 }
 
 /** Filters out the boilerplate that apt prints on every call. */
