@@ -9,6 +9,7 @@ import { findHostsOnOlderCommit, type DeployedCommitHistory } from './outdated-h
 import { describeRemovedGuests } from './proxmox-guests/removed-guests.ts'
 import { describeHeldHaFiles, holdHaFiles, type HaFileHold } from './proxmox-cluster/major-upgrade-hold.ts'
 import { abbreviateHostList } from './host-selection.ts'
+import { describeGuestChangeNeedingRestart } from './state/guest-options.ts'
 import { findDriftedFiles, type FileDrift } from './state/assess.ts'
 import { describeUnitBootProblem, findUnitBootProblems, type UnitDrift } from './state/boot-units/unit-drift.ts'
 import type { HostFacts } from './state/facts.ts'
@@ -257,7 +258,7 @@ function toHostStatus(
     pending: [
       ...describeKilledRunLeftovers([fact]),
       ...describePendingFiles(fact),
-      ...(fact.pendingGuestChanges ?? []),
+      ...(fact.pendingGuestChanges ?? []).map(describeGuestChangeNeedingRestart),
       ...describeRemovedGuests(fact, rendering),
       ...describeHeldHaFiles(hold, fact),
     ],

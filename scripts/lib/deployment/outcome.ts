@@ -96,6 +96,10 @@ export interface HostDeployOutcome {
    * is missing.
    */
   readonly behind?: true
+  /** Set if a step on its node, or the restart of its storage server, has rebooted the guest. */
+  readonly rebooted?: true
+  /** Set if a change to the guest is not in effect, because it waits for a reboot or its step was not started. */
+  readonly heldBack?: true
 }
 
 export interface HostPackageInstallOutcome {

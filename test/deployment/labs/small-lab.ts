@@ -181,10 +181,11 @@ export function renderMeshLab(
 const failingProbe: Probe = { title: 'a probe that always fails', run: ['false'], exit: [0], withinSeconds: 0 }
 
 /** Makes the steps of a service, or of a single part, fail after activation. */
-export function withFailingProbe(rendering: LabRendering, name: string): LabRendering {
+export function withFailingProbe(rendering: LabRendering, name: string, withinSeconds = 0): LabRendering {
+  const probe = { ...failingProbe, withinSeconds }
   const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => {
     const parts = bundle.parts.map((part) =>
-      part.service === name || part.id === name ? { ...part, probe: [...part.probe, failingProbe] } : part,
+      part.service === name || part.id === name ? { ...part, probe: [...part.probe, probe] } : part,
     )
     return [host, { ...bundle, parts }] as const
   })

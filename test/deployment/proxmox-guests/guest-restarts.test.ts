@@ -11,6 +11,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
+import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
+import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/deployment-text.ts'
+import { assertContract } from '../../contracts/contract.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { deployWithDisturbance, type MessageSelector } from '../faults/disturbance.ts'
 import { renderGuestLab } from '../labs/guest-lab.ts'
@@ -50,6 +54,25 @@ test('if a guest does not start with a change, the change is rolled back and the
     assert.not.match(definition(bench), /pve:pending/)
     const again = await bench.deploy(old)
     assert.equal([again.exit, again.steps], [0, []], 'the guest answers')
+  }))
+
+test('the result says that a guest was rebooted, or that its change is held back, and the JSON keeps "unchanged"', () =>
+  withGuest(async (bench) => {
+    const deployAndPrint = async (lab: LabRendering, options: Partial<DeployRequest> = {}) => {
+      const outcome = await bench.deployOnce(lab, options)
+      assertContract('outcome', outcome)
+      assert.is(outcome.hosts['wiki']?.outcome, 'unchanged')
+      return formatDeploymentOutcome(outcome, true)
+    }
+    const controller = new AbortController()
+    const report = ({ kind }: DeployEvent) => void (kind === 'planned' && controller.abort())
+    const interrupted = await deployAndPrint(next, { report, interruption: controller.signal })
+    assert.match(interrupted, /wiki +pending +.*held back, because step 1 was not started/)
+    assert.match(await deployAndPrint(next), /^1 applied, 1 rebooted, [^]*wiki +rebooted +.*rebooted by step 1\n/)
+    const heldBack = /wiki +pending +.*the change to features is held back until "pct reboot 110"/
+    const third = renderGuestLab({ 'guests/wiki.yaml': guest('cores: 1, features: [nesting]') })
+    assert.match(await deployAndPrint(third, { postponeRestarts: true }), heldBack)
+    assert.match(await deployAndPrint(third), heldBack)
   }))
 
 test('after a kill during a restart step, the guest has all old or all new settings, and the next run finishes', async () => {

@@ -71,7 +71,7 @@ test('a slow action fails with advice that works, and its rollback gets as much 
 
 test('if a daemon does not become healthy in time, the failure suggests timeoutFactor', async () => {
   bench = await startDeployedBench(await render(), 1, renderers)
-  const { failure } = await bench.deploy(withFailingProbe(await render(actionTakes(0.01)), 'custom'))
+  const { failure } = await bench.deploy(withFailingProbe(await render(actionTakes(0.01)), 'custom', 1))
   assertFailure(failure, 'group-unhealthy', ['too slow', 'timeoutFactor'])
 })
 

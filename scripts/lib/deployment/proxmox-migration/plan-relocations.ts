@@ -123,6 +123,8 @@ function applyRestartPolicy(
   const dependants = findStorageDependants(run.target, [host]).map(({ name }) => name)
   const first = dependants.length === 0 ? '' : `shut down ${dependants.toReversed().join(', ')} and `
   const what = guest.tool === 'pct' ? `stays on ${node}` : 'keeps its old host name'
+  const postponed = (run.progress.postponedRelocations ??= new Map())
+  postponed.set(host, `${what}, because its restart is held back`)
   reportDeploymentWarningsOnce(run, [
     `${host} will not be restarted, so it ${what}. At a convenient time, ${first}run on ${node}: ${command}`,
   ])

@@ -8,6 +8,7 @@ import type { DeploymentRunProgress, DeploymentOutcomeInput } from './run.ts'
 import { buildJournalctlCommands } from './after-failure/journal-commands.ts'
 import type { OperationRecord } from '../operations/operation.ts'
 import { addOperationsToHostOutcome, buildOperationsOutcome } from './operations-outcome.ts'
+import { addNodeStepsToGuestOutcome } from './guest-outcome.ts'
 import { skippedForMaintenance } from './deployment-coverage.ts'
 import { buildPackageInstallOutcome } from './packages-outcome.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
@@ -107,7 +108,9 @@ function hostOutcome(
   const fromSteps = progress.facts.has(host)
     ? hostOutcomeFromSteps(run, steps, host, outdated)
     : uninspectedHostOutcome(run, host)
-  const outcome = addOperationsToHostOutcome(fromSteps, operations, run.apply)
+  const own = addOperationsToHostOutcome(fromSteps, operations, run.apply)
+  // The state of a skipped guest is not known, and its detail says only why.
+  const outcome = fromSteps.outcome === 'unknown' ? own : addNodeStepsToGuestOutcome(own, run, steps, host)
   // A run that ends before it has a plan has no operation for a new guest, and neither has a run with --only.
   if (progress.facts.get(host)?.isUncreated === true && outcome.detail === '')
     return { ...outcome, detail: 'not created', behind: true }

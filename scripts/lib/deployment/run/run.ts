@@ -61,6 +61,10 @@ export interface DeploymentRunProgress {
   maintenance?: { readonly node: string; readonly skipped: readonly string[]; readonly isDeclaredLost: boolean }
   /** The guests that this run keeps out of the lab's backup jobs. */
   heldVmids?: readonly number[]
+  /** The guests that were shut down for the restart of their storage server, and started again. */
+  restartedDependants?: Set<string>
+  /** By guest, the migration or new name that waits for a restart. */
+  postponedRelocations?: Map<string, string>
   /** The packages that this run has installed. */
   readonly installed: PackageInstallResult[]
   /** The result of each step, by step id. */

@@ -9,6 +9,7 @@ import { uncollectedChecks, type Checks } from '../operations/checks.ts'
 import { assumeQdeviceCertificatesCopied, predictFactsAfterNodeRemoval } from '../proxmox-cluster/replacement-server.ts'
 import { assumeQuorumDeviceSetUp } from '../proxmox-cluster/quorum-device/plan-setup.ts'
 import { dedupeFilesSharedByPmxcfs } from '../state/pmxcfs-sharing.ts'
+import { describeGuestChangeNeedingRestart } from '../state/guest-options.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { keepDeployLeaseAlive } from './lease/keep-lease.ts'
 import { fenceOutOlderDeployRuns } from './lease/lease.ts'
@@ -45,8 +46,8 @@ export async function inspectHostsBeforeLocking(
       kind: 'waiting',
       detail: `an earlier run left unfinished work (${unfinished.join('; ')}); --apply finishes it or rolls it back first`,
     })
-  for (const detail of [...first.values()].flatMap(({ pendingGuestChanges = [] }) => pendingGuestChanges))
-    report({ kind: 'waiting', detail })
+  for (const change of [...first.values()].flatMap(({ pendingGuestChanges = [] }) => pendingGuestChanges))
+    report({ kind: 'waiting', detail: describeGuestChangeNeedingRestart(change) })
   for (const { host, unavailable = [] } of apply ? [] : first.values()) {
     const names = unavailable.join(', ')
     const detail = `${host} needs ${names}, which none of its package sources provides; check "apt-get update" and /etc/apt there`

@@ -25,7 +25,8 @@ import type { DeploymentRun } from './run.ts'
 
 interface DependantsContext {
   /** Without a session, the caller waits for SSH access to the started guests itself. */
-  readonly run: Pick<DeploymentRun, 'target' | 'without' | 'clock' | 'report'> & Partial<Pick<DeploymentRun, 'session'>>
+  readonly run: Pick<DeploymentRun, 'target' | 'without' | 'clock' | 'report'> &
+    Partial<Pick<DeploymentRun, 'session' | 'progress'>>
   readonly commands: HostCommandRunner
 }
 
@@ -83,12 +84,13 @@ export async function startRecordedDependants(
   options: { readonly storageSeconds?: number } = {},
 ): Promise<readonly Dependant[]> {
   const { run, commands } = context
-  const { session } = run
+  const { session, progress } = run
   const recorded = await readStoppedDependants(commands, node)
   const remaining = new Set(recorded)
   const onStarted = (dependant: Dependant) => {
     remaining.delete(dependant)
     session?.reconnect(dependant.name)
+    if (progress !== undefined) (progress.restartedDependants ??= new Set()).add(dependant.name)
     return writeRecord(commands, node, [...remaining])
   }
   await startDependants(toTools(context), node, recorded, { ...options, onStarted })

@@ -1,4 +1,5 @@
 /** The state of a host, as an inspection finds it. */
+import type { GuestChangeAwaitingRestart } from '../host/client/generation.ts'
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import type { GuestRenames } from '../../bundle/guests/guest-renames.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
@@ -52,7 +53,7 @@ export interface HostFacts {
   readonly ceph?: LocalCephFacts
   readonly managed: readonly ManagedFileStatus[]
   /** The configuration changes that take effect when the node's running guests are next started, one sentence each. */
-  readonly pendingGuestChanges?: readonly string[]
+  readonly pendingGuestChanges?: readonly GuestChangeAwaitingRestart[]
   /** The files and units whose change the host has not booted with yet. */
   readonly nextBoot?: readonly string[]
   /** Problems that need an administrator, one sentence each. */

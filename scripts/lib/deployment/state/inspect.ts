@@ -11,7 +11,6 @@ import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
 import type { Session } from '../host/session.ts'
 import type { DeployedCommitRecord, HostFacts, HostConfigGeneration, InspectedPathState } from './facts.ts'
 import { toGuestCreationStatus } from './guest-facts.ts'
-import { describeGuestChangeNeedingRestart } from './guest-options.ts'
 import { parseHostKeyPairRecords } from './key-pairs.ts'
 import { parseMaintenanceRecord } from './maintenance-record.ts'
 import { toPveNodeClusterFacts } from './pve-facts.ts'
@@ -75,7 +74,7 @@ export async function inspectHost(
     pve: pve === undefined ? null : toPveNodeClusterFacts(pve),
     troubles: describeHostProblems(status),
     isBusy: status['task-running'] !== undefined,
-    pendingGuestChanges: status.waits.map(describeGuestChangeNeedingRestart),
+    pendingGuestChanges: status.waits,
     ...toFileFacts(host, status),
     missing: status.missing.map(({ path }) => path),
     serials: Object.fromEntries(status.serial.map(({ path, number }) => [path, number])),

@@ -1,6 +1,6 @@
 import type { ExitCode, Failure } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import type { ActionFailure } from '../host/client/generation.ts'
+import type { ActionFailure, GuestChangeAwaitingRestart } from '../host/client/generation.ts'
 import type { CoManagedFileWrite } from './files/co-managed-write.ts'
 
 export type RolloutStepResult =
@@ -12,6 +12,7 @@ export type RolloutStepResult =
         readonly sharedWrites?: readonly CoManagedFileWrite[]
         /** The optional actions that failed. Absent if there are none. */
         readonly failures?: readonly HostActionFailure[]
+        readonly pendingGuestChanges?: readonly GuestChangeAwaitingRestart[]
       }
     /** Nothing was activated on any host. */
     | {
@@ -39,6 +40,8 @@ export type RolloutStepResult =
   ) & {
     /** Whether HA was rearmed, if it was disarmed for the step. */
     readonly ha?: HaRearmResult
+    /** The guests that the step is known to have rebooted. */
+    readonly rebooted?: readonly string[]
   }
 
 export interface HostRollbackOutcome {

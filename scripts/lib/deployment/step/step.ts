@@ -21,7 +21,7 @@ import { HostRefusedCallError } from '../host/host-refusal.ts'
 import type { RolloutStepContext } from './context.ts'
 import { type PreparedRolloutStep, stepNumbersForProgressEvents } from './job.ts'
 import type { HostActionFailure, RolloutStepResult } from './step-result.ts'
-import { activateStagedGeneration } from '../host/client/generation.ts'
+import { activateStagedGeneration, type GuestChangeAwaitingRestart } from '../host/client/generation.ts'
 import { describeGuestChangeNeedingRestart } from '../state/guest-options.ts'
 import { adviseOnSlowStep } from './slow-step.ts'
 import { describeActions, formatGroupNames, reportPhase } from './report-phase.ts'
@@ -56,6 +56,7 @@ async function runPhases(
   let phase: 'arming' | 'activating' | 'probing' = 'arming'
   let isLate = false
   let isFinal = false
+  let rebooted: readonly string[] = []
   const rollBack = async (
     code: FailureCode,
     reason: string,
@@ -79,7 +80,7 @@ async function runPhases(
         : rollBackLockstepChange(timed, job, lockstep, until)
     const reverted = await rollback
     for (const { host } of job.guests) session.reconnect(host)
-    return { kind: 'undone', code, why, faults: failures, armedAt, hosts: reverted, hadConcurrentWrite }
+    return { kind: 'undone', code, why, faults: failures, armedAt, hosts: reverted, hadConcurrentWrite, rebooted }
   }
   try {
     return await runArmedPhases()
@@ -100,7 +101,12 @@ async function runPhases(
     await armStepRollbackTimers(context, job, seconds)
     reportPhase(context, job, 'armed', `${seconds} s`)
     phase = 'activating'
-    const { disconnected, stopped, failures, idleUnits } = await activateStep(context, job, seconds)
+    const { disconnected, stopped, failures, idleUnits, pendingGuestChanges } = await activateStep(
+      context,
+      job,
+      seconds,
+    )
+    rebooted = job.step.restarts?.filter((guest) => !stopped.includes(guest)) ?? []
     phase = 'probing'
     isLate = clock.now() >= until
     reportPhase(
@@ -159,6 +165,8 @@ async function runPhases(
       generation: job.stages[0]?.generation ?? '',
       sharedWrites: job.sharedWrites,
       ...(failures.length > 0 && { failures }),
+      rebooted,
+      pendingGuestChanges,
     }
   }
 }
@@ -177,6 +185,7 @@ interface ActivationResult {
   readonly failures: readonly HostActionFailure[]
   /** By host, the units whose optional action failed or was skipped. They need not be running. */
   readonly idleUnits: ReadonlyMap<string, readonly string[]>
+  readonly pendingGuestChanges: readonly GuestChangeAwaitingRestart[]
 }
 
 /** Activates the hosts without unit actions first. */
@@ -189,9 +198,10 @@ async function activateStep(
   const stopped: string[] = []
   const failures: HostActionFailure[] = []
   const idleUnits = new Map<string, readonly string[]>()
+  const pendingGuestChanges: GuestChangeAwaitingRestart[] = []
   if (job.step.lockstep !== undefined) {
     await activateLockstepChange(context, chooseLockstepLeader(job, job.step.lockstep), seconds)
-    return { disconnected, stopped, failures, idleUnits }
+    return { disconnected, stopped, failures, idleUnits, pendingGuestChanges }
   }
   for (const { host, generation, actions, actionNotes } of job.stages) {
     try {
@@ -205,13 +215,15 @@ async function activateStep(
         actions.flatMap((action, index) => ('unit' in action && idle.includes(index) ? [action.unit] : [])),
       )
       // A guest that has just been restarted has no pending changes.
-      const pendingChanges =
-        job.step.restarts === undefined ? result.pendingChanges.map(describeGuestChangeNeedingRestart) : []
-      for (const detail of pendingChanges) context.report({ kind: 'waiting', detail })
+      const restarted = job.guests.filter((guest) => job.step.restarts?.includes(guest.host) === true)
+      const pending = result.pendingChanges.filter(({ vmid }) => restarted.every((guest) => guest.vmid !== vmid))
+      pendingGuestChanges.push(...pending)
+      for (const change of pending)
+        context.report({ kind: 'waiting', detail: describeGuestChangeNeedingRestart(change) })
     } catch (error) {
       if (error instanceof HostRefusedCallError || !(error instanceof FailureError)) throw error
       disconnected.push(host)
     }
   }
-  return { disconnected, stopped, failures, idleUnits }
+  return { disconnected, stopped, failures, idleUnits, pendingGuestChanges }
 }

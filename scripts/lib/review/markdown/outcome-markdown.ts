@@ -158,16 +158,17 @@ const hostStateLabels = [
 
 /** Returns a fixed label, which contains no untrusted text. */
 export function hostDeployOutcomeLabel(
-  { outcome, notBegun, behind }: HostDeployOutcome,
+  { outcome, notBegun, behind, rebooted, heldBack }: HostDeployOutcome,
   steps: readonly RolloutStepOutcome[],
 ): (typeof hostStateLabels)[number] {
-  const isComplete = notBegun === undefined && behind !== true
+  const isComplete = notBegun === undefined && behind !== true && heldBack !== true
   switch (outcome) {
     case 'applied':
       return isComplete ? '✅ updated' : '⚠️ partly updated'
     case 'reverted':
       return '↩️ rolled back'
     case 'unchanged':
+      if (isComplete && rebooted === true) return '✅ updated'
       return isComplete ? '✅ up to date' : '⚪ not updated'
     case 'unknown':
       return behind !== true && steps.every((step) => step.outcome === 'not-started')

@@ -6,7 +6,7 @@ import { formatPasteableConfigSnippets } from './snippets-text.ts'
 import { formatManualFileEditDiff } from './manual-edit-text.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { DeployEvent, RolloutStepPhase } from '../../deployment/event.ts'
-import type { DeployOutcome } from '../../deployment/outcome.ts'
+import type { DeployOutcome, HostDeployOutcome } from '../../deployment/outcome.ts'
 import type { Failure } from '../../failure.ts'
 import { pluralize } from '../../plural.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'
@@ -107,7 +107,8 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
   const hosts = Object.entries(outcome.hosts)
   const width = Math.max(0, ...hosts.map(([host]) => host.length))
   const rows = hosts.map(
-    ([host, { outcome: end, detail }]) => `  ${host.padEnd(width)}  ${end.padEnd(9)}  ${sanitizeForDisplay(detail)}\n`,
+    ([host, result]) =>
+      `  ${host.padEnd(width)}  ${labelHost(result).padEnd(9)}  ${sanitizeForDisplay(result.detail)}\n`,
   )
   const adopted = formatAdoptedHostFileList(outcome.adopted ?? [])
   const planned = `${apply ? '' : formatPlannedOperations(outcome)}${formatUnchecked(outcome)}`
@@ -128,6 +129,14 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
     left,
     ...(outcome.edits ?? []).map(formatManualFileEditDiff),
   ].join('')
+}
+
+const hostLabels = ['applied', 'rebooted', 'pending', 'unchanged', 'reverted', 'unknown'] as const
+
+/** In the JSON document, "unchanged" means only that nothing was written to the host. */
+function labelHost({ outcome, rebooted, heldBack }: HostDeployOutcome): (typeof hostLabels)[number] {
+  if (outcome !== 'unchanged') return outcome
+  return rebooted === true ? 'rebooted' : heldBack === true ? 'pending' : outcome
 }
 
 function formatNextStep(next: string): string {
@@ -165,7 +174,7 @@ function describeExceptions(outcome: DeployOutcome): string {
  * that all are up to date.
  */
 export function formatNothingToDeploy(hosts: DeployOutcome['hosts']): string {
-  const allUpToDate = Object.values(hosts).every(({ outcome, behind }) => outcome === 'unchanged' && behind !== true)
+  const allUpToDate = Object.values(hosts).every((host) => labelHost(host) === 'unchanged' && host.behind !== true)
   return allUpToDate
     ? 'nothing to do: every host is up to date'
     : 'nothing to do in this run, but some hosts are not up to date'
@@ -173,8 +182,8 @@ export function formatNothingToDeploy(hosts: DeployOutcome['hosts']): string {
 
 /** For example "3 applied, 1 unchanged". */
 export function formatHostDeployResultCounts({ hosts }: DeployOutcome): string {
-  const outcomes = Object.values(hosts).map(({ outcome }) => outcome)
-  const counts = (['applied', 'unchanged', 'reverted', 'unknown'] as const).flatMap((end) => {
+  const outcomes = Object.values(hosts).map(labelHost)
+  const counts = hostLabels.flatMap((end) => {
     const count = outcomes.filter((outcome) => outcome === end).length
     return count === 0 ? [] : [`${count} ${end}`]
   })
