@@ -13,6 +13,16 @@ export const lastRelease = '1726e8c3'
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
     {
+      reason: 'A failed probe says what was expected and what was found.',
+      where: /^(?:histories|takeover)\//,
+      lines: /^\+.*expected \\".*\\", but |^-.*: .* (?:exited with \d|did not print|reports otherwise)/,
+    },
+    {
+      reason: 'The outcome says which guests were rebooted, and whose change is held back.',
+      where: /^(?:histories|takeover)\/.*: outcome$/,
+      lines: /^\+ +"(?:rebooted|heldBack)": true|^\+ +"detail": .*(?:rebooted by step|is held back|started again for)/,
+    },
+    {
       reason: 'With --json, a failure is also logged as text.',
       where: /(?:--json|--format json).*: stderr$/,
       lines: /^\+/,
