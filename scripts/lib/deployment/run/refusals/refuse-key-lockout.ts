@@ -22,7 +22,9 @@ type PlannedContents = ReadonlyMap<string, string | null>
 export async function refuseSshKeyLockout(session: Session, target: LabRendering, rollout: Rollout): Promise<void> {
   const changes = rollout.waves.flat().flatMap(({ writes }) => writes.flatMap((write) => write.changes))
   const keyFileChanges = changes.filter(({ path, stays }) => authorizedKeysPattern.test(path) && stays !== true)
-  const hosts = [...new Set(keyFileChanges.map(({ host }) => host))].toSorted()
+  // A guest that does not exist yet cannot be asked. Its step still tests the login.
+  const isNew = (host: string) => rollout.makes?.some((guest) => guest.host === host) === true
+  const hosts = [...new Set(keyFileChanges.map(({ host }) => host))].filter((host) => !isNew(host)).toSorted()
   const checks = hosts.map(async (host) => {
     const paths = keyFileChanges.filter((change) => change.host === host).map(({ path }) => path)
     const planned = new Map(paths.map((path) => [path, targetFileText(target, host, path)]))
