@@ -97,6 +97,11 @@ export interface Renderer<S extends Json = Json> extends OptionalRendererHooks<S
    * this service.
    */
   effects?(before: Lab, after: Lab): readonly LabEffect[]
+  /**
+   * Returns the access that a host grants with its old settings but not with its new ones, one clause each, such as "anna
+   * can still log in". It is shown while the host is stopped. Settings are undefined if the host lacks the service.
+   */
+  revokedAccess?(before: S | undefined, after: S | undefined): readonly string[]
   /** Returns the problems that depend on the groups of all services. Only called with a lab that could be rendered. */
   groupProblems?(lab: Lab, groups: readonly Group[]): readonly Finding[]
   /** Validates the service's secrets, given the size of each value in bytes. */

@@ -8,7 +8,10 @@ import { printResult } from './cli/print-result.ts'
 import { sshConnectorAndClock } from './cli/host-transport.ts'
 import { queryHostsDeploymentStatus, type StatusCommandOptions } from './cli/query-status.ts'
 
-/** Returns 0 if every file and unit is as deployed, 1 if there is drift, and 4 if a host is unreachable or its rollback is stuck. */
+/**
+ * Returns 0 if every file and unit is as deployed, 1 if there is drift, and 4 if a host should answer and does not, or
+ * its rollback is stuck.
+ */
 export async function runDriftCommand(
   options: StatusCommandOptions,
   terminal: TerminalOutput,
@@ -28,7 +31,7 @@ function toDriftExitCode(state: LabDriftStatus): ExitCode {
   return haveAllHostsAnswered(state) ? 0 : 4
 }
 
-export function buildDriftJsonOutput({ format, lab, hosts, settings, missingGuests }: LabDriftStatus) {
+export function buildDriftJsonOutput({ format, lab, hosts, settings, missingGuests, stoppedGuests }: LabDriftStatus) {
   const entries = Object.entries(hosts).map(
     ([host, { reachable, why, commit, behind, drift: files, units, stuckRollback }]) => [
       host,
@@ -49,5 +52,6 @@ export function buildDriftJsonOutput({ format, lab, hosts, settings, missingGues
     hosts: Object.fromEntries(entries) as Record<string, unknown>,
     ...(settings && { settings }),
     ...(missingGuests && { missingGuests }),
+    ...(stoppedGuests && { stoppedGuests }),
   }
 }

@@ -77,12 +77,13 @@ export async function runMaintenanceCommand(
       without: [...without, ...guests],
     })
   const run = () =>
-    onHosts(async (context, session, facts) => {
+    onHosts(async (context, session, facts, stopped) => {
       const request = {
         ...given,
         ...context,
         ...(await detectCephForUpdate(session, target, facts, options.acceptCephCheck)),
         facts,
+        without: [...without, ...stopped.keys()],
         command: `maintenance ${action} ${node}`,
         unattended: false,
         releases: listDebianReleases(facts),

@@ -19,7 +19,7 @@ import type { TerminalOutput } from './cli/terminal.ts'
 import { printResult } from './cli/print-result.ts'
 import { type StatusCommandOptions, queryHostsDeploymentStatus } from './cli/query-status.ts'
 
-/** Returns 0 if every host responded or is down for maintenance, and no rollback is stuck. Otherwise 4. */
+/** Returns 0 if every host responded, is stopped or is down for maintenance, and no rollback is stuck. Otherwise 4. */
 export async function runStatusCommand(
   options: StatusCommandOptions,
   terminal: TerminalOutput,

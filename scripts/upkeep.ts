@@ -8,7 +8,8 @@ import { createGroupHealthCheck } from './lib/deployment/upkeep/health-gates.ts'
 import { listDebianReleases } from './lib/deployment/upkeep/node-releases.ts'
 import { refuseDuringMaintenance } from './lib/deployment/upkeep/refuse-maintenance.ts'
 import type { RollingUpdateRequest } from './lib/deployment/upkeep/request.ts'
-import { runRollingHostUpdate, type RollingUpdateOutcome } from './lib/deployment/upkeep/rolling-update.ts'
+import type { RollingUpdateOutcome } from './lib/deployment/upkeep/rolling-update.ts'
+import { updateWithoutStoppedGuests } from './lib/deployment/upkeep/skip-stopped-guests.ts'
 import { createUnitObstacleCheck } from './lib/deployment/upkeep/unit-obstacles.ts'
 import { isInMaintenanceWindow } from './lib/deployment/upkeep/maintenance-window.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
@@ -75,7 +76,7 @@ export async function runHostUpdatesCommand(
     reportProgress,
     deployerHosts: await findHostsThisProcessDependsOn(target, transport),
   }
-  const outcome = await onHosts(async (context, session, facts) => {
+  const outcome = await onHosts(async (context, session, facts, stopped) => {
     refuseDuringMaintenance(facts, target)
     const detected = await detectCephForUpdate(session, target, facts, options.acceptCephCheck)
     if (detected.ceph !== undefined) {
@@ -86,14 +87,16 @@ export async function runHostUpdatesCommand(
     const checkGroupHealth = createGroupHealthCheck(session, context.clock)
     const findUnitObstacles = createUnitObstacleCheck(session, target)
     const releases = listDebianReleases(facts)
-    return await runRollingHostUpdate({
+    const hostsBeingUpdated = [...facts.values()].flatMap(({ host, isUpkeepOpen }) => (isUpkeepOpen ? [host] : []))
+    const update = {
       ...request,
       ...context,
       ...detected,
       releases,
       checkGroupHealth,
       findUnitObstacles,
-    })
+    }
+    return await updateWithoutStoppedGuests(update, stopped, hostsBeingUpdated)
   }).catch((error: unknown): RollingUpdateOutcome => {
     // Return an outcome even if another run holds the lock, because the GitHub workflow needs the JSON output for its
     // report.

@@ -29,6 +29,7 @@ import { sshdExemptionPart } from './forwards/sshd-exemption.ts'
 import open from './firewall.njk'
 import { formatFirewallFlowsAsYaml } from './flow-snippet.ts'
 import { validateFirewallService } from './problems.ts'
+import { listClosedOpenings } from './revoked-access.ts'
 import schema from './schema.json' with { type: 'json' }
 import {
   firewallHostsAndOwnFlows,
@@ -49,6 +50,7 @@ export const firewall: Renderer<FirewallSettings> = {
   filtering: firewallHostsAndOwnFlows,
   listedFlows: userDefinedFirewallFlows,
   packetFilter,
+  revokedAccess: listClosedOpenings,
   flowSnippet: formatFirewallFlowsAsYaml,
   settings: firewallSettingsByHost,
   parts,

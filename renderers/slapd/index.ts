@@ -18,6 +18,10 @@ export const slapd: Renderer<SlapdSettings> = {
   problems: validateSlapdService,
   flows: slapdNetworkFlows,
   settings: slapdSettingsByHost,
+  revokedAccess: (before, after) =>
+    (before?.readers ?? [])
+      .filter(({ name }) => after?.readers.some((reader) => reader.name === name) !== true)
+      .map(({ name }) => `${name} can still read the directory`),
   parts: (host, settings) => [renderSlapdServicePart(host, settings)],
   groups,
   transition: slapdRolloutStrategy,

@@ -25,8 +25,13 @@ export function describeSshAccessChanges(before: Lab, after: Lab): readonly LabE
   ]
 }
 
+interface Logins {
+  readonly users?: readonly string[]
+  readonly keys?: Readonly<Record<string, readonly string[]>>
+}
+
 /** Returns the logins that `one` allows and `other` does not. Without a list of users, all users may log in. */
-function compareLogins(one?: SshdService, other?: SshdService): readonly (readonly [who: string, what: string])[] {
+export function compareLogins(one?: Logins, other?: Logins): readonly (readonly [who: string, what: string])[] {
   const users = other?.users === undefined ? [] : setDifference(one?.users ?? ['any other user'], other.users)
   const keys = Object.entries(one?.keys ?? {}).flatMap(([user, userKeys]) =>
     setDifference(userKeys, other?.keys?.[user] ?? []).map(

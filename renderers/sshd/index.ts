@@ -18,12 +18,14 @@ import authorizedKeys from './authorized_keys.njk'
 import { sshdDropInPath, renderSshdConfig, authorizedKeysFolder } from './render-config.ts'
 import { describeSshAccessChanges } from './effects.ts'
 import { validateSshdService } from './problems.ts'
+import { listRevokedSshAccess } from './revoked-access.ts'
 import schema from './schema.json' with { type: 'json' }
 import { sshdSettingsByHost, type SshdSettings } from './settings.ts'
 
 export const sshd: Renderer<SshdSettings> = {
   service: 'sshd',
   effects: describeSshAccessChanges,
+  revokedAccess: listRevokedSshAccess,
   version: 1,
   schema,
   problems: validateSshdService,

@@ -5,6 +5,7 @@
 import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
 import {
   networkAttachmentId,
+  setDifference,
   type PartActivation,
   type Group,
   type PerHost,
@@ -37,6 +38,8 @@ export const zerotier: Renderer<ZerotierSettings> = {
   groups,
   transition,
   rollback,
+  revokedAccess: (before, after) =>
+    setDifference(before?.accepts ?? [], after?.accepts ?? []).map((rule) => `visitors still have the rule: ${rule}`),
   reader: createReportOnlyImportReader('/var/lib/zerotier-one/local.conf'),
 }
 

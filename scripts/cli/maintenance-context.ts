@@ -9,6 +9,12 @@ import type { DeployEvent } from '../lib/deployment/event.ts'
 import { createHostCommandRunner } from '../lib/deployment/host/command-runner.ts'
 import { openMultiHostSshSession, type Session } from '../lib/deployment/host/session.ts'
 import { withDeploymentLock, type DeploymentLockContext } from '../lib/deployment/run/lease/with-lock.ts'
+import {
+  findStoppedGuests,
+  listUninspectedGroupMembers,
+  type StoppedGuest,
+} from '../lib/deployment/proxmox-guests/stopped-guests.ts'
+import { inspectLabHosts } from '../lib/deployment/state/inspect-lab.ts'
 import type { HostFacts } from '../lib/deployment/state/facts.ts'
 import { hostsToInspect, inspectHostsConcurrently } from '../lib/deployment/state/survey.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/deployment/ssh/routes.ts'
@@ -51,8 +57,13 @@ export async function loadHostMaintenanceContext(
       `${new Date(clock.now()).toTimeString().slice(0, 8)}  ${host.padEnd(8)}  ${sanitizeForDisplay(detail)}\n`,
     )
   const onHosts = async <T>(
-    work: (context: DeploymentLockContext, session: Session, facts: ReadonlyMap<string, HostFacts>) => Promise<T>,
-    { apply, without, allowsShutdown }: HostWorkScope = options,
+    work: (
+      context: DeploymentLockContext,
+      session: Session,
+      facts: ReadonlyMap<string, HostFacts>,
+      stopped: ReadonlyMap<string, StoppedGuest>,
+    ) => Promise<T>,
+    { apply, without = [], allowsShutdown }: HostWorkScope = options,
   ): Promise<T> => {
     const routes = mergeOldAndNewSshRoutes(target, {})
     const session = openMultiHostSshSession(
@@ -63,8 +74,11 @@ export async function loadHostMaintenanceContext(
     )
     try {
       // Unreachable hosts need no ownership check, because they cannot be changed either.
-      const hosts = hostsToInspect(target).filter((host) => without?.includes(host) !== true)
-      const { facts } = await inspectHostsConcurrently(session, { ...target, hosts: {} }, hosts)
+      const hosts = hostsToInspect(target).filter((host) => !without.includes(host))
+      const inspect = (names: readonly string[]) => inspectHostsConcurrently(session, { ...target, hosts: {} }, names)
+      const found = await inspectLabHosts(session, target, hosts, inspect)
+      const members = listUninspectedGroupMembers(target, found, without)
+      const { facts, stopped } = await findStoppedGuests(session, target, found, members)
       const warn = (event: DeployEvent) =>
         terminal.note('detail' in event ? `${sanitizeForDisplay(event.detail)}\n` : '')
       const ownership = {
@@ -82,12 +96,13 @@ export async function loadHostMaintenanceContext(
       if (apply)
         return await withDeploymentLock(
           { session, clock, target, holder, report: warn, interruption: options.interruption },
-          (context) => work(context, session, facts),
+          (context) => work(context, session, facts, stopped),
         )
       return await work(
         { commands: createHostCommandRunner(session, clock, () => Promise.resolve()), clock },
         session,
         facts,
+        stopped,
       )
     } finally {
       session.close()

@@ -38,5 +38,5 @@ export async function queryHostsDeploymentStatus(
   ])
   refuseUnknownHostNames(rendering, options.host, '--host')
   const connect = await transport.connect(mergeOldAndNewSshRoutes(rendering, {}), { ...options, lab })
-  return queryLabDriftStatus(rendering, options.host, connect, history, probesGroups)
+  return queryLabDriftStatus(rendering, options.host, connect, history, probesGroups, renderers)
 }

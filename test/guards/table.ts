@@ -205,6 +205,7 @@ const tested: GuardTable['tested'] = {
     ['verb_prepare: «check_fence»', 'every verb that writes'],
     ['verb_confirm: «check_fence»', 'every verb that writes'],
     ['verb_prune: «check_fence»', 'every verb that writes'],
+    ['verb_guestfiles: «check_fence»', 'every verb that writes'],
     ['verb_relocations: «check_fence»', 'every verb that writes'],
     ['verb_make: «check_fence»', 'every verb that writes'],
     ['verb_seen: «check_fence»', 'every verb that writes'],
@@ -292,6 +293,8 @@ const tested: GuardTable['tested'] = {
   'deployment/host-script/refusals/tasks': [
     ['verb_vendor: invalid VMID', 'a vendor file is not written without a'],
     ['verb_vendor: cannot write', 'a vendor file that cannot be written'],
+    ['verb_guestfiles: invalid VMID', 'files are not recorded without a numeric'],
+    ['verb_guestfiles: cannot write to /etc/pve', 'files are not reported as recorded'],
     ['verb_relocations: invalid VMID', 'a migration is not recorded without a'],
     ['verb_relocations: cannot write to /etc/pve', 'a migration is not reported as recorded'],
     ['verb_make: invalid VMID', 'a guest is not created without a'],
@@ -502,6 +505,13 @@ const tested: GuardTable['tested'] = {
     ['preflightChecks: refuseUnsafePassthrough', 'a deployment is refused before'],
     ['refuseUnavailableDevices', 'a deployment is refused before'],
     ['refuseUnsafePassthrough', 'a deployment is refused before'],
+  ],
+  'deployment/proxmox-guests/stopped-guests': [
+    ['requireLoginForRename', 'a stopped member counts as down'],
+  ],
+  'deployment/proxmox-guests/stopped-on-purpose': [
+    ['preflightChecks: refuseLockstepWithoutStoppedGuests', 'must get together is refused'],
+    ['refuseLockstepWithoutStoppedGuests', 'must get together is refused'],
   ],
   'deployment/proxmox-guests/relocation': [
     ['waitOrThrow', 'leaves the guest where it was'],

@@ -2,6 +2,7 @@
 import {
   hostLabPath,
   isManagedHost,
+  runsProxmox,
   serviceLabPath,
   type Finding,
   type Group,
@@ -30,6 +31,13 @@ import { collectTimeoutFactors } from './timeout-factors.ts'
 interface ServiceSettings {
   readonly renderer: Renderer
   readonly settings: PerHost<Json>
+}
+
+function collectGuestVmids({ hosts }: Lab): Pick<LabRendering, 'guestVmids'> {
+  const vmids = Object.values(hosts).flatMap(({ name, guest }) =>
+    guest !== null && runsProxmox(hosts[guest.node]) ? [[name, guest.vmid] as const] : [],
+  )
+  return vmids.length === 0 ? {} : { guestVmids: Object.fromEntries(vmids) }
 }
 
 /**
@@ -96,7 +104,7 @@ export function renderLab(
       contents,
       secrets,
       ...(Object.keys(guests).length === 0 ? {} : { guests }),
-      ...(guestOrder === undefined ? {} : { guestOrder }),
+      ...(guestOrder === undefined ? collectGuestVmids(sorted) : { guestOrder }),
       ...(guestBridges.length === 0 ? {} : { guestBridges }),
       ...(quorumDevice === undefined ? {} : { quorumDevice }),
       ...(antiAffinity.length === 0 ? {} : { antiAffinity: Object.fromEntries(antiAffinity) }),

@@ -40,6 +40,8 @@ export interface LabRendering {
   readonly guests?: PerHost<GuestCreationPlan>
   /** Absent if the lab has no services/proxmox.yaml, and in renderings by older releases. */
   readonly guestOrder?: readonly OrderedGuest[]
+  /** The VMIDs of the guests on Proxmox VE. Only set if there are some, and `guestOrder` is absent. */
+  readonly guestVmids?: PerHost<number>
   /** The bridges that guests need, but on which their node has no address. Absent if there are none. */
   readonly guestBridges?: readonly GuestBridge[]
   /** Absent if the lab has none, and in renderings by older releases. */

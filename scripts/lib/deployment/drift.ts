@@ -2,6 +2,7 @@
  * Compares the files on the hosts with what was last deployed. Needs no secrets, because each host does the comparison
  * itself.
  */
+import { runsProxmox, type Renderer } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { queryCephStatus, type CephStatus } from './ceph/status.ts'
 import { queryGuestGroupStatus, type GuestGroupStatus } from './groups/guest-group-status.ts'
@@ -21,7 +22,7 @@ import {
   type DebianReleaseMismatch,
 } from './run/debian-release-mismatch.ts'
 import type { SshHostConnector } from './ssh/remote.ts'
-import { openMultiHostSshSession } from './host/session.ts'
+import { openMultiHostSshSession, type Session } from './host/session.ts'
 import {
   buildUnitInspectionQuery,
   hostsToInspect,
@@ -37,6 +38,9 @@ import { mergeOldAndNewSshRoutes } from './ssh/routes.ts'
 import { findStuckRollbackProblem } from './state/stuck-rollback.ts'
 import { describeDrift, type DriftDetails } from './state/drift-details.ts'
 import { queryGuestOverview, type GuestOverview } from './proxmox-guests/guest-overview.ts'
+import { listPendingChanges, toStoppedGuestsKey, type StoppedGuestStatus } from './proxmox-guests/pending-changes.ts'
+import { findStoppedGuests, type InspectionWithStoppedGuests } from './proxmox-guests/stopped-guests.ts'
+import { inspectLabHosts } from './state/inspect-lab.ts'
 import { cacheQueries } from './proxmox/pvesh.ts'
 import { findMaintenance, listHostsDownForMaintenance } from './state/find-maintenance.ts'
 
@@ -90,6 +94,8 @@ export interface LabDriftStatus extends DriftDetails {
   readonly hosts: Readonly<Record<string, HostDriftStatus>>
   /** Absent unless a node is in maintenance. */
   readonly maintenance?: MaintenanceStatus
+  /** The guests in `hosts` that are stopped on purpose, with their pending changes. Absent if there are none. */
+  readonly stoppedGuests?: Readonly<Record<string, StoppedGuestStatus>>
   /** The guests with `os: other`, as their nodes report them. Absent if there are none. */
   readonly otherGuests?: Readonly<Record<string, OtherGuestStatus>>
   /** The groups of probed guests. Absent if there are none, or if they were not probed. */
@@ -112,19 +118,27 @@ export async function queryLabDriftStatus(
   connect: SshHostConnector,
   history?: DeployedCommitHistory,
   probesGroups = false,
+  renderers: readonly Renderer[] = [],
 ): Promise<LabDriftStatus> {
   const routes = mergeOldAndNewSshRoutes(rendering, {})
   const session = openMultiHostSshSession(connect, routes, '-', wallClock)
   try {
     const isOther = (host: string) => rendering.hosts[host]?.os === 'other'
     const others = (only.length > 0 ? only.toSorted() : Object.keys(rendering.hosts)).filter(isOther)
-    const hosts = only.length > 0 ? only.filter((host) => !isOther(host)).toSorted() : hostsToInspect(rendering)
-    const empty = { ...rendering, hosts: {} }
-    const vmids = Object.values(rendering.guests ?? {}).map(({ vmid }) => vmid)
-    const found = await inspectHostsConcurrently(session, empty, hosts, (host) => ({
-      ...buildUnitInspectionQuery(rendering, host),
-      ...(vmids.length > 0 && rendering.hosts[host]?.kind === 'node' && { guests: vmids }),
-    }))
+    const selected = only.length > 0 ? only.filter((host) => !isOther(host)) : null
+    const all = await inspectSelectedHosts(session, rendering, selected)
+    const stoppedGuests = await listPendingChanges(
+      session,
+      {
+        target: rendering,
+        renderers,
+        deployedCommit: history?.deployed,
+        renderCommit: async (commit) => (await history?.render(commit)) ?? null,
+      },
+      all,
+    )
+    const hosts = (selected ?? [...all.facts.keys(), ...all.unreachable.keys(), ...all.stopped.keys()]).toSorted()
+    const found = { ...all, facts: new Map([...all.facts].filter(([host]) => selected?.includes(host) !== false)) }
     const hold = holdHaFiles(rendering, found.facts)
     const inspected = { ...found, facts: hold.facts }
     const drifted = driftByHost(inspected)
@@ -162,6 +176,7 @@ export async function queryLabDriftStatus(
       ...(ceph === null ? {} : { ceph }),
       ...(rebuild === null ? {} : { rebuild }),
       ...(guests.length === 0 ? {} : { guests }),
+      ...toStoppedGuestsKey(stoppedGuests),
       ...describeMaintenance(inspected, rendering),
       ...describeDrift(inspected.facts, rendering),
     } as const
@@ -172,9 +187,32 @@ export async function queryLabDriftStatus(
   }
 }
 
-/** Whether every host has answered, except those that are down for maintenance. */
-export function haveAllHostsAnswered({ hosts, maintenance }: LabDriftStatus): boolean {
-  return Object.entries(hosts).every(([host, { reachable }]) => reachable || maintenance?.hosts.includes(host) === true)
+/** `selected` is null for the whole lab. If a selected guest does not answer, the result includes the nodes. */
+async function inspectSelectedHosts(
+  session: Session,
+  rendering: LabRendering,
+  selected: readonly string[] | null,
+): Promise<InspectionWithStoppedGuests> {
+  const vmids = Object.values(rendering.guests ?? {}).map(({ vmid }) => vmid)
+  const inspect = (hosts: readonly string[]) =>
+    inspectHostsConcurrently(session, { ...rendering, hosts: {} }, hosts, (host) => ({
+      ...buildUnitInspectionQuery(rendering, host),
+      ...(vmids.length > 0 && rendering.hosts[host]?.kind === 'node' && { guests: vmids }),
+    }))
+  const inspectLab = (hosts: readonly string[]) =>
+    inspectLabHosts(session, rendering, hosts, inspect, () => selected === null)
+  const found = await inspectLab(selected ?? hostsToInspect(rendering))
+  const nodes = [...found.unreachable.keys()]
+    .flatMap((host) => rendering.hosts[host]?.way.via ?? [])
+    .filter((node) => runsProxmox(rendering.hosts[node]) && selected?.includes(node) === false)
+  const all = nodes.length === 0 ? found : await inspectLab([...new Set([...(selected ?? []), ...nodes])])
+  return await findStoppedGuests(session, rendering, all)
+}
+
+/** Whether every host has answered, except stopped guests and the hosts that are down for maintenance. */
+export function haveAllHostsAnswered({ hosts, maintenance, stoppedGuests = {} }: LabDriftStatus): boolean {
+  const down = [...(maintenance?.hosts ?? []), ...Object.keys(stoppedGuests)]
+  return Object.entries(hosts).every(([host, { reachable }]) => reachable || down.includes(host))
 }
 
 export function hasStuckRollback({ hosts }: Pick<LabDriftStatus, 'hosts'>): boolean {
@@ -219,7 +257,7 @@ function driftByHost({ facts }: HostInspectionResults): ReadonlyMap<string, Host
 
 function toHostStatus(
   host: string,
-  { facts, unreachable }: HostInspectionResults,
+  { facts, unreachable, stopped, remedies }: InspectionWithStoppedGuests,
   drift: HostDriftStatus['drift'],
   rendering: LabRendering,
   taskProblems: readonly string[],
@@ -229,7 +267,9 @@ function toHostStatus(
   const fact = facts.get(host)
   if (fact === undefined) {
     const unknown = { commit: null, deployedAt: null, drift: [], pending: [], lease: null, ha: null, generations: [] }
-    return { reachable: false, why: unreachable.get(host) ?? 'no response', ...unknown }
+    const node = stopped.get(host)?.node
+    const reasons = [unreachable.get(host) ?? 'no response', remedies?.get(host) ?? []].flat()
+    return { reachable: false, why: node === undefined ? reasons.join('; ') : `stopped on ${node}`, ...unknown }
   }
   const owner = fact.manifest?.lab ?? rendering.lab
   const foreign =

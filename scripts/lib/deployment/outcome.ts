@@ -7,6 +7,7 @@ import type { CommitSummary } from '../bundle/revisions/git.ts'
 import type { ExitCode, Failure } from '../failure.ts'
 import type { DurationEstimate } from '../rollout/typical-times.ts'
 import type { OperationDescription, OperationRecord } from './operations/operation.ts'
+import type { StoppedGuestStatus } from './proxmox-guests/pending-changes.ts'
 import type { AdoptedExistingFile } from './state/adopted.ts'
 import type { ManualFileEditDiff } from './state/manual-edits.ts'
 
@@ -58,6 +59,8 @@ export interface DeployOutcome {
     /** Set for a user's file that is still in effect: the shell command that removes it. */
     readonly command?: string
   }[]
+  /** The guests that were passed over because they are stopped, with their pending changes. Absent if there are none. */
+  readonly stoppedGuests?: Readonly<Record<string, StoppedGuestStatus>>
   /** Packages that hosts lack or that this run installed. Absent if there are none. */
   readonly packages?: readonly HostPackageInstallOutcome[]
   /** By host, the units that were made to start at boot outside of a step, or would be in a dry run. */

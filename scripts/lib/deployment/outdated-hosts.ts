@@ -31,7 +31,8 @@ export async function findHostsOnOlderCommit(
   // A host that records no commit is partway between two commits. A host also keeps an older commit on record if later
   // commits did not change its files.
   const candidates = facts.filter(
-    ({ host, manifest, deployed }) => deployed?.commit !== null && differs(host, manifest, current.hosts[host]),
+    ({ host, manifest, deployed, missed }) =>
+      (missed ?? deployed)?.commit !== null && differs(host, manifest, current.hosts[host]),
   )
   if (candidates.length === 0 || facts.some(({ lease }) => lease !== null)) return new Map()
   const expected = await findExpectedCommit(facts, history)
@@ -51,10 +52,17 @@ export async function findHostsOnOlderCommit(
   return outdatedHosts
 }
 
+/** Includes the deployments that passed over a stopped guest, because they may have changed no other host. */
+export function findNewestDeployedCommit(facts: readonly HostFacts[]): string | null {
+  const records = facts
+    .flatMap(({ deployed, missed }) => missed ?? deployed ?? [])
+    .filter(({ commit }) => commit !== null)
+  return records.toSorted((a, b) => (a.at < b.at ? 1 : -1))[0]?.commit ?? null
+}
+
 /** Also considers the hosts' own records, because the clone's ref may be out of date. */
 async function findExpectedCommit(facts: readonly HostFacts[], history: DeployedCommitHistory): Promise<string | null> {
-  const records = facts.flatMap(({ deployed }) => (deployed?.commit == null ? [] : [deployed]))
-  const newest = records.toSorted((a, b) => (a.at < b.at ? 1 : -1))[0]?.commit ?? null
+  const newest = findNewestDeployedCommit(facts)
   const { deployed } = history
   return deployed !== null && (newest === null || (await history.isAncestor(newest, deployed))) ? deployed : newest
 }

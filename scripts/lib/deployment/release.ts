@@ -20,6 +20,7 @@ import type { SshHostConnector } from './ssh/remote.ts'
 import { openMultiHostSshSession, type Session } from './host/session.ts'
 import { findStuckRollbackProblem } from './state/stuck-rollback.ts'
 import { inspectHostsConcurrently } from './state/survey.ts'
+import { adviseToStart, findStoppedGuests, type InspectionWithStoppedGuests } from './proxmox-guests/stopped-guests.ts'
 import { wallClock } from './wall-clock.ts'
 import { previewHostStateRemoval, removeQuorateStateFromHost } from './host/client/host-state.ts'
 import { refuseOtherGuestNames } from '../bundle/unknown-hosts.ts'
@@ -82,10 +83,11 @@ export async function releaseHostsFromManagement(request: UnmanageHostsRequest):
   try {
     const nodes = nodeNames(rendering)
     const hosts = [...new Set(request.hosts)].toSorted((a, b) => Number(nodes.includes(a)) - Number(nodes.includes(b)))
-    const { facts, unreachable } = await inspectHostsConcurrently(session, { ...rendering, hosts: {} }, [
+    const found = await inspectHostsConcurrently(session, { ...rendering, hosts: {} }, [
       ...new Set([...hosts, ...nodes]),
     ])
-    refuseUnreachable(hosts, unreachable)
+    const { facts, ...down } = await findStoppedGuests(session, rendering, found)
+    refuseUnreachable(hosts, down)
     refuseUnfinished([...facts.values()])
     // A host at a commit of this repository does not count as belonging to another lab. That allows a renamed lab to
     // release its hosts and adopt them again.
@@ -175,11 +177,21 @@ function nodeNames({ hosts }: LabRendering): readonly string[] {
     .map(({ host }) => host)
 }
 
-function refuseUnreachable(hosts: readonly string[], unreachable: ReadonlyMap<string, string>): void {
-  const reasons = hosts.flatMap((host) => unreachable.get(host) ?? [])
+/** quorate's state cannot be removed from a stopped guest either. */
+function refuseUnreachable(
+  hosts: readonly string[],
+  { unreachable, stopped }: Pick<InspectionWithStoppedGuests, 'unreachable' | 'stopped'>,
+): void {
+  const reasons = hosts.flatMap((host) => (stopped.has(host) ? `${host} is stopped` : (unreachable.get(host) ?? [])))
   if (reasons.length === 0) return
   const lost = hosts.filter((host) => unreachable.has(host))
-  const next = `bring the host back online; if it is permanently lost, remove it from the lab without releasing it, and deploy with --without ${lost.join(' ')}`
+  const lostAdvice = `bring the host back online; if it is permanently lost, remove it from the lab without releasing it, and deploy with --without ${lost.join(' ')}`
+  const next = [
+    ...[...stopped].map(
+      ([name, guest]) => `${adviseToStart(name, guest)}, or remove it from the lab without releasing it`,
+    ),
+    ...(lost.length === 0 ? [] : [lostAdvice]),
+  ].join('; ')
   throw new FailureError(
     { code: 'host-unreachable', what: reasons.join('; '), where: 'inspect', now: nothingChangedMessage, next },
     4,

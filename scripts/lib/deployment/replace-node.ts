@@ -38,6 +38,8 @@ export interface NodeReplacementPlan extends DeadNodeGuestRescuePlan {
   readonly membership: ReplacedNodeMembership
   /** The hosts that the replacement must skip: the node's unreachable guests and the hosts named with --without. */
   readonly without: readonly string[]
+  /** The guests that are stopped on purpose. The deployment that follows finds them itself. */
+  readonly stoppedGuests?: readonly string[]
   /** Key pairs that the old server generated. The new server generates different ones. */
   readonly replacedKeyIds: readonly Id[]
   /** The names of the lab's guests by VMID. `quorate restore` knows only these. */
@@ -60,7 +62,8 @@ export async function planNodeReplacement(request: NodeReplacementRequest): Prom
     const found = await inspectReplacement(session, node, facts, request)
     if (apply && found.membership.state === 'taken' && !isOldServerOff) throw notConfirmedOffError(node)
     const labGuests = new Map(request.target.guestOrder?.map(({ vmid, name }) => [String(vmid), name]))
-    return { ...found, without, labGuests, replacedKeyIds: findChangedKeyPairs(node, run, facts) }
+    const stoppedGuests = [...(run.progress.stoppedGuests?.keys() ?? [])]
+    return { ...found, without, stoppedGuests, labGuests, replacedKeyIds: findChangedKeyPairs(node, run, facts) }
   } finally {
     session.close()
   }
@@ -72,10 +75,10 @@ export async function planNodeReplacement(request: NodeReplacementRequest): Prom
  */
 export async function prepareNodeReplacement(
   request: NodeReplacementRequest,
-  { membership: found, without }: NodeReplacementPlan,
+  { membership: found, without, stoppedGuests = [] }: NodeReplacementPlan,
 ): Promise<void> {
   if (found.state === 'joined') return
-  const run = openReplacementRun(request, without)
+  const run = openReplacementRun(request, [...without, ...stoppedGuests])
   const { session } = run
   try {
     const lockedRun = await lockHostsAndStartDeployment(run)

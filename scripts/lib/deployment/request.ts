@@ -50,6 +50,8 @@ export interface DeployRequest extends StopConditions {
   readonly backupFirst?: boolean
   /** Guests that are created empty even if they are lost, or may have backups. */
   readonly createEmpty?: readonly string[]
+  /** The commit that last reached all hosts, as far as this clone knows. */
+  readonly deployedCommit?: string | null
   /** The VMIDs of the guests in the commit that last reached all hosts. */
   readonly deployedVmids?: readonly number[]
   /** The VMIDs of guests that have yet to be restored, besides those that the cluster has recorded. */

@@ -214,6 +214,7 @@ function draftAllSteps(
       moves,
       preparation,
       postponeRestarts: options.postponeRestarts === true,
+      stoppedGuests: options.stoppedGuests ?? [],
       undoneSteps: options.undoneSteps ?? [],
       ...(options.pmxcfsByHost === undefined ? {} : { pmxcfsByHost: options.pmxcfsByHost }),
     }

@@ -10,6 +10,8 @@ export interface RolloutPlannerOptions {
   readonly last: readonly string[]
   /** Hosts that are treated as failed. Nothing on them counts as up, and they are not changed. */
   readonly lost?: readonly string[]
+  /** The guests in `lost` that are known to be stopped. They need no restart to get new settings. */
+  readonly stoppedGuests?: readonly string[]
   /** Services whose manual task has already been done. */
   readonly completedManualServices?: readonly string[]
   /** Identifies each host's /etc/pve. Hosts with the same value share it. If absent, all hosts do. */

@@ -35,7 +35,9 @@ export function liveHostStatusHtmlTable({ at, state }: LiveLabState): Markup {
 
 /** Summarizes the hosts' state in a few words, linked to the table. */
 export function liveHostStatusHtmlSummary({ state }: LiveLabState): Markup {
-  const hosts = Object.values(state.hosts)
+  const hosts = Object.entries(state.hosts).flatMap(([name, host]) =>
+    Object.hasOwn(state.stoppedGuests ?? {}, name) ? [] : [host],
+  )
   const count = (predicate: (host: HostDriftStatus) => boolean) => hosts.filter(predicate).length
   const unreachable = count(({ reachable }) => !reachable)
   const issues = [

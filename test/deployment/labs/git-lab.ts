@@ -7,7 +7,11 @@ import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.
 import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
 import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
 import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { startSimulatedLab, type SimulatedLab } from '../../../scripts/lib/twin/simulated/lab.ts'
+import {
+  startSimulatedLab,
+  type SimulatedLab,
+  type SimulatedLabOptions,
+} from '../../../scripts/lib/twin/simulated/lab.ts'
 import { createTemporaryRepository, type TemporaryRepository } from '../../bundle/temporary-repository.ts'
 import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
@@ -66,7 +70,10 @@ function nodeFile(name: string): string {
  * Starts the unconfigured simulated nodes of a lab. `superset` must contain every node and every requirement of any
  * later commit.
  */
-export async function startGitLab(superset: GitLabFiles): Promise<GitLab> {
+export async function startGitLab(
+  superset: GitLabFiles,
+  options: Pick<SimulatedLabOptions, 'proxmox' | 'uncreatedGuests' | 'extraEndpoints'> = {},
+): Promise<GitLab> {
   const repository = await createTemporaryRepository()
   const lab = join(repository.folder, 'lab')
   const writeLab = (files: GitLabFiles) => {
@@ -80,7 +87,7 @@ export async function startGitLab(superset: GitLabFiles): Promise<GitLab> {
   const silent = { note: (text: string) => process.stderr.write(text), colour: false, warnings: false }
   const rendering = await renderLabOrThrow(lab, repository.folder, renderers, silent)
   const folder = join(repository.folder, 'node_modules', 'hosts')
-  const hosts = await startSimulatedLab({ rendering, folder, pace: 20 })
+  const hosts = await startSimulatedLab({ rendering, folder, pace: 20, ...options })
   const knownHosts = parseKnownHosts(hosts.knownHosts)
   const identity = { privateKey: hosts.privateKey }
   const reach: HostConnectorAndClock = {

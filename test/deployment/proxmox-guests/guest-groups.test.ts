@@ -1,5 +1,5 @@
 /** Groups of guests without a login, in plans and on simulated hosts. test/proxmox/guest-groups.test.ts has real nodes. */
-import { renameSync, rmSync, mkdirSync } from 'node:fs'
+import { appendFileSync, renameSync, rmSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -82,6 +82,11 @@ test('a member that is down blocks the restart of another, and status finds each
     await expectSuccess(bench.deploy(restart('guests/cp1.yaml')))
     rmSync(join(bench.lab.folder('pve3'), 'run/guests/103'))
     const { rendering } = renderGuestGroupLab({ 'guests/cp1.yaml': { create: { features: ['nesting'] } } })
+    const stopped = (await bench.deploy(rendering)).failure
+    assertFailure(stopped, 'no-safe-order', ['groups.talos from 2 to 1'])
+    assert.match(stopped?.next ?? '', 'start cp3 ("pct start 103" on pve3)')
+    // With a lock, it does not count as stopped on purpose.
+    appendFileSync(join(bench.lab.folder('pve3'), 'etc/pve/nodes/pve3/lxc/103.conf'), 'lock: backup\n')
     const { failure } = await bench.deploy(rendering)
     assertFailure(failure, 'group-unhealthy', ['groups.talos@cp3', 'tcp://192.0.2.103:50000'])
     const status = await queryLabDriftStatus(rendering, [], bench.connect, undefined, true)

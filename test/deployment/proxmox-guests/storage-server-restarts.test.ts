@@ -1,5 +1,5 @@
 /** A deployment that restarts a storage server, on simulated hosts. dependants.test.ts covers HA and chains. */
-import { existsSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -125,7 +125,9 @@ test('a group with a dependant must be healthy before the dependant stops', () =
     async (bench) => {
       await expectSuccess(bench.deploy(render(withFeature, web)))
       assert.equal(takeStory(bench), ['wiki shutting', 'step', 'wiki starting'])
+      // With a lock, it does not count as stopped on purpose, so only the probe shows that it is down.
       rmSync(pathOn(bench, 'pve1', 'run/guests/120'))
+      appendFileSync(pathOn(bench, 'pve1', 'etc/pve/nodes/pve1/lxc/120.conf'), 'lock: backup\n')
       const refused = await bench.deploy(
         render(formatContainer(100, 'pve1', 'storage: local-zfs, features: [fuse]'), web),
       )

@@ -50,6 +50,18 @@ show_recoveries() {
   done
 }
 
+# Reports the first line of each record of guest-files.sh.
+show_guest_files() {
+  set +f
+  set -- "$R/etc/pve/quorate/files/"*
+  set -f
+  for files_record; do
+    case ${files_record##*/} in *[!0-9]*) continue ;; esac
+    { IFS=$TAB read -r files_line _ <"$files_record"; } 2>/dev/null || files_line=-
+    record guest-files "${files_record##*/}" "${files_line:--}"
+  done
+}
+
 # $1 VMID. Sets creation_status to none, running, broken, or the exit code.
 read_creation_status() {
   read_begun_job_status "quorate-make-$1" "$S/making/$1"

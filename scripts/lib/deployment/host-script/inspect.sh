@@ -46,6 +46,7 @@ verb_inspect() {
   [ ! -f "$S/maintenance" ] || record maintenance "$(base64 -w0 <"$S/maintenance" | grep . || echo -)"
   show_relocations
   show_recoveries
+  show_guest_files
   [ ! -s "$S/stopped-guests" ] || record stopped-guests
   answer_queries
 }

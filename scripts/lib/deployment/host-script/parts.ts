@@ -25,6 +25,7 @@ import fileStatus from './file-status.sh'
 import generations from './generations.sh'
 import guestConfig from './guest-config.sh'
 import guestNics from './guest-nics.sh'
+import guestFiles from './guest-files.sh'
 import guestHardware from './guest-hardware.sh'
 import guestOptions from './guest-options.sh'
 import idMap from './id-map.sh'
@@ -161,6 +162,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   // Parts that manage guests.
   'cluster-record': { file: clusterRecord },
   relocations: { file: relocations, verbs: ['relocations'], requires: ['cluster-record', 'lease'] },
+  'guest-files': { file: guestFiles, verbs: ['guestfiles'], requires: ['cluster-record', 'lease'] },
   'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['clone-guest', 'cluster-record', 'container-mtu', 'creation-settings', 'download-image', 'guest-config', 'guest-status', 'id-map', 'job', 'lease', 'restart-guest', 'storage-folder'] },
   'creation-settings': { file: creationSettings, requires: ['guest-config', 'guest-nics', 'update-guest'] },
   recovery: { file: recovery, verbs: ['recovery', 'configure'], requires: ['cluster-record', 'creation-settings', 'lease'] },

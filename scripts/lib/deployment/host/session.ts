@@ -182,10 +182,11 @@ export function openMultiHostSshSession(
   }
 }
 
-/** Moves the endpoints in `first` to the front. A route with a single endpoint is returned unchanged. */
+/** Puts the endpoints in `first` at the front. A route with a single endpoint is returned unchanged if it has them. */
 function preferEndpoints(route: OrderedSshRoute, first: readonly SshEndpoint[]): OrderedSshRoute {
   const endpoints = route.endpoints ?? listSshRouteEndpoints(route)
-  if (endpoints.length < 2 || first.length === 0) return route
+  const isKnown = intersectOrSubtractSshEndpoints(first, 'subtract', endpoints).length === 0
+  if ((endpoints.length < 2 && isKnown) || first.length === 0) return route
   return { ...route, endpoints: [...first, ...intersectOrSubtractSshEndpoints(endpoints, 'subtract', first)] }
 }
 

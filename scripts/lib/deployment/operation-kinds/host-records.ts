@@ -1,11 +1,13 @@
 /** Records on each host what is deployed there, even if none of its files changed. */
 import { typicalTime } from '../../rollout/typical-times.ts'
 import type { OperationKind } from '../run/operation-kind.ts'
+import { planStoppedGuestRecords, recordGuestFiles } from '../run/record-guest-files.ts'
 import { updateHostManifests } from '../run/record-manifests.ts'
 
 export const hostRecords: OperationKind = {
-  plan({ hasWork }) {
-    if (!hasWork) return []
+  async plan({ run: planned, facts: inspected, hasWork }) {
+    const stoppedGuests = await planStoppedGuestRecords(planned, inspected)
+    if (!hasWork && stoppedGuests.length === 0) return []
     return [
       {
         kind: 'record-state',
@@ -18,6 +20,7 @@ export const hostRecords: OperationKind = {
         duration: typicalTime('bookkeeping'),
         async run({ run, state }) {
           const facts = await updateHostManifests(run, state)
+          await recordGuestFiles(run, facts, stoppedGuests)
           return { update: (context) => ({ ...context, state: { ...context.state, facts } }) }
         },
       },

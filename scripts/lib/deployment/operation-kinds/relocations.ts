@@ -4,9 +4,11 @@
  */
 import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
+import { createRunRefusedError } from '../../failure.ts'
 import { runBatchedHostCommands } from '../host/probe.ts'
 import { estimateRelocation } from '../operations/durations.ts'
 import type { OperationEffect } from '../operations/operation.ts'
+import { adviseToStart } from '../proxmox-guests/stopped-guests.ts'
 import {
   findClusterGuest,
   migrateOrRenameGuest,
@@ -15,6 +17,7 @@ import {
 import { planGuestMigrationsAndRenames } from '../proxmox-migration/plan-relocations.ts'
 import { refuseObstacles } from '../proxmox-migration/refuse-obstacles.ts'
 import type { DeployContext, DeployOperation, OperationKind } from '../run/operation-kind.ts'
+import type { DeploymentRun } from '../run/run.ts'
 import { refuseUnstoppableDependants } from '../run/stopped-dependants.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { planRelocationRecords } from './relocation-records.ts'
@@ -27,7 +30,7 @@ export const relocations: OperationKind = {
     for (const { host, guest, needsRename } of planned)
       if (needsRename && guest.tool === 'qm' && guest.unmanaged !== true && !facts.has(host))
         // The rename logs in to keep the VM's host keys.
-        await checks.attempt(() => runBatchedHostCommands(host, run.session, [['true']]))
+        await checks.attempt(() => requireLoginForRename(run, host))
     const changes = planned.flatMap((relocation) => {
       const { needsMove, needsRename, restarts, guest, waitsFor } = relocation
       if (waitsFor === undefined)
@@ -44,6 +47,17 @@ export const relocations: OperationKind = {
       if (restarts) await checks.attempt(() => refuseUnstoppableDependants(run, node, host))
     return [...planRelocationRecords(facts, planned), ...changes.map((change) => addDependants(run.target, change))]
   },
+}
+
+async function requireLoginForRename({ session, progress }: DeploymentRun, host: string): Promise<void> {
+  const stopped = progress.stoppedGuests?.get(host)
+  if (stopped === undefined) return void (await runBatchedHostCommands(host, session, [['true']]))
+  throw createRunRefusedError(
+    'guest-rename-refused',
+    `${host} is stopped, and under a new name cloud-init would replace its SSH host keys at its next start`,
+    host,
+    `${adviseToStart(host, stopped)} and deploy again, or undo the rename`,
+  )
 }
 
 function addDependants(lab: LabRendering, operation: DeployOperation): DeployOperation {

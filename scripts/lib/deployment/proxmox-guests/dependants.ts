@@ -178,7 +178,7 @@ async function startDependant(
 
 /** Asks the guest's node, because the status in the cluster's list can be ten seconds old. */
 export async function isGuestRunning(
-  { commands }: Pick<DependantTools, 'commands'>,
+  { commands }: { readonly commands: Pick<HostCommandRunner, 'query'> },
   { node, type, vmid }: PveClusterGuestSummary,
 ): Promise<boolean> {
   const tool = type === 'lxc' ? 'pct' : 'qm'

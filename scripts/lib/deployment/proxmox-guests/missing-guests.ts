@@ -96,7 +96,7 @@ function declaredGuests(
   })
 }
 
-function isCreationUnfinished({ recordedState }: GuestCreationStatus): boolean {
+export function isCreationUnfinished({ recordedState }: GuestCreationStatus): boolean {
   return recordedState === 'making' || recordedState === 'stopped'
 }
 

@@ -6,9 +6,9 @@ import type { HostFacts } from '../state/facts.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
 import { findLastFailedDeployment } from './after-failure/failed-files.ts'
 
-/** The last commit that was completely deployed to the host, if any. */
-export function readLastCommit({ deployed }: Pick<HostFacts, 'deployed'>): string | null {
-  return deployed?.commit ?? deployed?.lastCommit ?? null
+/** The last commit that was completely deployed to the host, or that passed over it while it was stopped. */
+export function readLastCommit({ deployed, missed }: Pick<HostFacts, 'deployed' | 'missed'>): string | null {
+  return missed?.commit ?? deployed?.commit ?? deployed?.lastCommit ?? null
 }
 
 export async function planHostCommits(
@@ -17,8 +17,12 @@ export async function planHostCommits(
   { waves, byHand = [] }: Rollout,
 ): Promise<Pick<RolloutState, 'lastCommits' | 'staleRecords'>> {
   const hosts = await mapConcurrently(facts, async (fact) => {
-    const last = readLastCommit(fact)
-    return { ...fact, last, isForeign: last !== null && (await run.isOnOtherBranch?.(last)) === true }
+    const own = readLastCommit({ deployed: fact.deployed })
+    return {
+      ...fact,
+      last: readLastCommit(fact),
+      isForeign: own !== null && (await run.isOnOtherBranch?.(own)) === true,
+    }
   })
   const written = new Set(waves.flat().flatMap(({ writes }) => writes.map(({ host }) => host)))
   const isComplete = run.commit !== null && run.only.length === 0 && byHand.length === 0

@@ -14,6 +14,8 @@ import { buildPackageInstallOutcome } from './packages-outcome.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import type { HostDeployOutcome, DeployOutcome, RolloutStepOutcome, RunFailureWithExitCode } from '../outcome.ts'
 import { findOutdatedFiles, describeOutdatedHost } from '../state/outdated-files.ts'
+import { pluralize } from '../../plural.ts'
+import { toStoppedGuestsKey } from '../proxmox-guests/pending-changes.ts'
 import type { RolloutStepResult } from '../step/step-result.ts'
 
 /** Builds the outcome per host and per step, using only what was observed. */
@@ -46,6 +48,7 @@ export function buildDeploymentOutcome(
     ...(logs.length === 0 ? {} : { logs }),
     ...(progress.adopted === undefined || progress.adopted.length === 0 ? {} : { adopted: progress.adopted }),
     ...listReleasedFiles(progress, steps),
+    ...toStoppedGuestsKey(progress.stoppedGuests),
     ...buildPackageInstallOutcome(run),
     ...(progress.repairedUnits === undefined
       ? {}
@@ -204,6 +207,10 @@ function uninspectedHostOutcome(
 ): HostDeployOutcome {
   if (progress.maintenance?.skipped.includes(host) === true)
     return { outcome: 'unknown', detail: skippedForMaintenance }
+  const pending = progress.stoppedGuests?.get(host)?.status.pendingChanges.length
+  if (pending === 0) return { outcome: 'unchanged', detail: 'stopped; nothing is pending' }
+  if (pending !== undefined)
+    return { outcome: 'unchanged', detail: `stopped; ${pluralize(pending, 'change')} pending`, behind: true }
   if (without.includes(host)) return { outcome: 'unknown', detail: 'skipped (--without)' }
   if (target.hosts[host]?.os === 'other') return { outcome: 'unchanged', detail: 'no login (os: other)' }
   if (target.hosts[host]?.parts.length === 0 && target.hosts[host]?.kind === 'guest') {

@@ -80,7 +80,7 @@ async function planRolloutToCheck(
 }
 
 function toPlannerInput(
-  run: Pick<DeploymentRun, 'target' | 'without' | 'only'>,
+  run: Pick<DeploymentRun, 'target' | 'without' | 'only' | 'progress'>,
   comparison: TargetVsHostsComparison,
   running: RolloutState['running'],
 ): RolloutPlannerInput {
@@ -96,6 +96,7 @@ function toPlannerInput(
       completedManualServices,
       liveGuestSettings: readLiveGuestSettings(facts, target, assessment.changes),
       pmxcfsByHost: pmxcfsInstanceIdsByHost(facts),
+      stoppedGuests: [...(run.progress.stoppedGuests?.keys() ?? [])],
       existingHosts: [...inspected, ...listExistingGuests(facts, target)],
       unfinishedGuests: listUnfinishedGuests(facts, target),
       partsAwaitingPackages: findPartsAwaitingPackages(run, facts, assessment.changes),

@@ -46,6 +46,7 @@ import { refuseHostsWithoutSystemd } from './refusals/refuse-without-systemd.ts'
 import { refuseHostNameMismatch, refuseNodeAddressChange } from './refusals/refuse-wrong-identity.ts'
 import type { DeploymentRun } from './run.ts'
 import { refuseMissingGuestBridges } from './refusals/refuse-missing-bridges.ts'
+import { refuseLockstepWithoutStoppedGuests } from './stopped-guests.ts'
 import { reportDeploymentWarningsOnce } from './report-warnings.ts'
 
 export type HostOwnershipCheckRequest = Pick<
@@ -139,6 +140,9 @@ const preflightChecks: PreflightChecks = {
   },
 
   rollout: {
+    stoppedGuestsCanRejoin({ run, state }) {
+      refuseLockstepWithoutStoppedGuests(run, state.rollout)
+    },
     async noFailedStepIsRepeated({ run, state }) {
       await refuseRepeatedFailure(run, state)
     },
@@ -197,9 +201,9 @@ const preflightChecks: PreflightChecks = {
   access: {
     async newUsersAndPortsGetOpened({ run, state: { rollout, before, target, facts } }) {
       const deployedRoutes = Object.fromEntries(Object.values(before).map(({ host, way }) => [host, way]))
-      // An earlier commit may list a guest that was never created, and that has no sshd to ask.
+      // A guest that is down or was never created has no sshd to ask.
       const routes = Object.entries({ ...run.previousRoutes, ...deployedRoutes }).filter(
-        ([host]) => facts.get(host)?.isUncreated !== true,
+        ([host]) => facts.get(host)?.isUncreated !== true && !run.without.includes(host),
       )
       await refuseLoginsThatSshdWouldReject(run.session, rollout, Object.fromEntries(routes), target.hosts)
     },

@@ -8,6 +8,7 @@ import type { OperationDescription } from '../operations/operation.ts'
 import { createOperationRunner, type OperationRunner } from '../operations/runner.ts'
 import type { DeployOutcome } from '../outcome.ts'
 import type { PackageInstallResult } from '../packages/install-packages.ts'
+import type { StoppedGuestWithChanges } from '../proxmox-guests/pending-changes.ts'
 import type { DeployRequest } from '../request.ts'
 import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
 import type { AdoptedExistingFile } from '../state/adopted.ts'
@@ -59,6 +60,8 @@ export interface DeploymentRunProgress {
   repairedUnits?: Map<string, readonly string[]>
   /** Set if a node is in maintenance. `skipped` includes it. It is declared lost if --without names it. */
   maintenance?: { readonly node: string; readonly skipped: readonly string[]; readonly isDeclaredLost: boolean }
+  /** The guests that are stopped on purpose, which the run passes over. */
+  stoppedGuests?: ReadonlyMap<string, StoppedGuestWithChanges>
   /** The guests that this run keeps out of the lab's backup jobs. */
   heldVmids?: readonly number[]
   /** The guests that were shut down for the restart of their storage server, and started again. */

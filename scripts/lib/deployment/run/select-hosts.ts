@@ -6,7 +6,7 @@ import type { DeploymentGitRefs } from './git-refs.ts'
 import { restrictToIndependentHostCells } from './select-cells.ts'
 
 export interface DeploymentHostSelection extends Required<
-  Pick<DeployRequest, 'target' | 'previousRoutes' | 'hostsWithManagedFiles' | 'deployedVmids'>
+  Pick<DeployRequest, 'target' | 'previousRoutes' | 'hostsWithManagedFiles' | 'deployedCommit' | 'deployedVmids'>
 > {
   /** All hosts of the lab, including those that are not selected. Any host may be needed as a jump host. */
   readonly wholeLab: LabRendering
@@ -42,6 +42,7 @@ export async function selectHostsToDeploy(
             renderRequest: revisionRequest,
           }),
     previousRoutes: Object.fromEntries(Object.values(previous).map(({ host, way }) => [host, way])),
+    deployedCommit: deployed,
     deployedVmids: Object.values(deployedHosts).flatMap(({ way }) => way.guest?.vmid ?? []),
     hostsWithManagedFiles: listHostsWithManagedFiles(previous),
   }

@@ -24,7 +24,8 @@ async function inspectOrStartDependants(
 ): Promise<ReadonlyMap<string, HostFacts>> {
   const { checks } = run.progress
   try {
-    return await inspectHostsBeforeLocking(run, checks)
+    const facts = await inspectHostsBeforeLocking(run, checks)
+    if (!run.apply || !mayHaveInterruptedReboot(run, facts)) return facts
   } catch (error) {
     const isUnreachable = error instanceof FailureError && error.failure.code === 'host-unreachable'
     const stopped = isUnreachable ? await listStoppedGuests(run) : []
@@ -38,6 +39,16 @@ async function inspectOrStartDependants(
     await resumeWithoutGuests({ ...run, without: [...listSkippedHosts(run), ...stopped] }, kinds)
     return await inspectHostsBeforeLocking(run, checks)
   }
+  await resumeWithoutGuests({ ...run, without: listSkippedHosts(run) }, kinds)
+  return await inspectHostsBeforeLocking(run, checks)
+}
+
+/** The rollback of a step starts a guest that the step's reboot has left stopped. */
+function mayHaveInterruptedReboot({ progress }: DeploymentRun, facts: ReadonlyMap<string, HostFacts>): boolean {
+  const states = [...facts.values()].flatMap(({ pve, generations }) => (pve === null ? [] : generations))
+  return (
+    (progress.stoppedGuests?.size ?? 0) > 0 && states.some(({ state }) => state === 'armed' || state === 'reverting')
+  )
 }
 
 async function listStoppedGuests({ session, progress: { facts }, without }: DeploymentRun): Promise<readonly string[]> {

@@ -18,7 +18,6 @@ import { describeKilledRunLeftovers } from './after-failure/finish-killed-run.ts
 import { takeLeaseAfterKilledRun, waitForTasksOfKilledRun } from './after-failure/wait-for-killed-run.ts'
 import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
 import { findSelectedUnitBootProblems } from '../state/boot-units/unit-drift.ts'
-import type { DeployRequest } from '../request.ts'
 import type { LockedDeploymentRun, DeploymentRun } from './run.ts'
 import {
   maxConcurrentHosts,
@@ -30,6 +29,9 @@ import {
 import { addUncreatedGuestsToHostSurvey } from '../proxmox-guests/missing-guests.ts'
 import { excuseRecreatedGuests, refuseUnreachableRestoredGuests } from './guest-holds.ts'
 import { refuseNewMaintenance, skipHostsInMaintenance } from './maintenance.ts'
+import { skipStoppedGuests } from './stopped-guests.ts'
+import { listGuestsWithRecordedFiles } from '../state/guest-files.ts'
+import { inspectLabHosts } from '../state/inspect-lab.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
@@ -97,20 +99,20 @@ export async function lockHostsAndStartDeployment(run: DeploymentRun): Promise<L
   }
 }
 
-/** The hosts of --without, and those that are down for maintenance. The latter are known after the first inspection. */
+/**
+ * The hosts of --without, those that are down for maintenance, and the stopped guests. The last two are known after the
+ * first inspection.
+ */
 export function listSkippedHosts({
   without,
   progress,
 }: Pick<DeploymentRun, 'without' | 'progress'>): readonly string[] {
-  return [...new Set([...without, ...(progress.maintenance?.skipped ?? [])])]
+  return [...new Set([...without, ...(progress.maintenance?.skipped ?? []), ...(progress.stoppedGuests?.keys() ?? [])])]
 }
 
-function listRunHosts({
-  target,
-  without,
-  hostsWithManagedFiles,
-}: Pick<DeployRequest, 'target' | 'without' | 'hostsWithManagedFiles'>): readonly string[] {
-  return hostsToInspect(target, hostsWithManagedFiles).filter((host) => !without.includes(host))
+function listRunHosts({ target, without, hostsWithManagedFiles = [], progress }: DeploymentRun): readonly string[] {
+  const withFiles = [...hostsWithManagedFiles, ...listGuestsWithRecordedFiles(progress.facts, target)]
+  return hostsToInspect(target, withFiles).filter((host) => !without.includes(host))
 }
 
 /** A repeated inspection is reported only if a host is unreachable or the amount of drift has changed. */
@@ -120,15 +122,25 @@ async function inspectAndCheckHosts(
   checks: Checks = uncollectedChecks,
 ): Promise<ReadonlyMap<string, HostFacts>> {
   const { session, target, previousRoutes = {}, progress, report } = run
-  const found = await inspectHostsConcurrently(session, target, listRunHosts(run))
+  const inspect = (hosts: readonly string[]) => inspectHostsConcurrently(session, target, hosts)
+  const found = await inspectLabHosts(
+    session,
+    target,
+    listRunHosts(run),
+    inspect,
+    (host) => !run.without.includes(host),
+  )
+  // A guest may have been started since an earlier first inspection.
+  if (time === 'first') delete progress.stoppedGuests
   if (time === 'again') refuseNewMaintenance(run, found)
   const all = time === 'first' ? skipHostsInMaintenance(run, found) : found
   const without = listSkippedHosts(run)
   refuseUnreachableRestoredGuests(run, all)
-  const inspection = addUncreatedGuestsToHostSurvey(
+  const existing = addUncreatedGuestsToHostSurvey(
     { ...all, facts: excuseRecreatedGuests(run, all.facts) },
     { ...run, without, previousRoutes },
   )
+  const inspection = time === 'first' ? await skipStoppedGuests(run, existing, without) : existing
   const count = (facts: ReadonlyMap<string, HostFacts>) =>
     dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).length
   const driftCount = count(inspection.facts)

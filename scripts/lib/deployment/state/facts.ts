@@ -3,6 +3,7 @@ import type { GuestChangeAwaitingRestart } from '../host/client/generation.ts'
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import type { GuestRenames } from '../../bundle/guests/guest-renames.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import type { GuestFilesHeader, MissedDeployment } from '../host/client/guest-files.ts'
 import type { HostStatusReply } from '../host/client/inspection.ts'
 import type { UnitGraph } from './boot-units/unit-graph.ts'
 import type { StartedRelocation } from '../host/client/proxmox-guests.ts'
@@ -26,6 +27,8 @@ export interface HostFacts {
    */
   readonly renames?: GuestRenames
   readonly deployed: DeployedCommitRecord | null
+  /** For a guest: the last deployment that passed over it while it was stopped. Absent once it has caught up. */
+  readonly missed?: MissedDeployment
   /** The record that a failed run left on the host, if any (see run/after-failure/). */
   readonly failedRunRecord?: string
   readonly generations: readonly HostConfigGeneration[]
@@ -101,6 +104,8 @@ export interface HostFacts {
   readonly relocations?: readonly StartedRelocation[]
   /** Absent if there are none in the node's cluster. */
   readonly recoveries?: readonly GuestRecovery[]
+  /** Absent if there are none in the node's cluster. */
+  readonly guestFiles?: readonly GuestFilesHeader[]
   /** Set if a run has shut down guests for the restart of their storage server, and has not started them again. */
   readonly hasStoppedGuests?: true
   /**

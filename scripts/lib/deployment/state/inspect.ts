@@ -7,6 +7,7 @@ import {
   type HostStatusQuery,
   type HostStatusReply,
 } from '../host/client/inspection.ts'
+import { parseGuestFilesHeader } from '../host/client/guest-files.ts'
 import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
 import type { Session } from '../host/session.ts'
 import type { DeployedCommitRecord, HostFacts, HostConfigGeneration, InspectedPathState } from './facts.ts'
@@ -117,6 +118,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     }),
     ...(guest.length > 0 && { guests: guest.map(toGuestCreationStatus) }),
     ...(status['stopped-guests'] !== undefined && { hasStoppedGuests: true }),
+    ...(status['guest-files'].length > 0 && { guestFiles: status['guest-files'].map(parseGuestFilesHeader) }),
     ...(status.recovery.length > 0 && { recoveries: status.recovery.map(toGuestRecovery) }),
     ...(status.relocation.length > 0 && {
       relocations: status.relocation.map(({ vmid, kind, names }) => ({ vmid, isMove: kind === 'move', names })),

@@ -29,6 +29,8 @@ export interface HostInspectionResults {
    * as lost.
    */
   readonly reachableErrors: ReadonlyMap<string, HostRespondedButUnusableError>
+  /** What to do about the hosts in `unreachable` for which the nodes know the cause. */
+  readonly remedies?: ReadonlyMap<string, string>
 }
 
 /** Limits both the hosts queried and the connections opened at the same time. */
@@ -163,21 +165,23 @@ export const hostReadinessChecks: readonly ((facts: ReadonlyMap<string, HostFact
 ]
 
 export function refuseUnreachableHosts(
-  { unreachable, reachableErrors }: HostInspectionResults,
+  { unreachable, reachableErrors, remedies }: HostInspectionResults,
   target: LabRendering,
   without: readonly string[],
   command: 'deploy' | 'restore' | 'rebuild' | 'replace' = 'deploy',
 ): void {
   const failed = [...unreachable].filter(([host]) => !without.includes(host)).toSorted(([a], [b]) => (a < b ? -1 : 1))
   const unresponsive = failed.filter(([host]) => !reachableErrors.has(host)).map(([host]) => host)
+  const unexplained = unresponsive.filter((host) => remedies?.has(host) !== true)
   if (failed.length > 0)
     throw unreadyError(
       // Prefer the error of a host that did respond, because its cause is more specific.
       failed.flatMap(([host]) => reachableErrors.get(host) ?? [])[0]?.failure.code ?? 'host-unreachable',
       failed.map(([host, what]) => ({ host, what })),
       [
+        ...failed.flatMap(([host]) => remedies?.get(host) ?? []),
         ...reachableHostRemedies(failed.flatMap(([host]) => reachableErrors.get(host) ?? [])),
-        ...(unresponsive.length === 0 ? [] : [unreachableHostRemedy(unresponsive, target)]),
+        ...(unexplained.length === 0 ? [] : [unreachableHostRemedy(unexplained, target)]),
       ],
       unresponsive.length === 0 || command === 'rebuild'
         ? ''
@@ -246,7 +250,7 @@ function reachableHostRemedies(errors: readonly HostRespondedButUnusableError[])
   ]
 }
 
-/** An unreachable guest may be stopped or may never have been created, and the two cases look the same from here. */
+/** No node has reported on these guests, so they may be stopped or may never have been created. */
 function unreachableHostRemedy(hosts: readonly string[], target: LabRendering): string {
   const guests = hosts.filter((host) => target.hosts[host]?.kind === 'guest')
   const nodes = hosts.filter((host) => !guests.includes(host))

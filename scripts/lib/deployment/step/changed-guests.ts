@@ -8,6 +8,7 @@ import type { GroupHealthCheckSpec } from '../groups/group-health.ts'
 import { disableHostKeyRegeneration, saveVmSshHostKeysOnNode } from '../proxmox-guests/vm-host-keys.ts'
 import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
+import type { RolloutStepContext } from './context.ts'
 import { currentRolloutPosition, type RolloutState } from './rollout-state.ts'
 import { runChangingHostCommand } from '../host/client/commands.ts'
 import type { CoManagedFileWrite } from './files/co-managed-write.ts'
@@ -121,12 +122,18 @@ export function findVmsWithChangedNics(
  * An unreachable VM is skipped so that it does not block the step. The VM may be powered off, or the step may be fixing
  * its wrong address.
  */
-export async function preserveVmSshHostKeys(session: Session, vm: VmWithChangedNics): Promise<void> {
+export async function preserveVmSshHostKeys(
+  { session, report }: RolloutStepContext,
+  vm: VmWithChangedNics,
+): Promise<void> {
   const isReachable = await runBatchedHostCommands(vm.host, session, [['true']]).then(
     () => true,
     () => false,
   )
-  if (!isReachable) return
+  if (!isReachable) {
+    const detail = `${vm.host} does not answer, so cloud-init may replace its SSH host keys at its next start; unless it has a guest agent, you then have to pin the new key with "quorate trust"`
+    return report({ kind: 'warning', detail })
+  }
   await disableHostKeyRegeneration(session, vm.host)
   await saveVmSshHostKeysOnNode(session, vm.host, vm)
 }

@@ -40,7 +40,7 @@ export async function prepareStep(
   // results must be fresh.
   const endpoints = await sshEndpointsRequiredAfterStep(session, job.step)
   const peerLogins = await findWorkingPeerLogins(session, job.nodesWithPeers)
-  await mapConcurrently(job.reconfiguredVms, (vm) => preserveVmSshHostKeys(session, vm))
+  await mapConcurrently(job.reconfiguredVms, (vm) => preserveVmSshHostKeys(context, vm))
   // Ceph comes first, because its gate may wait for minutes.
   const cephSummary = (await context.ceph?.assertMayStart()) ?? []
   await assertStepSafeToStart(context, job)

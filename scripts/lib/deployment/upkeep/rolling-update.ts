@@ -41,6 +41,8 @@ export interface RollingUpdateOutcome {
   readonly lab: string
   /** Listed in update order. */
   readonly hosts: readonly HostUpdatePlan[]
+  /** The guests that were passed over because they are stopped. Absent if there are none. */
+  readonly stoppedGuests?: Readonly<Record<string, { readonly node: string }>>
   readonly failure: Failure | null
   readonly exit: ExitCode
 }

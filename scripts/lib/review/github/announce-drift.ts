@@ -14,6 +14,7 @@ import type { DriftDetails } from '../../deployment/state/drift-details.ts'
 export interface DriftJsonOutput extends DriftDetails {
   readonly lab: string
   readonly hosts: Readonly<Record<string, DriftedHost>>
+  readonly stoppedGuests?: Readonly<Record<string, unknown>>
 }
 
 interface DriftedHost {
@@ -38,11 +39,13 @@ const maxTableChars = 40_000
  * run, and must be safe to link.
  */
 export function driftSummaryMarkdown(
-  { hosts, settings = [], missingGuests = [] }: DriftJsonOutput,
+  { hosts, settings = [], missingGuests = [], stoppedGuests = {} }: DriftJsonOutput,
   run: string | null,
 ): string {
   const drifted = Object.entries(hosts).flatMap(([host, { drift }]) => drift.map((file) => ({ host, ...file })))
-  const unreachable = Object.entries(hosts).filter(([, { reachable }]) => !reachable)
+  const unreachable = Object.entries(hosts).filter(
+    ([host, { reachable }]) => !reachable && !Object.hasOwn(stoppedGuests, host),
+  )
   const unreachableNote = unreachable.length === 0 ? '' : `; ${pluralize(unreachable.length, 'host')} unreachable`
   const behind = Object.keys(hosts).filter((host) => hosts[host]?.behind !== undefined)
   const units = Object.entries(hosts).flatMap(([host, state]) => (state.units ?? []).map((unit) => ({ host, ...unit })))
@@ -82,6 +85,7 @@ export function driftSummaryMarkdown(
       truncatedMarkdownCodeSpan(unit, 300),
       `would not start at boot, because ${truncatedMarkdownCodeSpan(cause, 300)} ${unitDriftLabels[kind]}`,
     ]),
+    ...Object.keys(stoppedGuests).map((name) => [truncatedMarkdownCodeSpan(name, 80), '–', 'stopped, so not checked']),
     ...unreachable.map(([host, { why }]) => [
       truncatedMarkdownCodeSpan(host, 80),
       '–',
@@ -112,7 +116,10 @@ export async function reportDriftInGitHubIssue(
   run: string | null,
   { github, repository, author }: GitHubReportTarget,
 ): Promise<string> {
-  const hosts = Object.values(document.hosts)
+  const { stoppedGuests = {} } = document
+  const hosts = Object.entries(document.hosts).flatMap(([host, state]) =>
+    Object.hasOwn(stoppedGuests, host) ? [] : [state],
+  )
   const isDrifted =
     document.missingGuests !== undefined ||
     hosts.some(({ stuckRollback }) => stuckRollback !== undefined) ||

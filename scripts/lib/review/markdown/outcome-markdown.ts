@@ -21,6 +21,7 @@ import { describeFilesStillInEffect } from '../text/adopted-text.ts'
 import { describeOperationTiming, listNotableOperations } from '../text/operations-text.ts'
 import { describeHostPackageInstallState } from '../text/packages-text.ts'
 import { formatPasteableConfigSnippets } from '../text/snippets-text.ts'
+import { formatPendingChanges } from '../text/stopped-guests-text.ts'
 import { formatCommitList } from '../text/deployed-commit-text.ts'
 import type { Failure } from '../../failure.ts'
 import { pluralize } from '../../plural.ts'
@@ -32,7 +33,8 @@ const maxSectionChars = {
   carries: 3000,
   warnings: 2000,
   snippets: 2000,
-  hosts: 13_000,
+  pending: 2500,
+  hosts: 10_500,
   steps: 10_000,
   operations: 2000,
   logs: 4000,
@@ -61,6 +63,7 @@ export function deployOutcomeMarkdownBlocks(
       ? ''
       : truncatedCodeBlock('', formatPasteableConfigSnippets(snippets).trim(), maxSectionChars.snippets, artifactHint),
     held === undefined ? '' : carriedCommitsBlock(held.carries, artifactHint),
+    pendingChangesBlock(outcome, artifactHint),
     hostsBlock(outcome, artifactHint),
     stepsBlock(outcome, artifactHint),
     operationsBlock(outcome, artifactHint),
@@ -143,6 +146,16 @@ function carriedCommitsBlock(commits: NonNullable<DeployOutcome['held']>['carrie
   if (commits.length === 0) return ''
   const head = `This would also deploy ${pluralize(commits.length, 'commit')}:`
   return `${head}\n\n${truncatedCodeBlock('', formatCommitList(commits), maxSectionChars.carries, artifactHint)}`
+}
+
+function pendingChangesBlock({ stoppedGuests = {} }: DeployOutcome, artifactHint: string): string {
+  const lines = formatPendingChanges(stoppedGuests)
+  if (lines.length === 0) return ''
+  const hasRevocations = Object.values(stoppedGuests).some(({ pendingRevocations }) => pendingRevocations.length > 0)
+  const head = hasRevocations
+    ? '⚠️ Changes are pending on stopped guests, and some of them revoke access:'
+    : 'Changes are pending on stopped guests:'
+  return `${head}\n\n${truncatedCodeBlock('', lines.join('\n'), maxSectionChars.pending, artifactHint)}`
 }
 
 /** Display order. States that need an operator come first, so that they are never truncated. */

@@ -3,6 +3,7 @@ import { formatAdoptedHostFileList, formatNoLongerManagedFiles } from './adopted
 import { formatPackageInstallOutcomes } from './packages-text.ts'
 import { formatPlannedOperations, formatUnchecked, listNotableOperations } from './operations-text.ts'
 import { formatPasteableConfigSnippets } from './snippets-text.ts'
+import { formatPendingChanges } from './stopped-guests-text.ts'
 import { formatManualFileEditDiff } from './manual-edit-text.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { DeployEvent, RolloutStepPhase } from '../../deployment/event.ts'
@@ -112,7 +113,8 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
   )
   const adopted = formatAdoptedHostFileList(outcome.adopted ?? [])
   const planned = `${apply ? '' : formatPlannedOperations(outcome)}${formatUnchecked(outcome)}`
-  const left = `${planned}${formatNoLongerManagedFiles(outcome.left ?? [])}${formatPackageInstallOutcomes(outcome.packages ?? [])}${formatPasteableConfigSnippets(outcome.snippets ?? [])}`
+  const pending = formatPendingChanges(outcome.stoppedGuests).map((line) => `${line}\n`)
+  const left = `${planned}${pending.join('')}${formatNoLongerManagedFiles(outcome.left ?? [])}${formatPackageInstallOutcomes(outcome.packages ?? [])}${formatPasteableConfigSnippets(outcome.snippets ?? [])}`
   if (outcome.failure === null)
     return `${apply ? formatHostDeployResultCounts(outcome) : formatDryRun(outcome)}\n${rows.join('')}${adopted}${left}`
   const { what, where, now, next } = outcome.failure

@@ -9,12 +9,19 @@ import { pluralize } from '../../plural.ts'
 import { isPullablePath } from '../../deployment/state/setting-drift.ts'
 import type { GuestOverview } from '../../deployment/proxmox-guests/guest-overview.ts'
 import { formatUtcMinute } from './maintenance-text.ts'
+import { formatPendingChanges } from './stopped-guests-text.ts'
 
 export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed', missing: 'removed' } as const
 
 /** Lists the hosts that have drift, have an unfinished step or are unreachable, followed by a summary line. */
-export function formatDriftReport({ hosts, settings = [], missingGuests = [] }: LabDriftStatus): string {
+export function formatDriftReport({
+  hosts,
+  settings = [],
+  missingGuests = [],
+  stoppedGuests = {},
+}: LabDriftStatus): string {
   const lines = Object.entries(hosts).flatMap(([host, state]) => {
+    if (Object.hasOwn(stoppedGuests, host)) return [`${host}  not checked: ${sanitizeForDisplay(state.why ?? '')}`]
     if (!state.reachable) return [`${host}  unknown: ${sanitizeForDisplay(state.why ?? '')}`]
     return [
       ...(state.behind === undefined ? [] : [`${host}  ${formatBehind(state)}`]),
@@ -33,12 +40,15 @@ export function formatDriftReport({ hosts, settings = [], missingGuests = [] }: 
   const missingGuestLines = missingGuests.map(
     (name) => `${name}  no longer exists; run "quorate restore ${name}", or delete guests/${name}.yaml`,
   )
+  const checked = Object.entries(hosts).flatMap(([host, state]) => (Object.hasOwn(stoppedGuests, host) ? [] : [state]))
+  const stopped = Object.keys(stoppedGuests).length
   // A restore also brings back the guest's pool, jobs and HA, and nothing can be deployed before that.
   return [
     ...lines,
+    ...formatPendingChanges(stoppedGuests),
     ...missingGuestLines,
     ...(missingGuestLines.length > 0 ? [] : adviseOnSettings(settings)),
-    driftSummary(Object.values(hosts), missingGuestLines.length),
+    `${driftSummary(checked, missingGuestLines.length)}${stopped === 0 ? '' : `, ${pluralize(stopped, 'guest')} stopped`}`,
     ...adviseOnStuckRollbacks(hosts),
     '',
   ].join('\n')
@@ -89,12 +99,12 @@ function driftSummary(states: readonly HostDriftStatus[], missingGuests: number)
  * milliseconds since 1970.
  */
 export function formatLabStatus(
-  { hosts, otherGuests = {}, groups = {}, ceph, rebuild, guests = [], maintenance }: LabDriftStatus,
+  { hosts, otherGuests = {}, groups = {}, ceph, rebuild, guests = [], maintenance, stoppedGuests = {} }: LabDriftStatus,
   now: number,
 ): string {
   const width = Math.max(0, ...Object.keys({ ...hosts, ...otherGuests }).map((host) => host.length))
   const lines = Object.entries(hosts).flatMap(([host, state]) => [
-    `${host.padEnd(width)}  ${!state.reachable && maintenance?.hosts.includes(host) === true ? 'down for maintenance' : formatHostStatus(state, now)}`,
+    `${host.padEnd(width)}  ${!state.reachable && maintenance?.hosts.includes(host) === true ? 'down for maintenance' : formatHostStatus(state, now, Object.hasOwn(stoppedGuests, host))}`,
     ...(state.nextBoot ?? []).map(
       (subject) => `${' '.repeat(width)}  ! has not booted with the change to ${sanitizeForDisplay(subject)} yet`,
     ),
@@ -106,6 +116,7 @@ export function formatLabStatus(
   return [
     ...lines,
     ...others,
+    ...formatPendingChanges(stoppedGuests),
     ...(maintenance === undefined ? [] : formatMaintenance(maintenance, now)),
     ...formatGuests(guests, otherGuests, now),
     ...Object.entries(groups).flatMap(formatGroupStatus),
@@ -194,8 +205,8 @@ function formatCephStatus({ health, why, checks, monitors, osds }: CephStatus): 
   ]
 }
 
-function formatHostStatus(state: HostDriftStatus, now: number): string {
-  if (!state.reachable) return `unknown: ${sanitizeForDisplay(state.why ?? '')}`
+function formatHostStatus(state: HostDriftStatus, now: number, isStopped: boolean): string {
+  if (!state.reachable) return `${isStopped ? '' : 'unknown: '}${sanitizeForDisplay(state.why ?? '')}`
   if (state.behind !== undefined && state.stuckRollback === undefined) return formatBehind(state)
   const deployed =
     state.deployedAt === null

@@ -8,8 +8,14 @@ import { pluralize } from '../../plural.ts'
 import { addDurations } from '../../rollout/typical-times.ts'
 import { formatDurationEstimate } from './duration-text.ts'
 
-export function formatHostUpdateRunOutcome({ hosts, failure }: RollingUpdateOutcome): string {
-  const width = Math.max(0, ...hosts.map(({ host }) => host.length))
+export function formatHostUpdateRunOutcome({ hosts, failure, stoppedGuests = {} }: RollingUpdateOutcome): string {
+  const width = Math.max(
+    0,
+    ...[...hosts.map(({ host }) => host), ...Object.keys(stoppedGuests)].map(({ length }) => length),
+  )
+  const stopped = Object.entries(stoppedGuests).map(
+    ([name, { node }]) => `${name.padEnd(width)}  stopped on ${node}, so it is not updated and counts as down`,
+  )
   const firstHostByPackages = new Map<string, string>()
   const lines = hosts.flatMap((update) => {
     const packages = formatPackageUpdates(update)
@@ -30,7 +36,7 @@ export function formatHostUpdateRunOutcome({ hosts, failure }: RollingUpdateOutc
     due.length === 0 || failure !== null
       ? []
       : [`add --apply to update ${pluralize(due.length, 'host')} in this order, which takes ${totalTime}`]
-  return [...lines, ...end, ''].map(sanitizeForDisplay).join('\n')
+  return [...lines, ...stopped, ...end, ''].map(sanitizeForDisplay).join('\n')
 }
 
 export function summarizeHostPackageUpdate({ state, packages, seconds, held = [] }: HostUpdatePlan): string {

@@ -11,7 +11,7 @@ export interface HostDowntimeImpact {
   /** Sorted. */
   readonly interrupts: readonly Id[]
   /**
-   * Every group that loses a member or one of a member's paths. Counted in votes for a quorum and in members for a
+   * Every group that loses a member that is still up, or one of its paths. Counted in votes for a quorum and in members for a
    * pool.
    */
   readonly groups: readonly {
@@ -51,7 +51,7 @@ export function createHostDowntimeModel(
     return {
       interrupts: [...down].filter((id) => !alreadyDown.has(id)).toSorted(),
       groups: groups
-        .filter((group) => group.members.some(({ id }) => touched.has(id)))
+        .filter((group) => group.members.some(({ id }) => touched.has(id) && !alreadyDown.has(id)))
         .map((group) => ({
           group: group.id,
           before: remainingWeight(group, alreadyDown),

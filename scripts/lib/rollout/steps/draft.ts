@@ -75,8 +75,11 @@ export function draftRolloutStepsForService(
     pmxcfsByHost = {},
     preparation = null,
     postponeRestarts = false,
+    stoppedGuests = [],
     undoneSteps = [],
-  }: Partial<Pick<ServiceStepOptions, 'pmxcfsByHost' | 'preparation' | 'postponeRestarts' | 'undoneSteps'>> & {
+  }: Partial<
+    Pick<ServiceStepOptions, 'pmxcfsByHost' | 'preparation' | 'postponeRestarts' | 'stoppedGuests' | 'undoneSteps'>
+  > & {
     readonly moves?: readonly LockstepMove[]
   } = {},
 ): readonly DraftRolloutStep[] {
@@ -97,6 +100,7 @@ export function draftRolloutStepsForService(
       pmxcfsByHost,
       preparation,
       postponeRestarts,
+      stoppedGuests,
       undoneSteps: undoneByPart.get((partChanges[0] as FileChange).part) ?? [],
     })
   })
@@ -119,6 +123,7 @@ interface ServiceStepOptions {
   readonly preparation: string | null
   /** Whether all guest restarts are postponed. */
   readonly postponeRestarts: boolean
+  readonly stoppedGuests: readonly string[]
   /** In a rollback, the confirmed steps that it undoes. */
   readonly undoneSteps: readonly Step[]
 }
@@ -138,6 +143,7 @@ function buildDraft(
     pmxcfsByHost,
     preparation,
     postponeRestarts,
+    stoppedGuests,
     undoneSteps,
   }: ServiceStepOptions,
 ): DraftRolloutStep {
@@ -147,6 +153,7 @@ function buildDraft(
       matchEffectsToUndoneSteps(hostChange, undoneSteps),
       postponeRestarts,
       model.after.rendering,
+      stoppedGuests,
     ),
   )
   const hostChanges = masterFirst(all, lockstep)

@@ -9,15 +9,17 @@ import { buildUnsafeServiceChangeRefusal } from '../unsafe-change-refusal.ts'
 
 /**
  * Adds the dependants to each restart, and removes the actions and interruptions of restarts that are manual.
- * `postponeRestarts` makes all restarts manual.
+ * `postponeRestarts` makes all restarts manual. Stopped guests are not restarted at all.
  */
 export function applyGuestRestartPolicy(
   hostChange: ServicePartChangeOnHost,
   postponeRestarts: boolean,
   lab: Pick<LabRendering, 'guestOrder' | 'guests'>,
+  stoppedGuests: readonly string[],
 ): ServicePartChangeOnHost {
   const applyPolicy = (effect: HostEffect): HostEffect => {
     if (effect.restarts === undefined) return effect
+    if (stoppedGuests.includes(effect.restarts.guest)) return { acts: [], interrupts: [], maxSeconds: 0 }
     const dependants = findStorageDependants(lab, [effect.restarts.guest]).map(({ name }) => name)
     const heldBy = findRestartBlocker(lab, effect.restarts.guest)
     const restarts = {

@@ -120,6 +120,17 @@ refuses('a migration is not reported as recorded while /etc/pve is not mounted',
   says: 'pmxcfs: cannot write to /etc/pve',
 })
 
+refuses("a guest's files are not recorded without a numeric VMID", {
+  given: [givenFile('/etc/pve/.version')],
+  call: ['guestfiles', 'remove ../guests/100'],
+  says: 'input: invalid VMID',
+})
+
+refuses("a guest's files are not reported as recorded while /etc/pve is not mounted", {
+  call: ['guestfiles', 'write 100 0123456789abcdef {}'],
+  says: 'pmxcfs: cannot write to /etc/pve',
+})
+
 refuses('a vendor file is not written without a numeric VMID', {
   call: ['vendor', 'known ../100 local:snippets/a.yaml YQ=='],
   says: 'input: invalid VMID',

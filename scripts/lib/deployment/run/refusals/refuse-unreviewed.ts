@@ -43,7 +43,7 @@ export function refuseUnreviewedRollout(
     `this is not the rollout that was reviewed: ${rollout.digest.slice(0, 12)} instead of ${reviewed.slice(0, 12)}; its steps are: ${steps.join('; ') || 'none'}`,
     '--reviewed',
     node === undefined
-      ? `review "quorate plan" again, and deploy with the whole digest that "quorate plan --json" prints; if an earlier run has skipped hosts, ${dryRun}`
+      ? `review "quorate plan" again, and deploy with the whole digest that "quorate plan --json" prints; if a guest is stopped or an earlier run has skipped hosts, ${dryRun}`
       : `"quorate plan" does not know that ${node} is in maintenance, so ${dryRun}`,
   )
 }
