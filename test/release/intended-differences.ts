@@ -13,6 +13,16 @@ export const lastRelease = '1726e8c3'
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
     {
+      reason: "The nodes record each guest's files, for the time when it is stopped.",
+      where: /^(?:histories|takeover)\/.*: calls to /,
+      lines: /^\+(?:guestfiles$| {2}(?:fence \| |write \| \d+ \| |remove \| \d+$))/,
+    },
+    {
+      reason: "The records of the guests' files are new.",
+      where: /^(?:histories|takeover)\/.*:\/etc\/pve\/quorate\/files\b/,
+      lines: /^[-+]/,
+    },
+    {
       reason: 'A failed probe says what was expected and what was found.',
       where: /^(?:histories|takeover)\//,
       lines: /^\+.*expected \\".*\\", but |^-.*: .* (?:exited with \d|did not print|reports otherwise)/,
