@@ -5,6 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { formatPlannedOperations } from '../../../scripts/lib/review/text/operations-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
@@ -48,7 +49,7 @@ function withServer(does: (bench: TestBench) => Promise<void>, first: LabRenderi
   })
 }
 
-test('the dry run lists the operations, and the run stops the running dependants around the restart', () =>
+test('the dry run lists the operations, and the run stops the running dependants around the restart, and starts them even if interrupted', () =>
   withServer(async (bench) => {
     const dry = await bench.deploy(next, { apply: false })
     assert.is(
@@ -70,6 +71,14 @@ operations:
     const refusal = describe(await bench.deploy(next, { connect: fromWiki }))
     assert.match(refusal, 'quorate connects from wiki', refusal)
     takeStory(bench)
+    const controller = new AbortController()
+    const report = (event: DeployEvent) => {
+      bench.events.push(event)
+      if (event.kind === 'guest') controller.abort()
+    }
+    const interrupted = await bench.deploy(next, { report, interruption: controller.signal })
+    assert.equal([interrupted.failure?.code, interrupted.hosts['wiki']?.rebooted], ['run-interrupted', true])
+    assert.equal(takeStory(bench), ['wiki shutting', 'files shutting', 'files starting', 'wiki starting'])
     await expectSuccess(bench.deploy(next))
     assert.equal(takeStory(bench), ['wiki shutting', 'files shutting', 'step', 'files starting', 'wiki starting'])
     assert.equal([isWikiRunning(bench), hasRecord(bench)], [true, false])

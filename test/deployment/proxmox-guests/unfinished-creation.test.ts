@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -84,6 +85,19 @@ test('a new guest whose VLAN is corrected keeps its only NIC', () => {
     const untagged = nics()?.map((nic) => nic.replace(',tag=20', ''))
     await expectSuccess(bench.deploy(lab))
     assert.equal(nics(), untagged)
+  })
+})
+
+test('a guest that was being created at an interruption keeps running, and gets its files from the next run', () => {
+  const lab = render({ wiki: { memory: '1GiB' } })
+  return withoutGuests(lab, async (bench) => {
+    const controller = new AbortController()
+    const report = ({ kind }: DeployEvent) => void (kind === 'guest' && controller.abort())
+    const { failure, hosts } = await bench.deploy(lab, { report, interruption: controller.signal })
+    assert.is(failure?.code, 'run-interrupted')
+    assert.match(hosts['wiki']?.detail ?? '', /^created on pve1; steps? [\d, ]+ not started$/)
+    assert.ok(existsSync(hostFilePath(bench, 'pve1', 'run/guests/110')))
+    await expectSuccess(bench.deploy(lab))
   })
 })
 
