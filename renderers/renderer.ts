@@ -4,7 +4,7 @@
  */
 import type { Flow } from './shared/model/flow.ts'
 import type { Id, Json, Lab, PerHost } from './shared/model/lab.ts'
-import type { LabEffect } from './shared/model/lab-effect.ts'
+import type { LabEdit, LabEffect } from './shared/model/lab-effect.ts'
 import type { ImportReader } from './shared/model/import-reader.ts'
 import type { PartActivation, RollbackScope } from './shared/model/rollback.ts'
 import type { OptionalRendererHooks } from './shared/model/optional-hooks.ts'
@@ -97,6 +97,8 @@ export interface Renderer<S extends Json = Json> extends OptionalRendererHooks<S
    * this service.
    */
   effects?(before: Lab, after: Lab): readonly LabEffect[]
+  /** Names what the user edited, for a review's headline. If absent, the headline names the service. Called like `effects`. */
+  edits?(before: Lab, after: Lab): readonly LabEdit[]
   /**
    * Returns the access that a host grants with its old settings but not with its new ones, one clause each, such as "anna
    * can still log in". It is shown while the host is stopped. Settings are undefined if the host lacks the service.

@@ -66,6 +66,7 @@ export async function runPullRequestCommentCommand(
   const review = {
     ...(await loadReview(options, terminal)),
     rehearsalJob: runs?.rehearsalJob ?? inferRehearsalJob(event),
+    isDeployEnabled: /^(?:true|manual)$/i.test(environment['QUORATE_DEPLOY'] ?? ''),
   }
   if (options.dryRun) {
     const head = event.pullRequest?.head ?? event.triggeringRun?.head ?? null

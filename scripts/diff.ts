@@ -5,13 +5,14 @@ import { compareLabWithBaseRevision } from './lib/bundle/revisions/compare-with-
 import { listChangedSecuritySensitiveFiles } from './lib/bundle/revisions/code-changes.ts'
 import { buildLineDiffsForFileChanges } from './lib/bundle/diff.ts'
 import { commitsSinceDeployment, findDeployedBase } from './lib/bundle/revisions/since-deployed.ts'
+import { findUndeployedBase } from './lib/bundle/revisions/undeployed-base.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
 import { formatFileDiffsAsMarkdown } from './lib/review/markdown/changes-markdown.ts'
 import { formatFileDiffs } from './lib/review/text/changes-text.ts'
 import { formatNetworkReachabilityDiff } from './lib/review/text/reachability-text.ts'
 import { diffTopology, type TopologyDiff } from './lib/review/markdown/topology-diff.ts'
 import { labMermaidDiagram } from './lib/review/markdown/lab-mermaid.ts'
-import { formatNeverDeployedWarning, formatUndeployedCommits } from './lib/review/text/deployed-commit-text.ts'
+import { describeUndeployedBase } from './cli/undeployed-note.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 import { resolve } from 'node:path'
@@ -42,6 +43,7 @@ export async function runDiffCommand(options: DiffCommandOptions, terminal: Term
     const code = await listChangedSecuritySensitiveFiles(options.lab, base.commit)
     const marks = diffTopology(before, after, changes)
     const baseWarnings = loadedBase && (await listWarnings(loadedBase, options.lab, renderers))
+    const unsetSecrets = Object.keys(after.secrets).filter((id) => after.secrets[id]?.fingerprint === 'unset')
     const document = {
       format: 1,
       lab: after.lab,
@@ -53,16 +55,15 @@ export async function runDiffCommand(options: DiffCommandOptions, terminal: Term
       marks,
       reach,
       baseWarnings,
+      undeployedBase: await findUndeployedBase(options.lab, base.commit),
+      unsetSecrets: unsetSecrets.length === 0 ? undefined : unsetSecrets,
     }
     terminal.out(`${JSON.stringify(document)}\n`)
     return 0
   }
   if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))
   terminal.note(`${base.note ?? `compared with ${base.commit?.slice(0, 7)}`}\n`)
-  if (options.base === undefined) {
-    const since = await commitsSinceDeployment(options.lab, base.commit)
-    terminal.note(`${formatNeverDeployedWarning(since)}${formatUndeployedCommits(since)}`)
-  }
+  if (options.base === undefined) terminal.note(await describeUndeployedBase(options.lab, base.commit))
   if (options.format === 'mermaid') {
     terminal.out(renderDiagram(diffTopology(before, after, changes)))
     return 0

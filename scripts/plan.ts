@@ -4,12 +4,12 @@ import { describeRenamedHosts } from './lib/analysis/renamed-hosts.ts'
 import { compareLabWithBaseRevision } from './lib/bundle/revisions/compare-with-base.ts'
 import { describeCurrentRevision } from './lib/bundle/revisions/current-revision.ts'
 import { createChangedLineCounter } from './lib/bundle/diff.ts'
-import { commitsSinceDeployment, findDeployedBase } from './lib/bundle/revisions/since-deployed.ts'
+import { findDeployedBase } from './lib/bundle/revisions/since-deployed.ts'
 import type { ExitCode } from './lib/failure.ts'
 import { buildPlanJsonOutput } from './lib/review/rollout-document.ts'
 import { rolloutMermaidDiagram } from './lib/review/markdown/rollout-mermaid.ts'
 import { formatRolloutPlan } from './lib/review/text/rollout-text.ts'
-import { formatNeverDeployedWarning, formatUndeployedCommits } from './lib/review/text/deployed-commit-text.ts'
+import { describeUndeployedBase } from './cli/undeployed-note.ts'
 import { readableColumns, wrapLines } from './lib/wrap-lines.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
@@ -40,11 +40,8 @@ export async function runPlanCommand(options: PlanCommandOptions, output: Termin
   if (base.note !== null) terminal.note(`${base.note}\n`)
   const [oldLab, newLab] = labs
   if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))
-  if (options.base === undefined) {
-    const since = await commitsSinceDeployment(options.lab, base.commit)
-    terminal.note(`${formatNeverDeployedWarning(since)}${formatUndeployedCommits(since)}`)
-  }
-  const { result: planned, effects } = planRolloutAndListChangeEffects(sides)
+  if (options.base === undefined) terminal.note(await describeUndeployedBase(options.lab, base.commit))
+  const { result: planned, effects, edits } = planRolloutAndListChangeEffects(sides)
   const result = addPredictedDuration(planned, sides)
   const textOptions = {
     columns,
@@ -53,11 +50,11 @@ export async function runPlanCommand(options: PlanCommandOptions, output: Termin
     to: await describeCurrentRevision(findRepoRoot(options.lab)),
     lines: createChangedLineCounter(before, after),
   }
-  const document = () => buildPlanJsonOutput(result, before.hosts, after, effects)
+  const document = () => buildPlanJsonOutput(result, before.hosts, after, effects, edits)
   const json = options.json || options.format === 'json' ? `${JSON.stringify(document(), null, 2)}\n` : null
   return printResult(output, result.kind === 'rollout' ? 0 : 4, json, () =>
     options.format === 'mermaid' && result.kind === 'rollout'
       ? rolloutMermaidDiagram(result.rollout)
-      : formatRolloutPlan(result, { ...textOptions, effects }),
+      : formatRolloutPlan(result, { ...textOptions, effects, edits }),
   )
 }

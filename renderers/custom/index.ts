@@ -17,6 +17,7 @@ import { findUnknownInterruptions } from './interrupts-problems.ts'
 import { listFilesForCustomService } from './source-lookup.ts'
 import { validateCustomService } from './problems.ts'
 import { masqueradingRulesForNewLab } from './new-lab-masquerading.ts'
+import { describeCustomEdits } from './edits.ts'
 import schema from './schema.json' with { type: 'json' }
 import { customFilesSettingsByHost, type CustomFilesSettings, type ResolvedCustomFileSet } from './settings.ts'
 
@@ -38,6 +39,7 @@ export const custom: Renderer<CustomFilesSettings> = {
   parts: (host, { kind, items }) => Object.entries(items).map(([name, item]) => itemPart(host, kind, name, item)),
   groups: itemGroups,
   transition: () => ({ kind: 'rolling' }),
+  edits: describeCustomEdits,
   routing: masqueradingRulesForNewLab,
   reader: async () => (await import('./read.ts')).customFilesImportReader,
 }

@@ -4,7 +4,7 @@ import { extraIfupdownOptionsForNode, listPhysicalBridges } from './extra-option
 import type { InterfacesService } from './schema.ts'
 import { isVlanAware } from './vlan-aware.ts'
 
-const switched = defineEffect('vlan-mode-changed', 'notice', 'Changes "VLAN aware" on', 'bridge')
+const switched = defineEffect('vlan-mode-changed', 'notice', 'Changes the VLAN mode of', 'bridge')
 
 /**
  * Proxmox VE decides how to attach a tagged NIC when the guest starts (pve-common 9.2.1, Network.pm, tap_plug). ifreload

@@ -1,5 +1,6 @@
 /** Makes the nodes send alerts to the targets under "notify" in lab.yaml. The program that they run is in agent/. */
 import { filesAndUnitsRollback, type Renderer } from '../renderer.ts'
+import { describeNotifyEdits } from './edits.ts'
 import { notifyExchangeFlows } from './exchange.ts'
 import { renderNotifyParts } from './parts.ts'
 import { validateNotifyTargets } from './problems.ts'
@@ -18,5 +19,6 @@ export const notify: Renderer<NotifySettings> = {
   parts: renderNotifyParts,
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
+  edits: describeNotifyEdits,
   rollback: filesAndUnitsRollback,
 }

@@ -4,6 +4,10 @@ import * as assert from 'uvu/assert'
 import { stringify } from 'yaml'
 import type { Json } from '../../renderers/renderer.ts'
 import { reviewCommentBody } from '../../scripts/lib/review/markdown/review-comment.ts'
+import { formatFileDiffsAsMarkdown } from '../../scripts/lib/review/markdown/changes-markdown.ts'
+import { buildRolloutTableRows } from '../../scripts/lib/review/rollout-rows.ts'
+import { formatFileDiffs } from '../../scripts/lib/review/text/changes-text.ts'
+import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
 import { formatReviewVerdict } from '../../scripts/lib/review/verdict.ts'
 import { applyMergePatch, type LabValues } from '../settings/lab-files.ts'
 import { reviewEdit, everydayLab, docker, proxmox, wiki } from '../review/everyday-lab.ts'
@@ -15,6 +19,14 @@ const db = {
   addresses: { lan: { address: '192.0.2.112', gateway: '192.0.2.1' } },
 }
 const pve4 = { id: 4, addresses: { lan: { port: 'eno1', address: '192.0.2.14', gateway: '192.0.2.1' } } }
+const alerts = { 'lab.yaml': { notify: { phone: { ntfy: { secretUrl: true } } } } }
+const sysctl = { 'services/sysctl.yaml': { values: { nodes: { 'vm.swappiness': 10 } } } }
+const motd = {
+  'services/custom.yaml': {
+    motd: { title: 'A greeting', hosts: ['nodes'], layer: 'monitoring', files: ['/etc/motd'] },
+  },
+  'files/nodes/etc/motd': 'Hello\n',
+}
 const inProxmox = (keys: Json) => ({ [proxmox]: keys })
 
 // prettier-ignore
@@ -34,7 +46,7 @@ const edits: readonly (readonly [edit: LabValues, headline: string, before?: Lab
   [{ [wiki]: { create: { disk: '4GiB' } } }, '❌ 1 file on 1 host: 1 changed: not safe in any order'],
   [{ [wiki]: { create: { features: ['keyctl'] } } }, '⚠️ Reboots wiki (about 1 min). Changes the hardware of wiki.'],
   [{ [wiki]: { addresses: { lan: { address: '192.0.2.99' } } } }, '✅ Changes the network of wiki.'],
-  [{ [wiki]: { tags: ['web'] } }, '✅ Configures proxmox on 1 host.'],
+  [{ [wiki]: { tags: ['web'] } }, '✅ Changes the tags of wiki.'],
   [{ [wiki]: { node: 'pve2' } }, '⚠️ Moves and restarts wiki (about 1 min).'],
   [{ [wiki]: { node: 'pve2', create: { restart: false } } }, '⚠️ Ignores a change to wiki.'],
   [{ [docker]: { node: 'pve1' } }, '✅ Moves docker.'],
@@ -55,13 +67,25 @@ const edits: readonly (readonly [edit: LabValues, headline: string, before?: Lab
   [inProxmox({ storage: { fast: { zfspool: 'fast', content: ['rootdir'] } } }), '⚠️ Ignores a change to wiki. Adds the storage fast.'],
   [inProxmox({ groups: { ops: { members: ['anna@pve', 'ben@pve'] } } }), '✅ Grants access to 1 account.'],
   [inProxmox({ access: null }), '⚠️ Revokes access for 2 accounts.'],
-  [{ ...inProxmox({ version: 9 }), 'lab.yaml': { debian: 13 } }, '⚠️ Needs all nodes on Proxmox VE 9.', { ...inProxmox({ version: 8 }), 'lab.yaml': { debian: 12 } }],
+  [{ ...inProxmox({ version: 9 }), 'lab.yaml': { debian: 13 } }, '⚠️ Needs all nodes on Proxmox VE 9. Changes the Debian release of 5 hosts.', { ...inProxmox({ version: 8 }), 'lab.yaml': { debian: 12 } }],
   [inProxmox({ repository: 'no-subscription' }), '✅ Switches updates to no-subscription.'],
   [{ 'nodes/pve4.yaml': pve4 }, '✅ Adds the node pve4. Starts replication of wiki. Quorum is maintained.'],
   [{ 'nodes/pve4.yaml': null }, '⚠️ Reduces replication of wiki. Removes the node pve4. Quorum is maintained.', { 'nodes/pve4.yaml': pve4 }],
   [{ 'services/firewall.yaml': { flows: { web: { from: ['anywhere'], to: ['pve1'], tcp: [443] } } } }, '✅ Opens tcp 443.'],
   [{ 'services/firewall.yaml': null }, '⚠️ Removes the firewall of pve1, pve2, pve3.'],
   [{ 'lab.yaml': { upkeep: { window: 'Sun 03:00-05:00' } } }, '✅ Changes the update policy.'],
+  [alerts, '✅ Sends alerts to phone.'],
+  [{ 'lab.yaml': { notify: null } }, '✅ Stops sending alerts to phone.', alerts],
+  [{ ...alerts, 'services/firewall.yaml': { flows: { web: { from: ['anywhere'], to: ['pve1'], tcp: [443] } } } }, '✅ Sends alerts to phone. Opens tcp 443, tcp 5490.'],
+  [{ ...alerts, [docker]: { memory: '8GiB' } }, '⚠️ Reboots docker (about 1 min). Resizes docker. Sends alerts to phone.'],
+  [{ 'services/firewall.yaml': { flows: { iperf: { from: ['nodes'], to: ['nodes'], tcp: [5201] } } } }, '✅ Opens tcp 5201.'],
+  [{ 'nodes/pve1.yaml': { tags: ['web'] } }, '✅ Changes the tags of pve1. Opens tcp 443.', { 'nodes/pve2.yaml': { tags: ['web'] }, 'services/firewall.yaml': { flows: { web: { from: ['anywhere'], to: ['web'], tcp: [443] } } } }],
+  [{ ...sysctl, [wiki]: { memory: '2GiB' } }, '✅ Resizes wiki. Configures sysctl on 3 hosts.'],
+  [motd, '✅ Configures motd on 3 hosts.'],
+  [{ 'files/nodes/etc/motd': 'Welcome\n', [wiki]: { memory: '2GiB' } }, '✅ Resizes wiki. Configures motd on 3 hosts.', motd],
+  [{ 'services/custom.yaml': null, 'files/nodes/etc/motd': null }, '✅ Removes motd from 3 hosts.', motd],
+  [{ 'guests/db.yaml': { ...db, timeoutFactor: 2 } }, '✅ Adds db.'],
+  [{ 'services/interfaces.yaml': { vlanAware: ['vmbr0'] } }, '⚠️ Changes the VLAN mode of vmbr0. Interrupts corosync, interfaces, proxmox (up to 5 s). Quorum is maintained.', { 'services/interfaces.yaml': { hosts: ['nodes'] } }],
 ]
 
 for (const [edit, headline, more = {}] of edits) {
@@ -85,6 +109,23 @@ test('for an edit that has no effect, the comment names the command that applies
 test('the configuration of a guest that leaves the lab is listed as no longer managed', () => {
   const body = reviewCommentBody(reviewEdit(everydayLab, applyMergePatch(everydayLab, { [docker]: null })), null)
   assert.match(body, /#### .*no longer managed\n\n- .*111\.conf/)
+})
+
+test("the diffs and the plan only name quorate's own programs, and show the lab's settings", () => {
+  const review = reviewEdit(everydayLab, applyMergePatch(everydayLab, alerts))
+  const diffs = review.changes?.diffs ?? []
+  assert.match(JSON.stringify(diffs), 'import json')
+  const comment = reviewCommentBody(review, null)
+  for (const text of [formatFileDiffs(diffs, { colour: false }), formatFileDiffsAsMarkdown(diffs), comment]) {
+    assert.not.match(text, 'import json')
+    assert.match(text, 'alerts.py')
+    assert.match(text, /^\s*\+ +"phone": \{$/m)
+  }
+  const plan = formatRolloutPlan(review.plan!, { columns: 200, from: null, to: null, lines: () => null })
+  assert.match(plan, 'notify/settings.json new')
+  assert.not.match(plan, '.py')
+  const steps = review.plan?.kind === 'rollout' ? buildRolloutTableRows(review.plan.rollout, () => null) : []
+  assert.match(steps.flatMap(({ changes }) => changes).join('\n'), /^quorate's own programs, \d+ new$/m)
 })
 
 test('renaming an etcd member is refused', () => {

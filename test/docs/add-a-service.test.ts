@@ -116,6 +116,7 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   rollback: 'no',
   reloadCheck: 'no',
   effects: 'no',
+  edits: 'no',
   revokedAccess: 'no',
   groupProblems: 'no',
   secretProblems: 'no',

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
+import { storageSecrets } from '../pictures/readme-comment.ts'
 import { documents, readPage, applyExample, listYamlBlocks } from './manual.ts'
 import { quorate } from './typing.ts'
 
@@ -70,8 +71,12 @@ test.after(() => {
 })
 
 test('the picture in the README has the headline of the comment for its guest', async () => {
+  writeFileSync('lab/secrets.yaml', storageSecrets)
+  git('add', 'lab/secrets.yaml')
+  git('commit', '-m', "Set the storage's password")
   listYamlBlocks('README.md').forEach(applyExample)
   const comment = await succeed('comment', '--dry-run', '--base', 'HEAD')
+  git('reset', '--hard', 'HEAD~1')
   const [, headline] = /^#+ \S+ (.*?)(?: &nbsp;.*)?$/m.exec(comment) ?? []
   assert.match(
     readPage('README.md'),

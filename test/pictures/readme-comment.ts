@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
 import { readPage } from '../docs/manual.ts'
 import { quorate } from '../docs/typing.ts'
+import { writeSopsText } from '../secrets/sops-writer.ts'
 
 const shapes = {
   rented: ['--node', 'pve1=198.51.100.11/24', 'pve2=203.0.113.12/24', 'pve3=192.0.2.13/24'],
@@ -20,6 +21,9 @@ const storageSettings = {
   backups: { storage: 'safe' },
 }
 
+/** A secrets.yaml for that storage, without which the comment would say that the lab cannot be deployed. */
+export const storageSecrets = writeSopsText([['proxmox', [['storage', [['safe', [['password', 'made up']]]]]]]])
+
 async function succeed(...args: readonly string[]): Promise<string> {
   const { exit, said, out } = await quorate(args)
   if (exit !== 0) throw new Error(said)
@@ -34,6 +38,7 @@ export async function reviewReadmeExample(folder: string): Promise<string> {
   await succeed('init', repository, ...shapes[/\blan\b/.test(guest) ? 'lan' : 'rented'])
   const proxmox = join(repository, 'lab/services/proxmox.yaml')
   writeFileSync(proxmox, stringify({ ...(parse(readFileSync(proxmox, 'utf8')) as object), ...storageSettings }))
+  writeFileSync(join(repository, 'lab/secrets.yaml'), storageSecrets)
   const git = ['-C', repository, '-c', 'user.name=you', '-c', 'user.email=you@localhost']
   execFileSync('git', [...git, 'add', '-A'])
   execFileSync('git', [...git, 'commit', '-m', 'Create the lab'])

@@ -42,5 +42,26 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where: /^help: announce --help/,
       lines: /^[-+] +(?:--head|--held|[a-z("])/,
     },
+    {
+      reason: "A plan's headline names what the user changed.",
+      where: /: plan: stdout/,
+      lines:
+        /^[-+](?:.*\. )?(?:Configures|Changes the|Interrupts|Opens|Closes|Sends alerts|Stops sending|Removes|Adds the) .*\.$/,
+    },
+    {
+      reason: 'plan --json has the new keys "edits" and "secondary".',
+      where: /: plan --json: stdout/,
+      lines: /^\+ +(?:"edits": \[|"(?:action|subject|noun|part)": ".*",?|"secondary": true,|[{}\]],?)$/,
+    },
+    {
+      reason: 'diff --json has the new keys "unsetSecrets" and "asFound".',
+      where: /: diff --json: stdout/,
+      lines: /^\+ +(?:"unsetSecrets": \[|"[\w.-]+",?|"asFound": true)$|^[-+] +[}\]],?$/,
+    },
+    {
+      reason: 'comment has options for the separate rehearsal workflow.',
+      where: /^help: comment --help/,
+      lines: /^[-+]/,
+    },
   ],
 }

@@ -145,4 +145,22 @@ test('"-" is what is on the host and "+" what would be written, as in a plan', (
     assert.equal(shown('wanted', unifiedDiff(wanted, there, 3)), shown('deployed', unifiedDiff(there, wanted, 3)))
 })
 
+test("a file at the path of one of quorate's programs is shown if the lab supplies its text, or if its mode changes", () => {
+  const isShown = (over: Partial<FileDiff>) =>
+    formatFileDiffs([diff({ path: '/etc/quorate/health.py', hunks: '+new text\n', ...over })], colourless).includes(
+      'new text',
+    )
+  const exceptions: readonly Partial<FileDiff>[] = [
+    { service: 'custom' },
+    { asFound: true },
+    { notes: ['mode 0644 → 4755'] },
+    { path: '/etc/systemd/system/quorate-notify.socket', kind: 'new' },
+  ]
+  assert.equal(exceptions.map(isShown), [true, true, true, true])
+  assert.equal(
+    (['new', 'changed', 'removed'] as const).map((kind) => isShown({ kind })),
+    [false, false, false],
+  )
+})
+
 test.run()

@@ -251,7 +251,7 @@ test('--dry-run prints the comment, makes no request and needs no token', async 
   await writeReviewFiles(folder, 'smaller-packets')
   const call = { options: { dryRun: true }, environment: { GITHUB_TOKEN: '' }, event: followingEvent(sampleHeadCommit) }
   const { out } = await runComment(context, call)
-  assert.match(out, /^<!-- quorate review of example -->\n.*\n### ✅ Configures tinc on 3 hosts/)
+  assert.match(out, /^<!-- quorate review of example -->\n.*\n### ⚠️ Configures tinc on 3 hosts/)
   assertContract('comment', JSON.parse((await runComment(context, { options: { dryRun: true, json: true } })).out))
   assert.equal(github.asked, [])
 })

@@ -246,14 +246,14 @@ test("a change that differs between hosts only in a hash is shown once, and quor
   }
   const diffs = [
     ...['a', 'b'].map((host) => diff(host, '/etc/rules', 'changed', `comment "${host.repeat(16)}"`)),
-    diff('a', '/usr/local/sbin/quorate-health', 'new', 'import json'),
+    diff('a', '/etc/quorate/health.py', 'changed', 'import json'),
   ]
   const body = reviewCommentBody(
     { ...blankReview, changes: { base: null, changes: [], diffs, sinceDeployed: null } },
     null,
   )
   assert.equal(body.match(/.*\/etc\/rules`/g), ['**`a`** · **`b`** &nbsp; `/etc/rules`'])
-  assert.match(body, /^(?![^]*import json)[^]*quorate-health/)
+  assert.match(body, /^(?![^]*import json)[^]*health\.py/)
 })
 
 test("a rehearsal's violations are shown outside the collapsed section", async () => {

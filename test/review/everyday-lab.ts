@@ -73,7 +73,7 @@ export function planEdit(from: LabValues, to: LabValues) {
 
 export function reviewEdit(from: LabValues, to: LabValues): PullRequestReviewCommentData {
   const sides = planEdit(from, to)
-  const { before, after, changes, baseLab, result, effects } = sides
+  const { before, after, changes, baseLab, result, effects, edits = [] } = sides
   const reach = diffAllowedTraffic(baseLab, requireValidLabState(to).lab, renderers)
   return {
     ...blankReview,
@@ -89,6 +89,6 @@ export function reviewEdit(from: LabValues, to: LabValues): PullRequestReviewCom
     plan:
       result.kind === 'refused'
         ? result
-        : addPredictedDuration({ kind: 'rollout', rollout: result.rollout, effects }, sides),
+        : addPredictedDuration({ kind: 'rollout', rollout: result.rollout, effects, edits }, sides),
   }
 }

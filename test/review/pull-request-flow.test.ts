@@ -173,7 +173,10 @@ test('a pull request gets one comment, which follows new pushes and reports a co
   const posted = await commentedAfter(world, addRun(world, first, 'rehearsal', 'success', report))
   assert.ok(posted.ok, posted.log)
   assert.match(posted.outputs, /^url<<.*\nhttps:\/\/github\.example\/o\/r\/pull\/5#issuecomment-1$/m)
-  assert.match(verdict(), /^✅ Interrupts .*Quorum is maintained\. Rehearsed\. &nbsp; /)
+  assert.match(
+    verdict(),
+    /^⚠️ Changes the MTU .* Interrupts .*Quorum is maintained\. .*Also deploys 1 earlier commit\. Rehearsed\. &nbsp; /,
+  )
   assert.match(verdict(), `\`${merged.slice(0, 7)} → ${first.head.slice(0, 7)}\``)
   assert.match(body(), '#### Rehearsal')
   assert.match(body(), /#### Merged but not deployed\n\n```\n1 commit in the base changes the lab/)
@@ -220,7 +223,7 @@ test('a hostile title, branch, commit, value or file name injects no shell comma
   const first = await reviewed(world, harmful, 'opened')
   assert.ok(first.ok, first.log)
   assert.ok((await commented(world, harmful, first.artifact)).ok)
-  assert.match(github.comments[0]?.body ?? '', /^### ✅ /m)
+  assert.match(github.comments[0]?.body ?? '', /^### ⚠️ Changes the MTU .* not set\./m)
 
   await author.write(
     await edited(world, 'lab/nodes/pve3.yaml', 'cluster: 10.0.0.13', `cluster: "${hostile}\\n::error::x"`),

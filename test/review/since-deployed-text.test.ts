@@ -4,12 +4,13 @@ import {
   formatDeployedCommit,
   formatNeverDeployedWarning,
   formatDeploymentCommitRange,
-  formatUndeployedCommits,
+  formatUndeployedBase,
   formatUnfinishedDeployment,
 } from '../../scripts/lib/review/text/deployed-commit-text.ts'
 
 const a = 'a'.repeat(40)
 const b = 'b'.repeat(40)
+const noCommits = { unfinished: null, included: [], reverted: [], missing: [] }
 const commits = (count: number) =>
   Array.from({ length: count }, (_, index) => ({
     commit: String(index).padStart(40, 'c'),
@@ -40,9 +41,7 @@ test('an unfinished deployment is reported with its commit', () => {
 })
 
 test('there is no notice if the base is deployed, and a warning only if the lab was never deployed', () => {
-  assert.is(formatUndeployedCommits({ deployed: a, ahead: [], behind: commits(1) }), '')
-  assert.is(formatUndeployedCommits({ deployed: null, ahead: [], behind: [] }), '')
-  assert.is(formatUndeployedCommits(null), '')
+  assert.is(formatUndeployedBase(noCommits, a) + formatUndeployedBase(undefined, null), '')
   assert.match(formatNeverDeployedWarning({ deployed: null, ahead: [], behind: [] }), 'applies the whole lab')
   assert.is(formatNeverDeployedWarning({ deployed: a, ahead: [], behind: [] }) + formatNeverDeployedWarning(null), '')
 })
@@ -67,7 +66,7 @@ test('a deployment prints its commit range, with the commits that it applies and
 
 test('control characters in a commit subject are escaped', () => {
   const ahead = [{ commit: a, subject: 'x\u001b[2J\u202e' }]
-  assert.match(formatUndeployedCommits({ deployed: b, ahead, behind: [] }), '  aaaaaaa x‹U+001B›[2J‹U+202E›\n')
+  assert.match(formatUndeployedBase({ ...noCommits, included: ahead }, b), '  aaaaaaa x‹U+001B›[2J‹U+202E›\n')
 })
 
 test.run()

@@ -41,7 +41,7 @@ test('a change in the working tree is planned against the base, one node at a ti
   await change(repository, 'lab/networks.yaml', 'mtu: 1400', 'mtu: 1380')
   const { exit, out } = await printed(repository)
   assert.is(exit, 0)
-  assert.match(out, /^Interrupts .*Quorum is maintained\.\n/)
+  assert.match(out, /^Changes the MTU of the network cluster\. Interrupts .*\s+Quorum\s+is\s+maintained\.\n/)
   assert.match(out, /^rollout [0-9a-f]{8} {3}[0-9a-f]{7} → [0-9a-f]{7} \+ uncommitted/m)
   assert.match(out, /3 → 2 {3}none to spare/)
 })

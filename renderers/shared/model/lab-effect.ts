@@ -27,8 +27,16 @@ export interface LabEffect {
   readonly detail: string
   /** The approximate downtime of the subject. Absent if there is none. */
   readonly seconds?: number
+  /** Set if the effect follows from another change and carries no risk, so that the headline leaves it out. */
+  readonly secondary?: true
   /** The roles or privileges that the subject gains or loses. Absent for other effects. */
   readonly permissions?: readonly { readonly path: string; readonly right: string; readonly propagate: boolean }[]
+}
+
+/** Something that the user changed in the lab, in the words of a headline: "Sends alerts to" + "phone". */
+export interface LabEdit extends Pick<LabEffect, 'action' | 'subject' | 'noun'> {
+  /** Set if the subject is one part of a service. The headline then counts the hosts on which that part changes. */
+  readonly part?: string
 }
 
 /** Returns a function that creates effects of one kind. */

@@ -72,9 +72,9 @@ function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): 
   const policies = [
     [before.upkeep, after.upkeep, 'update policy'],
     [before.packages, after.packages, 'package policy'],
-    [statedTimeoutFactors(before), statedTimeoutFactors(after), 'timeout factor'],
+    [statedTimeoutFactors(before, after), statedTimeoutFactors(after, before), 'timeout factor'],
     ...renderers.flatMap(({ service, program }) =>
-      program === undefined
+      program === undefined || [before, after].some(({ services }) => !Object.hasOwn(services, service))
         ? []
         : [[installCommands(program(before)), installCommands(program(after)), `${service} version`] as const],
     ),
@@ -95,8 +95,11 @@ function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): 
   ]
 }
 
-function statedTimeoutFactors({ timeoutFactor, hosts }: Lab): readonly unknown[] {
-  const overriding = Object.values(hosts).filter((host) => host.timeoutFactor !== undefined)
+/** Leaves out the hosts that only this lab has, because adding or removing a host changes no policy. */
+function statedTimeoutFactors({ timeoutFactor, hosts }: Lab, other: Lab): readonly unknown[] {
+  const overriding = Object.values(hosts).filter(
+    (host) => host.timeoutFactor !== undefined && Object.hasOwn(other.hosts, host.name),
+  )
   return [timeoutFactor, Object.fromEntries(overriding.map((host) => [host.name, host.timeoutFactor]))]
 }
 
@@ -115,6 +118,9 @@ function describePorts(before: Lab, after: Lab, renderers: readonly Renderer[]):
   })
   if (old === next) return []
   const { opens, closes } = diffAllowedTraffic(before, after, renderers)
+  // A service that connects the nodes exposes nothing to guests or to the outside.
+  const hasSameRules = renderers.every((each) => isDeepStrictEqual(each.filtering?.(before), each.filtering?.(after)))
+  const isNode = (name: string) => Object.hasOwn(after.hosts, name) && after.hosts[name]?.kind === 'node'
   const describe = (rules: readonly AllowedTrafficRule[], isOpened: boolean) =>
     rules.flatMap(({ from, to, at }) => {
       const [sources, commonHosts] = [from.filter(isInBothLabs), to.filter(isInBothLabs)]
@@ -124,7 +130,8 @@ function describePorts(before: Lab, after: Lab, renderers: readonly Renderer[]):
         if (isOpened && port === allOtherPortsLabel)
           return hosts.map((host) => firewallRemoved(host, `${host} no longer filters any traffic.`))
         const detail = `${isOpened ? 'Opens' : 'Closes'} ${port} on ${abbreviate(hosts)} for ${abbreviate(sources)}.`
-        return [(isOpened ? portOpened : portClosed)(port, detail)]
+        const effect = (isOpened ? portOpened : portClosed)(port, detail)
+        return [hasSameRules && [...sources, ...hosts].every(isNode) ? { ...effect, secondary: true as const } : effect]
       })
     })
   return [...describe(opens, true), ...describe(closes, false)]

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { defineEffect, type Lab, type LabEffect } from '../../../renderers/renderer.ts'
+import { defineEffect, type Lab, type LabEdit, type LabEffect } from '../../../renderers/renderer.ts'
 import type { BaseRevisionComparison } from '../bundle/revisions/compare-with-base.ts'
 import { findGuestRestartRefusals } from '../rollout/guest-restart-refusals.ts'
 import { addNeededAptPackagesToPlan } from '../rollout/needed-packages.ts'
@@ -7,6 +7,7 @@ import { planRollout, type RolloutPlannerResult } from '../rollout/plan.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { findGuestRenameRefusals } from '../rollout/rename-refusals.ts'
 import { listLabChangeEffects } from './effects.ts'
+import { listLabEdits } from './lab-edits.ts'
 
 const recorded = defineEffect('settings-recorded', 'info', 'Records new settings for', 'host')
 
@@ -14,6 +15,7 @@ const recorded = defineEffect('settings-recorded', 'info', 'Records new settings
 export function planRolloutAndListChangeEffects(sides: Omit<BaseRevisionComparison, 'base'>): {
   readonly result: RolloutPlannerResult
   readonly effects: readonly LabEffect[]
+  readonly edits?: readonly LabEdit[]
 } {
   const { before, after, changes, renderers, baseLab, isReencrypted } = sides
   const refusals = findGuestRenameRefusals(sides.renames, before.hosts, renderers)
@@ -27,9 +29,12 @@ export function planRolloutAndListChangeEffects(sides: Omit<BaseRevisionComparis
   const result = addNeededAptPackagesToPlan(planned, before.hosts, after)
   if (result.kind === 'refused') return { result, effects: [] }
   const labs = { before: baseLab, after: sides.labs.at(-1) as Lab }
-  const effects = listLabChangeEffects({ ...labs, rollout: result.rollout, renderers, isReencrypted })
-  const isSilent = effects.length === 0 && result.rollout.waves.length === 0
-  return { result, effects: isSilent ? describeRecords(sides) : effects }
+  const { rollout } = result
+  const listed = listLabChangeEffects({ ...labs, rollout, renderers, isReencrypted })
+  const effects = listed.length === 0 && rollout.waves.length === 0 ? describeRecords(sides) : listed
+  const secrets = [before.secrets, after.secrets] as const
+  const edits = baseLab === null ? [] : listLabEdits({ ...labs, before: baseLab, secrets, rollout, effects, renderers })
+  return { result, effects, ...(edits.length === 0 ? {} : { edits }) }
 }
 
 /**

@@ -25,6 +25,8 @@ export interface FileDiff {
   readonly hunks: string | null
   /** Differences other than the text: mode, owner, part and secrets. */
   readonly notes: readonly string[]
+  /** Set if the new text comes from as-found/ instead of the service. */
+  readonly asFound?: true
 }
 
 /**
@@ -44,8 +46,19 @@ export function buildLineDiffsForFileChanges(
   for (const change of changes) {
     const { host, path, service, part, kind } = change
     const { hunksWithoutContext, ...wide } = lines(change)
-    const diff = { path, service, part, kind, ...wide, notes: changeNotes(before, after, change) }
-    const key = JSON.stringify([path, service, part, kind, hunksWithoutContext, diff.added, diff.removed, diff.notes])
+    const origin = findChangedFile(after, change)?.file.asFound === true ? ({ asFound: true } as const) : {}
+    const diff = { path, service, part, kind, ...wide, notes: changeNotes(before, after, change), ...origin }
+    const key = JSON.stringify([
+      path,
+      service,
+      part,
+      kind,
+      hunksWithoutContext,
+      diff.added,
+      diff.removed,
+      diff.notes,
+      origin,
+    ])
     const existing = merged.get(key)
     const hosts = existing?.hosts ?? []
     hosts.push(host)

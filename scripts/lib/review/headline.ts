@@ -1,13 +1,16 @@
 /**
  * Summarizes the effects of a change in a few sentences: "Reboots docker (about 1 min). Creates wiki. Quorum is maintained."
  */
-import type { LabEffect } from '../../../renderers/renderer.ts'
+import type { LabEdit, LabEffect } from '../../../renderers/renderer.ts'
 import { pluralize } from '../plural.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
-import type { Rollout } from '../rollout/rollout.ts'
+import type { Rollout, Step } from '../rollout/rollout.ts'
 
 const maxSentences = 4
+const maxEditSentences = 3
 const maxNames = 3
+
+export const noChangeHeadline = 'Nothing changes on the hosts.'
 
 /**
  * Whether a text may appear in the headline. The pull request's author controls the text, and the headline is also used
@@ -25,47 +28,81 @@ export function hasManualTask({ byHand = [] }: Rollout): boolean {
   return byHand.some(({ automatic }) => automatic !== true)
 }
 
-/** `effects` must be sorted worst first. */
-export function formatLabChangeHeadline(effects: readonly LabEffect[], rollout: Rollout): string {
-  const groups = [...groupByKey(effects, ({ action }) => action).values()]
-  const more = groups.slice(maxSentences).flat().length
+/**
+ * Risks come first, then what the user changed, then the interruptions and ports that follow from it. `effects` must be
+ * sorted worst first.
+ */
+export function formatLabChangeHeadline(
+  all: readonly LabEffect[],
+  rollout: Rollout,
+  edits: readonly LabEdit[] = [],
+): string {
   const steps = rollout.waves.flat()
+  const effects = all.filter(({ secondary }) => secondary !== true || steps.length === 0)
+  const groups = [...groupByKey(effects, ({ action }) => action).values()]
+  const shown = groups.slice(0, maxSentences)
+  const more = groups.slice(maxSentences).flat().length
   const margins = steps.flatMap((step) => step.groups)
   const setups = (rollout.byHand ?? []).filter(({ automatic }) => automatic === true)
+  const isConsequence = ([effect]: readonly LabEffect[]) =>
+    effect?.severity === 'info' && /^(?:service-interrupted|port-|settings-recorded)/.test(effect.kind)
+  const isUnnamed = edits.length === 0 && effects.every(({ kind }) => kind === 'service-interrupted')
   const sentences = [
     ...setups.map(({ service }) => `Reconfigures ${isSafeText(service) ? service : 'a service'} first.`),
-    ...groups.slice(0, maxSentences).map(describeGroup),
+    ...shown.filter((group) => !isConsequence(group)).map(describeEffects),
+    ...describeEdits(edits, steps),
+    ...(isUnnamed && (steps.length > 0 || setups.length === 0) ? [describeSteps(steps)] : []),
+    ...shown.filter(isConsequence).map(describeEffects),
     ...(more === 0 ? [] : [`Has ${pluralize(more, 'more effect')}.`]),
-    ...(effects.length === 0 && (steps.length > 0 || setups.length === 0) ? [describeFiles(rollout)] : []),
   ]
   if (margins.some(({ margin }) => margin < 0)) return ['NOT safe (outage accepted).', ...sentences].join(' ')
   return [...sentences, ...(margins.some(({ kind }) => kind === 'quorum') ? ['Quorum is maintained.'] : [])].join(' ')
 }
 
-function describeGroup(group: readonly LabEffect[]): string {
-  const { action, noun, severity } = group[0] as LabEffect
-  if (!isSafeText(action) || !isSafeText(noun)) return `Has ${pluralize(group.length, 'other effect')}.`
-  const subjects = [...new Set(group.map(({ subject }) => subject.replace(/ via .*/, '')))]
+function describeEffects(group: readonly LabEffect[]): string {
   const seconds = group.reduce((longest, effect) => Math.max(longest, effect.seconds ?? 0), 0)
-  const each = subjects.length > 1 ? ' each' : ''
-  const time = severity === 'outage' ? ` (about ${Math.ceil(seconds / 60)} min${each})` : ` (up to ${seconds} s)`
+  const each = listSubjects(group).length > 1 ? ' each' : ''
+  const time =
+    group[0]?.severity === 'outage' ? ` (about ${Math.ceil(seconds / 60)} min${each})` : ` (up to ${seconds} s)`
+  return describeGroup(group, seconds > 0 ? time : '')
+}
+
+function describeEdits(edits: readonly LabEdit[], steps: readonly Step[]): readonly string[] {
+  const groups = [...groupByKey(edits, ({ action, noun }) => `${action} ${noun}`).values()]
+  const more = groups.slice(maxEditSentences).flat().length
+  const describe = (group: readonly LabEdit[]) => {
+    const names = new Set(group.map(({ part, subject }) => part ?? subject))
+    const own =
+      group[0]?.noun === 'service' ? steps.filter(({ service, part }) => names.has(service) || names.has(part)) : []
+    const hosts = new Set(own.flatMap(({ writes }) => writes.map(({ host }) => host))).size
+    const where = ` ${group[0]?.action === 'Removes' ? 'from' : 'on'} ${pluralize(hosts, 'host')}`
+    return describeGroup(group, hosts === 0 ? '' : where)
+  }
+  return [
+    ...groups.slice(0, maxEditSentences).map(describe),
+    ...(more === 0 ? [] : [`Makes ${pluralize(more, 'more change')}.`]),
+  ]
+}
+
+/** For a change that the lab's files do not explain, such as an upgrade of quorate. */
+function describeSteps(steps: readonly Step[]): string {
+  const edits = steps.map((step) => ({ action: 'Configures', subject: step.service, noun: 'service' }))
+  return describeEdits(edits, steps)[0] ?? noChangeHeadline
+}
+
+function describeGroup(group: readonly LabEdit[], suffix: string): string {
+  const { action, noun } = group[0] as LabEdit
+  if (!isSafeText(action) || !isSafeText(noun)) return `Has ${pluralize(group.length, 'other effect')}.`
+  const subjects = listSubjects(group)
   const isNamed = subjects.length <= maxNames && subjects.every(isSafeText)
   // "Adds the node pve4", but "Adds 5 nodes".
   const verb =
     isNamed && subjects.length === 1 ? action : action.replace(` the ${noun}`, isNamed ? ` the ${noun}s` : '')
-  return `${verb} ${isNamed ? subjects.join(', ') : pluralize(subjects.length, noun)}${seconds > 0 ? time : ''}.`
+  return `${verb} ${isNamed ? subjects.join(', ') : pluralize(subjects.length, noun)}${suffix}.`
 }
 
-function describeFiles({ waves }: Rollout): string {
-  const steps = waves.flat()
-  if (steps.length === 0) return 'Nothing changes on the hosts.'
-  const services = [...new Set(steps.map(({ service }) => service))]
-  const what =
-    services.length <= maxNames && services.every(isSafeText)
-      ? services.join(', ')
-      : pluralize(services.length, 'service')
-  const hosts = new Set(steps.flatMap(({ writes }) => writes.map(({ host }) => host)))
-  return `Configures ${what} on ${pluralize(hosts.size, 'host')}.`
+function listSubjects(group: readonly LabEdit[]): readonly string[] {
+  return [...new Set(group.map(({ subject }) => subject.replace(/ via .*/, '')))]
 }
 
 /** Formats one item in a list of effects. */

@@ -3,6 +3,7 @@ import type { AllowedTrafficDiff } from '../analysis/reachability.ts'
 import type { FileChange } from '../bundle/file-change.ts'
 import type { FileDiff } from '../bundle/diff.ts'
 import type { CommitsSinceDeployment } from '../bundle/revisions/since-deployed.ts'
+import type { UndeployedBase } from '../bundle/revisions/undeployed-base.ts'
 import type { Problem } from '../definition/problem.ts'
 import type { RolloutPlan } from '../rollout/rollout.ts'
 import type { RehearsalReport } from '../twin/report.ts'
@@ -36,7 +37,13 @@ export interface PullRequestReviewCommentData {
     readonly reach?: AllowedTrafficDiff
     /** If absent, every warning counts as new. */
     readonly baseWarnings?: readonly KnownWarning[]
+    /** Absent if the hosts are at the base. */
+    readonly undeployedBase?: UndeployedBase
+    /** The secrets that a deployment needs, but that have no value. Absent if there are none. */
+    readonly unsetSecrets?: readonly string[]
   } | null
+  /** Whether the repository is known to deploy its main branch. */
+  readonly isDeployEnabled?: boolean
   /** The paths of changed code files. Such code either computes this review or runs during a deployment. */
   readonly code: readonly string[]
   readonly plan: RolloutPlan | null
@@ -47,4 +54,10 @@ export interface PullRequestReviewCommentData {
   readonly head: string | null
   /** URL of the artifact with the complete results. */
   readonly artifact: string | null
+}
+
+/** A document from an older version lists only the undeployed commits, which all count as included. */
+export function getUndeployedBase({ changes }: Pick<PullRequestReviewCommentData, 'changes'>): UndeployedBase {
+  const included = changes?.sinceDeployed?.ahead ?? []
+  return changes?.undeployedBase ?? { unfinished: null, included, reverted: [], missing: [] }
 }

@@ -1,5 +1,5 @@
 /** The output of `quorate plan --json`: the rollout and the cells that it changes, or the reasons for refusing it. */
-import type { LabEffect, PerHost } from '../../../renderers/renderer.ts'
+import type { LabEdit, LabEffect, PerHost } from '../../../renderers/renderer.ts'
 import { sortKeysDeep } from '../bundle/canonical.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { partitionHostsForSeparateDeploys } from '../rollout/ordering/partition-hosts.ts'
@@ -12,6 +12,7 @@ export function buildPlanJsonOutput(
   before: PerHost<HostConfigBundle>,
   after: LabRendering,
   effects?: readonly LabEffect[],
+  edits?: readonly LabEdit[],
 ) {
   if (result.kind === 'refused') return sortKeysDeep({ format: 1, ...result })
   const { kind, rollout, sequences, estimate } = result
@@ -20,5 +21,5 @@ export function buildPlanJsonOutput(
     hosts.some((host) => changedHosts.has(host)),
   )
   const more = { cells: Object.fromEntries(cells), together: listMergedStepIds(rollout), ...(estimate && { estimate }) }
-  return sortKeysDeep({ format: 1, kind, rollout, ...more, ...(effects === undefined ? {} : { effects }) })
+  return sortKeysDeep({ format: 1, kind, rollout, ...more, ...(effects && { effects }), ...(edits && { edits }) })
 }

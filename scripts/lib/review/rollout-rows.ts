@@ -1,5 +1,6 @@
 /** Turns a rollout into display rows. Steps of one wave that do the same thing on several hosts share a row. */
 import type { HostAction } from '../../../renderers/renderer.ts'
+import { isQuorateProgram } from '../../../renderers/shared/model/own-files.ts'
 import type { FileChange } from '../bundle/file-change.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
@@ -56,7 +57,7 @@ function stepToRow(step: Step, wave: number, lines: ChangedLineCountLookup): Rol
     steps: [step],
     part: step.part,
     hosts: step.writes.map((write) => write.host),
-    changes: unique(step.writes.flatMap((write) => write.changes.map((change) => formatChange(change, lines)))),
+    changes: unique(step.writes.flatMap((write) => formatChanges(write.changes, lines))),
     actions:
       step.lockstep === undefined
         ? unique(step.writes.flatMap(formatActions))
@@ -69,6 +70,18 @@ function stepToRow(step: Step, wave: number, lines: ChangedLineCountLookup): Rol
 function rowMergeKey(step: Step, row: RolloutTableRow): string {
   const isNonDisruptive = step.interrupts.length === 0 && step.groups.every((group) => group.during === group.before)
   return JSON.stringify([step.part, row.changes, row.actions, isNonDisruptive ? '' : step.id])
+}
+
+/** Several of quorate's own programs share the last line, so that they do not crowd out the lab's files. */
+function formatChanges(changes: readonly FileChange[], lines: ChangedLineCountLookup): readonly string[] {
+  const programs = changes.filter(isQuorateProgram)
+  if (programs.length < 2) return changes.map((change) => formatChange(change, lines))
+  return [
+    ...changes.filter((change) => !isQuorateProgram(change)).map((change) => formatChange(change, lines)),
+    ...[...groupByKey(programs, ({ kind }) => kind)].map(
+      ([kind, all]) => `quorate's own programs, ${all.length} ${kind}`,
+    ),
+  ]
 }
 
 function formatChange(change: FileChange, lines: ChangedLineCountLookup): string {

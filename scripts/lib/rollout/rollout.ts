@@ -7,6 +7,7 @@ import type {
   HostAction,
   GuestAddressChange,
   Id,
+  LabEdit,
   LabEffect,
   RolloutLayer,
   PerHost,
@@ -26,6 +27,8 @@ export type RolloutPlan =
       readonly kind: 'rollout'
       readonly rollout: Rollout
       readonly effects?: readonly LabEffect[]
+      /** Absent if the effects name every edit, and in plans of older releases. */
+      readonly edits?: readonly LabEdit[]
       /** Includes the operations, and is not part of the digest. Absent in plans of older releases. */
       readonly estimate?: DurationEstimate | undefined
     }

@@ -10,7 +10,7 @@ import {
 } from '../review/rollout-rows.ts'
 import { formatStepNumberRanges, formatStepNumbersAsProse } from '../review/step-numbers.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
-import type { RolloutPlan, RolloutPlanRefusal, Rollout } from '../rollout/rollout.ts'
+import type { RolloutPlan, RolloutPlanRefusal } from '../rollout/rollout.ts'
 import { htmlLinkToDetailPage, joinHtmlWithCommas } from './links.ts'
 import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
 import type { DocsSitePageContent } from './page-layout.ts'
@@ -19,16 +19,15 @@ import { rolloutTimelineSvg } from './timeline.ts'
 import { pluralize } from '../plural.ts'
 
 export function rolloutPlanHtmlPage(lab: Lab, plan: RolloutPlan): DocsSitePageContent {
-  const content =
-    plan.kind === 'rollout' ? rolloutContent(lab, plan.rollout, plan.effects ?? []) : refusalContent(plan.refusals)
+  const content = plan.kind === 'rollout' ? rolloutContent(lab, plan) : refusalContent(plan.refusals)
   return { file: 'rollout.html', title: 'Rollout', content }
 }
 
-function rolloutContent(lab: Lab, rollout: Rollout, effects: readonly LabEffect[]): Markup {
+function rolloutContent(lab: Lab, { rollout, effects = [], edits }: Extract<RolloutPlan, { kind: 'rollout' }>): Markup {
   const rows = buildRolloutTableRows(rollout, () => null)
   const [steps, waves] = [rollout.waves.flat().length, rollout.waves.length]
   return html`<h1>Rollout</h1>
-    ${effects.length === 0 ? null : effectList(effects, rollout)}
+    ${effects.length === 0 ? null : effectList(effects, formatLabChangeHeadline(effects, rollout, edits))}
     <p class="lead">
       ${pluralize(steps, 'step')} in ${pluralize(waves, 'wave')}. Steps in the same wave can run in parallel.
     </p>
@@ -44,12 +43,12 @@ function rolloutContent(lab: Lab, rollout: Rollout, effects: readonly LabEffect[
     )}`
 }
 
-function effectList(effects: readonly LabEffect[], rollout: Rollout): Markup {
+function effectList(effects: readonly LabEffect[], headline: string): Markup {
   const item = (effect: LabEffect) =>
     effect.severity === 'info'
       ? html`<li>${describeLabChangeEffect(effect)}</li>`
       : html`<li class="doubtful">${describeLabChangeEffect(effect)}</li>`
-  return html`<p class="lead">${formatLabChangeHeadline(effects, rollout)}</p>
+  return html`<p class="lead">${headline}</p>
     <ul>
       ${effects.map(item)}
     </ul>`
@@ -97,7 +96,7 @@ function rowSection({ hosts }: Lab, row: RolloutTableRow): Markup {
     ${[...new Set(voteWarnings)].map((text) => html`<p class="doubtful">${text}</p>`)}
     <details>
       <summary>
-        ${formatStepNumbersAsProse(row.steps.map(({ id }) => id))}, ${pluralize(row.changes.length, 'file')}
+        ${formatStepNumbersAsProse(row.steps.map(({ id }) => id))}, ${pluralize(countPaths(row), 'file')}
       </summary>
       ${htmlPlainList(row.changes)}
     </details>`
@@ -112,4 +111,8 @@ function refusalContent(refusals: readonly RolloutPlanRefusal[]): Markup {
   return html`<h1>No safe rollout</h1>
     <p class="lead">Nothing would be changed, because no order of the steps is safe.</p>
     ${htmlTable({ label: 'Reasons' }, ['Change', 'Reason', 'How to fix it'], rows)}`
+}
+
+function countPaths({ steps }: RolloutTableRow): number {
+  return new Set(steps.flatMap(({ writes }) => writes.flatMap(({ changes }) => changes.map(({ path }) => path)))).size
 }

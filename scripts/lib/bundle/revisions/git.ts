@@ -58,9 +58,10 @@ export interface GitRepository {
   /** The last 100 committed texts of a file, newest first. The path is relative to the folder. */
   fileVersions(path: string): Promise<readonly string[]>
   /**
-   * Lists the commits in `to` but not in `from` that touch the path, newest first. The path is relative to the folder.
+   * Lists the commits in `to` but not in `from` that touch one of the paths, newest first. Paths are relative to the
+   * folder.
    */
-  commitsBetween(from: string, to: string, path: string): Promise<readonly CommitSummary[]>
+  commitsBetween(from: string, to: string, ...paths: readonly string[]): Promise<readonly CommitSummary[]>
   /**
    * Lists the files at or below the given paths that differ between the commit and the working tree, including
    * untracked files. Paths are relative to the folder.
@@ -181,7 +182,7 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
       ]
       return (await git.raw('log', ...patches, '--diff-filter=AD', '--format=%x00', '--', path)).split('\0')
     },
-    commitsBetween: (from, to, path) => commitsBetween(git, from, to, path),
+    commitsBetween: (from, to, ...paths) => commitsBetween(git, from, to, paths),
     changedPaths: (commit, paths) => changedPaths(git, commit, paths),
     changedAnywhere: (commit) => changedAnywhere(git, commit),
     addWorktree: (target, commit, sparsePath) => addWorktree(git, target, commit, sparsePath),
@@ -354,9 +355,11 @@ async function commitsBetween(
   git: SimpleGit,
   from: string,
   to: string,
-  path: string,
+  paths: readonly string[],
 ): Promise<readonly CommitSummary[]> {
-  const log = await git.raw('log', '-z', '--format=%H %s', `${from}..${to}`, '--', `:(literal)${path}`)
+  if (paths.length === 0) return []
+  const literal = paths.map((path) => `:(literal)${path}`)
+  const log = await git.raw('log', '-z', '--format=%H %s', `${from}..${to}`, '--', ...literal)
   const lines = log.split('\0').filter((line) => line !== '')
   return lines.map((line) => {
     const end = line.indexOf(' ')

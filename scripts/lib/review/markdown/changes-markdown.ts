@@ -5,6 +5,7 @@
 import type { FileDiff } from '../../bundle/diff.ts'
 import { summarizeFileChangeCounts, summarizeFileDiff, describeOmittedDiff } from '../changes-summary.ts'
 import { markdownCodeSpan, markdownCodeBlock, formatTrustedTextAsMarkdown } from './markdown.ts'
+import { foldQuoratePrograms, type FoldedDiffs } from '../condense-diffs.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 /** Longer diffs are collapsed. */
@@ -12,7 +13,16 @@ const maxUnfoldedLines = 40
 
 /** GitHub-flavoured Markdown, ending with a newline. Shows each diff once under its hosts, or "no changes". */
 export function formatFileDiffsAsMarkdown(diffs: readonly FileDiff[]): string {
-  return `${[...diffs.map(fileMarkdown), summarizeFileChangeCounts(diffs)].join('\n\n')}\n`
+  const { shown, folded } = foldQuoratePrograms(diffs)
+  return `${[...shown.map(fileMarkdown), ...folded.map(foldedMarkdown), summarizeFileChangeCounts(diffs)].join('\n\n')}\n`
+}
+
+function foldedMarkdown({ hosts, part, summary, paths }: FoldedDiffs): string {
+  return `${hostsMarkdown(hosts)} &nbsp; ${summary} (${markdownCodeSpan(part)}): ${paths.map(markdownCodeSpan).join(', ')}`
+}
+
+function hostsMarkdown(hosts: readonly string[]): string {
+  return hosts.map((host) => `**${markdownCodeSpan(host)}**`).join(' · ')
 }
 
 function fileMarkdown(diff: FileDiff): string {
@@ -24,7 +34,7 @@ function fileMarkdown(diff: FileDiff): string {
  * and after the part.
  */
 export function diffHeaderMarkdown(diff: FileDiff, suffixes = { hosts: '', part: '' }): string {
-  const hosts = `${diff.hosts.map((host) => `**${markdownCodeSpan(host)}**`).join(' · ')}${suffixes.hosts}`
+  const hosts = `${hostsMarkdown(diff.hosts)}${suffixes.hosts}`
   const head = `${hosts} &nbsp; ${markdownCodeSpan(diff.path)} ${summarizeFileDiff(diff)} (${markdownCodeSpan(diff.part)})${suffixes.part}`
   return [head, ...diff.notes.map((note) => `⚠️ ${formatTrustedTextAsMarkdown(note, 400)}`)].join('\n\n')
 }

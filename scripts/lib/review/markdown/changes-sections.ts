@@ -160,6 +160,16 @@ export function changedSecretsMarkdownSection(
   )
 }
 
+/** Lists the secrets that have no value, in at most `maxChars` characters. Empty if there are none. */
+export function unsetSecretsMarkdownSection(ids: readonly string[], maxChars: number, artifactHint: string): string {
+  if (ids.length === 0) return ''
+  const help =
+    '\n\nA deployment is refused until each has a value. Run `npx --no-install quorate secrets set NAME`, and commit `secrets.yaml` to this branch. `secrets check` says which can be generated instead.'
+  const lines = ids.map((id) => `- ${truncatedMarkdownCodeSpan(id, maxLineChars)}`)
+  const describeOmitted = (from: number) => formatTruncationNote(ids.length - from, 'secret', artifactHint)
+  return `${titledList('Missing secrets', lines, maxChars - help.length, describeOmitted)}${help}`
+}
+
 function titledList(
   title: string,
   lines: readonly string[],

@@ -5,13 +5,13 @@
 import { createHash } from 'node:crypto'
 import type { AllowedTrafficDiff } from '../../analysis/reachability.ts'
 import type { FileDiff } from '../../bundle/diff.ts'
-import type { CommitsSinceDeployment } from '../../bundle/revisions/since-deployed.ts'
 import type { RehearsalReport } from '../../twin/report.ts'
 import { pullRequestCodeChangeWarning } from './code-warning.ts'
 import {
   changedFilesMarkdownSection,
   removedFilesMarkdownSection,
   changedSecretsMarkdownSection,
+  unsetSecretsMarkdownSection,
 } from './changes-sections.ts'
 import {
   parseReviewedChangesMarker,
@@ -33,16 +33,16 @@ import { labProblemsMarkdownSection } from './problems-markdown.ts'
 import { rehearsalReportMarkdownBlocks } from './rehearsal-markdown.ts'
 import { labRequirementsMarkdownSection } from './requirements-markdown.ts'
 import { summarizeFileChangeCounts } from '../changes-summary.ts'
-import { isNewBuiltInScriptOrUnit, mergeDiffsIgnoringHashes } from '../condense-diffs.ts'
+import { isQuorateOwnFile, mergeDiffsIgnoringHashes } from '../condense-diffs.ts'
 import { labChangeEffectsMarkdown, collapsibleMarkdownSection } from './summary-markdown.ts'
 import { createFileDiffRiskLookup } from '../risk.ts'
 import { formatRolloutAsMarkdown } from './rollout-markdown.ts'
 import { formatNetworkReachabilityDiff } from '../text/reachability-text.ts'
-import { formatUndeployedCommits } from '../text/deployed-commit-text.ts'
+import { formatUndeployedBase } from '../text/deployed-commit-text.ts'
 import { formatReviewVerdict } from '../verdict.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import { splitProblemsByAge } from '../introduced-problems.ts'
-import type { PullRequestReviewCommentData } from '../review-data.ts'
+import { getUndeployedBase, type PullRequestReviewCommentData } from '../review-data.ts'
 
 /** GitHub's limit is 65,536 characters. This leaves a margin. */
 export const maxGitHubCommentChars = 60_000
@@ -60,11 +60,12 @@ const maxSectionChars = {
   undeployed: 3000,
   removed: 4000,
   secrets: 3000,
+  unsetSecrets: 1500,
 }
 
 /** The first line is the hidden marker. `before` is the body of the comment that is being replaced. */
 export function reviewCommentBody(review: PullRequestReviewCommentData, before: string | null): string {
-  const { changes, plan, problems, requirements, rehearsal } = review
+  const { changes, plan, problems, requirements, rehearsal, rehearsalJob } = review
   const artifactHint = formatArtifactHint(review.artifact)
   const diffs = changes?.diffs ?? []
   const lookUpRisk = createFileDiffRiskLookup(plan)
@@ -82,6 +83,7 @@ export function reviewCommentBody(review: PullRequestReviewCommentData, before: 
   const above = [
     pullRequestCodeChangeWarning(review.code, maxSectionChars.code, artifactHint),
     labChangeEffectsMarkdown(listed, artifactHint),
+    unsetSecretsMarkdownSection(changes?.unsetSecrets ?? [], maxSectionChars.unsetSecrets, artifactHint),
     labProblemsMarkdownSection(
       splitProblemsByAge(problems ?? [], changes?.baseWarnings),
       maxSectionChars.problems,
@@ -89,19 +91,24 @@ export function reviewCommentBody(review: PullRequestReviewCommentData, before: 
     ),
     reachabilitySection(changes?.reach, artifactHint),
     labRequirementsMarkdownSection(requirements ?? [], maxSectionChars.requirements, artifactHint),
-    undeployedSection(changes?.sinceDeployed ?? null, artifactHint),
+    undeployedSection(review, artifactHint),
     changedSecretsMarkdownSection(diffs, maxSectionChars.secrets, artifactHint),
     plan === null
       ? ''
       : formatRolloutAsMarkdown(plan, createChangedLineCountLookup(diffs), maxSectionChars.rollout, artifactHint),
-    rehearsal === null ? '' : rehearsalSection(rehearsal, artifactHint),
+    rehearsal === null
+      ? ''
+      : rehearsalSection(rehearsal, formatArtifactHint(rehearsalJob?.url ?? review.artifact, 'rehearsal')),
+    rehearsalJob?.state === 'failed' && rehearsal?.well !== false && plan?.kind === 'rollout'
+      ? failedRehearsalJobNote(rehearsalJob.url ?? review.artifact)
+      : '',
     labDiagramSection(changes?.marks, artifactHint),
   ]
   const merged = mergeDiffsIgnoringHashes(diffs)
-  const shown = merged.filter((diff) => !isNewBuiltInScriptOrUnit(diff))
+  const shown = merged.filter((diff) => !isQuorateOwnFile(diff))
   const below = [
-    removedFilesMarkdownSection(merged, lookUpRisk, maxSectionChars.removed, artifactHint),
-    quorateFilesSection(merged.filter(isNewBuiltInScriptOrUnit), artifactHint),
+    removedFilesMarkdownSection(shown, lookUpRisk, maxSectionChars.removed, artifactHint),
+    quorateFilesSection(merged.filter(isQuorateOwnFile), artifactHint),
   ]
   const used = [head, ...above, ...below].reduce((sum, text) => sum + text.length + 2, 0)
   const maxChangesChars = Math.min(maxSectionChars.changes, maxGitHubCommentChars - used - maxTruncationNoteChars)
@@ -123,8 +130,8 @@ function quorateFilesSection(diffs: readonly FileDiff[], artifactHint: string): 
   )
 }
 
-function formatArtifactHint(artifact: string | null): string {
-  return artifact === null ? 'in the artifact "review"' : `in the [artifact](${artifact})`
+function formatArtifactHint(url: string | null, name = 'review'): string {
+  return url === null ? `in the artifact "${name}"` : `in the [artifact](${url})`
 }
 
 /** Hashes what the hosts would receive, independently of the commit. */
@@ -172,8 +179,7 @@ function labDiagramSection(marks: TopologyDiff | undefined, artifactHint: string
 }
 
 /** Violations are always visible, and the measurements are collapsed. */
-function rehearsalSection(report: RehearsalReport, artifactHint: string): string {
-  const where = artifactHint.replace('"review"', '"rehearsal"')
+function rehearsalSection(report: RehearsalReport, where: string): string {
   const [verdict = '', ...all] = rehearsalReportMarkdownBlocks(report)
   const blocks = report.violations.length === 0 ? all : all.slice(1)
   const violationList = truncatedBulletList(
@@ -190,11 +196,18 @@ function rehearsalSection(report: RehearsalReport, artifactHint: string): string
   return figures === '' ? above : `${above}\n\n<details><summary>Measurements</summary>\n\n${figures}\n\n</details>`
 }
 
-function undeployedSection(since: CommitsSinceDeployment | null, artifactHint: string): string {
-  const text = formatUndeployedCommits(since)
+function failedRehearsalJobNote(url: string | null): string {
+  const log = url === null ? "its workflow's log" : `[its log](${url})`
+  return `⚠️ The rehearsal's job failed, was cancelled or ran out of time. See ${log}, and run the job again.`
+}
+
+function undeployedSection({ changes }: PullRequestReviewCommentData, artifactHint: string): string {
+  const base = getUndeployedBase({ changes })
+  const text = formatUndeployedBase(base, changes?.sinceDeployed?.deployed ?? null)
+  const title = base.missing.length > 0 ? 'Deployed but not merged' : 'Merged but not deployed'
   return text === ''
     ? ''
-    : `#### Merged but not deployed\n\n${truncatedCodeBlock('', text, maxSectionChars.undeployed - 40, artifactHint)}`
+    : `#### ${title}\n\n${truncatedCodeBlock('', text, maxSectionChars.undeployed - 50, artifactHint)}`
 }
 
 function footer({ changes, plan }: PullRequestReviewCommentData, artifactHint: string): string {

@@ -1,14 +1,30 @@
 /** Formats file diffs for a terminal or a log. */
+import { posix } from 'node:path'
 import type { FileDiff } from '../../bundle/diff.ts'
+import { groupByKey } from '../../rollout/group-by-key.ts'
 import { summarizeFileChangeCounts, summarizeFileDiff, describeOmittedDiff } from '../changes-summary.ts'
+import { foldQuoratePrograms, type FoldedDiffs } from '../condense-diffs.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import { createTerminalColorizer, type Paint } from './paint.ts'
 
-/** Shows each diff once, under its hosts and path, or "no changes". Ends with a newline. */
+/** Shows each diff once, under its hosts and path, or "no changes". quorate's own programs are only named. Ends with a newline. */
 export function formatFileDiffs(diffs: readonly FileDiff[], options: { readonly colour: boolean }): string {
   const paint = createTerminalColorizer(options.colour)
-  const blocks = diffs.map((diff) => `${formatFile(diff, paint)}\n`)
+  const { shown, folded } = foldQuoratePrograms(diffs)
+  const blocks = [
+    ...shown.map((diff) => `${formatFile(diff, paint)}\n`),
+    ...folded.map((each) => formatFolded(each, paint)),
+  ]
   return [...blocks, `${summarizeFileChangeCounts(diffs)}\n`].join('')
+}
+
+function formatFolded({ hosts, part, summary, paths }: FoldedDiffs, paint: Paint): string {
+  const head = `${paint('bold', escapeInvisibleChars(hosts.join(' ')))}  ${summary} (see --json)  ${paint('dim', escapeInvisibleChars(part))}`
+  const lines = [...groupByKey(paths, (path) => posix.dirname(path))].map(([folder, files]) => {
+    const names = files.map((path) => posix.basename(path)).join(' ')
+    return `  ${paint('dim', escapeInvisibleChars(`${folder}/${files.length === 1 ? names : `: ${names}`}`))}`
+  })
+  return [head, ...lines, '', ''].join('\n')
 }
 
 function formatFile(diff: FileDiff, paint: Paint): string {

@@ -1,18 +1,44 @@
 /** Formats the deployed commit, and the commits between it and another one, for a terminal. */
 import { lastDeployedCommitGitRef, unfinishedDeploymentGitRef, type CommitSummary } from '../../bundle/revisions/git.ts'
 import type { CommitsSinceDeployment } from '../../bundle/revisions/since-deployed.ts'
+import { isFullRevert, type UndeployedBase } from '../../bundle/revisions/undeployed-base.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import { pluralize } from '../../plural.ts'
 
 const maxCommits = 10
 
-/** Lists the undeployed commits in the revision that the change is compared with. Empty if there are none. */
-export function formatUndeployedCommits(since: CommitsSinceDeployment | null): string {
-  if (since === null || since.deployed === null || since.ahead.length === 0) return ''
-  const { deployed, ahead } = since
-  const count = `${pluralize(ahead.length, 'commit')} in the base ${ahead.length === 1 ? 'changes' : 'change'} the lab`
-  const head = `${count} but ${ahead.length === 1 ? 'is' : 'are'} not deployed yet; the hosts are at ${shortHash(deployed)} and will also get:`
-  return `${head}\n${formatCommitList(ahead)}`
+/**
+ * Says how the hosts differ from the revision that the change is compared with. Empty if they are at that revision.
+ * `deployed` is the last commit that was deployed to all hosts.
+ */
+export function formatUndeployedBase(base: UndeployedBase | undefined, deployed: string | null): string {
+  if (base === undefined) return ''
+  const { unfinished, included, reverted, missing } = base
+  const at = deployed === null ? 'the deployed commit' : shortHash(deployed)
+  const list = (commits: readonly CommitSummary[], head: (count: string) => string) =>
+    commits.length === 0 ? '' : `${head(pluralize(commits.length, 'commit'))}:\n${formatCommitList(commits)}`
+  const verb = (one: string, several: string) => (included.length === 1 ? one : several)
+  const consequence = isFullRevert(base)
+    ? `this change returns the hosts that it reached to ${at}`
+    : 'a later commit is held if it repeats the failed step unchanged, so merge a revert or a correction first, unless this is one'
+  return [
+    unfinished === null ? '' : `the deployment of ${shortHash(unfinished)} has not finished; ${consequence}\n`,
+    list(
+      included,
+      (count) =>
+        `${count} in the base ${verb('changes', 'change')} the lab but ${verb('is', 'are')} not deployed yet; the hosts are at ${at} and will also get`,
+    ),
+    included.length === 0 || deployed === null ? '' : `to see the whole rollout, run: quorate plan --base ${at}\n`,
+    list(
+      reverted,
+      (count) => `this change reverts ${count} of the base; hosts that are at ${at} do not get the steps for that`,
+    ),
+    list(
+      missing,
+      (count) =>
+        `the hosts have ${count} that this branch lacks; a deployment is refused until the main branch has them`,
+    ),
+  ].join('')
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Formats a plan for a terminal: the steps and their safety notes, or the reasons for refusing it. */
 import { formatExternalGroupCounts } from '../external-group-counts.ts'
-import type { Id, LabEffect } from '../../../../renderers/renderer.ts'
+import type { Id, LabEdit, LabEffect } from '../../../../renderers/renderer.ts'
 import { findLeftoverCommand } from '../../analysis/leftover-effects.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { estimateRunDuration } from '../../deployment/operations/estimate-duration.ts'
@@ -37,6 +37,7 @@ export interface RolloutTextOptions {
   readonly to: string | null
   readonly lines: ChangedLineCountLookup
   readonly effects?: readonly LabEffect[]
+  readonly edits?: readonly LabEdit[] | undefined
 }
 
 const maxReasons = 12
@@ -54,7 +55,7 @@ export function formatRolloutPlan(plan: RolloutPlan, options: RolloutTextOptions
   )
   const newGuests = (plan.rollout.makes ?? []).filter(({ host }) => !described.has(host))
   const steps = wrapLines(formatSteps({ ...plan.rollout, makes: newGuests }, plan.estimate, options, paint), columns)
-  return `${formatChangeEffects(effects, plan.rollout, columns, paint)}${steps}`
+  return `${formatChangeEffects(plan.rollout, options, paint)}${steps}`
 }
 
 function formatSteps(
@@ -307,10 +308,14 @@ function describeIrreversibleSteps(steps: readonly Step[]): readonly string[] {
 const maxEffectLines = 20
 
 /** Empty if there are no effects. */
-function formatChangeEffects(all: readonly LabEffect[], rollout: Rollout, columns: number, paint: Paint): string {
+function formatChangeEffects(
+  rollout: Rollout,
+  { effects: all = [], edits, columns }: RolloutTextOptions,
+  paint: Paint,
+): string {
   if (all.length === 0) return ''
   const effects = mergeSimilarEffects(mergeInterruptions(all))
-  const headline = wrapLines(paint('bold', formatLabChangeHeadline(all, rollout)), columns)
+  const headline = wrapLines(paint('bold', formatLabChangeHeadline(all, rollout, edits)), columns)
   const lines = effects.slice(0, maxEffectLines).map((effect) => formatEffect(effect, columns, paint))
   const more = effects.length > maxEffectLines ? [`  … and ${effects.length - maxEffectLines} more (see --json)`] : []
   return [headline, ...lines, ...more.map((line) => wrapLines(line, columns)), '', ''].join('\n')

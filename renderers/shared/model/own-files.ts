@@ -1,0 +1,24 @@
+/** Tells the files that ship with quorate from those that the lab's settings or the user's own text produce. */
+
+interface ServiceFile {
+  /** The absolute path on the host. */
+  readonly path: string
+  readonly service: string
+}
+
+/** A test compares these with the scripts that the renderers copy. */
+const programPaths = [
+  /^\/etc\/quorate\/.*\.(?:py|sh)$/,
+  /^\/etc\/(?:keepalived|rancher\/k3s)\/quorate-[^/]+\.sh$/,
+  /^\/etc\/wireguard\/[^/]+\.d\/(?:start|stop|sync)\.sh$/,
+  /^\/etc\/(?:haproxy\/acme-placeholders\.sh|nut\/quorate-handle-event)$/,
+]
+
+/** True for a script that ships with quorate, and whose text does not depend on the lab's settings. */
+export function isQuorateProgram({ path, service }: ServiceFile): boolean {
+  return service !== 'custom' && programPaths.some((pattern) => pattern.test(path))
+}
+
+export function isQuorateUnit({ path, service }: ServiceFile): boolean {
+  return service !== 'custom' && path.startsWith('/etc/systemd/system/quorate-')
+}

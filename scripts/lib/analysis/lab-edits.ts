@@ -1,0 +1,107 @@
+/**
+ * Names what the user edited, where no effect does. The steps cannot tell, because one edit may change the files of many
+ * services. Pure.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import type { Lab, LabEdit, LabEffect, Renderer } from '../../../renderers/renderer.ts'
+import { compareEntries, listChangedKeys } from '../../../renderers/shared/model/compare-entries.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import type { Rollout } from '../rollout/rollout.ts'
+
+interface LabEditInputs {
+  readonly before: Lab
+  readonly after: Lab
+  readonly secrets: readonly [before: LabRendering['secrets'], after: LabRendering['secrets']]
+  readonly rollout: Rollout
+  readonly effects: readonly LabEffect[]
+  readonly renderers: readonly Renderer[]
+}
+
+/** Empty if the hosts are not affected. */
+export function listLabEdits(inputs: LabEditInputs): readonly LabEdit[] {
+  const { before, after, secrets, rollout, effects } = inputs
+  if (rollout.waves.length === 0 && effects.length === 0) return []
+  const settings = { 'SSH settings': 'management', domain: 'domain' } as const
+  return [
+    ...describeNetworks(before, after),
+    ...describeHosts(inputs),
+    ...describeServices(inputs),
+    ...Object.entries(settings).flatMap(([subject, key]) =>
+      Object.keys(before.hosts).length === 0 || isDeepStrictEqual(before[key], after[key])
+        ? []
+        : [{ action: 'Changes the', subject, noun: 'setting' }],
+    ),
+    ...compareEntries(...secrets).flatMap(({ name, old, next }) =>
+      old === undefined || next === undefined || next.fingerprint === 'unset'
+        ? []
+        : [{ action: `${old.fingerprint === 'unset' ? 'Sets' : 'Changes'} the secret`, subject: name, noun: 'secret' }],
+    ),
+    ...compareEntries(before.asFound, after.asFound).map(({ name }) => {
+      return { action: 'Changes the imported files of', subject: name.replace(/\/.*/, ''), noun: 'host' }
+    }),
+  ]
+}
+
+const networkLabels = {
+  mtu: 'MTU',
+  subnets: 'subnets',
+  vlan: 'VLAN',
+  bridge: 'bridge',
+  gateway: 'gateway',
+  router: 'router',
+}
+
+function describeNetworks(before: Lab, after: Lab): readonly LabEdit[] {
+  return compareEntries(before.networks, after.networks).flatMap(({ name, old, next }) => {
+    const edit = (verb: string) => [{ action: `${verb} the network`, subject: name, noun: 'network' }]
+    if (old === undefined || next === undefined) return edit(old === undefined ? 'Adds' : 'Removes')
+    const keys = listChangedKeys(old, next)
+    const label = findLabel(keys, networkLabels)
+    return keys.length === 0 ? [] : edit(label === undefined ? 'Changes' : `Changes the ${label} of`)
+  })
+}
+
+const hostLabels = { addresses: 'network', tags: 'tags', debian: 'Debian release' }
+
+/** Hosts that are added or removed have effects of their own. */
+function describeHosts({ before, after, effects }: LabEditInputs): readonly LabEdit[] {
+  const described = new Set(
+    effects.filter(({ kind, noun }) => noun === 'guest' && kind !== 'guest-rebooted').map(({ subject }) => subject),
+  )
+  // A host's addresses include the prefix and the gateway of their network.
+  const networks = new Set(compareEntries(before.networks, after.networks).map(({ name }) => name))
+  return compareEntries(before.hosts, after.hosts).flatMap(({ name, old, next }) => {
+    if (old === undefined || next === undefined) return []
+    const isReaddressed = compareEntries(old.addresses, next.addresses).some((each) => !networks.has(each.name))
+    const keys = listChangedKeys(old, next).filter(
+      (key) => key !== 'timeoutFactor' && (key !== 'addresses' || isReaddressed),
+    )
+    if (keys.length === 0 || described.has(name)) return []
+    return [{ action: `Changes the ${findLabel(keys, hostLabels) ?? 'settings'} of`, subject: name, noun: 'host' }]
+  })
+}
+
+function describeServices({ before, after, rollout, effects, renderers }: LabEditInputs): readonly LabEdit[] {
+  const steps = rollout.waves.flat()
+  const [services, parts] = [new Set(steps.map(({ service }) => service)), new Set(steps.map(({ part }) => part))]
+  const hasPortEffects = effects.some(({ kind }) => /^(?:port|firewall)-/.test(kind))
+  return renderers.flatMap((renderer) => {
+    // An edit of a part that does not change, such as one of a file that no host gets, is left out.
+    if (renderer.edits !== undefined)
+      return renderer
+        .edits(before, after)
+        .filter(({ part }) => part === undefined || steps.length === 0 || parts.has(part))
+    const { service } = renderer
+    const [old, next] = [before.services[service], after.services[service]]
+    if (isDeepStrictEqual(old, next) || (renderer.effects?.(before, after) ?? []).length > 0) return []
+    // The ports that open or close say more than the name of their packet filter.
+    if (renderer.filtering !== undefined && old !== undefined && hasPortEffects) return []
+    const action = next === undefined ? 'Removes' : services.has(service) ? 'Configures' : 'Changes the settings of'
+    return [{ action, subject: service, noun: 'service' }]
+  })
+}
+
+/** Returns the label of the only changed key. */
+function findLabel(keys: readonly string[], labels: Readonly<Record<string, string>>): string | undefined {
+  return keys.length === 1 ? labels[keys[0] ?? ''] : undefined
+}
