@@ -13,6 +13,16 @@ export const lastRelease = '1726e8c3'
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
     {
+      reason: 'A step tells the host how to handle each action if it fails.',
+      where: /^(?:histories|takeover)\/.*: calls to /,
+      lines: /^\+ +(?:essential$|(?:new|optional|replaced) \| act \d)/,
+    },
+    {
+      reason: "The deployer's last request for a rollback closes the step.",
+      where: /^(?:histories|takeover)\/.*: calls to /,
+      lines: /^-revert [\w-]+$|^\+revert [\w-]+ final$/,
+    },
+    {
       reason: "The nodes record each guest's files, for the time when it is stopped.",
       where: /^(?:histories|takeover)\/.*: calls to /,
       lines: /^\+(?:guestfiles$| {2}(?:fence \| |write \| \d+ \| |remove \| \d+$))/,
