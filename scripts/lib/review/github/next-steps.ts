@@ -159,6 +159,8 @@ function listRetrySteps({ outcome, exit, head }: DeploymentExitInfo, failures: r
   if (head == null && failures.some(({ code }) => code === 'hosts-ahead'))
     return ['Close this issue: if the hosts have a later commit of main, nothing needs to be done']
   if (exit === '1' || failures.some(({ code }) => causedByCommit.has(code))) return []
+  if (outcome === null && exit === 'skipped')
+    return ['Retry: once the error that the log shows is resolved, choose "Re-run all jobs" in the workflow run']
   const isStopped = failures.some(({ code }) => code === 'interrupted' || code === 'time-limit-reached')
   const condition = outcome === null || isStopped ? '' : 'once a cause outside the lab is resolved, '
   return [`Retry: ${condition}choose "Re-run all jobs" in the workflow run`]
