@@ -20,6 +20,8 @@ export interface RolloutPlannerOptions {
   readonly existingHosts?: readonly string[]
   /** By path, the "key: value" lines that changing guest configurations have on the hosts. */
   readonly liveGuestSettings?: Readonly<Record<string, readonly string[]>>
+  /** Parts whose step has failed with the same files. Their steps run as late as possible. */
+  readonly failedParts?: readonly string[]
   /** Guests whose creation an earlier run did not finish. Their steps run as late as possible. */
   readonly unfinishedGuests?: readonly string[]
   /** By host, the parts that wait for packages which other steps may make installable. Their steps run last. */

@@ -157,6 +157,16 @@ test('a disk that a failed run has enlarged keeps its size, with a warning, and 
     assert.match(readConfig(bench), 'size=16G')
   }))
 
+test("a step that has failed is repeated after the correction in its guest's node", () =>
+  withNewGuest(async (bench) => {
+    const reaches = ['sh', '-c', 'test -e "$QUORATE_ROOT/../pve1/etc/nat.conf"']
+    const blog = item('/etc/blog.conf', 'one\n', { probe: [{ title: 'It reaches its database', run: reaches }] })
+    await expectSuccess(bench.deploy(render({ motd })))
+    const failed = await bench.deploy(render({ motd, blog }), { renderCommit: () => Promise.resolve(null) })
+    assert.equal(failed.failedFiles, ['wiki:/etc/blog.conf'])
+    await expectSuccess(bench.deploy(render({ motd, blog, nat: nat('on\n') }), { commit: 'b'.repeat(40) }))
+  }))
+
 test('the type of a new guest can be corrected if its creation has left nothing', () =>
   withNewGuest(async (bench) => {
     const wrong = render({}, { type: 'vm', create: { image: 'local:import/debian.qcow2' } })

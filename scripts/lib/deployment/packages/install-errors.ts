@@ -51,7 +51,7 @@ export function packageInstallFailedError(
   if (sources !== null) {
     const what = `${names} cannot be installed on ${host} because "apt-get update" failed: ${sources.what}; ${truncateOutput(errors.at(-1) ?? '', 200)}`
     const next = sources.what.includes('cannot be read') ? `${adviseOnAccess(host)}; or ${sources.next}` : sources.next
-    return installError('package-sources-failed', host, what, now, next)
+    return installError('package-sources-failed', host, what, 'no package was installed', next)
   }
   return installError(
     'package-install-failed',

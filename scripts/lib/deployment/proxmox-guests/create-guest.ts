@@ -31,6 +31,9 @@ export interface GuestCreationContext {
   readonly keepLease: () => Promise<void>
 }
 
+const startOverAdvice =
+  'another template, image, storage or node applies only after you have destroyed this unused guest'
+
 /** Allows for downloading a template of several hundred MiB over a slow link. */
 const creationTimeoutMs = 1_800_000
 /** The time to wait for a new guest's sshd, which generates its keys at the first boot. */
@@ -138,7 +141,7 @@ function creationFailedError(
   found: GuestCreationRecord | undefined,
 ): FailureError {
   const what = `${guest.node} failed to create ${host} (${formatGuestLabel(guest)}): ${output}; ${describeGuestState(guest, found)}`
-  const next = `fix the problem in guests/${host}.yaml or on ${guest.node}, then deploy again`
+  const next = `fix the problem in guests/${host}.yaml or on ${guest.node}, then deploy again${found?.node == null ? '' : `; ${startOverAdvice}`}`
   return guestError('guest-create-failed', host, what, `nothing was deployed to ${host}`, next)
 }
 
@@ -177,7 +180,7 @@ async function waitForSsh(
   if (error === null) return
   const now = `${formatGuestLabel(guest)} is running on ${guest.node}`
   const pin = guest.tool === 'qm' ? `; if its host key is not known, pin it: quorate trust ${host}=SHA256:…` : ''
-  const next = `correct the network settings in guests/${host}.yaml, or open the guest's console on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again; ${ifOnlyTooSlow}`
+  const next = `correct the network settings in guests/${host}.yaml, or open the guest's console on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again; ${startOverAdvice}; ${ifOnlyTooSlow}`
   throw guestError(
     'guest-unreachable',
     host,

@@ -12,7 +12,7 @@ import {
 } from '../state/assumed-state.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { readLiveGuestSettings } from '../state/live-guest-settings.ts'
-import { findPartsAwaitingPackages, listUnfinishedGuests } from '../state/retried-work.ts'
+import { findPartsAwaitingPackages, listFailedParts, listUnfinishedGuests } from '../state/retried-work.ts'
 import { findUnmanagedRunningServiceParts } from '../state/running-parts.ts'
 import { pmxcfsInstanceIdsByHost } from '../state/pmxcfs-sharing.ts'
 import { fileSerialNumbersByPath } from '../state/survey.ts'
@@ -80,7 +80,7 @@ async function planRolloutToCheck(
 }
 
 function toPlannerInput(
-  run: Pick<DeploymentRun, 'target' | 'without' | 'only' | 'progress'>,
+  run: Pick<DeploymentRun, 'target' | 'without' | 'only' | 'commit' | 'progress'>,
   comparison: TargetVsHostsComparison,
   running: RolloutState['running'],
 ): RolloutPlannerInput {
@@ -98,6 +98,7 @@ function toPlannerInput(
       pmxcfsByHost: pmxcfsInstanceIdsByHost(facts),
       stoppedGuests: [...(run.progress.stoppedGuests?.keys() ?? [])],
       existingHosts: [...inspected, ...listExistingGuests(facts, target)],
+      failedParts: listFailedParts(run, facts, assessment.changes),
       unfinishedGuests: listUnfinishedGuests(facts, target),
       partsAwaitingPackages: findPartsAwaitingPackages(run, facts, assessment.changes),
     },

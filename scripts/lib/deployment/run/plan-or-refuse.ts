@@ -21,6 +21,7 @@ export interface RolloutPlannerInput {
     | 'pmxcfsByHost'
     | 'existingHosts'
     | 'liveGuestSettings'
+    | 'failedParts'
     | 'unfinishedGuests'
     | 'partsAwaitingPackages'
     | 'stoppedGuests'

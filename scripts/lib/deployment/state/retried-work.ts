@@ -5,9 +5,25 @@ import { groupByKey } from '../../rollout/group-by-key.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { planQuorumDeviceSetup } from '../proxmox-cluster/quorum-device/plan-setup.ts'
 import type { DeployRequest } from '../request.ts'
+import { findLastFailedDeployment } from '../run/after-failure/failed-files.ts'
 import type { HostFacts } from './facts.ts'
 
 type Facts = ReadonlyMap<string, HostFacts>
+
+/** The parts whose files another commit has failed to deploy. The failed commit itself has no correction to wait for. */
+export function listFailedParts(
+  { commit }: Pick<DeployRequest, 'commit'>,
+  facts: Facts,
+  changes: readonly FileChange[],
+): readonly string[] {
+  const record = findLastFailedDeployment([...facts.values()])
+  if (record === null || record.commit === commit) return []
+  const parts = record.steps.flatMap((files) => {
+    const repeated = changes.filter(({ host, path, after }) => files[`${host}:${path}`] === after)
+    return repeated.length === Object.keys(files).length ? repeated.map(({ part }) => part) : []
+  })
+  return [...new Set(parts)]
+}
 
 /** The guests that an earlier run tried to create. */
 export function listUnfinishedGuests(facts: Facts, { guests = {} }: Pick<LabRendering, 'guests'>): readonly string[] {

@@ -1,6 +1,6 @@
 /**
- * Steps that wait for work that has failed before run last, because any other step may be the correction: a gateway, a
- * DNS server, a firewall rule or a package source.
+ * Steps that have failed before, or wait for work that has, run last, because any other step may be the correction: a
+ * gateway, a DNS server, a firewall rule or a package source.
  */
 import type { RolloutPlannerModel } from '../planner-model.ts'
 import type { RolloutPlannerOptions } from '../planner-options.ts'
@@ -9,19 +9,24 @@ import { createLookupOfGuestsNeededByWrites } from '../steps/new-guests.ts'
 import type { StepOrderingRules } from './precedence.ts'
 
 /** A guest has to exist before the steps that prepare the installation of its packages. */
-const phases = { ordinary: 0, needsGuest: 1, needsPackages: 2 }
+const phases = { ordinary: 0, needsGuest: 1, needsPackages: 2, hasFailed: 3 }
 
 /** Returns the phase of each step, or an empty map if nothing is retried. `ordered` has all steps, in the default order. */
 export function assignRetryPhases(
   { after }: RolloutPlannerModel,
   ordered: readonly DraftRolloutStep[],
   rules: StepOrderingRules,
-  { unfinishedGuests = [], partsAwaitingPackages = new Map() }: RolloutPlannerOptions,
+  { failedParts = [], unfinishedGuests = [], partsAwaitingPackages = new Map() }: RolloutPlannerOptions,
 ): ReadonlyMap<DraftRolloutStep, number> {
   const phaseByStep = new Map<DraftRolloutStep, number>()
-  if (unfinishedGuests.length + partsAwaitingPackages.size === 0) return phaseByStep
+  if (failedParts.length + unfinishedGuests.length + partsAwaitingPackages.size === 0) return phaseByStep
   const findNeededGuests = createLookupOfGuestsNeededByWrites(after.rendering.guests ?? {})
-  const findOwnPhase = ({ part, writes }: DraftRolloutStep) => {
+  // Steps that may be merged with a failed one, such as those of a node's guests, stay with it.
+  const mergeKey = ({ service, layer, writes }: DraftRolloutStep) => `${service} ${layer} ${writes[0]?.host}`
+  const failed = new Set(ordered.filter(({ part }) => failedParts.includes(part)).map(mergeKey))
+  const findOwnPhase = (draft: DraftRolloutStep) => {
+    const { part, writes } = draft
+    if (failed.has(mergeKey(draft))) return phases.hasFailed
     if (writes.some(({ host }) => partsAwaitingPackages.get(host)?.includes(part))) return phases.needsPackages
     const needsGuest = findNeededGuests(writes).some((guest) => unfinishedGuests.includes(guest))
     return needsGuest ? phases.needsGuest : phases.ordinary
