@@ -21,9 +21,18 @@ export function findLargerDisks(
   })
 }
 
-/** Returns the lab's entries with the sizes of the disks that are already larger, because a disk cannot shrink. */
-export function keepLargerDisks(entries: ReadonlyMap<string, string>, current: string): ReadonlyMap<string, string> {
-  const larger = findLargerDisks([...entries.values()].join(''), current)
+/**
+ * Returns the lab's entries with the sizes of the disks that are already larger, because a disk cannot shrink. A size
+ * below the `deployed` one remains, so that the planner refuses that edit.
+ */
+export function keepLargerDisks(
+  entries: ReadonlyMap<string, string>,
+  current: string,
+  deployed: string,
+): ReadonlyMap<string, string> {
+  const wanted = [...entries.values()].join('')
+  const reduced = findLargerDisks(wanted, deployed).map(({ key }) => key)
+  const larger = findLargerDisks(wanted, current).filter(({ key }) => !reduced.includes(key))
   return new Map([...entries, ...larger.map(({ key, line }) => [key, line] as const)])
 }
 

@@ -58,7 +58,9 @@ export function mergeEntriesIntoCoManagedFile(
   const previous = removal === null ? live.previous : deployedAndDesiredEntryTexts(file, live)
   const text = file.own.by === 'keys' ? removeManagedNicAliases(live.text, names) : live.text
   const format = selectSharedConfigFileFormat(file.own)
-  const wanted = isFileCreatedByOtherProgram(file) ? keepLargerDisks(labEntries, text) : labEntries
+  const wanted = isFileCreatedByOtherProgram(file)
+    ? keepLargerDisks(labEntries, text, [...(live.previous?.values() ?? [])].flat().join(''))
+    : labEntries
   const withLabEntries = mergeIntoSharedConfigFile(format, text, names, keepUnreadAddresses(wanted, text), previous)
   const merged =
     file.own.by === 'records'
