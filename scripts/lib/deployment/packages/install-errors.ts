@@ -73,15 +73,19 @@ function adviseOnAccess(host: string): string {
 }
 
 /** For packages that apt reports as installed although the program that the lab needs is missing. */
-export function packageFilesMissingError(host: string, missing: readonly string[]): FailureError {
+export function packageFilesMissingError(
+  host: string,
+  missing: readonly string[],
+  paths: readonly string[],
+): FailureError {
   const names = missing.join(' ')
-  const what = `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} installed on ${host}, but ${missing.length === 1 ? 'the program that the lab needs from it is' : 'the programs that the lab needs from them are'} missing`
+  const what = `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} installed on ${host}, but ${paths.join(', ')} ${paths.length === 1 ? 'is' : 'are'} still missing`
   return installError(
     'prerequisite-missing',
     host,
     what,
     'nothing else was done on this host',
-    `on ${host}: apt-get install --reinstall ${names}`,
+    `if the lab names the wrong path, correct it ("dpkg -L ${names}" on ${host} lists the files); otherwise, on ${host}: apt-get install --reinstall ${names}`,
   )
 }
 

@@ -49,8 +49,8 @@ export async function installMissingPackages(
   }
   if (state.lacked.length === 0) return null
   const installed = await planAndInstall(tools, bundle, state.lacked)
-  const { lacked } = await queryMissingPackages(tools, target, bundle)
-  if (lacked.length > 0) throw packageFilesMissingError(host, lacked)
+  const { lacked, missing } = await queryMissingPackages(tools, target, bundle)
+  if (lacked.length > 0) throw packageFilesMissingError(host, lacked, missing)
   return installed
 }
 
@@ -85,6 +85,7 @@ async function queryMissingPackages(
   const status = await queryFileStatus(session, host, { requiredPaths: [...paths] })
   const missing = status.missing.map(({ path }) => path)
   return {
+    missing,
     lacked: packagesToInstall({ host, missing }, target),
     isHalfDone: status['half-installed'] !== undefined,
   }
