@@ -65,6 +65,7 @@ allocate() {
   while [ -e "$R/run/volumes/$storage.vm-$vmid-disk-$number" ]; do number=$((number + 1)); done
   mkdir -p "$R/run/volumes"
   tr -d '\n' </proc/sys/kernel/random/uuid >"$R/run/volumes/$storage.vm-$vmid-disk-$number"
+  allocated="${allocated-} $storage.vm-$vmid-disk-$number"
   case $more in *import-from=*) size=1 more=${more%,import-from=*} ;; esac
   volume=$storage:vm-$vmid-disk-$number$more,size=${size}G
 }
@@ -130,6 +131,9 @@ create() {
   keys='' lines='' name=''
   case $program:$(umask) in pct:*[1357]) die "unable to create CT $vmid - tar: /var/lib/lxc/$vmid/rootfs: Cannot open: Permission denied" ;; esac
   [ ! -e "$SIM/fails-to-create" ] || die "unable to create CT $vmid - $(cat "$SIM/fails-to-create")"
+  # A rejected option leaves no volume.
+  allocated=
+  trap 'for each in $allocated; do rm -f "$R/run/volumes/$each"; done' EXIT
   while [ $# -gt 0 ]; do
     case $1 in --?*) key=${1#--} ;; *) die '400 too many arguments' ;; esac
     [ $# -ge 2 ] || die "Option $key requires an argument"
@@ -138,6 +142,7 @@ create() {
     [ -z "$value" ] || lines=$lines$key:\ $value$NL
     shift 2
   done
+  trap - EXIT
   mkdir -p "${conf%/*}"
   # Uses tee, because a non-root shell can write there only through it.
   printf 'lock: create\n%s' "$lines" | sort | tee "$conf" >/dev/null
