@@ -40,7 +40,7 @@ concurrency:
   queue: max
 
 jobs:
-  # Lists the cells that change. The first deployment, and a manual run with any input, are not split into cells.
+  # Lists the cells that change. The first deployment, the one after a failure, and a manual run with any input are not split into cells.
   plan:
     if: >-
       (vars.QUORATE_DEPLOY == 'true' || (vars.QUORATE_DEPLOY == 'manual' && github.event_name == 'workflow_dispatch')) &&
@@ -58,7 +58,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
 
-      - name: Fetch the deployed ref
+      - name: Fetch the deployed and unfinished refs
         env:
           GH_TOKEN: ${{ github.token }}
         run: bash .github/actions/deployed.sh fetch
@@ -68,6 +68,7 @@ jobs:
         id: plan
         run: |
           base=$(git for-each-ref --format='%(objectname)' refs/quorate/deployed)
+          [ -z "$(git for-each-ref refs/quorate/unfinished)" ] || exit 0
           [ -n "$base" ] && node_modules/.bin/quorate plan --base "$base" --json >"$RUNNER_TEMP/plan.json" || exit 0
           cells=$(jq -c '(.cells // {} | keys) as $all | ($all | length / 256 | ceil) as $each |
             if ($all | length) < 2 then [] else [range(0; $all | length; $each) as $at | $all[$at:$at + $each] | join(" ")] end' \
