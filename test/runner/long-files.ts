@@ -17,6 +17,7 @@ export const longFiles: readonly string[] = [
   'deployment/maintenance/commands',
   'deployment/maintenance/deploy',
   'deployment/maintenance/storage-servers',
+  'deployment/mistakes/mistakes',
   'deployment/proxmox-cluster/forming-kills',
   'deployment/proxmox-guests/guest-groups',
   'deployment/proxmox-cluster/quorum-device',
