@@ -16,7 +16,7 @@ import {
   type ModelNode,
   type ModelVmid,
 } from './lab-model.ts'
-import { recover } from './recovery.ts'
+import { deployRepair, recover } from './recovery.ts'
 import type { DeployerFlags, RunFault } from './run-deployer.ts'
 import { pullAndCheck } from './pull.ts'
 
@@ -185,9 +185,10 @@ export const revertCommit = (): HistoryCommand =>
     [],
     ({ commits }) => commits.length > 1,
     async (model, system) => {
+      const undoesFailure = model.failed !== null && model.deployed === model.commits.length - 2
       model.lab = model.commits.at(-2) ?? model.lab
       await commitLab(model, system)
-      await deployAndCheck(model, system, {}, null)
+      await (undoesFailure ? deployRepair(model, system, {}) : deployAndCheck(model, system, {}, null))
       await settleAndCheck(model, system)
     },
   )

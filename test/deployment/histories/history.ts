@@ -20,7 +20,9 @@ export interface HistoryModel {
   /** The VMs that the administrator was told to reboot for their new name. */
   readonly mayKeepName: Set<ModelVmid>
   /** The last run, if it did not end with 0. */
-  failed: DeployerRun | null
+  failed: (DeployerRun & { readonly lab: ModelLab; readonly wasAlone: boolean }) | null
+  /** The step that the hosts have recorded as failed met a fault, so a commit has nothing to correct in it. */
+  hasFaultFailedStep: boolean
   /** False while a killed run's timers and jobs may still be working. */
   isQuiet: boolean
 }
@@ -41,6 +43,7 @@ export function createHistoryModel(): HistoryModel {
     staysWith: new Map(),
     mayKeepName: new Set(),
     failed: null,
+    hasFaultFailedStep: false,
     isQuiet: true,
   }
 }
@@ -90,7 +93,8 @@ export async function deployAndCheck(
     wasAlone: model.isQuiet,
   })
   if (violations.length > 0) throw new Error(`${violations.join('\n')}\n\nThe run printed:\n${run.printed}`)
-  model.failed = run.outcome?.exit === 0 ? null : run
+  model.failed = run.outcome?.exit === 0 ? null : { ...run, lab, wasAlone: model.isQuiet }
+  if (run.outcome?.failedFiles !== undefined) model.hasFaultFailedStep = run.wasDisturbed || !model.isQuiet
   model.isQuiet &&= run.outcome !== null
   for (const guest of lab.guests) {
     const isAway = after.guests.get(guest.vmid)?.node !== guest.node

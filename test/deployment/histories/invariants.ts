@@ -107,7 +107,14 @@ function compareGuest(run: ObservedRun, wanted: ModelGuest): readonly string[] {
   ].map((text) => `guest ${vmid}, ${text}`)
 }
 
-function compareFiles({ lab, deployed, after: { files } }: ObservedRun): readonly string[] {
+function compareFiles({ lab, deployed, outcome, after: { files, guests } }: ObservedRun): readonly string[] {
+  // A stopped guest may differ, if the run says that it has pending changes.
+  const excused = lab.guests
+    .filter(
+      ({ vmid, name }) =>
+        guests.get(vmid)?.isRunning === false && (outcome?.stoppedGuests?.[name]?.pendingChanges.length ?? 0) > 0,
+    )
+    .map(({ vmid }) => `${vmid}:`)
   const select = (of: ModelLab, on?: 'nodes' | 'all'): readonly string[] =>
     on === undefined ? [] : [...nodeNames, ...(on === 'all' ? of.guests.map(({ vmid }) => String(vmid)) : [])]
   const entries = sortedList([
@@ -127,7 +134,7 @@ function compareFiles({ lab, deployed, after: { files } }: ObservedRun): readonl
     ...greeted.flatMap((host) => differ(`${host}:/etc/motd`, files[`${host}:/etc/motd`], lab.motd?.text)),
     ...ungreeted.flatMap((host) => differ(`${host}:/etc/motd`, files[`${host}:/etc/motd`], undefined)),
     ...nodeNames.flatMap((node) => differ(`${node}:/etc/late`, files[`${node}:/etc/late`], undefined)),
-  ]
+  ].filter((text) => !excused.some((start) => text.startsWith(start)))
 }
 
 function listChanges({ before, after }: ObservedRun): readonly string[] {

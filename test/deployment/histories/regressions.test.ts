@@ -1,6 +1,16 @@
 /** The shortest histories that showed a fault. */
 import { test } from 'uvu'
-import { addGuest, changeService, deploy, makeMistake, moveGuest, renameGuest, editAndPull } from './commands.ts'
+import {
+  addGuest,
+  changeService,
+  deploy,
+  makeMistake,
+  moveGuest,
+  renameGuest,
+  editAndPull,
+  changeGuest,
+  editGuestByHand,
+} from './commands.ts'
 import { runWrittenHistory } from './run-histories.ts'
 
 test('a wrong SSH port can be corrected if its refused commit also renamed a guest', () =>
@@ -22,6 +32,25 @@ for (const reaction of ['revert', 'recover'] as const)
   for (const nth of [1, 2, 3])
     test(`a VM has the lab's name after a kill at call ${nth} of its rename and "${reaction}"`, () =>
       runWrittenHistory([renameGuest(120), deploy({}, { how: 'killed', nth, when: 'before' }, reaction)]))
+
+test('a corrected option is deployed, although its commit also added a guest and a greeting', () =>
+  runWrittenHistory([
+    addGuest(130, 'pve1'),
+    changeService('motd on all'),
+    changeGuest(110, 'bad option'),
+    deploy({}, null, 'recover'),
+  ]))
+
+test('a revert is deployed after a failed run has enlarged a disk, and so is the next change of that guest', () =>
+  runWrittenHistory([
+    changeGuest(110, 'larger disk'),
+    makeMistake('failing probe'),
+    deploy({}, null, 'revert'),
+    changeGuest(110, 'memory'),
+  ]))
+
+test('a change is deployed while a guest is stopped', () =>
+  runWrittenHistory([editGuestByHand(110, 'stop'), changeService('motd on all')]))
 
 test("pull picks up a VM's changed memory and a container's new node", () =>
   runWrittenHistory([editAndPull(120, 'memory'), editAndPull(110, 'migrate')]))
