@@ -183,7 +183,11 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     says: /postfix/,
   },
   'another file overrides a kernel parameter': {
-    hostFiles: { 'pve1:/etc/sysctl.d/zzz-app.conf': 'vm.swappiness = 99\n', 'pve2:/etc/sysctl.d/README': '' },
+    hostFiles: {
+      'pve1:/etc/sysctl.d/zzz-app.conf': 'vm.swappiness = 99\n',
+      'pve1:/run/sim/archive/procps': 'path /usr/sbin/sysctl\n',
+      'pve2:/etc/sysctl.d/README': '',
+    },
     change: (ok) => ({
       ...installing,
       'services/sysctl.yaml': { values: { [ok ? 'pve2' : 'nodes']: { 'vm.swappiness': 10 } } },
