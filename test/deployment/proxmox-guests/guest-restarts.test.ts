@@ -75,6 +75,16 @@ test('the result says that a guest was rebooted, or that its change is held back
     assert.match(await deployAndPrint(third), heldBack)
   }))
 
+test('a run that starts right after a kill waits for the rollback, which reboots the guest again', () =>
+  withGuest(async (bench) => {
+    const at: MessageSelector = { host: 'pve1', verb: 'activate', nth: 1 }
+    const held = { bench, clock: bench.lab.clock, note: () => {} }
+    await deployWithDisturbance(held, { kind: 'fault', fault: 'killed', when: 'after', at }, next)
+    await expectSuccess(bench.deploy(next))
+    assert.match(JSON.stringify(bench.events), 'for the rollback timer that a killed run left on pve1')
+    assert.match(definition(bench), /^features: keyctl=1,nesting=1$/m)
+  }))
+
 test('after a kill during a restart step, the guest has all old or all new settings, and the next run finishes', async () => {
   const verbs = isExhaustiveRun ? ['open', 'stage', 'arm', 'activate', 'confirm'] : ['activate']
   const faults: string[] = []

@@ -15,7 +15,11 @@ import { keepDeployLeaseAlive } from './lease/keep-lease.ts'
 import { fenceOutOlderDeployRuns } from './lease/lease.ts'
 import type { DeployLeaseHolder } from '../host/client/lease.ts'
 import { describeKilledRunLeftovers } from './after-failure/finish-killed-run.ts'
-import { takeLeaseAfterKilledRun, waitForTasksOfKilledRun } from './after-failure/wait-for-killed-run.ts'
+import {
+  takeLeaseAfterKilledRun,
+  waitForRollbacksOfKilledRun,
+  waitForTasksOfKilledRun,
+} from './after-failure/wait-for-killed-run.ts'
 import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
 import { findSelectedUnitBootProblems } from '../state/boot-units/unit-drift.ts'
 import type { LockedDeploymentRun, DeploymentRun } from './run.ts'
@@ -86,6 +90,7 @@ export async function lockHostsAndStartDeployment(run: DeploymentRun): Promise<L
     const limit = pLimit(maxConcurrentHosts)
     const raise = (host: string) => fenceOutOlderDeployRuns(session, host, fence, holder)
     const existingHosts = hosts.filter((host) => progress.facts.get(host)?.isUncreated !== true)
+    await waitForRollbacksOfKilledRun(run, existingHosts)
     await mapConcurrently(existingHosts, (host) => limit(raise, host))
     report({ kind: 'lease', hosts: held, fence, seconds })
     // Inspects the hosts again, because another run may have changed them before the fencing number was raised.

@@ -1,4 +1,5 @@
 /** Waits for what a killed run has set in motion, because the next run may start only seconds after the kill. */
+import pLimit from 'p-limit'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 import { FailureError, nothingChangedMessage } from '../../../failure.ts'
 import type { DeployLeaseHolder } from '../../host/client/lease.ts'
@@ -6,6 +7,7 @@ import { pollUntil } from '../../host/poll-until.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { HostFacts } from '../../state/facts.ts'
 import { inspectHost } from '../../state/inspect.ts'
+import { maxConcurrentHosts } from '../../state/survey.ts'
 import { createRenewalDetector, takeDeployLeaseOnceExpired, type WaitingRun } from '../lease/wait-for-lease.ts'
 import type { DeploymentRun } from '../run.ts'
 import { findStopReason, refuseIfStopped } from '../stop.ts'
@@ -73,8 +75,38 @@ export async function inspectAfterKilledRun(run: DeploymentRun, inspect: () => P
   }
 }
 
-function hasRunInProgress({ lease, generations }: HostFacts): boolean {
-  return lease !== null || generations.some(({ state }) => state === 'armed')
+/**
+ * Waits until the rollbacks that the timers have started are over, and `hosts` answer again, because a rollback can
+ * reboot a guest. Reports no failure, because the inspection that follows does.
+ */
+export async function waitForRollbacksOfKilledRun(run: DeploymentRun, hosts: readonly string[]): Promise<void> {
+  const { session, clock, progress } = run
+  if (![...progress.facts.values()].some(hasRunInProgress)) return
+  const limit = pLimit(maxConcurrentHosts)
+  const isSettled = async (host: string) => {
+    session.reconnect(host)
+    try {
+      return !isRollingBack(await inspectHost(host, session))
+    } catch (error) {
+      if (!(error instanceof FailureError)) throw error
+      return false
+    }
+  }
+  await pollUntil(clock, {
+    awaited: 'the hosts to finish the rollback of a killed run',
+    poll: () => mapConcurrently(hosts, (host) => limit(isSettled, host)),
+    isDone: (settled) => settled.every(Boolean) || findStopReason(run) !== null,
+    deadline: clock.now() + maxUnreachableSeconds * 1000 * timeoutFactor(session),
+    pauseMs: pollMs,
+  })
+}
+
+function hasRunInProgress(facts: HostFacts): boolean {
+  return facts.lease !== null || facts.generations.some(({ state }) => state === 'armed') || isRollingBack(facts)
+}
+
+function isRollingBack({ generations }: HostFacts): boolean {
+  return generations.some(({ state, rollbackFailure }) => state === 'reverting' && rollbackFailure === undefined)
 }
 
 /**
