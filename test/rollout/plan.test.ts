@@ -487,6 +487,20 @@ test('two parts of one member can share a wave, and a dependent part comes after
   assert.equal(rolloutShape(expectRollout(sketchRendering([]), after)), [['base@a', 'base.unit@a'], ['user@a']])
 })
 
+test('a step that has failed before runs late, but not after a step that relies on its layer', () => {
+  const layers = { open: 0, app: 1, sshd: 5, nic: 7, cluster: 8, revoke: 9 } as const
+  const render = (files: string) =>
+    sketchRendering(Object.entries(layers).map(([part, layer]) => ({ host: 'a', part, layer, files })))
+  const orderAfter = (failed: string) =>
+    rolloutShape(expectRollout(render('old'), render('new'), { failedParts: [failed] }))
+      .flat()
+      .join(' ')
+      .replaceAll('@a', '')
+  assert.is(orderAfter('app'), 'open sshd nic cluster app revoke')
+  assert.is(orderAfter('open'), 'open app sshd nic cluster revoke')
+  assert.is(orderAfter('nic'), 'open app sshd nic cluster revoke')
+})
+
 test('a third voter is added before either of two voters is interrupted, whatever the layers', () => {
   const old = lab(vpn('x', { a: 'old', b: 'old' }), voters({ a: 1, b: 1 }, 'text'))
   const next = lab(vpn('x', { a: 'new', b: 'new', c: 'new' }), voters({ a: 1, b: 1, c: 1 }, 'text'))

@@ -35,10 +35,19 @@ export function assignRetryPhases(
   for (const draft of ordered) {
     let phase = findOwnPhase(draft)
     for (const [earlier, earlierPhase] of phaseByStep)
-      if (earlierPhase > phase && mustFollow(draft, earlier)) phase = earlierPhase
+      if (
+        earlierPhase > phase &&
+        (mustFollow(draft, earlier) || (earlierPhase === phases.hasFailed && reliesOnLayer(draft, earlier)))
+      )
+        phase = earlierPhase
     phaseByStep.set(draft, phase)
   }
   return phaseByStep
+}
+
+/** Every layer relies on the new firewall openings, the cluster on its networks, and revoking access on all new access. */
+function reliesOnLayer({ layer }: DraftRolloutStep, earlier: DraftRolloutStep): boolean {
+  return earlier.layer === 0 || (layer === 8 && earlier.layer >= 6) || layer === 9
 }
 
 /** The members of a group also keep their order, so that the active one is still changed last. */
