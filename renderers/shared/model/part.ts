@@ -33,6 +33,11 @@ export interface Part {
   readonly task?: PartTask
 }
 
+/** Whether the user wrote the part's commands, so that quorate cannot know what they do. */
+export function isCustomPart(id: string): boolean {
+  return id.startsWith('custom.')
+}
+
 /**
  * Work that needs the whole rollout to be finished and that no rollback may repeat, such as ordering a certificate. A
  * deployment runs it after its last step, on one host at a time. If it fails, the deployment fails, but nothing is

@@ -1,4 +1,5 @@
 /** Compares a step's actions with those of the two commits, which decides what happens if one of them fails. Pure. */
+import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 import type { HostAction } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import type { ServicePartManifest } from '../../bundle/rendering.ts'
@@ -21,7 +22,7 @@ export function buildActionNotes(
   actions: readonly HostAction[],
 ): ActionNotes {
   const versions = parts.map((id) => ({
-    isCustom: id.startsWith('custom.'),
+    isCustom: isCustomPart(id),
     old: findBundleServicePartById(before[host], id),
     next: findBundleServicePartById(target.hosts[host], id),
   }))

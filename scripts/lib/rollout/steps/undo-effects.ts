@@ -1,5 +1,6 @@
 /** Adapts the effects of a rollback to what the steps that it undoes really did. */
 import { noEffect, type HostEffect } from '../../../../renderers/renderer.ts'
+import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 import type { Step } from '../rollout.ts'
 import { removalLeavesAllFilesOnHost, type ServicePartChangeOnHost } from './host-changes.ts'
 
@@ -13,7 +14,7 @@ export function matchEffectsToUndoneSteps(
   const write = step?.writes.find(isOnHost)
   if (step === undefined || write === undefined) return hostChange
   if (write.acts.length === 0 && removalLeavesAllFilesOnHost(write.changes)) return { ...hostChange, effects: [] }
-  if (step.service === 'custom') return repeatCustomActions(hostChange, step, write)
+  if (isCustomPart(step.part)) return repeatCustomActions(hostChange, step, write)
   const [, guest] = step.part.split('.guest.')
   if (guest === undefined) return hostChange
   const effects = hostChange.effects.map((effect) => renameGuest(effect, guest))
