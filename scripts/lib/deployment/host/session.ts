@@ -182,11 +182,11 @@ export function openMultiHostSshSession(
   }
 }
 
-/** Puts the endpoints in `first` at the front. A route with a single endpoint is returned unchanged if it has them. */
+/** Puts the endpoints in `first` at the front. A route with a single endpoint only gains another port or user. */
 function preferEndpoints(route: OrderedSshRoute, first: readonly SshEndpoint[]): OrderedSshRoute {
   const endpoints = route.endpoints ?? listSshRouteEndpoints(route)
-  const isKnown = intersectOrSubtractSshEndpoints(first, 'subtract', endpoints).length === 0
-  if ((endpoints.length < 2 && isKnown) || first.length === 0) return route
+  const hasSameLogin = first.every(({ port, user }) => port === route.port && user === route.user)
+  if ((endpoints.length < 2 && hasSameLogin) || first.length === 0) return route
   return { ...route, endpoints: [...first, ...intersectOrSubtractSshEndpoints(endpoints, 'subtract', first)] }
 }
 
