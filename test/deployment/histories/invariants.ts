@@ -108,13 +108,12 @@ function compareGuest(run: ObservedRun, wanted: ModelGuest): readonly string[] {
 }
 
 function compareFiles({ lab, deployed, outcome, after: { files, guests } }: ObservedRun): readonly string[] {
-  // A stopped guest may differ, if the run says that it has pending changes.
-  const excused = lab.guests
-    .filter(
-      ({ vmid, name }) =>
-        guests.get(vmid)?.isRunning === false && (outcome?.stoppedGuests?.[name]?.pendingChanges.length ?? 0) > 0,
+  // A file may differ on a guest that is really stopped, if the run lists that file as pending.
+  const pending = lab.guests
+    .filter(({ vmid }) => guests.get(vmid)?.isRunning === false)
+    .flatMap(
+      ({ name, vmid }) => outcome?.stoppedGuests?.[name]?.pendingChanges.map(({ path }) => `${vmid}:${path}: `) ?? [],
     )
-    .map(({ vmid }) => `${vmid}:`)
   const select = (of: ModelLab, on?: 'nodes' | 'all'): readonly string[] =>
     on === undefined ? [] : [...nodeNames, ...(on === 'all' ? of.guests.map(({ vmid }) => String(vmid)) : [])]
   const entries = sortedList([
@@ -134,7 +133,7 @@ function compareFiles({ lab, deployed, outcome, after: { files, guests } }: Obse
     ...greeted.flatMap((host) => differ(`${host}:/etc/motd`, files[`${host}:/etc/motd`], lab.motd?.text)),
     ...ungreeted.flatMap((host) => differ(`${host}:/etc/motd`, files[`${host}:/etc/motd`], undefined)),
     ...nodeNames.flatMap((node) => differ(`${node}:/etc/late`, files[`${node}:/etc/late`], undefined)),
-  ].filter((text) => !excused.some((start) => text.startsWith(start)))
+  ].filter((difference) => !pending.some((file) => difference.startsWith(file)))
 }
 
 function listChanges({ before, after }: ObservedRun): readonly string[] {

@@ -15,17 +15,25 @@ interface Advice {
   readonly says: RegExp
   /** The options that the advice names. */
   flags?(next: string): DeployerFlags
+  /** Runs the command that the advice names. */
+  act?(next: string, bench: HistoryBench): void
 }
 
-/** What only a person can decide, because it concerns their edits or their data. */
+/** What only a person can decide, because it concerns their edits, their data, or a VM that they have stopped. */
 const decisions: Readonly<Partial<Record<FailureCode, Advice>>> = {
   'files-drifted': { says: /--override/, flags: (next) => ({ override: next.match(/(?<=--override )\S+/g) ?? [] }) },
+  'guest-rename-refused': { says: /^start \S+ \("qm start \d+" on \w+\)/, act: startVm },
   'unmanaged-files': { says: /--adopt/, flags: () => ({ adopt: true }) },
   'backup-job-missing': { says: /omit --backup-first/, flags: () => ({ backupFirst: false }) },
   'cluster-config-unsafe': {
     says: /--accept-loss backups@/,
     flags: (next) => ({ acceptLoss: next.match(/backups@\d+/g) ?? [] }),
   },
+}
+
+function startVm(next: string, bench: HistoryBench): void {
+  const [, vmid = '', node = ''] = /"qm start (\d+)" on (\w+)/.exec(next) ?? []
+  bench.type(node, 'qm', 'start', vmid)
 }
 
 const waitAndRetry: Advice = { says: /again|wait/ }
@@ -43,7 +51,7 @@ const adviceAfterFaults: Readonly<Partial<Record<FailureCode, Advice>>> = {
   'guest-create-failed': retry,
   'guest-migration-failed': retry,
   'guest-relocation-timeout': retry,
-  'host-unreachable': { says: /^start .*SSH port/ },
+  'host-unreachable': { says: /^(?:start|check the network and sshd of) .*SSH port/ },
   'deployment-held': { says: /--at \w+/, flags: (next) => ({ at: /--at (\w+)/.exec(next)?.[1] ?? '' }) },
 }
 
@@ -101,6 +109,7 @@ export async function recover(model: HistoryModel, system: HistorySystem, chosen
         const advice = decisions[code] ?? (isAfterFault ? adviceAfterFaults[code] : undefined)
         if (advice?.says.test(next) !== true) throw fail(`${code} has neither a mistake as its cause nor known advice`)
         flags = { ...flags, ...advice.flags?.(next) }
+        advice.act?.(next, system.bench)
       }
     }
     await deployRepair(model, system, flags)

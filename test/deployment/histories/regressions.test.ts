@@ -55,4 +55,13 @@ test('a change is deployed while a guest is stopped', () =>
 test("pull picks up a VM's changed memory and a container's new node", () =>
   runWrittenHistory([editAndPull(120, 'memory'), editAndPull(110, 'migrate')]))
 
+test('a stopped container is passed over, and a stopped VM is started for its rename', () =>
+  runWrittenHistory([
+    editGuestByHand(110, 'stop'),
+    editGuestByHand(120, 'stop'),
+    changeService('motd on all'),
+    renameGuest(120),
+    deploy({}, null, 'recover'),
+  ]))
+
 test.run()
