@@ -72,7 +72,7 @@ function nodeFile(name: string): string {
  */
 export async function startGitLab(
   superset: GitLabFiles,
-  options: Pick<SimulatedLabOptions, 'proxmox' | 'uncreatedGuests' | 'extraEndpoints'> = {},
+  hostOptions: Pick<SimulatedLabOptions, 'proxmox' | 'uncreatedGuests'> = {},
 ): Promise<GitLab> {
   const repository = await createTemporaryRepository()
   const lab = join(repository.folder, 'lab')
@@ -87,7 +87,7 @@ export async function startGitLab(
   const silent = { note: (text: string) => process.stderr.write(text), colour: false, warnings: false }
   const rendering = await renderLabOrThrow(lab, repository.folder, renderers, silent)
   const folder = join(repository.folder, 'node_modules', 'hosts')
-  const hosts = await startSimulatedLab({ rendering, folder, pace: 20, ...options })
+  const hosts = await startSimulatedLab({ rendering, folder, pace: 20, ...hostOptions })
   const knownHosts = parseKnownHosts(hosts.knownHosts)
   const identity = { privateKey: hosts.privateKey }
   const reach: HostConnectorAndClock = {

@@ -18,12 +18,8 @@ import { waitUntilGroupsStayHealthy } from '../step/soak.ts'
 import type { RolloutStepResult } from '../step/step-result.ts'
 import { markFailureAsNeedingAdminCheck } from './exit-code.ts'
 import type { DeployContext, DeployOperation } from './operation-kind.ts'
-import {
-  listLoginChecks,
-  readStoppedDependants,
-  recordAndStopDependants,
-  startRecordedDependants,
-} from './stopped-dependants.ts'
+import { readStoppedDependants } from '../proxmox-guests/dependants-record.ts'
+import { listLoginChecks, recordAndStopDependants, startRecordedDependants } from './stopped-dependants.ts'
 import { refuseIfStopped } from './stop.ts'
 
 /** `runFailure` is set if the step was confirmed, but what had to follow it has failed. */

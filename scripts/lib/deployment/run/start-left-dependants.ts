@@ -1,5 +1,6 @@
 /** A run needs to log in to the guests that it manages, so it first starts those that an earlier run left shut down. */
 import { createRunRefusedError, FailureError } from '../../failure.ts'
+import { readStoppedDependants } from '../proxmox-guests/dependants-record.ts'
 import { createPveQueryRunner } from '../proxmox/pvesh.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { inspectAfterKilledRun } from './after-failure/wait-for-killed-run.ts'
@@ -8,7 +9,6 @@ import type { OperationKind } from './operation-kind.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
 import type { DeploymentRun } from './run.ts'
 import { inspectHostsBeforeLocking, listSkippedHosts, lockHostsAndStartDeployment } from './start.ts'
-import { readStoppedDependants } from './stopped-dependants.ts'
 
 /** Like `inspectHostsBeforeLocking`. If recorded guests do not answer, it finishes the earlier run under a lease. */
 export function inspectHostsAfterStartingDependants(

@@ -8,8 +8,7 @@ import { createRunRefusedError, FailureError } from '../../failure.ts'
 import type { GroupHealthCheckSpec } from '../groups/group-health.ts'
 import { buildRestartedGuestHealthCheck } from '../groups/restarted-guest.ts'
 import { queryHostNetworkSockets } from '../host/client/traffic.ts'
-import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
-import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
+import type { HostCommandRunner } from '../host/command-runner.ts'
 import {
   isGuestRunning,
   listRunningDependants,
@@ -18,8 +17,8 @@ import {
   type Dependant,
   type DependantTools,
 } from '../proxmox-guests/dependants.ts'
+import { readStoppedDependants, writeStoppedDependants } from '../proxmox-guests/dependants-record.ts'
 import { findClusterGuestByVmid } from '../proxmox/guests.ts'
-import type { PveQueryRunner } from '../proxmox/pvesh.ts'
 import { waitUntilGroupsStayHealthy } from '../step/soak.ts'
 import type { DeploymentRun } from './run.ts'
 
@@ -29,12 +28,6 @@ interface DependantsContext {
     Partial<Pick<DeploymentRun, 'session' | 'progress'>>
   readonly commands: HostCommandRunner
 }
-
-const path = '/var/lib/quorate/stopped-guests'
-const setFile = `file="\${QUORATE_ROOT-}${path}"`
-const readScript = `${setFile}; [ ! -e "$file" ] || cat "$file"`
-const writeScript = `${setFile}; printf '%s\\n' "$1" >"$file.new" && sync "$file.new" && mv -f "$file.new" "$file"`
-const removeScript = `${setFile}; rm -f "$file"`
 
 /** Refuses if the run would cut itself off by stopping a dependant. */
 export async function refuseUnstoppableDependants(
@@ -68,7 +61,7 @@ export async function recordAndStopDependants(
   // An earlier record knows whether HA managed the guest.
   const all = [...running, ...(await readStoppedDependants(commands, node))]
   const unique = [...new Map(all.map((guest) => [guest.vmid, guest])).values()]
-  await writeRecord(
+  await writeStoppedDependants(
     commands,
     node,
     unique.toSorted((a, b) => position(a.vmid) - position(b.vmid)),
@@ -91,7 +84,7 @@ export async function startRecordedDependants(
     remaining.delete(dependant)
     session?.reconnect(dependant.name)
     if (progress !== undefined) (progress.restartedDependants ??= new Set()).add(dependant.name)
-    return writeRecord(commands, node, [...remaining])
+    return writeStoppedDependants(commands, node, [...remaining])
   }
   await startDependants(toTools(context), node, recorded, { ...options, onStarted })
   // Whatever logs in next reports a guest that stays unreachable.
@@ -131,23 +124,6 @@ export async function withDependantsStopped(
     throw error
   }
   return await startRecordedDependants(context, node)
-}
-
-export async function readStoppedDependants(commands: PveQueryRunner, node: string): Promise<readonly Dependant[]> {
-  const text = requireCommandSuccess(node, `reading ${path}`, await commands.query(node, ['sh', '-c', readScript]))
-  try {
-    return (JSON.parse(text || '[]') as readonly Dependant[]).map(({ name, vmid, storages, isHa }) => {
-      return { name, vmid, storages: storages.map(String), isHa }
-    })
-  } catch (error) {
-    const next = 'start the guests that should be running, check that HA does not ignore them, and remove the file'
-    throw createMalformedHostReplyError(node, `${path} is damaged`, error, next)
-  }
-}
-
-async function writeRecord(commands: HostCommandRunner, node: string, guests: readonly Dependant[]): Promise<void> {
-  const args = guests.length === 0 ? [removeScript] : [writeScript, 'sh', JSON.stringify(guests)]
-  requireCommandSuccess(node, `writing ${path}`, await commands.run(node, ['sh', '-c', ...args]))
 }
 
 function toTools({ run, commands }: DependantsContext): DependantTools {
