@@ -54,19 +54,47 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
     },
     {
       reason: "A plan's headline names what the user changed.",
-      where: /: plan: stdout/,
+      where: /: plan(?: --base HEAD)?: stdout/,
       lines:
         /^[-+](?:.*\. )?(?:Configures|Changes the|Interrupts|Opens|Closes|Sends alerts|Stops sending|Removes|Adds the) .*\.$/,
     },
     {
       reason: 'plan --json has the new keys "edits" and "secondary".',
-      where: /: plan --json: stdout/,
+      where: /: plan --json(?: --base HEAD)?: stdout/,
       lines: /^\+ +(?:"edits": \[|"(?:action|subject|noun|part)": ".*",?|"secondary": true,|[{}\]],?)$/,
     },
     {
       reason: 'diff --json has the new keys "unsetSecrets" and "asFound".',
-      where: /: diff --json: stdout/,
+      where: /: diff --json(?: --base HEAD)?: stdout/,
       lines: /^\+ +(?:"unsetSecrets": \[|"[\w.-]+",?|"asFound": true)$|^[-+] +[}\]],?$/,
+    },
+    {
+      reason: "Diffs and plans only name quorate's own programs.",
+      where: /: (?:plan|diff|diff --format markdown)(?: --base HEAD)?: stdout/,
+      lines:
+        /^\+.*quorate's own programs, \d+ |^[-+].*\/etc\/(?:quorate\/|keepalived\/|rancher\/k3s\/|wireguard\/[^/]+\.d\/|haproxy\/|nut\/)(?::|\S*(?:\.py|\.sh|quorate-handle-event)\b|\S*\/: )/,
+    },
+    {
+      // No pattern tells a program's text from that of another file. In these cases, diff --json compares both.
+      reason: "Diffs leave out the text of quorate's own programs.",
+      where: /^labs\/.*: diff(?: --format markdown)?: stdout/,
+      lines: /^-(?: {2})?\+|^-`{3,}(?:diff)?$|^-@@ -0,0 |^[-+]$/,
+    },
+    {
+      reason: 'The effect of a change to "VLAN aware" is reworded, so that the headline can name it.',
+      where: /: plan(?: --json)?(?: --base HEAD)?: stdout/,
+      lines: /^-.*(?:Changes \\?"VLAN aware\\?" on|Has \d+ other effects?\.)|^\+.*Changes the VLAN mode of/,
+    },
+    {
+      reason: 'Adding or removing k3s or a host is no change to the k3s version or the timeout factor.',
+      where: /: plan(?: --json)?(?: --base HEAD)?: stdout/,
+      lines: /^-.*(?:(?:Changes the|Later runs use the new|"subject":) "?(?:k3s version|timeout factor))/,
+    },
+    {
+      reason: 'The other keys of those two effects go with them.',
+      where: /^settings\/.*(?:k3s|timeoutFactor).*: plan --json --base HEAD: stdout/,
+      lines:
+        /^- +(?:"action": "Changes the"|"kind": "policy-changed"|"noun": "setting"|"severity": "info"|"undoable": true|[{}]),?$/,
     },
     {
       reason: 'comment has options for the separate rehearsal workflow.',
