@@ -1,18 +1,16 @@
 /** `quorate diff`: shows what changes on which host, compared with another revision. */
 import { diffAllowedTraffic } from './lib/analysis/reachability.ts'
 import { describeRenamedHosts } from './lib/analysis/renamed-hosts.ts'
-import { compareLabWithBaseRevision } from './lib/bundle/revisions/compare-with-base.ts'
 import { listChangedSecuritySensitiveFiles } from './lib/bundle/revisions/code-changes.ts'
 import { buildLineDiffsForFileChanges } from './lib/bundle/diff.ts'
-import { commitsSinceDeployment, findDeployedBase } from './lib/bundle/revisions/since-deployed.ts'
-import { findUndeployedBase } from './lib/bundle/revisions/undeployed-base.ts'
+import { commitsSinceDeployment } from './lib/bundle/revisions/since-deployed.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
 import { formatFileDiffsAsMarkdown } from './lib/review/markdown/changes-markdown.ts'
 import { formatFileDiffs } from './lib/review/text/changes-text.ts'
 import { formatNetworkReachabilityDiff } from './lib/review/text/reachability-text.ts'
 import { diffTopology, type TopologyDiff } from './lib/review/markdown/topology-diff.ts'
 import { labMermaidDiagram } from './lib/review/markdown/lab-mermaid.ts'
-import { describeUndeployedBase } from './cli/undeployed-note.ts'
+import { compareLabForReview } from './cli/review-comparison.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 import { resolve } from 'node:path'
@@ -29,18 +27,15 @@ export interface DiffCommandOptions extends LabCommandOptions {
 
 /** Prints the changes from the base revision to the working tree. */
 export async function runDiffCommand(options: DiffCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
-  const revision = options.base ?? (await findDeployedBase(options.lab))
-  const { before, after, changes, base, labs, baseLab, loadedBase, renderers } = await compareLabWithBaseRevision(
-    { ...options, base: revision },
-    terminal,
-  )
+  const { sides, changeBase, undeployed, note } = await compareLabForReview(options, terminal)
+  const { before, after, changes, base, labs, baseLab, loadedBase, renderers } = sides
   const diffs = buildLineDiffsForFileChanges(before, after, changes)
   // Changes in reachability can be computed only if the previous lab is available.
   const [oldLab, newLab] = labs.length === 1 || baseLab === null ? [] : [baseLab, labs[1]]
   const reach = oldLab === undefined || newLab === undefined ? undefined : diffAllowedTraffic(oldLab, newLab, renderers)
   if (options.json || options.format === 'json') {
-    const since = await commitsSinceDeployment(options.lab, base.commit)
-    const code = await listChangedSecuritySensitiveFiles(options.lab, base.commit)
+    const since = await commitsSinceDeployment(options.lab, changeBase)
+    const code = await listChangedSecuritySensitiveFiles(options.lab, changeBase)
     const marks = diffTopology(before, after, changes)
     const baseWarnings = loadedBase && (await listWarnings(loadedBase, options.lab, renderers))
     const unsetSecrets = Object.keys(after.secrets).filter((id) => after.secrets[id]?.fingerprint === 'unset')
@@ -55,7 +50,7 @@ export async function runDiffCommand(options: DiffCommandOptions, terminal: Term
       marks,
       reach,
       baseWarnings,
-      undeployedBase: await findUndeployedBase(options.lab, base.commit),
+      undeployedBase: undeployed,
       unsetSecrets: unsetSecrets.length === 0 ? undefined : unsetSecrets,
     }
     terminal.out(`${JSON.stringify(document)}\n`)
@@ -63,7 +58,7 @@ export async function runDiffCommand(options: DiffCommandOptions, terminal: Term
   }
   if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))
   terminal.note(`${base.note ?? `compared with ${base.commit?.slice(0, 7)}`}\n`)
-  if (options.base === undefined) terminal.note(await describeUndeployedBase(options.lab, base.commit))
+  if (note !== '') terminal.note(note)
   if (options.format === 'mermaid') {
     terminal.out(renderDiagram(diffTopology(before, after, changes)))
     return 0

@@ -1,15 +1,13 @@
 /** `quorate plan`: shows the rollout from a base revision to the working tree. */
 import { planRolloutAndListChangeEffects } from './lib/analysis/plan-with-effects.ts'
 import { describeRenamedHosts } from './lib/analysis/renamed-hosts.ts'
-import { compareLabWithBaseRevision } from './lib/bundle/revisions/compare-with-base.ts'
 import { describeCurrentRevision } from './lib/bundle/revisions/current-revision.ts'
 import { createChangedLineCounter } from './lib/bundle/diff.ts'
-import { findDeployedBase } from './lib/bundle/revisions/since-deployed.ts'
 import type { ExitCode } from './lib/failure.ts'
 import { buildPlanJsonOutput } from './lib/review/rollout-document.ts'
 import { rolloutMermaidDiagram } from './lib/review/markdown/rollout-mermaid.ts'
 import { formatRolloutPlan } from './lib/review/text/rollout-text.ts'
-import { describeUndeployedBase } from './cli/undeployed-note.ts'
+import { compareLabForReview } from './cli/review-comparison.ts'
 import { readableColumns, wrapLines } from './lib/wrap-lines.ts'
 import { findRepoRoot } from './lib/roots.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
@@ -34,13 +32,12 @@ export async function runPlanCommand(options: PlanCommandOptions, output: Termin
     wrapColumns: columns,
     note: (text) => output.note(wrapLines(text, columns)),
   }
-  const revision = options.base ?? (await findDeployedBase(options.lab))
-  const sides = await compareLabWithBaseRevision({ ...options, base: revision }, terminal)
+  const { sides, note } = await compareLabForReview(options, terminal)
   const { before, after, base, labs } = sides
   if (base.note !== null) terminal.note(`${base.note}\n`)
   const [oldLab, newLab] = labs
   if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))
-  if (options.base === undefined) terminal.note(await describeUndeployedBase(options.lab, base.commit))
+  if (note !== '') terminal.note(note)
   const { result: planned, effects, edits } = planRolloutAndListChangeEffects(sides)
   const result = addPredictedDuration(planned, sides)
   const textOptions = {

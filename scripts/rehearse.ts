@@ -4,7 +4,6 @@ import { access, writeFile } from 'node:fs/promises'
 import { delimiter, join, resolve } from 'node:path'
 import { spawnSync } from 'node:child_process'
 import { analyzeFailureScenarios } from './lib/analysis/analyze-failures.ts'
-import { compareLabWithBaseRevision } from './lib/bundle/revisions/compare-with-base.ts'
 import { sortKeysDeep } from './lib/bundle/canonical.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
 import type { FailureCode } from './lib/failure-codes.ts'
@@ -27,6 +26,7 @@ import { buildRehearsalRequest } from './lib/twin/build-request.ts'
 import type { RehearsalRequest } from './lib/twin/request.ts'
 import type { Lab } from '../renderers/renderer.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
+import { compareLabForReview } from './cli/review-comparison.ts'
 import { printResult } from './cli/print-result.ts'
 import type { LabCommandOptions } from './cli/options.ts'
 import { whileWaiting } from './lib/waits.ts'
@@ -63,10 +63,11 @@ export async function runRehearseCommand(options: RehearseCommandOptions, termin
   if (options.report !== undefined) await truncateReportFile(options.report)
   const obstacle = await checkRehearsalPrerequisites(isInstalled)
   if (obstacle !== null) throw rehearsalError('sandbox-unavailable', obstacle.what, obstacle.next, 4)
-  const sides = await whileWaiting('condition', 'the base revision to be rendered', () =>
-    compareLabWithBaseRevision(options, terminal),
+  const { sides, undeployed, note } = await whileWaiting('condition', 'the base revision to be rendered', () =>
+    compareLabForReview(options, terminal),
   )
   if (sides.base.note !== null) terminal.note(`${sides.base.note}\n`)
+  if (undeployed !== undefined) terminal.note(note)
   const reportImageBuild = (packages: readonly string[], suite: string) =>
     terminal.note(`building a ${suite} image with ${packages.join(' ')}; it will be cached in ${imageFolder}\n`)
   const request = {

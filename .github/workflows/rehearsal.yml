@@ -31,6 +31,12 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
 
+      # A revert or a correction is rehearsed from the deployed commit, as it is reviewed.
+      - name: Fetch the deployed and unfinished refs
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: bash .github/actions/deployed.sh fetch
+
       # There is nothing to rehearse if no host changes, or if the review rejects the change.
       - name: Check whether a host changes
         id: review

@@ -164,7 +164,8 @@ test('diff and plan mention merged commits that are not deployed, unless --base 
   await change(lab, 'services/dnsmasq.yaml', 'lease: 24h', 'lease: 12h')
   const told = `1 commit in the base changes the lab but is not deployed yet; the hosts are at ${deployed.slice(0, 7)}`
   assert.is((await notes()).replaceAll(/\s+/g, ' ').split(told).length, 3)
-  assert.not.match(await notes('HEAD'), 'deployed')
+  assert.match(await notes('HEAD'), `compared with ${deployed.slice(0, 7)}`)
+  assert.not.match(await notes(deployed), 'deployed')
 })
 
 test('diff lists modified, deleted and new code files, in any folder', async ({ lab, repository }) => {
@@ -206,9 +207,9 @@ test('files that affect review or deployment count as code, but lab data and doc
   }
 })
 
-test('errors in the base revision are labelled as such', async ({ lab, repository }) => {
+test('errors in a base revision that was deployed are labelled as such', async ({ lab, repository }) => {
   await change(lab, 'nodes/pve1.yaml', 'id: 1', 'id: 2')
-  await repository.commit({})
+  repository.git('update-ref', 'refs/quorate/deployed', await repository.commit({}))
   await change(lab, 'nodes/pve1.yaml', 'id: 2', 'id: 1')
   const terminal = createRecorder()
   assert.is((await expectFailure(runDiffCommand({ lab, format: 'text', json: false }, terminal))).exit, 1)

@@ -74,7 +74,7 @@ test('an unfinished deployment may hold the merge, unless the pull request rever
     '⚠️ Configures issue on 1 host. Also deploys 1 earlier commit. May be held, because an earlier deployment has not finished.',
   )
   const { headline, body } = await review(context, lab)
-  assert.is(headline, '⚠️ Configures motd on 1 host. Reverts 1 undeployed commit.')
+  assert.is(headline, '⚠️ Restores the deployed configuration. Reverts 1 undeployed commit.')
   assert.not.match(body, /also get|held/)
 })
 
@@ -84,9 +84,7 @@ test('a commit that is reverted is told apart from one that the merge deploys', 
   const { body } = await review(context, { [motd]: 'one\n' })
   assert.match(
     body,
-    new RegExp(
-      `also get:\n  ${kept.slice(0, 7)} .*\nto see .*\nthis change reverts .*\n  ${reverted.slice(0, 7)} .*\n\`\`\``,
-    ),
+    new RegExp(`also get:\n  ${kept.slice(0, 7)} .*\nthis change reverts .*\n  ${reverted.slice(0, 7)} .*\n\`\`\``),
   )
 })
 

@@ -42,8 +42,8 @@ test('an unfinished deployment is reported with its commit', () => {
 
 test('there is no notice if the base is deployed, and a warning only if the lab was never deployed', () => {
   assert.is(formatUndeployedBase(noCommits, a) + formatUndeployedBase(undefined, null), '')
-  assert.match(formatNeverDeployedWarning({ deployed: null, ahead: [], behind: [] }), 'applies the whole lab')
-  assert.is(formatNeverDeployedWarning({ deployed: a, ahead: [], behind: [] }) + formatNeverDeployedWarning(null), '')
+  assert.match(formatNeverDeployedWarning(null), 'applies the whole lab')
+  assert.is(formatNeverDeployedWarning(a), '')
 })
 
 test('a deployment prints its commit range, with the commits that it applies and undoes', () => {

@@ -67,6 +67,14 @@ function describeEffects(group: readonly LabEffect[]): string {
   return describeGroup(group, seconds > 0 ? time : '')
 }
 
+/** One sentence for effects that are not part of the plan. It names only the first kind. */
+export function describeFirstEffects(effects: readonly LabEdit[]): string {
+  return describeGroup(
+    effects.filter(({ action }) => action === effects[0]?.action),
+    '',
+  )
+}
+
 function describeEdits(edits: readonly LabEdit[], steps: readonly Step[]): readonly string[] {
   const groups = [...groupByKey(edits, ({ action, noun }) => `${action} ${noun}`).values()]
   const more = groups.slice(maxEditSentences).flat().length

@@ -1,9 +1,10 @@
 /** The one-line verdict on a pull request, which describes what its merge will do. */
 import { isKnownHostsOrSopsConfig } from '../bundle/revisions/code-changes.ts'
-import { isFullRevert } from '../bundle/revisions/undeployed-base.ts'
+import { canBeHeld, type UndeployedBase } from '../bundle/revisions/undeployed-base.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { summarizeFileChangeCounts } from './changes-summary.ts'
 import {
+  describeFirstEffects,
   formatLabChangeHeadline,
   hasManualTask,
   hasNotableLabChangeEffects,
@@ -27,10 +28,14 @@ export function formatReviewVerdict(review: Review): string {
   const { rollout, effects = [], edits } = plan
   const aboutBase = describeBase(review)
   const change = formatLabChangeHeadline(effects, rollout, edits)
-  const headline = change === noChangeHeadline && aboutBase.length > 0 ? 'Changes no host by itself.' : change
+  const isFromDeployed = changes.undeployedBase?.comparedWith === 'deployed'
+  const withoutSteps = isFromDeployed ? 'Restores the deployed configuration.' : 'Changes no host by itself.'
+  const headline = change === noChangeHeadline && aboutBase.length > 0 ? withoutSteps : change
   const remarks = [...describeUnsetSecrets(changes.unsetSecrets ?? []), ...aboutBase, ...listRemarks(review, rollout)]
   if (rehearsal?.well === false) return ['❌ The rehearsal found a problem.', headline, ...remarks].join(' ')
-  const isNotable = remarks.length > 0 || rollout.byHand !== undefined || hasNotableLabChangeEffects(effects)
+  const isAfterFailure = isFromDeployed || getUndeployedBase(review).unfinished !== null
+  const isNotable =
+    remarks.length > 0 || isAfterFailure || rollout.byHand !== undefined || hasNotableLabChangeEffects(effects)
   const icon = isNotable ? '⚠️' : '✅'
   const aboutRehearsal = rollout.waves.length === 0 ? [] : describeRehearsal(review)
   return [isSafe(rollout) ? icon : '❌', headline, ...remarks, ...aboutRehearsal].join(' ')
@@ -39,16 +44,29 @@ export function formatReviewVerdict(review: Review): string {
 /** Empty if the hosts are at the base, so that the merge deploys only the change. */
 function describeBase({ changes, isDeployEnabled }: Review): readonly string[] {
   const base = getUndeployedBase({ changes })
-  const { unfinished, included, reverted, missing } = base
+  const { included, reverted, missing, comparedWith } = base
+  const earlier = pluralize(included.length, 'earlier commit')
   // Those who deploy from a workstation need not share the ref, so its absence alone says nothing.
   const isFirst = isDeployEnabled === true && changes?.sinceDeployed?.deployed === null
   return [
     isFirst && 'May deploy the whole lab, because no deployment is recorded.',
     reverted.length > 0 && `Reverts ${pluralize(reverted.length, 'undeployed commit')}.`,
-    included.length > 0 && `Also deploys ${pluralize(included.length, 'earlier commit')}.`,
-    unfinished !== null && !isFullRevert(base) && 'May be held, because an earlier deployment has not finished.',
+    comparedWith === 'last-valid' && 'Fixes the errors in the base.',
+    included.length > 0 && `${comparedWith === undefined ? 'Also deploys' : 'Includes'} ${earlier}.`,
+    canBeHeld(base) && 'May be held, because an earlier deployment has not finished.',
     missing.length > 0 && `Lacks ${pluralize(missing.length, 'commit')} that the hosts have.`,
+    describeOtherRisks(base),
   ].filter((remark) => remark !== false)
+}
+
+/** Only a loss is named, because the other risks usually concern something that never reached the hosts. */
+function describeOtherRisks({ otherRisks = [], comparedWith }: UndeployedBase): string | false {
+  const where = comparedWith === 'deployed' ? 'on hosts that already got the base' : 'on hosts that lack the base'
+  const losses = otherRisks.flatMap(({ effects }) => effects.filter(({ severity }) => severity === 'loss'))
+  if (losses.length > 0) return `Loses data ${where}: ${describeFirstEffects(losses)}`
+  if (comparedWith !== 'deployed' && otherRisks.some(({ refusals }) => refusals.length > 0))
+    return 'May be refused, unless the base is deployed first.'
+  return otherRisks.length > 0 && `Has other effects ${where}.`
 }
 
 function describeUnsetSecrets(secrets: readonly string[]): readonly string[] {

@@ -1,4 +1,4 @@
-/** Renders the lab at a base revision and in the working tree, and compares the two. Every review starts here. */
+/** Renders the lab at a base revision and in the working tree, and compares the two. */
 import { relative, resolve, sep } from 'node:path'
 import type { Host, Lab, Renderer } from '../../../../renderers/renderer.ts'
 import { loadServiceRenderers } from '../../definition/load-renderers.ts'
@@ -51,13 +51,34 @@ export async function compareLabWithBaseRevision(
   options: { readonly lab: string; readonly base?: string | undefined },
   report: LabProblemReporter,
 ): Promise<BaseRevisionComparison> {
-  const lab = resolve(options.lab)
+  return await compareLoadedLab(await loadWorkingTreeLab(options.lab, report), options.base, report)
+}
+
+export interface WorkingTreeLab {
+  readonly repoRoot: string
+  /** The lab's folder, relative to repoRoot, with "/". */
+  readonly labPath: string
+  readonly renderers: readonly Renderer[]
+  readonly current: ValidLab
+}
+
+/** Throws a FailureError (exit 1) if the lab has errors. */
+export async function loadWorkingTreeLab(folder: string, report: LabProblemReporter): Promise<WorkingTreeLab> {
+  const lab = resolve(folder)
   const repoRoot = findRepoRoot(lab)
   const renderers = await loadServiceRenderers(repoRoot)
   const current = await loadValidLabOrThrow(lab, repoRoot, renderers, report)
+  return { repoRoot, labPath: relative(repoRoot, lab).split(sep).join('/'), renderers, current }
+}
+
+/** Like `compareLabWithBaseRevision`. If `revision` is null, the base is an empty lab. */
+export async function compareLoadedLab(
+  { repoRoot, labPath, renderers, current }: WorkingTreeLab,
+  revision: string | null | undefined,
+  report: LabProblemReporter,
+): Promise<BaseRevisionComparison> {
   const { rendering: after } = current
-  const labPath = relative(repoRoot, lab).split(sep).join('/')
-  const request = { repoRoot, packageRoot: quoratePackageRoot, labPath, revision: options.base, lab: after.lab }
+  const request = { repoRoot, packageRoot: quoratePackageRoot, labPath, revision, lab: after.lab }
   const oldLabs: ValidLab[] = []
   let isReencrypted = false
   const { rendering, ...base } = await renderLabAtGitRevision({

@@ -17,6 +17,11 @@ export interface GitRepository {
   head(): Promise<string | null>
   /** Returns the parent of HEAD, or null if there is none. */
   parent(): Promise<string | null>
+  /**
+   * Returns the newest commit before `commit` in which these paths were different, following first parents. Null if the
+   * clone has none.
+   */
+  previousVersion(commit: string, paths: readonly string[]): Promise<string | null>
   /** Returns the blob IDs of a commit's files at and below these paths, by path relative to the folder. */
   blobs(commit: string, paths: readonly string[]): Promise<ReadonlyMap<string, string>>
   /**
@@ -142,6 +147,10 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
     current: () => readStatus(git),
     head: () => findCommit(git, 'HEAD'),
     parent: () => findCommit(git, 'HEAD^'),
+    previousVersion: async (commit, paths) => {
+      const changed = (await git.raw('rev-list', '--max-count=1', '--first-parent', commit, '--', ...paths)).trim()
+      return changed === '' ? null : await findCommit(git, `${changed}^`)
+    },
     blobs: (commit, paths) => listBlobs(git, commit, paths),
     unrecoverableFiles: (commit, paths) => unrecoverableFiles(git, commit, paths),
     resolve: (revision) => resolveRevision(git, revision),

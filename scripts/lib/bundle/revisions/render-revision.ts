@@ -15,8 +15,8 @@ export interface RevisionRenderRequest {
   readonly labPath: string
   /** The running quorate's own folder. */
   readonly packageRoot: string
-  /** The revision to render. Defaults to the merge base with the main branch. */
-  readonly revision?: string | undefined
+  /** The revision to render, or null for an empty lab. Defaults to the merge base with the main branch. */
+  readonly revision?: string | null | undefined
   /** Render with the running quorate, even if the revision used another version. */
   readonly useRunningVersion?: boolean
   /** The repository, if it is already open. */
@@ -55,6 +55,7 @@ export async function renderLabAtGitRevision(request: RevisionRenderRequest): Pr
   const git = request.git ?? (await openGitRepository(request.repoRoot))
   if (git === null) return emptyResult(request, null, `${request.repoRoot} is not in a git repository`)
   const { revision } = request
+  if (revision === null) return emptyResult(request, null, 'no earlier commit is known to be deployed')
   const commit = revision === undefined ? await git.mergeBase() : await git.resolve(revision)
   if (commit === null) return emptyResult(request, null, 'nothing is committed yet')
   const unchanged =

@@ -62,6 +62,15 @@ export async function renderWorktreeWithItsQuorateVersion(
   }
 }
 
+/** Whether rendering a revision failed because its lab has errors, with any version of quorate. */
+export function isInvalidLabError(error: unknown): boolean {
+  if (!(error instanceof FailureError)) return false
+  if (error.failure.code === 'lab-invalid') return true
+  // `render` prints no failure code, and its exit code is also that of a crash.
+  const { stderr } = (error.cause ?? {}) as { readonly stderr?: unknown }
+  return typeof stderr === 'string' && /^error: the lab has \d+ errors?$/m.test(stderr)
+}
+
 /** Returns the launcher's path, relative to the worktree or to the surrounding repository. */
 async function findLauncher(root: string): Promise<string | null> {
   const file = join(root, 'package.json')

@@ -34,16 +34,3 @@ export async function commitsSinceDeployment(
   ])
   return { deployed, ahead, behind }
 }
-
-/** Returns the deployed commit if the lab is the same as on the main branch, and that has undeployed changes. */
-export async function findDeployedBase(labFolder: string): Promise<string | undefined> {
-  const repoRoot = findRepoRoot(resolve(labFolder))
-  const git = await openGitRepository(repoRoot)
-  const deployed = (await git?.deployedCommit()) ?? null
-  if (git === null || deployed === null) return undefined
-  const [head, mergeBase] = await Promise.all([git.head(), git.mergeBase()])
-  if (head === null || head === deployed || head !== (mergeBase ?? head)) return undefined
-  const labPath = relative(repoRoot, resolve(labFolder)).split(sep).join('/') || '.'
-  const isUnchanged = (await git.changedPaths(head, [labPath])).length === 0
-  return isUnchanged && (await git.isInHistory(deployed, head)) ? deployed : undefined
-}

@@ -1,8 +1,6 @@
-/** A review compares a change with its base. This finds what a merge does besides, if the hosts are not at that base. */
-import { relative, resolve, sep } from 'node:path'
-import { findRepoRoot } from '../../roots.ts'
-import { openGitRepository, type CommitSummary, type GitRepository } from './git.ts'
-import { codePathsAffectingRendering } from './render-revision.ts'
+/** Finds what a merge does besides its own change, if the hosts are not at its base. */
+import type { LabEffect } from '../../../../renderers/renderer.ts'
+import type { CommitSummary, GitRepository } from './git.ts'
 
 /** The lists are newest first. */
 export interface UndeployedBase {
@@ -14,24 +12,45 @@ export interface UndeployedBase {
   readonly reverted: readonly CommitSummary[]
   /** Deployed commits that neither the base nor the change has. */
   readonly missing: readonly CommitSummary[]
+  /** What the diff and the plan start from. Absent if that is the base. */
+  readonly comparedWith?: 'deployed' | 'last-valid'
+  /** Set if the change edits every part that the unfinished deployment changed. */
+  readonly corrected?: true
+  /** Absent if it makes no difference to the risks which commit the hosts are at. */
+  readonly otherRisks?: readonly RisksFromOtherCommit[]
 }
 
-/** Whether the change reverts every undeployed commit, so that no failed step is left to repeat. */
+/** The risks that the plan does not show, but that the change has for hosts at another commit. */
+export interface RisksFromOtherCommit {
+  readonly commit: string
+  /** The reasons why no rollout is safe. */
+  readonly refusals: readonly string[]
+  readonly effects: readonly Pick<LabEffect, 'severity' | 'action' | 'subject' | 'noun' | 'detail'>[]
+}
+
+/** Whether the change reverts every undeployed commit. */
 export function isFullRevert({ included, reverted }: UndeployedBase): boolean {
   return reverted.length > 0 && included.length === 0
 }
 
-/** The change is the working tree. Returns undefined unless a git ref says that the hosts are at another commit. */
-export async function findUndeployedBase(labFolder: string, base: string | null): Promise<UndeployedBase | undefined> {
-  const lab = resolve(labFolder)
-  const repoRoot = findRepoRoot(lab)
-  const git = await openGitRepository(repoRoot)
-  if (git === null || base === null) return undefined
-  const [deployed, unfinished] = await Promise.all([git.deployedCommit(), git.unfinishedCommit()])
+/** Whether the merge may repeat a failed step unchanged. */
+export function canBeHeld(base: UndeployedBase): boolean {
+  return base.unfinished !== null && base.corrected !== true && !isFullRevert(base)
+}
+
+/**
+ * The change is the working tree, and `paths` are those that affect the hosts. Returns undefined unless a git ref says
+ * that the hosts are at another commit.
+ */
+export async function findUndeployedBase(
+  git: GitRepository,
+  deployed: string | null,
+  base: string,
+  paths: readonly string[],
+): Promise<UndeployedBase | undefined> {
+  const unfinished = await git.unfinishedCommit()
   if (deployed === null || deployed === base)
     return unfinished === null ? undefined : { unfinished, included: [], reverted: [], missing: [] }
-  // An upgrade of quorate changes the hosts too.
-  const paths = [relative(repoRoot, lab).split(sep).join('/') || '.', ...codePathsAffectingRendering]
   return { unfinished, ...(await classifyCommits(git, deployed, base, paths)) }
 }
 
@@ -41,7 +60,7 @@ async function classifyCommits(
   deployed: string,
   base: string,
   paths: readonly string[],
-): Promise<Omit<UndeployedBase, 'unfinished'>> {
+): Promise<Pick<UndeployedBase, 'included' | 'reverted' | 'missing'>> {
   const [onHosts, inBase, changed, head] = await Promise.all([
     git.blobs(deployed, paths),
     git.blobs(base, paths),

@@ -1,11 +1,17 @@
 /** Formats the deployed commit, and the commits between it and another one, for a terminal. */
 import { lastDeployedCommitGitRef, unfinishedDeploymentGitRef, type CommitSummary } from '../../bundle/revisions/git.ts'
 import type { CommitsSinceDeployment } from '../../bundle/revisions/since-deployed.ts'
-import { isFullRevert, type UndeployedBase } from '../../bundle/revisions/undeployed-base.ts'
+import {
+  canBeHeld,
+  isFullRevert,
+  type RisksFromOtherCommit,
+  type UndeployedBase,
+} from '../../bundle/revisions/undeployed-base.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import { pluralize } from '../../plural.ts'
 
 const maxCommits = 10
+const maxRisks = 8
 
 /**
  * Says how the hosts differ from the revision that the change is compared with. Empty if they are at that revision.
@@ -13,40 +19,52 @@ const maxCommits = 10
  */
 export function formatUndeployedBase(base: UndeployedBase | undefined, deployed: string | null): string {
   if (base === undefined) return ''
-  const { unfinished, included, reverted, missing } = base
+  const { unfinished, included, reverted, missing, comparedWith, otherRisks = [] } = base
   const at = deployed === null ? 'the deployed commit' : shortHash(deployed)
   const list = (commits: readonly CommitSummary[], head: (count: string) => string) =>
     commits.length === 0 ? '' : `${head(pluralize(commits.length, 'commit'))}:\n${formatCommitList(commits)}`
   const verb = (one: string, several: string) => (included.length === 1 ? one : several)
   const consequence = isFullRevert(base)
     ? `this change returns the hosts that it reached to ${at}`
-    : 'a later commit is held if it repeats the failed step unchanged, so merge a revert or a correction first, unless this is one'
+    : canBeHeld(base)
+      ? 'a later commit is held if it repeats the failed step unchanged, so merge a revert or a correction first, unless this is one'
+      : 'this change edits everything that it changed'
+  const isWhole = comparedWith === 'deployed' || deployed === null
   return [
+    comparedWith === 'last-valid' ? 'the base has errors, so this change is compared with the last valid commit\n' : '',
+    comparedWith === 'deployed'
+      ? `the base is not deployed, so this change is compared with ${deployed === null ? 'an empty lab' : at}\n`
+      : '',
     unfinished === null ? '' : `the deployment of ${shortHash(unfinished)} has not finished; ${consequence}\n`,
     list(
       included,
       (count) =>
         `${count} in the base ${verb('changes', 'change')} the lab but ${verb('is', 'are')} not deployed yet; the hosts are at ${at} and will also get`,
     ),
-    included.length === 0 || deployed === null ? '' : `to see the whole rollout, run: quorate plan --base ${at}\n`,
-    list(
-      reverted,
-      (count) => `this change reverts ${count} of the base; hosts that are at ${at} do not get the steps for that`,
-    ),
+    included.length === 0 || isWhole ? '' : `to see the whole rollout, run: quorate plan --base ${at}\n`,
+    list(reverted, (count) => `this change reverts ${count} of the base`),
     list(
       missing,
       (count) =>
         `the hosts have ${count} that this branch lacks; a deployment is refused until the main branch has them`,
     ),
+    ...otherRisks.map(formatOtherRisks),
   ].join('')
+}
+
+function formatOtherRisks({ commit, refusals, effects }: RisksFromOtherCommit): string {
+  const all = [...effects.map(({ detail }) => detail), ...refusals.map((why) => `The deployment is refused: ${why}`)]
+  const lines = all.slice(0, maxRisks).map((text) => `  ${escapeInvisibleChars(text)}\n`)
+  const more = all.length > maxRisks ? `  … and ${all.length - maxRisks} more\n` : ''
+  return `if hosts are at ${shortHash(commit)}, which "quorate status" shows:\n${lines.join('')}${more}`
 }
 
 /**
  * Warns that the revision that the change is compared with may never have been deployed. Empty if a deployment is
- * known, or if there is nothing to compare with.
+ * known.
  */
-export function formatNeverDeployedWarning(since: CommitsSinceDeployment | null): string {
-  if (since === null || since.deployed !== null) return ''
+export function formatNeverDeployedWarning(deployed: string | null): string {
+  if (deployed !== null) return ''
   return 'this clone has no record of a deployment; a first deployment applies the whole lab, and "quorate deploy" lists its steps\n'
 }
 
