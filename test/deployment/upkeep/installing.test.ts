@@ -49,8 +49,9 @@ test('the units of a new package are masked before dpkg runs, unless the host ha
   host.write('/host.sh', fullHostShellScript)
   host.replace('systemctl', 'case $* in *old.service) echo loaded ;; show*) echo not-found ;; esac')
   const env = { PATH: `${host.root}/../bin:/usr/bin:/bin`, QUORATE_ROOT: host.root }
-  const script = 'chmod 0755 tree/DEBIAN; dpkg-deb -Znone --build tree app.deb; echo app.deb | sh host.sh holding'
-  execFileSync('sh', ['-ec', script], { cwd: host.root, env, stdio: 'pipe' })
+  const script = 'chmod 0755 tree/DEBIAN; dpkg-deb -Znone --build tree app.deb >&2; echo app.deb | sh host.sh holding'
+  const output = execFileSync('sh', ['-ec', script], { cwd: host.root, env, stdio: 'pipe', encoding: 'utf8' })
+  assert.is(output, '', "the hook adds nothing to apt's output")
   assert.is(host.read('/etc/systemd/system-preset/00-quorate.preset'), 'disable app.service\ndisable app.socket\n')
   assert.is(readlinkSync(`${host.root}/etc/systemd/system/app.service`), '/dev/null')
 })
