@@ -49,7 +49,7 @@ test("a conflict shows the lab's current value, and does not suggest quorate pul
     assert.match(bench.read('pve1', wikiConfig), 'memory: 4096')
   }))
 
-test('if a node is down, restore suggests --without, but rebuild does not because it lacks that option', () =>
+test('if one of two nodes is down, neither restore nor rebuild suggests --without', () =>
   withBackedUpLab(async (bench) => {
     await bench.hosts.node('pve2').kill()
     const readAdvice = (run: Promise<unknown>) =>
@@ -57,7 +57,7 @@ test('if a node is down, restore suggests --without, but rebuild does not becaus
         () => '',
         (error: FailureError) => error.failure.next,
       )
-    assert.match(await readAdvice(bench.restore({ apply: false })), 'then run again; or use --without pve2')
+    assert.match(await readAdvice(bench.restore({ apply: false })), /reachable; then run again$/)
     assert.match(await readAdvice(bench.rebuild({ apply: false })), /reachable; then run again$/)
   }))
 

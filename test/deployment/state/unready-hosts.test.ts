@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { HostRespondedButUnusableError } from '../../../scripts/lib/deployment/ssh/reachable-host-error.ts'
 import { createMalformedHostReplyError } from '../../../scripts/lib/deployment/host/malformed-reply.ts'
-import { refuseHostsNotReadyToDeploy } from '../../../scripts/lib/deployment/state/survey.ts'
+import { refuseUnreachableHosts } from '../../../scripts/lib/deployment/state/survey.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 import { UntrustedSshHostKeyError } from '../../../scripts/lib/deployment/ssh/connect-errors.ts'
 import { createHostRefusedCallError } from '../../../scripts/lib/deployment/host/host-refusal.ts'
@@ -19,14 +19,20 @@ const strange = new UntrustedSshHostKeyError(
 )
 const full = createMalformedHostReplyError('n1', 'its files are damaged', undefined, 'on n1: rm /var/lib/quorate/files')
 
-function adviceFor(error: FailureError): string {
+function adviceFor(
+  error: FailureError,
+  hosts = ['n1', 'n2', 'n3'],
+  without: readonly string[] = [],
+  command?: 'restore' | 'rebuild',
+): string {
   const answered = new Map(error instanceof HostRespondedButUnusableError ? [['n1', error] as const] : [])
   const away = new Map([['n1', error.failure.what]])
   try {
-    refuseHostsNotReadyToDeploy(
+    refuseUnreachableHosts(
       { facts: new Map(), unreachable: away, reachableErrors: answered },
-      renderSmallLab({ body: 'one' }),
-      [],
+      renderSmallLab({ body: 'one' }, {}, hosts),
+      without,
+      command,
     )
   } catch (refused) {
     return (refused as FailureError).failure.next
@@ -38,6 +44,16 @@ test('--without is suggested only for a host that does not respond at all', () =
   assert.match(adviceFor(lost), '--without n1')
   for (const error of [strange, full, createHostRefusedCallError('n1', 'be inspected', { code: 'state', text: 'x' })])
     assert.not.match(adviceFor(error), '--without')
+})
+
+test('--without is not suggested if the remaining nodes are too few for the lock', () => {
+  for (const advice of [adviceFor(lost, ['n1']), adviceFor(lost, ['n1', 'n2']), adviceFor(lost, undefined, ['n3'])])
+    assert.match(advice, /reachable; then deploy again$/)
+})
+
+test('restore suggests --without, but rebuild does not because it lacks that option', () => {
+  assert.match(adviceFor(lost, undefined, [], 'restore'), 'then run again; or use --without n1')
+  assert.match(adviceFor(lost, undefined, [], 'rebuild'), /reachable; then run again$/)
 })
 
 test('a host that responds with an error gets the advice for that error', () => {

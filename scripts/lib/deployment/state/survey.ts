@@ -16,6 +16,7 @@ import { emptyHostInspectionQuery, inspectHost, type HostInspectionQuery } from 
 import type { HostFacts } from './facts.ts'
 import { HostRefusedCallError } from '../host/host-refusal.ts'
 import type { Session } from '../host/session.ts'
+import { canLockWithout } from '../run/lease/majority.ts'
 import { packagesToInstall, findUnmetHostPrerequisites } from './prerequisites.ts'
 import { findFileSerialNumber, type FileSerialNumber } from './desired-file.ts'
 import { UntrustedSshHostKeyError, pinHostKeysHint } from '../ssh/connect-errors.ts'
@@ -183,7 +184,7 @@ export function refuseUnreachableHosts(
         ...reachableHostRemedies(failed.flatMap(([host]) => reachableErrors.get(host) ?? [])),
         ...(unexplained.length === 0 ? [] : [unreachableHostRemedy(unexplained, target)]),
       ],
-      unresponsive.length === 0 || command === 'rebuild'
+      unresponsive.length === 0 || command === 'rebuild' || !canLockWithout(target, [...without, ...unresponsive])
         ? ''
         : `; or use --without ${unresponsive.join(' ')} to treat ${unresponsive.length === 1 ? 'it' : 'them'} as down and continue if that is safe`,
       command === 'deploy' ? 'deploy' : 'run',

@@ -1,7 +1,8 @@
 /** Renews the lease while a run is active. The lease is short, so that a killed run does not block others for long. */
 import { FailureError, type Failure } from '../../../failure.ts'
 import type { Clock } from '../../clock.ts'
-import { releaseDeployLeaseOnNodes, majorityCount, renewDeployLeaseOnNodes } from './lease.ts'
+import { releaseDeployLeaseOnNodes, renewDeployLeaseOnNodes } from './lease.ts'
+import { majorityCount } from './majority.ts'
 import type { DeployLeaseHolder } from '../../host/client/lease.ts'
 import type { Session } from '../../host/session.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'

@@ -13,6 +13,7 @@ import {
   type DeployLeaseHolder,
 } from '../../host/client/lease.ts'
 import { HostRefusedCallError } from '../../host/host-refusal.ts'
+import { majorityCount } from './majority.ts'
 
 export type DeployLeaseAttemptResult =
   | { readonly kind: 'held'; readonly hosts: readonly string[]; readonly fence: number }
@@ -119,10 +120,6 @@ export function renewDeployLeaseOnNodes(
     renewalCount: Promise.race([majorityReached, Promise.all(requests)]).then(() => answeredCount),
     allSettled: Promise.allSettled(requests),
   }
-}
-
-export function majorityCount(nodeCount: number): number {
-  return Math.floor(nodeCount / 2) + 1
 }
 
 /** Releases the lease. On a node where that fails, the lease simply expires. */
