@@ -58,8 +58,8 @@ process.on('exit', () => {
 })
 
 const found = await parse(values.dir, String.raw`\.test\.ts$`)
-// The tests in proxmox/ need the namespaces and the image that "npm run test:proxmox" provides.
-const suites = found.suites.filter(({ name }) => !name.startsWith('proxmox/'))
+// These tests need the namespaces that "npm run test:proxmox" and "npm run test:workflows" provide.
+const suites = found.suites.filter(({ name }) => !/^(proxmox|workflows\/act)\//.test(name))
 // A shell completes a path from the repository's root.
 const stripTestFolder = (pattern: string) => pattern.replace(/^(\.\/)?test\//, '')
 const matched = (positionals.length === 0 ? [''] : positionals.map(stripTestFolder)).flatMap((pattern) => {

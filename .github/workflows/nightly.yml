@@ -59,6 +59,27 @@ jobs:
           init-shell: none
       - run: .ci/run guards
 
+  workflows:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    container:
+      image: node:20.20.2-bookworm
+      # The jobs under test run in their own namespaces, which an unprivileged container cannot create.
+      options: --privileged
+    permissions:
+      contents: read # to check out the revision
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          fetch-depth: 0 # the last release is taken from the history
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # Needed to install act.
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          init-shell: none
+      - run: .ci/run workflows
+
   # A job of its own, because the emulated machine has to finish each step before its rollback timer fires.
   vm:
     runs-on: ubuntu-24.04

@@ -20,6 +20,7 @@ function outcomeOf(
   ...words: readonly string[]
 ): { readonly exit: number | null; readonly last: string; readonly out: string } {
   program('dpkg-query', `printf 'install ok installed'`)
+  program('act', 'echo act version 0.2.87')
   program('sops', 'true')
   program('ruff', 'echo ruff 0.16.9')
   program('mypy', 'echo mypy 2.3.0 compiled')
@@ -40,12 +41,19 @@ function program(name: string, body: string): void {
 
 const suitesIn = (out: string) => out.match(/(?<=^npm --silent ).*/gm)
 
-test('.ci/run runs npm test and then the rest with --no-skips, and prints the sum of their counts last', () => {
+test('.ci/run runs npm test, the rest and one scenario of the workflows, and prints the sum of their counts last', () => {
   const { exit, last, out } = outcomeOf({})
-  assert.equal([exit, last], [0, '37 passed, 0 failed, 0 skipped'])
+  assert.equal([exit, last], [0, '67 passed, 0 failed, 0 skipped'])
   assert.match(out, 'npm ci')
-  assert.equal(suitesIn(out), ['test -- --no-skips', 'run test:rest -- --no-skips --bare'])
-  assert.match(out, /\ninstallation: \d+ s\nnpm test .*: \d+ s, 7 passed.*\nnpm run test:rest .*\n37 passed/)
+  assert.equal(suitesIn(out), [
+    'test -- --no-skips',
+    'run test:rest -- --no-skips --bare',
+    'run test:workflows -- --again failed-merge',
+  ])
+  assert.match(
+    out,
+    /\ninstallation: \d+ s\nnpm test .*: \d+ s, 7 passed.*\nnpm run test:rest .*\nnpm run test:workflows .*\n67 passed/,
+  )
 })
 
 test('with a part such as 2/8, .ci/run runs that part of the long suite', () => {
@@ -53,7 +61,7 @@ test('with a part such as 2/8, .ci/run runs that part of the long suite', () => 
   assert.equal([exit, suitesIn(out)], [0, ['run test:long -- --no-skips --part 2/8']])
 })
 
-for (const name of ['vm', 'guards']) {
+for (const name of ['vm', 'guards', 'workflows']) {
   test(`with "${name}", .ci/run runs only test:${name}`, () => {
     const { exit, out } = outcomeOf({}, name)
     assert.equal([exit, suitesIn(out)], [0, [`run test:${name}`]])
@@ -63,19 +71,19 @@ for (const name of ['vm', 'guards']) {
 test('failing tests fail the run, and a failure of npm test is repeated after the rest', () => {
   const fails = `echo 'the reason'; echo '6 passed, 2 failed, 1 skipped'; exit 1`
   const [first, second] = [outcomeOf({ quick: fails }), outcomeOf({ other: fails })]
-  assert.equal([first.exit, first.last], [1, '36 passed, 2 failed, 1 skipped'])
-  assert.equal([second.exit, second.last], [1, '13 passed, 2 failed, 1 skipped'])
+  assert.equal([first.exit, first.last], [1, '66 passed, 2 failed, 1 skipped'])
+  assert.equal([second.exit, second.last], [1, '19 passed, 4 failed, 2 skipped'])
   assert.match(first.out, /\ninstallation: [^]*\nthe reason\n/)
 })
 
 test('a suite that fails without a failed test fails the run, and counts as one failure', () => {
   const { exit, last } = outcomeOf({ quick: `${passes(7)}; exit 2` })
-  assert.equal([exit, last], [2, '37 passed, 1 failed, 0 skipped'])
+  assert.equal([exit, last], [2, '67 passed, 1 failed, 0 skipped'])
 })
 
 test('a run that prints no counts fails', () => {
   const { exit, last } = outcomeOf({ quick: `echo 'all well'` })
-  assert.equal([exit, last], [1, '30 passed, 1 failed, 0 skipped'])
+  assert.equal([exit, last], [1, '60 passed, 1 failed, 0 skipped'])
 })
 
 test('a failed npm ci ends the run, and counts as one failure', () => {

@@ -26,7 +26,15 @@ import {
 } from './durations.ts'
 import { longFiles } from './long-files.ts'
 import { resumeOptions, resumeSuite } from './resume.ts'
-import { bootsMachines, estimateSeconds, listSuiteFiles, suiteOf, testFolder, type SuiteName } from './suites.ts'
+import {
+  bootsMachines,
+  estimateSeconds,
+  exclusiveSuites,
+  listSuiteFiles,
+  suiteOf,
+  testFolder,
+  type SuiteName,
+} from './suites.ts'
 import { summarizeDurations, summarizeTestFailures } from './summary.ts'
 
 const bare = join(testFolder, '../.ci/bare')
@@ -59,8 +67,8 @@ export async function runSuite(suite: SuiteName, args: readonly string[], launch
   const patterns = positionals.map((pattern) => pattern.replace(/^(\.\/)?test\//, ''))
   const durations = readDurations()
   const estimate = (file: string) => estimateSeconds(file, durations)
-  // These suites need the whole machine. Their files are named relative to their own folder.
-  const isExclusive = suite === 'vm' || suite === 'proxmox'
+  // The files of these suites are named relative to their own folder.
+  const isExclusive = exclusiveSuites.has(suite)
   const included: SuiteName[] = [suite]
   if (suite === 'long') included.push('quick', 'rest')
   if (suite === 'quick' && patterns.length > 0) included.push('rest')
@@ -71,7 +79,7 @@ export async function runSuite(suite: SuiteName, args: readonly string[], launch
   if (suite === 'long') process.env['QUORATE_EVERY_CASE'] = '1'
 
   const run = [process.execPath, ...nodeTypeScriptArgs(join(testFolder, 'run.ts'))]
-  run.push('--dir', isExclusive ? join(testFolder, suite) : testFolder)
+  run.push('--dir', join(testFolder, exclusiveSuites.get(suite) ?? ''))
   if (isExclusive || values['no-skips']) run.push('--no-skips')
   async function runFiles(batch: readonly string[], launcher: Launcher): Promise<Outcome> {
     const start = performance.now()

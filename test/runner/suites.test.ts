@@ -12,7 +12,7 @@ const durations = readDurations()
 const allTaking = (seconds: number): Durations => Object.fromEntries(all.map((file) => [file, [seconds, seconds]]))
 
 test('every test file belongs to exactly one suite', () => {
-  const suites = ['quick', 'rest', 'long', 'vm', 'proxmox'] as const
+  const suites = ['quick', 'rest', 'long', 'vm', 'proxmox', 'workflows'] as const
   assert.equal(suites.flatMap((suite) => listSuiteFiles([suite], durations)).toSorted(), all.toSorted())
 })
 

@@ -5,7 +5,14 @@ import type { Durations } from './durations.ts'
 import { longFiles } from './long-files.ts'
 
 /** "quick" is `npm test`, and `.ci/run` adds "rest". Every suite but "quick" runs with `npm run test:NAME`. */
-export type SuiteName = 'quick' | 'rest' | 'long' | 'vm' | 'proxmox'
+export type SuiteName = 'quick' | 'rest' | 'long' | 'vm' | 'proxmox' | 'workflows'
+
+/** The suites that have a folder of their own, and need the whole machine. */
+export const exclusiveSuites = new Map<SuiteName, string>([
+  ['vm', 'vm/'],
+  ['proxmox', 'proxmox/'],
+  ['workflows', 'workflows/act/'],
+])
 
 export const testFolder = join(import.meta.dirname, '..')
 
@@ -34,8 +41,7 @@ const quickLimit = { cpu: 4, wall: 20 }
 export const bootsMachines = (file: string) => file.startsWith('twin/machines/')
 
 export function suiteOf(file: string, durations: Durations): SuiteName {
-  if (file.startsWith('vm/')) return 'vm'
-  if (file.startsWith('proxmox/')) return 'proxmox'
+  for (const [suite, folder] of exclusiveSuites) if (file.startsWith(folder)) return suite
   if (longFiles.includes(file)) return 'long'
   if (alwaysQuick.includes(file)) return 'quick'
   if (neverQuick.some((start) => file.startsWith(start))) return 'rest'
