@@ -78,8 +78,8 @@ test("a cell's run contacts no host if the deployed commit is unknown, the name 
   const before = lab.hosts.messages()
   assertFailure(await refused(['n7']), 'unknown-host', ['"n7"'])
   const grouped = labWithText('two\n')
-  const items = `${grouped['services/custom.yaml']}  minimum: 1\n  probe: [{ title: it runs, run: ['true'] }]\n`
-  const other = await lab.commit({ ...grouped, 'services/custom.yaml': items })
+  const group = `${grouped['services/custom.yaml']}  minimum: 1\n  probe: [{ title: it runs, run: ['true'] }]\n`
+  const other = await lab.commit({ ...grouped, 'services/custom.yaml': group })
   await lab.commit(labWithText('three\n'))
   lab.repository.git('update-ref', 'refs/quorate/unfinished', other)
   assertFailure(await refused(['n1']), 'deployment-held', [other.slice(0, 7)])

@@ -108,6 +108,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'proxmox-guests/creation-checks.ts': ['pvesm set', 'pvesm status'],
   'proxmox-guests/removed-guests.ts': ['pvesr delete', 'pvesr list', 'tool unlock'],
   'proxmox-cluster/plan-membership.ts': ['pvesr delete'],
+  'proxmox-guests/stopped-guests.ts': ['tool unlock'],
   'formats/guest-commands.ts': ['tool unlock'],
   'cli/advice-notes.ts': ['qmrestore', 'ha-manager'],
   'host-script/create-guest.sh': ['pct or'],

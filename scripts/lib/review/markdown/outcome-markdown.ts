@@ -208,7 +208,7 @@ function hostsBlock({ hosts, steps, failure }: DeployOutcome, artifactHint: stri
 function packagesBlock(packages: NonNullable<DeployOutcome['packages']>, artifactHint: string): string {
   const lines = packages.map(
     (entry) =>
-      `- ${truncatedMarkdownCodeSpan(entry.host, 80)} ${truncatedMarkdownCodeSpan(describeHostPackageInstallState(entry), 600)}`,
+      `- ${truncatedMarkdownCodeSpan(entry.host, 80)} ${truncatedMarkdownCodeSpan(describeHostPackageInstallState(entry, true), 600)}`,
   )
   if (lines.length === 0) return ''
   const describeOmitted = (from: number) => formatTruncationNote(lines.length - from, 'host', artifactHint)

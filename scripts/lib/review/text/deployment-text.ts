@@ -114,7 +114,7 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
   const adopted = formatAdoptedHostFileList(outcome.adopted ?? [])
   const planned = `${apply ? '' : formatPlannedOperations(outcome)}${formatUnchecked(outcome)}`
   const pending = formatPendingChanges(outcome.stoppedGuests).map((line) => `${line}\n`)
-  const left = `${planned}${pending.join('')}${formatNoLongerManagedFiles(outcome.left ?? [])}${formatPackageInstallOutcomes(outcome.packages ?? [])}${formatPasteableConfigSnippets(outcome.snippets ?? [])}`
+  const left = `${planned}${pending.join('')}${formatNoLongerManagedFiles(outcome.left ?? [])}${formatPackageInstallOutcomes(outcome.packages ?? [], apply)}${formatPasteableConfigSnippets(outcome.snippets ?? [])}`
   if (outcome.failure === null)
     return `${apply ? formatHostDeployResultCounts(outcome) : formatDryRun(outcome)}\n${rows.join('')}${adopted}${left}`
   const { what, where, now, next } = outcome.failure

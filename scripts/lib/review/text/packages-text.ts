@@ -3,15 +3,19 @@ import type { HostPackageInstallOutcome } from '../../deployment/outcome.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 /** Returns a blank line, a heading and one line per host. Empty if there are none. */
-export function formatPackageInstallOutcomes(outcomes: readonly HostPackageInstallOutcome[]): string {
+export function formatPackageInstallOutcomes(outcomes: readonly HostPackageInstallOutcome[], apply: boolean): string {
   if (outcomes.length === 0) return ''
   const width = Math.max(...outcomes.map(({ host }) => host.length))
-  return `\npackages:\n${outcomes.map((entry) => `  ${entry.host.padEnd(width)}  ${describeHostPackageInstallState(entry)}\n`).join('')}`
+  return `\npackages:\n${outcomes.map((entry) => `  ${entry.host.padEnd(width)}  ${describeHostPackageInstallState(entry, apply)}\n`).join('')}`
 }
 
 /** For example "missing tinc; --apply installs it before the first step". */
-export function describeHostPackageInstallState({ state, packages, off = [] }: HostPackageInstallOutcome): string {
+export function describeHostPackageInstallState(
+  { state, packages, off = [] }: HostPackageInstallOutcome,
+  apply: boolean,
+): string {
   const names = packages.map(escapeInvisibleChars).join(', ')
+  if (state === 'lacking' && apply) return `still missing ${names}`
   if (state === 'lacking')
     return `missing ${names}; --apply installs ${packages.length === 1 ? 'it' : 'them'} before the first step`
   const units = off.map(escapeInvisibleChars).join(', ')
