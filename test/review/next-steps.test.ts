@@ -81,9 +81,15 @@ test('a revert helps only if the changes of the commit were tried and failed', (
   const helped = Object.entries(sampleEndings).flatMap(([name, { outcome }]) => (doesRevertHelp(outcome) ? [name] : []))
   assert.equal(helped, ['reverted', 'person'])
   const partial = sampleEndings['person']!.outcome!
-  for (const code of ['interrupted', 'time-limit-reached'] as const)
+  for (const code of ['run-interrupted', 'time-limit-reached'] as const)
     assert.not.ok(doesRevertHelp({ ...partial, failure: refusal(code, 'deploy again') }), code)
   assert.not.ok(doesRevertHelp(refusedBy(existing)))
+})
+
+test('advice about --identity is translated into the secret of the workflow', () => {
+  const rejected = refusal('host-unreachable', 'add the public key on pve1, or use another key with --identity')
+  assert.match(report(refusedBy(rejected)).text, 'logs in with the secret `SSH_KEY`')
+  assert.not.match(report(refusedBy(down)).text, 'SSH_KEY')
 })
 
 test('the cause of a failed step is stated once', () => {

@@ -39,9 +39,9 @@ const causedElsewhere: ReadonlySet<FailureCode> = new Set([
   'age-identity-missing',
   'host-busy',
   'host-disk-full',
-  'interrupted',
   'lease-held',
   'lease-lost',
+  'run-interrupted',
   'ssh-key-encrypted',
   'ssh-key-invalid',
   'ssh-key-missing',
@@ -151,6 +151,10 @@ function listFixSteps(
       ? 'if the cause is in the lab, merge a commit that corrects or reverts it'
       : `merge a commit that corrects the failed step (${truncatedMarkdownCodeSpan(files, 300)})`
   const fixes = failures.flatMap(({ code }) => (causedElsewhere.has(code) ? [] : [replacedAdvice[code] ?? general]))
+  if (failures.some(({ next }) => next.includes('--identity')))
+    fixes.unshift(
+      `the workflow logs in with the secret ${markdownCodeSpan('SSH_KEY')}, which must be a private key that the hosts accept`,
+    )
   return [...new Set(fixes)].map((fix) => `Fix: ${fix}`)
 }
 
@@ -161,7 +165,7 @@ function listRetrySteps({ outcome, exit, head }: DeploymentExitInfo, failures: r
   if (exit === '1' || failures.some(({ code }) => causedByCommit.has(code))) return []
   if (outcome === null && exit === 'skipped')
     return ['Retry: once the error that the log shows is resolved, choose "Re-run all jobs" in the workflow run']
-  const isStopped = failures.some(({ code }) => code === 'interrupted' || code === 'time-limit-reached')
+  const isStopped = failures.some(({ code }) => code === 'run-interrupted' || code === 'time-limit-reached')
   const condition = outcome === null || isStopped ? '' : 'once a cause outside the lab is resolved, '
   return [`Retry: ${condition}choose "Re-run all jobs" in the workflow run`]
 }
