@@ -13,6 +13,11 @@ export const lastRelease = '1726e8c3'
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
     {
+      reason: 'The deployed ref does not say that all hosts have its commit, because a guest may be stopped.',
+      where: /^(?:histories|takeover)\//,
+      lines: /already at that commit|last commit deployed to all hosts|last deployed commit/,
+    },
+    {
       reason: 'A step tells the host how to handle each action if it fails.',
       where: /^(?:histories|takeover)\/.*: calls to /,
       lines: /^\+ +(?:essential$|(?:new|optional|replaced) \| act \d)/,

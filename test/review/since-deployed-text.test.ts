@@ -23,7 +23,7 @@ test('up to ten undeployed commits are listed, and the rest are counted', () => 
   assert.match(text, /subject 9\n {2}… and 2 more\n$/)
   assert.is(
     formatDeployedCommit({ deployed: a, ahead: [], behind: [] }),
-    'the last commit deployed to all hosts is aaaaaaa; no later commit changes the lab\n',
+    'the last deployed commit is aaaaaaa; no later commit changes the lab\n',
   )
   assert.match(
     formatDeployedCommit({ deployed: null, ahead: [], behind: [] }),
@@ -36,7 +36,7 @@ test('an unfinished deployment is reported with its commit', () => {
   assert.is(formatUnfinishedDeployment(null), '')
   assert.match(
     formatUnfinishedDeployment(b),
-    'the deployment of bbbbbbb did not reach all hosts (refs/quorate/unfinished)',
+    'the deployment of bbbbbbb failed or was interrupted (refs/quorate/unfinished)',
   )
 })
 

@@ -63,7 +63,7 @@ test('the deployed ref is set once all hosts are at a commit and follows the nex
   assert.is(done.exit, 0, done.note)
   assert.match(done.note, `refs/quorate/deployed is now at ${first.slice(0, 7)}`)
   assert.is(lab.deployed(), first)
-  assert.match((await lab.deploy()).note, 'all hosts are already at that commit')
+  assert.match((await lab.deploy()).note, 'it is also the last deployed commit')
   const second = await lab.commit(newer)
   const next = await lab.deploy()
   assert.is(next.exit, 0, next.note)

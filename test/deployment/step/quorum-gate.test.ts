@@ -26,7 +26,7 @@ async function gated(rings: readonly string[], ...pauses: readonly number[]) {
   return { why, seconds: clock.now() / 1000 }
 }
 
-const refused = /^it is not safe to start: corosync@a: it is in a ring/
+const refused = /^it is not safe to start: corosync@a: expected "it is in a ring", but /
 
 test('the gate does not wait for a healthy group', async () => {
   assert.equal(await gated(['1.a'], 20), { why: null, seconds: 0 })

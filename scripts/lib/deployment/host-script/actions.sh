@@ -86,7 +86,7 @@ run_action() {
     action_exit=0
   fi
   ! has_action_timed_out || fail_action "$* exited with $action_exit, because it did not finish in the $left s that remained on the rollback timer" slow
-  [ "$action_exit" -eq 0 ] || fail_action "$* exited with $action_exit: $(print_excerpt "$T/err")"
+  [ "$action_exit" -eq 0 ] || fail_action "$* exited with $action_exit$([ ! -s "$T/err" ] || printf ': ')$(print_excerpt "$T/err")"
   append_journal "$action_kind $number done" || refuse state 'cannot write the journal'
 }
 

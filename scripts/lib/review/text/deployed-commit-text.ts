@@ -74,7 +74,7 @@ export function formatDeployedCommit(since: CommitsSinceDeployment | null): stri
   const { deployed, ahead } = since
   if (deployed === null)
     return `no deployment is recorded, because this clone has no ${lastDeployedCommitGitRef} (${fetchHint})\n`
-  const head = `the last commit deployed to all hosts is ${shortHash(deployed)}`
+  const head = `the last deployed commit is ${shortHash(deployed)}`
   if (ahead.length === 0) return `${head}; no later commit changes the lab\n`
   return `${head}; ${pluralize(ahead.length, 'later commit')} ${ahead.length === 1 ? 'changes' : 'change'} the lab:\n${formatCommitList(ahead)}`
 }
@@ -82,7 +82,7 @@ export function formatDeployedCommit(since: CommitsSinceDeployment | null): stri
 /** For `status`: `unfinished` is the full commit hash of a deployment that did not finish. Empty if there is none. */
 export function formatUnfinishedDeployment(unfinished: string | null): string {
   if (unfinished === null) return ''
-  return `the deployment of ${shortHash(unfinished)} did not reach all hosts (${unfinishedDeploymentGitRef}); retry it, or deploy a revert or a correction\n`
+  return `the deployment of ${shortHash(unfinished)} failed or was interrupted (${unfinishedDeploymentGitRef}); retry it, or deploy a revert or a correction\n`
 }
 
 /** Says from which commit to which a deployment goes. `to` is a full hash, or null if the target is not a commit. */
@@ -96,7 +96,7 @@ export function formatDeploymentCommitRange(
   const target = `${shortHash(to)}${uncommitted ? ' plus uncommitted changes' : ''}`
   if (deployed === null)
     return `deploying ${target}; the previous commit is unknown, because this clone has no ${lastDeployedCommitGitRef} (${fetchHint})\n`
-  if (deployed === to) return `deploying ${target}; all hosts are already at that commit\n`
+  if (deployed === to) return `deploying ${target}; it is also the last deployed commit\n`
   const isRollback = ahead.length === 0 && behind.length > 0
   const head = `${isRollback ? 'rolling back' : 'updating'} from ${shortHash(deployed)} to ${target}`
   const parts = [

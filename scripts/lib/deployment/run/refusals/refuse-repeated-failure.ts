@@ -13,6 +13,7 @@ import {
   findLastFailedDeployment,
   type FailedDeploymentRecord,
 } from '../after-failure/failed-files.ts'
+import { reportDeploymentWarningsOnce } from '../report-warnings.ts'
 import type { DeploymentRun } from '../run.ts'
 
 /** The lab at the commit that failed, and at the commit to deploy. */
@@ -34,7 +35,7 @@ export async function refuseRepeatedFailure(run: DeploymentRun, state: RolloutSt
   const files = abbreviateFileList(repeated.flatMap(({ names }) => names))
   const what = `the deployment of ${record.commit.slice(0, 7)} failed, and this commit would repeat its failed step unchanged (${files})`
   if (!run.apply && run.removedNode === undefined)
-    return run.report({ kind: 'waiting', detail: `with --apply, this deployment would be refused: ${what}` })
+    return reportDeploymentWarningsOnce(run, [`with --apply, this deployment would be refused: ${what}`])
   if (progress.checks.refusals.length === 0)
     progress.notices = {
       ...progress.notices,
