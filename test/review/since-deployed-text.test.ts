@@ -19,7 +19,7 @@ const commits = (count: number) =>
 
 test('up to ten undeployed commits are listed, and the rest are counted', () => {
   const text = formatDeployedCommit({ deployed: a, ahead: commits(12), behind: [] })
-  assert.match(text, 'all hosts is aaaaaaa; 12 later commits change the lab:\n  ccccccc subject 0\n')
+  assert.match(text, 'the last deployed commit is aaaaaaa; 12 later commits change the lab:\n  ccccccc subject 0\n')
   assert.match(text, /subject 9\n {2}… and 2 more\n$/)
   assert.is(
     formatDeployedCommit({ deployed: a, ahead: [], behind: [] }),
