@@ -84,7 +84,8 @@ test('a confirmed step is rolled back with its own maxSeconds, which the previou
     ['files/nodes/etc/later', null, 'text\n'],
   ]
   const { exit, failure } = await bench.deploy(await render(actionTakes(0.01), withMaxSeconds(50), ...edits))
-  assert.equal([exit, lastTimer(bench)], [3, '65 s'], JSON.stringify(failure))
+  // The timer has 15 s more than in the step itself, so that the rollback can go on if the command hangs.
+  assert.equal([exit, lastTimer(bench)], [3, '80 s'], JSON.stringify(failure))
   assert.match(failure?.now ?? '', 'step 1 was rolled back')
 })
 
