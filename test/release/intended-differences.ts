@@ -13,6 +13,38 @@ export const lastRelease = '1726e8c3'
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
     {
+      reason: 'The host script ends rollbacks. Its calls and their effects are still compared.',
+      where: /:\/var\/lib\/quorate\/.*\.sh$/,
+      lines: /^/,
+    },
+    { reason: 'The host script has another checksum.', where: /: calls to \w+$/, lines: /^[-+] +sum \| host\.sh \| / },
+    {
+      reason: 'The record of a failed step has no time limits, and the advice does not mention --at.',
+      where: /^histories\/.*: run \d+: (?:outcome|calls to \w+)$/,
+      lines: /is deployed as usual|^[-+] +failed \| /,
+    },
+    {
+      reason: 'A revert clears the record of the failed step, and records its commit on that host.',
+      where:
+        /^histories\/.*failing probe and a revert: (?:run 2: (?:outcome|calls to pve1)|status(?: --json)?|pve1:\/var\/lib\/quorate\/(?:failed|(?:copy\/)?deployed))$/,
+      lines: /^/,
+    },
+    {
+      reason: 'render --json has the new key "guestVmids".',
+      where: /: render --json: stdout$/,
+      lines: /^\+ +(?:"guestVmids": \{|"[\w-]+": \d+,?|\},)$/,
+    },
+    {
+      reason: 'The headline of a whole lab names its services and networks, and wraps elsewhere.',
+      where: /: plan(?: --base HEAD)?: stdout$/,
+      lines: /Adds the (?:nodes|networks) |Configures \d+ services|effects\.$|^-Records new settings for /,
+    },
+    {
+      reason: "The diff of a whole lab leaves out quorate's own programs.",
+      where: /^labs\/.*: diff(?: --format markdown)?: stdout$/,
+      lines: /more than 2000 lines differ|^-(?:<\/?details>|@@ )/,
+    },
+    {
       reason: 'The deployed ref does not say that all hosts have its commit, because a guest may be stopped.',
       where: /^(?:histories|takeover)\//,
       lines: /already at that commit|last commit deployed to all hosts|last deployed commit/,
