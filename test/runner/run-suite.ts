@@ -4,7 +4,7 @@
  *
  * --bare also runs .ci/bare, and --no-skips counts a skipped test outside it as a failure.
  */
-import { execFileSync, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism, getPriority, setPriority } from 'node:os'
@@ -27,9 +27,11 @@ import {
 import { longFiles } from './long-files.ts'
 import { resumeOptions, resumeSuite } from './resume.ts'
 import {
+  bareScript,
   bootsMachines,
   estimateSeconds,
   exclusiveSuites,
+  listBareFiles,
   listSuiteFiles,
   suiteOf,
   testFolder,
@@ -37,7 +39,6 @@ import {
 } from './suites.ts'
 import { summarizeDurations, summarizeTestFailures } from './summary.ts'
 
-const bare = join(testFolder, '../.ci/bare')
 const options = {
   ...resumeOptions,
   bare: { type: 'boolean', default: false },
@@ -94,8 +95,10 @@ export async function runSuite(suite: SuiteName, args: readonly string[], launch
     return outcome
   }
 
-  const listed = values.bare ? execFileSync(bare, ['--list'], { encoding: 'utf8' }).trim().split('\n') : []
-  const extras = { isQuick: suite === 'quick', bareFiles: filterByPatterns(listed, patterns) }
+  const extras = {
+    isQuick: suite === 'quick',
+    bareFiles: values.bare ? filterByPatterns(listBareFiles(), patterns) : [],
+  }
   const outcomes = isExclusive
     ? await pLimit(1).map(files, (file) => runFiles([file], launch ?? launchDirectly))
     : await runInLanes(files, extras, estimate, runFiles)
@@ -156,7 +159,7 @@ async function runInLanes(
 
   /** The files of .ci/bare also run on this machine, except slow ones in which nothing was skipped there. */
   async function runBare(): Promise<readonly Outcome[]> {
-    const outcome = await lanes(() => runTests([bare], bareFiles, launcherAt(7)))
+    const outcome = await lanes(() => runTests([bareScript], bareFiles, launcherAt(7)))
     const done = outcome.files.filter(({ passed, skipped, cpu }) => passed > 0 && skipped === 0 && cpu >= 2)
     const again = others.filter((file) => bareFiles.includes(file) && !done.some((result) => result.file === file))
     return [{ ...outcome, counts: { ...outcome.counts, skipped: 0 } }, ...(await runBatches(again))]

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
 import { readDurations, sumSeconds, type Durations } from './durations.ts'
 import { longFiles } from './long-files.ts'
-import { alwaysQuick, listSuiteFiles, neverQuick, suiteOf } from './suites.ts'
+import { alwaysQuick, listBareFiles, listSuiteFiles, neverQuick, suiteOf } from './suites.ts'
 
 const all = readSourceTree('test', /\.test\.ts$/).map(({ path }) => path.slice('test/'.length))
 const durations = readDurations()
@@ -55,6 +55,11 @@ test('the search in .ci/bare still finds the tests that start programs', () => {
     [[], []],
   )
   assert.ok(listed.length >= 75, `it finds only ${listed.length} files`)
+})
+
+test('CI runs no long file on the bare machine', () => {
+  const suites = new Set(listBareFiles().map((file) => suiteOf(file, durations)))
+  assert.equal([...suites].toSorted(), ['quick', 'rest'])
 })
 
 test.run()

@@ -1,4 +1,5 @@
 /** Decides which suite a test file belongs to. Paths are relative to test/. */
+import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Durations } from './durations.ts'
@@ -15,6 +16,8 @@ export const exclusiveSuites = new Map<SuiteName, string>([
 ])
 
 export const testFolder = join(import.meta.dirname, '..')
+
+export const bareScript = join(testFolder, '../.ci/bare')
 
 /** The deployments that `npm test` runs whatever they cost. */
 export const alwaysQuick: readonly string[] = [
@@ -67,6 +70,13 @@ export function listSuiteFiles(suites: readonly SuiteName[], durations: Duration
     .filter((file) => file.endsWith('.test.ts') && suites.includes(suiteOf(file, durations)))
     .toSorted()
 }
+
+/** The files that `.ci/run` passes to .ci/bare, which runs them one after another. A long file would delay the whole run. */
+export const listBareFiles = (): readonly string[] =>
+  execFileSync(bareScript, ['--list'], { encoding: 'utf8' })
+    .trim()
+    .split('\n')
+    .filter((file) => !longFiles.includes(file))
 
 /** Returns wall-clock seconds. A file that has not been measured is assumed to be average for its kind. */
 export const estimateSeconds = (file: string, durations: Durations) =>
