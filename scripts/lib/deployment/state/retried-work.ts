@@ -5,7 +5,7 @@ import { groupByKey } from '../../rollout/group-by-key.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { planQuorumDeviceSetup } from '../proxmox-cluster/quorum-device/plan-setup.ts'
 import type { DeployRequest } from '../request.ts'
-import { findLastFailedDeployment } from '../run/after-failure/failed-files.ts'
+import { findLastFailedDeployment, findRepeatedChanges } from '../run/after-failure/failed-files.ts'
 import type { HostFacts } from './facts.ts'
 
 type Facts = ReadonlyMap<string, HostFacts>
@@ -18,10 +18,7 @@ export function listFailedParts(
 ): readonly string[] {
   const record = findLastFailedDeployment([...facts.values()])
   if (record === null || record.commit === commit) return []
-  const parts = record.steps.flatMap((files) => {
-    const repeated = changes.filter(({ host, path, after }) => files[`${host}:${path}`] === after)
-    return repeated.length === Object.keys(files).length ? repeated.map(({ part }) => part) : []
-  })
+  const parts = findRepeatedChanges(record, changes).flatMap((repeated) => repeated.map(({ part }) => part))
   return [...new Set(parts)]
 }
 

@@ -33,7 +33,7 @@ export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutco
     return isCausedByFiles(result) ? [listSuspectChanges(step, result.why)] : []
   })
   const steps = changes.flatMap((each) =>
-    each.length === 0 ? [] : [Object.fromEntries(each.map(({ host, path, after }) => [`${host}:${path}`, after]))],
+    each.length === 0 ? [] : [Object.fromEntries(each.map((change) => [nameFile(change), change.after]))],
   )
   const json = `${canonicalJson({ commit, fence: session.fence, steps })}\n`
   // A host whose state is unknown may not answer, and the run would only wait for it again.
@@ -53,6 +53,22 @@ export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutco
   const failedFiles = steps.flatMap((files) => Object.keys(files)).toSorted()
   const hint = `a commit that reverts or corrects the step (${abbreviateFileList(failedFiles)}) is deployed as usual`
   return { ...outcome, failedFiles, failure: { ...failure, next: `${failure.next}; ${hint}` } }
+}
+
+/** The name of a file in a record. */
+export const nameFile = ({ host, path }: FileChange): string => `${host}:${path}`
+
+/** For each failed step that `changes` would repeat in full, the changes that repeat it. */
+export function findRepeatedChanges(
+  { steps }: FailedDeploymentRecord,
+  changes: readonly FileChange[],
+): readonly (readonly FileChange[])[] {
+  return steps.flatMap((files) => {
+    const repeated = Object.entries(files).map(([name, hash]) =>
+      changes.find((change) => nameFile(change) === name && change.after === hash),
+    )
+    return repeated.every((change) => change !== undefined) ? [repeated] : []
+  })
 }
 
 export function hasStartedStep({ steps }: Pick<DeployOutcome, 'steps'>): boolean {

@@ -3,6 +3,7 @@
  * interrupt the same service again. Repeating a step is safe, so in doubt nothing is held.
  */
 import { canonicalJson } from '../../../bundle/canonical.ts'
+import type { FileChange } from '../../../bundle/file-change.ts'
 import type { LabRendering, ServicePartManifest } from '../../../bundle/rendering.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 import { createRunRefusedError } from '../../../failure.ts'
@@ -11,7 +12,8 @@ import type { RolloutState } from '../../step/rollout-state.ts'
 import {
   abbreviateFileList,
   findLastFailedDeployment,
-  type FailedDeploymentRecord,
+  findRepeatedChanges,
+  nameFile,
 } from '../after-failure/failed-files.ts'
 import { reportDeploymentWarningsOnce } from '../report-warnings.ts'
 import type { DeploymentRun } from '../run.ts'
@@ -27,7 +29,11 @@ export async function refuseRepeatedFailure(run: DeploymentRun, state: RolloutSt
   const { commit, hold, progress } = run
   const record = findLastFailedDeployment([...state.facts.values()])
   if (hold === undefined || commit === null || record === null || record.commit === commit) return
-  const candidates = record.steps.flatMap((files) => findStepsThatWrite(files, state) ?? [])
+  const planned = state.rollout.waves.flat()
+  const candidates = findRepeatedChanges(record, planned.flatMap(listChanges)).map((changes) => ({
+    names: changes.map(nameFile),
+    steps: planned.filter((step) => listChanges(step).some((change) => changes.includes(change))),
+  }))
   const failed = candidates.length === 0 ? null : ((await run.renderCommit?.(record.commit)) ?? null)
   if (failed === null) return
   const repeated = candidates.filter(({ steps }) => !isCorrected(steps, state, { failed, next: hold.rendering }))
@@ -45,21 +51,7 @@ export async function refuseRepeatedFailure(run: DeploymentRun, state: RolloutSt
   throw createRunRefusedError('deployment-held', what, files, next)
 }
 
-/** Returns null unless the rollout makes every one of these changes. */
-function findStepsThatWrite(
-  files: FailedDeploymentRecord['steps'][number],
-  { rollout }: RolloutState,
-): { readonly names: readonly string[]; readonly steps: readonly Step[] } | null {
-  const all = rollout.waves.flat()
-  const steps = Object.entries(files).map(([name, hash]) =>
-    all.find(({ writes }) =>
-      writes.some(({ changes }) =>
-        changes.some(({ host, path, after }) => `${host}:${path}` === name && after === hash),
-      ),
-    ),
-  )
-  return steps.every((step) => step !== undefined) ? { names: Object.keys(files), steps: [...new Set(steps)] } : null
-}
+const listChanges = ({ writes }: Step): readonly FileChange[] => writes.flatMap(({ changes }) => changes)
 
 /** Whether the commit changes anything on which the result of these steps depends, besides their files. */
 function isCorrected(steps: readonly Step[], state: RolloutState, revisions: Revisions): boolean {
