@@ -78,7 +78,7 @@ test('an unfinished deployment may hold the merge, unless the pull request rever
   assert.not.match(body, /also get|held/)
 })
 
-test('a commit that is reverted is told apart from one that the merge deploys', async (context) => {
+test('the comment lists reverted commits separately from those that the merge deploys', async (context) => {
   const kept = await context.repository.commit({ [issue]: 'two\n' })
   const reverted = await context.repository.commit({ [motd]: 'two\n' })
   const { body } = await review(context, { [motd]: 'one\n' })

@@ -110,14 +110,14 @@ test('a confirmed step is rolled back with exit 4 if a command that used to work
 
 test('the rollback of a confirmed new item restarts the unit that ran before, and stops the one that did not', () =>
   withBase(async (bench) => {
-    const units = ['old.service', 'young.service']
+    const units = ['old.service', 'new.service']
     for (const unit of units) writeFileSync(at(bench, join('etc/systemd/system', unit)), '[Service]\n')
     writeFileSync(at(bench, 'run/sim/units/old.service'), 'ActiveState=active\n')
     const site = item('/etc/site', 'site', { onChange: units.map((unit) => ({ unit, do: 'restart' })) })
     await expectExit(bench, render({ ...base, site, last: failingItem }), 3, /step 1 was rolled back/)
     const starts = (unit: string) => (read(bench, 'run/sim/journal') ?? '').split(`Started ${unit}`).length - 1
     assert.equal(units.map(starts), [2, 1])
-    assert.match(read(bench, 'run/sim/units/young.service') ?? '', 'ActiveState=inactive')
+    assert.match(read(bench, 'run/sim/units/new.service') ?? '', 'ActiveState=inactive')
   }))
 
 test('a confirmed step that repaired a failed unit is rolled back, although the unit fails again', () =>
