@@ -70,10 +70,7 @@ create_guest() {
   create_guest_status=stopped
   [ "$guest_exists" = no ] || create_guest_status=$("$create_tool" status "$create_id")
   [ "$guest_exists:$create_is_managed" != yes:yes ] || prepare_corrected_start || return
-  case $create_guest_status in
-  *running*) ;;
-  *) "$create_tool" start "$create_id" || return ;;
-  esac
+  case $create_guest_status in *stopped*) "$create_tool" start "$create_id" || return ;; esac
   finish_clone || return
   case $create_tool:$create_is_managed in
   pct:yes)

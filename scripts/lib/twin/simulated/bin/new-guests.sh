@@ -44,6 +44,8 @@ command=${1-} vmid=${2-}
 case $vmid in '' | *[!0-9]* | 0* | ? | ??) wrong vmid 'invalid format - value does not look like a valid VM ID' ;; esac
 conf=$R/etc/pve/nodes/$node/$kind/$vmid.conf
 runs=$R/run/guests/$vmid
+# With this file a running VM is in that run state of QEMU, such as paused or io-error.
+halted=$SIM/halted-$vmid
 
 need_conf() {
   [ -f "$conf" ] || die "Configuration file 'nodes/$node/$kind/$vmid.conf' does not exist"
@@ -235,6 +237,8 @@ run_inside() {
 # Each start gets a unique ID.
 switch_on() { mkdir -p "${runs%/*}" && tr -d '\n' </proc/sys/kernel/random/uuid >"$runs"; }
 
+refuse_paused() { ! grep -qsx -e paused -e suspended -e prelaunch "$halted" || die 'VM is paused - cannot shutdown'; }
+
 case $program:$command in
 *:create) create "$@" ;;
 *:clone) clone "$@" ;;
@@ -248,6 +252,7 @@ case $program:$command in
   ;;
 *:reboot)
   need_conf
+  refuse_paused
   [ -e "$runs" ] || die "VM $vmid not running"
   rm -f "$runs"
   apply_pending
@@ -256,12 +261,18 @@ case $program:$command in
   ;;
 *:stop | *:shutdown)
   need_conf
+  case "$command $*" in stop* | *'--forceStop 1'*) ;; *) refuse_paused ;; esac
   [ "$program" = qm ] || [ -e "$runs" ] || die "CT $vmid not running"
-  rm -f "$runs"
+  rm -f "$runs" "$halted"
+  ;;
+qm:resume)
+  need_conf
+  [ -e "$runs" ] || die "VM $vmid not running"
+  rm -f "$halted"
   ;;
 *:status)
   need_conf
-  if [ -e "$runs" ]; then echo 'status: running'; else echo 'status: stopped'; fi
+  if [ -e "$runs" ]; then echo "status: $(cat "$halted" 2>/dev/null || echo running)"; else echo 'status: stopped'; fi
   ;;
 pct:exec)
   need_conf
