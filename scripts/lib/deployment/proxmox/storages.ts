@@ -44,7 +44,7 @@ export async function listNodeStorages(
     id: text('storage'),
     type: text('type'),
     content: text('content').split(','),
-    isActive: text('active') !== '0',
+    isActive: text('active') === '' || isSet('active'),
     isShared: isSet('shared'),
     freeBytes: number('avail'),
     totalBytes: number('total'),

@@ -74,8 +74,12 @@ list_content() {
   done
 }
 
-# $1 is the node's directory, $2 the VMID.
-status_of() { if [ -e "$1/run/guests/$2" ]; then status=running; else status=stopped; fi; }
+# $1 is the node's directory, $2 the VMID. The cluster's list has QEMU's run state; see new-guests.sh.
+status_of() {
+  if [ -e "$1/run/guests/$2" ]; then status=running; else status=stopped; fi
+  run_state=$status
+  [ $status = stopped ] || [ ! -f "$1/run/sim/halted-$2" ] || read -r run_state <"$1/run/sim/halted-$2"
+}
 
 list_guests() {
   for file in "$pve"/nodes/*/lxc/*.conf "$pve"/nodes/*/qemu-server/*.conf; do
@@ -87,7 +91,7 @@ list_guests() {
       /^[a-z]/ { is_own = $2 == id; if (is_own) state = "started" }
       is_own && $1 == "state" { state = $2 }
       END { if (state != "") printf "\"hastate\":\"%s\",", state }')
-    awk -v "fields=$ha\"node\":\"${home##*/}\",\"status\":\"$status\",\"type\":\"$type\",\"vmid\":${id%.conf}" '
+    awk -v "fields=$ha\"node\":\"${home##*/}\",\"status\":\"$run_state\",\"type\":\"$type\",\"vmid\":${id%.conf}" '
       BEGIN { memory = 512 }
       /^\[/ { exit }
       $1 == "memory:" { memory = $2 }
@@ -138,7 +142,8 @@ case $path in
 /nodes/*/status/current)
   id=${path%/status/current}
   status_of "$root" "${id##*/}"
-  printf '{"mem":0,"status":"%s"}\n' "$status"
+  case $path in */qemu/*) more=",\"qmpstatus\":\"$run_state\"" ;; *) more= ;; esac
+  printf '{"mem":0%s,"status":"%s"}\n' "$more" "$status"
   ;;
 /nodes/*/replication) list_jobs | json_list ;;
 /nodes/*/tasks) list_tasks | json_list ;;
