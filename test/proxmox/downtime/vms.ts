@@ -1,18 +1,12 @@
 /** VMs in a shutdown. They have no operating system, only a boot sector. */
 import * as assert from 'uvu/assert'
 import type { ProxmoxNodes } from '../harness/nodes.ts'
+import { politeBootCode, writeBootImageScript } from '../harness/tiny-vm.ts'
 
 const polite = 150
 const deaf = 151
 const deafTimeoutSeconds = 20
 
-/** Powers off when the power button is pressed, through the ACPI registers of QEMU's PIIX4. */
-const politeCode = [
-  'ba0206 b80001 ef', // out 0x602, 0x100: enable the power button
-  'fb f4', // sti; hlt
-  'ba0006 ed f6c401 74f5', // in 0x600: halt again unless it was pressed
-  'ba0406 b80020 ef', // out 0x604, 0x2000: power off
-].join('')
 /** cli; hlt */
 const deafCode = 'faf4'
 
@@ -20,13 +14,12 @@ const deafCode = 'faf4'
 export async function createVms({ nodes }: { readonly nodes: ProxmoxNodes }): Promise<void> {
   await nodes.sh('pve3', 'pvesm add dir disks --path /var/lib/disks --content images --nodes pve3')
   for (const [vmid, code, seconds] of [
-    [polite, politeCode, 120],
+    [polite, politeBootCode, 120],
     [deaf, deafCode, deafTimeoutSeconds],
   ] as const) {
-    const sector = `bytes.fromhex("${code}").ljust(510, bytes(1)) + bytes.fromhex("55aa")`
     await nodes.sh(
       'pve3',
-      `python3 -c 'import sys; sys.stdout.buffer.write(${sector})' >/run/disk; truncate -s 1M /run/disk
+      `${writeBootImageScript('/run/disk', code)}
       qm create ${vmid} --kvm 0 --cpu qemu64 --memory 64 --startup down=${seconds} --boot order=ide0 --ide0 disks:0,import-from=/run/disk
       qm start ${vmid}`,
     )
