@@ -5,7 +5,7 @@ import { clusterForming, clusterLeaving } from './rows/cluster.ts'
 import { configuration } from './rows/configuration.ts'
 import { containerChanges, containerCreation, containerPower } from './rows/containers.ts'
 import { guestSources } from './rows/guest-sources.ts'
-import { guestHardware } from './rows/hardware.ts'
+import { guestDisks, guestHardware } from './rows/hardware.ts'
 import { highAvailability } from './rows/high-availability.ts'
 import { proxmoxConfigFiles, nodeApi } from './rows/node.ts'
 import { otherNode } from './rows/other-node.ts'
@@ -23,6 +23,7 @@ export const contractTable: readonly ContractSection[] = [
   vmCreation,
   runningVm,
   guestHardware,
+  guestDisks,
   guestSources,
   storage,
   backups,

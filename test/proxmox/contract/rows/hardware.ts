@@ -84,3 +84,68 @@ export const guestHardware: ContractSection = {
     },
   ],
 }
+
+/** The volume in a key of a guest's configuration, for a shell. */
+const volumeOf = (vmid: number, key: string) => `"$(conf ${vmid} | sed -n '/^\\[/q;s/^${key}: \\([^,]*\\).*/\\1/p')"`
+
+export const guestDisks: ContractSection = {
+  name: 'guest-disks',
+  nodes: 'one',
+  given: `storages 'dir: more\\n\\tpath /var/lib/more\\n\\tcontent images,rootdir'; container 141; vm 241; vm 242
+    pct set 141 --mp0 disks:1,mp=/srv >&2; qm set 241 --scsi1 disks:1,ssd=1 --sata0 disks:1 >&2`,
+  rows: [
+    {
+      title: 'qm set keeps a detached disk as unused, without its options',
+      call: 'qm set 241 --delete scsi1',
+      effect: ['conf 241', /^(?![^]*scsi1)[^]*^unused0: disks:\S*vm-241-disk-\d[.a-z]*$/m],
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'qm set attaches an unused disk with the size that the storage reports',
+      call: `qm set 241 --scsi1 ${volumeOf(241, 'unused0')},size=9G`,
+      effect: ['conf 241 | grep -e scsi1 -e unused', /^scsi1: disks:\S*,size=1G\n$/],
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'qm set forgets a detached volume of another VM',
+      call: `qm set 242 --scsi1 ${volumeOf(241, 'scsi1')} && qm set 242 --delete scsi1`,
+      effect: ['conf 242', /^(?![^]*(?:scsi1|unused))[^]*scsi0/],
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'qm set keeps both the copy and the source of a moved disk as unused',
+      given: 'qm disk move 241 scsi1 more >&2',
+      call: 'qm set 241 --delete scsi1',
+      effect: ['conf 241', /^unused0: disks:\S*\nunused1: more:\S*vm-241-disk-0[.a-z]*$/m],
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'a pending line of a VM keeps the size from before a resize, until the disk is set again',
+      call: `qm start 241 && qm set 241 --sata0 ${volumeOf(241, 'sata0')},ssd=1 && qm disk resize 241 sata0 2G &&
+        conf 241 | grep sata0: && qm set 241 --sata0 ${volumeOf(241, 'sata0')},ssd=1`,
+      stdout: /^sata0: \S*,size=2G\nsata0: \S*size=1G/m,
+      effect: ['conf 241 | grep sata0:', /^sata0: \S*,size=2G\nsata0: \S*size=2G\S*\n$/],
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'qm set cancels the pending removal of a disk that it is given again',
+      call: `qm set 241 --delete sata0 && conf 241 | grep delete && qm set 241 --sata0 ${volumeOf(241, 'sata0')}`,
+      stdout: /^delete: sata0$/m,
+      effect: ['conf 241; qm stop 241', /^(?![^]*PENDING)[^]*\nsata0: /],
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'pct set keeps a detached mount point as unused, and attaches it again',
+      call: `pct set 141 --delete mp0 && conf 141 | grep unused && pct set 141 --mp3 ${volumeOf(141, 'unused0')},mp=/srv`,
+      stdout: /^unused0: disks:/m,
+      effect: ['conf 141 | grep -e ^mp -e unused', /^mp3: disks:\S*,mp=\/srv,size=1G\n$/],
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'pct move-volume gives a mount point a new volume',
+      call: 'pct move-volume 141 mp3 more --delete 1',
+      effect: ['conf 141 | grep -e ^mp -e unused', /^mp3: more:\S*,mp=\/srv,size=1G\n$/],
+      doubles: shippedDoubles,
+    },
+  ],
+}

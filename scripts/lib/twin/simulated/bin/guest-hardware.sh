@@ -34,3 +34,25 @@ print_comments() {
       print line
     }'
 }
+
+# The awk function that keeps the unusedN keys of `own` in order. `was` has the keys before the change, and `waits` the pending ones. A VM forgets a volume of
+# another guest. The storage knows the size of a volume, so that of a detached one is kept in run/sim/sizes.
+# shellcheck disable=SC2016,SC2034 # awk's own variables; used by the callers
+register_unused='
+function volume_of(key, text) {
+  sub(/,.*/, "", text)
+  return key ~ /^(rootfs|(mp|scsi|virtio|sata|ide|efidisk|tpmstate|unused)[0-9]+)$/ && text ~ /:.*-disk-/ ? text : ""
+}
+function register_unused(  key, used, listed, volume, number, name) {
+  for (key in own) if (key !~ /^unused/) used[volume_of(key, own[key])]
+  for (key in waits) used[volume_of(key, waits[key])]
+  for (key in own) if (key ~ /^unused/) { if (own[key] in used) delete own[key]; else listed[own[key]] }
+  for (key in was) {
+    volume = volume_of(key, was[key])
+    if (volume == "" || key ~ /^unused/ || volume in used || volume in listed || (program == "qm" && !index(volume, "-" vmid "-disk-"))) continue
+    for (number = 0; ("unused" number) in own; number++) continue
+    own["unused" number] = name = volume
+    gsub(/[:\/]/, ".", name)
+    if (match(was[key], /size=[0-9]+[GM]/)) print substr(was[key], RSTART + 5, RLENGTH - 5) | ("mkdir -p \"" sizes "\" && cat >\"" sizes "/" name "\"")
+  }
+}'

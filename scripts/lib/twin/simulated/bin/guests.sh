@@ -11,6 +11,7 @@ set -fu
 R=${QUORATE_ROOT-}
 NL='
 '
+sizes=$R/run/sim/sizes
 program=${guest_program:-${0##*/}}
 
 refuse() {
@@ -81,8 +82,18 @@ new_volume() {
   while [ -e "$R/run/volumes/$storage.vm-$vmid-disk-$number" ]; do number=$((number + 1)); done
   mkdir -p "$R/run/volumes"
   tr -d '\n' </proc/sys/kernel/random/uuid >"$R/run/volumes/$storage.vm-$vmid-disk-$number"
+  [ ! -e "$sizes/$storage.vm-$vmid-disk-$number" ] || rm "$sizes/$storage.vm-$vmid-disk-$number"
   case $key in tpmstate0) size=4M ;; *) size=${size#*:}G ;; esac
   value=$storage:vm-$vmid-disk-$number${1#"${1%%,*}"},size=$size
+}
+
+# $1 is "VOLUME,…". Gives `value` the size that the volume has on its storage, as far as this test double knows it.
+read_volume_size() {
+  size=$({
+    cat "$sizes/$(printf %s "${1%%,*}" | tr :/ ..)"
+    sed -n "/^\\[/q;s#^[a-z0-9]*: ${1%%,*},.*size=\\([0-9]*[GM]\\).*#\\1#p" "$conf"
+  } 2>/dev/null | sort -h | tail -n 1)
+  [ -z "$size" ] || value=$(printf %s "$1" | sed 's/,size=[^,]*//'),size=$size
 }
 
 # $1 is update or remove, $2 the key. Protection counts as it was before the call.
@@ -112,6 +123,7 @@ while [ $# -gt 0 ]; do
     case $program:$key in pct:net*) value=$(container_nic "$vmid" "$key" "$2") ;; esac
     # "STORE:GIB" requests a new volume.
     case $key:${2%%,*} in
+    *:*:*-disk-*) read_volume_size "$value" ;;
     *:/* | *:*:*[!0-9]*) ;;
     mp*) [ -e "$R/run/sim/fails-to-hotplug" ] || new_volume "$2" ;;
     scsi[0-9]*:*:* | virtio[0-9]*:*:* | sata?:*:* | ide?:*:* | tpmstate0:*:*) new_volume "$2" ;;
@@ -131,19 +143,26 @@ locked=$(sed -n '/^\[/q;s/^lock: *//p' "$conf")
 if [ -e "$R/run/guests/$vmid" ]; then runs=1; else runs=0; fi
 # With run/sim/fails-to-set the task fails, and the command exits 0, as "pvesh set" does.
 [ ! -e "$R/run/sim/fails-to-set" ] || { cat "$R/run/sim/fails-to-set" >&2; exit 0; }
+# Removing an unused disk deletes its volume, if the guest owns it.
+case ,$gone in *,unused*)
+  for key in $(printf %s "$gone" | tr , ' '); do
+    case $key in unused*) rm -f "$R/run/volumes/$(sed -n "/^\\[/q;s/^$key: \\([^:]*\\):\\(vm-$vmid-\\)/\\1.\\2/p" "$conf")" 2>/dev/null ;; esac
+  done
+  ;;
+esac
 stuck=
 [ "$runs" = 0 ] || [ ! -e "$R/run/sim/fails-to-hotplug" ] || stuck=$(printf '%s' "$changes" | sed -n 's/^\(mp[0-9]*\):.*/\1/p' | head -n 1)
 
 # Proxmox VE writes the sorted keys first, then pending changes, then snapshots.
 # shellcheck disable=SC2016 # awk's own variables
-text=$(printf '%s' "$changes" | description=$description awk -v "runs=$runs" -v "gone=$gone" -v "reverted=$reverted" -v "stuck=$stuck" -v "program=$program" '
+text=$(printf '%s' "$changes" | description=$description awk -v "runs=$runs" -v "gone=$gone" -v "reverted=$reverted" -v "stuck=$stuck" -v "program=$program" -v "vmid=$vmid" -v "sizes=$sizes" "$register_unused"'
   function cold_options(text,  names, i, found) {
     for (i = split("aio cache discard iothread product queues ro ssd vendor", names, " "); i > 0; i--) if (match(text, "," names[i] "=[^,]*")) found = found substr(text, RSTART, RLENGTH)
     return found
   }
   function at_once(key, is, text) {
     if (key == stuck) return 0
-    if (key ~ /^(cpulimit|cpuunits|onboot|startup|protection|tags|hostname|name|net[0-9]+)$/) return 1
+    if (key ~ /^(cpulimit|cpuunits|onboot|startup|protection|tags|hostname|name|(net|unused)[0-9]+)$/) return 1
     if (is && key in own && key ~ /^(scsi|virtio|sata|ide)[0-9]+$/) return cold_options(own[key]) == cold_options(text)
     if (key == "balloon") return (key in own && own[key] == "0") == (is && text == "0")
     return program == "pct" ? key ~ /^(cores|memory|swap)$/ || (key ~ /^(mp|dev)[0-9]+$/ && !(key in own)) : key ~ /^((usb|ipconfig|scsi|virtio)[0-9]+|shares|tablet)$/
@@ -183,7 +202,7 @@ text=$(printf '%s' "$changes" | description=$description awk -v "runs=$runs" -v 
     sub(/:.*/, "", key)
     text = substr($0, length(key) + 2)
     sub(/^ +/, "", text)
-    if (part == "") own[key] = text
+    if (part == "") own[key] = was[key] = text
     else if (part == "booted" && key == "added") { count = split(text, names, /,/); for (i = 1; i <= count; i++) added[names[i]] }
     else if (part == "booted") booted[key] = text
     else if (key == "delete") { count = split(text, names, /,/); for (i = 1; i <= count; i++) leaves[names[i]] }
@@ -194,6 +213,7 @@ text=$(printf '%s' "$changes" | description=$description awk -v "runs=$runs" -v 
     for (i = 1; i <= count; i++) { delete waits[names[i]]; delete leaves[names[i]] }
     count = split(gone, names, /,/)
     for (i = 1; i <= count; i++) change(names[i], 0, "")
+    register_unused()
     if (ENVIRON["description"] != "") print ENVIRON["description"]
     else if (("," gone ",") !~ /,description,/) printf "%s", comment
     split("", names)

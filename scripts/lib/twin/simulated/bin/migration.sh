@@ -60,6 +60,7 @@ locked=$(sed -n '/^\[/q;s/^lock: *//p' "$conf")
 
 mkdir -p "$pve/nodes/$target/$kind" "$there/run/volumes" "$there/run/guests"
 for volume in "$QUORATE_ROOT/run/volumes/"*".vm-$vmid-"*; do [ ! -e "$volume" ] || mv "$volume" "$there/run/volumes/"; done
+for size in "$SIM/sizes/"*".vm-$vmid-"*; do [ ! -e "$size" ] || { mkdir -p "$there/run/sim/sizes" && mv "$size" "$there/run/sim/sizes/"; }; done
 mv "$conf" "$pve/nodes/$target/$kind/" || fail_task 'failed to move config to node'
 # The job to the target is reversed, and all jobs of the guest get the new source.
 if [ -f "$pve/replication.cfg" ]; then

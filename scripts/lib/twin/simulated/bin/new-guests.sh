@@ -67,6 +67,7 @@ allocate() {
   while [ -e "$R/run/volumes/$storage.vm-$vmid-disk-$number" ]; do number=$((number + 1)); done
   mkdir -p "$R/run/volumes"
   tr -d '\n' </proc/sys/kernel/random/uuid >"$R/run/volumes/$storage.vm-$vmid-disk-$number"
+  [ ! -e "$SIM/sizes/$storage.vm-$vmid-disk-$number" ] || rm "$SIM/sizes/$storage.vm-$vmid-disk-$number"
   allocated="${allocated-} $storage.vm-$vmid-disk-$number"
   case $more in *import-from=*) size=1 more=${more%,import-from=*} ;; esac
   volume=$storage:vm-$vmid-disk-$number$more,size=${size}G
@@ -182,11 +183,26 @@ clone() {
   printf '%s' "$lines" | sort | tee "$conf" >/dev/null
 }
 
-# Applies pending changes. A disk keeps its actual size, regardless of the size recorded with the pending change (LXC/Config.pm apply_pending_mountpoint).
+# Arguments: SLOT STORAGE [--delete 1]. The copy gets the lowest free number. A pending change keeps the old volume.
+move_volume() {
+  need_conf
+  [ "$program" = qm ] || [ ! -e "$runs" ] || die 'cannot move volumes of a running container'
+  old=$(sed -n "/^\\[/q;s/^$1: \\([^,]*\\).*/\\1/p" "$conf")
+  [ -n "$old" ] || die "disk '$1' does not exist"
+  [ "$program" = pct ] || [ "${old%%:*}" != "$2" ] || die "you can't move to the same storage with same format"
+  allocate "$2:1" "$1"
+  cp "$R/run/volumes/${old%%:*}.${old#*:}" "$R/run/volumes/$2.vm-$vmid-disk-$number"
+  unused=0 kept=
+  while grep -q "^unused$unused:" "$conf"; do unused=$((unused + 1)); done
+  if [ "${3-} ${4-}" = '--delete 1' ]; then rm "$R/run/volumes/${old%%:*}.${old#*:}"; else kept="\\nunused$unused: $old"; fi
+  mkdir -p "$SIM/sizes" && sed -n "/^\\[/q;s/^$1: .*size=\\([0-9]*[GM]\\).*/\\1/p" "$conf" >"$SIM/sizes/${old%%:*}.${old#*:}"
+  sed "0,/^$1: /s#^$1: $old\\(.*\\)#$1: ${volume%%,*}\\1$kept#" "$conf" >"$conf.tmp" && mv -f "$conf.tmp" "$conf"
+}
+
+# Applies pending changes. A container's disk keeps its actual size (LXC/Config.pm apply_pending_mountpoint), and a VM's gets the size in the pending line.
 apply_pending() {
   grep -qE '^\[(PENDING|pve:pending|special:cloudinit)\]' "$conf" || return 0
-  awk '
-    function volume(text) { sub(/,.*/, "", text); return text }
+  awk -v "program=$program" -v "vmid=$vmid" -v "sizes=$SIM/sizes" "$register_unused"'
     /^\[/ { part = $0 ~ /^\[(PENDING|pve:pending)\]/ ? "pending" : $0 ~ /^\[special:cloudinit\]/ ? "cloudinit" : "snapshot" }
     part == "cloudinit" { next }
     part == "snapshot" { rest = rest $0 "\n"; next }
@@ -197,13 +213,15 @@ apply_pending() {
       sub(/:.*/, "", key)
       text = substr($0, length(key) + 3)
       if (part == "pending" && key == "delete") { count = split(text, gone, ","); for (i = 1; i <= count; i++) delete own[gone[i]]; next }
-      if (key ~ /^(rootfs|mp[0-9]+)$/ && key in own && volume(own[key]) == volume(text) && match(own[key], /size=[0-9]+[GT]/)) {
+      if (key ~ /^(rootfs|mp[0-9]+)$/ && key in own && volume_of(key, own[key]) == volume_of(key, text) && match(own[key], /size=[0-9]+[GT]/)) {
         size = substr(own[key], RSTART, RLENGTH)
         sub(/size=[0-9]+[GT]/, size, text)
       }
       own[key] = text
+      if (part == "") was[key] = text
     }
     END {
+      register_unused()
       for (key in own) print key ": " own[key] | "sort"
       close("sort")
       if (rest != "") printf "\n%s", rest
@@ -239,9 +257,11 @@ switch_on() { mkdir -p "${runs%/*}" && tr -d '\n' </proc/sys/kernel/random/uuid 
 
 refuse_paused() { ! grep -qsx -e paused -e suspended -e prelaunch "$halted" || die 'VM is paused - cannot shutdown'; }
 
+[ "$program $command ${2-}" != 'qm disk move' ] || { command=move-volume && shift; }
 case $program:$command in
 *:create) create "$@" ;;
 *:clone) clone "$@" ;;
+*:move-volume) shift 2 && move_volume "$@" ;;
 *:start)
   need_conf
   [ ! -e "$runs" ] || die "$what $vmid already running"
@@ -300,12 +320,16 @@ pct:resize | qm:disk)
   disk=$3 size=$4
   grep -q "^$disk: " "$conf" || die "disk '$disk' does not exist"
   old=$(sed -n "/^\\[/q;s/^$disk: .*size=\\([0-9]*\\)G.*/\\1/p" "$conf")
+  stored=$SIM/sizes/$(sed -n "/^\\[/q;s/^$disk: \\([^,]*\\).*/\\1/p" "$conf" | tr :/ ..)
+  [ ! -e "$stored" ] || { read -r actual <"$stored" && [ "${actual%G}" -gt "${old:-0}" ] 2>/dev/null && old=${actual%G}; }
   # pct checks the size before its task begins, and qm in its task.
   [ "$program" != pct ] || [ "${size%G}" -ge "${old:-0}" ] || die 'unable to shrink disk size'
   [ "${size%G}" -ge "${old:-0}" ] || fail_task 'shrinking disks is not supported'
   [ ! -e "$SIM/fails-to-resize" ] || fail_task "$(cat "$SIM/fails-to-resize")"
   [ "$program" != pct ] || [ "${size%G}" -ne "${old:-0}" ] || die 'disk is already at specified size'
+  [ "${size%G}" -ne "${old:-0}" ] || exit 0
   # A pending entry keeps the size that it was written with.
+  ! grep -q '^\[PENDING' "$conf" || { mkdir -p "$SIM/sizes" && echo "$size" >"$stored"; }
   sed "1,/^\\[/s/^\\($disk: .*size=\\)[0-9]*G/\\1$size/" "$conf" >"$conf.tmp" && mv -f "$conf.tmp" "$conf"
   ;;
 pct:mount)

@@ -24,6 +24,7 @@ allocate() {
   number=0
   while [ -e "$R/run/volumes/$2.vm-$vmid-disk-$number" ]; do number=$((number + 1)); done
   sed -n "s/^#volume $1 //p" "$backup" | tr -d '\n' >"$R/run/volumes/$2.vm-$vmid-disk-$number"
+  rm -f "$R/run/sim/sizes/$2.vm-$vmid-disk-$number"
   echo "$1: $2:vm-$vmid-disk-$number$3"
 }
 
