@@ -73,7 +73,7 @@ test('a guest that is imported and created again differs only in generated IDs, 
         type,
         name,
         path: guestConfigPath(type, first + index),
-        text: `${type === 'vm' ? 'name' : 'hostname'}: ${name}\n${all.join('\n')}\n`,
+        text: `${type === 'vm' ? 'name' : 'hostname'}: ${name}\n${all.join('\n').replaceAll(':vm-1-', `:vm-${first + index}-`)}\n`,
       }
     })
   const guests = [...sample('lxc', container, 200), ...sample('vm', vm, 300)]

@@ -1,8 +1,9 @@
 /** Hands out each key of a guest's configuration once, and collects what the lab cannot hold. */
-import { parseGuestVolume, type GuestConfigVolume } from '../../shared/formats/parse-guest-config.ts'
+import { findOtherOwner, parseGuestVolume, type GuestConfigVolume } from '../../shared/formats/parse-guest-config.ts'
 import { isPveTrue } from '../../shared/formats/parse-property-string.ts'
 
 export interface GuestConfigReader {
+  readonly vmid: number
   /** Returns the value, and marks the key as handled. */
   take(key: string): string | undefined
   /** Takes all matching keys, in natural order. */
@@ -12,7 +13,7 @@ export interface GuestConfigReader {
   readonly unmanaged: readonly string[]
 }
 
-export function createGuestConfigReader(values: ReadonlyMap<string, string>): GuestConfigReader {
+export function createGuestConfigReader(vmid: number, values: ReadonlyMap<string, string>): GuestConfigReader {
   const unread = new Map(values)
   const unmanaged: string[] = []
   const take = (key: string) => {
@@ -22,6 +23,7 @@ export function createGuestConfigReader(values: ReadonlyMap<string, string>): Gu
   }
   const sortKey = (key: string) => key.replace(/\d+$/, (number) => number.padStart(4, '0'))
   return {
+    vmid,
     take,
     takeAll: (pattern) =>
       [...unread.keys()]
@@ -50,18 +52,23 @@ export function trueIfSet(value: string | undefined): true | undefined {
 }
 
 export interface ConfiguredVolume extends GuestConfigVolume {
-  /** Undefined unless the size is a whole number of GiB. */
+  /** Set if the volume belongs to another guest. */
+  readonly otherOwner: number | undefined
+  /** Undefined unless the lab can describe the disk: it is the guest's own, on a storage, and a whole number of GiB. */
   readonly diskGiB: number | undefined
 }
 
 /** Parses the value of a disk or mount point. */
-export function readGuestVolume(value: string): ConfiguredVolume {
+export function readGuestVolume({ vmid }: GuestConfigReader, value: string): ConfiguredVolume {
   const volume = parseGuestVolume(value)
   const isWholeGiB = /^[1-9]\d*[GT]$/.test(volume.properties.get('size') ?? '')
-  return { ...volume, diskGiB: isWholeGiB ? volume.sizeBytes / 2 ** 30 : undefined }
+  const otherOwner = findOtherOwner(volume, vmid)
+  const isSupported = isWholeGiB && volume.storage !== undefined && otherOwner === undefined
+  return { ...volume, otherOwner, diskGiB: isSupported ? volume.sizeBytes / 2 ** 30 : undefined }
 }
 
-/** Names a disk without `storage` or `diskGiB` in the report. */
-export function describeUnsupportedVolume(key: string, { storage }: ConfiguredVolume): string {
+/** Names a disk without `diskGiB` in the report. */
+export function describeUnsupportedVolume(key: string, { source, storage, otherOwner }: ConfiguredVolume): string {
+  if (otherOwner !== undefined) return `${key} (${source} belongs to guest ${otherOwner}, and is deleted with it)`
   return storage === undefined ? `${key} (not on a storage)` : `${key} (its size is not a whole number of GiB)`
 }

@@ -16,8 +16,8 @@ const supportedFeatures: readonly string[] = ['force_rw_sys', 'fuse', 'keyctl', 
 
 export function importContainerKeys(config: GuestConfigReader): GuestCreateOptions {
   const rootValue = config.take('rootfs') ?? ''
-  const rootfs = readGuestVolume(rootValue)
-  const isRootSupported = rootfs.storage !== undefined && rootfs.diskGiB !== undefined
+  const rootfs = readGuestVolume(config, rootValue)
+  const isRootSupported = rootfs.diskGiB !== undefined
   if (!isRootSupported) config.markUnmanaged(describeUnsupportedVolume('rootfs', rootfs))
   const swapMiB = parseWholeNumber(config.take('swap'))
   const features = [...parsePvePropertyString(config.take('features') ?? '')]
@@ -29,7 +29,7 @@ export function importContainerKeys(config: GuestConfigReader): GuestCreateOptio
     // If the container were lost, the default template or disk size would create a different one.
     existing: ostype === 'debian' && isRootSupported ? undefined : (true as const),
     storage: rootfs.storage,
-    diskGiB: rootfs.storage === undefined ? undefined : rootfs.diskGiB,
+    diskGiB: rootfs.diskGiB,
     diskOptions: importSubOptions(config, 'rootfs', 'rootfs', rootValue),
     swapMiB,
     privileged: isPveTrue(config.take('unprivileged')) ? undefined : true,
@@ -48,7 +48,7 @@ function importMountPoints(
   const mounts: Record<string, VmDisk> = {}
   const bindMounts: Record<string, BindMount> = {}
   for (const [key, value] of config.takeAll(/^mp\d+$/)) {
-    const volume = readGuestVolume(value)
+    const volume = readGuestVolume(config, value)
     const { source, storage, diskGiB, properties } = volume
     const folder = properties.get('mp') ?? ''
     if (!folder.startsWith('/')) config.markUnmanaged(`${key} (its mount point is not an absolute path)`)
@@ -59,8 +59,7 @@ function importMountPoints(
         source,
         ...omitEmptyValues({ ...flags, options: importSubOptions(config, 'bindMounts', key, value) }),
       }
-    } else if (storage === undefined || diskGiB === undefined)
-      config.markUnmanaged(describeUnsupportedVolume(key, volume))
+    } else if (diskGiB === undefined) config.markUnmanaged(describeUnsupportedVolume(key, volume))
     else
       mounts[folder] = {
         diskGiB,

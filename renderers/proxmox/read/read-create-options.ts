@@ -20,10 +20,11 @@ const ignoredKeys = /^(?:hostname|name|net\d+|ipconfig\d+|tags|description|diges
 
 export function importGuestSettings(
   type: GuestType,
+  vmid: number,
   { current, values, pendingKeys, snapshots }: ParsedGuestConfig,
 ): Pick<GuestImportFact, 'create' | 'memoryMiB' | 'unmanaged' | 'pendingKeys' | 'whyNoCreate'> {
   if (type === 'lxc' && !values.has('rootfs')) return { whyNoCreate: 'its root disk is not on a storage' }
-  const config = createGuestConfigReader(values)
+  const config = createGuestConfigReader(vmid, values)
   config.takeAll(ignoredKeys)
   const memoryMiB = parseWholeNumber(parsePvePropertyString(config.take('memory') ?? '', 'current').get('current'))
   const onboot = config.take('onboot')

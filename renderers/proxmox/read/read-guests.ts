@@ -30,7 +30,7 @@ function importGuest(config: ParsedGuestConfig, type: GuestType, vmid: number, n
   const name = (values.get(type === 'lxc' ? 'hostname' : 'name') ?? `guest-${vmid}`).split('.')[0]?.toLowerCase() ?? ''
   // A container's ostype names its distribution. A VM's only names a kernel, such as "l26".
   const ostype = type === 'lxc' ? values.get('ostype') : undefined
-  const settings = importGuestSettings(type, config)
+  const settings = importGuestSettings(type, vmid, config)
   const unmanaged = [...(settings.unmanaged ?? []), ...listOtherLeftovers(name, config)]
   return {
     kind: 'guest',

@@ -14,7 +14,8 @@ import { importSubOptions } from './read-sub-options.ts'
 /** `bootOrder` is the value of "boot", which is also imported as an option. */
 export function importVmKeys(config: GuestConfigReader, bootOrder: string): GuestCreateOptions {
   const isUefi = config.take('bios') === 'ovmf'
-  const efiDisk = readGuestVolume(config.take('efidisk0') ?? '')
+  const efiDisk = readGuestVolume(config, config.take('efidisk0') ?? '')
+  if (efiDisk.otherOwner !== undefined) config.markUnmanaged(describeUnsupportedVolume('efidisk0', efiDisk))
   return omitEmptyValues({
     // The image or installer that the VM came from is unknown.
     existing: true as const,
@@ -34,13 +35,13 @@ function importDisks(config: GuestConfigReader, bootOrder: string): GuestCreateO
   const attached = importAttachedDrives(config, drives)
   const disks = drives.flatMap(([slot, value]) => {
     if ((attached.cdroms?.[slot] ?? attached.nodeDisks?.[slot]) !== undefined) return []
-    const volume = readGuestVolume(value)
+    const volume = readGuestVolume(config, value)
     if (/[:/]vm-\d+-cloudinit(?:\.\w+)?$/.test(volume.source)) return []
     const isCdDrive = volume.properties.get('media') === 'cdrom'
     if (isCdDrive) config.markUnmanaged(`${slot} (a CD drive)`)
-    else if (volume.storage === undefined || volume.diskGiB === undefined)
-      config.markUnmanaged(describeUnsupportedVolume(slot, volume))
-    return isCdDrive || volume.storage === undefined ? [] : [{ slot, value, ...volume }]
+    else if (volume.diskGiB === undefined) config.markUnmanaged(describeUnsupportedVolume(slot, volume))
+    const isOwnDisk = !isCdDrive && volume.storage !== undefined && volume.otherOwner === undefined
+    return isOwnDisk ? [{ slot, value, ...volume }] : []
   })
   const order = [...(/order=([^,]*)/.exec(bootOrder)?.[1]?.split(';') ?? []), config.take('bootdisk')]
   const first = order.flatMap((name) => disks.find(({ slot }) => slot === name) ?? [])[0] ?? disks[0]
@@ -73,7 +74,7 @@ function importAttachedDrives(
   const cdroms: Record<string, string> = {}
   const nodeDisks: Record<string, NodeDisk> = {}
   for (const [slot, value] of drives) {
-    const { source, properties } = readGuestVolume(value)
+    const { source, properties } = readGuestVolume(config, value)
     if (properties.get('media') === 'cdrom') {
       if (slot !== 'ide2' && /^none$|:iso\//.test(source)) cdroms[slot] = source
     } else if (source.startsWith('/dev/disk/by-id/')) {
@@ -91,8 +92,10 @@ function importAttachedDrives(
 function importTpm(config: GuestConfigReader): true | undefined {
   const state = config.take('tpmstate0')
   if (state === undefined) return undefined
-  if (readGuestVolume(state).properties.get('version') === 'v2.0') return true
-  config.markUnmanaged('tpmstate0 (a TPM 1.2)')
+  const volume = readGuestVolume(config, state)
+  if (volume.otherOwner !== undefined) config.markUnmanaged(describeUnsupportedVolume('tpmstate0', volume))
+  else if (volume.properties.get('version') === 'v2.0') return true
+  else config.markUnmanaged('tpmstate0 (a TPM 1.2)')
   return undefined
 }
 

@@ -64,6 +64,25 @@ export function parseGuestVolume(value: string): GuestConfigVolume {
   }
 }
 
+/**
+ * Returns the VMID that owns a volume, or undefined if its name has none, as for an ISO or an iSCSI LUN. On a directory
+ * the folder decides, and elsewhere the name. A linked clone has its base volume in front (pve-storage 9.1.7,
+ * parse_volname).
+ */
+export function findVolumeOwner({ source }: Pick<GuestConfigVolume, 'source'>): number | undefined {
+  const name = /^[A-Za-z][\w.-]*:(\S+)$/.exec(source)?.[1] ?? ''
+  const owner =
+    /^(?:\d+\/\S+\/)?(\d+)\/./.exec(name) ??
+    /^(?:base(?:vol)?-\d+-\S+\/)?(?:base|basevol|subvol|vm)?-(\d+)-./.exec(name)
+  return owner === null ? undefined : Number(owner[1])
+}
+
+/** Only the owner of a volume replicates and migrates it, and destroying the owner deletes it. */
+export function findOtherOwner(volume: Pick<GuestConfigVolume, 'source'>, vmid: number): number | undefined {
+  const owner = findVolumeOwner(volume)
+  return owner === vmid ? undefined : owner
+}
+
 export function listConfiguredVolumes(
   settings: readonly GuestConfigSetting[],
 ): readonly (GuestConfigVolume & { readonly key: string })[] {
@@ -94,9 +113,11 @@ function applyPendingChanges(
   return { values, pendingKeys }
 }
 
-/** Resizing a disk updates only the main section (pve-container 6.1.10, LXC/Config.pm). */
+/** Resizing a disk updates only the main section (pve-container 6.1.10, LXC/Config.pm; qemu-server 9.2.6, API2/Qemu.pm). */
 function withCurrentSize(key: string, pending: string, current: string): string {
-  const size = /,size=[^,]*/.exec(current)?.[0]
-  const isSameDisk = isGuestVolumeKey(key) && pending.split(',')[0] === current.split(',')[0]
-  return isSameDisk && size !== undefined ? pending.replace(/,size=[^,]*/, size) : pending
+  if (!isGuestVolumeKey(key)) return pending
+  const { source, properties } = parseGuestVolume(current)
+  if (source !== parseGuestVolume(pending).source || !properties.has('size')) return pending
+  const size = `size=${properties.get('size')}`
+  return /(?:^|,)size=/.test(pending) ? pending.replace(/(?<=^|,)size=[^,]*/, size) : `${pending},${size}`
 }

@@ -60,6 +60,8 @@ test('each obstacle to a migration is found, without false positives', () => {
     [{ target: { ...target, spareMemoryBytes: Number.NaN } }, /^memory: pve2 does not have 1024 MiB/],
     [{ target: { ...target, bridges: [] } }, /^bridge: pve2 has no bridge vmbr0$/],
     [{ target: { ...target, storages: [] } }, /^storage: the storage tank is not active on pve2$/],
+    [withLines('mp0: tank:subvol-111-disk-1,mp=/srv,size=1G'), /^device: .* belongs to guest 111$/],
+    [withLines('mp0: ceph:vm-111-disk-1,mp=/srv,size=1G'), /^$/],
     [withLines('mp0: tank:subvol-110-disk-1,mp=/srv,size=9G'), /^space: .* does not have 17 GiB free$/],
     [{ ...withLines('mp0: tank:subvol-110-disk-1,mp=/srv,size=9G'), jobs: [job] }, /^$/],
     [withLines('mp0: /media,mp=/media\ndev0: /dev/dri/card0\nserial0: socket'), /^device: .*\(mp0, dev0\)$/],

@@ -1,5 +1,6 @@
 /** Determines from the cluster-wide configuration what happens to the guests of a permanently dead node. Pure. */
 import {
+  findOtherOwner,
   parseGuestConfig,
   listConfiguredVolumes,
   type GuestConfigSetting,
@@ -63,9 +64,10 @@ function determineRecoverability(
   const storages = parsePveStorageCfg(clusterFiles.storages)
   const local = disks.filter(({ storage = '' }) => ![storages.get(storage) ?? []].flat().some(isSharedStorageSection))
   if (local.length === 0) return { kind: 'whole' }
-  const replicaNode = local.some(({ properties }) => properties.get('replicate') === '0')
-    ? null
-    : findReplicaNode(id, clusterFiles.jobs, onlineNodes)
+  const isReplicated = local.every(
+    (disk) => disk.properties.get('replicate') !== '0' && findOtherOwner(disk, Number(id)) === undefined,
+  )
+  const replicaNode = isReplicated ? findReplicaNode(id, clusterFiles.jobs, onlineNodes) : null
   return replicaNode === null
     ? { kind: 'lost', storage: local[0]?.storage ?? null }
     : { kind: 'copied', node: replicaNode }

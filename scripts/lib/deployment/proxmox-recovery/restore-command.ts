@@ -3,11 +3,13 @@
  * 9.2.6 (QemuServer.pm). Pure.
  */
 import {
+  findOtherOwner,
   listConfiguredVolumes,
   type GuestConfigSetting,
 } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import { normalizeGuestConfig } from '../../bundle/guests/guest-config.ts'
+import { describeDiskPlace } from '../../bundle/guests/guest-disks.ts'
 import { resolveNicAliases } from '../../bundle/guests/guest-nics.ts'
 
 type Config = readonly GuestConfigSetting[]
@@ -32,6 +34,13 @@ function isExcluded({ key, properties }: Volume): boolean {
   return /^(?:0|no|off|false)$/.test(properties.get('backup') ?? (key.startsWith('mp') ? '0' : '1'))
 }
 
+/** An excluded mount point is created empty, unless its volume belongs to another guest. */
+function listRestoredDisks(config: Config, vmid: number): readonly Volume[] {
+  return listDisks(config).filter(
+    (disk) => !isExcluded(disk) || (disk.key.startsWith('mp') && findOtherOwner(disk, vmid) === undefined),
+  )
+}
+
 /** A VM's physical disk returns as a virtual one, for which Proxmox VE needs one storage for all disks. */
 function findCommonStorage(config: Config, chosen: string | undefined): string | undefined {
   const disks = listDisks(config).filter((disk) => !isExcluded(disk))
@@ -40,21 +49,38 @@ function findCommonStorage(config: Config, chosen: string | undefined): string |
 }
 
 /** The full size of the restored volumes in bytes, by storage. `chosen` is the value of --storage. */
-export function sumVolumesByStorage(config: Config, chosen: string | undefined): ReadonlyMap<string, number> {
+export function sumVolumesByStorage(
+  config: Config,
+  vmid: number,
+  chosen: string | undefined,
+): ReadonlyMap<string, number> {
   const common = findCommonStorage(config, chosen)
   const sizes = new Map<string, number>()
-  for (const disk of listDisks(config).filter((each) => each.key.startsWith('mp') || !isExcluded(each))) {
+  for (const disk of listRestoredDisks(config, vmid)) {
     const storage = common ?? disk.storage ?? ''
     sizes.set(storage, (sizes.get(storage) ?? 0) + (disk.sizeBytes || 0))
   }
   return sizes
 }
 
-/** `reattached` are the paths of the node's disks that the lab gives the guest. */
-export function describeMissingDisks(config: Config, reattached: readonly string[]): readonly string[] {
-  return listDisks(config).flatMap((disk) => {
-    const name = disk.properties.has('mp') ? `the disk at ${disk.properties.get('mp')}` : `the disk ${disk.key}`
-    if (isExcluded(disk)) return reattached.includes(disk.source) ? [] : [`${name} is not in the backup`]
+/**
+ * `reattached` are the disks of the node and the volumes of other guests that the guest gets again. `labPlaces` are those
+ * of the lab's disks, which would be created empty.
+ */
+export function describeMissingDisks(
+  config: Config,
+  vmid: number,
+  reattached: readonly string[],
+  labPlaces: readonly string[],
+): readonly string[] {
+  const disks = new Map(listDisks(config).map((disk) => [disk.properties.get('mp') ?? disk.key, disk]))
+  return [...new Set([...disks.keys(), ...labPlaces])].flatMap((place) => {
+    const [name, disk] = [describeDiskPlace(place), disks.get(place)]
+    if (disk === undefined) return [`${name} is not in the backup`]
+    const [owner, isReattached] = [findOtherOwner(disk, vmid), reattached.includes(disk.source)]
+    const fate = isExcluded(disk) ? 'is not in the backup' : 'returns as a separate copy'
+    if (owner !== undefined) return isReattached ? [] : [`${name} was ${disk.source} of guest ${owner}, and ${fate}`]
+    if (isExcluded(disk)) return isReattached ? [] : [`${name} is not in the backup`]
     return disk.storage === undefined ? [`${name} was ${disk.source}, and returns as a virtual disk`] : []
   })
 }
@@ -95,7 +121,7 @@ export function formatRestoreCommand(
       ...(common === undefined ? [] : ['--storage', common]),
       ...idle,
     ]
-  const disks = listDisks(config).flatMap(({ key, storage, sizeBytes, properties }) => {
+  const disks = listRestoredDisks(config, vmid).flatMap(({ key, storage, sizeBytes, properties }) => {
     const options = [...properties]
       .filter(([name]) => name !== 'volume' && name !== 'size')
       .map((option) => option.join('='))

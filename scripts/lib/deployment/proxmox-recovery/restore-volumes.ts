@@ -1,5 +1,9 @@
 /** Checks the storages before a restore, and removes what a failed one has written. */
-import { parseGuestConfig, type GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import {
+  findOtherOwner,
+  parseGuestConfig,
+  type GuestConfigSetting,
+} from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import { createRunRefusedError } from '../../failure.ts'
 import { formatGibibytes } from '../../format-bytes.ts'
@@ -28,12 +32,12 @@ export interface LeftoverVolume {
 
 export async function checkRestoreStorages(
   { commands, storage: chosen }: Pick<RestoreContext, 'commands' | 'storage'>,
-  { name, node, tool }: OrderedGuest,
+  { name, node, tool, vmid }: OrderedGuest,
   backup: ChosenBackup,
 ): Promise<readonly RestoreSpace[]> {
   const storages = await listNodeStorages(commands, node)
   const otherStorageAdvice = `or choose another storage: quorate restore ${name} --storage STORAGE --apply`
-  const space = [...sumVolumesByStorage(backup.config, chosen)].map(([storage, neededBytes]) => {
+  const space = [...sumVolumesByStorage(backup.config, vmid, chosen)].map(([storage, neededBytes]) => {
     const found = storages.find(
       ({ id, content }) => id === storage && content.includes(tool === 'pct' ? 'rootdir' : 'images'),
     )
@@ -78,6 +82,26 @@ export async function listLeftoverVolumes(
       listStorageVolumes(commands, node, id, { vmid: guest.vmid }),
     )
     return lists.flat().flatMap(({ id, vmid }) => (vmid === guest.vmid && !isBackupVolume(id) ? [{ node, id }] : []))
+  })
+  return found.flat()
+}
+
+/**
+ * Lists the backup's disks that are volumes of other guests, and still exist. After a rebuild their names may mean other
+ * disks, because a restore numbers the volumes again.
+ */
+export async function listSurvivingSharedDisks(
+  commands: PveQueryRunner,
+  { node, vmid }: OrderedGuest,
+  config: readonly GuestConfigSetting[],
+  { isRebuild }: RecoveryRecord,
+): Promise<ReturnType<typeof listDisks>> {
+  const found = await mapConcurrently(isRebuild === true ? [] : listDisks(config), async (disk) => {
+    const [owner, { storage = '' }] = [findOtherOwner(disk, vmid), disk]
+    if (owner === undefined) return []
+    if (!(await listNodeStorages(commands, node)).some(({ id, isActive }) => id === storage && isActive)) return []
+    const volumes = await listStorageVolumes(commands, node, storage, { vmid: owner })
+    return volumes.some(({ id }) => id === disk.source) ? [disk] : []
   })
   return found.flat()
 }

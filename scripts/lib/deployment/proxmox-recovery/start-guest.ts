@@ -1,6 +1,7 @@
 /** The operations that take a guest from its restored disks to running, if it is complete. */
 import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import { listLabDiskKeys, parseGuestLines } from '../../bundle/guests/guest-disks.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { createRunRefusedError } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
@@ -18,6 +19,7 @@ import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 import { setHaState, type RestoreOperation } from './restore-backup.ts'
 import { describeMissingDisks, listBindMounts, listMovedNics } from './restore-command.ts'
 import type { RestoreContext } from './restore-context.ts'
+import { listSurvivingSharedDisks } from './restore-volumes.ts'
 import { refuseUnavailableDevices } from '../run/refusals/refuse-unsafe-passthrough.ts'
 import { queryNodeDevices } from '../proxmox-guests/passthrough/node-devices.ts'
 
@@ -29,11 +31,18 @@ const hasDataScript = 'path=${QUORATE_ROOT-}$1; [ -e "$path" ] && [ -n "$(ls -A 
 /** Says what the guest would miss if it started now. `config` is that of its backup. */
 export async function listGaps(
   { commands, target }: Pick<RestoreContext, 'commands' | 'target'>,
-  { name, node, vmid }: OrderedGuest,
+  guest: OrderedGuest,
   config: Config,
-  { isRebuild = false }: RecoveryRecord,
+  record: RecoveryRecord,
 ): Promise<readonly string[]> {
-  const gaps = [...describeMissingDisks(config, Object.values(target.passthrough?.[name]?.disks ?? {}))]
+  const { name, node, tool, vmid } = guest
+  const { isRebuild = false } = record
+  const reattached = [
+    ...Object.values(target.passthrough?.[name]?.disks ?? {}),
+    ...(await listSurvivingSharedDisks(commands, guest, config, record)).map(({ source }) => source),
+  ]
+  const labDisks = listLabDiskKeys(parseGuestLines(Object.values(findLabEntries(target, vmid)).join('')), tool)
+  const gaps = [...describeMissingDisks(config, vmid, reattached, [...labDisks.keys()])]
   for (const { source } of listBindMounts(config))
     if ((await commands.query(node, ['sh', '-c', hasDataScript, 'sh', source])).exit !== 0)
       gaps.push(`the bind-mounted ${source} is not in the backup, and is missing or empty on ${node}`)
@@ -46,7 +55,12 @@ export async function listGaps(
     : gaps
 }
 
-/** Adds what the restore command has left out, except "onboot" and "protection". */
+function findLabEntries({ hosts }: RestoreContext['target'], vmid: number): Readonly<Record<string, string>> {
+  const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
+  return files.find(({ path }) => path.startsWith('/etc/pve/nodes/') && path.endsWith(`/${vmid}.conf`))?.entries ?? {}
+}
+
+/** Adds what the restore command has left out or copied, except "onboot" and "protection". */
 export function completeConfig(guest: OrderedGuest, config: Config, record: RecoveryRecord): RestoreOperation {
   const { name, node, tool, vmid } = guest
   const nameKey = tool === 'pct' ? 'hostname' : 'name'
@@ -58,7 +72,8 @@ export function completeConfig(guest: OrderedGuest, config: Config, record: Reco
     isRoutine: true,
     duration: typicalTime('hostCommands'),
     async run(context) {
-      const mounts = listBindMounts(config).map(({ key }) => key)
+      const shared = await listSurvivingSharedDisks(context.commands, guest, config, record)
+      const mounts = [...listBindMounts(config), ...shared].map(({ key }) => key)
       await setOptions(context, guest, [
         ...config.filter(({ key }) => mounts.includes(key)),
         ...(hasOldName ? [{ key: nameKey, value: name }] : []),
@@ -130,9 +145,7 @@ async function refuseAddressInUse(
 async function applyLabSettings(context: RestoreContext, guest: OrderedGuest, config: Config): Promise<void> {
   const { session, target } = context
   const { name, node, vmid } = guest
-  const files = Object.values(target.hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
-  const { entries = {} } =
-    files.find(({ path }) => path.startsWith('/etc/pve/nodes/') && path.endsWith(`/${vmid}.conf`)) ?? {}
+  const entries = findLabEntries(target, vmid)
   const lines = Object.values(entries).map((line) => line.replace(/\n$/, ''))
   if (lines.length > 0) await configureRestoredGuest(session, guest, lines, listMovedNics(config, Object.keys(entries)))
   const absentKeys = ['onboot', 'protection'].filter((key) => entries[key] === undefined)

@@ -3,8 +3,10 @@
  * options to remove before it starts. Pure.
  */
 import {
+  findVolumeOwner,
   isGuestVolumeKey,
   listConfiguredVolumes,
+  parseGuestVolume,
   type GuestConfigSetting,
 } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 
@@ -27,10 +29,9 @@ export function findGuestOptionsBreakingIsolation(
   config: readonly GuestConfigSetting[],
   vmid: number,
 ): readonly string[] {
-  const ownDisk = new RegExp(String.raw`^[\w.-]+:(${vmid}/)?(vm|subvol)-${vmid}-disk-`)
   const isIsolated = ({ key, value }: GuestConfigSetting) =>
     isGuestVolumeKey(key)
-      ? ownDisk.test(value)
+      ? findVolumeOwner(parseGuestVolume(value)) === vmid
       : isolatedOptions.has(key) || (/^serial\d$/.test(key) && value === 'socket')
   return [...new Set(config.filter((line) => !isIsolated(line)).map(({ key }) => key))]
 }

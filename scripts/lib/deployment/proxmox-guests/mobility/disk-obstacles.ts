@@ -3,6 +3,7 @@
  * 9.2.6 (QemuMigrate.pm).
  */
 import {
+  findOtherOwner,
   listConfiguredVolumes,
   type GuestConfigSetting,
 } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
@@ -20,6 +21,7 @@ export function findDiskObstacles(facts: Facts): readonly MigrationObstacle[] {
   const iso = `it has an ISO from a local storage in its drive (${isos.join(', ')})`
   return [
     ...(isos.length === 0 ? [] : [{ kind: 'device', what: iso } as const]),
+    ...findOwnerObstacles(facts, local),
     ...findSpaceObstacles(facts, local),
     ...findSnapshotObstacles(facts),
   ]
@@ -39,6 +41,14 @@ function listLocalVolumes({ files, target }: Facts, settings: readonly GuestConf
 }
 
 type LocalVolume = ReturnType<typeof listLocalVolumes>[number]
+
+function findOwnerObstacles({ guest }: Facts, volumes: readonly LocalVolume[]): readonly MigrationObstacle[] {
+  return volumes.flatMap((volume) => {
+    const owner = findOtherOwner(volume, guest.vmid)
+    const what = `its ${volume.key} is the local volume ${volume.source}, which belongs to guest ${owner}`
+    return owner === undefined ? [] : [{ kind: 'device', what } as const]
+  })
+}
 
 function findJobToTarget({ guest, jobs, target }: Facts) {
   return jobs.find((job) => job.vmid === guest.vmid && job.target === target.name && !job.isDisabled)

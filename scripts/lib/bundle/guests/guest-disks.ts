@@ -1,0 +1,68 @@
+/** Reads the disks from a guest's view (host-script/guest-config.sh), and from the lines that the lab gives it. */
+import {
+  isGuestVolumeKey,
+  parseGuestVolume,
+  type GuestConfigVolume,
+} from '../../../../renderers/shared/formats/parse-guest-config.ts'
+
+/** The values of a view, by key. */
+export type GuestLines = ReadonlyMap<string, string>
+
+export interface GuestDisk extends GuestConfigVolume {
+  /** Where the guest sees it: at a container's mount point, or else in its slot. The lab names a disk by its place. */
+  readonly place: string
+  /** The key in the guest's configuration. */
+  readonly slot: string
+  readonly value: string
+}
+
+export function parseGuestLines(text: string): GuestLines {
+  return new Map([...text.matchAll(/^([^:\n]+): (.*)$/gm)].map(([, key = '', value = '']) => [key, value]))
+}
+
+/** Null for a CD drive, a bind mount, a disk of the node, and any other setting. */
+export function parseGuestDisk(slot: string, value: string): GuestDisk | null {
+  if (!isGuestVolumeKey(slot)) return null
+  const volume = parseGuestVolume(value)
+  if (volume.storage === undefined || volume.properties.get('media') === 'cdrom') return null
+  return { ...volume, place: volume.properties.get('mp') ?? slot, slot, value }
+}
+
+/** The disks that the guest has from its next start. */
+export function listAttachedDisks(view: GuestLines): readonly GuestDisk[] {
+  return [...view].flatMap(([key, value]) => (key.startsWith('unused') ? [] : (parseGuestDisk(key, value) ?? [])))
+}
+
+/** The disks that a pending change detaches at the next start. */
+export function listLeavingDisks(view: GuestLines): readonly GuestDisk[] {
+  return [...view].flatMap(([key, value]) =>
+    key.startsWith('deleted/') ? (parseGuestDisk(key.slice('deleted/'.length), value) ?? []) : [],
+  )
+}
+
+/** The IDs of the volumes that are unused, or will be from the next start. */
+export function listDetachedVolumes(view: GuestLines): readonly string[] {
+  const attached = listAttachedDisks(view).map(({ source }) => source)
+  const unused = [...view].flatMap(([key, value]) =>
+    key.startsWith('unused') ? (parseGuestDisk(key, value) ?? []) : [],
+  )
+  const volumes = new Set([...unused, ...listLeavingDisks(view)].map(({ source }) => source))
+  return [...volumes].filter((volume) => !attached.includes(volume))
+}
+
+/** The keys of the lab's disks, by place. */
+export function listLabDiskKeys(lines: GuestLines, tool: 'pct' | 'qm'): ReadonlyMap<string, string> {
+  return new Map(
+    [...lines.keys()].flatMap((key) => {
+      if (key === 'disk') return [[tool === 'pct' ? 'rootfs' : 'scsi0', key] as const]
+      const place = /^(?:disk\/|drive\/|mount(?=\/))(.*)/.exec(key)?.[1]
+      return place === undefined ? [] : [[place, key] as const]
+    }),
+  )
+}
+
+/** For example "the disk scsi1" or "the disk at /srv". */
+export function describeDiskPlace(place: string): string {
+  if (place === 'tpmstate0') return 'the TPM state'
+  return place === 'rootfs' ? 'the root disk' : `the disk ${place.startsWith('/') ? 'at ' : ''}${place}`
+}
