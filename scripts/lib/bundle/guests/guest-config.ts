@@ -1,4 +1,4 @@
-import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { parseGuestConfig, parseGuestVolume } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { deriveNicLines, optionValue } from './guest-nics.ts'
 
 import { deriveHardwareLines } from './guest-hardware.ts'
@@ -44,9 +44,10 @@ function derivedLines(key: string, value: string, values: ReadonlyMap<string, st
   if (kind === 'net') return deriveNicLines(key, values)
   const size = optionValue(value, 'size')
   if ((key === 'rootfs' || key === 'scsi0') && size !== undefined) return [`disk: ${size}`]
-  if (kind !== 'mp' || value.startsWith('/')) return []
+  const storage = kind === 'mp' ? parseGuestVolume(value).storage : undefined
+  if (storage === undefined) return []
   return [
     `mount${optionValue(value, 'mp')}: ${size}${optionValue(value, 'backup') === '1' ? ',backup=1' : ''}`,
-    `storage/mount${optionValue(value, 'mp')}: ${value.split(':')[0]}`,
+    `storage/mount${optionValue(value, 'mp')}: ${storage}`,
   ]
 }

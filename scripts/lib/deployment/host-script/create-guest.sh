@@ -124,7 +124,7 @@ claim_vmid() {
     echo "another guest with VMID $create_id was created on $guest_owner in the meantime"
     return 1
   }
-  rm -f "$clone_marker" "${clone_marker%.clone}.keys" "$S/making/$create_id.earlier" && : >"$creation_files.unmapped"
+  rm -f "$clone_marker" "${clone_marker%.clone}.keys" "$R/etc/pve/quorate/volumes/$create_id" "$S/making/$create_id.earlier" && : >"$creation_files.unmapped"
 }
 
 # $1 … a command. Replaces "{template}" and "{download}" with their volumes, and "{keys}" with a file of SSH keys.

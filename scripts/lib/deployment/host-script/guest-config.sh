@@ -94,10 +94,8 @@ function with_property(text, name, to,  all, count, i, made, done) {
 
 # shellcheck disable=SC2016 # awk's own variables
 guest_view=$guest_properties$guest_nic_view$guest_hardware_view$guest_option_view'
-function volume(text) {
-  sub(/,.*/, "", text)
-  return text
-}
+function volume(text) { return main_property(text, "volume") != "" ? main_property(text, "volume") : property(text, "file") }
+function note_deleted(key) { deleted = deleted "deleted/" key ": " value[key] "\n" }
 function done_with(  i) {
   if (out == "") return
   printf "" >out
@@ -125,9 +123,9 @@ function derive(key,  text) {
     derive_nic(key)
   } else if (key == "rootfs" || key == "scsi0") {
     if (property(text, "size") != "") printf "disk: %s\n", property(text, "size") >out
-  } else if (key ~ /^mp[0-9]+$/ && text !~ /^\//) {
+  } else if (key ~ /^mp[0-9]+$/ && volume(text) !~ /^\//) {
     printf "mount%s: %s%s\n", property(text, "mp"), property(text, "size"), property(text, "backup") == "1" ? ",backup=1" : "" >out
-    printf "storage/mount%s: %s\n", property(text, "mp"), substr(text, 1, index(text, ":") - 1) >out
+    printf "storage/mount%s: %s\n", property(text, "mp"), substr(volume(text), 1, index(volume(text), ":") - 1) >out
   }
 }
 # A disabled job counts like any other, because it may protect unreplicated data on a node that has returned.
@@ -204,16 +202,18 @@ part != "snapshot" && /^[a-z][a-z_-]*[0-9]*:/ {
     for (i = 1; i <= gone; i++) {
       sub(/^!/, "", names[i])
       waits = waits " " names[i]
-      if (slot_kind(names[i]) != "" && names[i] in value) deleted = deleted "deleted/" names[i] ": " value[names[i]] "\n"
+      if ((slot_kind(names[i]) != "" || is_drive(names[i])) && names[i] in value) note_deleted(names[i])
       delete value[names[i]]
     }
     next
   }
   if (part == "pending") {
     waits = waits " " key
-    # A resize only updates the main section, and the size is read again at the next start (LXC/Config.pm apply_pending_mountpoint).
-    if (key ~ /^(rootfs|(mp|scsi|virtio|sata|ide)[0-9]+)$/ && key in value && volume(text) == volume(value[key]) && property(value[key], "size") != "")
-      text = with_property(text, "size", property(value[key], "size"))
+    # A resize only updates the main section, and so does a move to another storage.
+    if (key in value && (key ~ /^(rootfs|mp[0-9]+)$/ || is_drive(key))) {
+      if (volume(text) != volume(value[key])) { if (is_drive(key)) note_deleted(key) }
+      else if (property(value[key], "size") != "") text = with_property(text, "size", property(value[key], "size"))
+    }
   }
   if (!(key in value)) order[++count] = key
   value[key] = text
@@ -237,6 +237,15 @@ is_local_guest() {
   guest_node=${1%/*/*}
   guest_node=${guest_node##*/}
   [ "$guest_node" = "$own_node" ]
+}
+
+# The disks in the file guest_at whose pending line has the size from before a resize. A VM would get that line as it is at its next start.
+print_outdated_pending_disks() {
+  awk "$guest_properties$guest_hardware"'
+    /^\[/ { section = $0 }
+    !is_drive(key = substr($1, 1, length($1) - 1)) { next }
+    section == "" { volume[key] = main_property($2, "file"); size[key] = property($2, "size") }
+    section == "[PENDING]" && volume[key] == main_property($2, "file") && size[key] != property($2, "size") { print key }' "$guest_at"
 }
 
 # $1 a .waits file of write_guest_views, which need not exist.

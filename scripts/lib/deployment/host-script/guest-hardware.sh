@@ -9,7 +9,7 @@
 #   cdrom/SLOT        the volume in a CD drive
 #   nodedisk/SLOT     the path of a disk of the node
 #   machine/unpinned  the machine type, without the version that Proxmox VE adds for Windows
-#   deleted/KEY       a mount point or device that the guest has until its next start
+#   deleted/KEY       a mount point, device or drive that the guest has until its next start
 #
 # The lines of devices omit default values, and properties that the lab cannot set.
 

@@ -8,7 +8,7 @@
 # another writer has changed in guest_conflicts. Fails with the error in $T/err if Proxmox VE rejects a change.
 apply_guest_changes() {
   : >"$T/err"
-  guest_conflicts='' guest_from=$1 guest_to=$2 guest_direction=$3
+  guest_conflicts=''
   # The changes are computed from this version of the file. With its digest, Proxmox VE rejects them if the file has changed since.
   guest_digest=
   ! find_guest_by_path "$f_path" || { guest_digest=$(sha1sum <"$guest_at") && guest_digest=${guest_digest%% *}; }
@@ -19,7 +19,7 @@ apply_guest_changes() {
   guest_args=$(print_guest_changes "$1" "$2" 2>"$T/err") || return 1
   guest_conflicts=${guest_args%%"$NL"*}
   guest_args=${guest_args#"$guest_conflicts"}
-  # After "|" come the other tasks: disks to grow ("rootfs=10G"), a container's reduced memory, replication jobs, and "again" for a second pass.
+  # After "|" come the other tasks: disks to grow ("rootfs=10G"), a container's reduced memory, and replication jobs.
   guest_sizes=${guest_conflicts#*|}
   guest_conflicts=${guest_conflicts%%|*}
   is_local_guest "$guest_at" || :
@@ -50,17 +50,14 @@ apply_guest_changes() {
   for guest_size in $guest_sizes; do
     case $guest_size in
     memory=* | smaller=*) continue ;;
-    again)
-      apply_guest_changes "$guest_from" "$guest_to" "$guest_direction"
-      return
-      ;;
     copies=*)
       sync_replication_jobs "${guest_size#*=}" || return 1
       continue
       ;;
     esac
-    run_guest_command resize resize "${guest_size%%=*}" "${guest_size#*=}" && check_resize "${guest_size%%=*}" "${guest_size#*=}" || return 1
+    grow_disk "${guest_size%%=*}" "${guest_size#*=}" || return 1
   done
+  [ "$guest_tool" = pct ] || for guest_disk in $(print_outdated_pending_disks); do refresh_disk_size "$guest_disk" || return 1; done
   case $guest_tool:$guest_node:$guest_args in "pct:$own_node:"*"$NL--net"*) sync_container_mtu "$guest_id" "$guest_at" 2>"$T/err" ;; esac
 }
 
@@ -109,14 +106,27 @@ revert_pending() {
 }
 
 # $1 disk, $2 the requested size. "pct resize", "qm disk resize" and "pvesh set" exit 0 if their task fails, and pct only warns if the file system did not grow.
-check_resize() {
-  ! grep -q "Failed to update the container's filesystem" "$T/err" && awk -v "disk=$1:" -v "wanted=$2" "$guest_properties"'
-    /^\[/ { exit }
-    $1 == disk { has_grown = mebibytes(property($2, "size")) >= mebibytes(wanted) }
-    END { exit !has_grown }' "$guest_at" && return
+grow_disk() {
+  run_guest_command resize resize "$1" "$2" || return 1
+  ! grep -q "Failed to update the container's filesystem" "$T/err" && has_disk_size "$1" "$2" && return
   resize_output=$(tail -n 2 "$T/err")
+  # qm leaves an outdated size in the configuration if the volume is large enough already.
+  [ "$guest_tool" = qm ] && refresh_disk_size "$1" && has_disk_size "$1" "$2" && return
   printf '%s of guest %s did not grow to %s: %s\n' "$1" "$guest_id" "$2" "$resize_output" >"$T/err"
   return 1
+}
+
+# $1 disk, $2 its minimum size.
+has_disk_size() {
+  awk -v "disk=$1:" -v "wanted=$2" "$guest_properties"'
+    /^\[/ { exit }
+    $1 == disk { has_grown = mebibytes(property($2, "size")) >= mebibytes(wanted) }
+    END { exit !has_grown }' "$guest_at"
+}
+
+# $1 a disk of a VM. Sets it to what it will be anyway, because qm then reads its size from the storage (API2/Qemu.pm create_disks).
+refresh_disk_size() {
+  write_guest_views "$f_path" 2>"$T/err" && run_guest_command set config "--$1" "$(sed -n "s/^$1: //p" "$T/guests/${f_path##*/}")"
 }
 
 # $1 the subcommand of pct and qm, $2 the API endpoint, then arguments. For a guest on another node it uses pvesh, which forwards the call.

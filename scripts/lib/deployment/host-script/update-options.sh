@@ -30,8 +30,6 @@ function change_option(key, wanted,  owner, name) {
 }
 function set_option(slot, name, wanted,  text) {
   if (index(gone ",", "," slot ",")) return
-  # A pending change would record the old size, so the disk grows first.
-  if (tool == "qm" && index(sizes, " " slot "=")) { if (sizes !~ / again$/) sizes = sizes " again"; return }
   text = slot in planned ? planned[slot] : current(slot)
   say(slot, name == "model" && starts_with_model(slot, text) ? wanted substr(text, match(text ",", /[=,]/)) : with_property(text, name, wanted))
 }

@@ -11,6 +11,7 @@ import {
   type ClusterMembershipPlan,
 } from '../proxmox-cluster/plan-membership.ts'
 import { refuseReinstalledClusterNode } from '../proxmox-cluster/replacement-server.ts'
+import { attachDiskKind } from '../operation-kinds/detached-disks.ts'
 import type { DeployRequest } from '../request.ts'
 import { refuseDisabledAdoptedUnits } from '../state/disabled-units.ts'
 import type { HostFacts } from '../state/facts.ts'
@@ -29,6 +30,7 @@ import { refuseOutageOfMovedGuests } from './refusals/refuse-outage-of-moved-gue
 import { refuseUnsafePassthrough } from './refusals/refuse-unsafe-passthrough.ts'
 import { refuseRepeatedFailure } from './refusals/refuse-repeated-failure.ts'
 import { refuseStaleGitCheckout } from './refusals/refuse-stale-checkout.ts'
+import { refuseDiskProblems } from './refusals/refuse-disk-problems.ts'
 import { refuseDuringShutdown } from './refusals/refuse-during-shutdown.ts'
 import { refuseGuestHardwareConflict } from './refusals/refuse-hardware-conflict.ts'
 import { refuseGuestStorageMismatch } from './refusals/refuse-storage-mismatch.ts'
@@ -129,7 +131,15 @@ const preflightChecks: PreflightChecks = {
       await refusePveAccountConflicts(run, comparison)
     },
     overriddenFilesAreEdited({ run, comparison }) {
+      // The run is planned again after it has attached a disk, which may have been the only edit.
+      if (
+        run.progress.operations.listRecords().some(({ kind, status }) => kind === attachDiskKind && status === 'done')
+      )
+        return
       refuseNeedlessOverrides(comparison.assessment, run)
+    },
+    guestsKeepTheirVolumes({ run, comparison }) {
+      refuseDiskProblems(run, comparison)
     },
     async noEditedFileIsOverwritten({ run, comparison }) {
       await refuseOverwritingUnmanagedFiles(run, comparison, 'edited')

@@ -1,8 +1,16 @@
-/** Keeps the nodes' records of the guests' files up to date, and notes there which deployment a stopped guest has missed. */
+/** Keeps the nodes' records of the guests' files and volumes up to date, and notes there which deployment a stopped guest has missed. */
 import { FailureError } from '../../failure.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import { abbreviateHostList, isHostSelectedByOnlyOption } from '../host-selection.ts'
-import { computeShortDigest, writeGuestFiles, type GuestFilesUpdate } from '../host/client/guest-files.ts'
+import {
+  computeShortDigest,
+  writeGuestFiles,
+  type GuestFilesUpdate,
+  type VolumeRecordUpdate,
+} from '../host/client/guest-files.ts'
+import { listGuestHardwareStates } from '../proxmox-guests/disks/guest-state.ts'
+import { learnVolumes } from '../proxmox-guests/disks/locate-disk.ts'
+import { formatVolumeRecord } from '../proxmox-guests/disks/volume-record.ts'
 import type { HostFacts } from '../state/facts.ts'
 import {
   collectGuestFilesHeaders,
@@ -10,11 +18,12 @@ import {
   listGuestVmids,
   summarizeGuestFiles,
 } from '../state/guest-files.ts'
+import type { RolloutState } from '../step/rollout-state.ts'
 import { reportDeploymentWarningsOnce } from './report-warnings.ts'
 import type { DeploymentRun } from './run.ts'
 
 type Facts = ReadonlyMap<string, HostFacts>
-type NodeUpdate = GuestFilesUpdate & { readonly node: string }
+type NodeUpdate = (GuestFilesUpdate | VolumeRecordUpdate) & { readonly node: string }
 
 /** Returns the records of stopped guests that must be written even if the run changes nothing else. */
 export async function planStoppedGuestRecords(run: DeploymentRun, facts: Facts): Promise<readonly NodeUpdate[]> {
@@ -36,6 +45,20 @@ export async function planStoppedGuestRecords(run: DeploymentRun, facts: Facts):
   return updates
 }
 
+/** Returns the records that are outdated, as after a disk was moved by hand, or that an earlier release has not written. */
+export function listVolumeRecordUpdates(
+  run: Pick<DeploymentRun, 'only'>,
+  { before, target, facts }: Pick<RolloutState, 'before' | 'target' | 'facts'>,
+): readonly NodeUpdate[] {
+  return listGuestHardwareStates(facts, target, Object.values(before)).flatMap((guest) => {
+    if (guest.isUnfinished || !isHostSelectedByOnlyOption(run, guest.host)) return []
+    const learnt = learnVolumes(guest)
+    const volumes = formatVolumeRecord(learnt)
+    const isNeeded = Object.keys(learnt.disks).length > 0 && volumes !== formatVolumeRecord(guest.record)
+    return isNeeded ? [{ node: guest.host, vmid: guest.vmid, volumes }] : []
+  })
+}
+
 /**
  * `facts` have the manifests after the rollout. A failure is only a warning, because the guests have their files, and
  * /etc/pve may be read-only in a run without some nodes.
@@ -43,17 +66,17 @@ export async function planStoppedGuestRecords(run: DeploymentRun, facts: Facts):
 export async function recordGuestFiles(
   run: DeploymentRun,
   facts: Facts,
-  stoppedUpdates: readonly NodeUpdate[],
+  otherUpdates: readonly NodeUpdate[],
 ): Promise<void> {
-  const updates = [...stoppedUpdates, ...listUpdatesOfInspectedGuests(run, facts)]
+  const updates = [...otherUpdates, ...listUpdatesOfInspectedGuests(run, facts)]
   for (const [node, onNode] of groupByKey(updates, (update) => update.node)) {
     try {
       await writeGuestFiles(run.session, node, onNode)
     } catch (error) {
       if (!(error instanceof FailureError) || error.exit === 5) throw error
-      const vmids = abbreviateHostList(onNode.map(({ vmid }) => String(vmid)))
+      const vmids = abbreviateHostList([...new Set(onNode.map(({ vmid }) => String(vmid)))])
       reportDeploymentWarningsOnce(run, [
-        `${node} could not record the files of guest ${vmids} (${error.failure.what}); until a later deployment does, the pending changes of a stopped guest may be wrong`,
+        `${node} could not record the files of guest ${vmids} (${error.failure.what}); until a later deployment does, the pending changes of a stopped guest may be wrong, and a detached disk must be attached by hand`,
       ])
     }
   }

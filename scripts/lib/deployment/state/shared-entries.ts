@@ -17,6 +17,7 @@ import {
   type DeployedConfigEntryVersions,
 } from '../../bundle/entries/merge-file.ts'
 import type { HostConfigBundle, ManagedFileMetadata } from '../../bundle/rendering.ts'
+import { listVolumeRecordPaths } from '../proxmox-guests/disks/volume-record.ts'
 import { renameConvertedHaRules } from './rename-converted-rules.ts'
 import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
@@ -251,7 +252,7 @@ export async function recheckDriftInCoManagedFiles(session: Session, facts: Host
       : []
   }
   const missing = edited
-    .flatMap((item) => [item.path, ...deployedCopy(item)])
+    .flatMap((item) => [item.path, ...deployedCopy(item), ...listVolumeRecordPaths(item.path)])
     .filter((path) => facts.texts[path] === undefined)
   const texts =
     missing.length === 0

@@ -7,6 +7,7 @@ import type { FailureCode } from '../../failure-codes.ts'
 import { isCoManagedFile, recheckDriftInCoManagedFiles } from './shared-entries.ts'
 import { applyHaGroupConversionToFacts } from './converted-ha-groups.ts'
 import { HostRespondedButUnusableError } from '../ssh/reachable-host-error.ts'
+import { listVolumeRecordPaths } from '../proxmox-guests/disks/volume-record.ts'
 import { listLabUnits } from './boot-units/lab-units.ts'
 import { releaseDepartedGuests } from './departed-guests.ts'
 import { applyRecoveriesToFacts } from './recovering-guests.ts'
@@ -120,7 +121,7 @@ function buildInspectionQuery(target: LabRendering, host: string): HostInspectio
     paths: [...paths].toSorted(),
     texts: bundleFiles(bundle)
       .filter(isCoManagedFile)
-      .map(({ path }) => path),
+      .flatMap(({ path }) => [path, ...listVolumeRecordPaths(path)]),
     requiredPaths: [...new Set(needs)].toSorted(),
     ...(target.packages === 'install' ? { packages: packagesByPath(bundle) } : {}),
     serials: serials.map(([path, { prefix }]) => ({ path, prefix })),

@@ -4,6 +4,7 @@ import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.
 import { pveUserRecords } from '../../../../renderers/shared/formats/pve-user-records.ts'
 import { wildcardNodeInGuestConfigPath } from '../../bundle/guests/guest-config.ts'
 import { getSchemaValidator } from '../../definition/schema/schema-validator.ts'
+import { describeDiskDrift } from '../../deployment/proxmox-guests/disks/disk-problems.ts'
 import { findDriftedFiles } from '../../deployment/state/assess.ts'
 import { describeSettingDifference, describeSubject } from '../../deployment/state/describe-setting.ts'
 import type { HostFacts } from '../../deployment/state/facts.ts'
@@ -136,6 +137,10 @@ function reportRemainingDrift(
         selectedVmids?.includes(vmid) !== false && deletedPaths.some((path) => path.endsWith(`/${vmid}.conf`)),
     )
     .map(({ name }) => `${name} no longer exists; run "quorate restore ${name}", or delete its file`)
+  const disks = describeDiskDrift(facts, rendering).filter(
+    ({ path }) => selectedVmids?.some((vmid) => path.endsWith(`/${vmid}.conf`)) !== false,
+  )
+  left.push(...disks.map(({ what, next }) => `${what}; ${next}`))
   for (const drift of dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts))) {
     const { host, path } = drift
     if (
@@ -149,8 +154,9 @@ function reportRemainingDrift(
     const differences = (file === undefined ? [] : listSettingDifferences(file, text)).filter(({ entry, field }) =>
       drifted.has(`${entry} ${field}`),
     )
-    const override = `(--override ${host}:${path})`
-    if (differences.length === 0) left.push(`${path} on ${host} was changed ${override}`)
+    const isBlocked = disks.some((disk) => disk.path === path && disk.needsDecision)
+    const override = isBlocked ? '' : ` (--override ${host}:${path})`
+    if (differences.length === 0) left.push(`${path} on ${host} was changed${override}`)
     for (const each of differences) {
       const isConflict = hasUndeployedEdit(
         file!.own,
@@ -158,7 +164,7 @@ function reportRemainingDrift(
         each,
       )
       const list = isConflict ? conflicts : left
-      list.push(`${describeSettingDifference(rendering, path, each)} ${override}`)
+      list.push(`${describeSettingDifference(rendering, path, each)}${override}`)
     }
   }
   return left

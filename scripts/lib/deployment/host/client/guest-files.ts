@@ -1,4 +1,4 @@
-/** Writes the records of the guests' files in /etc/pve/quorate/files. */
+/** Writes the records of the guests' files and volumes in /etc/pve/quorate. */
 import { canonicalJson, sha256OfCanonicalJson } from '../../../bundle/canonical.ts'
 import type { HostConfigBundle } from '../../../bundle/rendering.ts'
 import type { SshEndpoint } from '../../../bundle/ssh-endpoint.ts'
@@ -40,6 +40,12 @@ export interface GuestFilesUpdate {
   readonly missed?: MissedDeployment
 }
 
+export interface VolumeRecordUpdate {
+  readonly vmid: number
+  /** See proxmox-guests/disks/volume-record.ts. */
+  readonly volumes: string
+}
+
 /** Short, because the shell reads a header byte by byte. */
 export function computeShortDigest(value: object): string {
   return sha256OfCanonicalJson(value).slice(0, 16)
@@ -55,9 +61,11 @@ export function parseGuestFilesHeader(record: { readonly vmid: number; readonly 
 export async function writeGuestFiles(
   session: Session,
   node: string,
-  updates: readonly GuestFilesUpdate[],
+  updates: readonly (GuestFilesUpdate | VolumeRecordUpdate)[],
 ): Promise<void> {
-  const input = updates.map(({ vmid, files, missed }) => {
+  const input = updates.map((update) => {
+    if ('volumes' in update) return ['volumes', String(update.vmid), update.volumes]
+    const { vmid, files, missed } = update
     if (files === null) return ['remove', String(vmid)]
     const header = [computeShortDigest(files), ...(missed ? [missed.commit, missed.digest, missed.at] : [])]
     return ['write', String(vmid), header.join(' '), canonicalJson(files).replaceAll('\u007f', String.raw`\u007f`)]

@@ -1,20 +1,12 @@
 /** Refuses hardware for which a guest's slot or mount point is already in use. */
 import { findLargerDisks } from '../../../bundle/guests/keep-guest-disks.ts'
-import type { HostConfigBundle } from '../../../bundle/rendering.ts'
+import { listAttachedDisks, type GuestLines } from '../../../bundle/guests/guest-disks.ts'
 import { createRunRefusedError } from '../../../failure.ts'
+import { findDiskProblems } from '../../proxmox-guests/disks/disk-problems.ts'
+import { listGuestHardwareStates, type GuestHardwareState } from '../../proxmox-guests/disks/guest-state.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
 import { adviseOnMovingDisk, suspendProtection } from '../../../../../renderers/shared/formats/guest-commands.ts'
 import { parseSubOptionKey } from '../../../../../renderers/shared/formats/guest-sub-options.ts'
-
-/** The "key: value" lines that guest-config.sh and guest-hardware.sh explain. */
-type GuestLines = ReadonlyMap<string, string>
-
-interface GuestHardwareState {
-  readonly vmid: number
-  readonly actual: GuestLines
-  readonly deployed: GuestLines
-  readonly wanted: GuestLines
-}
 
 interface HardwareConflict {
   readonly what: string
@@ -28,33 +20,32 @@ export function refuseGuestHardwareConflict({
   facts,
 }: Pick<RolloutState, 'before' | 'target' | 'facts'>): readonly string[] {
   const warnings: string[] = []
-  const [old, next] = [indexGuestFiles(Object.values(before)), indexGuestFiles(Object.values(target.hosts))]
-  for (const [host, { node, vmid, namedIn }] of Object.entries(target.guests ?? {})) {
-    const file = next.get(vmid)
-    const text = facts.get(node)?.texts[file?.path ?? ''] ?? ''
-    const actual = parseLines(text)
-    if (file === undefined || actual.size === 0) continue
-    const state = { vmid, actual, deployed: parseLines(old.get(vmid)?.text ?? ''), wanted: parseLines(file.text) }
+  for (const state of listGuestHardwareStates(facts, target, Object.values(before))) {
+    const { name } = state
     const conflict = [...state.wanted.keys()].map((key) => findConflict(key, state)).find((found) => found !== null)
     warnings.push(
-      ...describeLargerDisks(host, file.text, text),
-      ...findIgnoredIoThreads(host, state),
-      ...(namedIn === undefined ? [] : findDisksThatPreventFailover(host, state)),
+      ...describeLargerDisks(state),
+      ...findIgnoredIoThreads(state),
+      ...(state.namedIn === undefined ? [] : findDisksThatPreventFailover(state)),
     )
     if (conflict === undefined) continue
-    throw createRunRefusedError('hardware-conflict', `${host} ${conflict.what}`, host, conflict.next)
+    // Such a disk has a refusal of its own, or is attached again before the run is planned once more.
+    if (findDiskProblems([state]).some(({ isBlocking, repair }) => isBlocking === true || repair !== undefined))
+      continue
+    throw createRunRefusedError('hardware-conflict', `${name} ${conflict.what}`, name, conflict.next)
   }
   return warnings
 }
 
-function describeLargerDisks(host: string, wantedText: string, actualText: string): readonly string[] {
-  return findLargerDisks(wantedText, actualText).map(({ key, wanted, size }) => {
+function describeLargerDisks({ name: host, wanted: lab, actual }: GuestHardwareState): readonly string[] {
+  const print = (lines: GuestLines) => [...lines].map((line) => `${line.join(': ')}\n`).join('')
+  return findLargerDisks(print(lab), print(actual)).map(({ key, wanted, size }) => {
     const disk = key.replace(/^mount/, 'disk at ').replace(/^(?:disk|drive)\//, 'disk ')
     return `the ${disk} of ${host} stays at ${size}iB instead of ${wanted}iB, because a disk cannot shrink; write that size in guests/${host}.yaml`
   })
 }
 
-function findDisksThatPreventFailover(host: string, { actual }: GuestHardwareState): readonly string[] {
+function findDisksThatPreventFailover({ name: host, actual }: GuestHardwareState): readonly string[] {
   return [...actual]
     .filter(([key]) => key.startsWith('nodedisk/') && actual.get(`option/${key},shared`) !== '1')
     .map(
@@ -64,7 +55,7 @@ function findDisksThatPreventFailover(host: string, { actual }: GuestHardwareSta
 }
 
 /** `check` reports them if the lab names the controller. */
-function findIgnoredIoThreads(host: string, { actual, wanted }: GuestHardwareState): readonly string[] {
+function findIgnoredIoThreads({ name: host, actual, wanted }: GuestHardwareState): readonly string[] {
   const hasThread = [...wanted].some(([key, value]) => /\/scsi\d+,iothread$/.test(key) && value === '1')
   if (!hasThread || wanted.has('scsihw') || actual.get('scsihw') === 'virtio-scsi-single') return []
   return [`the SCSI controller of ${host} ignores "iothread"; write  scsihw: virtio-scsi-single  under create.options`]
@@ -86,16 +77,7 @@ function findConflict(key: string, state: GuestHardwareState): HardwareConflict 
   const slot = owner.slice('drive/'.length) || name || 'scsi0'
   if (isFirstDisk && !actual.has(kind === 'disk' ? key : slot))
     return { what: `has no disk ${slot}`, next: 'set "bootDisk" to the slot of its first disk' }
-  if (key.startsWith('storage/mount/') && actual.has(key))
-    return {
-      what: `has its disk at ${name.slice('mount'.length)} on ${actual.get(key)}, and quorate does not move disks`,
-      next: `write  storage: ${actual.get(key)}  for that disk, or ${adviseOnMovingDisk({ tool: 'pct', vmid }, findMountSlot(name.slice('mount'.length), actual) ?? 'mpN', wanted.get(key) ?? '')}`,
-    }
-  if (kind === 'storage' && actual.has(key))
-    return {
-      what: `has its disk ${name} on ${actual.get(key)}, and quorate does not move disks`,
-      next: `write  storage: ${actual.get(key)}  for that disk, or ${adviseOnMovingDisk({ tool: 'qm', vmid }, name, wanted.get(key) ?? '')}`,
-    }
+  if (kind === 'storage' && actual.has(key)) return describeOtherStorage(key, state)
   if (kind === 'bind' && !actual.has(key)) return findMountConflict(`/${name.replaceAll('%3A', ':')}`, state)
   const device = /^usb\d+$/.test(key) ? actual.get(key) : undefined
   if (device === undefined || /^(?:host=)?spice\b/i.test(device)) return null
@@ -118,13 +100,21 @@ function findSlotConflict(slot: string, { actual, deployed, wanted }: GuestHardw
   return { what, next: `use a free slot under "disks", or write  disk: ${size}iB  to manage that disk` }
 }
 
-function findMountSlot(folder: string, actual: GuestLines): string | undefined {
-  const isAtFolder = (value: string) => [`mp=${folder}`, `mp=${folder}/`].some((mp) => value.split(',').includes(mp))
-  return [...actual].find(([key, value]) => /^mp\d+$/.test(key) && isAtFolder(value))?.[0]
+function describeOtherStorage(key: string, state: GuestHardwareState): HardwareConflict {
+  const place = key.replace(/^storage\/(?:mount(?=\/))?/, '')
+  const [storage, slot = place] = [state.actual.get(key), findSlot(place, state.actual)]
+  return {
+    what: `has its disk ${place.startsWith('/') ? 'at ' : ''}${place} on ${storage}, and quorate does not move disks`,
+    next: `write  storage: ${storage}  for that disk, or ${adviseOnMovingDisk(state, slot, state.wanted.get(key) ?? '')}`,
+  }
+}
+
+function findSlot(place: string, actual: GuestLines): string | undefined {
+  return listAttachedDisks(actual).find((disk) => disk.place === place || disk.place === `${place}/`)?.slot
 }
 
 function findMountConflict(folder: string, { vmid, actual, wanted }: GuestHardwareState): HardwareConflict | null {
-  const slot = findMountSlot(folder, actual)
+  const slot = findSlot(folder, actual)
   if (slot === undefined) return null
   // Protection stays off, because it would also keep the deployment from adding the bind mount.
   const protection = { before: actual.get('protection') === '1', after: false }
@@ -138,19 +128,4 @@ function findMountConflict(folder: string, { vmid, actual, wanted }: GuestHardwa
     what: `has a disk at ${folder}, which the bind mount would hide`,
     next: `use another mount point, or detach the disk, which keeps its data but ends its backups: ${detach}; ${followUps.join('; ')}`,
   }
-}
-
-/** The path and the managed lines of each guest's configuration, by VMID. */
-function indexGuestFiles(bundles: readonly HostConfigBundle[]): ReadonlyMap<number, { path: string; text: string }> {
-  const files = bundles.flatMap(({ parts }) => parts.flatMap((part) => (part.id.includes('.guest.') ? part.files : [])))
-  return new Map(
-    files.map(({ path, entries = {} }) => [
-      Number(/(\d+)\.conf$/.exec(path)?.[1]),
-      { path, text: Object.values(entries).join('') },
-    ]),
-  )
-}
-
-function parseLines(text: string): GuestLines {
-  return new Map([...text.matchAll(/^([^:\n]+): (.*)$/gm)].map(([, key = '', value = '']) => [key, value]))
 }

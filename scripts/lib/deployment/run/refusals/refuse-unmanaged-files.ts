@@ -3,6 +3,7 @@ import type { LabRendering } from '../../../bundle/rendering.ts'
 import { FailureError, nothingChangedMessage } from '../../../failure.ts'
 import type { FailureCode } from '../../../failure-codes.ts'
 import type { PendingFileChangeAssessment } from '../../state/assess.ts'
+import { createBlockedGuestTest } from '../../proxmox-guests/disks/disk-problems.ts'
 import { isPmxcfsPath } from '../../proxmox-cluster/predict-joined-facts.ts'
 import { dedupeFilesSharedByPmxcfs, clusterWideFileIdentity, hostsSharingPmxcfs } from '../../state/pmxcfs-sharing.ts'
 import { diffManualEdits, type ManualFileEditDiff, type ManuallyEditedFile } from '../../state/manual-edits.ts'
@@ -40,7 +41,10 @@ export async function refuseOverwritingUnmanagedFiles(
 ): Promise<void> {
   const { facts, target, assessment } = input
   const blocking = findBlockingFiles(facts, target, assessment, run)
-  const unmanaged = dedupeFilesSharedByPmxcfs(facts, blocking[kind])
+  if (blocking[kind].length === 0) return
+  // Such a guest has a refusal of its own, which no option overrides.
+  const isBlockedByDisk = createBlockedGuestTest(facts, target)
+  const unmanaged = dedupeFilesSharedByPmxcfs(facts, blocking[kind]).filter(({ path }) => !isBlockedByDisk(path))
   if (unmanaged.length === 0) return
   const edits = await diffManualEdits(run.session, facts, target, unmanaged, run.secrets)
   run.progress.edits = [...(run.progress.edits ?? []), ...edits]

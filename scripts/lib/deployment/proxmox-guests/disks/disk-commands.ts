@@ -1,0 +1,50 @@
+/** The commands that put a volume into the place of a disk of the lab. Pure. */
+import { suspendProtection } from '../../../../../renderers/shared/formats/guest-commands.ts'
+import { parseSubOptionKey } from '../../../../../renderers/shared/formats/guest-sub-options.ts'
+import { listAttachedDisks, listLeavingDisks, listLabDiskKeys } from '../../../bundle/guests/guest-disks.ts'
+import { quoteShellWord } from '../../../quote-shell-word.ts'
+import type { GuestHardwareState } from './guest-state.ts'
+
+/** The options of "qm set" or "pct set" that attach a disk. A container keeps `slot` if that is free. */
+export function formatAttachOptions(
+  { tool, actual, wanted, record }: GuestHardwareState,
+  place: string,
+  value: string,
+  slot = 'mp0',
+): readonly string[] {
+  if (tool === 'pct') {
+    const slots = [slot, ...Array.from({ length: 256 }, (_, index) => `mp${index}`)]
+    const used = [...listAttachedDisks(actual), ...listLeavingDisks(actual)].find((each) => each.place === place)
+    return [`--${used?.slot ?? slots.find((each) => !actual.has(each) && !actual.has(`deleted/${each}`))}`, value]
+  }
+  const [order, earlier] = [actual.get('boot'), record.boot].map((boot) =>
+    /order=([^,]+)/.exec(boot ?? '')?.[1]?.split(';'),
+  )
+  const isFirstDisk = listLabDiskKeys(wanted, tool).get(place)?.startsWith('disk') === true
+  const position = earlier?.indexOf(place) ?? (isFirstDisk && actual.has('boot') ? 0 : -1)
+  if (position < 0 || order?.includes(place) === true) return [`--${place}`, value]
+  return [`--${place}`, value, '--boot', `order=${(order ?? []).toSpliced(position, 0, place).join(';')}`]
+}
+
+/** For an administrator. `source` is a volume, or "STORAGE:GIB" for a new one. The disk gets the lab's options. */
+export function formatAttachCommand(guest: GuestHardwareState, place: string, source: string, from?: string): string {
+  const { tool, vmid, actual, wanted } = guest
+  const isMount = place.startsWith('/')
+  const owner = isMount ? `mount${place}` : place === 'rootfs' ? place : `drive/${place}`
+  const properties = [
+    ...(isMount ? [`mp=${place}`] : []),
+    ...(place === 'tpmstate0' ? [`version=${wanted.get(owner)}`] : (wanted.get(owner)?.split(',').slice(1) ?? [])),
+    ...[...wanted].flatMap(([key, value]) => {
+      const option = parseSubOptionKey(key)
+      return option?.owner === owner ? [`${option.name}=${value}`] : []
+    }),
+  ]
+  const value = [source, ...new Set(properties)].join(',')
+  const isRemount = tool === 'pct' && from !== undefined
+  const words = isRemount ? [`--${from}`, value] : formatAttachOptions(guest, place, value)
+  const set = `${tool} set ${vmid}`
+  const attach = `${set} ${words.map((word) => (/^[\w./@:+=,-]+$/.test(word) ? word : quoteShellWord(word))).join(' ')}`
+  const command = from === undefined || isRemount ? attach : `${set} --delete ${from} && ${attach}`
+  const isProtected = actual.get('protection') === '1' && (tool === 'pct' || from !== undefined)
+  return suspendProtection(guest, command, { before: isProtected, after: true })
+}

@@ -1,0 +1,189 @@
+/** Says what a deployment does about each disk of the lab that is not simply in its place. Pure. */
+import { findOtherOwner, parseGuestVolume } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
+import { isSamePathIgnoringGuestNode } from '../../../bundle/guests/guest-config.ts'
+import {
+  describeDiskPlace,
+  listDetachedVolumes,
+  listLabDiskKeys,
+  type GuestDisk,
+} from '../../../bundle/guests/guest-disks.ts'
+import { formatAttachCommand, formatAttachOptions } from './disk-commands.ts'
+import { listGuestHardwareStates, type GuestHardwareState } from './guest-state.ts'
+import { locateDisk, type DiskLocation } from './locate-disk.ts'
+
+export interface DiskProblem {
+  readonly guest: GuestHardwareState
+  readonly place: string
+  readonly what: string
+  readonly next: string
+  /** Set if it was done by hand to a disk that is deployed. */
+  readonly isDrift?: boolean
+  /** Set if a change to the guest could harm data, until a person has decided. */
+  readonly isBlocking?: boolean
+  /** Set if a deployment attaches the disk again, with these options of "qm set" or "pct set". */
+  readonly repair?: { readonly volume: string; readonly options: readonly string[] }
+}
+
+type Finding = Omit<DiskProblem, 'guest' | 'place'>
+
+interface LabDisk {
+  readonly guest: GuestHardwareState
+  readonly place: string
+  /** Its key in the guest's view. */
+  readonly key: string
+  /** For example "the disk scsi1 of files". */
+  readonly title: string
+  readonly isDeployed: boolean
+  /** NaN for a TPM state. */
+  readonly wantedBytes: number
+}
+
+export function findDiskProblems(guests: readonly GuestHardwareState[]): readonly DiskProblem[] {
+  return guests.flatMap((guest) => {
+    if (guest.isUnfinished) return []
+    const deployed = listLabDiskKeys(guest.deployed, guest.tool)
+    return [...listLabDiskKeys(guest.wanted, guest.tool)].flatMap(([place, key]) => {
+      const title = `${describeDiskPlace(place)} of ${guest.name}`
+      const wantedBytes = parseGuestVolume(`size=${guest.wanted.get(key)}`).sizeBytes
+      const labDisk = { guest, place, key, title, isDeployed: deployed.has(place), wantedBytes }
+      return describeLocation(labDisk, locateDisk(guest, place)).map((finding) => ({ guest, place, ...finding }))
+    })
+  })
+}
+
+/** Returns a test for the configuration files that --override cannot overwrite, because a disk needs a decision first. */
+export function createBlockedGuestTest(...lab: Parameters<typeof listGuestHardwareStates>): (path: string) => boolean {
+  const blocking = findDiskProblems(listGuestHardwareStates(...lab)).filter(({ isBlocking }) => isBlocking)
+  return (path) => blocking.some(({ guest }) => isSamePathIgnoringGuestNode(guest.path, path))
+}
+
+/** The changes by hand to the volumes of deployed disks, as `drift` lists them. */
+export interface DiskDrift extends Pick<DiskProblem, 'what' | 'next'> {
+  readonly host: string
+  readonly path: string
+  /** --override is refused for this file until `next` is done. */
+  readonly needsDecision: boolean
+}
+
+export function describeDiskDrift(...lab: Parameters<typeof listGuestHardwareStates>): readonly DiskDrift[] {
+  return findDiskProblems(listGuestHardwareStates(...lab)).flatMap(
+    ({ guest: { host, path }, what, next, ...problem }) =>
+      problem.isDrift === true ? [{ host, path, what, next, needsDecision: problem.isBlocking === true }] : [],
+  )
+}
+
+function describeLocation(lab: LabDisk, found: DiskLocation): readonly Finding[] {
+  const { guest, place, title, isDeployed } = lab
+  switch (found.kind) {
+    case 'attached':
+      return describeOtherOwner(lab, found.disk)
+    case 'replaced':
+      return [...describeOtherOwner(lab, found.disk), describeReplacement(lab, found)]
+    case 'outdated': {
+      const what = `${title} was moved to ${found.disk.source}, but a pending change would attach ${found.earlier.source} again at the next start`
+      const next = `discard that change, on ${guest.node}: ${guest.tool} set ${guest.vmid} --revert ${found.disk.slot}`
+      return [{ what, next, isDrift: true, isBlocking: true }]
+    }
+    case 'detached':
+      return [describeDetachedDisk(lab, found)]
+    case 'elsewhere': {
+      const { disk } = found
+      if (!isDeployed && listLabDiskKeys(guest.wanted, guest.tool).has(disk.place)) return describeNewDisk(lab)
+      const what = `${title} is now ${describeDiskPlace(disk.place)} (${disk.source})`
+      const next = `write ${disk.place} instead of ${place} in guests/${guest.name}.yaml, or put it back while ${guest.name} is shut down, on ${guest.node}: ${formatAttachCommand(guest, place, disk.source, disk.slot)}`
+      return [{ what, next, isDrift: isDeployed, isBlocking: true }]
+    }
+    case 'missing':
+      return isDeployed || found.candidates.length > 0 ? [describeMissingDisk(lab, found)] : describeNewDisk(lab)
+    case 'new':
+      return describeNewDisk(lab)
+  }
+}
+
+/** An earlier release imported such a volume as a disk, and that lab still deploys. */
+function describeOtherOwner({ guest, key, title, wantedBytes }: LabDisk, disk: GuestDisk): readonly Finding[] {
+  const owner = findOtherOwner(disk, guest.vmid)
+  if (owner === undefined) return []
+  const storage = guest.wanted.get(`storage/${key.replace(/^drive\//, '')}`) ?? disk.storage
+  return [
+    {
+      what: `${title} is ${disk.source}, which belongs to guest ${owner}, so quorate neither enlarges nor moves it for ${guest.name}`,
+      next: `remove that disk from guests/${guest.name}.yaml; it stays attached`,
+      isBlocking: wantedBytes > disk.sizeBytes || storage !== disk.storage,
+    },
+  ]
+}
+
+function describeReplacement(
+  { guest, place, title, isDeployed, wantedBytes }: LabDisk,
+  { disk, earlier, movedTo }: Extract<DiskLocation, { kind: 'replaced' }>,
+): Finding {
+  const where = movedTo === undefined ? 'detached, and so not backed up' : `now ${describeDiskPlace(movedTo.place)}`
+  const undo =
+    movedTo === undefined
+      ? `to get it back, shut ${guest.name} down and run on ${guest.node}: ${formatAttachCommand(guest, place, earlier.source)}`
+      : `to undo that, shut ${guest.name} down, detach both disks and attach each in its old place`
+  // Growing the wrong volume cannot be undone.
+  const isBlocking = disk.sizeBytes < Math.min(earlier.sizeBytes, wantedBytes)
+  const keep = `to keep it so, enlarge ${disk.source} by hand, or take the disk out of guests/${guest.name}.yaml for one deployment`
+  return {
+    what: `${title} is now ${disk.source}; its deployed volume ${earlier.source} is ${where}`,
+    next: `${isBlocking ? keep : 'a deployment accepts that'}; ${undo}`,
+    isDrift: isDeployed,
+    isBlocking,
+  }
+}
+
+function describeDetachedDisk(lab: LabDisk, { disk, isPending }: Extract<DiskLocation, { kind: 'detached' }>): Finding {
+  const { guest, place, title, isDeployed } = lab
+  const { tool, actual, deployed } = guest
+  const what = `${title} (${disk.source}) ${isPending ? 'will be detached at the next start' : 'is detached, and so not backed up'}`
+  const isTaken = tool === 'qm' ? actual.has(place) : actual.has(`bind${place}`) && !deployed.has(`bind${place}`)
+  if (isTaken || (tool === 'pct' && actual.get('protection') === '1')) {
+    const first = isTaken ? `remove what is in its place, then ` : ''
+    const next = `${first}attach it on ${guest.node}: ${formatAttachCommand(guest, place, disk.source)}; or remove the disk from guests/${guest.name}.yaml`
+    return { what, next, isDrift: isDeployed, isBlocking: true }
+  }
+  return {
+    what,
+    next: `a deployment ${isDeployed ? 'with --override ' : ''}attaches it again${isPending ? '' : adviseOnEmptyDisk(lab, disk)}`,
+    isDrift: isDeployed,
+    repair: { volume: disk.source, options: formatAttachOptions(guest, place, disk.value, disk.slot) },
+  }
+}
+
+function describeMissingDisk(
+  lab: LabDisk,
+  { earlier, candidates }: Extract<DiskLocation, { kind: 'missing' }>,
+): Finding {
+  const { guest, place, key, title, isDeployed } = lab
+  const attach = formatAttachCommand(guest, place, candidates.length === 1 ? (candidates[0] ?? '') : 'VOLUME')
+  const recover =
+    candidates.length === 0
+      ? `if a storage still has its data, attach that volume on ${guest.node}: ${attach}; otherwise restore a backup under another VMID, and reassign the disk to ${guest.name}`
+      : `if ${candidates.length === 1 ? '' : 'one of '}the detached ${candidates.join(', ')} has its data, attach it on ${guest.node}: ${attach}`
+  const again = candidates.length === 0 && !key.startsWith('disk') ? ', and a later commit can add an empty one' : ''
+  return {
+    what: `${title}${earlier === null ? '' : ` (${earlier.source})`} is no longer attached, and quorate does not replace it with an empty one`,
+    next: `${recover}${adviseOnEmptyDisk(lab, earlier)}; or remove the disk from guests/${guest.name}.yaml${again}`,
+    isDrift: isDeployed,
+    isBlocking: true,
+  }
+}
+
+function adviseOnEmptyDisk({ guest, place, key, wantedBytes }: LabDisk, earlier: GuestDisk | null): string {
+  const storage = guest.wanted.get(`storage/${key.replace(/^drive\//, '')}`) ?? earlier?.storage ?? guest.storage
+  const command = formatAttachCommand(guest, place, `${storage ?? 'STORAGE'}:${wantedBytes / 2 ** 30 || 1}`)
+  return `; for an empty disk instead, run on ${guest.node}: ${command}`
+}
+
+/** A first disk is never created. Any other is worth a word only if the user may expect earlier data on it. */
+function describeNewDisk({ guest, place, key, title }: LabDisk): readonly Finding[] {
+  const detached = listDetachedVolumes(guest.actual)
+  if (key.startsWith('disk') || (detached.length === 0 && guest.record.disks[place] === undefined)) return []
+  const next =
+    detached.length === 0
+      ? 'it has none of the data that the earlier disk in that place had'
+      : `the detached ${detached.join(', ')} ${detached.length === 1 ? 'stays' : 'stay'} detached`
+  return [{ what: `${title} is created empty`, next }]
+}

@@ -1,0 +1,66 @@
+/** Puts side by side what a guest has, what was deployed to it, and what the lab says. Pure. */
+import type { GuestCreationPlan } from '../../../../../renderers/renderer.ts'
+import { parseGuestLines, type GuestLines } from '../../../bundle/guests/guest-disks.ts'
+import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
+import { groupByKey } from '../../../rollout/group-by-key.ts'
+import type { HostFacts } from '../../state/facts.ts'
+import { listVmidsInState, unfinishedStates } from '../../state/recovery-records.ts'
+import { emptyVolumeRecord, listVolumeRecordPaths, parseVolumeRecord, type VolumeRecord } from './volume-record.ts'
+
+export interface GuestHardwareState extends Pick<GuestCreationPlan, 'tool' | 'vmid' | 'storage' | 'namedIn'> {
+  readonly name: string
+  /** The node that has reported the guest's configuration, and the path under which it has. */
+  readonly host: string
+  readonly path: string
+  /** The node that has the guest. */
+  readonly node: string
+  /** Its creation or restore may not have got to its disks yet. */
+  readonly isUnfinished: boolean
+  readonly actual: GuestLines
+  readonly deployed: GuestLines
+  readonly wanted: GuestLines
+  readonly record: VolumeRecord
+}
+
+/** Covers the existing guests with `create` whose configuration is among the facts. */
+export function listGuestHardwareStates(
+  facts: ReadonlyMap<string, HostFacts>,
+  target: Pick<LabRendering, 'guests' | 'hosts'>,
+  before: readonly HostConfigBundle[] = [...facts.values()].flatMap(({ manifest }) => manifest ?? []),
+): readonly GuestHardwareState[] {
+  const [old, next] = [indexGuestFiles(before), indexGuestFiles(Object.values(target.hosts))]
+  const reported = [...facts.values()].flatMap(({ guests = [] }) => guests.filter(({ node }) => node !== null))
+  const statuses = new Map(reported.map((status) => [status.vmid, status]))
+  const [restoring, restored] = [listVmidsInState(facts, unfinishedStates), listVmidsInState(facts, ['started'])]
+  return Object.entries(target.guests ?? {}).flatMap(([name, guest]) => {
+    const { vmid } = guest
+    const [deployed, wanted] = [old.get(vmid) ?? [], next.get(vmid) ?? []]
+    const file = [...wanted, ...deployed].find(({ host, path }) => (facts.get(host)?.texts[path] ?? '') !== '')
+    if (file === undefined || wanted.length === 0) return []
+    const { host, path } = file
+    const read = (each = '') => facts.get(host)?.texts[each] ?? ''
+    return {
+      ...guest,
+      name,
+      host,
+      path,
+      node: statuses.get(vmid)?.node ?? host,
+      isUnfinished: statuses.get(vmid)?.recordedState === 'making' || restoring.includes(vmid),
+      actual: parseGuestLines(read(path)),
+      deployed: parseGuestLines(deployed.map(({ text }) => text).join('')),
+      wanted: parseGuestLines(wanted.map(({ text }) => text).join('')),
+      // A restored guest has new volumes, and those that have survived are detached on purpose.
+      record: restored.includes(vmid) ? emptyVolumeRecord : parseVolumeRecord(read(listVolumeRecordPaths(path)[0])),
+    }
+  })
+}
+
+/** By VMID. After a killed run, a guest may be recorded on two nodes. */
+function indexGuestFiles(bundles: readonly HostConfigBundle[]) {
+  const files = bundles.flatMap(({ host, parts }) =>
+    parts
+      .flatMap((part) => (part.id.includes('.guest.') ? part.files : []))
+      .map(({ path, entries = {} }) => ({ host, path, text: Object.values(entries).join('') })),
+  )
+  return groupByKey(files, ({ path }) => Number(/(\d+)\.conf$/.exec(path)?.[1]))
+}

@@ -1,0 +1,38 @@
+/** /etc/pve/quorate/volumes/VMID says which volumes a guest's disks had at the last deployment. It has one line of JSON. */
+import { canonicalJson } from '../../../bundle/canonical.ts'
+
+export interface VolumeRecord {
+  /**
+   * By place, for each disk that the lab has or had: its line in the guest's configuration, "unknown" if it was detached
+   * before its volume was recorded, or "gone" if the guest no longer has its volume.
+   */
+  readonly disks: Readonly<Record<string, string>>
+  /** The detached volumes that belong to none of these disks. */
+  readonly unrelated: readonly string[]
+  /** The VM's boot order, from which Proxmox VE removes a disk that is detached. */
+  readonly boot?: string
+}
+
+export const emptyVolumeRecord: VolumeRecord = { disks: {}, unrelated: [] }
+
+/** Returns the path of the record if `path` is a guest's configuration, so that the two are read together. */
+export function listVolumeRecordPaths(path: string): readonly string[] {
+  const vmid = /^\/etc\/pve\/nodes\/[^/]+\/(?:lxc|qemu-server)\/(\d+)\.conf$/.exec(path)?.[1]
+  return vmid === undefined ? [] : [`/etc/pve/quorate/volumes/${vmid}`]
+}
+
+/** A damaged record counts as none, as for a guest that an earlier release has deployed. */
+export function parseVolumeRecord(text: string): VolumeRecord {
+  try {
+    const { disks, unrelated, boot } = JSON.parse(text) as VolumeRecord
+    const isValid = [...Object.values(disks), ...unrelated, boot ?? ''].every((each) => typeof each === 'string')
+    return isValid ? { disks, unrelated, ...(boot !== undefined && { boot }) } : emptyVolumeRecord
+  } catch {
+    return emptyVolumeRecord
+  }
+}
+
+/** ASCII, because texts are read from the hosts with one character per byte. */
+export function formatVolumeRecord(record: VolumeRecord): string {
+  return canonicalJson(record).replaceAll(/[^ -~]/g, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, '0')}`)
+}
