@@ -121,7 +121,8 @@ export const guestDisks: ContractSection = {
     },
     {
       title: 'a pending line of a VM keeps the size from before a resize, until the disk is set again',
-      call: `qm start 241 && qm set 241 --sata0 ${volumeOf(241, 'sata0')},ssd=1 && qm disk resize 241 sata0 2G &&
+      given: 'qm start 241',
+      call: `qm set 241 --sata0 ${volumeOf(241, 'sata0')},ssd=1 && qm disk resize 241 sata0 2G &&
         conf 241 | grep sata0: && qm set 241 --sata0 ${volumeOf(241, 'sata0')},ssd=1`,
       stdout: /^sata0: \S*,size=2G\nsata0: \S*size=1G/m,
       effect: ['conf 241 | grep sata0:', /^sata0: \S*,size=2G\nsata0: \S*size=2G\S*\n$/],
