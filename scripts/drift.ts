@@ -31,7 +31,15 @@ function toDriftExitCode(state: LabDriftStatus): ExitCode {
   return haveAllHostsAnswered(state) ? 0 : 4
 }
 
-export function buildDriftJsonOutput({ format, lab, hosts, settings, missingGuests, stoppedGuests }: LabDriftStatus) {
+export function buildDriftJsonOutput({
+  format,
+  lab,
+  hosts,
+  settings,
+  missingGuests,
+  pausedPruning,
+  stoppedGuests,
+}: LabDriftStatus) {
   const entries = Object.entries(hosts).map(
     ([host, { reachable, why, commit, behind, drift: files, units, stuckRollback }]) => [
       host,
@@ -52,6 +60,7 @@ export function buildDriftJsonOutput({ format, lab, hosts, settings, missingGues
     hosts: Object.fromEntries(entries) as Record<string, unknown>,
     ...(settings && { settings }),
     ...(missingGuests && { missingGuests }),
+    ...(pausedPruning && { pausedPruning }),
     ...(stoppedGuests && { stoppedGuests }),
   }
 }

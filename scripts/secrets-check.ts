@@ -3,6 +3,7 @@
  * no key.
  */
 import { resolve } from 'node:path'
+import { isBackupKeySecret } from '../renderers/shared/model/backup-key.ts'
 import { formatLabProblemsForTerminal } from './lib/definition/format-problems.ts'
 import type { ExitCode } from './lib/failure.ts'
 import { inspectLabSecrets, type LabSecretsReport } from './lib/secrets/lab-secrets.ts'
@@ -35,7 +36,8 @@ function formatText(found: LabSecretsReport, colour: boolean): string {
   const { secrets } = buildSecretsCheckJsonOutput(found)
   const widest = Math.max(0, ...secrets.map(({ id }) => id.length))
   const lines = secrets.map(({ id, kind, set, madeOn }) => {
-    const use = madeOn === undefined ? (kind ?? 'unused') : `${kind}, generated on ${madeOn}`
+    const undeclared = isBackupKeySecret(id, found.metadata.sizes[id]) ? 'keep it while backups need it' : 'unused'
+    const use = madeOn === undefined ? (kind ?? undeclared) : `${kind}, generated on ${madeOn}`
     return `${set ? 'set  ' : madeOn === undefined ? 'unset' : 'host '}  ${id.padEnd(widest)}  ${use}\n`
   })
   const report = formatLabProblemsForTerminal({ problems: found.problems, files: 1 }, { colour })

@@ -4,6 +4,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path'
 import { createSopsFailureError } from './lib/deployment/secrets/set-secret.ts'
 import { runSops } from './lib/deployment/secrets/sops-program.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
+import { formatBackupKeyCaution } from './lib/secrets/audit.ts'
 import { inspectLabSecrets, type LabSecretsReport } from './lib/secrets/lab-secrets.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 import type { LabCommandOptions } from './cli/options.ts'
@@ -31,7 +32,7 @@ export async function runSecretsRotateCommand(options: LabCommandOptions, termin
   }
   await rm(backup)
   if (options.json) terminal.out(`${JSON.stringify({ format: 1, file: displayPath, changed: true }, null, 2)}\n`)
-  else terminal.out(formatSuccess(displayPath, rule?.recipients.length ?? null))
+  else terminal.out(formatSuccess(displayPath, rule?.recipients.length ?? null, formatBackupKeyCaution(lab.metadata)))
   return 0
 }
 
@@ -41,12 +42,13 @@ async function runSopsOrThrow(args: readonly string[], action: string, { file }:
   if (code !== 0) throw createSopsFailureError(action, file, words, next)
 }
 
-function formatSuccess(file: string, recipientCount: number | null): string {
+function formatSuccess(file: string, recipientCount: number | null, caution: string | null): string {
   const recipients =
     recipientCount === null ? 'for the same recipients as before' : `for ${pluralize(recipientCount, 'recipient')}`
   return (
     `${file} was re-encrypted with a new data key ${recipients}; commit it\n` +
-    'Former recipients still know the old values, so change any secret that they should no longer have.\n'
+    'Former recipients still know the old values, so change any secret that they should no longer have.\n' +
+    (caution === null ? '' : `But ${caution}.\n`)
   )
 }
 

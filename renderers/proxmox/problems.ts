@@ -6,6 +6,7 @@ import { validatePveHaDefinition } from './ha/ha-problems.ts'
 import { validatePveAclPaths } from './acl-path-problems.ts'
 import { proxmoxNodes } from './nodes.ts'
 import { validatePveRealms } from './realms/realm-problems.ts'
+import { validateBackupRetention } from './ha/backup-jobs.ts'
 import { validatePveStorages } from './storage-problems.ts'
 import { validatePveAccessControl } from './user-problems.ts'
 import { validatePveVersion } from './version-problems.ts'
@@ -25,6 +26,7 @@ export function validateProxmoxService(lab: Lab): readonly Finding[] {
   return [
     ...validatePveVersion(lab, service),
     ...validatePveDatacenterOptions(lab, service),
+    ...validateBackupRetention(service),
     ...validatePveStorages(lab, service),
     ...validatePveAccessControl(lab, service),
     ...validatePveRealms(service),

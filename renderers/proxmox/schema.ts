@@ -142,6 +142,7 @@ export type ProxmoxService = {
     readonly at?: string
     readonly jobs?: { readonly daily?: string; readonly weekly?: string }
     readonly keep?: {
+      readonly all?: boolean
       readonly days?: number
       readonly weeks?: number
       readonly months?: number

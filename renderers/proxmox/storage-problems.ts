@@ -226,7 +226,9 @@ function duplicateStorageProblems(
     const key = (node: string) => `${node} ${zfspool === undefined ? '' : 'zfs'} ${location}`
     const other = nodes.map((node) => idsByLocation.get(key(node))).find((owner) => owner !== undefined)
     for (const node of nodes) idsByLocation.set(key(node), id)
-    if (other === undefined) return []
+    // A storage has only one key, so the backups that need an earlier key take a second storage.
+    const hasKey = all.some(([name, each]) => [id, other].includes(name) && each.pbs?.encrypted === true)
+    if (other === undefined || hasKey) return []
     const message = `the storages "${other}" and "${id}" both use ${location}, so each would treat the other's files as its own`
     return [
       warningFinding(

@@ -5,6 +5,9 @@ import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import { queryLabDriftStatus, type LabDriftStatus } from '../lib/deployment/drift.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/deployment/ssh/routes.ts'
+import type { LabRendering } from '../lib/bundle/rendering.ts'
+import type { SecretsReader } from '../lib/deployment/proxmox-recovery/rebuild-readiness.ts'
+import { FailureError } from '../lib/failure.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import { openGitHistory } from './git-history.ts'
 import { sshConnectorAndClock } from './host-transport.ts'
@@ -38,5 +41,15 @@ export async function queryHostsDeploymentStatus(
   ])
   refuseUnknownHostNames(rendering, options.host, '--host')
   const connect = await transport.connect(mergeOldAndNewSshRoutes(rendering, {}), { ...options, lab })
-  return queryLabDriftStatus(rendering, options.host, connect, history, probesGroups, renderers)
+  const readSecrets = () => tryReadSecrets(lab, rendering)
+  return queryLabDriftStatus(rendering, options.host, connect, history, probesGroups, renderers, readSecrets)
+}
+
+/** `status` needs no age key, but uses one to identify a backup key that is not deployed yet. */
+async function tryReadSecrets(lab: string, { secrets }: LabRendering): ReturnType<SecretsReader> {
+  const { loadSopsSecrets } = await import('../lib/deployment/secrets/sources.ts')
+  return await loadSopsSecrets(lab, secrets).catch((error: unknown) => {
+    if (!(error instanceof FailureError)) throw error
+    return null
+  })
 }

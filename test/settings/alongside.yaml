@@ -101,6 +101,8 @@ proxmox.backups:
       },
   }
 proxmox.backups.storage: { out: *backups }
+proxmox.backups.keep.all:
+  { changed: { services/proxmox.yaml: { backups: { keep: { days: null, weeks: null, months: null, years: null } } } } }
 proxmox.guests.NAME.display:
   changed: &screen { services/proxmox.yaml: { guests: { desk1: { monitors: null, usb: null, sharing: null } } } }
 proxmox.guests: { changed: *screen }

@@ -185,5 +185,5 @@ services/proxmox.yaml:
       all: true,
       exclude: [900],
       at: '01:15',
-      keep: { days: 3, weeks: 2, months: 1, years: 1 },
+      keep: { all: false, days: 3, weeks: 2, months: 1, years: 1 },
     }

@@ -2,6 +2,7 @@
 import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { describeAccessChanges } from './access-effects.ts'
+import { describeBackupStorageChanges } from './backup-storage-effects.ts'
 import { describeGuestChangeImpact } from './guest-effects.ts'
 import { matchOldAndNewGuests } from './guest-pairs.ts'
 import { describePoolChanges } from './pool-effects.ts'
@@ -23,6 +24,7 @@ export function describeProxmoxChangeImpact(before: Lab, after: Lab): readonly L
   return [
     ...changed.flatMap((pair) => describeGuestChangeImpact(before, after, pair)),
     ...changed.flatMap((pair) => describePoolChanges(before, after, pair)),
+    ...describeBackupStorageChanges(before, after, pairs),
     ...describeBackupAndHaChanges(before, after, pairs),
     ...setDifference(storages, oldStorages).map((id) => storageAdded(id, `The storage ${id} is added.`)),
     ...setDifference(oldStorages, storages).map((id) =>

@@ -1,6 +1,6 @@
 /** Describes backups, replication and HA that start, stop or are reduced. */
 import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
-import { defaultBackupRetention, findBackupInterval } from '../../shared/model/backup-interval.ts'
+import { findBackupInterval } from '../../shared/model/backup-interval.ts'
 import {
   defaultReplicationRateMBps,
   formatGuestReplicationJobs,
@@ -8,13 +8,12 @@ import {
   addHaGuestsToPveDefinition,
 } from '../ha/replication-jobs-and-ha-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
+import { pveStorageType } from '../storage.ts'
 import type { GuestBeforeAndAfter } from './guest-pairs.ts'
 
 const backupStarted = defineEffect('backup-started', 'info', 'Starts backups of', 'guest')
 const backupStopped = defineEffect('backup-stopped', 'unprotected', 'Stops backups of', 'guest')
 const backupReduced = defineEffect('backup-reduced', 'unprotected', 'Reduces backups of', 'guest')
-const backupsMoved = defineEffect('backups-moved', 'info', 'Sends backups to', 'storage')
-const retentionShortened = defineEffect('retention-shortened', 'loss', 'Deletes older backups on', 'storage', false)
 const replicationStarted = defineEffect('replication-started', 'info', 'Starts replication of', 'guest')
 const replicationStopped = defineEffect('replication-stopped', 'unprotected', 'Stops replication of', 'guest', false)
 const replicationReduced = defineEffect('replication-reduced', 'unprotected', 'Reduces replication of', 'guest')
@@ -29,7 +28,6 @@ export function describeBackupAndHaChanges(
 ): readonly LabEffect[] {
   const [old, next] = [readProtection(before), readProtection(after)]
   return [
-    ...describeRetention(old.service, next.service, pairs),
     ...describeJobForAllGuests(old.service, next.service),
     ...pairs.flatMap((pair) => {
       const names = [pair.old?.name ?? '', pair.next?.name ?? ''] as const
@@ -68,32 +66,6 @@ function readProtection(lab: Lab): Protection {
   }
 }
 
-function describeRetention(
-  before: ProxmoxService | null,
-  after: ProxmoxService | null,
-  pairs: readonly GuestBeforeAndAfter[],
-): readonly LabEffect[] {
-  const [old, next] = [before?.backups, after?.backups]
-  const isInUse =
-    old?.all === true ||
-    next?.all === true ||
-    pairs.some((pair) => pair.old?.guest.backup !== undefined && pair.next?.guest.backup !== undefined)
-  if (old === undefined || next === undefined || !isInUse) return []
-  if (old.storage !== next.storage)
-    return [
-      backupsMoved(
-        next.storage,
-        `New backups are stored on ${next.storage}. Existing backups remain on ${old.storage}.`,
-      ),
-    ]
-  const shortenedPeriods = (['days', 'weeks', 'months', 'years'] as const).flatMap((unit) => {
-    const [previous = 0, current = 0] = [old, next].map(({ keep = defaultBackupRetention }) => keep[unit])
-    return current < previous ? [`${unit} ${previous} → ${current}`] : []
-  })
-  const detail = `Older backups on ${next.storage} will be deleted at the next backup run (${shortenedPeriods.join(', ')}).`
-  return shortenedPeriods.length === 0 ? [] : [retentionShortened(next.storage, detail)]
-}
-
 function describeJobForAllGuests(before: ProxmoxService | null, after: ProxmoxService | null): readonly LabEffect[] {
   const [hadAll, hasAll] = [before?.backups?.all === true, after?.backups?.all === true]
   const subject = 'guests outside the lab'
@@ -106,9 +78,15 @@ function describeJobForAllGuests(before: ProxmoxService | null, after: ProxmoxSe
     .map((vmid) => backupStopped(String(vmid), `Guest ${vmid} is excluded from the job for all guests.`))
 }
 
-function describeSpeed(service: ProxmoxService | null): string {
-  if (service?.backups?.jobs !== undefined) return ''
-  return `, at up to ${service?.datacenter?.bandwidth ?? defaultReplicationRateMBps} MB/s (datacenter.bandwidth)`
+/** With a Proxmox Backup Server, only a VM's backup obeys the limit (pve-container 6.1.10, VZDump/LXC.pm). */
+function describeSpeed(service: ProxmoxService | null, type?: string): string {
+  const { backups, datacenter, storage = {} } = service ?? {}
+  if (backups === undefined || backups.jobs !== undefined) return ''
+  const target = storage[backups.storage]
+  const limit = `at up to ${datacenter?.bandwidth ?? defaultReplicationRateMBps} MB/s (datacenter.bandwidth)`
+  if (type === 'vm' || target === undefined || pveStorageType(target) !== 'pbs') return `, ${limit}`
+  const unlimited = "as fast as the backup server's traffic control allows"
+  return type === undefined ? `, VMs ${limit} and containers ${unlimited}` : `, ${unlimited}`
 }
 
 function describeBackup(before: Lab, after: Lab, { name, old, next }: GuestBeforeAndAfter): readonly LabEffect[] {
@@ -127,7 +105,12 @@ function describeBackup(before: Lab, after: Lab, { name, old, next }: GuestBefor
   return [
     ...(previous === current
       ? []
-      : [effect(name, `${name} is backed up ${current}${previous === undefined ? describeSpeed(service) : ''}.`)]),
+      : [
+          effect(
+            name,
+            `${name} is backed up ${current}${previous === undefined ? describeSpeed(service, next?.guest.type) : ''}.`,
+          ),
+        ]),
     ...excluded.map((folder) => backupReduced(name, `${folder} in ${name} is no longer backed up.`)),
   ]
 }

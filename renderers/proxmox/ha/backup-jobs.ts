@@ -1,5 +1,5 @@
 /** Renders the vzdump jobs of the lab. */
-import { setDifference, type Lab } from '../../renderer.ts'
+import { errorFinding, serviceLabPath, setDifference, type Finding, type Lab } from '../../renderer.ts'
 import { defaultBackupRetention, defaultBackupTime, findBackupInterval } from '../../shared/model/backup-interval.ts'
 import { selectGuestsByNameOrTag } from '../guests/select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
@@ -19,6 +19,7 @@ export function renderVzdumpJobs(
   const { at = defaultBackupTime, keep = defaultBackupRetention } = backups
   const target = storage[backups.storage]
   const retention = {
+    'keep-all': keep.all === true ? 1 : undefined,
     'keep-daily': keep.days,
     'keep-monthly': keep.months,
     'keep-weekly': keep.weeks,
@@ -50,6 +51,15 @@ export function renderVzdumpJobs(
     })
     return [job]
   })
+}
+
+/** Proxmox VE rejects keep-all beside a count, and applies the storage's retention to a job that has none. */
+export function validateBackupRetention({ backups }: ProxmoxService): readonly Finding[] {
+  const { all, ...counts } = backups?.keep ?? {}
+  if (all === undefined || all === (Object.keys(counts).length === 0)) return []
+  const message = all ? '"all" keeps every backup, so it cannot be combined with a count' : '"keep" has no count'
+  const help = 'write  keep: { all: true }  or  keep: { days: 7, weeks: 4 }'
+  return [errorFinding('keep-all-or-counts', serviceLabPath('proxmox', 'backups', 'keep', 'all'), message, help)]
 }
 
 /** Returns the job's properties that say which guests it covers, or null if there are none. */

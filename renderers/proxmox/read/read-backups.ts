@@ -2,6 +2,7 @@
 import type { ImportedService, Lab } from '../../renderer.ts'
 import { parsePvePropertyString } from '../../shared/formats/parse-property-string.ts'
 import { parsePveSections, type PveConfigFileSection } from '../../shared/formats/parse-pve-sections.ts'
+import { resumePruning } from '../../shared/formats/paused-pruning.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { findGuestNameByVmid } from './read-users.ts'
 
@@ -26,7 +27,8 @@ export function importBackupJobs(text: string, lab: Lab, isValid: (backups: Back
   const guestBackups: Record<string, 'daily' | 'weekly'> = {}
   const remarks = parsePveSections(text)
     .filter(({ type }) => type === 'vzdump')
-    .flatMap((job) => {
+    .flatMap((found) => {
+      const job = { ...(parsePveSections(resumePruning(found.text))[0] ?? found), line: found.line }
       const remark = (message: string) => [{ line: job.line, message: `the backup job "${job.id}" ${message}` }]
       const interval = job.value('schedule').startsWith('sun ') ? 'weekly' : 'daily'
       const guests = job.list('vmid').flatMap((vmid) => findGuestNameByVmid(lab, vmid) ?? [])

@@ -1,6 +1,8 @@
 /** Interprets the sections of storage.cfg. Source: pve-storage 9.1.7, Plugin.pm. */
 import { parsePveSectionsById, type PveConfigFileSection } from './parse-pve-sections.ts'
 
+type StorageProperties = Pick<PveConfigFileSection, 'type' | 'get'>
+
 const sharedTypes = ['iscsi', 'nfs', 'cifs', 'rbd', 'cephfs', 'iscsidirect', 'zfs', 'drbd', 'pbs']
 
 /** "server" is omitted, because a server with a new address still has the same data. */
@@ -36,8 +38,30 @@ export function isStorageOnNode({ get, list }: PveConfigFileSection, node: strin
  * Returns a string that is equal for two definitions that point to the same data. The path of a network storage is
  * ignored, because it is only the mount point.
  */
-export function storageDataLocationKey({ type, get }: PveConfigFileSection): string {
+export function storageDataLocationKey({ type, get }: StorageProperties): string {
   const keys = sharedTypes.includes(type) ? locationKeys : ['path', ...locationKeys]
   const cluster = get('monhost') === undefined ? [] : ['in an external cluster']
   return [type, ...keys.flatMap((key) => get(key) ?? []), ...cluster].join(' ')
+}
+
+/**
+ * Says where a storage keeps its backups, for example "pbs vms on backup.example.com". Two storages with the same place
+ * list and prune the same backups, whatever their IDs are. Another server counts as another place, because nothing shows
+ * whether it is the same machine.
+ */
+export function describeBackupPlace(storage: StorageProperties): string {
+  const { type, get } = storage
+  const folder = /(?:^|,)backup=([^,]+)/.exec(get('content-dirs') ?? '')?.[1]
+  const location = `${storageDataLocationKey(storage)}${folder === undefined ? '' : ` ${folder}`}`.replaceAll(
+    /(?<=\S)\/+(?= |$)/g,
+    '',
+  )
+  const server = (get('server') ?? get('monhost'))?.toLowerCase()
+  const port = type === 'pbs' && get('port') === '8007' ? undefined : get('port')
+  return server === undefined ? location : `${location} on ${server}${port === undefined ? '' : `:${port}`}`
+}
+
+/** Whether two results of `describeBackupPlace` are equal, except perhaps for the server. */
+export function isSamePlaceOnAnyServer(one: string, other: string): boolean {
+  return one.replace(/ on .*/, '') === other.replace(/ on .*/, '')
 }

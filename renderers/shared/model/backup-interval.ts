@@ -1,7 +1,9 @@
 import type { Host, Lab } from './lab.ts'
 
-/** How many daily, weekly, monthly and yearly backups are kept. */
-export type KeptBackupCounts = Readonly<Partial<Record<'days' | 'weeks' | 'months' | 'years', number>>>
+/** How many daily, weekly, monthly and yearly backups are kept. With `all`, the nodes prune nothing. */
+export type KeptBackupCounts = Readonly<
+  Partial<Record<'days' | 'weeks' | 'months' | 'years', number> & { all: boolean }>
+>
 
 export const defaultBackupRetention: KeptBackupCounts = { days: 7, weeks: 4 }
 export const defaultBackupTime = '02:30'

@@ -10,6 +10,7 @@ import {
   type UpgradableProgram,
   type Renderer,
 } from '../../../renderers/renderer.ts'
+import { parseBackupKeyPath } from '../../../renderers/shared/model/backup-key.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
 import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
@@ -28,6 +29,7 @@ const portOpened = defineEffect('port-opened', 'info', 'Opens', 'port')
 const portClosed = defineEffect('port-closed', 'info', 'Closes', 'port')
 const firewallRemoved = defineEffect('firewall-removed', 'unprotected', 'Removes the firewall of', 'host')
 const reencrypted = defineEffect('secrets-reencrypted', 'info', 'Re-encrypts', 'file')
+const backupKeyReplaced = defineEffect('backup-key-replaced', 'loss', 'Replaces the backup key of', 'storage')
 const labRenamed = defineEffect('lab-renamed', 'notice', 'Renames the', 'lab')
 const policyChanged = defineEffect('policy-changed', 'info', 'Changes the', 'setting')
 
@@ -56,6 +58,7 @@ export function listLabChangeEffects({
   const detail = 'The secrets are encrypted with a new key. The deployment checks whether any value changed.'
   const all = [
     ...(before === null ? [] : describeLabs(before, after, renderers)),
+    ...describeReplacedBackupKeys(steps),
     ...describeReboots(steps),
     ...listNextBootEffects(rollout),
     ...describeInterruptions(steps),
@@ -135,6 +138,18 @@ function describePorts(before: Lab, after: Lab, renderers: readonly Renderer[]):
       })
     })
   return [...describe(opens, true), ...describe(closes, false)]
+}
+
+/** Only the steps show that a secret has changed. */
+function describeReplacedBackupKeys(steps: readonly Step[]): readonly LabEffect[] {
+  const changes = steps.flatMap(({ writes }) => writes.flatMap((write) => write.changes))
+  const storages = changes.flatMap(({ kind, path }) => (kind === 'changed' ? (parseBackupKeyPath(path) ?? []) : []))
+  return [...new Set(storages)].map((id) =>
+    backupKeyReplaced(
+      id,
+      `Earlier backups on ${id} need the old key. Unless the lab still has that key, or no backup needs it, the deployment stops without --accept-loss key@${id}.`,
+    ),
+  )
 }
 
 function describeReboots(steps: readonly Step[]): readonly LabEffect[] {

@@ -3,7 +3,8 @@
  * itself.
  */
 import { runsProxmox, type Renderer } from '../../../renderers/renderer.ts'
-import type { LabRendering } from '../bundle/rendering.ts'
+import { backupJobsPath } from '../bundle/guests/withhold-guests.ts'
+import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { queryCephStatus, type CephStatus } from './ceph/status.ts'
 import { queryGuestGroupStatus, type GuestGroupStatus } from './groups/guest-group-status.ts'
 import { findHostsOnOlderCommit, type DeployedCommitHistory } from './outdated-hosts.ts'
@@ -13,6 +14,7 @@ import { abbreviateHostList } from './host-selection.ts'
 import { describeGuestChangeNeedingRestart } from './state/guest-options.ts'
 import { findDriftedFiles, type FileDrift } from './state/assess.ts'
 import { describeUnitBootProblem, findUnitBootProblems, type UnitDrift } from './state/boot-units/unit-drift.ts'
+import { findBundleFileByPath } from './state/bundle-lookup.ts'
 import type { HostFacts } from './state/facts.ts'
 import type { MaintenanceRecord } from './state/maintenance-record.ts'
 import { describeKilledRunLeftovers } from './run/after-failure/finish-killed-run.ts'
@@ -33,7 +35,11 @@ import { queryPartTasks } from './task-status.ts'
 import { wallClock } from './wall-clock.ts'
 import { createHostCommandRunner } from './host/command-runner.ts'
 import { queryOtherGuestStatus, type OtherGuestStatus } from './proxmox-guests/other-guest-status.ts'
-import { queryRebuildReadiness, type RebuildReadiness } from './proxmox-recovery/rebuild-readiness.ts'
+import {
+  queryRebuildReadiness,
+  type RebuildReadiness,
+  type SecretsReader,
+} from './proxmox-recovery/rebuild-readiness.ts'
 import { mergeOldAndNewSshRoutes } from './ssh/routes.ts'
 import { findStuckRollbackProblem } from './state/stuck-rollback.ts'
 import { describeDrift, type DriftDetails } from './state/drift-details.ts'
@@ -119,6 +125,7 @@ export async function queryLabDriftStatus(
   history?: DeployedCommitHistory,
   probesGroups = false,
   renderers: readonly Renderer[] = [],
+  readSecrets?: SecretsReader,
 ): Promise<LabDriftStatus> {
   const routes = mergeOldAndNewSshRoutes(rendering, {})
   const session = openMultiHostSshSession(connect, routes, '-', wallClock)
@@ -158,16 +165,12 @@ export async function queryLabDriftStatus(
     const candidates = nodes.map((host) => inspected.facts.get(host) ?? { host })
     const ceph = probesGroups ? await queryCephStatus(session, candidates) : null
     const commands = createHostCommandRunner(session, wallClock, () => Promise.resolve())
-    const pveNodes = nodes.filter((host) => inspected.facts.get(host)?.pve != null)
+    const pveNodes = nodes.flatMap((host) => inspected.facts.get(host) ?? []).filter(({ pve }) => pve !== null)
     const queries = cacheQueries(commands)
-    const guests = probesGroups
-      ? await queryGuestOverview(
-          queries,
-          rendering,
-          pveNodes.flatMap((host) => inspected.facts.get(host) ?? []),
-        )
-      : []
-    const rebuild = probesGroups ? await queryRebuildReadiness(queries, rendering, pveNodes, wallClock.now()) : null
+    const guests = probesGroups ? await queryGuestOverview(queries, rendering, pveNodes) : []
+    const rebuild = probesGroups
+      ? await queryRebuildReadiness(queries, rendering, pveNodes, wallClock.now(), readSecrets)
+      : null
     const status = {
       format: 1,
       lab: rendering.lab,
@@ -194,9 +197,11 @@ async function inspectSelectedHosts(
   selected: readonly string[] | null,
 ): Promise<InspectionWithStoppedGuests> {
   const vmids = Object.values(rendering.guests ?? {}).map(({ vmid }) => vmid)
+  const hasJobs = (bundle?: HostConfigBundle) => bundle && findBundleFileByPath(bundle, backupJobsPath) !== null
   const inspect = (hosts: readonly string[]) =>
     inspectHostsConcurrently(session, { ...rendering, hosts: {} }, hosts, (host) => ({
       ...buildUnitInspectionQuery(rendering, host),
+      ...(hasJobs(rendering.hosts[host]) && { texts: [backupJobsPath] }),
       ...(vmids.length > 0 && rendering.hosts[host]?.kind === 'node' && { guests: vmids }),
     }))
   const inspectLab = (hosts: readonly string[]) =>

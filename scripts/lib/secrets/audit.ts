@@ -1,4 +1,5 @@
 /** Audits a lab's encrypted secrets without a key: which secrets are missing, and who can decrypt them. */
+import { isBackupKeySecret } from '../../../renderers/shared/model/backup-key.ts'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { warningFinding, errorFinding, keyErrorFinding } from '../../../renderers/shared/model/findings.ts'
 import type { Finding, SecretFormat, SecretKind } from '../../../renderers/renderer.ts'
@@ -36,7 +37,9 @@ export function auditSecrets(
   const isHostGenerated = (id: Id) => Object.hasOwn(declared, id) && declared[id]?.madeOn !== undefined
   const unset = Object.keys(declared).filter((id) => !Object.hasOwn(metadata.fingerprints, id) && !isHostGenerated(id))
   if (text === null) return unset.length === 0 ? [] : [missingFileError(unset, declared)]
-  const unused = Object.keys(metadata.fingerprints).filter((id) => !Object.hasOwn(declared, id))
+  // Backups need their key for as long as they exist, whether or not the lab still uses it.
+  const isBackupKey = (id: Id) => isBackupKeySecret(id, metadata.sizes[id])
+  const unused = Object.keys(metadata.fingerprints).filter((id) => !Object.hasOwn(declared, id) && !isBackupKey(id))
   return [
     ...unset.map((id) => unsetSecretError(id, declared)),
     ...unused.map(unusedSecretWarning),
@@ -44,7 +47,7 @@ export function auditSecrets(
       .filter(isHostGenerated)
       .map((id) => hostGeneratedWarning(id, declared[id]?.madeOn ?? '')),
     ...vrrpPasswordLengthErrors(metadata.sizes, declared),
-    ...metadataFindings(text, rule, file),
+    ...metadataFindings(text, rule, file, formatBackupKeyCaution(metadata)),
   ]
 }
 
@@ -122,9 +125,21 @@ export function formatGenerateSecretsHelp(unset: readonly Id[], declared: Declar
 
 const metadataPath = { file: secretsFileName, path: ['sops'] }
 
-function metadataFindings(text: string, rule: SopsCreationRule | null, file: string): readonly Finding[] {
+/** The exception to the advice to set new values. Null if the lab has no backup key. */
+export function formatBackupKeyCaution({ sizes }: SecretsAuditInput['metadata']): string | null {
+  const keys = Object.keys(sizes).filter((id) => isBackupKeySecret(id, sizes[id]))
+  if (keys.length === 0) return null
+  return `existing backups need the present value of ${keys.join(', ')}, so read "Replace a key" in quorate's docs/backups.md first`
+}
+
+function metadataFindings(
+  text: string,
+  rule: SopsCreationRule | null,
+  file: string,
+  caution: string | null,
+): readonly Finding[] {
   try {
-    return recipientFindings(parseSopsFile(text, file), rule)
+    return recipientFindings(parseSopsFile(text, file), rule, caution)
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
     const { what, next } = error.failure
@@ -132,7 +147,11 @@ function metadataFindings(text: string, rule: SopsCreationRule | null, file: str
   }
 }
 
-function recipientFindings({ recipients, otherKeys }: SopsFile, rule: SopsCreationRule | null): readonly Finding[] {
+function recipientFindings(
+  { recipients, otherKeys }: SopsFile,
+  rule: SopsCreationRule | null,
+  caution: string | null,
+): readonly Finding[] {
   const actual = new Set(recipients.map(({ recipient }) => recipient))
   const noAge = `also encrypted for ${otherKeys.join(' and ')}, but quorate supports only age keys unless sops is installed`
   const others =
@@ -147,6 +166,7 @@ function recipientFindings({ recipients, otherKeys }: SopsFile, rule: SopsCreati
     ]
   }
   const missing = rule.recipients.filter((recipient) => !actual.has(recipient))
+  const extraHelp = caution === null ? newValuesHelp : `${newValuesHelp}; ${caution}`
   const extra = [...actual].filter((recipient) => !rule.recipients.includes(recipient))
   return [
     ...others,
@@ -154,7 +174,7 @@ function recipientFindings({ recipients, otherKeys }: SopsFile, rule: SopsCreati
       keyErrorFinding('recipient-missing', metadataPath, missingRecipientMessage(one, rule.file), rotateHelp),
     ),
     ...extra.map((one) =>
-      keyErrorFinding('recipient-extra', metadataPath, extraRecipientMessage(one, rule.file), newValuesHelp),
+      keyErrorFinding('recipient-extra', metadataPath, extraRecipientMessage(one, rule.file), extraHelp),
     ),
   ]
 }

@@ -95,7 +95,8 @@ function backupSection({ interval, at, storage, keep }: GuestBackupSchedule): Ma
 }
 
 /** For example "7 daily and 4 weekly". */
-function describeRetention({ days, weeks, months, years }: KeptBackupCounts): string {
+function describeRetention({ all, days, weeks, months, years }: KeptBackupCounts): string {
+  if (all === true) return 'the nodes prune nothing'
   const counts = Object.entries({ daily: days, weekly: weeks, monthly: months, yearly: years })
   return joinWithAnd(counts.flatMap(([kind, count]) => (count === undefined ? [] : [`${count} ${kind}`])))
 }

@@ -47,6 +47,12 @@ export const proxmoxMistakes: readonly Mistake[] = [
     storage('rbd: { monitors: [10.9.0.50] }'),
   ),
   ['error challenge-unanswered', [...proxmoxWithAcme, proxmox('certificate: wiki')], /cannot all order "wiki"/],
+  [
+    'error keep-all-or-counts',
+    [office, pbs('backup'), proxmox('backups: { storage: safe, keep: { all: true, days: 3 } }')],
+    'keep: { all: true }',
+    proxmox('backups: { keep: { days: null } }'),
+  ],
   ['error content-of-backups', [office, pbs('iso')], /ignore "iso"/],
   ['error content-without-disks', [office, storages('nas: { cephfs: {}, content: [images] }')], /cannot store disks/],
   ['error content-without-files', [office, storages('fast: { content: [images, iso] }')], /ignore "iso"/],

@@ -1,9 +1,14 @@
-/** Edits files in the section format of Proxmox VE (storage.cfg, domains.cfg, ha/*.cfg). */
+/**
+ * Edits files in the section format of Proxmox VE (storage.cfg, domains.cfg, ha/*.cfg). A backup job whose pruning is
+ * paused is read with the retention that it will get back, and stays paused when it is edited. So a pause is neither
+ * drift nor a change of the lab.
+ */
 import {
   parsePveSections,
   splitPveSectionConfig,
   parsePveSectionProperty,
 } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { pausePruning, readPauseTime, resumePruning } from '../../../../renderers/shared/formats/paused-pruning.ts'
 import type { SharedConfigFileFormat } from './format.ts'
 import { sortCommaList } from './sort-comma-list.ts'
 import { booleanConfigValueFormat, scalarConfigValueFormat, type ConfigFieldValueFormat } from './field-layout.ts'
@@ -43,12 +48,13 @@ export const pveSectionConfigFormat: SharedConfigFileFormat = {
   withFields(text, changes) {
     const formatProperty = (key: string) => (changes.get(key) === undefined ? '' : `\t${key} ${changes.get(key)}\n`)
     const unplaced = new Set(changes.keys())
-    const lines = splitLinesKeepEnds(text).map((line) => {
+    const lines = splitLinesKeepEnds(resumePruning(text)).map((line) => {
       const key = parsePveSectionProperty(line)?.[0] ?? ''
       if (!changes.has(key)) return line
       return unplaced.delete(key) ? formatProperty(key) : ''
     })
-    return [...lines, ...[...unplaced].map(formatProperty)].join('')
+    const [edited, pauseTime] = [[...lines, ...[...unplaced].map(formatProperty)].join(''), readPauseTime(text)]
+    return pauseTime === null ? edited : pausePruning(edited, pauseTime)
   },
   layout: (key) => layouts.get(key) ?? scalarConfigValueFormat,
   // New sections go to the beginning, to keep them apart from those that the web interface appends at the end.
@@ -56,7 +62,7 @@ export const pveSectionConfigFormat: SharedConfigFileFormat = {
 }
 
 function listProperties(text: string): readonly (readonly [string, string])[] {
-  return splitLinesKeepEnds(text)
+  return splitLinesKeepEnds(resumePruning(text))
     .map(parsePveSectionProperty)
     .filter((pair) => pair !== null)
     .map(([key, value]) => [key, key === 'is_mountpoint' ? value.replace(/^(?:yes|on|true)$/, '1') : value])

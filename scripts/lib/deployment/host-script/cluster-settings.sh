@@ -38,7 +38,19 @@ merge_saved_storages() {
     done
     close_storage_config
   fi
+  keep_saved_backup_keys "$carry_from"
   rm -rf "$S/joining"
+}
+
+# $1 a saved /etc/pve. Keeps each of its backup keys that the cluster does not have under the same name.
+keep_saved_backup_keys() {
+  set +f
+  set -- "$1"/priv/storage/*.enc
+  set -f
+  for saved_key; do
+    cmp -s "$saved_key" "$R/etc/pve/priv/storage/${saved_key##*/}" || keep_backup_key "$saved_key" 2>"$T/err" ||
+      refuse pmxcfs "cannot copy the backup key $saved_key: $(print_excerpt "$T/err")"
+  done
 }
 
 # Locks storage.cfg, and copies it for has_storage and append_storage.

@@ -1,6 +1,8 @@
 /** The parts of the host script, one for each .sh file. test/deployment/host-script/parts.test.ts checks this table against the shell code. */
 import actions from './actions.sh'
 import activate from './activate.sh'
+import backupJobs from './backup-jobs.sh'
+import backupKeys from './backup-keys.sh'
 import base from './base.sh'
 import bootGuard from './boot-guard.sh'
 import bootUnits from './boot-units.sh'
@@ -140,7 +142,8 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'state-snapshot': { file: stateSnapshot, requires: ['guest-config', 'plan', 'pmxcfs-locks'] },
   'swap-files': { file: swapFiles, requires: ['file-status'] },
   'ceph-keys': { file: cephKeys, requires: ['write-files'] },
-  'write-files': { file: writeFiles, requires: ['file-status', 'pmxcfs-locks', 'swap-files'] },
+  'backup-keys': { file: backupKeys },
+  'write-files': { file: writeFiles, requires: ['backup-keys', 'file-status', 'pmxcfs-locks', 'swap-files'] },
   sshd: { file: sshd, requires: ['plan', 'unit-state'] },
   'file-origins': { file: fileOrigins, requires: ['plan'] },
   'vital-actions': { file: vitalActions },
@@ -152,7 +155,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   // Parts that roll a step back.
   rollback: { file: rollback, verbs: ['revert', 'timer'], requires: ['generations', 'lease', 'lockstep', 'plan', 'rollback-at-boot', 'rollback-failures', 'rollback-files', 'rollback-local-copies', 'rollback-timer', 'rollback-units', 'state-restore', 'unit-state'] },
   'rollback-failures': { file: rollbackFailures, requires: ['plan', 'restart-guest', 'rollback-units', 'unit-state', 'vital-actions'] },
-  'rollback-files': { file: rollbackFiles, requires: ['ceph-keys', 'file-status', 'guest-config', 'plan', 'pmxcfs-locks', 'serials', 'swap-files', 'update-guest', 'write-files'] },
+  'rollback-files': { file: rollbackFiles, requires: ['backup-keys', 'ceph-keys', 'file-status', 'guest-config', 'plan', 'pmxcfs-locks', 'serials', 'swap-files', 'update-guest', 'write-files'] },
   'rollback-units': { file: rollbackUnits, requires: ['generations', 'plan', 'restart-guest', 'rollback-failures', 'rollback-sshd', 'sshd', 'unit-state', 'vital-actions'] },
   'rollback-sshd': { file: rollbackSshd, requires: ['rollback-units', 'sshd'] },
   'rollback-local-copies': { file: rollbackLocalCopies, requires: ['file-status', 'managed-files', 'plan', 'pmxcfs-locks', 'rollback-files', 'rollback-units', 'serials', 'write-files'] },
@@ -181,7 +184,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'high-availability': { file: highAvailability, verbs: ['note-ha', 'disarm-ha', 'arm-ha', 'drop-ha', 'forget-ha', 'timer-ha'], requires: ['boot-guard', 'ha-status', 'lease', 'rollback-timer'] },
   cluster: { file: cluster, verbs: ['moving', 'cluster-*'], requires: ['boot-guard', 'cluster-leave', 'cluster-replace-node', 'cluster-settings', 'cluster-ssh-keys', 'cluster-status', 'job', 'lease', 'quorum-device'] },
   'cluster-ssh-keys': { file: clusterSshKeys, requires: ['pmxcfs-locks'] },
-  'cluster-settings': { file: clusterSettings, requires: ['lease', 'pmxcfs-locks'] },
+  'cluster-settings': { file: clusterSettings, requires: ['backup-keys', 'lease', 'pmxcfs-locks'] },
   'cluster-leave': { file: clusterLeave, requires: ['cluster-settings', 'cluster-status', 'lease'] },
   'cluster-replace-node': { file: clusterReplaceNode, requires: ['cluster-ssh-keys', 'pmxcfs-locks'] },
   'quorum-device': { file: quorumDevice, requires: ['managed-files', 'serials'] },
@@ -190,6 +193,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   packages: { file: packages, verbs: ['packages', 'installing', 'installer', 'holding', 'held'], requires: ['job', 'lease', 'managed-files', 'package-status'] },
   'enable-units': { file: enableUnits, verbs: ['enable'], requires: ['lease'] },
   unarchive: { file: unarchive, verbs: ['unarchive'], requires: ['cluster-settings', 'lease'] },
+  'backup-jobs': { file: backupJobs, verbs: ['jobs'], requires: ['cluster-record', 'file-status', 'lease', 'pmxcfs-locks'] },
   qnetd: { file: qnetd, verbs: ['qnetd'], requires: ['packages'] },
   repository: { file: repository, verbs: ['repository'], requires: ['lease'] },
   release: { file: release, verbs: ['release'], requires: ['boot-guard', 'ha-status', 'lease', 'stage'] },

@@ -192,7 +192,7 @@ read_old_file_status() {
 
 # A user may be saving the file right now, so it is renamed first and checked afterwards.
 remove_added_file() {
-  if [ "$f_store" = pmxcfs ]; then with_cfs_lock "$f_path" rm -f "$f_live"; else mv -fT "$f_live" "$displaced_temp" && preserve_displaced_file "$live_hash"; fi
+  if [ "$f_store" = pmxcfs ]; then keep_backup_key "$f_live" && with_cfs_lock "$f_path" rm -f "$f_live"; else mv -fT "$f_live" "$displaced_temp" && preserve_displaced_file "$live_hash"; fi
 }
 
 # Another writer has changed the file since the step, and that change must stay. A three-way merge undoes only the step's change. On a conflict the file is left

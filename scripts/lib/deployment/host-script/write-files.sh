@@ -61,7 +61,7 @@ check_no_concurrent_write() {
 # $1 source, $2 target. pmxcfs sets mode and owner itself, and refuses any others.
 replace_pmxcfs_file() {
   set_pmxcfs_temp_path "$2"
-  check_pmxcfs_mounted && { [ -z "$sync_first" ] || sync "$sync_first"; } && tee "$new_temp" <"$1" >/dev/null && check_no_concurrent_write "$2" && mv -fT "$new_temp" "$2" && cmp -s "$1" "$2"
+  check_pmxcfs_mounted && { [ -z "$sync_first" ] || sync "$sync_first"; } && keep_backup_key "$2" && tee "$new_temp" <"$1" >/dev/null && check_no_concurrent_write "$2" && mv -fT "$new_temp" "$2" && cmp -s "$1" "$2"
 }
 
 # $1 path on pmxcfs. Sets new_temp. The name includes the boot ID, because another host may write the same file at the same time.

@@ -14,6 +14,7 @@ import { newGuests } from './new-guests.ts'
 import { packageRetries } from './package-retries.ts'
 import { packages } from './packages.ts'
 import { partTasks } from './part-tasks.ts'
+import { pruning } from './pruning.ts'
 import { quorumDevice } from './quorum-device.ts'
 import { realmSync } from './realm-sync.ts'
 import { finishedRelocations } from './relocation-records.ts'
@@ -43,6 +44,7 @@ export const operationKinds: readonly OperationKind[] = [
   finishedRecoveries,
   bootUnitsAfterRollout,
   heldBackUnits,
+  pruning,
   realmSync,
   partTasks,
 ]

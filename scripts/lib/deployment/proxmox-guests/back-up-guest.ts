@@ -1,9 +1,10 @@
 /** Backs up a guest immediately, before a change that cannot be rolled back. */
 import { createRunRefusedError } from '../../failure.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
+import { backupJobStorage, coversGuest } from '../proxmox-cluster/config/backup-coverage.ts'
 import { queryPveBwlimitArgs } from '../proxmox/limits.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
-import { listBackupJobs, type PveBackupJob } from '../proxmox/jobs.ts'
+import { listClusterGuests } from '../proxmox/guests.ts'
+import { listBackupJobs } from '../proxmox/jobs.ts'
 
 /**
  * Uses the storage of the guest's regular backup job, and prunes no existing backups. `node` is any node of the
@@ -23,19 +24,16 @@ export async function backUpGuest(commands: HostCommandRunner, node: string, vmi
     })
 }
 
-/** Throws a FailureError if no job covers the guest. */
+/** Prefers the lab's own jobs. Throws a FailureError if no job covers the guest. */
 export async function findBackupJob(commands: HostCommandRunner, node: string, vmid: number) {
   const guest = (await listClusterGuests(commands, node)).find((each) => each.vmid === vmid)
   const jobs = await listBackupJobs(commands, node)
-  const job = guest === undefined ? undefined : jobs.find((each) => coversGuest(each, guest))
+  const covering = guest === undefined ? [] : jobs.filter((each) => coversGuest(each, guest))
+  const job = covering.find(({ id }) => id.startsWith('quorate-')) ?? covering[0]
   if (guest === undefined || job === undefined) {
     const what = `no backup job covers guest ${vmid}, so quorate does not know which storage to use`
     const next = "first deploy  backup: daily  in the guest's file, or omit --backup-first"
     throw createRunRefusedError('backup-job-missing', what, node, next)
   }
-  return { guest, job }
-}
-
-function coversGuest({ guests }: PveBackupJob, { vmid, pool }: PveClusterGuestSummary): boolean {
-  return guests.kind === 'pool' ? guests.pool === pool : guests.vmids.includes(vmid) === (guests.kind === 'listed')
+  return { guest, job: { id: job.id, storage: backupJobStorage(job) } }
 }

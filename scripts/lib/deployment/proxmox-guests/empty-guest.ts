@@ -14,7 +14,7 @@ export async function prepareEmptyGuest(
   { node, vmid }: GuestCreationPlan,
   { isHeld, isRebuild = false }: Pick<RecoveryRecord, 'isRebuild'> & { readonly isHeld: boolean },
 ): Promise<readonly string[]> {
-  const jobs = listJobsCoveringGuest(await readPveConfigFiles(session, node), String(vmid))
+  const jobs = listJobsCoveringGuest(await readPveConfigFiles(session, node), String(vmid), node)
   if (isHeld && jobs.some((job) => isLabBackupJob(target, job)))
     throw createRunRefusedError(
       'cluster-config-unsafe',

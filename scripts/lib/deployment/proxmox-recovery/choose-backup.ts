@@ -4,6 +4,7 @@ import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-gu
 import { createRunRefusedError, FailureError } from '../../failure.ts'
 import { formatGibibytes } from '../../format-bytes.ts'
 import { isNamedAs } from '../proxmox-guests/missing-guests.ts'
+import { createMissingKeyError, markBackupsWithoutKey } from '../proxmox/backup-keys.ts'
 import { listBackups, readBackupConfig, type BackupCatalog, type StoredBackup } from '../proxmox/backups.ts'
 import type { RestoreContext } from './restore-context.ts'
 
@@ -22,13 +23,17 @@ export async function chooseBackup(
   const { commands, nodes, backup: wanted, beforeMs = Infinity } = search
   const catalog = await listBackups(commands, [...new Set([guest.node, ...nodes])], [guest.vmid])
   const type = guest.tool === 'pct' ? /:backup\/(?:ct\/|vzdump-lxc-)/ : /:backup\/(?:vm\/|vzdump-qemu-)/
-  const candidates = catalog.backups.filter(({ id, createdAt }) => type.test(id) && createdAt * 1000 < beforeMs)
+  const matching = catalog.backups.filter(({ id, createdAt }) => type.test(id) && createdAt * 1000 < beforeMs)
+  const candidates = await markBackupsWithoutKey(commands, matching[0]?.node ?? guest.node, matching)
   const requested = candidates.find(({ id }) => id === wanted)
-  if (requested !== undefined)
+  if (requested !== undefined) {
+    refuseMissingKey(guest, requested, candidates)
     return { ...requested, config: await readBackupConfig(commands, requested.node, requested.id) }
+  }
   refuseUnreadableStorage(catalog, guest, candidates.length === 0 ? [] : offline)
   const names = [guest.name, ...search.listEarlierNames(guest)]
   for (const [index, backup] of wanted === undefined ? candidates.entries() : []) {
+    refuseMissingKey(guest, backup, candidates)
     const older = candidates.slice(index + 1)
     const config = await readConfigIfIntact(search, guest, backup, older)
     const name = config.find(({ key }) => key === 'hostname' || key === 'name')?.value
@@ -40,6 +45,7 @@ export async function chooseBackup(
     search,
     guest,
     catalog.backups.filter(({ id }) => type.test(id)),
+    catalog.storages.some(({ isBackupServer }) => isBackupServer),
   )
 }
 
@@ -64,6 +70,14 @@ function refuseUnreadableStorage(
     name,
     fix + other,
   )
+}
+
+type MarkedBackup = StoredBackup & { readonly lacksKey: boolean }
+
+function refuseMissingKey({ name }: OrderedGuest, backup: MarkedBackup, all: readonly MarkedBackup[]): void {
+  const readable = all.find(({ lacksKey }) => !lacksKey)
+  const alternative = readable === undefined ? '' : `; or ${adviseOnOtherBackup(name, readable)}`
+  if (backup.lacksKey) throw createMissingKeyError(backup, name, alternative)
 }
 
 async function readConfigIfIntact(
@@ -100,6 +114,7 @@ function backupNotFoundError(
   { target, backup, beforeMs }: BackupSearch,
   { name, vmid }: OrderedGuest,
   [other]: readonly StoredBackup[],
+  hasBackupServer: boolean,
 ): FailureError {
   const time = beforeMs === undefined ? '' : ` from before ${new Date(beforeMs).toISOString()}`
   const what =
@@ -111,6 +126,11 @@ function backupNotFoundError(
     other === undefined
       ? 'make sure that the storage with its backups is defined and mounted, and run again'
       : `to use the newest backup with its VMID, ${adviseOnOtherBackup(name, other)}`,
+    ...(other === undefined && hasBackupServer
+      ? [
+          "on the backup server, check that the storage's account is the owner of the backups, because it may not see others",
+        ]
+      : []),
     plan === undefined || plan.existing === true
       ? `to give it up, create it again by hand or delete guests/${name}.yaml`
       : `to start again without the data, add --create-empty ${name} to "quorate rebuild" or "quorate deploy"`,

@@ -1,9 +1,11 @@
 /** Restores from the nodes' backups what the guests need and the lab does not manage. No file is overwritten. */
 import { parsePveSections } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { parseBackupKeyPath, replacedBackupKeyPath } from '../../../../renderers/shared/model/backup-key.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { addMissingNodeFiles, type ArchivedFile } from '../host/client/recovery.ts'
 import type { Operation } from '../operations/operation.ts'
+import { fingerprintBackupKey } from '../proxmox/backup-keys.ts'
 import { findBundleFileByPath } from '../state/bundle-lookup.ts'
 import type { RestoreContext } from './restore-context.ts'
 
@@ -38,7 +40,13 @@ export function planNodeFiles(
     // The keys of the nodes' own Ceph cluster do not fit a new one.
     const isExternalCephKey = (path: string) =>
       sections.some(({ id, get }) => get('monhost') !== undefined && path.startsWith(`/etc/pve/priv/ceph/${id}.`))
+    // The lab's key may be another one.
+    const renameReplacedKey = (file: ArchivedFile): ArchivedFile =>
+      parseBackupKeyPath(file.path) === undefined || findManaged(file.path) === null
+        ? file
+        : { ...file, path: replacedBackupKeyPath(fingerprintBackupKey(file.content.toString())) }
     const files = all
+      .map(renameReplacedKey)
       .filter(
         ({ path }) =>
           (neededPaths.some((pattern) => pattern.test(path)) || isExternalCephKey(path)) && findManaged(path) === null,

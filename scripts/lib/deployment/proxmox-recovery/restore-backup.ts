@@ -74,10 +74,11 @@ export function restoreBackup(
         await recordStartedRelocation(session, node, { vmid, isMove: true, names: [] })
       if (record.pausesHa === true) await setHaState(context, guest, 'ignored')
       const limit = await queryPveBwlimitArgs(commands, node)
-      context.reportProgress(
-        name,
-        `restoring ${backup.id} on ${node}, at up to ${Math.round(Number(limit[1]) / 1024)} MB/s (datacenter.bandwidth)`,
-      )
+      // A restore from Proxmox Backup Server ignores the limit (pve-container 6.1.10, Create.pm; qemu-server 9.2.6).
+      const speed = backup.isBackupServer
+        ? "as fast as the backup server's traffic control allows"
+        : `at up to ${Math.round(Number(limit[1]) / 1024)} MB/s (datacenter.bandwidth)`
+      context.reportProgress(name, `restoring ${backup.id} on ${node}, ${speed}`)
       const args = [...formatRestoreCommand(guest, backup.id, backup.config, context.storage), ...limit]
       const result = await commands.run(node, args, createProgressReporter(context, guest, space))
       const isTaken = result.stdout.includes(`${vmid} already exists`)

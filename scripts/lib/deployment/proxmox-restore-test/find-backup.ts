@@ -5,6 +5,7 @@
 import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
+import { createMissingKeyError, markBackupsWithoutKey } from '../proxmox/backup-keys.ts'
 import { readBackupConfig } from '../proxmox/backups.ts'
 import { querySpareMemoryBytes } from '../proxmox/limits.ts'
 import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
@@ -38,7 +39,9 @@ export async function findRestorableBackup(
   const offline = backupStorages.filter(({ isActive }) => !isActive).map(({ id }) => id)
   for (const { id } of backupStorages.filter(({ isActive }) => isActive))
     found.push(...(await listStorageVolumes(commands, node, id, { content: 'backup', vmid })))
-  const volume = found.toSorted((a, b) => b.createdAt - a.createdAt)[0]?.id ?? ''
+  const [newest] = await markBackupsWithoutKey(commands, node, found)
+  if (newest?.lacksKey === true) throw createMissingKeyError(newest, node)
+  const volume = newest?.id ?? ''
   if (volume === '' && offline.length > 0)
     throw refusal(
       'backup-not-found',

@@ -1,5 +1,7 @@
 /** Finds the backups of guests on all storages of a cluster. */
 import { parseGuestConfig, type GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import type { PveConfigFileSection } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { isSharedStorageSection, isStorageOnNode } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { FailureError } from '../../failure.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import { truncateOutput } from '../host/truncate-output.ts'
@@ -12,6 +14,7 @@ export interface BackupStorageLocation {
   /** The node that was asked. */
   readonly node: string
   readonly isShared: boolean
+  readonly isBackupServer: boolean
 }
 
 export interface StoredBackup extends PveStorageVolume, BackupStorageLocation {}
@@ -39,10 +42,11 @@ export async function listBackups(
       return []
     })
   const found = await mapConcurrently(nodes, async (node) =>
-    (await orNone(node, null, listNodeStorages(commands, node, 'backup'))).map(({ id, isShared }) => ({
+    (await orNone(node, null, listNodeStorages(commands, node, 'backup'))).map(({ id, type, isShared }) => ({
       node,
       storage: id,
       isShared,
+      isBackupServer: type === 'pbs',
     })),
   )
   const storages = found
@@ -64,6 +68,25 @@ export async function listBackups(
     return volumes.filter(({ id }) => /^\w[\w.:/@+=-]+$/.test(id)).map((volume) => ({ ...volume, ...location }))
   })
   return { backups: backups.flat().toSorted((a, b) => b.createdAt - a.createdAt), storages, unreadable }
+}
+
+/** Lists a storage's backups on all of the `nodes` that have it. Returns the reason if that is not possible. */
+export async function listBackupsOnStorage(
+  commands: PveQueryRunner,
+  nodes: readonly string[],
+  storage: PveConfigFileSection,
+): Promise<readonly PveStorageVolume[] | string> {
+  const asked = nodes.filter((node) => isStorageOnNode(storage, node))
+  if (asked.length === 0) return 'no node in this run has the storage'
+  try {
+    const lists = await mapConcurrently(isSharedStorageSection(storage) ? asked.slice(0, 1) : asked, (node) =>
+      listStorageVolumes(commands, node, storage.id, { content: 'backup' }),
+    )
+    return lists.flat()
+  } catch (error) {
+    if (!(error instanceof FailureError)) throw error
+    return error.failure.what
+  }
 }
 
 export function isBackupVolume(id: string): boolean {

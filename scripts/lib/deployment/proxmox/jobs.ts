@@ -1,5 +1,5 @@
 /** Queries the replication jobs and the backup jobs. */
-import { splitPveListValue } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import type { PveConfigFileSection } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { queryPveList, type PveQueryRunner } from './pvesh.ts'
 
 export interface PveReplicationJobStatus {
@@ -16,12 +16,8 @@ export interface PveReplicationJobStatus {
   readonly hasReplica: boolean
 }
 
-export interface PveBackupJob {
-  readonly storage: string
-  readonly guests:
-    | { readonly kind: 'pool'; readonly pool: string }
-    | { readonly kind: 'all-except' | 'listed'; readonly vmids: readonly number[] }
-}
+/** A job in jobs.cfg, or as the API lists it. */
+export type PveBackupJob = Pick<PveConfigFileSection, 'id' | 'value' | 'isSet'>
 
 /** Lists the jobs of the guests that are on the node. */
 export async function listReplicationJobs(
@@ -41,14 +37,8 @@ export async function listReplicationJobs(
   }))
 }
 
+/** Includes the disabled jobs, and those in the former file vzdump.cron. */
 export async function listBackupJobs(commands: PveQueryRunner, node: string): Promise<readonly PveBackupJob[]> {
   const rows = await queryPveList(commands, node, '/cluster/backup')
-  return rows.map(({ text, isSet }) => {
-    const [kind, key] = isSet('all') ? (['all-except', 'exclude'] as const) : (['listed', 'vmid'] as const)
-    const vmids = splitPveListValue(text(key)).map(Number)
-    return {
-      storage: text('storage') || 'local',
-      guests: text('pool') === '' ? { kind, vmids } : { kind: 'pool', pool: text('pool') },
-    }
-  })
+  return rows.map(({ text, isSet }) => ({ id: text('id'), value: text, isSet }))
 }

@@ -26,6 +26,10 @@ export interface PveStorageVolume {
   readonly sizeBytes: number
   /** Only Proxmox Backup Server verifies backups. */
   readonly hasFailedVerification: boolean
+  /** The fingerprint of the key that a backup needs, or "1" if it records none. Absent if it is not encrypted. */
+  readonly keyFingerprint?: string
+  /** Proxmox Backup Server lists a backup that is still being written with the size 1, and without its key. */
+  readonly isUnfinished?: true
 }
 
 interface ContentFilter {
@@ -66,6 +70,10 @@ export async function listStorageVolumes(
     isProtected: isSet('protected'),
     sizeBytes: number('size') || 0,
     hasFailedVerification: object('verification').text('state') === 'failed',
+    ...(!['', '0'].includes(text('encrypted')) && { keyFingerprint: text('encrypted').toLowerCase() }),
+    ...(text('format').startsWith('pbs-') &&
+      number('size') === 1 &&
+      text('encrypted') === '' && { isUnfinished: true }),
   }))
 }
 

@@ -1,4 +1,5 @@
 /** How a run would change Proxmox VE's cluster-wide configuration files. */
+import type { ManagedFileMetadata } from '../../bundle/rendering.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import {
   pveConfigFileNameFromPath,
@@ -10,6 +11,7 @@ import { findPveConfigConflicts } from '../proxmox-cluster/config/conflicts.ts'
 import type { Session } from '../host/session.ts'
 import { mergeEntriesIntoCoManagedFile, isCoManagedFile, currentCoManagedFileOnHost } from '../state/shared-entries.ts'
 import { hostsSharingPmxcfs, pmxcfsInstanceId } from '../state/pmxcfs-sharing.ts'
+import { listPausedJobs } from '../state/paused-jobs.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
 import { manifestOfChangedFile } from '../step/files/staged-files.ts'
 
@@ -22,18 +24,23 @@ export interface PlannedPveConfigChange extends PveConfigChange {
   readonly members: readonly string[]
   /** The backup jobs that the lab has deployed so far. */
   readonly previousJobs: readonly string[]
+  /** The passwords and keys of storages that the run writes. */
+  readonly storageSecrets: readonly ManagedFileMetadata[]
 }
 
-/** Returns one change for each cluster or standalone node whose files the run writes. */
+/** Returns one change for each cluster or standalone node whose files the run writes, or whose pruning is paused. */
 export async function planPveClusterConfigChanges(
   session: Session,
   state: RolloutState,
 ): Promise<readonly PlannedPveConfigChange[]> {
   const { facts, rollout, membershipPlan } = state
   const all = rollout.waves.flat().flatMap(({ writes }) => writes.flatMap(({ changes }) => changes))
-  const changes = all.filter(({ path }) => pveConfigFileNameFromPath(path) !== undefined)
+  const isStorageSecret = (path: string) => path.startsWith('/etc/pve/priv/storage/')
+  const changes = all.filter(({ path }) => pveConfigFileNameFromPath(path) !== undefined || isStorageSecret(path))
   const stores = new Map(
-    changes.flatMap(({ host }) => facts.get(host) ?? []).map((fact) => [pmxcfsInstanceId(fact), fact.host]),
+    [...listPausedJobs(facts), ...changes]
+      .flatMap(({ host }) => facts.get(host) ?? [])
+      .map((fact) => [pmxcfsInstanceId(fact), fact.host]),
   )
   return await mapConcurrently([...stores.values()], async (writer): Promise<PlannedPveConfigChange> => {
     const sharingNodes = hostsSharingPmxcfs(facts, writer).filter(
@@ -45,7 +52,8 @@ export async function planPveClusterConfigChanges(
     const before = await readPveConfigFiles(session, node)
     const after = { ...before }
     let previousJobs: readonly string[] = []
-    for (const change of changes.filter(({ host }) => nodes.includes(host))) {
+    const own = changes.filter(({ host }) => nodes.includes(host))
+    for (const change of own) {
       const [name, file] = [pveConfigFileNameFromPath(change.path), manifestOfChangedFile(state, change)]
       if (name === undefined || !isCoManagedFile(file) || change.stays === true) continue
       const live = { ...currentCoManagedFileOnHost(facts, change.host, file), text: before[name] }
@@ -65,6 +73,9 @@ export async function planPveClusterConfigChanges(
       joined,
       members,
       previousJobs,
+      storageSecrets: own
+        .filter(({ path, kind }) => isStorageSecret(path) && kind !== 'removed')
+        .map((change) => manifestOfChangedFile(state, change)),
     }
   })
 }

@@ -3,6 +3,7 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { findDriftedFiles } from './assess.ts'
 import { describeSettingDifference } from './describe-setting.ts'
 import type { HostFacts } from './facts.ts'
+import { listPausedJobs, type PausedJob } from './paused-jobs.ts'
 import { dedupeFilesSharedByPmxcfs } from './pmxcfs-sharing.ts'
 import { compareDriftWithLab, indexCoManagedFiles } from './setting-drift.ts'
 
@@ -11,6 +12,8 @@ export interface DriftDetails {
   readonly settings?: readonly { readonly host: string; readonly path: string; readonly what: string }[]
   /** The guests of the lab that once existed, and that no node has. */
   readonly missingGuests?: readonly string[]
+  /** The lab's backup jobs that keep all backups until a deployment has listed their storage. That is not drift. */
+  readonly pausedPruning?: readonly PausedJob[]
 }
 
 export function describeDrift(facts: ReadonlyMap<string, HostFacts>, lab: LabRendering): DriftDetails {
@@ -26,5 +29,10 @@ export function describeDrift(facts: ReadonlyMap<string, HostFacts>, lab: LabRen
   const missingVmids = new Set(statuses.flatMap(({ vmid, recordedState }) => (recordedState === 'made' ? [vmid] : [])))
   for (const { vmid, node } of statuses) if (node !== null) missingVmids.delete(vmid)
   const missingGuests = (lab.guestOrder ?? []).flatMap(({ name, vmid }) => (missingVmids.has(vmid) ? [name] : []))
-  return { ...(settings.length > 0 && { settings }), ...(missingGuests.length > 0 && { missingGuests }) }
+  const pausedPruning = listPausedJobs(facts)
+  return {
+    ...(settings.length > 0 && { settings }),
+    ...(pausedPruning.length > 0 && { pausedPruning }),
+    ...(missingGuests.length > 0 && { missingGuests }),
+  }
 }

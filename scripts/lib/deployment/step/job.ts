@@ -9,6 +9,7 @@ import {
   managedAndReplacedEntryNames,
   deployedAndDesiredEntryTexts,
 } from '../state/shared-entries.ts'
+import type { PruneCheck } from '../proxmox-cluster/config/prune-check.ts'
 import type { PveConfigReadBackCheck } from '../proxmox-cluster/config/api-read-back.ts'
 import { nodesSharingPmxcfs } from '../proxmox-cluster/pmxcfs-read-only.ts'
 import {
@@ -70,6 +71,8 @@ export interface PreparedRolloutStep {
   /** The files in /etc/pve that the step writes and that other programs also write. */
   readonly sharedWrites: readonly CoManagedFileWrite[]
   readonly readBacks: readonly (PveConfigReadBackCheck & { readonly host: string })[]
+  /** The places to list once the step has written a storage, its password or the jobs. `host` has written them. */
+  readonly pruneChecks?: readonly { readonly host: string; readonly check: PruneCheck }[]
   /** The nodes that receive what the step writes to /etc/pve. */
   readonly nodes: readonly string[]
   readonly guests: readonly RestartedOrReaddressedGuest[]
@@ -168,6 +171,7 @@ export async function prepareRolloutStep(
         .slice(0, 1)
         .map((readBack) => ({ ...readBack, host })),
     ),
+    pruneChecks: state.rollbackSources === null ? listPruneChecks(state, writes) : [],
     guests: findRestartedOrReaddressedGuests(state, step),
     readdressedGuests: state.rollout.waves
       .flat()
@@ -306,4 +310,17 @@ function isFreshHost({ before, assumed }: RolloutState, host: string, parts: rea
 export function stepNumbersForProgressEvents({ step: { ids }, steps }: Pick<PreparedRolloutStep, 'step' | 'steps'>) {
   const [step = 0, ...mergedSteps] = ids
   return { step, ...(mergedSteps.length === 0 ? {} : { mergedSteps }), steps }
+}
+
+function listPruneChecks(
+  { pruning = [] }: RolloutState,
+  writes: readonly StepChangesOnHost[],
+): NonNullable<PreparedRolloutStep['pruneChecks']> {
+  const writers = writes.filter(({ changes }) =>
+    changes.some(({ path }) => /^\/etc\/pve\/(?:jobs\.cfg|storage\.cfg|priv\/storage\/)/.test(path)),
+  )
+  return pruning.flatMap(({ nodes, checks }) => {
+    const host = writers.find((write) => nodes.includes(write.host))?.host
+    return host === undefined ? [] : checks.filter(({ needsListing }) => needsListing).map((check) => ({ host, check }))
+  })
 }

@@ -2,6 +2,7 @@
 import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
 import type { IndependentStepSequence } from '../../rollout/ordering/step-sequences.ts'
+import type { PruningPlan } from '../proxmox-cluster/config/prune-check.ts'
 import type { PveConfigReadBackCheck } from '../proxmox-cluster/config/api-read-back.ts'
 import type { ClusterMembershipPlan } from '../proxmox-cluster/plan-membership.ts'
 import type { PerHost, Id } from '../../../../renderers/shared/model/lab.ts'
@@ -55,6 +56,8 @@ export interface RolloutState {
   readonly sharedWrites?: readonly CoManagedFileWrite[]
   /** The checks to run through Proxmox VE's API after a step has written one of its files. */
   readonly readBacks?: readonly PveConfigReadBackCheck[]
+  /** One for each cluster whose backup jobs or storages the run changes, or whose pruning is paused. */
+  readonly pruning?: readonly PruningPlan[]
   readonly commit: string | null
   /** By host, the commit that its record keeps while it is between two commits, or after its steps were rolled back. */
   readonly lastCommits?: PerHost<string>

@@ -8,6 +8,7 @@ import type { FailureCode } from '../../failure-codes.ts'
 import { omitUnitChecks } from '../groups/host-health.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { verifyConfigThroughPveApi } from '../proxmox-cluster/config/api-read-back.ts'
+import { checkPruningAfterStep } from '../proxmox-cluster/config/prune-check.ts'
 import { restartFailedGuestUnits, stoppedGuestNames } from './changed-guests.ts'
 import { isConcurrentWriteError, detectOverwrittenConfigEntries } from './files/concurrent-writes.ts'
 import { confirmStepOnHost } from './confirm.ts'
@@ -140,8 +141,10 @@ async function runPhases(
     const overwriteProblem = await detectOverwrittenConfigEntries(session, job.sharedWrites)
     if (overwriteProblem !== null) return rollBack('concurrent-change', overwriteProblem, [overwriteProblem], true)
     const rejections = (
-      await mapConcurrently(job.readBacks, (item) => verifyConfigThroughPveApi(session, item.host, item, clock.now()))
+      await mapConcurrently(job.readBacks, (item) => verifyConfigThroughPveApi(session, item.host, item))
     ).flat()
+    for (const { host, check } of rejections.length === 0 ? (job.pruneChecks ?? []) : [])
+      rejections.push(...(await checkPruningAfterStep(session, host, check, clock.now())))
     if (rejections.length > 0) return rollBack('validation-failed', rejections.join('; '), rejections)
     reportPhase(
       context,

@@ -39,7 +39,7 @@ const maxTableChars = 40_000
  * run, and must be safe to link.
  */
 export function driftSummaryMarkdown(
-  { hosts, settings = [], missingGuests = [], stoppedGuests = {} }: DriftJsonOutput,
+  { hosts, settings = [], missingGuests = [], pausedPruning = [], stoppedGuests = {} }: DriftJsonOutput,
   run: string | null,
 ): string {
   const drifted = Object.entries(hosts).flatMap(([host, { drift }]) => drift.map((file) => ({ host, ...file })))
@@ -84,6 +84,11 @@ export function driftSummaryMarkdown(
       truncatedMarkdownCodeSpan(host, 80),
       truncatedMarkdownCodeSpan(unit, 300),
       `would not start at boot, because ${truncatedMarkdownCodeSpan(cause, 300)} ${unitDriftLabels[kind]}`,
+    ]),
+    ...pausedPruning.map(({ host, job, storage }) => [
+      truncatedMarkdownCodeSpan(host, 80),
+      '–',
+      `the backup job ${truncatedMarkdownCodeSpan(job, 80)} prunes nothing until a deployment has listed ${truncatedMarkdownCodeSpan(storage, 80)}`,
     ]),
     ...Object.keys(stoppedGuests).map((name) => [truncatedMarkdownCodeSpan(name, 80), '–', 'stopped, so not checked']),
     ...unreachable.map(([host, { why }]) => [

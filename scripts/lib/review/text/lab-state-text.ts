@@ -8,6 +8,8 @@ import { adviseOnUnitDrift, describeUnitDrift } from '../../deployment/state/boo
 import { pluralize } from '../../plural.ts'
 import { isPullablePath } from '../../deployment/state/setting-drift.ts'
 import type { GuestOverview } from '../../deployment/proxmox-guests/guest-overview.ts'
+import { abbreviateFingerprint } from '../../deployment/proxmox/backup-keys.ts'
+import { describePausedPruning, type PausedJob } from '../../deployment/state/paused-jobs.ts'
 import { formatUtcMinute } from './maintenance-text.ts'
 import { formatPendingChanges } from './stopped-guests-text.ts'
 
@@ -18,6 +20,7 @@ export function formatDriftReport({
   hosts,
   settings = [],
   missingGuests = [],
+  pausedPruning = [],
   stoppedGuests = {},
 }: LabDriftStatus): string {
   const lines = Object.entries(hosts).flatMap(([host, state]) => {
@@ -46,12 +49,19 @@ export function formatDriftReport({
   return [
     ...lines,
     ...formatPendingChanges(stoppedGuests),
+    ...pausedPruning.map(formatPausedJob),
     ...missingGuestLines,
     ...(missingGuestLines.length > 0 ? [] : adviseOnSettings(settings)),
     `${driftSummary(checked, missingGuestLines.length)}${stopped === 0 ? '' : `, ${pluralize(stopped, 'guest')} stopped`}`,
     ...adviseOnStuckRollbacks(hosts),
     '',
   ].join('\n')
+}
+
+function formatPausedJob(job: PausedJob): string {
+  return sanitizeForDisplay(
+    `! ${describePausedPruning(job)}; once that storage is online, run "quorate deploy --apply"`,
+  )
 }
 
 function adviseOnStuckRollbacks(hosts: LabDriftStatus['hosts']): readonly string[] {
@@ -99,7 +109,17 @@ function driftSummary(states: readonly HostDriftStatus[], missingGuests: number)
  * milliseconds since 1970.
  */
 export function formatLabStatus(
-  { hosts, otherGuests = {}, groups = {}, ceph, rebuild, guests = [], maintenance, stoppedGuests = {} }: LabDriftStatus,
+  {
+    hosts,
+    otherGuests = {},
+    groups = {},
+    ceph,
+    rebuild,
+    guests = [],
+    maintenance,
+    pausedPruning = [],
+    stoppedGuests = {},
+  }: LabDriftStatus,
   now: number,
 ): string {
   const width = Math.max(0, ...Object.keys({ ...hosts, ...otherGuests }).map((host) => host.length))
@@ -121,6 +141,7 @@ export function formatLabStatus(
     ...formatGuests(guests, otherGuests, now),
     ...Object.entries(groups).flatMap(formatGroupStatus),
     ...(ceph === undefined ? [] : formatCephStatus(ceph)),
+    ...pausedPruning.map(formatPausedJob),
     ...(rebuild === undefined ? [] : formatRebuildReadiness(rebuild)),
     ...adviseOnStuckRollbacks(hosts),
     '',
@@ -163,15 +184,31 @@ function formatGuests(guests: readonly GuestOverview[], otherGuests: object, now
 function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']>): readonly string[] {
   const line = (items: readonly string[], problem: string, help: string) =>
     items.length === 0 ? [] : [sanitizeForDisplay(`  ! ${problem}: ${items.join(', ')}; ${help}`)]
+  const { missingKeys = [] } = readiness
+  const keyHelp = `see "Restore with an old key" in quorate's docs/backups.md`
+  const describeKey = ({ fingerprint, storage }: (typeof missingKeys)[number]) =>
+    `the key ${abbreviateFingerprint(fingerprint)} on ${storage}, which the repository lacks`
+  const withoutBackup = readiness.withoutRecentBackup.filter(
+    (name) => !missingKeys.some(({ guests }) => guests.includes(name)),
+  )
   const problems = [
-    ...line(readiness.withoutRecentBackup, 'no recent backup', 'set "backup", or check the job in the web interface'),
+    ...line(withoutBackup, 'no recent backup', 'set "backup", or check the job in the web interface'),
+    ...missingKeys.flatMap((key) => line(key.guests, `the newest backup needs ${describeKey(key)}`, keyHelp)),
     ...line(readiness.backedUpOnlyInLab, 'backups only inside the lab', 'keep a copy elsewhere'),
-    ...line(readiness.keysOnlyOnNodes, 'backup key not in the repository', 'make sure that "quorate keep" runs'),
+    ...line(
+      readiness.keysOnlyOnNodes,
+      'backup key not in the repository',
+      `see "Use an existing key" in quorate's docs/backups.md`,
+    ),
     ...line(readiness.unreadable, 'backups unknown', 'bring the storage online'),
   ]
-  return problems.length === 0
-    ? ['rebuild: every guest has a recent backup outside the lab']
-    : ['rebuild: data could be lost with the nodes', ...problems]
+  return [
+    `rebuild: ${problems.length === 0 ? 'every guest has a recent backup outside the lab' : 'data could be lost with the nodes'}`,
+    ...problems,
+    ...missingKeys
+      .filter(({ guests }) => guests.length === 0)
+      .map((key) => sanitizeForDisplay(`  older backups need ${describeKey(key)}`)),
+  ]
 }
 
 export function formatOtherGuestStatus({ node, state }: OtherGuestStatus): string {

@@ -12,6 +12,8 @@ interface SecretUse {
   readonly host: string
   readonly part: string
   readonly fingerprint: string
+  /** The file is in /etc/pve, where one write changes it on all nodes. */
+  readonly isClusterWide: boolean
 }
 
 /**
@@ -28,6 +30,7 @@ export function findMultiHostSecretChangeRefusal(
   for (const { id, firstUse, all } of findChangedSecrets(before, after, service)) {
     // A certificate can change one host at a time, because hosts present it only to clients and not to each other.
     if (after.secrets[id]?.kind === 'certificate-and-key') continue
+    if (all.every(({ isClusterWide }) => isClusterWide)) continue
     const hosts = [...new Set(all.map(({ host }) => host))]
     const isLockstep = moves.some((move) =>
       all.every(({ host, part }) => part === move.part && Object.hasOwn(move.effects, host)),
@@ -69,8 +72,10 @@ function secretUses(rendering: LabRendering, service: string): ReadonlyMap<Id, r
   const found = new Map<Id, SecretUse[]>()
   for (const { host, parts } of Object.values(rendering.hosts)) {
     for (const part of parts.filter((candidate) => candidate.service === service)) {
-      for (const [id, fingerprint] of part.files.flatMap((file) => Object.entries(file.secrets))) {
-        found.set(id, [...(found.get(id) ?? []), { host, part: part.id, fingerprint }])
+      for (const { secrets, store } of part.files) {
+        const use = { host, part: part.id, isClusterWide: store === 'pmxcfs' }
+        for (const [id, fingerprint] of Object.entries(secrets))
+          found.set(id, [...(found.get(id) ?? []), { ...use, fingerprint }])
       }
     }
   }

@@ -1,4 +1,5 @@
 /** What the host script refuses when a node's settings cannot be kept across a join or a leave. */
+import * as assert from 'uvu/assert'
 import {
   givenCall,
   givenFailingProgram,
@@ -50,6 +51,24 @@ refuses("the cluster's storage.cfg is not replaced if it cannot be read", {
   ],
   call: 'cluster-settled',
   says: 'pmxcfs: cannot read /etc/pve/storage.cfg',
+})
+
+const givenReplacedBackupKey = [
+  storage,
+  givenFile('/etc/pve/priv/storage/safe.enc', '{"fingerprint":"ab:cd"}'),
+  givenCall('cluster-save'),
+  givenFile('/etc/pve/priv/storage/safe.enc', "the cluster's"),
+]
+
+test("a joining node's backup key stays under its fingerprint if the cluster has another one", async ({ host }) => {
+  for (const setUp of [...givenReplacedBackupKey, givenCall('cluster-settled')]) await setUp(host)
+  assert.is(host.read('/etc/pve/priv/storage/ab:cd.enc'), '{"fingerprint":"ab:cd"}')
+})
+
+refuses("a join stays unfinished if the node's backup key cannot be kept", {
+  given: [...givenReplacedBackupKey, givenFailingProgram('tee')],
+  call: 'cluster-settled',
+  says: 'pmxcfs: cannot copy the backup key',
 })
 
 refuses('a node does not leave if it cannot save /etc/pve', {

@@ -23,7 +23,7 @@ const { test, refuses } = refusalSuite('host script: fence and lease')
 
 const writingCalls =
   `open g1, stage g1, discard g1, record g1, arm g1 600, begin g1, activate g1, prepare g1, hold g1, confirm g1, settle g1,
-  revert g1, prune, failed, keys, forget-ha g1, task t1, packages plan, held, make 100, seen, relocations, guestfiles, recovery, configure pct 100, unarchive, stop pct 100, vendor, cluster-settled, release apply`.split(
+  revert g1, prune, failed, keys, forget-ha g1, task t1, packages plan, held, make 100, seen, relocations, guestfiles, recovery, configure pct 100, unarchive, jobs, stop pct 100, vendor, cluster-settled, release apply`.split(
     /,\s+/,
   )
 

@@ -103,6 +103,14 @@ export const backups: ContractSection = {
       doubles: ['simulated', 'guests'],
     },
     {
+      title: 'a backup job says whether it is disabled, and to which node and pool it is limited',
+      given: `printf 'vzdump: apps\\n\\tenabled 0\\n\\tnode pve1\\n\\tpool apps\\n\\tschedule 02:30\\n' | write "$pve/jobs.cfg"`,
+      call: `pvesh get /cluster/backup ${json}`,
+      json: { id: 'apps', enabled: 0, node: 'pve1', pool: 'apps' },
+      doubles: ['simulated'],
+      except: { guests: 'it lists only the storage and the VMIDs' },
+    },
+    {
       title: 'vzdump says that it has finished',
       call: 'vzdump 310 --storage local --mode snapshot --remove 0 --bwlimit 1024000',
       stdout: /^INFO: Finished Backup of VM 310 \(/m,

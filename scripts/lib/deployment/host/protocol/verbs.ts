@@ -318,6 +318,7 @@ export const hostScriptVerbs = {
   recovery: fenced({ recovered: done }),
   configure: fenced({ configured: done }),
   unarchive: fenced({ added: repeatedRecord({ kind: enumField('file', 'storage'), name: nonEmptyField }) }),
+  jobs: fenced({ jobs: done }),
   stop: fenced({ stopped: done }),
   vendor: fenced({ vendor: done }),
   volumes: unfenced("list the guests' volumes", {

@@ -1,9 +1,7 @@
 /** Verifies through the API that Proxmox VE accepts the files that a step has written, before the step is confirmed. */
-import type { PveConfigFileSection } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { listConfigEntries, listDatacenterOptions, type PveListedEntry } from '../../proxmox/config-entries.ts'
 import { createPveQueryRunner, type PveQueryRunner } from '../../proxmox/pvesh.ts'
 import type { Session } from '../../host/session.ts'
-import { findBackupsLostToRetention, listUnprotectedBackups, type BackupRetentionChange } from './backup-loss.ts'
 import type { PveConfigFileName } from './config-files.ts'
 
 /** The checks to run after a file has been written. */
@@ -11,48 +9,31 @@ export interface PveConfigReadBackCheck {
   readonly file: PveConfigFileName
   /** The entries that the API must list. Empty if the node has no real API. */
   readonly names: readonly string[]
-  /** The storages that this run adds. The backups on them could not be listed before the storages were added. */
-  readonly newStorages: readonly NewBackupStorage[]
-}
-
-export interface NewBackupStorage {
-  readonly storage: PveConfigFileSection
-  readonly nodes: readonly string[]
-  readonly changes: readonly BackupRetentionChange[]
 }
 
 /** The time to allow for one API call on a busy node. */
 const apiCallSeconds = 15
 
 export function estimatePveApiReadBackSeconds(checks: readonly PveConfigReadBackCheck[]): number {
-  return checks.reduce((sum, { file, names, newStorages }) => {
+  return checks.reduce((sum, { file, names }) => {
     const lists =
       names.length === 0
         ? 0
         : file === 'user.cfg'
           ? 3 + Number(hasUsers(names))
           : 1 + Number(file === 'jobs.cfg' && names.some((name) => !/^quorate-(?:daily|weekly)$/.test(name)))
-    return sum + apiCallSeconds * (lists + 2 * newStorages.length)
+    return sum + apiCallSeconds * lists
   }, 0)
 }
 
-/** Returns a message for each failed check. `now` is in milliseconds. */
+/** Returns a message for each failed check. */
 export async function verifyConfigThroughPveApi(
   session: Session,
   node: string,
-  { file, names, newStorages }: PveConfigReadBackCheck,
-  now: number,
-) {
-  const commands = createPveQueryRunner(session)
-  const failures =
-    names.length === 0 ? [] : findIgnoredEntries(file, names, await listEntries(commands, node, file, names))
-  for (const { storage, nodes, changes } of newStorages) {
-    const backups = await listUnprotectedBackups(session, nodes, storage)
-    if (typeof backups === 'string') continue
-    const losses = changes.flatMap((change) => findBackupsLostToRetention(change, backups, now) ?? [])
-    failures.push(...losses.map(({ what, fix, accept }) => `${what} (${fix}, or add --accept-loss ${accept})`))
-  }
-  return failures
+  { file, names }: PveConfigReadBackCheck,
+): Promise<readonly string[]> {
+  if (names.length === 0) return []
+  return findIgnoredEntries(file, names, await listEntries(createPveQueryRunner(session), node, file, names))
 }
 
 function findIgnoredEntries(

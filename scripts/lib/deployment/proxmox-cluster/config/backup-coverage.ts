@@ -10,21 +10,55 @@ import {
   type PveConfigFiles,
   type PveConfigProblem,
 } from './config-files.ts'
+import type { PveBackupJob } from '../../proxmox/jobs.ts'
 import type { LabRendering } from '../../../bundle/rendering.ts'
 import { findBundleFileByPath } from '../../state/bundle-lookup.ts'
 import { backupJobsPath } from '../../../bundle/guests/withhold-guests.ts'
 
-export function coversGuest({ get, isSet, list }: PveConfigFileSection, vmid: string, config: PveConfigFiles): boolean {
-  if (isSet('all')) return !list('exclude').includes(vmid)
-  const pools = parseUserCfgRecords(config['user.cfg'], 'pool').filter(([name]) => name === get('pool'))
-  return [...list('vmid'), ...pools.flatMap(([, , members = '']) => splitPveListValue(members))].includes(vmid)
+export interface GuestToBackUp {
+  readonly vmid: number | string
+  /** If it is unknown, a job for any node counts. */
+  readonly node?: string | undefined
+  readonly pool?: string | undefined
 }
 
-/** Leaves out disabled jobs. */
-export function listJobsCoveringGuest(config: PveConfigFiles, vmid: string): readonly PveConfigFileSection[] {
-  return parsePveSections(config['jobs.cfg']).filter(
-    (job) => job.type === 'vzdump' && job.get('enabled') !== '0' && coversGuest(job, vmid, config),
+/** Whether the job backs the guest up (pve-manager 9.2.11, VZDump.pm get_included_guests). */
+export function coversGuest(job: PveBackupJob, guest: GuestToBackUp): boolean {
+  const isOnNode = guest.node === undefined || ['', guest.node].includes(job.value('node'))
+  return job.value('enabled') !== '0' && isOnNode && selectsGuest(job, guest)
+}
+
+/** Whether the job would back the guest up if it were enabled, and ran on the guest's node. */
+export function selectsGuest({ value, isSet }: PveBackupJob, { vmid, pool }: GuestToBackUp): boolean {
+  const lists = (key: string) => splitPveListValue(value(key)).includes(String(vmid))
+  if (value('pool') !== '') return value('pool') === pool
+  return value('vmid') === '' ? isSet('all') && !lists('exclude') : lists('vmid')
+}
+
+export function backupJobStorage({ value }: PveBackupJob): string {
+  return value('storage') || 'local'
+}
+
+export function parseBackupJobs(text: string): readonly PveConfigFileSection[] {
+  return parsePveSections(text).filter(({ type }) => type === 'vzdump')
+}
+
+/** Returns the pools by VMID. */
+export function mapGuestPools(config: PveConfigFiles): ReadonlyMap<string, string> {
+  return new Map(
+    parseUserCfgRecords(config['user.cfg'], 'pool').flatMap(([name = '', , members = '']) =>
+      splitPveListValue(members).map((vmid) => [vmid, name] as const),
+    ),
   )
+}
+
+export function listJobsCoveringGuest(
+  config: PveConfigFiles,
+  vmid: string,
+  node?: string,
+): readonly PveConfigFileSection[] {
+  const guest = { vmid, node, pool: mapGuestPools(config).get(vmid) }
+  return parseBackupJobs(config['jobs.cfg']).filter((job) => coversGuest(job, guest))
 }
 
 export function isLabBackupJob({ hosts }: Pick<LabRendering, 'hosts'>, { id }: PveConfigFileSection): boolean {
@@ -38,14 +72,13 @@ export function isLabBackupJob({ hosts }: Pick<LabRendering, 'hosts'>, { id }: P
 export function findGuestsLosingTheirLastJob(
   { before, after }: PveConfigChange,
   ignored: readonly number[],
+  nodesByVmid: ReadonlyMap<string, string>,
 ): readonly PveConfigProblem[] {
   if (before['user.cfg'] === after['user.cfg']) return []
-  const members = parseUserCfgRecords(before['user.cfg'], 'pool').flatMap(([, , vmids = '']) =>
-    splitPveListValue(vmids),
-  )
-  return members.flatMap((vmid) => {
-    const job = listJobsCoveringGuest(before, vmid).find(({ get }) => get('pool') !== undefined)
-    if (job === undefined || ignored.includes(Number(vmid)) || listJobsCoveringGuest(after, vmid).length > 0) return []
+  return [...mapGuestPools(before).keys()].flatMap((vmid) => {
+    const listJobs = (config: PveConfigFiles) => listJobsCoveringGuest(config, vmid, nodesByVmid.get(vmid))
+    const job = listJobs(before).find(({ get }) => get('pool') !== undefined)
+    if (job === undefined || ignored.includes(Number(vmid)) || listJobs(after).length > 0) return []
     return {
       what: `guest ${vmid} would leave the pool ${job.get('pool')}, and so its only backup job, ${job.id}`,
       fix: 'keep the guest in its pool, or write  backup: daily  in its file',

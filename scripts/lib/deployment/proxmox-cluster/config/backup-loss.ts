@@ -1,24 +1,21 @@
 /**
  * Finds existing backups that the lab's backup jobs would prune. After each backup, Proxmox VE applies that job's
- * retention to all backups of the guest on the storage, no matter what created them (pve-manager 9.2.11, VZDump.pm).
+ * retention to all backups of the guest in the same place, no matter what created them (pve-manager 9.2.11, VZDump.pm).
+ * Pure.
  */
 import {
-  parsePveSectionsById,
+  parsePveSections,
   type PveConfigFileSection,
 } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import {
+  describeBackupPlace,
+  isSamePlaceOnAnyServer,
   parsePveStorageCfg,
-  isSharedStorageSection,
-  isStorageOnNode,
 } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
-import { FailureError } from '../../../failure.ts'
-import { mapConcurrently } from '../../map-concurrently.ts'
-import { listStorageVolumes } from '../../proxmox/storages.ts'
-import { createPveQueryRunner } from '../../proxmox/pvesh.ts'
-import type { Session } from '../../host/session.ts'
-import { coversGuest } from './backup-coverage.ts'
+import { readPauseTime, resumePruning } from '../../../../../renderers/shared/formats/paused-pruning.ts'
+import { backupJobStorage, coversGuest, mapGuestPools, parseBackupJobs, selectsGuest } from './backup-coverage.ts'
 import { formatTruncatedList } from './config-files.ts'
-import type { PveConfigChange, PveConfigProblem } from './config-files.ts'
+import type { PveConfigChange, PveConfigFiles, PveConfigProblem } from './config-files.ts'
 import {
   predictPrunedBackups,
   formatBackupRetention,
@@ -28,7 +25,28 @@ import {
   type BackupRetention,
 } from './retention.ts'
 
-/** A guest whose backups on a storage get a new or shorter retention. */
+/** A backup job, and what it prunes. */
+export interface PruningJob {
+  readonly id: string
+  readonly section: PveConfigFileSection
+  readonly storage: string
+  readonly place: string
+  /** While the job is paused, the retention that it will get back. */
+  readonly retention: BackupRetention
+  /** Unix time in seconds. Null unless its pruning is paused. */
+  readonly pausedAt: number | null
+}
+
+/** What a job pruned before it stopped or moved. The nodes store this for the lab's jobs, so that a revert deploys. */
+export interface FormerJob {
+  readonly id: string
+  readonly place: string
+  /** As in jobs.cfg. */
+  readonly retention: string
+  readonly vmids: readonly string[]
+}
+
+/** A guest whose backups in a place get a new or shorter retention. */
 export interface BackupRetentionChange {
   readonly vmid: string
   readonly storage: string
@@ -36,8 +54,13 @@ export interface BackupRetentionChange {
   readonly retention: BackupRetention
   /** The retention rules that have applied to these backups until now. */
   readonly rules: readonly RetentionRule[]
-  /** The guest has just been restored, so the backups may be those of this very job on an earlier cluster. */
-  readonly isRestored?: boolean
+  /**
+   * Set if the backups may be those of a job with this retention: one that was disabled or moved, or that ran on the
+   * cluster from which the guest has just been restored. With "other-server", it used another server's name.
+   */
+  readonly formerJob?: 'same-place' | 'other-server' | undefined
+  /** Unix time in seconds since which the job has backed up to this place without pruning. */
+  readonly pausedAt?: number | undefined
   /** Replaces the usual advice. */
   readonly fix?: string
 }
@@ -59,93 +82,115 @@ export interface ExistingBackup {
   readonly time: number
 }
 
-/** `previousJobs` are the IDs of the jobs that the lab had before this run. `allVmids` are for a job that covers all guests. */
+export interface BackupHistory {
+  readonly nodesByVmid?: ReadonlyMap<string, string>
+  readonly formerJobs?: readonly FormerJob[]
+  /** A place that could not be listed, so the lab's jobs may never have reached it. */
+  readonly unreachedPlace?: string
+}
+
+export function listPruningJobs(config: Pick<PveConfigFiles, 'jobs.cfg' | 'storage.cfg'>): readonly PruningJob[] {
+  const storages = parsePveStorageCfg(config['storage.cfg'])
+  return parseBackupJobs(config['jobs.cfg']).map((section) => {
+    const { get } = parsePveSections(resumePruning(section.text))[0] ?? section
+    const id = backupJobStorage(section)
+    const storage = storages.get(id)
+    return {
+      id: section.id,
+      section,
+      storage: id,
+      place: storage === undefined ? id : describeBackupPlace(storage),
+      retention:
+        get('remove') === '0' ? null : parseBackupRetention(get('prune-backups') ?? storage?.get('prune-backups')),
+      pausedAt: readPauseTime(section.text),
+    }
+  })
+}
+
+/** `previousJobs` are the IDs of the jobs that the lab had before this run. `allVmids` are for a job that lists none. */
 export function findBackupRetentionChanges(
   { before, after, managedEntries }: PveConfigChange,
   previousJobs: readonly string[],
   allVmids: readonly string[],
+  { nodesByVmid, formerJobs = [], unreachedPlace }: BackupHistory = {},
 ): readonly BackupRetentionChange[] {
-  const labJobs = new Set([...previousJobs, ...(managedEntries['jobs.cfg'] ?? [])])
-  const oldJobs = [...parsePveSectionsById(before['jobs.cfg']).values()].filter(({ type }) => type === 'vzdump')
-  const jobs = [...parsePveSectionsById(after['jobs.cfg']).values()].filter(
-    ({ id, type }) => type === 'vzdump' && managedEntries['jobs.cfg']?.includes(id),
-  )
-  const storages = parsePveStorageCfg(before['storage.cfg'])
-  return jobs.flatMap((job) => {
-    const [storage, retention] = [jobStorage(job), parseBackupRetention(job.get('prune-backups'))]
-    const storageRetention = storages.get(storage)?.get('prune-backups')
-    const vmids = job.isSet('all') ? allVmids.filter((vmid) => coversGuest(job, vmid, after)) : job.list('vmid')
+  const managed = managedEntries['jobs.cfg'] ?? []
+  const isLabJob = ({ id }: PruningJob) => managed.includes(id) || previousJobs.includes(id)
+  const [oldPools, pools] = [mapGuestPools(before), mapGuestPools(after)]
+  const oldJobs = listPruningJobs(before)
+  const oldStorages = [...parsePveStorageCfg(before['storage.cfg']).values()]
+  const jobs = listPruningJobs(after).filter(({ id, retention }) => managed.includes(id) && retention !== null)
+  return jobs.flatMap(({ id, section, storage, place, retention }) => {
+    const atPlace = oldJobs.filter((old) => old.place === place)
+    const running = atPlace.filter((old) => old.pausedAt === null && !(isLabJob(old) && place === unreachedPlace))
+    const ownSetting = oldStorages.find((each) => describeBackupPlace(each) === place)?.get('prune-backups')
+    const fallback: RetentionRule = { kind: 'storage', id: storage, retention: parseBackupRetention(ownSetting) }
+    const vmids = [...new Set([...section.list('vmid'), ...allVmids])]
     return vmids.flatMap((vmid): readonly BackupRetentionChange[] => {
-      const coveringJobs = oldJobs.filter((old) => jobStorage(old) === storage && coversGuest(old, vmid, before))
-      const rules = coveringJobs.map(({ id, get }): RetentionRule => {
-        const keepRules = get('remove') === '0' ? null : parseBackupRetention(get('prune-backups') ?? storageRetention)
-        return { kind: labJobs.has(id) ? 'lab' : 'job', id, retention: keepRules }
-      })
+      if (!coversGuest(section, { vmid, pool: pools.get(vmid) })) return []
+      const guest = { vmid, node: nodesByVmid?.get(vmid), pool: oldPools.get(vmid) }
+      // A job of the lab was checked for every node.
+      const rules = running
+        .filter((old) => coversGuest(old.section, isLabJob(old) ? { ...guest, node: undefined } : guest))
+        .map((old): RetentionRule => ({ kind: isLabJob(old) ? 'lab' : 'job', id: old.id, retention: old.retention }))
       const labRules = rules.filter(({ kind }) => kind === 'lab')
       if (labRules.length > 0 && !labRules.some((rule) => retentionKeepsMoreBackups(rule.retention, retention)))
         return []
-      const fallback: RetentionRule = {
-        kind: 'storage',
-        id: storage,
-        retention: parseBackupRetention(storageRetention),
-      }
+      const former = [
+        ...oldJobs.filter((old) => old.pausedAt === null && selectsGuest(old.section, guest)),
+        ...formerJobs.flatMap((old) =>
+          old.vmids.includes(vmid) ? [{ place: old.place, retention: parseBackupRetention(old.retention) }] : [],
+        ),
+      ]
       return [
         {
           vmid,
           storage,
-          job: job.id,
+          job: id,
           retention,
           rules: labRules.length > 0 ? labRules : rules.length > 0 ? rules : [fallback],
+          formerJob: rules.length > 0 ? undefined : classifyFormerJobs(former, place, retention),
+          pausedAt:
+            atPlace.find((old) => old.pausedAt !== null && selectsGuest(old.section, guest))?.pausedAt ?? undefined,
         },
       ]
     })
   })
 }
 
-function jobStorage(job: PveConfigFileSection): string {
-  return job.get('storage') ?? 'local'
+function classifyFormerJobs(
+  jobs: readonly Pick<PruningJob, 'place' | 'retention'>[],
+  place: string,
+  retention: BackupRetention,
+): BackupRetentionChange['formerJob'] {
+  const related = jobs.filter((job) => isSamePlaceOnAnyServer(job.place, place))
+  if (related.length === 0 || related.some((job) => retentionKeepsMoreBackups(job.retention, retention)))
+    return undefined
+  return related.some((job) => job.place === place) ? 'same-place' : 'other-server'
 }
 
-/**
- * Lists the unprotected backups on a storage, across all `nodes` that have the storage. Returns an error message if
- * they cannot be listed.
- */
-export async function listUnprotectedBackups(
-  session: Session,
-  nodes: readonly string[],
-  storage: PveConfigFileSection,
-): Promise<readonly ExistingBackup[] | string> {
-  const storageNodes = nodes.filter((node) => isStorageOnNode(storage, node))
-  try {
-    const lists = await mapConcurrently(
-      isSharedStorageSection(storage) ? storageNodes.slice(0, 1) : storageNodes,
-      (node) => listStorageVolumes(createPveQueryRunner(session), node, storage.id, { content: 'backup' }),
-    )
-    return lists
-      .flat()
-      .filter(({ isProtected }) => !isProtected)
-      .map(({ vmid, id, createdAt }) => ({ vmid: String(vmid ?? ''), volume: id, time: createdAt }))
-  } catch (error) {
-    if (!(error instanceof FailureError)) throw error
-    return error.failure.what
-  }
-}
+/** A weekly job's newest backup is younger than this. */
+const recentSeconds = 8 * 86_400
 
 /**
- * `backups` are the backups on the affected storage, or null if they are unknown. `now` is in milliseconds. Returns
- * null if no backup is lost.
+ * `backups` are the unprotected backups in the affected place, or null if they are unknown. `now` is in milliseconds.
+ * Returns null if no backup is lost.
  */
 export function findBackupsLostToRetention(
-  { vmid, storage, job, retention, rules, isRestored, fix }: BackupRetentionChange,
+  { vmid, storage, job, retention, rules, formerJob, pausedAt = Infinity, fix }: BackupRetentionChange,
   backups: readonly ExistingBackup[] | null,
   now: number,
 ): PveConfigProblem | null {
-  const guestBackups = backups?.filter((backup) => backup.vmid === vmid).toSorted((a, b) => a.time - b.time)
+  const all = backups?.filter((backup) => backup.vmid === vmid).toSorted((a, b) => a.time - b.time)
+  // The backups since the pause are the job's own.
+  const guestBackups = all?.filter(({ time }) => time < pausedAt)
   const times = (guestBackups ?? []).map(({ time }) => time)
-  if (isRestored === true && backups !== null && predictPrunedBackups(times, retention).length === 0) return null
+  const isRecent = (times.at(-1) ?? 0) > Math.min(now / 1000, pausedAt) - recentSeconds
+  const mayBeOwn = formerJob === 'same-place' || (formerJob === 'other-server' && isRecent)
+  if (mayBeOwn && backups !== null && predictPrunedBackups(times, retention).length === 0) return null
   // The job runs within a day. What an earlier job would prune by then is not lost to this one.
   const pruneAtNextRun = (keepRules: BackupRetention) =>
-    predictPrunedBackups([...times, Math.floor(now / 1000) + 86_400], keepRules)
+    predictPrunedBackups([...(all ?? []).map(({ time }) => time), Math.floor(now / 1000) + 86_400], keepRules)
   const prunedAnyway = rules.flatMap((rule) => (rule.kind === 'job' ? pruneAtNextRun(rule.retention) : []))
   const pruned = pruneAtNextRun(retention).filter((time) => !prunedAnyway.includes(time))
   const prunedNextRun = guestBackups?.filter(({ time }) => pruned.includes(time)) ?? []
@@ -157,8 +202,7 @@ export function findBackupsLostToRetention(
     (guestBackups === undefined ? rule.kind === 'lab' || rule.retention !== null : guestBackups.length > 0)
   const isManual = rules[0]?.kind === 'storage' && guestBackups !== undefined && guestBackups.length > 0
   if (prunedNextRun.length === 0 && !isManual && !longer.some(isAtRisk)) return null
-  const keep =
-    longer.length === 0 ? null : suggestBackupKeepSetting([retention, ...longer.map((rule) => rule.retention)])
+  const keep = suggestBackupKeepSetting([retention, ...longer.map((rule) => rule.retention)])
   const what = [
     `the job ${job} would prune all backups of guest ${vmid} on "${storage}" to ${formatBackupRetention(retention)}`,
     ...longer.map(describeRule),
@@ -166,7 +210,7 @@ export function findBackupsLostToRetention(
     ...listVolumes('later runs would remove', guestBackups?.filter((backup) => !prunedNextRun.includes(backup)) ?? []),
   ]
   const fixes = [
-    ...(keep === null ? [] : [`write  keep: ${keep}  under "backups" in services/proxmox.yaml`]),
+    ...(longer.length === 0 ? [] : [`write  keep: ${keep}  under "backups" in services/proxmox.yaml`]),
     'protect the backups that you want to keep (Backup, Change Protection)',
     'back up to another storage',
   ]

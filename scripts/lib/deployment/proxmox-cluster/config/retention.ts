@@ -34,13 +34,10 @@ export function retentionKeepsMoreBackups(other: BackupRetention, retention: Bac
   return countDays(other) > countDays(retention) || longer.some((period) => other[period] > retention[period])
 }
 
-/**
- * Returns a value for the lab's "keep" setting that keeps as much as each given retention. Null if one of them keeps
- * all backups.
- */
-export function suggestBackupKeepSetting(all: readonly BackupRetention[]): string | null {
+/** Returns a value for the lab's "keep" setting that keeps as much as each given retention. */
+export function suggestBackupKeepSetting(all: readonly BackupRetention[]): string {
   const limited = all.filter((retention) => retention !== null)
-  if (limited.length < all.length) return null
+  if (limited.length < all.length) return '{ all: true }'
   const maximum = (period: Period) => Math.max(...limited.map((retention) => retention[period]))
   const days = Math.max(...limited.map(countDays))
   const counts = { days, weeks: maximum('weekly'), months: maximum('monthly'), years: maximum('yearly') }

@@ -1,23 +1,41 @@
 /** Checks what a change of the cluster's configuration does to backups. */
+import { describeBackupPlace, parsePveStorageCfg } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import { groupByKey } from '../../../rollout/group-by-key.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
+import {
+  findGuestsLosingTheirLastJob,
+  mapGuestPools,
+  parseBackupJobs,
+  selectsGuest,
+} from '../../proxmox-cluster/config/backup-coverage.ts'
 import {
   findBackupsLostToRetention,
   findBackupRetentionChanges,
-  listUnprotectedBackups,
+  listPruningJobs,
+  type BackupHistory,
   type BackupRetentionChange,
+  type FormerJob,
+  type PruningJob,
 } from '../../proxmox-cluster/config/backup-loss.ts'
 import type { PveConfigProblem } from '../../proxmox-cluster/config/config-files.ts'
-import type { NewBackupStorage } from '../../proxmox-cluster/config/api-read-back.ts'
-import { parsePveStorageCfg } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
-import type { PlannedPveConfigChange } from '../config-changes.ts'
-import { reportDeploymentWarningsOnce } from '../report-warnings.ts'
-import type { DeploymentRun } from '../run.ts'
-import { findGuestsLosingTheirLastJob } from '../../proxmox-cluster/config/backup-coverage.ts'
+import { readFormerJobs } from '../../proxmox-cluster/config/former-jobs.ts'
+import {
+  listUnprotectedBackups,
+  missingStorageReason,
+  type PruneCheck,
+  type PruningPlan,
+} from '../../proxmox-cluster/config/prune-check.ts'
+import { formatBackupRetention } from '../../proxmox-cluster/config/retention.ts'
 import { adviseOnLostGuests } from '../../proxmox-guests/recovery-advice.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
 import { createPveQueryRunner } from '../../proxmox/pvesh.ts'
 import { isStorageOnRootFileSystem } from '../../proxmox/storage-folders.ts'
 import { listVmidsInState } from '../../state/recovery-records.ts'
+import type { PlannedPveConfigChange } from '../config-changes.ts'
+import { reportDeploymentWarningsOnce } from '../report-warnings.ts'
+import type { DeploymentRun } from '../run.ts'
+
+type CheckingRun = Pick<DeploymentRun, 'target' | 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>
 
 export function isLossAccepted(
   { acceptLoss = [] }: Pick<DeploymentRun, 'acceptLoss'>,
@@ -27,67 +45,134 @@ export function isLossAccepted(
 }
 
 export async function checkBackups(
-  run: Pick<DeploymentRun, 'target' | 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>,
+  run: CheckingRun,
   change: PlannedPveConfigChange,
-): Promise<{ readonly losses: readonly PveConfigProblem[]; readonly newStorages: readonly NewBackupStorage[] }> {
-  const { session, clock } = run
-  const all = await listRetentionChanges(run, change)
-  const [old, storages] = [
-    parsePveStorageCfg(change.before['storage.cfg']),
-    parsePveStorageCfg(change.after['storage.cfg']),
-  ]
-  const losses = [...findGuestsLosingTheirLastJob(change, run.progress.heldVmids ?? [])]
-  const newStorages: NewBackupStorage[] = []
-  for (const [id, storage] of storages) {
-    const changes = all.filter((item) => item.storage === id)
-    if (changes.length === 0) continue
-    const previous = old.get(id)
-    const isNew = previous?.text !== storage.text
-    const listed =
-      previous?.list('content').includes('backup') === true
-        ? await listUnprotectedBackups(session, change.joined, previous)
-        : []
-    const backups = typeof listed === 'string' ? null : listed
-    if (typeof listed === 'string')
-      reportDeploymentWarningsOnce(run, [
-        `cannot determine which backups on "${id}" the lab's job would prune, because ${listed}`,
-      ])
-    losses.push(...changes.flatMap((item) => findBackupsLostToRetention(item, backups, clock.now()) ?? []))
-    const unaccepted = changes.filter(({ vmid }) => !isLossAccepted(run, `backups@${vmid}`))
-    if (isNew && unaccepted.length > 0) newStorages.push({ storage, nodes: change.joined, changes: unaccepted })
+): Promise<{ readonly losses: readonly PveConfigProblem[]; readonly pruning: PruningPlan }> {
+  const { node, nodes, after, managedEntries } = change
+  const nodesByVmid = await locateGuests(run, change)
+  const jobs = listPruningJobs(after).filter(({ id }) => managedEntries['jobs.cfg']?.includes(id))
+  const oldJobs = listPruningJobs(change.before)
+  const leaving = listLeavingJobs(change, oldJobs, jobs, [...nodesByVmid.keys()])
+  const isSettled = (job: PruningJob) => job.pausedAt === null && oldJobs.some((old) => isSameJobAndPlace(old, job))
+  const formerJobs = jobs.every(isSettled) ? [] : await readFormerJobs(run.session, node)
+  const losses = [...findGuestsLosingTheirLastJob(change, run.progress.heldVmids ?? [], nodesByVmid)]
+  const checks: PruneCheck[] = []
+  for (const [id, own] of groupByKey(jobs, ({ storage }) => storage)) {
+    const result = await checkPlace(run, change, id, { jobs: own, oldJobs, nodesByVmid, formerJobs })
+    losses.push(...result.losses)
+    if (result.check.needsListing || result.check.pausedJobs.length > 0) checks.push(result.check)
   }
-  return { losses, newStorages }
+  return { losses, pruning: { node, nodes, checks, leaving, formerJobs } }
 }
 
-async function listRetentionChanges(
-  run: Pick<DeploymentRun, 'target' | 'progress' | 'report' | 'session'>,
+/** Returns the nodes by VMID. The cluster is asked only if a job's guests cannot be told from the files. */
+async function locateGuests(
+  { target, session }: CheckingRun,
+  { node, before, after, managedEntries }: PlannedPveConfigChange,
+): Promise<ReadonlyMap<string, string>> {
+  const needsCluster = parseBackupJobs(`${before['jobs.cfg']}\n\n${after['jobs.cfg']}`).some(
+    ({ id, get }) =>
+      get('node') !== undefined || (get('vmid') === undefined && managedEntries['jobs.cfg']?.includes(id)),
+  )
+  const live = needsCluster ? await listClusterGuests(createPveQueryRunner(session), node) : []
+  return new Map([...(target.guestOrder ?? []), ...live].map((guest) => [String(guest.vmid), guest.node]))
+}
+
+function isSameJobAndPlace(one: PruningJob, other: PruningJob): boolean {
+  return one.id === other.id && one.place === other.place
+}
+
+function listLeavingJobs(
+  { before }: PlannedPveConfigChange,
+  oldJobs: readonly PruningJob[],
+  jobs: readonly PruningJob[],
+  vmids: readonly string[],
+): readonly FormerJob[] {
+  const pools = mapGuestPools(before)
+  return oldJobs
+    .filter((old) => old.pausedAt === null && jobs.some((job) => job.id === old.id && job.place !== old.place))
+    .map(({ id, place, retention, section }) => ({
+      id,
+      place,
+      retention: formatBackupRetention(retention),
+      vmids: [...new Set([...section.list('vmid'), ...vmids])].filter((vmid) =>
+        selectsGuest(section, { vmid, pool: pools.get(vmid) }),
+      ),
+    }))
+}
+
+interface JobsInPlace extends BackupHistory {
+  /** The lab's jobs that use the storage after the run. */
+  readonly jobs: readonly PruningJob[]
+  readonly oldJobs: readonly PruningJob[]
+}
+
+/** Lists the storage's place if the nodes can reach it already. The rest is left to the returned check. */
+async function checkPlace(
+  run: CheckingRun,
   change: PlannedPveConfigChange,
-): Promise<readonly BackupRetentionChange[]> {
-  const { facts } = run.progress
-  const labGuests = run.target.guestOrder ?? []
-  const jobs = change.after['jobs.cfg']
-  const mayCoverAll = jobs !== change.before['jobs.cfg'] && /^\s+all 1$/m.test(jobs)
-  const guests = [
-    ...labGuests,
-    ...(mayCoverAll ? await listClusterGuests(createPveQueryRunner(run.session), change.node) : []),
-  ]
-  const changes = findBackupRetentionChanges(change, change.previousJobs, [
-    ...new Set(guests.map(({ vmid }) => String(vmid))),
-  ])
-  const restored = listVmidsInState(facts, ['started'])
-  reportDeploymentWarningsOnce(
-    run,
-    changes.flatMap(({ vmid, job, rules }) =>
-      rules.flatMap(({ kind, id }) =>
-        kind === 'job' ? [`the job ${id} already backs guest ${vmid} up, and will run besides ${job}`] : [],
+  id: string,
+  { jobs, oldJobs, ...history }: JobsInPlace,
+): Promise<{ readonly losses: readonly PveConfigProblem[]; readonly check: PruneCheck }> {
+  const storage = parsePveStorageCfg(change.after['storage.cfg']).get(id)
+  const place = jobs[0]?.place ?? ''
+  const oldStorages = parsePveStorageCfg(change.before['storage.cfg'])
+  const reader = [oldStorages.get(id) ?? [], ...oldStorages.values()]
+    .flat()
+    .find((old) => describeBackupPlace(old) === place && old.list('content').includes('backup'))
+  const isChanged =
+    oldStorages.get(id)?.text !== storage?.text || change.storageSecrets.some(({ path }) => path.endsWith(`/${id}.pw`))
+  const listChanges = (more: BackupHistory = {}) =>
+    listRetentionChanges(run, change, { ...history, ...more }).filter((each) => each.storage === id)
+  const changes = listChanges()
+  const mustList = reader !== undefined && (changes.length > 0 || isChanged)
+  const listed = mustList ? await listUnprotectedBackups(run.session, change.joined, reader) : []
+  const error = storage === undefined ? missingStorageReason : typeof listed === 'string' ? listed : undefined
+  // A correction may let the jobs reach the place for the first time.
+  const remaining = (isChanged && error !== undefined ? listChanges({ unreachedPlace: place }) : changes).filter(
+    ({ vmid }) => !isLossAccepted(run, `backups@${vmid}`),
+  )
+  const newJobs = jobs
+    .filter((job) => !oldJobs.some((old) => isSameJobAndPlace(old, job)))
+    .filter((job) => remaining.some((each) => each.job === job.id && changes.some(({ vmid }) => vmid === each.vmid)))
+    .map((job) => job.id)
+  const pausedJobs = jobs.filter(({ pausedAt }) => pausedAt !== null).map((job) => job.id)
+  const canWait = ({ job }: BackupRetentionChange) => newJobs.includes(job) || pausedJobs.includes(job)
+  reportDeploymentWarningsOnce(run, [
+    ...changes.flatMap(({ vmid, job, rules }) =>
+      rules.flatMap((rule) =>
+        rule.kind === 'job' ? [`the job ${rule.id} already backs guest ${vmid} up, and will run besides ${job}`] : [],
       ),
     ),
-  )
-  return changes.map((each) => {
-    const name = labGuests.find(({ vmid }) => String(vmid) === each.vmid)?.name ?? ''
+    ...(error === undefined || changes.every(canWait)
+      ? []
+      : [`cannot determine which backups on "${id}" the lab's job would prune, because ${error}`]),
+  ])
+  const losses = changes.flatMap((each) => {
+    const backups = typeof listed !== 'string' ? listed : canWait(each) ? [] : null
+    return findBackupsLostToRetention(each, backups, run.clock.now()) ?? []
+  })
+  const needsListing = remaining.length > 0 && (isChanged || error !== undefined)
+  const check = { id, storage, nodes: change.joined, changes: remaining, newJobs, pausedJobs, needsListing }
+  return { losses, check: error === undefined ? check : { ...check, error } }
+}
+
+function listRetentionChanges(
+  { target, progress: { facts } }: Pick<DeploymentRun, 'target' | 'progress'>,
+  change: PlannedPveConfigChange,
+  history: BackupHistory,
+): readonly BackupRetentionChange[] {
+  const vmids = [...(history.nodesByVmid?.keys() ?? [])]
+  const restored = listVmidsInState(facts, ['started'])
+  return findBackupRetentionChanges(change, change.previousJobs, vmids, history).map((each) => {
+    const name = target.guestOrder?.find(({ vmid }) => String(vmid) === each.vmid)?.name ?? ''
     const fix = `if ${name} is new, give it another VMID; if it is lost, ${adviseOnLostGuests([name])}`
     const hasOnlyBackups = facts.get(name)?.isUncreated === true && each.rules[0]?.kind === 'storage'
-    return { ...each, isRestored: restored.includes(Number(each.vmid)), ...(hasOnlyBackups && { fix }) }
+    return {
+      ...each,
+      ...(restored.includes(Number(each.vmid)) && { formerJob: 'same-place' as const }),
+      ...(hasOnlyBackups && { fix }),
+    }
   })
 }
 

@@ -27,6 +27,7 @@ import {
   planPveClusterConfigChanges,
   type PlannedPveConfigChange,
 } from '../config-changes.ts'
+import { checkBackupKeys } from './check-backup-keys.ts'
 import { checkBackups, isLossAccepted, warnAboutUnmountedFolders } from './check-backups.ts'
 import { reportDeploymentWarningsOnce } from '../report-warnings.ts'
 import type { DeploymentRun } from '../run.ts'
@@ -41,13 +42,20 @@ interface ConfigCheckResult {
  * (exit 4) unless --accept-loss names each loss.
  */
 export async function refuseDestructivePveConfigChange(
-  run: Pick<DeploymentRun, 'target' | 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>,
+  run: Pick<DeploymentRun, 'target' | 'progress' | 'acceptLoss' | 'secrets' | 'clock' | 'report' | 'session'>,
   state: RolloutState,
 ): Promise<RolloutState> {
   const changes = await planPveClusterConfigChanges(run.session, state)
   const checked = await mapConcurrently(changes, (change) => checkChange(run, change))
+  const backups = await mapConcurrently(changes, (change) => checkBackups(run, change))
+  const keyLosses = await mapConcurrently(changes, (change) => checkBackupKeys(run, change))
   const joins = await checkJoins(run, state, changes)
-  const all = [...checked.flatMap(({ objections }) => objections), ...(joins?.objections ?? [])]
+  const all = [
+    ...checked.flatMap(({ objections }) => objections),
+    ...backups.flatMap(({ losses }) => losses),
+    ...keyLosses.flat(),
+    ...(joins?.objections ?? []),
+  ]
   const unaccepted = all.filter(({ accept }) => !isLossAccepted(run, accept))
   reportDeploymentWarningsOnce(run, [
     ...findDeployedPveConfigConflicts(state).map(({ what, fix }) => `${what}; ${fix}`),
@@ -60,12 +68,13 @@ export async function refuseDestructivePveConfigChange(
   return {
     ...state,
     readBacks,
+    pruning: backups.map(({ pruning }) => pruning),
     membershipPlan: membershipPlan === null || joins === null ? membershipPlan : { ...membershipPlan, joinPlan: joins },
   }
 }
 
 async function checkChange(
-  run: Pick<DeploymentRun, 'target' | 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>,
+  run: Pick<DeploymentRun, 'target' | 'progress' | 'report' | 'session'>,
   change: PlannedPveConfigChange,
 ): Promise<ConfigCheckResult> {
   const { session } = run
@@ -91,19 +100,13 @@ async function checkChange(
     ? findGuestsAndJobsLosingStorage(change, await listGuestVolumes(session, node))
     : []
   await warnAboutUnmountedFolders(run, change)
-  const { losses, newStorages } = await checkBackups(run, change)
-  const readBacks = changed.map((file) => ({
-    file,
-    names: parsed === null ? [] : (managedEntries[file] ?? []),
-    newStorages: file === 'jobs.cfg' ? newStorages : [],
-  }))
+  const readBacks = changed.map((file) => ({ file, names: parsed === null ? [] : (managedEntries[file] ?? []) }))
   return {
     objections: [
       ...conflicts,
       ...findRenamedRealmUsers(change),
       ...verdicts.flatMap(({ objections }) => objections),
       ...cutOff,
-      ...losses,
     ],
     readBacks,
   }

@@ -8,6 +8,7 @@ import type { FailureCode } from '../../../failure-codes.ts'
 import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { rearmHa, haStillDisarmedFailure } from './rearm.ts'
+import { pruneCheckSeconds } from '../../proxmox-cluster/config/prune-check.ts'
 import { estimatePveApiReadBackSeconds } from '../../proxmox-cluster/config/api-read-back.ts'
 import { estimateGuestReconfigureSeconds } from '../../state/guest-options.ts'
 import {
@@ -91,7 +92,10 @@ export async function computeDeadlineDisarmingHaIfNeeded(
     healthChecks: [...job.hostHealthChecks, ...job.verifyHealthChecks],
     pace: clock.pace ?? 1,
     factor: stepTimeoutFactor(session, job),
-    guestSeconds: estimateGuestReconfigureSeconds(job.sharedWrites) + estimatePveApiReadBackSeconds(job.readBacks),
+    guestSeconds:
+      estimateGuestReconfigureSeconds(job.sharedWrites) +
+      estimatePveApiReadBackSeconds(job.readBacks) +
+      pruneCheckSeconds * (job.pruneChecks?.length ?? 0),
     cephSeconds: ceph === undefined ? 0 : cephReturnSeconds,
     hasOptionalActions: job.stages.some(
       ({ actionNotes: notes }) => notes !== undefined && notes.retired.length + notes.restored.length > 0,

@@ -35,8 +35,10 @@ storages() {
     END { for (id in type) if (!(id in absent)) print id, type[id], (id in has ? has[id] : "images"), shared[id] + 0 }' | sort
 }
 
-# $1 is the storage.
-is_offline() { [ -e "$root/run/sim/offline-$1" ]; }
+# $1 is the storage. If run/sim/offline-STORAGE has a line, such as a fingerprint, the storage is online once storage.cfg or its password has that text.
+is_offline() {
+  [ -e "$root/run/sim/offline-$1" ] && ! grep -qsFf "$root/run/sim/offline-$1" "$pve/storage.cfg" "$pve/priv/storage/$1.pw"
+}
 
 list_storages() {
   storages | while read -r id type has shared; do
@@ -55,9 +57,11 @@ list_backups() {
     case $file in "$root"/*) ;; *) storages | grep -q "^$1 .* 1\$" || continue ;; esac
     name=${file##*/"$1".}
     owner=${name#vzdump-*-}
-    protected=
-    [ ! -e "${file%/*/*}/protected/${file##*/}" ] || protected='"protected":1,'
-    printf '{"content":"backup","ctime":%s,%s"size":%s,"vmid":%s,"volid":"%s:backup/%s"}\n' "$(date -r "$file" +%s)" "$protected" "$(wc -c <"$file")" "${owner%%-*}" "$1" "$name"
+    flags=
+    [ ! -e "${file%/*/*}/protected/${file##*/}" ] || flags='"protected":1,'
+    key=${file%/*/*}/encrypted/${file##*/}
+    [ ! -e "$key" ] || flags="\"encrypted\":\"$(cat "$key")\",$flags"
+    printf '{"content":"backup","ctime":%s,%s"size":%s,"vmid":%s,"volid":"%s:backup/%s"}\n' "$(date -r "$file" +%s)" "$flags" "$(wc -c <"$file")" "${owner%%-*}" "$1" "$name"
   done
 }
 
@@ -124,7 +128,7 @@ list_backup_jobs() {
   show jobs.cfg | awk '
     function end_job() { if (job != "") print "{" job "}"; job = "" }
     /^[a-z]/ { end_job(); if ($1 == "vzdump:") job = "\"id\":\"" $2 "\"" }
-    job != "" && $1 ~ /^(all|exclude|storage|vmid)$/ { job = job ",\"" $1 "\":" ($1 == "all" ? $2 : "\"" $2 "\"") }
+    job != "" && $1 ~ /^(all|enabled|exclude|node|pool|storage|vmid)$/ { job = job ",\"" $1 "\":" ($1 ~ /^(all|enabled)$/ ? $2 : "\"" $2 "\"") }
     END { end_job() }'
 }
 
