@@ -24,7 +24,7 @@ export async function runDriftCommand(
 
 function toDriftExitCode(state: LabDriftStatus): ExitCode {
   if (hasStuckRollback(state)) return 4
-  if (state.missingGuests !== undefined) return 1
+  if (state.missingGuests !== undefined || state.disks !== undefined) return 1
   const states = Object.values(state.hosts)
   if (states.some(({ drift: files, units, behind }) => files.length > 0 || units !== undefined || behind !== undefined))
     return 1
@@ -36,6 +36,7 @@ export function buildDriftJsonOutput({
   lab,
   hosts,
   settings,
+  disks,
   missingGuests,
   pausedPruning,
   stoppedGuests,
@@ -59,6 +60,7 @@ export function buildDriftJsonOutput({
     lab,
     hosts: Object.fromEntries(entries) as Record<string, unknown>,
     ...(settings && { settings }),
+    ...(disks && { disks }),
     ...(missingGuests && { missingGuests }),
     ...(pausedPruning && { pausedPruning }),
     ...(stoppedGuests && { stoppedGuests }),

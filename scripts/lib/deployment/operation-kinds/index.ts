@@ -4,6 +4,7 @@ import { backUpFirst } from './back-up-first.ts'
 import { bootUnitsAfterRollout, bootUnitsBeforeRollout } from './boot-units.ts'
 import { clusterMembership } from './cluster-membership.ts'
 import { dependants } from './dependants.ts'
+import { detachedDisks } from './detached-disks.ts'
 import { finishedRecoveries } from './finished-recoveries.ts'
 import { guestRecords } from './guest-records.ts'
 import { heldBackUnits } from './held-back-units.ts'
@@ -28,6 +29,7 @@ export const operationKinds: readonly OperationKind[] = [
   aptSources,
   packages,
   subordinateIds,
+  detachedDisks,
   relocations,
   quorumDevice,
   hostKeys,

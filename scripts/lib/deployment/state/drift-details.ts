@@ -1,5 +1,6 @@
 /** Says in the lab's terms what was changed in Proxmox VE. Pure. */
 import type { LabRendering } from '../../bundle/rendering.ts'
+import { describeDiskDrift, type DiskDrift } from '../proxmox-guests/disks/disk-problems.ts'
 import { findDriftedFiles } from './assess.ts'
 import { describeSettingDifference } from './describe-setting.ts'
 import type { HostFacts } from './facts.ts'
@@ -10,6 +11,7 @@ import { compareDriftWithLab, indexCoManagedFiles } from './setting-drift.ts'
 /** Each key is absent if its list would be empty. */
 export interface DriftDetails {
   readonly settings?: readonly { readonly host: string; readonly path: string; readonly what: string }[]
+  readonly disks?: readonly DiskDrift[]
   /** The guests of the lab that once existed, and that no node has. */
   readonly missingGuests?: readonly string[]
   /** The lab's backup jobs that keep all backups until a deployment has listed their storage. That is not drift. */
@@ -29,9 +31,11 @@ export function describeDrift(facts: ReadonlyMap<string, HostFacts>, lab: LabRen
   const missingVmids = new Set(statuses.flatMap(({ vmid, recordedState }) => (recordedState === 'made' ? [vmid] : [])))
   for (const { vmid, node } of statuses) if (node !== null) missingVmids.delete(vmid)
   const missingGuests = (lab.guestOrder ?? []).flatMap(({ name, vmid }) => (missingVmids.has(vmid) ? [name] : []))
+  const disks = describeDiskDrift(facts, lab)
   const pausedPruning = listPausedJobs(facts)
   return {
     ...(settings.length > 0 && { settings }),
+    ...(disks.length > 0 && { disks }),
     ...(pausedPruning.length > 0 && { pausedPruning }),
     ...(missingGuests.length > 0 && { missingGuests }),
   }

@@ -39,7 +39,7 @@ const maxTableChars = 40_000
  * run, and must be safe to link.
  */
 export function driftSummaryMarkdown(
-  { hosts, settings = [], missingGuests = [], pausedPruning = [], stoppedGuests = {} }: DriftJsonOutput,
+  { hosts, settings = [], disks = [], missingGuests = [], pausedPruning = [], stoppedGuests = {} }: DriftJsonOutput,
   run: string | null,
 ): string {
   const drifted = Object.entries(hosts).flatMap(([host, { drift }]) => drift.map((file) => ({ host, ...file })))
@@ -50,7 +50,7 @@ export function driftSummaryMarkdown(
   const behind = Object.keys(hosts).filter((host) => hosts[host]?.behind !== undefined)
   const units = Object.entries(hosts).flatMap(([host, state]) => (state.units ?? []).map((unit) => ({ host, ...unit })))
   const stuck = Object.keys(hosts).filter((host) => hosts[host]?.stuckRollback !== undefined)
-  const otherHosts = new Set([...stuck, ...behind, ...missingGuests, ...units.map(({ host }) => host)])
+  const otherHosts = new Set([...stuck, ...behind, ...missingGuests, ...[...units, ...disks].map(({ host }) => host)])
   const [number, noun] = drifted.length === 0 ? [otherHosts.size, 'host'] : [drifted.length, 'file']
   const count = `${pluralize(number, noun)} ${number === 1 ? 'differs' : 'differ'} from what was deployed`
   const checkedNote = Object.values(hosts).some(({ reachable }) => reachable)
@@ -75,6 +75,9 @@ export function driftSummaryMarkdown(
       driftKindLabels[kind],
     ]),
     ...settings.map(({ host, path, what }) => [host, path, what].map((text) => truncatedMarkdownCodeSpan(text, 300))),
+    ...disks.map(({ host, path, what, next }) =>
+      [host, path, `${what}; ${next}`].map((text) => truncatedMarkdownCodeSpan(text, 800)),
+    ),
     ...missingGuests.map((name) => [
       truncatedMarkdownCodeSpan(name, 80),
       '–',
@@ -127,6 +130,7 @@ export async function reportDriftInGitHubIssue(
   )
   const isDrifted =
     document.missingGuests !== undefined ||
+    document.disks !== undefined ||
     hosts.some(({ stuckRollback }) => stuckRollback !== undefined) ||
     hosts.some(({ drift, units, behind }) => drift.length > 0 || units !== undefined || behind !== undefined)
   const before = await findOpenTrackingIssue(github, { repository, author, lab: document.lab, topic: 'drift' })

@@ -19,6 +19,7 @@ export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed'
 export function formatDriftReport({
   hosts,
   settings = [],
+  disks = [],
   missingGuests = [],
   pausedPruning = [],
   stoppedGuests = {},
@@ -50,9 +51,10 @@ export function formatDriftReport({
     ...lines,
     ...formatPendingChanges(stoppedGuests),
     ...pausedPruning.map(formatPausedJob),
+    ...disks.map(({ what, next }) => sanitizeForDisplay(`${what}; ${next}`)),
     ...missingGuestLines,
-    ...(missingGuestLines.length > 0 ? [] : adviseOnSettings(settings)),
-    `${driftSummary(checked, missingGuestLines.length)}${stopped === 0 ? '' : `, ${pluralize(stopped, 'guest')} stopped`}`,
+    ...(missingGuestLines.length > 0 ? [] : adviseOnSettings(settings, disks)),
+    `${driftSummary(checked, missingGuestLines.length, disks.length)}${stopped === 0 ? '' : `, ${pluralize(stopped, 'guest')} stopped`}`,
     ...adviseOnStuckRollbacks(hosts),
     '',
   ].join('\n')
@@ -70,12 +72,16 @@ function adviseOnStuckRollbacks(hosts: LabDriftStatus['hosts']): readonly string
   return [`a rollback is stuck on ${stuck.join(', ')}; "quorate deploy --apply" ends it, or says what to repair first`]
 }
 
-function adviseOnSettings(settings: NonNullable<LabDriftStatus['settings']>): readonly string[] {
+function adviseOnSettings(
+  settings: NonNullable<LabDriftStatus['settings']>,
+  disks: NonNullable<LabDriftStatus['disks']>,
+): readonly string[] {
   if (settings.length === 0) return []
-  const files = [...new Set(settings.map(({ host, path }) => `--override ${host}:${path}`))]
+  const undoable = settings.filter(({ path }) => !disks.some((disk) => disk.needsDecision && disk.path === path))
+  const files = [...new Set(undoable.map(({ host, path }) => `--override ${host}:${path}`))]
   return [
     `to keep these settings, ${settings.some(({ path }) => isPullablePath(path)) ? 'run: quorate pull' : 'write them in the lab'}`,
-    `to undo them, run: quorate deploy --apply ${files.join(' ')}`,
+    ...(files.length === 0 ? [] : [`to undo them, run: quorate deploy --apply ${files.join(' ')}`]),
     ...(settings.some(({ path }) => path.endsWith('/user.cfg'))
       ? ['that leaves the users and permissions that were added by hand, which "quorate pull" lists']
       : []),
@@ -87,7 +93,7 @@ function formatBehind({ commit, behind = '' }: HostDriftStatus): string {
   return `is behind: it ${commitText}, but should be at ${behind.slice(0, 7)}. Run "quorate deploy --apply" to update it`
 }
 
-function driftSummary(states: readonly HostDriftStatus[], missingGuests: number): string {
+function driftSummary(states: readonly HostDriftStatus[], missingGuests: number, disks: number): string {
   const drifted = states.reduce((sum, { drift }) => sum + drift.length, 0)
   const unreachable = states.filter(({ reachable }) => !reachable).length
   const unreachableNote =
@@ -96,6 +102,7 @@ function driftSummary(states: readonly HostDriftStatus[], missingGuests: number)
   const units = states.flatMap((state) => state.units ?? []).length
   const unitNote = `${pluralize(units, 'unit')} would not start at boot`
   if (drifted === 0 && missingGuests > 0) return `${pluralize(missingGuests, 'guest')} missing${unreachableNote}`
+  if (drifted === 0 && disks > 0) return `${pluralize(disks, 'disk')} replaced${unreachableNote}`
   if (drifted === 0 && units > 0) return `${unitNote}${unreachableNote}`
   if (drifted === 0 && behind > 0) return `${behind} ${behind === 1 ? 'host is' : 'hosts are'} behind${unreachableNote}`
   if (unreachable > 0 && unreachable === states.length) return `nothing was checked${unreachableNote}`
