@@ -77,7 +77,8 @@ export async function startBackupBench() {
         const ctime = Math.floor(bench.lab.clock.now() / 1000 - age * 86_400)
         return { vmid: 110, volid: `${id}:backup/ct/110/age-${age}`, ctime, ...more }
       })
-      write(`run/sim/api/nodes/pve1/storage/${id}/content.json`, rows === undefined ? null : JSON.stringify(rows))
+      for (const query of ['content', 'content/110'])
+        write(`run/sim/api/nodes/pve1/storage/${id}/${query}.json`, rows === undefined ? null : JSON.stringify(rows))
     },
   }
 }
