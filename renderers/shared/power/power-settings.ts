@@ -5,8 +5,16 @@ import { estimateShutdownSeconds, findGuestTier } from './shutdown-time.ts'
 export type PowerSettings = {
   readonly node: string
   readonly nodes: PerHost<{ readonly address: string; readonly runsProxmox: boolean }>
-  /** Only those that do not simply follow Proxmox VE's order, each after the guests that it needs. */
-  readonly guests: readonly { readonly vmid: number; readonly tier: number; readonly needs: readonly number[] }[]
+  /**
+   * Only those that do not simply follow Proxmox VE's order. `needs` is their "after", and `serves` has storage IDs. The
+   * program reads from the guests' configurations which of them use those storages.
+   */
+  readonly guests: readonly {
+    readonly vmid: number
+    readonly tier: number
+    readonly needs: readonly number[]
+    readonly serves?: readonly string[]
+  }[]
   /** How long a startup waits for missing nodes. */
   readonly waitSeconds: number
   /** The time limit of quorate-startup.service. */
@@ -45,15 +53,14 @@ export function powerSettingsByHost(lab: Lab): PerHost<PowerSettings> {
 }
 
 /** Leaves the other guests out, so that adding one changes no file on the nodes. */
-function listOrderedGuests({ guestOrder = [] }: Lab): PowerSettings['guests'] {
+function listOrderedGuests({ guestOrder = [], hosts }: Lab): PowerSettings['guests'] {
   const vmids = new Map(guestOrder.map(({ name, vmid }) => [name, vmid]))
-  return guestOrder
-    .filter(({ role, serves, after }) => (role ?? serves ?? after) !== undefined)
-    .map((guest) => ({
-      vmid: guest.vmid,
-      tier: findGuestTier(guest),
-      needs: (guest.after ?? []).flatMap((name) => vmids.get(name) ?? []),
-    }))
+  return guestOrder.flatMap((guest) => {
+    const { name, vmid, role, serves } = guest
+    const needs = (hosts[name]?.guest?.after ?? []).flatMap((other) => vmids.get(other) ?? [])
+    if ((role ?? serves ?? needs[0]) === undefined) return []
+    return [{ vmid, tier: findGuestTier(guest), needs, ...(serves !== undefined && { serves }) }]
+  })
 }
 
 function describeUps(lab: Lab): PowerSettings['ups'] {

@@ -11,7 +11,7 @@ ROUTER, NAS, WIKI, DB, APP, SPARE = 100, 101, 110, 120, 130, 140
 RUNNING = [ROUTER, NAS, WIKI, DB, APP]
 ORDER = [
     {"vmid": ROUTER, "tier": 0, "needs": []},
-    {"vmid": NAS, "tier": 2, "needs": []},
+    {"vmid": NAS, "tier": 2, "needs": [], "serves": ["share"]},
     {"vmid": APP, "tier": 3, "needs": [DB]},
 ]
 UPS = {"feeds": NODES, "host": "pve1", "shutdownSeconds": 400}
@@ -395,6 +395,18 @@ class OnBattery(Case):
         cluster.run()
         self.assert_order(f"stopped {APP}", f"stopping {DB}")
         self.assert_off(nodes=["pve2"])
+
+    def test_the_configurations_say_which_guests_stop_before_a_storage_server(self):
+        cluster = self.create()
+        pve = cluster.folder / "pve"
+        (pve / f"nodes/pve3/lxc/{ROUTER}.conf").write_text("mp0: /mnt/pve/share/leases,mp=/srv\n")
+        (pve / f"nodes/pve2/lxc/{NAS}.conf").write_text("rootfs: byhand:1/disk.raw\n")
+        (pve / f"nodes/pve2/lxc/{DB}.conf").write_text("net0: name=eth0,ip=192.0.2.9/24\n")
+        for node in NODES:
+            cluster.write(f"{node}/etc/pve/storage.cfg", "dir: local\n\nnfs: byhand\n\texport /a\n\tserver 192.0.2.9\n")
+        cluster.start("battery", NODES)
+        cluster.run()
+        self.assert_order(f"stopped {ROUTER}", f"stopping {NAS}", f"stopped {NAS}", f"stopping {DB}")
 
     def test_guests_that_ha_fails_to_migrate_are_not_killed(self):
         cluster = self.create(feeds=["pve1"], host=None)

@@ -2,15 +2,15 @@
 import glob
 import os
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from host import Host
 
 # Like pve-guests at a node's shutdown.
 DEFAULT_TIMEOUT = 180
 UNORDERED = 2**63
-ORDINARY_TIER = 3
-DISK_KEYS = r"(?:rootfs|(?:mp|ide|sata|scsi|virtio|efidisk|tpmstate)\d+)"
+SERVER_TIER, ORDINARY_TIER = 2, 3
+DISK_KEYS = r"(?:rootfs|(?:mp|ide|sata|scsi|virtio|efidisk|tpmstate)\d+|lxc\.mount\.entry)"
 
 # A guest starts after all guests with a lower rank, and stops before them.
 Rank = tuple[int, int, int]
@@ -25,6 +25,10 @@ class Guest:
     timeout: int
     storages: set[str]
     rank: Rank
+    # Its host name and its static addresses.
+    addresses: set[str]
+    # The VMIDs of the guests that it needs, directly or indirectly.
+    needs: set[int] = field(default_factory=set)
 
     @property
     def resource(self) -> str:
@@ -44,12 +48,37 @@ def read_guests(host: Host) -> dict[int, Guest]:
             vmid, config = int(match[3]), host.read(path[len(host.root) :])
             tier = planned.get(vmid, {}).get("tier", ORDINARY_TIER)
             guests[vmid] = parse_guest(vmid, match[1], match[2] == "lxc", config, tier)
-    # The lab lists each guest after those that it needs.
-    for vmid in reversed([vmid for vmid in planned if vmid in guests]):
-        tier, order, depth = guests[vmid].rank
-        for needed in guests.keys() & planned[vmid]["needs"]:
+    servers = find_storage_servers(host, guests)
+    for server in (guests[vmid] for vmid in servers.values()):
+        server.rank = (min(server.rank[0], SERVER_TIER), *server.rank[1:])
+    for vmid, guest in sorted(guests.items()):
+        used = sorted(servers[storage] for storage in guest.storages & servers.keys())
+        for needed in (*planned.get(vmid, {}).get("needs", []), *used):
+            add_dependency(guests, vmid, needed)
+    # A guest needs more guests than any of those do.
+    for guest in sorted(guests.values(), key=lambda each: -len(each.needs)):
+        tier, order, depth = guest.rank
+        for needed in guest.needs:
             guests[needed].rank = min(guests[needed].rank, (tier, order, depth - 1))
     return guests
+
+
+def find_storage_servers(host: Host, guests: dict[int, Guest]) -> dict[str, int]:
+    """Maps storage IDs to VMIDs. The lab may not name a storage, or its server."""
+    servers = {storage: each["vmid"] for each in host.settings["guests"] for storage in each.get("serves", [])}
+    pattern = r"^\w+: *(\S+)(?:\n[ \t].*)*?\n[ \t]+(?:server|portal) +(\S+)"
+    for storage, address in re.findall(pattern, host.read("/etc/pve/storage.cfg"), re.M):
+        for vmid in sorted(vmid for vmid, guest in guests.items() if address.lower() in guest.addresses):
+            servers.setdefault(storage, vmid)
+    return {storage: vmid for storage, vmid in servers.items() if vmid in guests}
+
+
+def add_dependency(guests: dict[int, Guest], vmid: int, needed: int) -> None:
+    """Leaves out one that would close a cycle."""
+    if needed in guests and vmid not in {needed, *guests[needed].needs}:
+        for guest in guests.values():
+            if vmid in {guest.vmid, *guest.needs}:
+                guest.needs |= {needed, *guests[needed].needs}
 
 
 def parse_guest(vmid: int, node: str, is_container: bool, config: str, tier: int) -> Guest:
@@ -60,7 +89,9 @@ def parse_guest(vmid: int, node: str, is_container: bool, config: str, tier: int
     name = keys.get("hostname") or keys.get("name") or str(vmid)
     rank = (tier, startup.get("order", UNORDERED), 0)
     storages = {volume or folder for volume, folder in volumes}
-    return Guest(vmid, node, is_container, name, startup.get("down", DEFAULT_TIMEOUT), storages, rank)
+    addresses = {name, *re.findall(r"\bip6?=([^,/\s]+)/", current)}
+    timeout = startup.get("down", DEFAULT_TIMEOUT)
+    return Guest(vmid, node, is_container, name, timeout, storages, rank, {each.lower() for each in addresses})
 
 
 def list_running(host: Host, guests: dict[int, Guest]) -> list[int]:

@@ -132,7 +132,7 @@ class Shutdown:
         resources = ha.list_managed_resources(self.host) if self.is_ha_left_running else set()
         left = {vmid for vmid, guest in guests.items() if guest.resource in resources}
         staying_off = {vmid for vmid, guest in guests.items() if guest.node in self.record.nodes} - left
-        return left - {guest["vmid"] for guest in self.host.settings["guests"] if staying_off & set(guest["needs"])}
+        return left - {vmid for vmid, guest in guests.items() if staying_off & guest.needs}
 
     def should_disarm(self) -> bool:
         """Otherwise HA stops its guests on request, and its services are stopped afterwards."""
