@@ -23,8 +23,10 @@ import { listGuestPassthrough } from './ha/passthrough.ts'
 import { listCephGroupsByGuest } from './ha/ceph-disks.ts'
 import { haFailoverPolicy } from './ha/failover.ts'
 import { renderPveGuestConfigFile, renderPveHaConfigFiles, renderClusterWidePveFiles } from './etc-pve-files.ts'
-import { findGuestDependencies } from './guests/guest-dependencies.ts'
+import { findGuestDependencies, findStorageNodes } from './guests/guest-dependencies.ts'
 import { orderGuests } from './guests/guest-order.ts'
+import { findStartOrderProblems } from './guests/start-order-problems.ts'
+import { findSelfBackupProblems } from './ha/self-backup-problems.ts'
 import { guestHomeNode, guestConfigServicePartId } from './guests/guest-part.ts'
 import { guestConfigRollbackScope } from './guests/guest-rollback.ts'
 import { guestConfigRolloutStrategy } from './guests/guest-transition.ts'
@@ -58,6 +60,7 @@ export const proxmox: Renderer<ProxmoxSettings> = {
       : null,
   making: planGuestCreation,
   guestOrder: orderGuests,
+  storageNodes: findStorageNodes,
   repositories,
   flows: httpChallengeFlows,
   settings: proxmoxSettingsByHost,
@@ -112,6 +115,8 @@ function guestFileProblems(lab: Lab): readonly Finding[] {
     ...validateGuestsCanFailOver(lab),
     ...validateGuestBackupSettings(lab),
     ...findGuestDependencies(lab).findings,
+    ...findStartOrderProblems(lab),
+    ...findSelfBackupProblems(lab),
   ]
 }
 

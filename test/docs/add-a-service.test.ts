@@ -143,6 +143,7 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   failover: 'no',
   diskGroups: 'no',
   antiAffinity: 'no',
+  storageNodes: 'no',
   guestOrder: 'no',
   needsGuestOrder: 'no',
   passthrough: 'no',

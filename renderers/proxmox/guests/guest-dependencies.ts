@@ -1,4 +1,7 @@
-/** Finds the guests that each guest needs: those under its "after", and the servers of its storages. */
+/**
+ * Finds the guests that each guest needs: those under its "after", and the servers of its storages. This is what the lab
+ * says. A command that is connected asks the nodes; see bundle/guests/storage-dependants.ts.
+ */
 import {
   errorFinding,
   hostLabPath,
@@ -11,7 +14,7 @@ import {
 import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { listGuestsWithCreateOptions, resolveGuestHardwareSpec } from './guest-spec.ts'
-import { selectGuestsByNameOrTag } from './select-guests.ts'
+import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
 
 export interface GuestDependencies {
   /** The guests that each guest needs directly. A dependency that would close a cycle is left out. */
@@ -78,6 +81,20 @@ export function findGuestDependencies(lab: Lab): GuestDependencies {
     )
   }
   return { needs, servers, storageServersByGuest, findings }
+}
+
+/** Returns the guest that serves the lab's backup storage, followed by the guests whose storages that one uses. */
+export function listBackupServers(lab: Lab): readonly VmOrContainerHost[] {
+  const server = findStorageServers(lab).get(serviceDefinition<ProxmoxService>(lab, 'proxmox')?.backups?.storage ?? '')
+  if (server === undefined) return []
+  const { storageServersByGuest } = findGuestDependencies(lab)
+  const names = new Set([server])
+  for (const name of names) for (const other of Object.values(storageServersByGuest.get(name) ?? {})) names.add(other)
+  return [...names].map((name) => lab.hosts[name]!).filter((host): host is VmOrContainerHost => host.guest !== null)
+}
+
+export function findStorageNodes(lab: Lab): Readonly<Record<string, string>> {
+  return Object.fromEntries([...findStorageServers(lab)].filter(([, server]) => lab.hosts[server]?.kind === 'node'))
 }
 
 export function listHostIps({ addresses }: Host): readonly string[] {

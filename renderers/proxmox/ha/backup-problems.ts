@@ -10,7 +10,9 @@ import {
   type Lab,
 } from '../../renderer.ts'
 import { findBackupInterval } from '../../shared/model/backup-interval.ts'
+import { minBackupKeyBytes } from '../../shared/model/backup-key.ts'
 import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
+import { listBackupServers } from '../guests/guest-dependencies.ts'
 import { selectGuestsByNameOrTag } from '../guests/select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isSharedStorage } from '../storage.ts'
@@ -115,6 +117,7 @@ export function suggestGuestBackupImprovements(lab: Lab): readonly Finding[] {
   const { storage = {}, backups } = serviceDefinition<ProxmoxService>(lab, 'proxmox') ?? {}
   const missingBackups = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts))
     .filter((host) => host.guest.lossMinutes !== undefined && findBackupInterval(lab, host) === undefined)
+    .filter((host) => !listBackupServers(lab).includes(host))
     .map((host) => {
       const message = `${host.name} has no backup, and HA does not protect against deleted or damaged data`
       const help = `${backups === undefined ? 'name a storage under "backups" in services/proxmox.yaml, and ' : ''}add  backup: daily`
@@ -131,13 +134,10 @@ export function suggestGuestBackupImprovements(lab: Lab): readonly Finding[] {
   ]
 }
 
-/** A key file is JSON with two dates and 32 bytes in Base64, so it is longer than this. */
-const minKeyFileBytes = 100
-
 export function validateBackupEncryptionKeys(lab: Lab, sizes: Readonly<Record<string, number>>): readonly Finding[] {
   return Object.entries(serviceDefinition<ProxmoxService>(lab, 'proxmox')?.storage ?? {}).flatMap(([id, { pbs }]) => {
     const secret = `proxmox.storage.${id}.key`
-    if (pbs?.encrypted !== true || (sizes[secret] ?? Infinity) >= minKeyFileBytes) return []
+    if (pbs?.encrypted !== true || (sizes[secret] ?? Infinity) >= minBackupKeyBytes) return []
     const message = `the secret "${secret}" is too short to be a key file, so every backup would fail`
     const help = `run  proxmox-backup-client key create --kdf none FILE  and set the secret to the contents of FILE`
     return [

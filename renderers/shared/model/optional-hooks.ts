@@ -100,6 +100,8 @@ export interface OptionalRendererHooks<S extends Json> {
   antiAffinity?(lab: Lab): Readonly<Record<string, readonly number[]>>
   /** Returns the guests in the order in which they are created and restored. */
   guestOrder?(lab: Lab): readonly OrderedGuest[]
+  /** Returns the nodes that serve a storage, by storage ID. `guestOrder` names the guests that do. */
+  storageNodes?(lab: Lab): Readonly<Record<string, string>>
   /** Set if `settings` or `flowProblems` reads `lab.guestOrder`. */
   readonly needsGuestOrder?: true
   /** Returns the guests that get PCI or USB devices of their node. */

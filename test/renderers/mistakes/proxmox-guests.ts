@@ -35,6 +35,16 @@ const download = [
 const largeCloudInit = `guests/desk1.yaml: |
   { type: vm, vmid: 201, node: rack1, addresses: { lan: 192.0.2.201 },
     create: { image: local:import/a.qcow2, cloudInit: { bootcmd: ['${'"€'.repeat(220_000)}'] } } }`
+const share = storages('own: { nfs: { server: 192.0.2.110, export: /srv }, content: [images, backup] }')
+const onShare = [
+  office,
+  share,
+  desk('existing: true, storage: own'),
+  guest('desk1', 'node: rack1, addresses: { lan: { address: 192.0.2.201, gateway: 192.0.2.1 } }'),
+  guest('files1', 'node: rack1, addresses: { lan: { address: 192.0.2.110, gateway: 192.0.2.1 } }'),
+  proxmox('ha: null'),
+]
+const backupsOnShare = [office, share, proxmox('backups: { storage: own }')]
 const haDesk = [office, guest('desk1', 'survives: { node: 15m }')]
 const haFiles = [office, guest('files1', 'survives: { node: 15m }')]
 const withoutHa = patchWebGuest('survives: null')
@@ -289,6 +299,32 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
     'warning storage-cycle',
     [office, files('storage: own'), storages('own: { nfs: { server: files1, export: /srv }, content: [rootdir] }')],
     /which files1 serves/,
+  ],
+  [
+    'warning start-order',
+    [...onShare, files('storage: local-zfs')],
+    'write  order: 1  and  startDelay: 20  under "create" in guests/files1.yaml',
+    files('order: 1, startDelay: 20'),
+  ],
+  ['warning start-order', [...onShare, desk('order: 1')], /does not put files1 before .*: desk1$/, files('order: 0')],
+  ['warning start-order', [...onShare, files('order: 1, boot: false')], 'write  boot: true', files('boot: true')],
+  [
+    'warning start-order',
+    [...onShare, guest('files1', 'create: null')],
+    'add  create: { existing: true, order: 1, startDelay: 20 }  to guests/files1.yaml',
+    files('existing: true, order: 1, startDelay: 20'),
+  ],
+  [
+    'warning backup-into-itself',
+    [...backupsOnShare, proxmox('backups: { all: true, exclude: [900] }')],
+    'write  exclude: [900, files1]  under "backups"',
+    proxmox('backups: { exclude: [900, files1] }'),
+  ],
+  [
+    'warning backup-into-itself',
+    [...backupsOnShare, guest('files1', 'backup: weekly'), guest('desk1', 'backup: daily')],
+    /^files1 is backed up to "own", which files1 itself serves/,
+    guest('files1', 'backup: null'),
   ],
   ['error storage-without-disks', [office, files('storage: local')], /cannot store container disks/],
   [

@@ -1,0 +1,57 @@
+/** The lines that `check` prints for Proxmox VE's start order. */
+import fc from 'fast-check'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
+import { guestLabFiles } from '../../deployment/labs/guest-lab.ts'
+
+interface Guest {
+  order: number | undefined
+  readonly node: string
+  readonly after: readonly number[]
+}
+
+function listWarnings(guests: readonly Guest[]) {
+  const files = guests.map(({ order, node, after }, index) => {
+    const keys = { vmid: 200 - index, node, after: after.map((each) => `g${each}`), create: { order } }
+    const text = JSON.stringify({ type: 'lxc', addresses: { public: `192.0.2.${50 + index}` }, ...keys })
+    return { path: `guests/g${index}.yaml`, text }
+  })
+  const sources = [...Object.entries(guestLabFiles).map(([path, text]) => ({ path, text })), ...files]
+  const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
+  assert.ok(lab, JSON.stringify(problems))
+  return problems.filter(({ rule }) => rule === 'start-order')
+}
+
+function isInOrder(guests: readonly Guest[]): boolean {
+  const listNeeded = ({ after }: Guest): readonly Guest[] =>
+    after.flatMap((index) => [guests[index]!, ...listNeeded(guests[index]!)])
+  return guests.every((guest) =>
+    listNeeded(guest).every(({ node, order = Infinity }) => node !== guest.node || order < (guest.order ?? Infinity)),
+  )
+}
+
+test('check warns exactly if a guest may start before one that it needs, and its lines correct that', () => {
+  const seen = new Set<boolean>()
+  const guest = fc.record({
+    order: fc.option(fc.nat(3), { nil: undefined, freq: 2 }),
+    node: fc.constantFrom('pve1', 'pve1', 'pve2'),
+    after: fc.uniqueArray(fc.nat(3)),
+  })
+  const property = fc.property(fc.array(guest, { minLength: 2, maxLength: 5 }), (drawn) => {
+    const guests = drawn.map((each, index) => ({ ...each, after: each.after.filter((other) => other < index) }))
+    const warnings = listWarnings(guests)
+    assert.is(warnings.length === 0, isInOrder(guests))
+    seen.add(warnings.length === 0)
+    for (const { help } of warnings) {
+      const [, order, index] = /^write {2}order: (\d+) {2}under "create" in guests\/g(\d)\.yaml$/.exec(help) ?? []
+      guests[Number(index)]!.order = Number(order)
+    }
+    assert.equal([isInOrder(guests), listWarnings(guests)], [true, []])
+  })
+  fc.assert(property, { numRuns: 60, seed: 1 })
+  assert.is(seen.size, 2)
+})
+
+test.run()
