@@ -17,6 +17,7 @@ import {
 } from './lib/deployment/maintenance/run-maintenance.ts'
 import { waitUntilNodeAnswers } from './lib/deployment/maintenance/wait-for-node.ts'
 import { detectCephForUpdate } from './lib/deployment/upkeep/ceph-access.ts'
+import { addLiveStorageUsers } from './lib/deployment/proxmox/storage-users.ts'
 import { createGroupHealthCheck } from './lib/deployment/upkeep/health-gates.ts'
 import { listDebianReleases } from './lib/deployment/upkeep/node-releases.ts'
 import { createCliUsageError, FailureError, type ExitCode } from './lib/failure.ts'
@@ -76,12 +77,19 @@ export async function runMaintenanceCommand(
       apply: false,
       without: [...without, ...guests],
     })
+  let liveTarget = target
   const run = () =>
     onHosts(async (context, session, facts, stopped) => {
+      liveTarget = await addLiveStorageUsers(
+        context.commands,
+        target,
+        (host) => facts.get(host)?.pve?.isMounted === true,
+      )
       const request = {
         ...given,
         ...context,
         ...(await detectCephForUpdate(session, target, facts, options.acceptCephCheck)),
+        target: liveTarget,
         facts,
         without: [...without, ...stopped.keys()],
         command: `maintenance ${action} ${node}`,
@@ -107,7 +115,7 @@ export async function runMaintenanceCommand(
       }
     },
   )
-  const secondFailures = action === 'start' ? analyzeSecondFailures(lab, target, renderers, node, outcome) : []
+  const secondFailures = action === 'start' ? analyzeSecondFailures(lab, liveTarget, renderers, node, outcome) : []
   const withoutUps = action === 'start' ? listUpsDependants(lab, node) : []
   const report: MaintenanceReport = {
     format: 1,

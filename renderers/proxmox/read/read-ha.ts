@@ -82,7 +82,7 @@ function toHaDefinition(
 function toHaResource({ value }: PveConfigFileSection): PveHaResource {
   const state = value('state')
   return {
-    ...(state === '' || state === 'started' ? {} : { state: state as NonNullable<PveHaResource['state']> }),
+    ...(['', 'started', 'enabled'].includes(state) ? {} : { state: state as NonNullable<PveHaResource['state']> }),
     ...(value('max_restart') === '' ? {} : { restarts: Number(value('max_restart')) }),
     ...(value('max_relocate') === '' ? {} : { relocations: Number(value('max_relocate')) }),
   }

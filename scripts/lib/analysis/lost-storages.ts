@@ -1,6 +1,6 @@
 /** Works out which guests stop because the guest or node that serves their storage is down. Pure. */
 import { networkAttachmentId, type Id, type Lab } from '../../../renderers/renderer.ts'
-import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
+import { findStorageDependants, listStorageUsers } from '../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 
 export interface LostStorage {
@@ -12,8 +12,8 @@ export interface LostStorage {
 /** A server is down if it is among `failedHosts`, or if all its networks are in `down`. */
 export type LostStorageFinder = (failedHosts: readonly string[], down: ReadonlySet<Id>) => readonly LostStorage[]
 
-export function createLostStorageFinder(lab: Lab, { guestOrder: all = [] }: LabRendering): LostStorageFinder {
-  const guestOrder = all.filter(({ uses }) => uses !== undefined)
+export function createLostStorageFinder(lab: Lab, rendering: LabRendering): LostStorageFinder {
+  const guestOrder = listStorageUsers(rendering).filter(({ uses }) => uses !== undefined)
   const servers = [...new Set(guestOrder.flatMap(({ uses = {} }) => Object.values(uses)))]
   return (failedHosts, down) => {
     const failed = servers.filter((server) => {
@@ -22,8 +22,10 @@ export function createLostStorageFinder(lab: Lab, { guestOrder: all = [] }: LabR
     })
     const dependants = findStorageDependants({ guestOrder }, failed)
     const lost = new Set([...failed, ...dependants.map(({ name }) => name)])
-    return dependants.flatMap(({ name: guest, uses = {} }) =>
-      Object.entries(uses).flatMap(([storage, server]) => (lost.has(server) ? [{ guest, storage, server }] : [])),
-    )
+    return dependants
+      .filter(({ name }) => Object.hasOwn(lab.hosts, name))
+      .flatMap(({ name: guest, uses = {} }) =>
+        Object.entries(uses).flatMap(([storage, server]) => (lost.has(server) ? [{ guest, storage, server }] : [])),
+      )
   }
 }

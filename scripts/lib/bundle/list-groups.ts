@@ -1,4 +1,5 @@
 import type { Group } from '../../../renderers/renderer.ts'
+import { listStorageUsers } from './guests/storage-dependants.ts'
 import type { LabRendering } from './rendering.ts'
 
 export interface RenderedGroup extends Group {
@@ -7,10 +8,10 @@ export interface RenderedGroup extends Group {
 }
 
 /** Lists the groups of all hosts without duplicates, sorted by ID. */
-export function listRenderedAvailabilityGroups({ hosts, guestOrder = [] }: LabRendering): readonly RenderedGroup[] {
-  const all = Object.values(hosts).flatMap((bundle) => bundle.groups)
+export function listRenderedAvailabilityGroups(lab: LabRendering): readonly RenderedGroup[] {
+  const all = Object.values(lab.hosts).flatMap((bundle) => bundle.groups)
   const groups = new Map<string, RenderedGroup>(all.map((group) => [group.id, group]))
-  for (const { name, uses } of guestOrder) {
+  for (const { name, uses } of listStorageUsers(lab)) {
     const group = uses && groups.get(`guest@${name}`)
     if (uses && group) groups.set(group.id, { ...group, storageServers: Object.values(uses) })
   }

@@ -84,6 +84,7 @@ export function renderLab(
   const repositories = rendered.flatMap(({ renderer }) => Object.entries(renderer.repositories?.(sorted) ?? {}))
   const [quorumDevice] = rendered.flatMap(({ renderer }) => renderer.quorumDevice?.(sorted) ?? [])
   const antiAffinity = rendered.flatMap(({ renderer }) => Object.entries(renderer.antiAffinity?.(sorted) ?? {}))
+  const storageNodes = rendered.flatMap(({ renderer }) => Object.entries(renderer.storageNodes?.(sorted) ?? {}))
   const passthrough = renderers.flatMap((renderer) => Object.entries(renderer.passthrough?.(sorted) ?? {}))
   const traffic = collectAddressesAndNetworkFlows(
     sorted,
@@ -105,6 +106,7 @@ export function renderLab(
       secrets,
       ...(Object.keys(guests).length === 0 ? {} : { guests }),
       ...(guestOrder === undefined ? collectGuestVmids(sorted) : { guestOrder }),
+      ...(storageNodes.length === 0 ? {} : { storageNodes: Object.fromEntries(storageNodes) }),
       ...(guestBridges.length === 0 ? {} : { guestBridges }),
       ...(quorumDevice === undefined ? {} : { quorumDevice }),
       ...(antiAffinity.length === 0 ? {} : { antiAffinity: Object.fromEntries(antiAffinity) }),

@@ -19,6 +19,7 @@ import type {
   FileContent,
 } from '../../../renderers/renderer.ts'
 import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
+import type { LiveGuest } from './guests/storage-dependants.ts'
 import type { LabAddressesAndNetworkFlows } from './lab-traffic.ts'
 import type { GuestBridge } from './guests/guest-bridges.ts'
 import type { TimeoutFactors } from './timeout-factors.ts'
@@ -40,6 +41,10 @@ export interface LabRendering {
   readonly guests?: PerHost<GuestCreationPlan>
   /** Absent if the lab has no services/proxmox.yaml, and in renderings by older releases. */
   readonly guestOrder?: readonly OrderedGuest[]
+  /** By storage ID, the node that serves the storage to the other nodes. Absent if there is none. */
+  readonly storageNodes?: Readonly<Record<string, string>>
+  /** Never rendered. A command adds it once it has asked the nodes; see guests/storage-dependants.ts. */
+  readonly liveGuests?: readonly LiveGuest[]
   /** The VMIDs of the guests on Proxmox VE. Only set if there are some, and `guestOrder` is absent. */
   readonly guestVmids?: PerHost<number>
   /** The bridges that guests need, but on which their node has no address. Absent if there are none. */

@@ -2,6 +2,7 @@
 import type { HostCommandRunner } from '../../../scripts/lib/deployment/host/command-runner.ts'
 import type { MaintenanceRequest } from '../../../scripts/lib/deployment/maintenance/request.ts'
 import { runMaintenance, type MaintenanceAction } from '../../../scripts/lib/deployment/maintenance/run-maintenance.ts'
+import { addLiveStorageUsers } from '../../../scripts/lib/deployment/proxmox/storage-users.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { parseMaintenanceRecord } from '../../../scripts/lib/deployment/state/maintenance-record.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
@@ -88,7 +89,7 @@ export function createClusterDouble() {
   const fallbacks = new Map<number, string>()
   const stoppedGuests = new Map<string, string>()
   const interrupt = (name: string) => {
-    if (name === 'nas' && guests.some((each) => each.storage !== undefined && each.status === 'running'))
+    if (name === 'nas' && guests.some((each) => each.storage !== undefined && each.status !== 'stopped'))
       throw new Error('nas stopped under its clients')
   }
   const move = (guest: (typeof guests)[number], to: string) => {
@@ -98,6 +99,8 @@ export function createClusterDouble() {
   const setPower = (guest: (typeof guests)[number], status: string) => {
     const isServed = byName('nas').status === 'running'
     if (status === 'running' && guest.storage !== undefined && !isServed) throw new Error(`${guest.name} has no disk`)
+    // Proxmox VE does not shut down a VM that is halted.
+    if (!['running', 'stopped'].includes(guest.status)) return
     if (guest.status !== status) interrupt(guest.name)
     if (!setup.stubborn.has(guest.name)) guest.status = status
   }
@@ -127,7 +130,7 @@ export function createClusterDouble() {
   /** Every guest has "onboot", except the one that was stopped all along. */
   const reboot = (node: string) => {
     interrupt(node)
-    if (guests.some((guest) => guest.node === node && guest.status === 'running'))
+    if (guests.some((guest) => guest.node === node && guest.status !== 'stopped'))
       throw new Error(`${node} is not empty`)
     boots.set(node, (boots.get(node) ?? 0) + 1)
     if (nodes.includes(node) && !state.holds.has(`${node} keepalived.service`)) state.routers.add(node)
@@ -140,11 +143,13 @@ export function createClusterDouble() {
     if (program === 'pvesr') return void (setup.replicationFailures = 0)
     if (program === 'ha-manager') return runHaCommand(args)
     if (args[0] === 'migrate') return move(byId(args[1]), args[2]!)
+    if (args[0] === 'resume') return void (byId(args[1]).status = 'running')
     if (args[0] === 'start') return setPower(byId(args[1]), 'running')
     for (const vmid of args.at(-1)!.split(','))
       setPower(byId(vmid), args[1]!.endsWith('stopall') ? 'stopped' : 'running')
   }
   const readFile = (path: string) => {
+    if (path === 'corosync.conf') return nodes.map((node) => `name: ${node}`).join('\n')
     if (path.endsWith('/113.conf')) return 'dev0: /dev/dri/card0'
     const requests = [...state.haMaintenance].map((node) => [node, { maintenance: 1 }] as const)
     return path === 'ha/manager_status'
@@ -159,9 +164,9 @@ export function createClusterDouble() {
       const restart = boot === 0 && host === setup.needsReboot ? 'restart a package requires it' : ''
       return `boot ${boot}\nkernel 1 1 kexec\ntime 0\nnote ${notes.get(host) ?? '{}'}\n${restart}\n${setup.busy}`
     }
+    const configs = ['corosync.conf', ...Object.keys(setup.files).filter((file) => !file.startsWith('ha/'))]
     if (program === 'sh')
-      return args
-        .slice(4)
+      return (path.includes('*.conf') ? configs : args.slice(4))
         .map((file) => `\n==> ${file}\n${readFile(file)}\n`)
         .join('')
     if (verb === 'status') return `status: ${byId(path).status}`
@@ -179,7 +184,11 @@ export function createClusterDouble() {
           last_sync: 1,
           fail_count: 0,
         }))
-    if (path.endsWith('/storage')) return [{ storage: 'share', active: Number(byName('nas').status === 'running') }]
+    if (path.endsWith('/storage'))
+      return [
+        { storage: 'share', active: Number(byName('nas').status === 'running') },
+        ...['outside', 'local'].map((storage) => ({ storage, active: 1 })),
+      ]
     if (path.endsWith('/tasks')) return []
     return { bwlimit: 'migration=50000', memory: { total: (setup.spareGiB + 1) * 2 ** 30, used: 0 } }
   }
@@ -264,5 +273,6 @@ export function createClusterDouble() {
     ...guests.map(({ name, node, status, hastate }) => `${name} ${status} on ${node} ${hastate}`.trim()),
     ...Object.entries(state).map(([name, items]) => `${name}: ${[...items.keys()].toSorted().join(', ')}`),
   ]
-  return { run, update, killAfter, request, describe, reboot, byName, state, setup, changes }
+  const readLiveTarget = () => addLiveStorageUsers(commands, target, () => true)
+  return { run, readLiveTarget, update, killAfter, request, describe, reboot, byName, state, setup, changes }
 }

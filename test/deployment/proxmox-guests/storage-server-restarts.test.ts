@@ -1,5 +1,5 @@
 /** A deployment that restarts a storage server, on simulated hosts. dependants.test.ts covers HA and chains. */
-import { appendFileSync, existsSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -14,7 +14,7 @@ import { expectSuccess } from '../../tools/succeeded.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { interceptMessages } from '../intercept-messages.ts'
 import { deployWithDisturbance } from '../faults/disturbance.ts'
-import { formatContainer, renderStorageLab } from '../labs/guest-lab.ts'
+import { formatContainer, renderNewGuestsLab, renderStorageLab } from '../labs/guest-lab.ts'
 
 const render = (nas: string, more: Readonly<Record<string, string | null>> = {}) =>
   renderStorageLab({
@@ -83,6 +83,38 @@ operations:
     assert.equal(takeStory(bench), ['wiki shutting', 'files shutting', 'step', 'files starting', 'wiki starting'])
     assert.equal([isWikiRunning(bench), hasRecord(bench)], [true, false])
   }))
+
+test('the nodes say who the dependants are, and what they say does not void a review', () =>
+  withServer(async (bench) => {
+    const { rollout: reviewed } = await bench.deploy(next, { apply: false })
+    const config = (vmid: number, node: string) => pathOn(bench, 'pve1', `etc/pve/nodes/${node}/lxc/${vmid}.conf`)
+    // The disk of files is moved off the share, and a container is created on it by hand.
+    const moved = readFileSync(config(120, 'pve1'), 'utf8').replace('rootfs: share:', 'rootfs: local-zfs:')
+    writeFileSync(config(120, 'pve1'), `${moved}unused0: share:120/vm-120-disk-0.raw\n`)
+    writeFileSync(config(900, 'pve1'), 'hostname: scratch\nrootfs: share:900/vm-900-disk-0.raw,size=1G\n')
+    writeFileSync(pathOn(bench, 'pve1', 'run/guests/900'), 'first')
+    assert.match(formatPlannedOperations(await bench.deploy(next, { apply: false })), 'its storage: 900, wiki\n')
+    await expectSuccess(bench.deploy(next, { reviewed }))
+    assert.equal(takeStory(bench), ['900 shutting', 'wiki shutting', 'step', 'wiki starting', '900 starting'])
+  }))
+
+test('a paused VM is resumed for its restart, and one with an I/O error fails its step and is left alone', () => {
+  const withMemory = (memory: string) => renderNewGuestsLab({ shop: { os: 'other', memory } })
+  const first = withMemory('1GiB')
+  const options = { proxmox: 'clustered', uncreatedGuests: ['shop'] } as const
+  return useAndClose(startTestBench(first, 20, renderers, options), async (bench) => {
+    await expectSuccess(bench.deploy(first))
+    const readStart = () => readFileSync(pathOn(bench, 'pve1', 'run/guests/120'), 'utf8')
+    const [start, halted] = [readStart(), pathOn(bench, 'pve1', 'run/sim/halted-120')]
+    writeFileSync(halted, 'io-error\n')
+    const failed = await bench.deploy(withMemory('2GiB'))
+    assert.equal([failed.exit, readStart()], [3, start], describe(failed))
+    assert.match(describe(failed), 'QEMU has halted VM 120 (io-error)')
+    writeFileSync(halted, 'paused\n')
+    await expectSuccess(bench.deploy(withMemory('3GiB')))
+    assert.is.not(readStart(), start)
+  })
+})
 
 test('the dependants start again after the step is rolled back', () =>
   withServer(async (bench) => {

@@ -67,8 +67,11 @@ const messageOf = (work: Promise<unknown>) => work.then(() => 'not refused', Str
 test("a run stops if the guests' volumes cannot be listed", () =>
   useAndClose(createLocalHost(), async (host) => {
     host.write('/etc/pve/nodes/host/lxc/100.conf', 'rootfs: tank:subvol-100-disk-0\n')
+    assert.match(await messageOf(listGuestVolumes(host.session, 'host')), /the guests' configuration.*\.version/)
+    host.write('/etc/pve/.version', '')
+    assert.is((await listGuestVolumes(host.session, 'host'))[0]?.source, 'tank:subvol-100-disk-0')
     host.replace('awk', 'exit 2')
-    assert.match(await messageOf(listGuestVolumes(host.session, 'host')), "the guests' configuration cannot be read")
+    assert.match(await messageOf(listGuestVolumes(host.session, 'host')), "reading the guests' configuration")
   }))
 
 test("a run stops if Proxmox VE's parsers cannot be loaded", () =>

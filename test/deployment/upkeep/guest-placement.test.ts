@@ -43,7 +43,7 @@ function createCluster({
   }))
   guests.splice(0, guests.length, ...members)
   state.jobs = [{ id: '101-0', guest: 101, target: 'pve2', last_sync: 1, fail_count: 0 }]
-  if (hasCeph) [state.jobs, fake.hosts['pve1']!.says] = [[], { look: 'ceph-storage rbd' }]
+  if (hasCeph) state.jobs = []
   const storages = hasCeph ? 'rbd: vms\n\tpool vms\n\nzfspool: tank\n\tpool tank\n' : ''
   const booting = new Map<number, number>()
   const isUp = ({ vmid, status }: (typeof members)[number]) => status === 'running' && (booting.get(vmid) ?? 0) <= 0

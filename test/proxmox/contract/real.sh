@@ -59,6 +59,8 @@ serve_templates() {
 
 break_start() { echo 'lxc.hook.pre-start: /bin/false' | append "$(conf_of "$1")"; }
 
+pause_vm() { on_pve1 qm suspend "$1"; }
+
 # A failed start returns while the container's unit is still active, and starting an active unit does nothing.
 # The container is on pve1.
 repair_start() {

@@ -72,6 +72,8 @@ refuse_downloads() { echo 'download failed: exit code 4' | write "$sim/fails-to-
 break_start() { : | write "$sim/fails-to-boot"; }
 repair_start() { rm "$sim/fails-to-boot"; }
 
+pause_vm() { echo paused | write "$sim/halted-$1"; }
+
 # The real task fails because of the size that the row asks for.
 break_resize() { echo "command 'qemu-img resize' failed: exit code 1" | write "$sim/fails-to-resize"; }
 repair_resize() { rm "$sim/fails-to-resize"; }

@@ -1,15 +1,26 @@
+/** The one answer to the question which guests depend on the storage of a host. */
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import type { LabRendering } from '../rendering.ts'
+
+/** A guest as its node has it. One that the lab does not name goes by its VMID. */
+export interface LiveGuest extends OrderedGuest {
+  /** The nodes that share its /etc/pve. Absent if no node has reported it. */
+  readonly clusterNodes?: readonly string[]
+}
+
+export type StorageUsers = Pick<LabRendering, 'guestOrder' | 'liveGuests'>
+
+/** Lists the guests, each after the servers of its storages: as the nodes have them, or else as the lab does. */
+export function listStorageUsers({ liveGuests, guestOrder = [] }: StorageUsers): readonly LiveGuest[] {
+  return liveGuests ?? guestOrder
+}
 
 /**
  * Returns the guests that lose a storage while one of `hosts` is down, directly or through another storage server, in
  * the order in which they start. `after` does not count, because a guest survives the restart of a service.
  */
-export function findStorageDependants(
-  { guestOrder = [] }: Pick<LabRendering, 'guestOrder'>,
-  hosts: readonly string[],
-): readonly OrderedGuest[] {
-  const clients = hosts.length === 0 ? [] : guestOrder.filter(({ uses }) => uses !== undefined)
+export function findStorageDependants(lab: StorageUsers, hosts: readonly string[]): readonly LiveGuest[] {
+  const clients = hosts.length === 0 ? [] : listStorageUsers(lab).filter(({ uses }) => uses !== undefined)
   if (clients.length === 0) return []
   const storageServers = new Set(clients.flatMap(({ uses = {} }) => Object.values(uses)))
   const found = new Set<string>()
@@ -26,6 +37,6 @@ export function findStorageDependants(
 }
 
 /** Returns a dependant of `host` that has `restart: false`, and so forbids its restart too. */
-export function findRestartBlocker(lab: Pick<LabRendering, 'guestOrder' | 'guests'>, host: string): string | undefined {
+export function findRestartBlocker(lab: StorageUsers & Pick<LabRendering, 'guests'>, host: string): string | undefined {
   return findStorageDependants(lab, [host]).find(({ name }) => lab.guests?.[name]?.keepsRunning === true)?.name
 }

@@ -11,8 +11,10 @@ restart_guest() {
   restart_until=$((up_seconds + $1))
   find_guest_by_vmid "$2"
   [ -n "$guest_at" ] || return 0
-  case $(run_power_command 20 "$2" status) in *stopped*) is_guest_off=yes ;; esac
+  read_power_state "$2"
+  [ "$power_state" != stopped ] || is_guest_off=yes
   { [ "$is_guest_off" = no ] && { has_pending_changes || journal_has "nics $2"; }; } || return 0
+  wake_guest "$2" || return
   # $1 is what remains on the rollback timer, which already includes the factor.
   append_journal "restarting $2" && run_power_command $(($1 > timeout_factor ? $1 / timeout_factor : 1)) "$2" reboot --timeout $(($3 * timeout_factor)) && wait_for_restart "$2"
 }
@@ -34,10 +36,12 @@ undo_guest_restart() {
   journal_has "restarting $1" || return 0
   find_guest_by_vmid "$1"
   [ -n "$guest_at" ] || return 0
-  if ! is_guest_running "$1"; then
+  read_power_state "$1"
+  if [ "$power_state" = stopped ] || [ "$power_state" = unknown ]; then
     # pvesh exits 0 if the start fails.
     run_power_command 100 "$1" start && is_guest_running "$1"
   elif has_pending_changes || journal_has "nics $1"; then
+    wake_guest "$1" || return
     read_uptime
     restart_until=$((up_seconds + ($2 + 40) * timeout_factor))
     run_power_command $(($2 + 40)) "$1" reboot --timeout $(($2 * timeout_factor)) && wait_for_restart "$1"
@@ -52,7 +56,33 @@ has_pending_changes() {
 }
 
 is_guest_running() {
-  case $(run_power_command 20 "$1" status) in *running*) ;; *) return 1 ;; esac
+  read_power_state "$1"
+  [ "$power_state" = running ]
+}
+
+# $1 VMID. Sets power_state to stopped, running, unknown, or the run state of a VM that QEMU has halted, such as paused. See proxmox/guest-power.ts. The API's
+# reply has the same words elsewhere, for example in the guest's name and its HA state.
+read_power_state() {
+  power_state=$(run_power_command 20 "$1" status)
+  case $power_state in
+  *'"qmpstatus":"'*) power_state=${power_state#*'"qmpstatus":"'} ;;
+  *'"status":"'*) power_state=${power_state#*'"status":"'} ;;
+  *'status: '*) power_state=${power_state##*'status: '} ;;
+  *) power_state=unknown ;;
+  esac
+  power_state=${power_state%%[!a-z-]*}
+}
+
+# $1 VMID. Call read_power_state first. Proxmox VE refuses to reboot a paused or sleeping VM, and an operating system ignores the power button while it wakes up.
+wake_guest() {
+  case $power_state in
+  running | unknown) ;;
+  paused | suspended | prelaunch) run_pve 60 pvesh create "/nodes/$guest_owner/qemu/$1/status/resume" </dev/null && sleep 5 ;;
+  *)
+    echo "QEMU has halted VM $1 ($power_state), so it cannot reboot; fix the cause and resume it, or stop it" >&2
+    return 1
+    ;;
+  esac
 }
 
 # $1 timeout in seconds, $2 VMID, $3 reboot, start or status, then options. Uses the API if the guest is on another node.

@@ -1,9 +1,10 @@
 /** Decides what happens to each running guest of the node. Changes nothing. */
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { formatHaResourceId } from '../proxmox/ha-states.ts'
 import { querySpareMemoryBytes } from '../proxmox/limits.ts'
-import { readPmxcfsFiles, readStorageConfig } from '../proxmox/read-files.ts'
+import { readPmxcfsFiles } from '../proxmox/read-files.ts'
 import type { MaintenanceRecord } from '../state/maintenance-record.ts'
-import { listGuestsToDrain, mayMigrateWithoutHa } from '../upkeep/drain-node.ts'
+import { listGuestsToDrain, listMigrationCandidates } from '../upkeep/drain-node.ts'
 import { findMigrationTarget, listHaTargetsByGuest } from '../upkeep/migration-targets.ts'
 import { refuseLackOfMemory } from './refusals.ts'
 import type { MaintenanceRequest } from './request.ts'
@@ -14,9 +15,8 @@ export interface GuestPlacement extends Pick<
 > {
   /** The guests that are running on the node now. */
   readonly running: readonly PveClusterGuestSummary[]
-  /** By VMID, the node for each guest that can migrate. HA may choose another one. */
+  /** By VMID, the node for each guest that can migrate, in the order of the migrations. HA may choose another one. */
   readonly targets: ReadonlyMap<number, string>
-  readonly hasCephStorage: boolean
 }
 
 export const emptyGuestPlacement: GuestPlacement = {
@@ -26,7 +26,6 @@ export const emptyGuestPlacement: GuestPlacement = {
   usesHaMaintenance: false,
   running: [],
   targets: new Map(),
-  hasCephStorage: false,
 }
 
 type PlannedMove = { readonly guest: PveClusterGuestSummary; readonly to: string }
@@ -41,12 +40,10 @@ export async function placeGuests(request: MaintenanceRequest, earlier?: Mainten
   const isMovable = (vmid: number) => ![...unmovable].some((id) => id.endsWith(`:${vmid}`))
   const haGuests = running.filter(({ vmid }) => found.managed.includes(vmid) && isMovable(vmid))
   const moves = [...(await placeHaGuests(request, haGuests))]
-  for (const { type, vmid } of haGuests.filter((each) => !moves.some(({ guest }) => guest === each)))
-    unmovable.add(`${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`)
-  const hasCephStorage = [...(await readStorageConfig(commands, node)).values()].some(({ type }) => type === 'rbd')
+  for (const each of haGuests) if (!moves.some(({ guest }) => guest === each)) unmovable.add(formatHaResourceId(each))
   const others = running.filter(({ vmid }) => found.guests.includes(vmid))
-  for (const guest of others.filter((each) => mayMigrateWithoutHa(request, each, [...unmovable]))) {
-    const to = await findMigrationTarget(request, guest, hasCephStorage, moves)
+  for (const guest of listMigrationCandidates(request, others, [...unmovable])) {
+    const to = await findMigrationTarget(request, guest, moves)
     if (to !== null) moves.push({ guest, to })
   }
   const managed = [...new Set([...(earlier?.managed ?? []), ...found.managed])].filter(
@@ -60,7 +57,6 @@ export async function placeGuests(request: MaintenanceRequest, earlier?: Mainten
       earlier?.usesHaMaintenance === true || (all.some(({ ha }) => ha !== '') && !(await isInHaMaintenance(request))),
     running,
     targets: new Map(moves.map(({ guest, to }) => [guest.vmid, to])),
-    hasCephStorage,
   }
 }
 

@@ -1,6 +1,7 @@
 /** Plans the operations that undo what a maintenance has recorded, however far its start got. */
 import { typicalTime } from '../../rollout/typical-times.ts'
 import type { Checks } from '../operations/checks.ts'
+import { isStopped } from '../proxmox/guest-power.ts'
 import { listClusterGuests } from '../proxmox/guests.ts'
 import type { MaintenanceRecord } from '../state/maintenance-record.ts'
 import { requireCephDaemonsUp, waitForCephDaemons } from '../upkeep/ceph-waits.ts'
@@ -57,7 +58,7 @@ export async function planMaintenanceEnd(request: MaintenanceRequest, checks: Ch
   )
   const drained = [...record.guests, ...record.managed]
   const untouched = guests
-    .filter(({ vmid, isRunning }) => !isRunning && !drained.includes(vmid))
+    .filter((guest) => isStopped(guest) && !drained.includes(guest.vmid))
     .map(({ vmid }) => nameGuest(request, vmid))
   const operations = [
     createNodeOperation(

@@ -5,6 +5,7 @@ import { adviseOnCephObstacles } from '../ceph/may-stop.ts'
 import type { CephReading } from '../ceph/read-cluster.ts'
 import type { Checks } from '../operations/checks.ts'
 import type { Dependant } from '../proxmox-guests/dependants.ts'
+import { isPaused, isStopped } from '../proxmox/guest-power.ts'
 import { listClusterGuests } from '../proxmox/guests.ts'
 import type { MaintenanceRecord } from '../state/maintenance-record.ts'
 import {
@@ -109,7 +110,7 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
             node,
             `guests are still running on ${node}`,
             60,
-            (guest) => guest.node === node && (guest.isRunning || guest.hasUnknownStatus === true),
+            (guest) => guest.node === node && !isStopped(guest),
           )
         await requireHostCanGoDown(request, node)
         await waitUntilCephCanSpareNode(request, node, { isRepair: true })
@@ -198,16 +199,18 @@ function planGuestOperations(
   { placement, vmidsToShutDown, dependants }: DrainSurvey,
 ): readonly GuestOperation[] {
   const { node } = request
-  const { running, targets, managed, hasCephStorage } = placement
+  const { running, targets, managed } = placement
   const joinNames = (vmids: Iterable<number>) => [...vmids].map((vmid) => nameGuest(request, vmid)).join(', ')
-  const migrating = running.filter(({ vmid }) => targets.has(vmid))
-  const haGuests = migrating.filter(({ vmid }) => managed.includes(vmid)).map(({ vmid }) => vmid)
+  const migrating = [...targets.keys()].flatMap((vmid) => running.filter((guest) => guest.vmid === vmid))
+  const paused = running.filter((guest) => isPaused(guest) && vmidsToShutDown.has(guest.vmid)).map(({ vmid }) => vmid)
+  const wakeUp = paused.length === 0 ? '' : `; resume ${joinNames(paused)} first`
+  const haGuests = running.map(({ vmid }) => vmid).filter((vmid) => targets.has(vmid) && managed.includes(vmid))
   const migrations = migrating
     .filter(({ vmid }) => !managed.includes(vmid))
     .map((guest) =>
       addDependantsToMigration(request, guest, {
         // HA has released the guest by then.
-        ...migrateAway({ ...guest, ha: '' }, hasCephStorage, (hasMoved) => hasMoved || vmidsToShutDown.add(guest.vmid)),
+        ...migrateAway({ ...guest, ha: '' }, (hasMoved) => hasMoved || vmidsToShutDown.add(guest.vmid)),
         subject: nameGuest(request, guest.vmid),
         title: `migrate to ${targets.get(guest.vmid)}${guest.type === 'lxc' ? ', with a restart' : ''}`,
       }),
@@ -234,7 +237,7 @@ function planGuestOperations(
       ? { ...shutDown, isRoutine: true, duration: typicalTime('bookkeeping') }
       : {
           ...shutDown,
-          title: `shut down ${joinNames(vmidsToShutDown)}, which cannot migrate without a replica or Ceph, and room on another node`,
+          title: `shut down ${joinNames(vmidsToShutDown)}, which cannot migrate without a replica or shared storage, and room on another node${wakeUp}`,
           interrupts: joinNames(vmidsToShutDown).split(', '),
         },
     ...planReturnToHa(request, record, vmidsToShutDown),

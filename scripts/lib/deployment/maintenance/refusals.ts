@@ -1,5 +1,6 @@
 /** The reasons why a maintenance must not start or end. Each function throws a FailureError. */
 import { createRunRefusedError } from '../../failure.ts'
+import { isStopped } from '../proxmox/guest-power.ts'
 import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { describeOlderTarget } from '../upkeep/node-releases.ts'
 import type { MaintenanceRequest } from './request.ts'
@@ -73,7 +74,9 @@ export function refuseReturnToOlderVersion(
   haGuests: readonly PveClusterGuestSummary[],
 ): void {
   const { node } = request
-  const guests = haGuests.filter((guest) => guest.isRunning && describeOlderTarget(request, guest.node, node) !== null)
+  const guests = haGuests.filter(
+    (guest) => !isStopped(guest) && describeOlderTarget(request, guest.node, node) !== null,
+  )
   if (guests.length === 0) return
   const vmids = guests.map(({ vmid }) => vmid).join(', ')
   throw createRunRefusedError(

@@ -23,7 +23,7 @@ export const dependants: OperationKind = {
     const waves = state?.rollout.waves.filter((wave) => wave.some((step) => step.dependants !== undefined)) ?? []
     const restarts = waves.flatMap(mergeSameHostStepsInWave).flatMap((step) => {
       const { server, node } = describeServerRestart(step)
-      const check = () => refuseUnstoppableDependants(run, node, server)
+      const check = () => refuseUnstoppableDependants({ ...run, target: state?.target ?? run.target }, node, server)
       return [{ ...planDependantsStop(step), check }, planDependantsStart(step)]
     })
     // In a dry run, the first attempt has not run yet.

@@ -16,16 +16,20 @@ import {
 } from '../proxmox-migration/migrate-and-rename.ts'
 import { planGuestMigrationsAndRenames } from '../proxmox-migration/plan-relocations.ts'
 import { refuseObstacles } from '../proxmox-migration/refuse-obstacles.ts'
+import { createPveQueryRunner } from '../proxmox/pvesh.ts'
+import { addLiveStorageUsers } from '../proxmox/storage-users.ts'
 import type { DeployContext, DeployOperation, OperationKind } from '../run/operation-kind.ts'
 import type { DeploymentRun } from '../run/run.ts'
 import { refuseUnstoppableDependants } from '../run/stopped-dependants.ts'
 import type { HostFacts } from '../state/facts.ts'
+import { collectGuestRenames, collectStartedRelocations, findRenamedOrMovedGuests } from '../state/guest-edits.ts'
 import { planRelocationRecords } from './relocation-records.ts'
 
 type Facts = ReadonlyMap<string, HostFacts>
 
 export const relocations: OperationKind = {
-  async plan({ run, facts, state, checks }) {
+  async plan({ run: requested, facts, state, checks }) {
+    const run = { ...requested, target: await addUsersOfRelocatedGuests(requested, facts) }
     const planned = await planGuestMigrationsAndRenames(run, facts, state?.rollout, checks)
     for (const { host, guest, needsRename } of planned)
       if (needsRename && guest.tool === 'qm' && guest.unmanaged !== true && !facts.has(host))
@@ -47,6 +51,17 @@ export const relocations: OperationKind = {
       if (restarts) await checks.attempt(() => refuseUnstoppableDependants(run, node, host))
     return [...planRelocationRecords(facts, planned), ...changes.map((change) => addDependants(run.target, change))]
   },
+}
+
+/** Asks the nodes only if a guest may have to move or to get a new name. */
+async function addUsersOfRelocatedGuests({ session, target }: DeploymentRun, facts: Facts): Promise<LabRendering> {
+  const count =
+    findRenamedOrMovedGuests(facts, target).length +
+    collectGuestRenames(facts).size +
+    collectStartedRelocations(facts).size
+  if (count === 0) return target
+  const isAvailable = (node: string) => facts.get(node)?.pve?.isMounted === true
+  return await addLiveStorageUsers(createPveQueryRunner(session), target, isAvailable)
 }
 
 async function requireLoginForRename({ session, progress }: DeploymentRun, host: string): Promise<void> {
@@ -78,7 +93,7 @@ function relocateBeforeRollout(lab: LabRendering, facts: Facts, relocation: Gues
     when: 'before-rollout',
     needsFreshFacts: true,
     duration: estimateRelocation(lab, relocation),
-    run: ({ run, commands }) => migrateOrRenameGuest(run, commands, facts, relocation),
+    run: ({ run, commands }) => migrateOrRenameGuest({ ...run, target: lab }, commands, facts, relocation),
   }
 }
 
@@ -94,7 +109,7 @@ function migrateAfterRollout(
     when: 'after-rollout',
     unchecked: `whether the steps remove what prevents its migration: ${waitsFor.join('; ')}`,
     duration: estimateRelocation(lab, move),
-    run: (context) => checkAgainAndMigrate(context, facts, move),
+    run: (context) => checkAgainAndMigrate({ ...context, run: { ...context.run, target: lab } }, facts, move),
   }
 }
 

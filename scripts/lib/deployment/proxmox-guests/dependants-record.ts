@@ -13,8 +13,8 @@ const removeScript = `${setFile}; rm -f "$file"`
 export async function readStoppedDependants(commands: PveQueryRunner, node: string): Promise<readonly Dependant[]> {
   const text = requireCommandSuccess(node, `reading ${path}`, await commands.query(node, ['sh', '-c', readScript]))
   try {
-    return (JSON.parse(text || '[]') as readonly Dependant[]).map(({ name, vmid, storages, isHa }) => {
-      return { name, vmid, storages: storages.map(String), isHa }
+    return (JSON.parse(text || '[]') as readonly Dependant[]).map(({ name, vmid, storages, isHa, node: home }) => {
+      return { name, vmid, storages: storages.map(String), isHa, ...(home !== undefined && { node: home }) }
     })
   } catch (error) {
     const next = 'start the guests that should be running, check that HA does not ignore them, and remove the file'

@@ -2,20 +2,21 @@
  * Shuts down the guests that use a host's storage, and starts them again. The caller records the list on the hosts
  * before it stops them. Stopping and starting can both be repeated with the same list.
  */
-import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
-import type { LabRendering } from '../../bundle/rendering.ts'
+import { findStorageDependants, listStorageUsers, type StorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { FailureError } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
 import { truncateOutput } from '../host/truncate-output.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
+import { isStopped, isStuck, queryGuestPower, wakeIfPaused, type GuestPower } from '../proxmox/guest-power.ts'
 import {
   findClusterGuestByVmid,
   listClusterGuests,
   queryNewestGuestTask,
   type PveClusterGuestSummary,
 } from '../proxmox/guests.ts'
+import { describeHaError, doesHaKeepStopped, doesHaLetRun, formatHaResourceId } from '../proxmox/ha-states.ts'
 import { listNodeStorages } from '../proxmox/storages.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
@@ -27,6 +28,8 @@ export interface Dependant {
   readonly storages: readonly string[]
   /** Whether HA managed it before it was stopped. */
   readonly isHa: boolean
+  /** Its node, if that is not in the cluster of the node that keeps the record. */
+  readonly node?: string
 }
 
 export interface DependantTools {
@@ -50,7 +53,7 @@ const waitSeconds = { idle: 600, ha: 120, storage: 600 }
 export async function listRunningDependants(
   tools: DependantTools,
   node: string,
-  lab: Pick<LabRendering, 'guestOrder'>,
+  lab: StorageUsers,
   hosts: readonly string[],
   absentNodes: readonly string[] = [],
 ): Promise<readonly Dependant[]> {
@@ -60,13 +63,17 @@ export async function listRunningDependants(
   const blocker = await wait(tools, waitSeconds.idle, `the guests that depend on ${hosts.join(', ')}`, async () => {
     const guests = await listClusterGuests(tools.commands, node)
     running.length = 0
-    for (const { name, vmid, uses = {} } of wanted) {
-      const guest = guests.find((each) => each.vmid === vmid)
+    for (const { name, vmid, uses = {}, node: home, clusterNodes = [node] } of wanted) {
+      const isRemote = !clusterNodes.includes(node)
+      const guest = isRemote
+        ? await findClusterGuestByVmid(tools.commands, home, vmid)
+        : guests.find((each) => each.vmid === vmid)
       if (guest === undefined || absentNodes.includes(guest.node)) continue
-      const isRunning = await isGuestRunning(tools, guest)
-      const activity = describeActivity(guest, isRunning)
+      const power = await queryGuestPower(tools.commands, guest)
+      const activity = describeActivity(guest, power)
       if (activity !== null) return `${name} ${activity}`
-      if (isRunning) running.push({ name, vmid, storages: Object.keys(uses), isHa: guest.ha !== '' })
+      if (isStopped(power)) continue
+      running.push({ name, vmid, storages: Object.keys(uses), isHa: guest.ha !== '', ...(isRemote && { node: home }) })
     }
     return null
   })
@@ -76,6 +83,18 @@ export async function listRunningDependants(
   throw new FailureError({ code: 'dependant-not-stopped', what, where: node, now: 'no guest was shut down', next }, 3)
 }
 
+/** Returns both lists as one, in the order in which the guests start. Only a record knows that HA managed a guest. */
+export function mergeDependants(
+  lab: StorageUsers,
+  recorded: readonly Dependant[],
+  running: readonly Dependant[],
+): readonly Dependant[] {
+  const order = listStorageUsers(lab)
+  const position = (guest: Dependant) => order.findIndex(({ vmid }) => vmid === guest.vmid)
+  const added = running.filter(({ vmid, node }) => !recorded.some((each) => each.vmid === vmid && each.node === node))
+  return [...recorded, ...added].toSorted((a, b) => position(a) - position(b))
+}
+
 /** Stops them in reverse order, never by force. HA ignores them meanwhile, because it kills a VM that is slow to stop. */
 export async function stopDependants(
   tools: DependantTools,
@@ -83,7 +102,7 @@ export async function stopDependants(
   dependants: readonly Dependant[],
 ): Promise<void> {
   for (const dependant of dependants.toReversed()) {
-    const problem = await stopDependant(tools, node, dependant)
+    const problem = await stopDependant(tools, dependant.node ?? node, dependant)
     if (problem === null) continue
     const { name } = dependant
     throw new FailureError(
@@ -109,7 +128,7 @@ export async function startDependants(
   const problems = new Map<string, string>()
   for (const dependant of dependants) {
     const seconds = problems.size === 0 ? storageSeconds : Math.min(storageSeconds, 60)
-    const problem = await startDependant(tools, node, dependant, seconds).catch((error: unknown) => {
+    const problem = await startDependant(tools, dependant.node ?? node, dependant, seconds).catch((error: unknown) => {
       if (!(error instanceof FailureError) || error.exit === 5) throw error
       return error.failure.what
     })
@@ -137,19 +156,21 @@ async function stopDependant(tools: DependantTools, node: string, dependant: Dep
   let guest = await findClusterGuestByVmid(commands, node, vmid)
   if (guest === undefined) return null
   if (isHa) {
-    await runCommand(tools, node, ['ha-manager', 'set', haResourceId(guest), '--state', 'ignored'])
+    await runCommand(tools, node, ['ha-manager', 'set', formatHaResourceId(guest), '--state', 'ignored'])
     const blocker = await wait(tools, waitSeconds.ha, `HA to release ${name}`, async () => {
       guest = (await findClusterGuestByVmid(commands, node, vmid)) ?? guest
       return guest?.ha === '' ? null : 'HA has not released it'
     })
     if (blocker !== null) return blocker
   }
-  if (!(await isGuestRunning(tools, guest))) return null
+  const power = await queryGuestPower(commands, guest)
+  if (isStopped(power)) return null
   tools.reportProgress(name, 'shutting down, because its storage is about to be unavailable')
+  await wakeIfPaused(tools, { ...power, node: guest.node, type: guest.type, vmid })
   // stopall uses the guest's own shutdown timeout, and exits with 0 even if the guest keeps running.
   const options = ['--force-stop', '0', '--vms', String(vmid)]
   await runCommand(tools, guest.node, ['pvesh', 'create', `/nodes/${guest.node}/stopall`, ...options])
-  if (!(await isGuestRunning(tools, guest))) return null
+  if (isStopped(await queryGuestPower(commands, guest))) return null
   return truncateOutput((await queryNewestGuestTask(commands, guest))?.error ?? 'it is still running', 200)
 }
 
@@ -161,7 +182,7 @@ async function startDependant(
 ): Promise<string | null> {
   const guest = await findClusterGuestByVmid(tools.commands, node, vmid)
   if (guest === undefined) return null
-  if (!(await isGuestRunning(tools, guest))) {
+  if (!(await queryGuestPower(tools.commands, guest)).isRunning) {
     const blocker = await wait(tools, storageSeconds, `the storage of ${name}`, async () => {
       const found = await listNodeStorages(tools.commands, guest.node)
       const offline = found.find(({ id, isActive }) => storages.includes(id) && !isActive)
@@ -172,29 +193,20 @@ async function startDependant(
     const tool = guest.type === 'lxc' ? 'pct' : 'qm'
     await runCommand(tools, guest.node, [tool, 'start', String(vmid)])
   }
-  if (isHa) await runCommand(tools, node, ['ha-manager', 'set', haResourceId(guest), '--state', 'started'])
+  if (isHa) await runCommand(tools, node, ['ha-manager', 'set', formatHaResourceId(guest), '--state', 'started'])
   return null
 }
 
-/** Asks the guest's node, because the status in the cluster's list can be ten seconds old. */
-export async function isGuestRunning(
-  { commands }: { readonly commands: Pick<HostCommandRunner, 'query'> },
-  { node, type, vmid }: PveClusterGuestSummary,
-): Promise<boolean> {
-  const tool = type === 'lxc' ? 'pct' : 'qm'
-  const result = await commands.query(node, [tool, 'status', String(vmid)])
-  return !requireCommandSuccess(node, `reading the status of guest ${vmid}`, result).includes('stopped')
-}
-
 /** HA may be about to start a stopped guest, unless that is its requested state. */
-function describeActivity({ lock, ha }: PveClusterGuestSummary, isRunning: boolean): string | null {
-  if (isRunning && lock !== '') return `is locked (${lock})`
-  const finalHaStates = isRunning ? ['', 'started'] : ['', 'stopped', 'disabled', 'error']
-  return finalHaStates.includes(ha) ? null : `is ${isRunning ? 'running' : 'stopped'}, with the HA state "${ha}"`
-}
-
-function haResourceId({ type, vmid }: PveClusterGuestSummary): string {
-  return `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`
+function describeActivity(guest: PveClusterGuestSummary, power: GuestPower): string | null {
+  const { lock, ha } = guest
+  if (isStopped(power))
+    return ha === '' || doesHaKeepStopped(guest) || describeHaError(guest) !== null
+      ? null
+      : `is stopped, with the HA state "${ha}"`
+  if (lock !== '') return `is locked (${lock})`
+  if (isStuck(power)) return `is halted by QEMU (${power.runState})`
+  return doesHaLetRun(guest) ? null : `is running, with the HA state "${ha}"`
 }
 
 async function runCommand({ commands }: DependantTools, node: string, argv: readonly string[]): Promise<void> {

@@ -8,9 +8,9 @@ import type { PveQueryRunner } from '../proxmox/pvesh.ts'
 import { pmxcfsGuestPath, readPmxcfsFiles } from '../proxmox/read-files.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { pmxcfsInstanceId } from '../state/pmxcfs-sharing.ts'
-import { nullForFailure, type OtherGuestStatus } from './other-guest-status.ts'
+import { nullForFailure, toGuestState, type OtherGuestStatus } from './other-guest-status.ts'
 
-export interface GuestOverview {
+export interface GuestOverview extends Pick<OtherGuestStatus, 'runState'> {
   readonly name: string
   readonly vmid: number
   readonly isInLab: boolean
@@ -58,13 +58,12 @@ async function listGuests(
   const texts = await readPmxcfsFiles(commands, node, guests.map(pmxcfsGuestPath))
   return guests.map((guest) => {
     const { values, pendingKeys, bootedWith } = parseGuestConfig(texts.get(pmxcfsGuestPath(guest)) ?? '')
-    const power = guest.hasUnknownStatus === true ? 'unknown' : guest.isRunning ? 'running' : 'stopped'
     return {
       name: values.get('hostname') ?? values.get('name') ?? '',
       vmid: guest.vmid,
       isInLab: false,
       node: guest.node,
-      state: values.get('template') === '1' ? 'template' : power,
+      ...(values.get('template') === '1' ? { state: 'template' as const } : toGuestState(guest)),
       pending: [...pendingKeys, ...[...bootedWith.keys()].filter((key) => key.startsWith('ipconfig'))],
     }
   })

@@ -3,6 +3,7 @@ import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
+import type { GuestPower } from '../proxmox/guest-power.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 
 export interface OtherGuestStatus {
@@ -10,6 +11,13 @@ export interface OtherGuestStatus {
   readonly node: string
   /** "unknown" if that node does not respond or does not run Proxmox VE. */
   readonly state: 'running' | 'stopped' | 'missing' | 'unknown'
+  /** QEMU's run state if the VM is on but halted, for example "paused". */
+  readonly runState?: string
+}
+
+export function toGuestState({ isRunning, hasUnknownStatus, runState }: GuestPower): Omit<OtherGuestStatus, 'node'> {
+  const state = hasUnknownStatus === true ? 'unknown' : isRunning ? 'running' : 'stopped'
+  return { state, ...(runState !== undefined && { runState }) }
 }
 
 /** Asks each guest's own node first, because the nodes may not form a cluster. */
@@ -29,12 +37,12 @@ export async function queryOtherGuestStatus(
     const [labNode = '', ...others] = hosts[name]?.way.via ?? []
     const find = async (node: string) => (await queryNode(node))?.find(({ vmid }) => vmid === hosts[name]?.vmid)
     const found = await find(labNode)
-    if (found !== undefined) return { node: found.node, state: found.isRunning ? 'running' : 'stopped' }
+    if (found !== undefined) return { node: found.node, ...toGuestState(found) }
     if ((await queryNode(labNode)) !== null) return { node: labNode, state: 'missing' }
     for (const node of others) {
       // HA may have started the guest on another node.
       const moved = await find(node)
-      if (moved?.isRunning === true) return { node: moved.node, state: 'running' }
+      if (moved?.isRunning === true) return { node: moved.node, ...toGuestState(moved) }
     }
     return { node: labNode, state: 'unknown' }
   }

@@ -10,7 +10,9 @@ import { FailureError } from '../../failure.ts'
 import { isProbedGuestGroup } from '../../rollout/probed-guest-groups.ts'
 import type { Session } from '../host/session.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
+import { adviseOnHaltedVm, isStopped, queryGuestPower } from '../proxmox/guest-power.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { describeHaError, formatHaResourceId } from '../proxmox/ha-states.ts'
 import { cacheQueries, createPveQueryRunner, type PveQueryRunner } from '../proxmox/pvesh.ts'
 import { readPmxcfsFiles } from '../proxmox/read-files.ts'
 import type { HostFacts } from '../state/facts.ts'
@@ -19,7 +21,6 @@ import { findNodeWithGuestConfig, listGuestVmids } from '../state/guest-files.ts
 import { listVmidsInState, unfinishedStates } from '../state/recovery-records.ts'
 import type { HostInspectionResults } from '../state/survey.ts'
 import { readStoppedDependants } from './dependants-record.ts'
-import { isGuestRunning } from './dependants.ts'
 import { isCreationUnfinished } from './missing-guests.ts'
 
 export interface StoppedGuest {
@@ -125,7 +126,10 @@ async function examineGuest(
         remedy: `check that ${guest.node} is a node of the lab, and is powered on and reachable`,
       }
     queried = guest.node
-    if (await isGuestRunning({ commands }, guest))
+    const power = await queryGuestPower(commands, guest)
+    if (power.runState !== undefined)
+      return { why: `${name} is halted on ${guest.node} (${power.runState})`, remedy: adviseOnHaltedVm(guest) }
+    if (!isStopped(power))
       return {
         why: `${name} is running on ${guest.node}`,
         remedy: `check the network and sshd of ${name} on its console, and the SSH port (management.port), or shut it down ("${tool} shutdown ${vmid}" on ${guest.node})`,
@@ -183,13 +187,14 @@ function findLock(name: string, { lock, node, vmid }: PveClusterGuestSummary, to
 async function findHaRequest(
   commands: PveQueryRunner,
   name: string,
-  { node, type, vmid, ha }: PveClusterGuestSummary,
+  guest: PveClusterGuestSummary,
 ): Promise<Objection | null> {
+  const { node, vmid } = guest
   const text = (await readPmxcfsFiles(commands, node, ['ha/resources.cfg'])).get('ha/resources.cfg') ?? ''
   const resource = parsePveSectionsById(text).get(String(vmid))
   if (resource === undefined || ['stopped', 'disabled', 'ignored'].includes(resource.value('state'))) return null
   // HA accepts no other request for a guest that has failed.
-  const command = `ha-manager set ${type === 'lxc' ? 'ct' : 'vm'}:${vmid} --state ${ha === 'error' ? 'disabled' : 'stopped'}`
+  const command = `ha-manager set ${formatHaResourceId(guest)} --state ${describeHaError(guest) === null ? 'stopped' : 'disabled'}`
   return {
     why: `${name} is stopped, but HA wants it started`,
     remedy: `wait until HA has started ${name} (see "ha-manager status" on ${node}), or keep it stopped with "${command}"`,

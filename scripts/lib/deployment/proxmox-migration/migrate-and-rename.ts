@@ -1,10 +1,12 @@
 /**
  * Renames and migrates guests. These changes run without a rollback timer and are never rolled back.
  */
+import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
+import { wakeIfPaused } from '../proxmox/guest-power.ts'
 import { findClusterGuestByVmid, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { migrateGuest, formatMigrateCommand } from '../proxmox/migrate-guest.ts'
 import { isRunningUnderOldName } from './unfinished-renames.ts'
@@ -53,7 +55,7 @@ export function listGroupMargins(
   { host, node, restarts }: GuestRenameOrMove & { readonly restarts?: boolean },
 ) {
   // The guests that use its storage do not notice a live migration.
-  const guestOrder = restarts === true ? (run.target.guestOrder ?? []) : []
+  const guestOrder = restarts === true ? listStorageUsers(run.target) : []
   return createHostDowntimeModel(
     listRenderedAvailabilityGroups({ ...deployedLab(run, facts), guestOrder }),
     { [host]: node },
@@ -85,9 +87,11 @@ export async function migrateOrRenameGuest(
   const groups = listRenderedAvailabilityGroups(deployedLab(run, facts)).filter(
     ({ id }) => touched.has(id) && !run.acceptOutage.includes(id),
   )
+  // A VM that is paused stays so when it migrates, and does not answer.
+  const isServing = live.isRunning && live.runState === undefined
   const waitForHealth = (what: string, seconds: number) =>
     waitOrFail('guest-relocation-timeout', run, host, what, seconds, async () =>
-      live.isRunning ? await createGroupHealthCheck(run.session, run.clock)(groups, run.without) : null,
+      isServing ? await createGroupHealthCheck(run.session, run.clock)(groups, run.without) : null,
     )
   await waitForHealth(`it is not safe to migrate or restart ${host}`, 60)
   run.report({ kind: 'guest', host, detail: describeRelocation(relocation) })
@@ -95,7 +99,7 @@ export async function migrateOrRenameGuest(
   await (restarts ? withDependantsStopped({ run, commands }, node, host, relocate) : relocate())
   const destination = needsMove ? guest.node : node
   run.session.reconnect(host)
-  if (facts.has(host) && live.isRunning) await waitForLogin(run, commands, host)
+  if (facts.has(host) && isServing) await waitForLogin(run, commands, host)
   await waitForHealth(`the services of ${host} are not healthy on ${destination}`, 180)
 }
 
@@ -111,6 +115,7 @@ async function renameAndMigrate(
   if (needsRename && guest.tool === 'qm') {
     if (run.target.hosts[host]?.os !== 'other') await disableHostKeyRegeneration(run.session, host)
     await call('qm', 'set', vmid, '--name', host)
+    if (restarts) await wakeIfPaused({ commands, clock: run.clock }, live)
     if (restarts) await call('qm', 'reboot', vmid, '--timeout', String(60 * timeoutFactor(run.session, host)))
     // The command returns before the VM is started again.
     if (restarts)

@@ -29,7 +29,10 @@ export interface GuestRestoreOutcome {
   readonly failure: Failure | null
 }
 
-/** `all` are the lab's guests, and `names` those to restore. Throws only if another run takes the lease. */
+/**
+ * `all` are the lab's guests, and `names` those to restore. Only a guest's backup tells where its disks were, so a guest
+ * that finds a storage offline is tried again after the storage servers. Throws only if another run takes the lease.
+ */
 export async function restoreGuests(
   context: RestoreContext,
   all: readonly GuestWhereabouts[],
@@ -38,8 +41,23 @@ export async function restoreGuests(
   const missing = new Map(all.filter(needsRestore).map(({ guest }) => [guest.name, guest]))
   const outcomes: GuestRestoreOutcome[] = []
   let awaitsServer = false
-  for (const found of all.filter(({ guest }) => names.includes(guest.name))) {
+  const queue = all.filter(({ guest }) => names.includes(guest.name))
+  const isServer = ({ guest }: GuestWhereabouts) => guest.serves !== undefined && missing.has(guest.name)
+  // Servers may need each other in a cycle.
+  const retriesLeft = new Map(queue.map((found) => [found, queue.filter(isServer).length]))
+  for (let found = queue.shift(); found !== undefined; found = queue.shift()) {
     const result = await restoreGuest(context, found, missing)
+    const { after = [] } = found.guest
+    const awaited = queue.findLastIndex((each) =>
+      result.failure?.code === 'guest-dependency-missing'
+        ? after.includes(each.guest.name)
+        : isStorageOffline(result) && isServer(each),
+    )
+    if (awaited >= 0 && retriesLeft.get(found)! > 0) {
+      retriesLeft.set(found, retriesLeft.get(found)! - 1)
+      queue.splice(awaited + 1, 0, found)
+      continue
+    }
     const outcome: GuestRestoreOutcome = awaitsServer ? markAsUnchecked(result) : result
     if (outcome.failure === null) missing.delete(outcome.guest)
     awaitsServer ||= outcome.outcome === 'planned' && found.guest.serves !== undefined
@@ -48,10 +66,12 @@ export async function restoreGuests(
   return outcomes
 }
 
+function isStorageOffline({ failure }: GuestRestoreOutcome): boolean {
+  return failure?.code === 'storage-unavailable' || failure?.code === 'backup-storage-unreadable'
+}
+
 function markAsUnchecked(result: GuestRestoreOutcome): GuestRestoreOutcome {
-  const isOffline =
-    result.failure?.code === 'storage-unavailable' || result.failure?.code === 'backup-storage-unreadable'
-  return isOffline ? { ...result, outcome: 'unchecked', failure: null } : result
+  return isStorageOffline(result) ? { ...result, outcome: 'unchecked', failure: null } : result
 }
 
 export function createGuestOutcome(

@@ -22,6 +22,7 @@ export async function requireRestoredGuestKeepsRunning(
   )
   const what = await pollUntilNoBlockerRemains(clock, statusSeconds * timeoutFactor(commands, node), async () => {
     const guest = (await listClusterGuests(commands, node)).find((each) => each.vmid === vmid)
+    if (guest?.runState !== undefined) return `QEMU halted guest ${vmid} after its start (${guest.runState})`
     return guest?.isRunning === true ? null : `guest ${vmid} stopped after its start`
   })
   if (what === null) return

@@ -1,17 +1,16 @@
 /** Queries the guests of a cluster, their tasks and their guest agents. */
 import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
 import type { CommandResult } from '../host/probe-failure.ts'
+import { parseGuestPower, type GuestPower } from './guest-power.ts'
+import { parseHaState } from './ha-states.ts'
 import { parsePveObject, queryPveList, type PveQueryRunner } from './pvesh.ts'
 
-export interface PveClusterGuestSummary {
+export interface PveClusterGuestSummary extends GuestPower {
   readonly vmid: number
   readonly type: 'lxc' | 'qemu'
   readonly node: string
-  readonly isRunning: boolean
-  /** Set while the node's pvestatd is stopped or hangs, for example on an NFS storage. The guest may be running. */
-  readonly hasUnknownStatus?: true
   readonly memoryBytes: number
-  /** The guest's HA state. Empty if HA does not manage the guest. */
+  /** The guest's HA state, for the functions in ha-states.ts. Empty if HA does not manage the guest. */
   readonly ha: string
   /** The guest's lock, for example "backup". Empty if the guest is not locked. */
   readonly lock: string
@@ -25,30 +24,31 @@ export interface PveGuestTask {
   readonly id: string
   /** For example "qmshutdown". */
   readonly type: string
-  /** Null if the task has succeeded, with or without warnings. */
+  /** Null if the task has succeeded, with or without warnings, or has no status yet. Any other status is an error. */
   readonly error: string | null
 }
 
 /**
- * Lists all guests in the node's cluster, including those outside the lab. `isRunning` can be up to ten seconds old.
+ * Lists all guests in the node's cluster, including those outside the lab. Their status can be up to ten seconds old.
  */
 export async function listClusterGuests(
   commands: PveQueryRunner,
   queriedNode: string,
 ): Promise<readonly PveClusterGuestSummary[]> {
   const rows = await queryPveList(commands, queriedNode, '/cluster/resources', '--type', 'vm')
-  return rows.map(({ text, number }) => {
-    const [type, status] = [text('type'), text('status')]
-    if ((type !== 'lxc' && type !== 'qemu') || !/^\d+ \w[\w.-]*$/.test(`${text('vmid')} ${text('node')}`))
+  return rows.flatMap(({ text, number }) => {
+    const type = text('type')
+    if (!/^\d+ \w[\w.-]* \w+$/.test(`${text('vmid')} ${text('node')} ${type}`))
       throw createMalformedHostReplyError(queriedNode, 'a guest has no VMID, type or node')
+    // pmxcfs also lists the leftovers of OpenVZ, which no program can start.
+    if (type !== 'lxc' && type !== 'qemu') return []
     return {
       vmid: number('vmid'),
       type,
       node: text('node'),
       memoryBytes: number('maxmem') || 0,
-      isRunning: status === 'running',
-      ...(status === 'unknown' || status === '' ? { hasUnknownStatus: true } : {}),
-      ha: text('hastate') === 'ignored' ? '' : text('hastate'),
+      ...parseGuestPower(text('status')),
+      ha: parseHaState(text('hastate')),
       lock: text('lock'),
       tags: text('tags').split(';'),
       ...(text('pool') === '' ? {} : { pool: text('pool') }),
@@ -83,7 +83,9 @@ export async function queryNewestGuestTask(
   )
   if (task === undefined) return undefined
   const status = task.text('status')
-  return { id: task.text('upid'), type: task.text('type'), error: /^(?:OK$|WARNINGS|$)/.test(status) ? null : status }
+  // See status_is_error in pve-common, UPID.pm.
+  const error = /^(?:OK|WARNINGS: \d+|)$/.test(status) ? null : status
+  return { id: task.text('upid'), type: task.text('type'), error }
 }
 
 /** Runs a command through a VM's guest agent. A command that does not finish in time has the exit code 124. */

@@ -7,6 +7,7 @@ import { requireCommandSuccess, type HostCommandRunner } from '../host/command-r
 import { truncateOutput } from '../host/truncate-output.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { findClusterGuestByVmid, queryNewestGuestTask, type PveClusterGuestSummary } from './guests.ts'
+import { describeHaError, isMovedByHa } from './ha-states.ts'
 import { listReplicationJobs } from './jobs.ts'
 import { queryPveBwlimitArgs } from './limits.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
@@ -98,8 +99,8 @@ async function watchHaMigration({ commands, clock }: MigrationTools, guest: PveC
   return async (now: PveClusterGuestSummary): Promise<string | null> => {
     startDeadline = Math.min(startDeadline, clock.now() + settleSeconds * 1000 * timeoutFactor(commands))
     hasStarted ||= isMovedByHa(now) || now.node !== guest.node
-    if (now.ha === 'error') return `HA has put it into the error state on ${now.node}`
-    if (isMovedByHa(now) || now.node !== guest.node) return null
+    const haError = describeHaError(now)
+    if (haError !== null || isMovedByHa(now) || now.node !== guest.node) return haError
     const error = await findTaskError()
     if (error !== null) return error
     if (hasStarted) return `HA has returned it to ${guest.node}`
@@ -118,10 +119,6 @@ export async function watchMigrationTasks(
     const task = await queryTask()
     return task?.error != null && task.id !== earlier?.id ? truncateOutput(task.error, 300) : null
   }
-}
-
-function isMovedByHa({ ha }: PveClusterGuestSummary): boolean {
-  return ha === 'migrate' || ha === 'relocate'
 }
 
 async function waitOrThrow(

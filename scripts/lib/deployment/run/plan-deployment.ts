@@ -1,9 +1,13 @@
 /** Turns the hosts' state into the rollout that will be carried out. */
+import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
+import { FailureError } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import { keepServicesAtOldRevision } from '../../rollout/steps/withhold-services.ts'
 import { listExistingGuests } from '../proxmox-guests/missing-guests.ts'
+import { createPveQueryRunner } from '../proxmox/pvesh.ts'
+import { addLiveStorageUsers } from '../proxmox/storage-users.ts'
 import { emptySecretSource } from '../state/assess.ts'
 import {
   addAssumedServiceParts,
@@ -42,13 +46,15 @@ export async function planDeployment(run: DeploymentRun, facts: ReadonlyMap<stri
 
   const running = await findUnmanagedRunningServiceParts(run.session, comparison.facts, run.target)
   const plannerInput = toPlannerInput(run, comparison, running)
-  const { rollout, sequences } = await planRolloutToCheck(
+  const target = await addUsersOfChangingGuests(run, facts, comparison)
+  const { rollout, sequences } = await planRolloutWithLiveGuests(
     { ...run, deployLast: hostsToDeployLast(run, comparison.facts) },
     { ...plannerInput, before: markKeptFileSecretsUpToDate(plannerInput.before, comparison.assessment.upToDateFiles) },
+    target,
   )
 
   const unchecked = {
-    ...initialState(run, comparison, rollout),
+    ...initialState(run, { ...comparison, target }, rollout),
     ...(await planHostCommits(run, [...comparison.facts.values()], rollout)),
     sequences,
     running,
@@ -62,11 +68,42 @@ export async function planDeployment(run: DeploymentRun, facts: ReadonlyMap<stri
   return state
 }
 
+/** Asks the nodes only if the configuration of an existing guest changes, because no other step restarts a guest. */
+async function addUsersOfChangingGuests(
+  { session }: Pick<DeploymentRun, 'session'>,
+  facts: ReadonlyMap<string, HostFacts>,
+  { target, assessment }: TargetVsHostsComparison,
+): Promise<LabRendering> {
+  const vmids = assessment.changes.flatMap(({ path }) => {
+    const vmid = /^\/etc\/pve\/nodes\/.*\/(\d+)\.conf$/.exec(path)?.[1]
+    return vmid === undefined ? [] : [Number(vmid)]
+  })
+  if (vmids.length === 0) return target
+  const isAvailable = (node: string) => facts.get(node)?.pve?.isMounted === true
+  return await addLiveStorageUsers(createPveQueryRunner(session), target, isAvailable, vmids)
+}
+
+type PlanningRun = Parameters<typeof planSafeRolloutOrThrow>[0]
+
+/** The digest stays that of the lab's own plan, so that a disk that is moved by hand does not void a review. */
+async function planRolloutWithLiveGuests(run: PlanningRun, input: RolloutPlannerInput, live: LabRendering) {
+  const { liveGuests, guestOrder = [] } = live
+  const describeDependants = (lab: LabRendering) =>
+    guestOrder.map(({ name }) => findStorageDependants(lab, [name]).map((guest) => guest.name)).join(';')
+  if (liveGuests === undefined || describeDependants(live) === describeDependants(input.after))
+    return await planRolloutToCheck(run, input)
+  const planned = await planRolloutToCheck(run, { ...input, after: { ...input.after, liveGuests } })
+  try {
+    return { ...planned, rollout: { ...planned.rollout, digest: planSafeRolloutOrThrow(run, input).rollout.digest } }
+  } catch (error) {
+    // The lab has no plan of its own.
+    if (!(error instanceof FailureError)) throw error
+    return planned
+  }
+}
+
 /** If the planner refuses, the other checks get the rollout that would run with every outage accepted. */
-async function planRolloutToCheck(
-  run: Pick<DeploymentRun, 'progress' | 'renderers' | 'without' | 'acceptOutage' | 'postponeRestarts' | 'deployLast'>,
-  input: RolloutPlannerInput,
-) {
+async function planRolloutToCheck(run: PlanningRun, input: RolloutPlannerInput) {
   const safe = await run.progress.checks.attempt(() => planSafeRolloutOrThrow(run, input))
   if (safe !== undefined) return safe
   const groups = [input.before, input.after].flatMap((rendering) => listRenderedAvailabilityGroups(rendering))

@@ -2,7 +2,7 @@
  * Shuts down the dependants of a storage server while it restarts. A node records them in
  * /var/lib/quorate/stopped-guests first, so that the next run starts them if this one is killed.
  */
-import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
+import { findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { createRunRefusedError, FailureError } from '../../failure.ts'
 import type { GroupHealthCheckSpec } from '../groups/group-health.ts'
@@ -10,15 +10,17 @@ import { buildRestartedGuestHealthCheck } from '../groups/restarted-guest.ts'
 import { queryHostNetworkSockets } from '../host/client/traffic.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
 import {
-  isGuestRunning,
   listRunningDependants,
+  mergeDependants,
   startDependants,
   stopDependants,
   type Dependant,
   type DependantTools,
 } from '../proxmox-guests/dependants.ts'
 import { readStoppedDependants, writeStoppedDependants } from '../proxmox-guests/dependants-record.ts'
+import { isStopped, queryGuestPower } from '../proxmox/guest-power.ts'
 import { findClusterGuestByVmid } from '../proxmox/guests.ts'
+import { addLiveStorageUsers } from '../proxmox/storage-users.ts'
 import { waitUntilGroupsStayHealthy } from '../step/soak.ts'
 import type { DeploymentRun } from './run.ts'
 
@@ -44,28 +46,25 @@ export async function refuseUnstoppableDependants(
   throw createRunRefusedError('dependant-not-stopped', what, server, 'deploy with --postpone-restarts')
 }
 
-/** Returns the guests that it has stopped. A stopped server is not restarted, so its dependants are left alone. */
+/**
+ * Returns the guests that it has stopped. A stopped server is not restarted, so its dependants are left alone. Asks the
+ * nodes again, because disks may have been added or moved since the plan.
+ */
 export async function recordAndStopDependants(
   context: DependantsContext,
   node: string,
   server: string,
 ): Promise<readonly Dependant[]> {
   const { run, commands } = context
-  const { guestOrder = [] } = run.target
   const tools = toTools(context)
-  const position = (vmid: number) => guestOrder.findIndex((guest) => guest.vmid === vmid)
-  const live = await findClusterGuestByVmid(commands, node, guestOrder.find(({ name }) => name === server)?.vmid ?? 0)
-  if (live === undefined || !(await isGuestRunning(tools, live))) return []
-  const running = await listRunningDependants(tools, node, run.target, [server], run.without)
+  const lab = await addLiveStorageUsers(commands, run.target, (host) => !run.without.includes(host))
+  const vmid = listStorageUsers(lab).find(({ name }) => name === server)?.vmid ?? 0
+  const live = await findClusterGuestByVmid(commands, node, vmid)
+  if (live === undefined || isStopped(await queryGuestPower(commands, live))) return []
+  const running = await listRunningDependants(tools, node, lab, [server], run.without)
   if (running.length === 0) return []
-  // An earlier record knows whether HA managed the guest.
-  const all = [...running, ...(await readStoppedDependants(commands, node))]
-  const unique = [...new Map(all.map((guest) => [guest.vmid, guest])).values()]
-  await writeStoppedDependants(
-    commands,
-    node,
-    unique.toSorted((a, b) => position(a.vmid) - position(b.vmid)),
-  )
+  const recorded = await readStoppedDependants(commands, node)
+  await writeStoppedDependants(commands, node, mergeDependants(lab, recorded, running))
   await stopDependants(tools, node, running)
   return running
 }

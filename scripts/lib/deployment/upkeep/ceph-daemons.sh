@@ -2,7 +2,6 @@
 
 report_ceph() {
   [ ! -f "$state/noout" ] || report ceph-noout "$(cat "$state/noout")"
-  ! grep -qs '^rbd:' "$R/etc/pve/storage.cfg" || report ceph-storage rbd
   for marker in "$state"/noout-unconfirmed.*; do
     [ ! -e "$marker" ] || report ceph-noout-unconfirmed "${marker##*/noout-unconfirmed.}"
   done

@@ -1,18 +1,31 @@
 /** Stops the guests that lose a storage when a host goes down, and starts them again. */
-import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
+import { findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { runsProxmox } from '../../../../renderers/renderer.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
-import { listRunningDependants, startDependants, stopDependants, type Dependant } from '../proxmox-guests/dependants.ts'
+import {
+  listRunningDependants,
+  mergeDependants,
+  startDependants,
+  stopDependants,
+  type Dependant,
+} from '../proxmox-guests/dependants.ts'
 import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { addLiveStorageUsers } from '../proxmox/storage-users.ts'
 import type { GuestOperation } from './guest-operations.ts'
 import type { HostDowntimeRequest } from './request.ts'
 
-/** Returns the lab's guests that lose a storage while `guest` migrates. A VM keeps running, so it has none. */
+/** Returns the request with the users of each storage as the nodes have them now. */
+export async function refreshStorageUsers<Request extends HostDowntimeRequest>(request: Request): Promise<Request> {
+  const { commands, target, without } = request
+  return { ...request, target: await addLiveStorageUsers(commands, target, (node) => !without.includes(node)) }
+}
+
+/** Returns the guests that lose a storage while `guest` migrates. A VM keeps running, so it has none. */
 export function listMigrationDependants(
   { target }: Pick<HostDowntimeRequest, 'target'>,
   { type, vmid }: Pick<PveClusterGuestSummary, 'type' | 'vmid'>,
 ): readonly string[] {
-  const server = type === 'lxc' ? target.guestOrder?.find((guest) => guest.vmid === vmid) : undefined
+  const server = type === 'lxc' ? listStorageUsers(target).find((guest) => guest.vmid === vmid) : undefined
   return server?.serves === undefined ? [] : findStorageDependants(target, [server.name]).map(({ name }) => name)
 }
 
@@ -30,16 +43,12 @@ export async function listDependantsToStop(
   recorded: readonly Dependant[],
 ): Promise<readonly Dependant[]> {
   const { lab, target, without } = request
-  const order = target.guestOrder ?? []
   const guests = runsProxmox(lab.hosts[host])
-    ? order.filter(({ vmid }) => stayingVmids.includes(vmid))
+    ? listStorageUsers(target).filter(({ vmid }) => stayingVmids.includes(vmid))
     : Object.values(lab.hosts).filter(({ guest }) => guest?.node === host)
   const servers = [host, ...guests.map(({ name }) => name)]
   const running = await listRunningDependants(request, findClusterNode(request, host), target, servers, without)
-  const position = (dependant: Dependant) => order.findIndex(({ vmid }) => vmid === dependant.vmid)
-  // Only the record knows that HA managed a guest that it now ignores.
-  const added = running.filter(({ vmid }) => !recorded.some((each) => each.vmid === vmid))
-  return [...recorded, ...added].toSorted((a, b) => position(a) - position(b))
+  return mergeDependants(target, recorded, running)
 }
 
 /** `listStayingVmids` is called when the operation runs, after the migrations. */
@@ -56,7 +65,13 @@ export function planDependantShutdown(
     when: 'before-rollout',
     duration: typicalTime('stopGuests'),
     async run(request) {
-      const dependants = await listDependantsToStop(request, node, listStayingVmids(), record.recorded)
+      // Installing packages and migrating guests may have taken hours.
+      const dependants = await listDependantsToStop(
+        await refreshStorageUsers(request),
+        node,
+        listStayingVmids(),
+        record.recorded,
+      )
       if (dependants.length === 0) return 'nothing-to-do'
       await record.save(dependants)
       await stopDependants(request, findClusterNode(request, node), dependants)

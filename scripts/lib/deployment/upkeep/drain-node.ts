@@ -1,32 +1,40 @@
 /** Moves guests off a node before its update or maintenance. Every operation is idempotent. */
+import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { addDurations, transferTime, typicalTime } from '../../rollout/typical-times.ts'
 import { estimateMigration } from '../operations/durations.ts'
 import { hasHaMigrationLimit } from '../proxmox/limits.ts'
+import { isStopped, wakeIfPaused } from '../proxmox/guest-power.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { describeHaError, doesHaKeepStopped, doesHaLetRun, formatHaResourceId } from '../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
 import { lockedByReplication, migrationTimeoutSeconds, watchMigrationTasks } from '../proxmox/migrate-guest.ts'
 import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
 import { listMigrationDependants, planDependantShutdown, type DependantsRecord } from './drain-dependants.ts'
-import { waitForKnownGuestStatus } from './guest-status.ts'
+import { refuseStuckVms, waitForKnownGuestStatus } from './guest-status.ts'
 import { migrateDrainedGuest } from './migrate-drained-guest.ts'
 import { findMigrationTarget, findUnmovableHaGuests } from './migration-targets.ts'
 import type { DrainedGuests } from './update-progress-record.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import {
-  describeHaError,
   isSettled,
   needsHaMaintenance,
   runGuestOperations,
   runOnNode,
-  shouldRun,
   waitUntilNoGuestMatches,
   type GuestOperation,
 } from './guest-operations.ts'
 
-/** Waits until no guest on the node is being backed up or migrated, and returns the running guests. */
-export async function listGuestsToDrain(request: HostDowntimeRequest, node: string): Promise<DrainedGuests> {
-  const isBusy = ({ lock, ha }: PveClusterGuestSummary) =>
-    !['', 'suspended'].includes(lock) || !['', 'started', 'stopped', 'disabled'].includes(ha)
+/**
+ * Waits until no guest on the node is being backed up or migrated, and returns the running guests. Without `goesDown`,
+ * only packages are expected to be installed.
+ */
+export async function listGuestsToDrain(
+  request: HostDowntimeRequest,
+  node: string,
+  goesDown = true,
+): Promise<DrainedGuests> {
+  const isBusy = (guest: PveClusterGuestSummary) =>
+    !['', 'suspended'].includes(guest.lock) || !(doesHaLetRun(guest) || doesHaKeepStopped(guest))
   await waitUntilNoGuestMatches(
     request,
     node,
@@ -38,11 +46,10 @@ export async function listGuestsToDrain(request: HostDowntimeRequest, node: stri
   const running = (await listClusterGuests(request.commands, node)).filter(
     (guest) => guest.node === node && guest.isRunning,
   )
+  if (goesDown) refuseStuckVms(running)
   const haGuests = running.filter(({ ha }) => ha !== '')
   // HA would restart these containers under the guests that use their storage, so quorate migrates them itself.
-  const servers = haGuests.filter(
-    (guest) => guest.ha === 'started' && listMigrationDependants(request, guest).length > 0,
-  )
+  const servers = haGuests.filter((guest) => doesHaLetRun(guest) && listMigrationDependants(request, guest).length > 0)
   const others = haGuests.filter((guest) => !servers.includes(guest))
   const unmovable = [...(await findUnmovableHaGuests(request, node, others)), ...servers]
   const ids = (isManaged: boolean) =>
@@ -57,7 +64,7 @@ export async function listGuestsToDrain(request: HostDowntimeRequest, node: stri
     )
   }
   await waitForReplication(request, node, [...ids(true), ...servers.map(({ vmid }) => vmid)])
-  const resources = unmovable.map(({ type, vmid }) => `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`)
+  const resources = unmovable.map(formatHaResourceId)
   return { managed: ids(true), guests: ids(false), ...(resources.length === 0 ? {} : { unmovable: resources }) }
 }
 
@@ -124,7 +131,9 @@ function evacuateHaGuests(node: string, vmids: readonly number[]): GuestOperatio
   const problem = `HA has not migrated all guests off ${node} (run "ha-manager set ID --state stopped" for a guest that cannot run on another node)`
   // HA ignores a guest that an earlier run has stopped on its new node.
   const isStillOnNode = (guest: PveClusterGuestSummary) =>
-    vmids.includes(guest.vmid) && shouldRun(guest) && (guest.node === node || (guest.ha !== '' && !isSettled(guest)))
+    vmids.includes(guest.vmid) &&
+    !doesHaKeepStopped(guest) &&
+    (guest.node === node || (guest.ha !== '' && !isSettled(guest)))
   const taskWatchers = new Map<number, () => Promise<string | null>>()
   const findFailure = async (guest: PveClusterGuestSummary) => {
     const error = guest.node === node ? await taskWatchers.get(guest.vmid)?.() : null
@@ -150,46 +159,52 @@ function evacuateHaGuests(node: string, vmids: readonly number[]): GuestOperatio
 }
 
 /**
- * Runs before a reboot. Migrates each guest to a node that has enough memory, and its replica or its Ceph storage. The
+ * Runs before a reboot. Migrates each guest to a node that has enough memory, and its replica or its shared storage. The
  * other guests are shut down in their configured order, never by force.
  */
 export async function drainNode(
   request: HostDowntimeRequest,
   node: string,
   { guests, unmovable = [], dependants = [] }: DrainedGuests,
-  hasCephStorage = false,
   saveDependants: DependantsRecord['save'] = () => Promise.resolve(),
 ): Promise<void> {
   const isStillRunningHere = (guest: PveClusterGuestSummary) =>
-    guest.node === node && guest.isRunning && guests.includes(guest.vmid)
+    guest.node === node && !isStopped(guest) && guests.includes(guest.vmid)
   await waitForKnownGuestStatus(request, node)
   const running = (await listClusterGuests(request.commands, node)).filter(isStillRunningHere)
+  refuseStuckVms(running)
   const stayingVmids = new Set(running.map(({ vmid }) => vmid))
-  const movable = running.filter((guest) => mayMigrateWithoutHa(request, guest, unmovable))
+  const movable = listMigrationCandidates(request, running, unmovable)
   await runGuestOperations(request, [
-    ...movable.map((guest) =>
-      migrateAway(guest, hasCephStorage, (hasMoved) => hasMoved && stayingVmids.delete(guest.vmid)),
-    ),
+    ...movable.map((guest) => migrateAway(guest, (hasMoved) => hasMoved && stayingVmids.delete(guest.vmid))),
     planDependantShutdown(node, () => [...stayingVmids], { recorded: dependants, save: saveDependants }),
     shutDownGuests(node, stayingVmids),
   ])
   await waitUntilNoGuestMatches(request, node, `guests are still running on ${node}`, 60, isStillRunningHere)
 }
 
-/** Of the guests that HA has released, only a storage server may migrate. */
-export function mayMigrateWithoutHa(
+/**
+ * Of the guests that HA has released, only a storage server may migrate. Storage servers come first, because it depends
+ * on them whether the guests on their storage can keep running.
+ */
+export function listMigrationCandidates(
   request: HostDowntimeRequest,
-  guest: PveClusterGuestSummary,
+  guests: readonly PveClusterGuestSummary[],
   released: readonly string[],
-): boolean {
-  return !released.some((id) => id.endsWith(`:${guest.vmid}`)) || listMigrationDependants(request, guest).length > 0
+): readonly PveClusterGuestSummary[] {
+  const servers = listStorageUsers(request.target).filter(({ serves }) => serves !== undefined)
+  const position = (guest: PveClusterGuestSummary) => {
+    const index = servers.findIndex(({ vmid }) => vmid === guest.vmid)
+    return index < 0 ? servers.length : index
+  }
+  return guests
+    .filter(
+      (guest) => !released.includes(formatHaResourceId(guest)) || listMigrationDependants(request, guest).length > 0,
+    )
+    .toSorted((a, b) => position(a) - position(b))
 }
 
-export function migrateAway(
-  guest: PveClusterGuestSummary,
-  hasCephStorage: boolean,
-  onEnded: (hasMoved: boolean) => unknown,
-): GuestOperation {
+export function migrateAway(guest: PveClusterGuestSummary, onEnded: (hasMoved: boolean) => unknown): GuestOperation {
   return {
     kind: 'drain-guest',
     subject: String(guest.vmid),
@@ -198,7 +213,7 @@ export function migrateAway(
     when: 'before-rollout',
     duration: estimateMigration(String(guest.vmid), guest.type === 'lxc'),
     async run(request) {
-      const to = await findMigrationTarget(request, guest, hasCephStorage)
+      const to = await findMigrationTarget(request, guest)
       if (to !== null) await migrateDrainedGuest(request, guest.node, guest, to)
       onEnded(to !== null)
       return to === null ? 'nothing-to-do' : { done: `migrated to ${to}` }
@@ -219,6 +234,8 @@ export function shutDownGuests(node: string, vmids: ReadonlySet<number>): GuestO
       const all = [...vmids]
       if (all.length === 0) return 'nothing-to-do'
       request.reportProgress(node, `shutting down ${all.join(', ')}`)
+      for (const guest of await listClusterGuests(request.commands, node))
+        if (guest.node === node && vmids.has(guest.vmid)) await wakeIfPaused(request, guest)
       const options = ['--force-stop', '0', '--vms', all.join(',')]
       return await runOnNode(request, node, 'pvesh', 'create', `/nodes/${node}/stopall`, ...options)
     },

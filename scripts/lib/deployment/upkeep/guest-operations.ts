@@ -4,7 +4,9 @@ import { requireCommandSuccess } from '../host/command-runner.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import type { Operation } from '../operations/operation.ts'
 import { createOperationRunner } from '../operations/runner.ts'
+import { isStuck } from '../proxmox/guest-power.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { doesHaLetRun } from '../proxmox/ha-states.ts'
 import { describeFailedGuestTasks } from './guest-status.ts'
 import { adviseToRunAgain, rollingUpdateAbortedError } from './health-gates.ts'
 import type { HostDowntimeRequest } from './request.ts'
@@ -29,12 +31,8 @@ export function needsHaMaintenance({ managed, unmovable = [], usesHaMaintenance 
   return usesHaMaintenance || managed.length + unmovable.length > 0
 }
 
-export function shouldRun({ ha }: PveClusterGuestSummary): boolean {
-  return ha !== 'stopped' && ha !== 'disabled'
-}
-
-export function isSettled({ isRunning, ha }: PveClusterGuestSummary): boolean {
-  return isRunning && (ha === '' || ha === 'started')
+export function isSettled(guest: PveClusterGuestSummary): boolean {
+  return guest.isRunning && !isStuck(guest) && doesHaLetRun(guest)
 }
 
 /**
@@ -71,11 +69,6 @@ export async function waitUntilNoGuestMatches(
       [`${what}: ${reason}`, ...(await describeFailedGuestTasks(request, found))].join('; '),
       failures.length > 0 ? adviseToRunAgain(request) : `${adviseToRunAgain(request)}; ${ifOnlyTooSlow}`,
     )
-}
-
-/** HA leaves such a guest alone until an administrator has disabled it. */
-export function describeHaError({ ha, node }: PveClusterGuestSummary): string | null {
-  return ha === 'error' ? `HA has put it into the error state on ${node}` : null
 }
 
 export async function runOnNode(

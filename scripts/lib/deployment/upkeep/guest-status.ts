@@ -1,8 +1,9 @@
 /** Waits until the status of a node's guests is known, and explains why a guest did not start, stop or migrate. */
 import { FailureError } from '../../failure.ts'
+import { adviseOnHaltedVm, isStuck } from '../proxmox/guest-power.ts'
 import { listClusterGuests, queryNewestGuestTask, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { truncateOutput } from '../host/truncate-output.ts'
-import { pollUpdateConditionOrThrow } from './health-gates.ts'
+import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
 import type { HostDowntimeRequest } from './request.ts'
 
 const maxDescribedGuests = 3
@@ -19,6 +20,17 @@ export function waitForKnownGuestStatus(request: HostDowntimeRequest, node: stri
       return unknown.map(({ vmid }) => vmid).join(', ') || null
     },
     'guest-status-unknown',
+  )
+}
+
+/** The node would stop such a VM by force, and what it has not yet written would be lost. */
+export function refuseStuckVms(guests: readonly PveClusterGuestSummary[]): void {
+  const guest = guests.find(isStuck)
+  if (guest === undefined) return
+  throw rollingUpdateAbortedError(
+    'guests-still-running',
+    `QEMU has halted VM ${guest.vmid} on ${guest.node} (${guest.runState}), so it can neither migrate nor shut down`,
+    `fix the cause; then, ${adviseOnHaltedVm(guest)}; and run again`,
   )
 }
 

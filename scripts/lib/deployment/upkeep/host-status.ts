@@ -53,7 +53,6 @@ export interface HostUpdateAndKernelStatus {
   readonly unconfirmedNooutOsds: readonly string[]
   /** The daemons that cephadm runs in containers. */
   readonly cephadmDaemons: readonly string[]
-  readonly hasCephStorage: boolean
   /** The absolute difference between the host's clock and the local clock. */
   readonly skewSeconds: number
 }
@@ -111,7 +110,6 @@ export async function queryUpdateAndKernelStatus(
     nooutOsds: valuesOfKind('ceph-noout')[0]?.match(/osd\.\d+/g) ?? [],
     unconfirmedNooutOsds: valuesOfKind('ceph-noout-unconfirmed').filter((name) => /^osd\.\d+$/.test(name)),
     cephadmDaemons: valuesOfKind('ceph-container'),
-    hasCephStorage: valuesOfKind('ceph-storage').length > 0,
     skewSeconds: Math.abs(Number(time) - clock.now() / 1000),
   }
 }

@@ -2,6 +2,7 @@
  * Migrates a guest off a drained node or back to it. A container restarts to migrate, so the guests that use its
  * storage are shut down meanwhile. The drained node records those, as it does for a deployment.
  */
+import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { addDurations, typicalTime } from '../../rollout/typical-times.ts'
 import type { Dependant } from '../proxmox-guests/dependants.ts'
 import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
@@ -25,7 +26,7 @@ export async function migrateDrainedGuest(
     request.reportProgress(guest.node, `migrating ${guest.vmid} to ${to}`)
     return migrateGuest(request, { guest, name: `guest ${guest.vmid}`, to })
   }
-  const server = request.target.guestOrder?.find(({ vmid }) => vmid === guest.vmid)
+  const server = listStorageUsers(request.target).find(({ vmid }) => vmid === guest.vmid)
   if (server === undefined || listMigrationDependants(request, guest).length === 0) return await migrate()
   await waitUntilListedAsRunning(
     request,
@@ -52,7 +53,7 @@ export async function planLeftDependantStart(
   request: HostDowntimeRequest,
   node: string,
 ): Promise<readonly GuestOperation[]> {
-  const hasClients = request.target.guestOrder?.some(({ uses }) => uses !== undefined) === true
+  const hasClients = listStorageUsers(request.target).some(({ uses }) => uses !== undefined)
   const leftStopped =
     hasClients && hostRunsProxmox(request, node) ? await readStoppedDependants(request.commands, node) : []
   const guests = `${leftStopped.map(({ name }) => name).join(', ')}, which an earlier run shut down for a migration`
@@ -75,7 +76,10 @@ function waitUntilListedAsRunning(
   started: readonly Dependant[],
 ): Promise<void> {
   const isLate = (guest: PveClusterGuestSummary) =>
-    started.some(({ vmid, isHa }) => vmid === guest.vmid && (!isSettled(guest) || (isHa && guest.ha === '')))
+    started.some(
+      ({ vmid, isHa, node: other }) =>
+        other === undefined && vmid === guest.vmid && (!isSettled(guest) || (isHa && guest.ha === '')),
+    )
   return waitUntilNoGuestMatches(request, node, 'guests are not running again', 120, isLate)
 }
 

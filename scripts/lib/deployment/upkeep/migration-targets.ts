@@ -2,6 +2,7 @@
 import { parseGuestConfig, listConfiguredVolumes } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { parsePveStorageCfg, isSharedStorageSection } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { listMigrationDependants } from './drain-dependants.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import { describeOlderTarget } from './node-releases.ts'
@@ -29,13 +30,12 @@ export function isAvailableNode(request: HostDowntimeRequest, node: string): boo
 }
 
 /**
- * Returns a node that has the guest's replica, or else the one with its Ceph storage and the most free memory. `earlier`
+ * Returns a node that has the guest's replica, or else the one with its shared storage and the most free memory. `earlier`
  * are the migrations that are planned before this one. A storage server that HA has released goes where HA will leave it.
  */
 export async function findMigrationTarget(
   request: HostDowntimeRequest,
   guest: PveClusterGuestSummary,
-  hasCephStorage: boolean,
   earlier: readonly Move[] = [],
 ): Promise<string | null> {
   const replicaNodes = (await listReplicationJobs(request.commands, guest.node))
@@ -43,13 +43,13 @@ export async function findMigrationTarget(
     .map(({ target }) => target)
     .filter((node) => isAvailableNode(request, node))
   const isServer = listMigrationDependants(request, guest).length > 0
-  if (replicaNodes.length === 0 && !hasCephStorage && !isServer) return null
   const check = await createCheck(request, guest.node, [guest], earlier)
-  const cephNodes = hasCephStorage ? await listCephTargets(request, check, guest) : []
+  const needsNoCopy = hasOnlySharedDisks(check, guest) && !(await willLoseStorage(request, guest, earlier))
+  const sharingNodes = needsNoCopy ? await listNodesBySpareMemory(request, guest.node) : []
   const isHaServer = isServer && parsePveSectionsById(check.files.get('ha/resources.cfg') ?? '').has(String(guest.vmid))
   for (const to of isHaServer
     ? await listBestHaTargets(request, check, guest)
-    : new Set([...replicaNodes, ...cephNodes]))
+    : new Set([...replicaNodes, ...sharingNodes]))
     if (await canMigrate(request, check, { guest, to }, handledByDrain)) return to
   return null
 }
@@ -136,23 +136,33 @@ function listOtherNodes(request: HostDowntimeRequest, node: string): readonly st
   return Object.keys(request.lab.hosts).filter((host) => host !== node && isAvailableNode(request, host))
 }
 
-/** Empty unless the guest has a disk on Ceph, and none that a migration would have to copy. */
-async function listCephTargets(
-  request: HostDowntimeRequest,
-  { files }: GuestMigrationCheck,
-  guest: PveClusterGuestSummary,
-): Promise<readonly string[]> {
+function hasOnlySharedDisks({ files }: GuestMigrationCheck, guest: PveClusterGuestSummary): boolean {
   const storages = parsePveStorageCfg(files.get('storage.cfg') ?? '')
   const disks = listConfiguredVolumes(parseGuestConfig(files.get(pmxcfsGuestPath(guest)) ?? '').current)
-    .filter(({ storage }) => storage !== undefined)
     // Proxmox VE generates a cloud-init drive again on the target.
-    .map(({ source, storage = '' }) => ({ storage: storages.get(storage), isGenerated: /-cloudinit\b/.test(source) }))
-  const needsNoCopy = disks.every(
-    ({ storage, isGenerated }) => storage !== undefined && (isGenerated || isSharedStorageSection(storage)),
+    .filter(({ source, storage }) => storage !== undefined && !/-cloudinit\b/.test(source))
+    .map(({ storage = '' }) => storages.get(storage))
+  return disks.length > 0 && disks.every((storage) => storage !== undefined && isSharedStorageSection(storage))
+}
+
+/** Whether its node serves one of its storages, or a guest that stays there. It then has to stop on any node. */
+async function willLoseStorage(
+  { commands, target }: HostDowntimeRequest,
+  { node, vmid }: PveClusterGuestSummary,
+  earlier: readonly Move[],
+): Promise<boolean> {
+  const users = listStorageUsers(target)
+  if (users.every((each) => each.vmid !== vmid || each.uses === undefined)) return false
+  const staying = (await listClusterGuests(commands, node)).filter(
+    (each) => each.node === node && !earlier.some(({ guest }) => guest.vmid === each.vmid),
   )
-  if (!needsNoCopy || !disks.some(({ storage }) => storage?.type === 'rbd')) return []
+  const names = users.filter((user) => staying.some((each) => each.vmid === user.vmid)).map(({ name }) => name)
+  return findStorageDependants(target, [node, ...names]).some((each) => each.vmid === vmid)
+}
+
+async function listNodesBySpareMemory(request: HostDowntimeRequest, node: string): Promise<readonly string[]> {
   const candidates: { readonly to: string; readonly spareBytes: number }[] = []
-  for (const to of listOtherNodes(request, guest.node))
+  for (const to of listOtherNodes(request, node))
     candidates.push({ to, spareBytes: await querySpareMemoryBytes(request.commands, to) })
   return candidates.toSorted((a, b) => b.spareBytes - a.spareBytes).map(({ to }) => to)
 }

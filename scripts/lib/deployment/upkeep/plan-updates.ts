@@ -4,7 +4,7 @@
  */
 import { isGroupOutageAccepted } from '../../rollout/external-groups.ts'
 import { listGuestNodeTies, type PerHost } from '../../../../renderers/renderer.ts'
-import { findRestartBlocker, findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
+import { findRestartBlocker, findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import {
   createHostDowntimeModel,
@@ -191,9 +191,11 @@ function describeTiedGuests(
   })
 }
 
-/** Returns the guests that use a storage of the host, or of a guest that the lab puts on it. */
+/** Returns the guests that use a storage of the host, or of a guest on it. */
 function listDependants({ target }: RollingUpdateRequest, host: string): readonly string[] {
-  const guestsOnNode = (target.guestOrder ?? []).filter(({ node }) => node === host).map(({ name }) => name)
+  const guestsOnNode = listStorageUsers(target)
+    .filter(({ node }) => node === host)
+    .map(({ name }) => name)
   return findStorageDependants(target, [host, ...guestsOnNode]).map(({ name }) => name)
 }
 

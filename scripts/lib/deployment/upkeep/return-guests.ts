@@ -1,18 +1,18 @@
 /** Starts a node's guests after its update or maintenance, and migrates them back. Every operation is idempotent. */
+import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { addDurations, typicalTime, variableTime } from '../../rollout/typical-times.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { estimateMigration } from '../operations/durations.ts'
 import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { describeHaError, doesHaKeepStopped } from '../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
 import { migrationTimeoutSeconds } from '../proxmox/migrate-guest.ts'
 import {
-  describeHaError,
   isSettled,
   needsHaMaintenance,
   runGuestOperations,
   runOnNode,
-  shouldRun,
   waitUntilNoGuestMatches,
   type GuestOperation,
 } from './guest-operations.ts'
@@ -32,7 +32,7 @@ export async function returnGuestsToNode(
 ): Promise<void> {
   // HA forgets where a guest came from while it ignores that guest, as it does while the guest's storage is down.
   const forgotten = drained.managed.filter((vmid) =>
-    request.target.guestOrder?.some((guest) => guest.vmid === vmid && guest.uses !== undefined),
+    listStorageUsers(request.target).some((guest) => guest.vmid === vmid && guest.uses !== undefined),
   )
   const all = await listClusterGuests(request.commands, node)
   await runGuestOperations(request, planGuestReturn(request, node, drained, all, forgotten))
@@ -124,7 +124,8 @@ function returnHaGuest(node: string, guest: PveClusterGuestSummary): GuestOperat
         findBlocker,
         `HA to migrate ${vmid} back`,
       )
-      const isBusy = (each: PveClusterGuestSummary) => each.vmid === vmid && shouldRun(each) && !isSettled(each)
+      const isBusy = (each: PveClusterGuestSummary) =>
+        each.vmid === vmid && !doesHaKeepStopped(each) && !isSettled(each)
       await waitUntilNoGuestMatches(
         request,
         node,
@@ -162,7 +163,7 @@ async function waitUntilGuestsAreBack(
   { guests, managed }: DrainedGuests,
 ): Promise<void> {
   const isNotRunningYet = (guest: PveClusterGuestSummary) =>
-    [...guests, ...managed].includes(guest.vmid) && shouldRun(guest) && !isSettled(guest)
+    [...guests, ...managed].includes(guest.vmid) && !doesHaKeepStopped(guest) && !isSettled(guest)
   await waitUntilNoGuestMatches(
     request,
     node,

@@ -13,6 +13,7 @@ import {
   saveHostUpdateProgress,
   type HostUpdateAndKernelStatus,
 } from './host-status.ts'
+import { refreshStorageUsers } from './drain-dependants.ts'
 import { runGuestOperations } from './guest-operations.ts'
 import { requireHostCanGoDown } from './health-gates.ts'
 import { planLeftDependantStart } from './migrate-drained-guest.ts'
@@ -121,16 +122,19 @@ async function resumeUnfinishedUpdates(request: RollingUpdateRequest, plans: Hos
       await runUpdateScriptActionOnHost(request, host, 'fetch')
       await saveHostUpdateProgress(request, host, { ...progress, kept: request.clock.now() })
     }
-    await runGuestOperations(request, await planLeftDependantStart(request, host))
-    await requireHostCanGoDown(request, host)
-    await completeAndRecordUpdate(request, plans, plan)
+    const current = await refreshStorageUsers(request)
+    await runGuestOperations(current, await planLeftDependantStart(current, host))
+    await requireHostCanGoDown(current, host)
+    await completeAndRecordUpdate(current, plans, plan)
   }
 }
 
-async function updateHosts(request: RollingUpdateRequest, plans: HostPlans): Promise<void> {
-  const { clock } = request
-  const collected = await collectPendingUpdatesFromHosts(request, [...plans.keys()])
-  const surveys = [...(await addCephFindingsToSurveys(request, collected))]
+async function updateHosts(requested: RollingUpdateRequest, plans: HostPlans): Promise<void> {
+  const { clock } = requested
+  const collected = await collectPendingUpdatesFromHosts(requested, [...plans.keys()])
+  const surveys = [...(await addCephFindingsToSurveys(requested, collected))]
+  const mayReboot = surveys.some(({ packages, restart }) => packages.length + restart.length > 0)
+  const request = mayReboot ? await refreshStorageUsers(requested) : requested
   const planned = planRollingUpdate(request, surveys, await queryCurrentNodeOfEachGuest(request), clock.now())
   for (const [index, plan] of planned.entries())
     if (plan.state !== 'up-to-date' || plans.get(plan.host)?.state !== 'updated')
@@ -181,10 +185,12 @@ async function updateHostIfDue(
   if (plan.state !== 'pending') return
   const reading = await waitUntilCephCanSpareNode(request, host, { endsWithRun: true })
   if (isCephMember(request, host) && (await planAgain()).state !== 'pending') return
-  await beginHostUpdate(request, host, listRunningCephDaemons(reading, host))
+  const reboots = plan.restart.length > 0 && rebootPostponedReason(request, host, hostSurvey) === null
+  const current = await refreshStorageUsers(request)
+  await beginHostUpdate(current, host, listRunningCephDaemons(reading, host), reboots)
   surveys[index] = {
     ...hostSurvey,
-    ...(await completeAndRecordUpdate(request, plans, plan)),
+    ...(await completeAndRecordUpdate(current, plans, plan)),
     versions: await queryUnpackagedProgramVersions(request, host),
   }
 }

@@ -59,6 +59,7 @@ export async function beginHostUpdate(
   request: RollingUpdateRequest,
   host: string,
   cephDaemons: readonly string[] = [],
+  reboots = true,
 ): Promise<void> {
   const definition = request.lab.hosts[host]
   if (request.backupFirst && definition?.guest != null && findBackupInterval(request.lab, definition) !== undefined) {
@@ -66,7 +67,9 @@ export async function beginHostUpdate(
     request.reportProgress(host, 'backing up')
     await backUpGuest(request.commands, (await queryCurrentNodeOfEachGuest(request))[host] ?? guest.node, guest.vmid)
   }
-  const guests = hostRunsProxmox(request, host) ? await listGuestsToDrain(request, host) : { guests: [], managed: [] }
+  const guests = hostRunsProxmox(request, host)
+    ? await listGuestsToDrain(request, host, reboots)
+    : { guests: [], managed: [] }
   await requireHostAndGroupsHealthy(request, host, `it is not safe to start updating ${host}`)
   const { progress, boot, failed, busy } = await queryUpdateAndKernelStatus(request, host)
   if (busy.length > 0)
@@ -173,7 +176,7 @@ async function rebootWithTrialKernel(
   }
   if (hostRunsProxmox(request, host)) {
     await save()
-    await drainNode(request, host, cleared, status.hasCephStorage, (dependants) => record.save(dependants))
+    await drainNode(request, host, cleared, (dependants) => record.save(dependants))
   } else await runGuestOperations(request, [planDependantShutdown(host, () => [], record)])
   const turn = { ...cleared, boot: status.boot, kernel: status.newKernel ?? status.runningKernel }
   await requireHostCanGoDown(request, host)

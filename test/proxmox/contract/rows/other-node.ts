@@ -104,6 +104,26 @@ export const otherNode: ContractSection = {
     },
     {
       ...remote,
+      title: 'the API reports a paused VM as running, with the state of QEMU beside it',
+      given: 'pause_vm 502',
+      call: `pvesh get ${vm}/status/current --output-format json`,
+      stdout: /"qmpstatus":"paused".*"status":"running"/,
+    },
+    {
+      ...remote,
+      title: 'pvesh create fails to reboot a paused VM',
+      call: `pvesh create ${vm}/status/reboot --timeout 60`,
+      exit: 'nonzero',
+      stderr: /VM is paused - cannot shutdown/,
+    },
+    {
+      ...remote,
+      title: 'pvesh create resumes a paused VM',
+      call: `pvesh create ${vm}/status/resume`,
+      effect: [`pvesh get ${vm}/status/current --output-format json`, /"qmpstatus":"running"/],
+    },
+    {
+      ...remote,
       title: 'pvesh set --revert removes a pending change of a VM',
       given: `pvesh set ${vm}/config --vga qxl`,
       call: `pvesh set ${vm}/config --revert vga`,

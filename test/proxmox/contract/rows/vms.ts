@@ -122,6 +122,26 @@ export const runningVm: ContractSection = {
       doubles: shippedDoubles,
     },
     {
+      title: 'qm status reports a paused VM',
+      given: 'pause_vm 210',
+      call: 'qm status 210',
+      stdout: /^status: paused\n$/,
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'qm shutdown fails for a paused VM',
+      call: 'qm shutdown 210 --timeout 60',
+      exit: 'nonzero',
+      stderr: /VM is paused - cannot shutdown/,
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'qm resume lets a paused VM continue',
+      call: 'qm resume 210',
+      effect: ['qm status 210', /^status: running$/m],
+      doubles: shippedDoubles,
+    },
+    {
       title: 'qm start fails for a running VM',
       call: 'qm start 210',
       exit: 'nonzero',

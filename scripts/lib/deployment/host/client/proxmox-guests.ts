@@ -116,11 +116,3 @@ export async function shutDownNewGuest(
 ): Promise<void> {
   await callHostScriptVerb(session, node, 'stop', { args: [tool, vmid], input: [['name', name]], timeoutMs: 120_000 })
 }
-
-/** The volumes that the cluster's guests and their snapshots refer to. */
-export async function queryGuestVolumes(
-  session: Session,
-  node: string,
-): Promise<HostScriptVerbReply<'volumes'>['volume']> {
-  return (await callHostScriptVerb(session, node, 'volumes', { timeoutMs: 60_000 })).volume
-}

@@ -9,26 +9,30 @@ import {
   storageDataLocationKey,
 } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import type { Session } from '../../host/session.ts'
+import { createPveQueryRunner } from '../../proxmox/pvesh.ts'
+import { readGuestStorageUses } from '../../proxmox/storage-users.ts'
 import { formatTruncatedList, type PveConfigChange, type PveConfigProblem } from './config-files.ts'
-import { queryGuestVolumes } from '../../host/client/proxmox-guests.ts'
 
-/** A volume that a guest's configuration, or one of its snapshots, refers to. */
+/** A volume or a folder that a guest's configuration, or one of its snapshots, refers to. */
 export interface GuestVolume {
   readonly node: string
-  readonly vmid: string
-  /** The volume ID, for example "tank:vm-200-disk-0". */
-  readonly volume: string
-  /** The content type that the guest needs. Null for an ISO image. */
+  readonly vmid: number
+  readonly storage: string
+  /** The volume ID, for example "tank:vm-200-disk-0", or the path. */
+  readonly source: string
+  /** The content type that the guest needs. Null for an ISO image and a path. */
   readonly content: 'images' | 'rootdir' | null
 }
 
 /** Lists the volumes of all guests in the node's cluster, including guests outside the lab. */
 export async function listGuestVolumes(session: Session, node: string): Promise<readonly GuestVolume[]> {
-  return (await queryGuestVolumes(session, node)).map(({ folder, ...found }) => {
-    const { volume } = found
-    const content = volume.includes(':iso/') ? null : folder === 'lxc' ? 'rootdir' : 'images'
-    return { ...found, content }
-  })
+  const { guests } = await readGuestStorageUses(createPveQueryRunner(session), node)
+  return guests.flatMap(({ node: home, vmid, tool, uses }) =>
+    uses.map(({ storage, source }) => {
+      const content = /^\/|:iso\//.test(source) ? null : tool === 'pct' ? 'rootdir' : 'images'
+      return { node: home, vmid, storage, source, content }
+    }),
+  )
 }
 
 export function findGuestsAndJobsLosingStorage(
@@ -40,8 +44,8 @@ export function findGuestsAndJobsLosingStorage(
   return [...parsePveStorageCfg(change.before['storage.cfg'])].flatMap(([id, old]): readonly PveConfigProblem[] => {
     const storage = after.get(id)
     const lost = volumes.flatMap((each) => {
-      const why = each.volume.startsWith(`${id}:`) ? cutOffReason(old, storage, each) : null
-      return why === null ? [] : [{ why, user: `guest ${each.vmid} on ${each.node} (${each.volume})` }]
+      const why = each.storage === id ? cutOffReason(old, storage, each) : null
+      return why === null ? [] : [{ why, user: `guest ${each.vmid} on ${each.node} (${each.source})` }]
     })
     const hasNoBackups = storage === undefined || (allowsContent(old, 'backup') && !allowsContent(storage, 'backup'))
     const broken = jobs

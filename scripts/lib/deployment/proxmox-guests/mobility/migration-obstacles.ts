@@ -5,6 +5,7 @@ import {
 } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
 import { parsePvePropertyString } from '../../../../../renderers/shared/formats/parse-property-string.ts'
 import { findGuestPlacementObstacles } from '../../../../../renderers/shared/model/guest-placement.ts'
+import { isStuck } from '../../proxmox/guest-power.ts'
 import { findDiskObstacles } from './disk-obstacles.ts'
 import { listHaRulesOfGuest } from './ha-rules.ts'
 import { listConfiguredNodeTies, type ConfiguredNodeTie } from './node-ties.ts'
@@ -38,6 +39,7 @@ export function findMigrationObstacles(facts: GuestMigrationPrecheckFacts): read
     ),
     ...unhealthyJobs.map(({ id }) => obstacle('replication', `its replication job ${id} is not healthy`)),
     ...obstacleIf(guest.hasUnknownStatus === true, 'status', unknown),
+    ...obstacleIf(isStuck(guest), 'status', `QEMU has halted it (${guest.runState})`),
   ]
 }
 
