@@ -68,6 +68,8 @@ test('a key that backups may need is replaced only if the loss is accepted, and 
 })
 
 test('a restore names the key that a backup needs', async ({ bench }) => {
+  await expectSuccess(bench.deployLab(withNew, { acceptLoss: ['backups@110'] }))
+  bench.haveBackups([1], 'safe', { encrypted: oldPrint })
   const { rendering } = renderBackupLab(withNew)
   const session = openMultiHostSshSession(bench.connect, mergeOldAndNewSshRoutes(rendering, {}), '-', bench.lab.clock)
   const commands = createHostCommandRunner(session, bench.lab.clock, () => Promise.resolve())
