@@ -4,6 +4,7 @@
  */
 import { relative, resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { isBackupKeySecret } from '../renderers/shared/model/backup-key.ts'
 import { createRedactingTerminal } from './cli/redacting-terminal.ts'
 import { requireDeclaredSecret, setSecretInSopsFile } from './lib/deployment/secrets/set-secret.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
@@ -35,6 +36,10 @@ export async function runSecretsSetCommand(
   else
     redacted.out(
       `"${id}" is set in ${file}; commit the file, and the next deployment will install the secret on the hosts\n`,
+    )
+  if (isBackupKeySecret(id, lab.metadata.sizes[id]))
+    redacted.note(
+      `Existing backups need the earlier value of this key. To keep it in the lab, see "Replace a key" in quorate's docs/backups.md.\n`,
     )
   return 0
 }

@@ -1,24 +1,5 @@
 # Read-only checks that run before Proxmox VE's cluster-wide files are written.
 
-# One record for each volume that a guest or one of its snapshots refers to: node, folder, VMID, volume.
-verb_volumes() {
-  set +f
-  set --
-  for volumes_file in "$R"/etc/pve/nodes/*/lxc/*.conf "$R"/etc/pve/nodes/*/qemu-server/*.conf; do
-    [ ! -f "$volumes_file" ] || set -- "$@" "$volumes_file"
-  done
-  set -f
-  [ $# -gt 0 ] || return 0
-  awk '/^(rootfs|vmstate|(mp|unused|ide|sata|scsi|virtio|efidisk|tpmstate)[0-9]+):/ {
-      depth = split(FILENAME, path, "/")
-      count = split($2, items, ",")
-      for (i = 1; i <= count; i++) {
-        sub(/^(file|volume)=/, "", items[i])
-        if (items[i] ~ /^[A-Za-z][A-Za-z0-9_.-]*:/) print "volume\t" path[depth - 2] "\t" path[depth - 1] "\t" (path[depth] + 0) "\t" items[i]
-      }
-    }' "$@" || refuse state "the guests' configuration cannot be read"
-}
-
 # $1 … the nodes of the cluster. Input: file NAME BEFORE AFTER, with the texts in base64. Reports the warnings that Proxmox VE's parsers give for AFTER but not
 # for BEFORE. The texts go through standard input, because domains.cfg may hold a secret.
 verb_parse() {

@@ -26,7 +26,7 @@ dispatch() {
   if [ -z "$R" ] && [ "$AM_ROOT" = no ]; then refuse user "$(id -un) is not root and is not allowed to run \"/bin/sh -s\" with sudo"; fi
   case $verb in timer | early | guard | inside | copied | timer-ha | moving | making | installer | holding) ;; *) refuse_newer_state ;; esac
   case $verb in
-  inspect | fencing | look | show | fence | lease | keys | open | stage | discard | probe | validate | arm | begin | activate | prepare | hold | confirm | settle | prune | revert | timer | early | guard | record | failed | release | packages | installing | installer | held | make | making | made | seen | relocations | guestfiles | recovery | configure | unarchive | jobs | stop | vendor | ask | task | tasked | sockets | pvefirewall | volumes | parse | repository | qnetd | enable)
+  inspect | fencing | look | show | fence | lease | keys | open | stage | discard | probe | validate | arm | begin | activate | prepare | hold | confirm | settle | prune | revert | timer | early | guard | record | failed | release | packages | installing | installer | held | make | making | made | seen | relocations | guestfiles | recovery | configure | unarchive | jobs | stop | vendor | ask | task | tasked | sockets | pvefirewall | parse | repository | qnetd | enable)
     "verb_$verb" "$@"
     ;;
   note-ha | disarm-ha | arm-ha | drop-ha | forget-ha | timer-ha) verb_ha "${verb%-ha}" "$@" ;;

@@ -132,7 +132,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'show-files': { file: showFiles, verbs: ['show'], requires: ['file-status', 'generations', 'managed-files'] },
   probe: { file: probe, verbs: ['probe'] },
   traffic: { file: traffic, verbs: ['sockets', 'pvefirewall'], requires: ['guest-config'] },
-  'cluster-config': { file: clusterConfig, verbs: ['volumes', 'parse'] },
+  'cluster-config': { file: clusterConfig, verbs: ['parse'] },
   // Parts that carry out a rollout step.
   stage: { file: stage, verbs: ['open', 'stage', 'discard'], requires: ['file-status', 'generations', 'guest-config', 'lease', 'managed-files', 'plan', 'pmxcfs-locks', 'serials', 'task', 'unit-state'] },
   validate: { file: validate, verbs: ['validate', 'inside', 'copied'], requires: ['generations', 'plan', 'probe'] },

@@ -175,9 +175,10 @@ function formatMaintenance(
 
 function formatGuests(guests: readonly GuestOverview[], otherGuests: object, now: number): readonly string[] {
   const width = Math.max(0, ...guests.map(({ name }) => name.length))
-  const lines = guests.map(({ name, vmid, node, state, lastBackup, pending, isInLab }) => {
+  const lines = guests.map((guest) => {
+    const { name, vmid, node, state, lastBackup, pending, isInLab } = guest
     const facts = [
-      state === 'template' ? `template on ${node}` : formatOtherGuestStatus({ node, state }),
+      state === 'template' ? `template on ${node}` : formatOtherGuestStatus({ ...guest, state }),
       ...(isInLab && Object.hasOwn(otherGuests, name) ? ['no login (os: other)'] : []),
       lastBackup === null ? 'no backup found' : `backed up ${formatAge(now - Date.parse(lastBackup))} ago`,
       ...(pending.length === 0 ? [] : [`pending: ${pending.join(', ')}`]),
@@ -218,9 +219,9 @@ function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']
   ]
 }
 
-export function formatOtherGuestStatus({ node, state }: OtherGuestStatus): string {
+export function formatOtherGuestStatus({ node, state, runState }: OtherGuestStatus): string {
   if (state === 'unknown') return `unknown, because ${node} does not report it`
-  return state === 'missing' ? `does not exist on ${node}` : `${state} on ${node}`
+  return state === 'missing' ? `does not exist on ${node}` : `${sanitizeForDisplay(runState ?? state)} on ${node}`
 }
 
 function formatGroupStatus([id, { minimum, members }]: readonly [string, GuestGroupStatus]): readonly string[] {

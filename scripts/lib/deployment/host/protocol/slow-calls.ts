@@ -14,7 +14,6 @@ export const readOnlyVerbs: ReadonlySet<Verb> = new Set<Verb>([
   'tasked',
   'installing',
   'made',
-  'volumes',
   'parse',
   'cluster-moved',
 ])

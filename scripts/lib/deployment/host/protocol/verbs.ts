@@ -321,14 +321,6 @@ export const hostScriptVerbs = {
   jobs: fenced({ jobs: done }),
   stop: fenced({ stopped: done }),
   vendor: fenced({ vendor: done }),
-  volumes: unfenced("list the guests' volumes", {
-    volume: repeatedRecord({
-      node: nonEmptyField,
-      folder: enumField('lxc', 'qemu-server'),
-      vmid: nonEmptyField,
-      volume: nonEmptyField,
-    }),
-  }),
 
   // Proxmox VE: the cluster
   parse: unfenced("run Proxmox VE's parsers", {
