@@ -8,7 +8,7 @@ import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { queryCephStatus, type CephStatus } from './ceph/status.ts'
 import { queryGuestGroupStatus, type GuestGroupStatus } from './groups/guest-group-status.ts'
 import { findHostsOnOlderCommit, type DeployedCommitHistory } from './outdated-hosts.ts'
-import { describeRemovedGuests } from './proxmox-guests/removed-guests.ts'
+import { queryRemovedGuests } from './proxmox-guests/removed-guests.ts'
 import { describeHeldHaFiles, holdHaFiles, type HaFileHold } from './proxmox-cluster/major-upgrade-hold.ts'
 import { abbreviateHostList } from './host-selection.ts'
 import { describeGuestChangeNeedingRestart } from './state/guest-options.ts'
@@ -153,9 +153,11 @@ export async function queryLabDriftStatus(
       history === undefined ? null : await findHostsOnOlderCommit([...inspected.facts.values()], hold.target, history)
     const manifests = [...inspected.facts.values()].flatMap(({ manifest }) => manifest ?? [])
     const tasks = await queryPartTasks(session, manifests)
+    const commands = createHostCommandRunner(session, wallClock, () => Promise.resolve())
+    const removed = await queryRemovedGuests(commands, inspected.facts, rendering)
     const states = hosts.map((host) => {
       const problems = tasks.flatMap((task) => (task.host === host ? (task.problem ?? []) : []))
-      const state = toHostStatus(host, inspected, drifted.get(host) ?? [], rendering, problems, hold)
+      const state = toHostStatus(host, inspected, drifted.get(host) ?? [], rendering, problems, hold, removed.get(host))
       const commit = outdatedHosts?.get(host)
       return [host, commit === undefined ? state : { ...state, behind: commit }] as const
     })
@@ -164,7 +166,6 @@ export async function queryLabDriftStatus(
     const nodes = hosts.filter((host) => rendering.hosts[host]?.kind === 'node')
     const candidates = nodes.map((host) => inspected.facts.get(host) ?? { host })
     const ceph = probesGroups ? await queryCephStatus(session, candidates) : null
-    const commands = createHostCommandRunner(session, wallClock, () => Promise.resolve())
     const pveNodes = nodes.flatMap((host) => inspected.facts.get(host) ?? []).filter(({ pve }) => pve !== null)
     const queries = cacheQueries(commands)
     const guests = probesGroups ? await queryGuestOverview(queries, rendering, pveNodes) : []
@@ -267,6 +268,7 @@ function toHostStatus(
   rendering: LabRendering,
   taskProblems: readonly string[],
   hold: HaFileHold,
+  removedGuests: readonly string[] = [],
 ): HostDriftStatus {
   const bundle = rendering.hosts[host]
   const fact = facts.get(host)
@@ -304,7 +306,7 @@ function toHostStatus(
       ...describeKilledRunLeftovers([fact]),
       ...describePendingFiles(fact),
       ...(fact.pendingGuestChanges ?? []).map(describeGuestChangeNeedingRestart),
-      ...describeRemovedGuests(fact, rendering),
+      ...removedGuests,
       ...describeHeldHaFiles(hold, fact),
     ],
     ...(troubles.length === 0 ? {} : { troubles }),

@@ -26,7 +26,8 @@ export const detachedDisks: OperationKind = {
         done: `attached ${disk}`,
         hosts: [name],
         when: 'before-rollout',
-        queue: `disks of ${name}`,
+        // A node runs one task at a time.
+        queue: `disks on ${node}`,
         needsFreshFacts: true,
         duration: typicalTime('hostCommands'),
         check() {

@@ -1,11 +1,33 @@
 /** Guests that were removed from the lab keep running until an administrator decides what to do with them. */
 import type { LabRendering } from '../../bundle/rendering.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import type { PveQueryRunner } from '../proxmox/pvesh.ts'
+import { readGuestStorageUses, type ConfiguredGuest } from '../proxmox/storage-users.ts'
 import type { HostFacts } from '../state/facts.ts'
+import { listLentVolumes } from './disks/lent-volumes.ts'
+import { nullForFailure } from './other-guest-status.ts'
 import { formatGuestLabel, isNamedAs } from './missing-guests.ts'
 
-export function describeRemovedGuests(
+/** Returns the notes by node. Asks only the nodes that have such a guest. */
+export async function queryRemovedGuests(
+  commands: PveQueryRunner,
+  facts: ReadonlyMap<string, HostFacts>,
+  lab: LabRendering,
+): Promise<ReadonlyMap<string, readonly string[]>> {
+  const nodes = [...facts.values()].filter((fact) => describeRemovedGuests(fact, lab, null).length > 0)
+  return new Map(
+    await mapConcurrently(nodes, async (fact) => {
+      const cluster = await readGuestStorageUses(commands, fact.host).catch(nullForFailure)
+      return [fact.host, describeRemovedGuests(fact, lab, cluster?.guests ?? null)] as const
+    }),
+  )
+}
+
+/** `configured` is null if the guests' configurations are unknown. */
+function describeRemovedGuests(
   { host, guests = [], managed, pve }: HostFacts,
   { hosts, guestOrder = [] }: LabRendering,
+  configured: readonly ConfiguredGuest[] | null,
 ): readonly string[] {
   return guests.flatMap(({ vmid, recordedName, node, tool, name, lock }) => {
     if (recordedName === null || tool === null || node !== host || Object.hasOwn(hosts, recordedName)) return []
@@ -15,6 +37,11 @@ export function describeRemovedGuests(
     if (!isNamedAs(name, vmid, recordedName)) return []
     const forgetCommand = `rm /etc/pve/quorate/guests/${vmid}`
     const steps = [
+      configured === null && 'check that no other guest uses its volumes',
+      ...listLentVolumes(configured ?? [], vmid).map(
+        ({ volume, user }) =>
+          `guest ${user} uses its volume ${volume}, which would be deleted too, so first detach it there and reassign it to that guest`,
+      ),
       // Otherwise --purge would edit the lab's jobs and HA resources.
       managed.some(({ path }) => path.endsWith(`/${vmid}.conf`)) && 'deploy this lab',
       lock !== null && `wait until its lock (${lock}) is gone or, if no task holds it, run "${tool} unlock ${vmid}"`,

@@ -13,6 +13,7 @@ import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { isLabBackupJob, listJobsCoveringGuest } from '../proxmox-cluster/config/backup-coverage.ts'
 import { readPveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
 import { isNamedAs } from '../proxmox-guests/missing-guests.ts'
+import { queryGuestPower } from '../proxmox/guest-power.ts'
 import { readPmxcfsFiles } from '../proxmox/read-files.ts'
 import { listNodeStorages } from '../proxmox/storages.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
@@ -93,7 +94,7 @@ export function startGuest(guest: OrderedGuest, config: Config, record: Recovery
     duration: typicalTime('startGuests'),
     async run(context) {
       const { commands, session } = context
-      const isRunning = (await commands.query(node, [tool, 'status', String(vmid)])).stdout.includes('running')
+      const { isRunning } = await queryGuestPower(commands, { node, vmid, type: tool === 'pct' ? 'lxc' : 'qemu' })
       if (!context.acceptIncomplete.includes(name))
         await refuseGaps(context, guest, await listGaps(context, guest, config, record))
       if (!isRunning && record.isRebuild === true) await refuseAddressInUse(context, guest)
@@ -118,7 +119,7 @@ async function refuseGaps(
   gaps: readonly string[],
 ): Promise<void> {
   if (gaps.length === 0) return
-  const otherJobs = listJobsCoveringGuest(await readPveConfigFiles(session, node), String(vmid))
+  const otherJobs = listJobsCoveringGuest(await readPveConfigFiles(session, node), String(vmid), node)
     .filter((job) => !isLabBackupJob(target, job))
     .map(({ id }) => `; until then, keep ${vmid} out of the backup job ${id}, which is not part of the lab`)
   const what = `${name} stays stopped, without onboot, HA or backups: ${gaps.join('; ')}`

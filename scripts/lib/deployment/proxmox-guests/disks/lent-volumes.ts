@@ -1,0 +1,18 @@
+import { findVolumeOwner } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
+import type { ConfiguredGuest } from '../../proxmox/storage-users.ts'
+
+export interface LentVolume {
+  readonly volume: string
+  readonly storage: string
+  /** The VMID of the guest that has it attached. */
+  readonly user: number
+}
+
+/** Lists the volumes of `owner` that other guests have attached. A linked clone has a volume of its own. */
+export function listLentVolumes(guests: readonly ConfiguredGuest[], owner: number): readonly LentVolume[] {
+  return guests.flatMap(({ vmid: user, uses }) =>
+    uses.flatMap(({ source, storage, isAttached }) =>
+      user !== owner && isAttached && findVolumeOwner({ source }) === owner ? [{ volume: source, storage, user }] : [],
+    ),
+  )
+}
