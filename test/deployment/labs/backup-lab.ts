@@ -18,9 +18,17 @@ export interface BackupLab {
   /** By storage ID. A storage with a key is encrypted. */
   readonly keys?: Readonly<Record<string, string>>
   readonly password?: string
+  /** Further files of the lab. */
+  readonly files?: Readonly<Record<string, string>>
 }
 
-export function renderBackupLab({ servers = { safe: {} }, backups, keys = {}, password = 'first' }: BackupLab) {
+export function renderBackupLab({
+  servers = { safe: {} },
+  backups,
+  keys = {},
+  password = 'first',
+  files: more,
+}: BackupLab) {
   const storage = Object.entries(servers).map(([id, changed]) => {
     const usual = { server: 'backup.example.com', datastore: 'vms', username: 'lab@pbs', encrypted: id in keys }
     return [id, { pbs: { ...usual, ...changed }, content: ['backup'] }] as const
@@ -35,6 +43,7 @@ export function renderBackupLab({ servers = { safe: {} }, backups, keys = {}, pa
     ...guestLabFiles,
     'guests/wiki.yaml': 'type: lxc\nvmid: 110\nnode: pve1\naddresses: { public: 192.0.2.110 }\nbackup: daily\n',
     'services/proxmox.yaml': JSON.stringify(service),
+    ...more,
   }
   const values = new Map<string, string>([
     ...Object.keys(servers).map((id) => [`proxmox.storage.${id}.password`, password] as const),

@@ -60,6 +60,8 @@ test('a key that backups may need is replaced only if the loss is accepted, and 
   bench.haveBackups(null)
   bench.setOffline()
   assertFailure((await bench.deployLab(withNew)).failure, 'cluster-config-unsafe', ['may need it'])
+  const withoutAgeKey = await bench.deployLab(withNew, { apply: false, secrets: null })
+  assert.match(withoutAgeKey.warnings?.join() ?? '', 'cannot tell whether the key of "safe" replaces one')
   await expectSuccess(bench.deployLab(withNew, accepted))
   assert.equal([bench.read(keyPath), bench.read(`etc/pve/priv/storage/${oldPrint}.enc`)], [`${newKey}\n`, oldKey])
   bench.setOffline(null)

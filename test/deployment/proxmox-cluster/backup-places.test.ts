@@ -87,6 +87,20 @@ test('another datastore is checked like a new storage, and a revert needs no opt
   assert.is(readRetention(bench), usual)
 })
 
+test('if a later step fails, a job that was paused for its new place prunes as before', async ({ bench }) => {
+  const item = {
+    title: 'Fails',
+    hosts: ['pve1'],
+    layer: 'access',
+    files: ['/etc/motd'],
+    onChange: [{ run: ['false'] }],
+  }
+  const files = { 'services/custom.yaml': JSON.stringify({ item }), 'files/pve1/etc/motd': 'Hello\n' }
+  const before = bench.read('etc/pve/jobs.cfg')
+  const { exit, steps } = await bench.deployLab({ ...archive, files })
+  assert.equal([exit, steps[0]?.detail, bench.read('etc/pve/jobs.cfg')], [3, 'confirmed, then rolled back', before])
+})
+
 test('an existing job gets its own retention and comment back', async ({ bench }) => {
   const own =
     'vzdump: mine\n\tcomment Mine\n\tprune-backups keep-last=9\n\tschedule 02:30\n\tstorage safe\n\tvmid 110\n\n'

@@ -49,7 +49,7 @@ export const proxmoxMistakes: readonly Mistake[] = [
   ['error challenge-unanswered', [...proxmoxWithAcme, proxmox('certificate: wiki')], /cannot all order "wiki"/],
   [
     'error keep-all-or-counts',
-    [office, pbs('backup'), proxmox('backups: { storage: safe, keep: { all: true, days: 3 } }')],
+    [office, pbs('backup'), proxmox('backups: { storage: safe, all: true, keep: { all: true, days: 3 } }')],
     'keep: { all: true }',
     proxmox('backups: { keep: { days: null } }'),
   ],

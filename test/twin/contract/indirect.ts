@@ -139,4 +139,4 @@ export const withoutApiCalls = 'renderers/proxmox/acl-path-problems.ts'
  * benchmark's ansible.cfg only looks like one of them.
  */
 export const notProxmoxFiles =
-  /^ansible\.cfg$|^priv\/quorate-|^priv\/storage\/\*\.enc$|^(?:\*|\*\.cfg|ha\/\*\.cfg|priv|nodes(?:\/(?:\*+|NODE|lxc|qemu-server)){0,2}|nodes\/-\/.*|storage\.cfg\.new|lxc\/VMID\.conf|notifications\.cfg|nodes\/\*\/pveproxy-ssl\.pem|(?:quorate|replaced)(?:\/.*)?)$/
+  /^ansible\.cfg$|^priv\/quorate-|^priv\/storage\/\*\.enc$|^(?:\*|\*\.cfg|ha\/\*\.cfg|priv|nodes(?:\/(?:\*+|NODE|lxc|qemu-server)){0,2}|nodes\/-\/.*|(?:jobs|storage)\.cfg\.new|lxc\/VMID\.conf|notifications\.cfg|nodes\/\*\/pveproxy-ssl\.pem|(?:quorate|replaced)(?:\/.*)?)$/

@@ -27,7 +27,8 @@ keep_backup_key() {
   key_copy=$key_name.enc key_count=1
   # A damaged file may state the fingerprint of an intact one.
   while [ -e "$key_copy" ]; do
-    ! cmp -s "$1" "$key_copy" || return 0
+    { key_text=$(cat "$1") && copy_text=$(cat "$key_copy"); } || return 1
+    [ "$key_text" != "$copy_text" ] || return 0
     key_count=$((key_count + 1))
     key_copy=$key_name.$key_count.enc
   done

@@ -31,12 +31,15 @@ export async function checkBackupKeys(
   if (written.length === 0 && (servers.length === 0 || before['storage.cfg'] === after['storage.cfg'])) return []
   const commands = createPveQueryRunner(run.session)
   const keys = await queryBackupKeys(commands, node)
+  const unknown = written.flatMap(([id, key]) => (key === null ? [`"${id}"`] : []))
   const isInLab = (id: string) =>
     Object.values(run.target.hosts).some((bundle) => findBundleFileByPath(bundle, backupKeyPath(id)) !== null)
   reportDeploymentWarningsOnce(run, [
-    ...written
-      .filter(([id, key]) => key === null && keys.has(id))
-      .map(([id]) => `without the secrets, quorate cannot tell whether the backup key of "${id}" would be replaced`),
+    ...(unknown.length === 0 || keys.size === 0
+      ? []
+      : [
+          `without the secrets, quorate cannot tell whether the key of ${unknown.join(', ')} replaces one that backups need`,
+        ]),
     ...servers
       .filter(({ id }) => managedEntries['storage.cfg']?.includes(id) === true && keys.has(id) && !isInLab(id))
       .map(
@@ -44,7 +47,8 @@ export async function checkBackupKeys(
           `backups on "${id}" are encrypted with ${backupKeyPath(id)}, which a rebuild would not install; write  encrypted: true  and keep that key as the secret proxmox.storage.${id}.key`,
       ),
   ])
-  const newKeys = new Map([...keys, ...written.flatMap(([id, key]) => (key === null ? [] : [[id, key] as const]))])
+  if (unknown.length > 0) return []
+  const newKeys = new Map([...keys, ...written.map(([id, key]) => [id, key ?? ''] as const)])
   const losses: PveConfigProblem[] = []
   for (const [id, key] of findDroppedKeys(change, keys, newKeys)) {
     const need = await describeNeed(commands, change, id, key)
