@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert'
 import { toGuestState } from '../../../scripts/lib/deployment/proxmox-guests/other-guest-status.ts'
 import { listClusterGuests } from '../../../scripts/lib/deployment/proxmox/guests.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
+import { createFakeUpkeepHosts } from '../upkeep/upkeep-hosts.ts'
 import { createClusterDouble } from './cluster-double.ts'
 
 function createCluster(name: string, status: string) {
@@ -62,6 +63,15 @@ test('a VM in any other state keeps its node from going down, and no other node'
     assert.is((await cluster.update()).failure, null)
     assertFailure((await createCluster('app', status).run('start')).failure, 'dependant-not-stopped', [status])
   }
+})
+
+test('a halted VM does not hold up an update that needs no reboot', async () => {
+  const { guests, hosts, run } = createFakeUpkeepHosts({ curl: '2' })
+  Object.assign(
+    guests.find(({ vmid }) => vmid === 111)!,
+    { type: 'qemu', status: 'io-error' },
+  )
+  assert.equal([(await run()).failure, hosts['pve1']!.has['curl']], [null, '2'])
 })
 
 test('a VM that halts while the packages are installed prevents the reboot', async () => {

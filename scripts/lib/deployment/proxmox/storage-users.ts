@@ -142,7 +142,7 @@ function listLiveGuests(
       // VMIDs are unique only within a cluster.
       const isAmbiguous = clusters.some((other) => other !== cluster && other.guests.some((each) => each.vmid === vmid))
       const name = declared?.name ?? (isAmbiguous ? `${vmid}@${node}` : String(vmid))
-      return [{ cluster, config, guest: { name, vmid, tool, addresses: [], ...declared, node } }]
+      return [{ cluster, config, guest: { name, vmid, tool, addresses: config.names, ...declared, node } }]
     }),
   )
   const absent = guestOrder.filter(({ name }) => !found.some(({ guest }) => guest.name === name))

@@ -4,6 +4,7 @@ import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { addDurations, typicalTime, variableTime } from '../../rollout/typical-times.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { estimateMigration } from '../operations/durations.ts'
+import { isStuck } from '../proxmox/guest-power.ts'
 import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { describeHaError, doesHaKeepStopped } from '../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
@@ -160,10 +161,13 @@ function leaveHaMaintenance(node: string, unmovable: readonly string[]): GuestOp
 async function waitUntilGuestsAreBack(
   request: HostDowntimeRequest,
   node: string,
-  { guests, managed }: DrainedGuests,
+  { guests, managed, isCleared }: DrainedGuests,
 ): Promise<void> {
+  // Only after a reboot can the update be the reason why QEMU has halted a VM.
+  const isExcused = (guest: PveClusterGuestSummary) =>
+    doesHaKeepStopped(guest) || (isStuck(guest) && isCleared !== true)
   const isNotRunningYet = (guest: PveClusterGuestSummary) =>
-    [...guests, ...managed].includes(guest.vmid) && !doesHaKeepStopped(guest) && !isSettled(guest)
+    [...guests, ...managed].includes(guest.vmid) && !isExcused(guest) && !isSettled(guest)
   await waitUntilNoGuestMatches(
     request,
     node,

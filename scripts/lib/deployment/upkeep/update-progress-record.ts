@@ -55,7 +55,10 @@ export interface UnfinishedHostUpdate {
 }
 
 /** The guests that a drain moves or stops. */
-export interface DrainedGuests extends Pick<UnfinishedHostUpdate, 'guests' | 'managed' | 'unmovable' | 'dependants'> {
+export interface DrainedGuests extends Pick<
+  UnfinishedHostUpdate,
+  'guests' | 'managed' | 'unmovable' | 'dependants' | 'isCleared'
+> {
   /** Set if the node goes into HA's maintenance mode even if it has no HA guests. */
   readonly usesHaMaintenance?: boolean
 }
