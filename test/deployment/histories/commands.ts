@@ -2,7 +2,7 @@
 import { appendFileSync, existsSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
-import { readClusterState } from './cluster-state.ts'
+import { firstDiskKey, readClusterState, secondDiskKey } from './cluster-state.ts'
 import { commitLab, deployAndCheck, settleAndCheck, type HistoryModel, type HistorySystem } from './history.ts'
 import {
   findModelGuest,
@@ -156,6 +156,41 @@ export const editGuestByHand = (vmid: ModelVmid, change: (typeof manualChanges)[
     },
   )
 
+const diskChanges = [
+  'detach the second disk',
+  'move the second disk',
+  'move the first disk and delete its source',
+] as const
+
+/** Deploys a second disk first, if the guest has none. Does nothing to a disk that is detached. */
+export const editDiskByHand = (vmid: ModelVmid, change: (typeof diskChanges)[number]): HistoryCommand =>
+  command(
+    'editDiskByHand',
+    [vmid, change],
+    ({ lab }) => findModelGuest(lab, vmid) !== undefined,
+    async (model, system) => {
+      if (!model.diskData.has(`${vmid} ${secondDiskKey(vmid)}`)) {
+        await editGuest('changeGuest', [vmid, 'second disk'], () => ({ hasSecondDisk: true })).run(model, system)
+        await deploy({}, null, 'recover').run(model, system)
+      }
+      await settleAndCheck(model, system)
+      const { node = '', settings = {}, isRunning } = readClusterState(system.bench.hosts).guests.get(vmid) ?? {}
+      const key = change.includes('first') ? firstDiskKey(vmid) : secondDiskKey(vmid)
+      if (settings[key] === undefined) return
+      const { tool } = guestSlots[vmid]
+      const storage = settings[key].startsWith('spare:') ? 'local-lvm' : 'spare'
+      const move = [...(tool === 'pct' ? ['move-volume'] : ['disk', 'move']), vmid, key, storage]
+      const edit = change.startsWith('detach')
+        ? ['set', vmid, '--delete', key]
+        : [...move, ...(change.includes('delete') ? ['--delete', 1] : [])]
+      // A container's disks change only while it is stopped.
+      const calls = tool === 'pct' && isRunning === true ? [['stop', vmid], edit, ['start', vmid]] : [edit]
+      for (const args of calls)
+        if (!system.bench.type(node, tool, ...args)) throw new Error(`${tool} ${args.join(' ')} failed`)
+      await settleAndCheck(model, system)
+    },
+  )
+
 /**
  * What the administrator does if the run fails. "retry" runs the same again without waiting, and "go on" leaves the
  * recovery to a later command or to the end of the history.
@@ -251,6 +286,10 @@ export const commandArbitraries: fc.Arbitrary<HistoryCommand>[] = [
   fc.oneof(anyNode, anyVmid).map(editFileByHand),
   fc.tuple(anyVmid, fc.constantFrom(...manualChanges)).map((args) => editGuestByHand(...args)),
   fc.tuple(anyVmid, fc.constantFrom('memory', 'migrate')).map((args) => editAndPull(...args)),
+  ...weighted(
+    3,
+    fc.tuple(anyVmid, fc.constantFrom(...diskChanges)).map((args) => editDiskByHand(...args)),
+  ),
   fc.constant(null).map(revertCommit),
   ...weighted(
     6,

@@ -1,5 +1,6 @@
 /** The model of a history, and the deployment after which its invariants are asserted. */
 import { readClusterState } from './cluster-state.ts'
+import { findEmptiedDisks, rememberDiskData, type DiskData } from './disk-data.ts'
 import type { HistoryBench } from './history-bench.ts'
 import { findLosses, findViolations, isMoveReportedAsPending } from './invariants.ts'
 import { findModelGuest, initialLab, type ModelLab, type ModelNode, type ModelVmid } from './lab-model.ts'
@@ -19,6 +20,7 @@ export interface HistoryModel {
   readonly staysWith: Map<ModelVmid, readonly ModelNode[]>
   /** The VMs that the administrator was told to reboot for their new name. */
   readonly mayKeepName: Set<ModelVmid>
+  readonly diskData: DiskData
   /** The last run, if it did not end with 0. */
   failed: (DeployerRun & { readonly lab: ModelLab; readonly wasAlone: boolean }) | null
   /** The step that the hosts have recorded as failed met a fault, so a commit has nothing to correct in it. */
@@ -42,6 +44,7 @@ export function createHistoryModel(): HistoryModel {
     deployed: 0,
     staysWith: new Map(),
     mayKeepName: new Set(),
+    diskData: new Map(),
     failed: null,
     hasFaultFailedStep: false,
     isQuiet: true,
@@ -65,6 +68,7 @@ export async function deployAndCheck(
   const { bench } = system
   await commitLab(model, system)
   const before = readClusterState(bench.hosts)
+  if (model.diskData.size === 0) rememberDiskData(model.diskData, initialLab, before)
   const run = await runDeployer(bench, flags, fault)
   const after = readClusterState(bench.hosts)
   account(system, flags, fault, run)
@@ -91,7 +95,7 @@ export async function deployAndCheck(
     before,
     after,
     wasAlone: model.isQuiet,
-  })
+  }).concat(findEmptiedDisks(model.diskData, after))
   if (violations.length > 0) throw new Error(`${violations.join('\n')}\n\nThe run printed:\n${run.printed}`)
   model.failed = run.outcome?.exit === 0 ? null : { ...run, lab, wasAlone: model.isQuiet }
   if (run.outcome?.failedFiles !== undefined) model.hasFaultFailedStep = run.wasDisturbed || !model.isQuiet
@@ -102,7 +106,9 @@ export async function deployAndCheck(
       model.staysWith.set(guest.vmid, [guest.node])
     else if (model.failed === null) model.staysWith.delete(guest.vmid)
   }
-  if (model.failed === null) model.deployed = model.commits.length - 1
+  if (model.failed !== null) return run
+  model.deployed = model.commits.length - 1
+  rememberDiskData(model.diskData, lab, after)
   return run
 }
 
@@ -111,7 +117,8 @@ export async function settleAndCheck(model: HistoryModel, { bench }: HistorySyst
   const before = readClusterState(bench.hosts)
   await bench.settle()
   model.isQuiet = true
-  const losses = findLosses(before, readClusterState(bench.hosts))
+  const after = readClusterState(bench.hosts)
+  const losses = [...findLosses(before, after), ...findEmptiedDisks(model.diskData, after)]
   if (losses.length > 0) throw new Error(losses.join('\n'))
 }
 

@@ -163,6 +163,9 @@ function listLastingFacts({ failure, operations = [] }: DeployOutcome, { vmid, n
     ...(has('create-guest') ? [`${vmid} `, `${vmid}:/root/`, `${vmid}:/etc/cloud/`] : []),
     ...(has('relocate-guest', 'migrate') ? [`${vmid} node:`] : []),
     ...(has('relocate-guest', 'rename') ? [`${vmid} ${nameKey(vmid)}:`] : []),
+    ...(isNamed && operations.some(({ id, outcome }) => id.startsWith(`attach-disk:${name} `) && outcome === 'done')
+      ? [`${vmid} ${secondDiskKey(vmid)}:`, `${vmid} unused`]
+      : []),
     ...(has('back-up-guest') ? [`backup safe.vzdump-${type}-${vmid}-`] : []),
     ...(now.includes(`the larger disk of guest ${vmid}`) ? [`${vmid} ${firstDiskKey(vmid)}:`] : []),
     ...(new RegExp(`the new disk[^;]* of guest ${vmid}`).test(now)

@@ -22,6 +22,7 @@ interface Advice {
 /** What only a person can decide, because it concerns their edits, their data, or a VM that they have stopped. */
 const decisions: Readonly<Partial<Record<FailureCode, Advice>>> = {
   'files-drifted': { says: /--override/, flags: (next) => ({ override: next.match(/(?<=--override )\S+/g) ?? [] }) },
+  'hardware-conflict': { says: /has its data, attach it on/, act: attachDisks },
   'guest-rename-refused': { says: /^start \S+ \("qm start \d+" on \w+\)/, act: startVm },
   'unmanaged-files': { says: /--adopt/, flags: () => ({ adopt: true }) },
   'backup-job-missing': { says: /omit --backup-first/, flags: () => ({ backupFirst: false }) },
@@ -34,6 +35,14 @@ const decisions: Readonly<Partial<Record<FailureCode, Advice>>> = {
 function startVm(next: string, bench: HistoryBench): void {
   const [, vmid = '', node = ''] = /"qm start (\d+)" on (\w+)/.exec(next) ?? []
   bench.type(node, 'qm', 'start', vmid)
+}
+
+/** The copies that a move leaves all have the same data in this model. */
+function attachDisks(next: string, bench: HistoryBench): void {
+  for (const [, volume = '', node = '', command = ''] of next.matchAll(
+    /(\S+) has its data, attach it on (\w+): ([^;]+)/g,
+  ))
+    bench.type(node, ...command.replace('VOLUME', volume).split(' '))
 }
 
 const waitAndRetry: Advice = { says: /again|wait/ }

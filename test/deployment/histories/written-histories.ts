@@ -8,11 +8,13 @@ import {
   changeService,
   deploy,
   editAndPull,
+  editDiskByHand,
   editFileByHand,
   makeMistake,
   moveGuest,
   removeGuest,
   renameGuest,
+  revertCommit,
   type HistoryCommand,
 } from './commands.ts'
 
@@ -44,6 +46,15 @@ export const writtenHistories: Readonly<Record<string, readonly HistoryCommand[]
   'the backup before a restart is slow': [
     changeGuest(110, 'with a restart'),
     deploy({ backupFirst: true }, { among: 'changing', nth: 1, how: 'slow', seconds: 45 }, 'recover'),
+  ],
+  'an administrator moves a disk and detaches two, one of which leaves the lab and returns': [
+    changeGuest(110, 'second disk'),
+    editDiskByHand(120, 'move the second disk'),
+    editDiskByHand(120, 'detach the second disk'),
+    editDiskByHand(110, 'detach the second disk'),
+    changeGuest(110, 'second disk'),
+    deploy({}, null, 'recover'),
+    revertCommit(),
   ],
   'an administrator edits a file and a guest, and one guest replaces another': [
     editAndPull(120, 'memory'),
