@@ -19,7 +19,6 @@ import type {
   FileContent,
 } from '../../../renderers/renderer.ts'
 import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
-import type { LiveGuest } from './guests/storage-dependants.ts'
 import type { LabAddressesAndNetworkFlows } from './lab-traffic.ts'
 import type { GuestBridge } from './guests/guest-bridges.ts'
 import type { TimeoutFactors } from './timeout-factors.ts'
@@ -61,6 +60,12 @@ export interface LabRendering {
   readonly traffic?: LabAddressesAndNetworkFlows
   /** Absent if every factor is 1. */
   readonly timeoutFactors?: TimeoutFactors
+}
+
+/** A guest as its node has it. One that the lab does not name goes by its VMID. */
+export interface LiveGuest extends OrderedGuest {
+  /** The nodes that share its /etc/pve. Absent if no node has reported it. */
+  readonly clusterNodes?: readonly string[]
 }
 
 export interface RenderedSecretMetadata {

@@ -1,12 +1,5 @@
 /** The one answer to the question which guests depend on the storage of a host. */
-import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
-import type { LabRendering } from '../rendering.ts'
-
-/** A guest as its node has it. One that the lab does not name goes by its VMID. */
-export interface LiveGuest extends OrderedGuest {
-  /** The nodes that share its /etc/pve. Absent if no node has reported it. */
-  readonly clusterNodes?: readonly string[]
-}
+import type { LabRendering, LiveGuest } from '../rendering.ts'
 
 export type StorageUsers = Pick<LabRendering, 'guestOrder' | 'liveGuests'>
 

@@ -4,9 +4,10 @@
  * requested state instead until HA has seen the guest, which adds enabled, disabled and ignored. A state that is not
  * listed here counts as one in which HA is busy with the guest.
  */
-import type { PveClusterGuestSummary } from './guests.ts'
 
-type HaGuest = Pick<PveClusterGuestSummary, 'ha'>
+interface HaGuest {
+  readonly ha: string
+}
 
 /** Returns an empty text if HA does not manage the guest. */
 export function parseHaState(state: string): string {
@@ -27,10 +28,10 @@ export function isMovedByHa({ ha }: HaGuest): boolean {
 }
 
 /** HA leaves a guest in its error state alone until an administrator has disabled it. */
-export function describeHaError({ ha, node }: Pick<PveClusterGuestSummary, 'ha' | 'node'>): string | null {
+export function describeHaError({ ha, node }: HaGuest & { readonly node: string }): string | null {
   return ha === 'error' ? `HA has put it into the error state on ${node}` : null
 }
 
-export function formatHaResourceId({ type, vmid }: Pick<PveClusterGuestSummary, 'type' | 'vmid'>): string {
+export function formatHaResourceId({ type, vmid }: { readonly type: 'lxc' | 'qemu'; readonly vmid: number }): string {
   return `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`
 }

@@ -9,13 +9,12 @@ import {
 import { parsePvePropertyString } from '../../../../renderers/shared/formats/parse-property-string.ts'
 import type { PveConfigFileSection } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { parsePveStorageCfg } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
-import type { LiveGuest } from '../../bundle/guests/storage-dependants.ts'
-import type { LabRendering } from '../../bundle/rendering.ts'
+import type { LabRendering, LiveGuest } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import type { PveQueryRunner } from './pvesh.ts'
 
-export interface StorageUse {
+interface StorageUse {
   readonly storage: string
   /** A volume ID such as "tank:vm-200-disk-0", or a path on the storage. */
   readonly source: string
