@@ -5,7 +5,7 @@
  */
 import { parsePveSectionProperty } from './parse-pve-sections.ts'
 
-export const keepAllRetention = 'keep-all=1'
+const keepAllRetention = 'keep-all=1'
 
 /** Has no colon or percent sign, which Proxmox VE would encode. */
 const note = / ?\[quorate has paused pruning; since=(\d+) retention=(\S*)\]/

@@ -5,6 +5,7 @@ import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
 import { createHostCommandRunner } from '../../../scripts/lib/deployment/host/command-runner.ts'
 import { openMultiHostSshSession } from '../../../scripts/lib/deployment/host/session.ts'
 import { chooseBackup } from '../../../scripts/lib/deployment/proxmox-recovery/choose-backup.ts'
+import { planNodeFiles } from '../../../scripts/lib/deployment/proxmox-recovery/node-files.ts'
 import { findRestorableBackup } from '../../../scripts/lib/deployment/proxmox-restore-test/find-backup.ts'
 import { fingerprintBackupKey } from '../../../scripts/lib/deployment/proxmox/backup-keys.ts'
 import { mergeOldAndNewSshRoutes } from '../../../scripts/lib/deployment/ssh/routes.ts'
@@ -128,6 +129,17 @@ test('a rollback keeps the key that its step has added', async ({ bench }) => {
     ['far', '34:56'].map((name) => bench.read(`etc/pve/priv/storage/${name}.enc`)),
     ['', `${key}\n`],
   )
+})
+
+test('a backup that is still being written does not count as an unencrypted one', async ({ bench }) => {
+  bench.haveBackups([0], 'safe', { format: 'pbs-ct', size: 1 })
+  assert.match(await describeRebuild(bench, {}), 'no recent backup: wiki')
+})
+
+test("a rebuild restores the key from a node's backup under its fingerprint, if the lab has a key of its own", () => {
+  const files = [{ path: `/${keyPath}`, mode: '600', content: Buffer.from(oldKey) }]
+  const [operation] = planNodeFiles(renderBackupLab(withNew).rendering, [{ node: 'pve1', name: 'kept', files }])
+  assert.match(operation?.title ?? '', `exist: /etc/pve/priv/storage/${oldPrint}.enc`)
 })
 
 test.run()

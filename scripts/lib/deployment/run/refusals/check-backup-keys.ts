@@ -67,7 +67,7 @@ export async function checkBackupKeys(
  * Returns the keys that are overwritten, or whose place stays in use without them. A key is not dropped if another
  * storage in its place has it, and neither is the key of a place that the cluster no longer uses.
  */
-export function findDroppedKeys(
+function findDroppedKeys(
   { before, after }: Pick<PveConfigChange, 'before' | 'after'>,
   keys: Keys,
   newKeys: Keys,
