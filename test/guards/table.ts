@@ -158,7 +158,13 @@ const tested: GuardTable['tested'] = {
     ['cancel_ha_rearm', 'a record of disarmed HA that cannot'],
     ['change_pmxcfs', 'the replacement of a node stops if'],
   ],
+  'deployment/host-script/refusals/backup-jobs': [
+    ['verb_jobs: cannot record', 'former jobs are not reported'],
+    ['verb_jobs: cannot decode', 'a damaged jobs.cfg'],
+    ['verb_jobs: refuse_concurrent_write', 'jobs.cfg is not replaced if it was edited'],
+  ],
   'deployment/host-script/refusals/cluster-settings': [
+    ['keep_saved_backup_keys', 'backup key cannot be kept'],
     ['cluster_leave: cannot save /etc/pve', 'does not leave if it cannot save'],
     ['cluster_leave: HA has not released', 'while HA holds its watchdog'],
     ['cluster_save: cannot save', 'if /etc/pve cannot be saved'],
@@ -195,6 +201,7 @@ const tested: GuardTable['tested'] = {
     ['refuse_unfinished_work: is still', 'a host with an armed step is'],
   ],
   'deployment/host-script/refusals/fence': [
+    ['verb_jobs: «check_fence»', 'every verb that writes'],
     ['verb_recovery: «check_fence»', 'every verb that writes'],
     ['verb_configure: «check_fence»', 'every verb that writes'],
     ['verb_unarchive: «check_fence»', 'every verb that writes'],
@@ -381,6 +388,18 @@ const tested: GuardTable['tested'] = {
     ['refuseDuringShutdown', 'deploy and upkeep refuse'],
     ['preflightChecks: refuseDuringShutdown', 'deploy and upkeep refuse'],
   ],
+  'deployment/maintenance/guest-states': [
+    ['refuseStuckVms', 'a VM in any other state keeps its node from going down'],
+    ['listGuestsToDrain: refuseStuckVms', 'a VM in any other state keeps its node from going down'],
+    ['drainNode: refuseStuckVms', 'a VM that halts while the packages are installed'],
+  ],
+  'deployment/proxmox-cluster/backup-keys': [
+    ['chooseBackup: refuseMissingKey(guest, requested', 'a restore names the key'],
+    ['chooseBackup: refuseMissingKey(guest, backup', 'a restore names the key'],
+    ['refuseMissingKey', 'a restore names the key'],
+    ['findRestorableBackup: lacksKey', 'a restore names the key'],
+  ],
+  'deployment/proxmox-cluster/backup-places': [['resumePausedJobs', 'only the end of a run can list']],
   'deployment/proxmox-cluster/accounts': [
     ['preflightChecks: refusePveAccountConflicts', 'a manually created user or token is not taken over'],
     ['refusePveAccountConflicts', 'a manually created user or token is not taken over'],
@@ -444,6 +463,11 @@ const tested: GuardTable['tested'] = {
     ['checkNodeCanBeReplaced: node-has-guests', 'a replacement server that could not join is refused before the cluster is changed'],
     ['checkNodeCanBeReplaced: refuseQuorumLoss', 'a manually forced quorum is not enough to remove a node'],
     ['refuseQuorumLoss: other nodes', 'a manually forced quorum is not enough to remove a node'],
+  ],
+  'deployment/proxmox-guests/detached-disks': [
+    ['detachedDisks', 'the disk that it has attached is still detached'],
+    ['refuseDiskProblems', 'without a record a detached disk is refused'],
+    ['preflightChecks: refuseDiskProblems', 'without a record a detached disk is refused'],
   ],
   'deployment/proxmox-guests/dependants': [
     ['listRunningDependants', 'listing the dependants fails while one of them is locked or being moved by HA'],
@@ -618,7 +642,6 @@ const tested: GuardTable['tested'] = {
     ['createAndInspectGuest: refuseHostsNotReadyToDeploy', 'a new guest gets no files if its disk is full'],
   ],
   'deployment/refusals/identity': [
-    ['verb_volumes', 'volumes cannot be listed'],
     ['verb_parse', 'parsers cannot be loaded'],
     ['preflightChecks: refuseHostNameMismatch', 'another host name'],
     ['preflightChecks: refuseNodeAddressChange', "changing the address of a cluster member's name in /etc/hosts needs --accept-outage"],
@@ -926,7 +949,7 @@ const tested: GuardTable['tested'] = {
     ['queryPendingAptUpdates', 'a package source that returns 401 stops the run before any host is updated'],
     ['runUpdateScriptActionOnHost', 'a package source that returns 401 stops the run before any host is updated'],
     ['pollUpdateConditionOrThrow', 'a broken version stays on one host until a fixed one is downloaded with --fresh'],
-    ['listGuestsToDrain', 'unlimited migrations, a release upgrade'],
+    ['listGuestsToDrain: at full speed', 'unlimited migrations, a release upgrade'],
     ['recordUpdateResult', 'a kernel that fails to boot leaves the old one pinned'],
     ['updateHosts', 'a package source that returns 401 stops the run before any host is updated'],
     ['refuseSourceErrors', 'a package source that returns 401 stops the run before any host is updated'],
