@@ -71,7 +71,7 @@ test('a disk is no drift after a move, keeps its size despite a pending line, an
       assertDeployed(await bench.deploy({ postponeRestarts: true }))
     }
     bench.sh('pve2', 'qm reboot 120')
-    const attached = /^scsi1: local-lvm:vm-120-disk-0,.*ssd=1.*size=3G$/m
+    const attached = /^scsi1: local-lvm:vm-120-disk-0,.*size=3G,ssd=1$/m
     assert.match(bench.read('pve2', shopConfig), attached)
     const volumes = bench.readVolumes('pve2')
     bench.sh('pve2', 'qm set 120 --delete scsi1')

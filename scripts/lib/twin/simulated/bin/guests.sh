@@ -93,7 +93,7 @@ read_volume_size() {
     cat "$sizes/$(printf %s "${1%%,*}" | tr :/ ..)"
     sed -n "/^\\[/q;s#^[a-z0-9]*: ${1%%,*},.*size=\\([0-9]*[GM]\\).*#\\1#p" "$conf"
   } 2>/dev/null | sort -h | tail -n 1)
-  [ -z "$size" ] || value=$(printf %s "$1" | sed 's/,size=[^,]*//'),size=$size
+  [ -z "$size" ] || value=$(printf %s "$1" | sed -e "s/,size=[^,]*/,size=$size/;t" -e "s/\$/,size=$size/")
 }
 
 # $1 is update or remove, $2 the key. Protection counts as it was before the call.
