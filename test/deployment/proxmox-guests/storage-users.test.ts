@@ -9,8 +9,13 @@ import { findStorageDependants } from '../../../scripts/lib/bundle/guests/storag
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { listRunningDependants, stopDependants } from '../../../scripts/lib/deployment/proxmox-guests/dependants.ts'
 import { addLiveStorageUsers } from '../../../scripts/lib/deployment/proxmox/storage-users.ts'
+import {
+  listDependantsToStop,
+  listMigrationDependants,
+} from '../../../scripts/lib/deployment/upkeep/drain-dependants.ts'
+import type { HostDowntimeRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
-import { formatStorages, renderStorageLab } from '../labs/guest-lab.ts'
+import { formatStorages, renderGuestLab, renderStorageLab } from '../labs/guest-lab.ts'
 
 type Files = Readonly<Record<string, string>>
 
@@ -149,6 +154,40 @@ test('a dependant on another standalone node is stopped there, although its VMID
   assert.equal(dependants, [{ name: '100@pve2', vmid: 100, storages: ['share'], isHa: false, node: 'pve2' }])
   await stopDependants(tools, 'pve1', dependants)
   assert.equal(calls, ['pve2: pvesh create /nodes/pve2/stopall --force-stop 0 --vms 100'])
+})
+
+test('the guests of a lab without services/proxmox.yaml keep their names', async () => {
+  const guest = (vmid: number, node: string) =>
+    `type: lxc\nvmid: ${vmid}\nnode: ${node}\naddresses: { public: 192.0.2.${vmid} }\n`
+  const target = renderGuestLab({
+    'services/proxmox.yaml': null,
+    'guests/nas.yaml': guest(100, 'pve1'),
+    'guests/wiki.yaml': guest(110, 'pve2'),
+  })
+  const { live } = await read(
+    { pve1: { ...cluster, 'nodes/pve2/lxc/110.conf': 'rootfs: share:110/a.raw\n' } },
+    [],
+    target,
+  )
+  assert.equal(
+    [list(live), listMigrationDependants({ target: live }, { type: 'lxc', vmid: 100 })],
+    [['wiki'], ['wiki']],
+  )
+})
+
+test('a guest is not taken for the storage server that has its VMID on another standalone node', async () => {
+  const standalone = { '.version': '', 'storage.cfg': storages }
+  const { live } = await read({
+    pve1: { ...standalone, 'nodes/pve1/lxc/100.conf': local, 'nodes/pve1/lxc/120.conf': 'rootfs: share:120/a.raw\n' },
+    pve2: { ...standalone, 'nodes/pve2/lxc/100.conf': local },
+  })
+  const guests = JSON.stringify([{ vmid: 120, type: 'lxc', node: 'pve1', status: 'running' }])
+  const query = (_node: string, [program]: readonly string[]) =>
+    Promise.resolve({ exit: 0, stdout: program === 'pct' ? 'status: running' : guests, stderr: '' })
+  const request = { lab: live, target: live, without: [], commands: { query }, clock: instantClock(2000) }
+  const listStopped = async (node: string) =>
+    (await listDependantsToStop(request as unknown as HostDowntimeRequest, node, [100], [])).map(({ name }) => name)
+  assert.equal([await listStopped('pve1'), await listStopped('pve2')], [['files'], []])
 })
 
 test.run()

@@ -132,15 +132,18 @@ function listLiveGuests(
   clusters: readonly ClusterStorageUses[],
   changing: readonly number[],
 ): readonly LiveGuest[] {
-  const { guestOrder = [] } = lab
+  const { guestOrder = [], guestVmids = {} } = lab
   const found = clusters.flatMap((cluster) =>
     cluster.guests.flatMap((config) => {
       if (config.isTemplate || !cluster.nodes.includes(config.node)) return []
       const { vmid, node, tool } = config
       const declared = guestOrder.find((each) => each.vmid === vmid && cluster.nodes.includes(each.node))
       // VMIDs are unique only within a cluster.
+      const labName = Object.keys(guestVmids).find(
+        (host) => guestVmids[host] === vmid && cluster.nodes.includes(lab.hosts[host]?.way.via[0] ?? ''),
+      )
       const isAmbiguous = clusters.some((other) => other !== cluster && other.guests.some((each) => each.vmid === vmid))
-      const name = declared?.name ?? (isAmbiguous ? `${vmid}@${node}` : String(vmid))
+      const name = declared?.name ?? labName ?? (isAmbiguous ? `${vmid}@${node}` : String(vmid))
       return [{ cluster, config, guest: { name, vmid, tool, addresses: config.names, ...declared, node } }]
     }),
   )

@@ -44,7 +44,9 @@ export async function listDependantsToStop(
 ): Promise<readonly Dependant[]> {
   const { lab, target, without } = request
   const guests = runsProxmox(lab.hosts[host])
-    ? listStorageUsers(target).filter(({ vmid }) => stayingVmids.includes(vmid))
+    ? listStorageUsers(target).filter(
+        ({ vmid, clusterNodes = [host] }) => stayingVmids.includes(vmid) && clusterNodes.includes(host),
+      )
     : Object.values(lab.hosts).filter(({ guest }) => guest?.node === host)
   const servers = [host, ...guests.map(({ name }) => name)]
   const running = await listRunningDependants(request, findClusterNode(request, host), target, servers, without)
