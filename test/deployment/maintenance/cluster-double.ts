@@ -83,6 +83,8 @@ export function createClusterDouble() {
     needsReboot: 'pve1',
     /** The guests whose migration fails. */
     stuck: new Set<string>(),
+    /** By guest, an outdated status that the cluster's list has until the first guests are shut down. */
+    listedAs: {} as Record<string, string>,
   }
   const changes: string[] = []
   /** The node to which HA returns a guest. HA forgets that when it ignores the guest. */
@@ -145,6 +147,7 @@ export function createClusterDouble() {
     if (args[0] === 'migrate') return move(byId(args[1]), args[2]!)
     if (args[0] === 'resume') return void (byId(args[1]).status = 'running')
     if (args[0] === 'start') return setPower(byId(args[1]), 'running')
+    if (host === 'pve1') setup.listedAs = {}
     for (const vmid of args.at(-1)!.split(','))
       setPower(byId(vmid), args[1]!.endsWith('stopall') ? 'stopped' : 'running')
   }
@@ -170,7 +173,8 @@ export function createClusterDouble() {
         .map((file) => `\n==> ${file}\n${readFile(file)}\n`)
         .join('')
     if (verb === 'status') return `status: ${byId(path).status}`
-    if (path === '/cluster/resources') return guests
+    if (path === '/cluster/resources')
+      return guests.map((guest) => ({ ...guest, status: setup.listedAs[guest.name] ?? guest.status }))
     if (path === '/nodes/pve3/replication')
       return [{ id: '130-0', guest: 130, target: 'pve1', last_sync: 1, fail_count: setup.replicationFailures }]
     if (path.endsWith('/replication'))

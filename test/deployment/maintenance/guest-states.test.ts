@@ -107,4 +107,29 @@ test('upkeep stops a guest on another node whose disk was moved to the share', a
   assert.match(cluster.changes.join(), /stopall --force-stop 0 --vms 102,.*pve1 restart,.*pct start 102/)
 })
 
+test('a run state that the list still has from a backup or a migration does not count', async () => {
+  // vzdump starts a stopped VM, and keeps it in "prelaunch".
+  const [maintained, updated] = [createCluster('idle', 'stopped'), createCluster('idle', 'stopped')]
+  for (const { setup } of [maintained, updated]) setup.listedAs = { idle: 'prelaunch' }
+  const outcomes = [await maintained.run('start'), await maintained.run('end'), await updated.update()]
+  assert.equal(
+    outcomes.map(({ failure }) => failure),
+    [null, null, null],
+  )
+  assert.equal([maintained.byName('idle').status, updated.byName('idle').status], ['stopped', 'stopped'])
+  const arrived = createCluster('idle', 'running')
+  arrived.setup.listedAs = { idle: 'inmigrate' }
+  assert.is((await arrived.run('start')).failure, null)
+})
+
+test('a guest with a replica stays on its node if a guest there uses its local volume', async () => {
+  const findNode = async (userNode: string) => {
+    const cluster = createClusterDouble()
+    cluster.setup.files[`nodes/${userNode}/lxc/900.conf`] = 'mp0: local:subvol-111-disk-1,mp=/data\n'
+    assert.is((await cluster.run('start')).failure, null)
+    return cluster.describe().find((line) => line.startsWith('cache'))
+  }
+  assert.equal([await findNode('pve1'), await findNode('pve2')], ['cache stopped on pve1', 'cache running on pve2'])
+})
+
 test.run()

@@ -1,9 +1,6 @@
 /** Refuses a migration that Proxmox VE would reject or that would not fit on the target node. */
-import { isSharedStorageSection } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { createRunRefusedError } from '../../failure.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
-import { listLentVolumes } from '../proxmox-guests/disks/lent-volumes.ts'
-import { readGuestStorageUses } from '../proxmox/storage-users.ts'
 import type { DeploymentRun } from '../run/run.ts'
 import type { GuestRenameOrMove } from '../state/guest-edits.ts'
 import type { GuestMigrationOrRename } from './migrate-and-rename.ts'
@@ -30,21 +27,7 @@ export async function queryMigrationObstacles(
   const members = check.files.get('corosync.conf')?.match(/(?<=^\s*name: *)\S+/gm) ?? ([] as string[])
   if (isLabCluster !== true && !members.includes(guest.node))
     return [{ kind: 'cluster', what: `${node} and ${guest.node} are not in the same cluster` }]
-  return [...(await check.findObstacles(live, guest.node)), ...(await queryLentVolumes(commands, node, guest.vmid))]
-}
-
-/** Proxmox VE would take such a volume away from the guest that stays. */
-async function queryLentVolumes(
-  commands: HostCommandRunner,
-  node: string,
-  vmid: number,
-): Promise<readonly MigrationObstacle[]> {
-  const { guests, storages } = await readGuestStorageUses(commands, node)
-  return listLentVolumes(guests, vmid).flatMap(({ volume, storage, user }) => {
-    const section = storages.get(storage)
-    if (section !== undefined && isSharedStorageSection(section)) return []
-    return [{ kind: 'device', what: `guest ${user} uses its local volume ${volume}` }]
-  })
+  return await check.findObstacles(live, guest.node)
 }
 
 /** `ignoredKinds` are the obstacles that the run removes before the migration. Returns those of them that exist. */

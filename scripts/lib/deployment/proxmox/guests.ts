@@ -1,7 +1,7 @@
 /** Queries the guests of a cluster, their tasks and their guest agents. */
 import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
 import type { CommandResult } from '../host/probe-failure.ts'
-import { parseGuestPower, type GuestPower } from './guest-power.ts'
+import { parseGuestPower, queryGuestPower, type GuestPower } from './guest-power.ts'
 import { parseHaState } from './ha-states.ts'
 import { parsePveObject, queryPveList, type PveQueryRunner } from './pvesh.ts'
 
@@ -54,6 +54,21 @@ export async function listClusterGuests(
       ...(text('pool') === '' ? {} : { pool: text('pool') }),
     }
   })
+}
+
+/**
+ * Asks the node again about each VM that is listed as halted. The list may still have a state that has passed, such as
+ * "inmigrate", or the "prelaunch" in which a backup keeps a VM that is otherwise stopped.
+ */
+export async function listGuestsOnNode(
+  commands: PveQueryRunner,
+  node: string,
+): Promise<readonly PveClusterGuestSummary[]> {
+  const guests: PveClusterGuestSummary[] = []
+  for (const { runState, ...guest } of await listClusterGuests(commands, node))
+    if (guest.node === node)
+      guests.push({ ...guest, ...(runState !== undefined && (await queryGuestPower(commands, guest))) })
+  return guests
 }
 
 export async function findClusterGuestByVmid(

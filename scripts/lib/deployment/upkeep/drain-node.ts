@@ -4,7 +4,7 @@ import { addDurations, transferTime, typicalTime } from '../../rollout/typical-t
 import { estimateMigration } from '../operations/durations.ts'
 import { hasHaMigrationLimit } from '../proxmox/limits.ts'
 import { isStopped, wakeIfPaused } from '../proxmox/guest-power.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { listClusterGuests, listGuestsOnNode, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { describeHaError, doesHaKeepStopped, doesHaLetRun, formatHaResourceId } from '../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
 import { lockedByReplication, migrationTimeoutSeconds, watchMigrationTasks } from '../proxmox/migrate-guest.ts'
@@ -43,9 +43,7 @@ export async function listGuestsToDrain(
     (guest) => guest.node === node && isBusy(guest),
   )
   await waitForKnownGuestStatus(request, node)
-  const running = (await listClusterGuests(request.commands, node)).filter(
-    (guest) => guest.node === node && guest.isRunning,
-  )
+  const running = (await listGuestsOnNode(request.commands, node)).filter(({ isRunning }) => isRunning)
   if (goesDown) refuseStuckVms(running)
   const haGuests = running.filter(({ ha }) => ha !== '')
   // HA would restart these containers under the guests that use their storage, so quorate migrates them itself.
@@ -171,7 +169,7 @@ export async function drainNode(
   const isStillRunningHere = (guest: PveClusterGuestSummary) =>
     guest.node === node && !isStopped(guest) && guests.includes(guest.vmid)
   await waitForKnownGuestStatus(request, node)
-  const running = (await listClusterGuests(request.commands, node)).filter(isStillRunningHere)
+  const running = (await listGuestsOnNode(request.commands, node)).filter(isStillRunningHere)
   refuseStuckVms(running)
   const stayingVmids = new Set(running.map(({ vmid }) => vmid))
   const movable = listMigrationCandidates(request, running, unmovable)
@@ -234,8 +232,8 @@ export function shutDownGuests(node: string, vmids: ReadonlySet<number>): GuestO
       const all = [...vmids]
       if (all.length === 0) return 'nothing-to-do'
       request.reportProgress(node, `shutting down ${all.join(', ')}`)
-      for (const guest of await listClusterGuests(request.commands, node))
-        if (guest.node === node && vmids.has(guest.vmid)) await wakeIfPaused(request, guest)
+      for (const guest of await listGuestsOnNode(request.commands, node))
+        if (vmids.has(guest.vmid)) await wakeIfPaused(request, guest)
       const options = ['--force-stop', '0', '--vms', all.join(',')]
       return await runOnNode(request, node, 'pvesh', 'create', `/nodes/${node}/stopall`, ...options)
     },

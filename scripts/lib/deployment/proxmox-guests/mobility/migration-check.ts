@@ -1,13 +1,16 @@
 /** Asks the nodes what prevents a migration. */
 import { parseGuestConfig, listConfiguredVolumes } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
+import { isSharedStorageSection } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { requireCommandSuccess } from '../../host/command-runner.ts'
 import { querySpareMemoryBytes, hasHaMigrationLimit } from '../../proxmox/limits.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { readPmxcfsFiles, pmxcfsGuestPath } from '../../proxmox/read-files.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
-import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
+import { readGuestStorageUses } from '../../proxmox/storage-users.ts'
+import { cacheQueries, type PveQueryRunner } from '../../proxmox/pvesh.ts'
 import type { GuestMigration } from '../../proxmox/migrate-guest.ts'
+import { listLentVolumes } from '../disks/lent-volumes.ts'
 import { parseAntiAffinityRules, findViolatedAntiAffinityRules } from './anti-affinity.ts'
 import { usesHostProcessor, queryProcessorDifference } from './processors.ts'
 import { findMigrationObstacles, listConfiguredBridges } from './migration-obstacles.ts'
@@ -38,6 +41,7 @@ export async function createMigrationCheck(
   options: MigrationCheckOptions,
 ): Promise<GuestMigrationCheck> {
   const files = await readPmxcfsFiles(commands, node, [...clusterFiles, ...guests.map(pmxcfsGuestPath)])
+  const cached = cacheQueries(commands)
   return {
     files,
     async findObstacles(guest, to) {
@@ -50,7 +54,7 @@ export async function createMigrationCheck(
       const needsSameProcessor = guest.isRunning && usesHostProcessor(config.current)
       const arriving = (options.earlier ?? []).filter((each) => each.to === to && each.guest.isRunning)
       const reservedBytes = arriving.reduce((sum, each) => sum + each.guest.memoryBytes, 0)
-      return findMigrationObstacles({
+      const obstacles = findMigrationObstacles({
         guest,
         config,
         files,
@@ -65,8 +69,23 @@ export async function createMigrationCheck(
           spareMemoryBytes: (await querySpareMemoryBytes(commands, to)) - reservedBytes,
         },
       })
+      return [...obstacles, ...(await queryLentVolumes(cached, guest))]
     },
   }
+}
+
+/** Proxmox VE would take such a volume away from the guest that stays. */
+async function queryLentVolumes(
+  commands: PveQueryRunner,
+  { node, vmid }: PveClusterGuestSummary,
+): Promise<readonly MigrationObstacle[]> {
+  const { guests, storages } = await readGuestStorageUses(commands, node)
+  const neighbours = guests.filter((each) => each.node === node)
+  return listLentVolumes(neighbours, vmid).flatMap(({ volume, storage, user }) => {
+    const section = storages.get(storage)
+    if (section !== undefined && isSharedStorageSection(section)) return []
+    return [{ kind: 'device', what: `guest ${user} uses its local volume ${volume}` }]
+  })
 }
 
 /** Guests may swap nodes under the lab's rules, but HA checks its own rules at each migration. */
