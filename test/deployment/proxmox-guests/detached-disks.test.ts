@@ -1,7 +1,9 @@
 /** Disks that are changed by hand keep their data through `drift`'s advice, `pull`, a revert and `restore`, on simulated hosts. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-config.ts'
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import { listSurvivingSharedDisks } from '../../../scripts/lib/deployment/proxmox-recovery/restore-volumes.ts'
 import { runDriftCommand } from '../../../scripts/drift.ts'
 import { runStatusCommand } from '../../../scripts/status.ts'
 import { assertContract } from '../../contracts/contract.ts'
@@ -29,7 +31,7 @@ test('--override gives a detached disk its volume back, also while the detachmen
       assertFailure((await bench.deploy()).failure, 'files-drifted')
       const dryRun = await bench.deploy({ ...overrideWiki, apply: false })
       assert.match(JSON.stringify(dryRun.operations), 'attach fast:vm-110-disk-1 again as the disk at /srv')
-      assertDeployed(await bench.deploy(overrideWiki))
+      assertDeployed(await bench.deploy({ ...overrideWiki, reviewed: dryRun.rollout! }))
       assert.equal([bench.read('pve1', wikiConfig), bench.readVolumes()], [config, volumes])
     }
     await bench.assertIdle()
@@ -114,5 +116,19 @@ test("a volume that another guest uses is named before its owner migrates or is 
     assert.match(bench.read('pve1', wikiConfig), `mp1: ${shared},mp=/shared`)
     assert.equal(bench.readVolumes(), volumes)
   }))
+
+test('a restore does not attach a volume whose owner was restored too, because its name may mean an empty disk', async () => {
+  const { current } = parseGuestConfig('mp0: fast:subvol-130-disk-1,mp=/shared,size=8G\n')
+  const listSurvivors = async (records: string) => {
+    const query = (_node: string, [program, , path = '']: readonly string[]) => {
+      const rows = path.endsWith('/content') ? [{ volid: 'fast:subvol-130-disk-1' }] : [{ storage: 'fast', active: 1 }]
+      return Promise.resolve({ exit: 0, stdout: program === 'sh' ? records : JSON.stringify(rows), stderr: '' })
+    }
+    const guest = { name: 'wiki', node: 'pve1', tool: 'pct', vmid: 110, addresses: [] } as const
+    return (await listSurvivingSharedDisks({ query }, guest, current, { state: 'stopped' })).map(({ key }) => key)
+  }
+  assert.equal(await listSurvivors(''), ['mp0'])
+  assert.equal(await listSurvivors('\n==> quorate/recovery/130\n{"state":"done"}\n'), [])
+})
 
 test.run()

@@ -89,6 +89,8 @@ for (const [story, guest] of Object.entries(harmless))
 
 const readded = (guest: GuestHardwareState) => ({ ...deploy(inLab(guest, withoutDisk)), wanted: vm.wanted })
 const elsewhere = byHand(vm, { scsi1: null, scsi5: data })
+const relabelled = deploy(inLab(elsewhere, { ...withoutDisk, 'drive/scsi5': '30G' }))
+const detachedAgain = byHand(relabelled, { scsi5: null, unused1: 'a:vm-140-disk-1' })
 const shared = byHand(vm, { scsi1: 'a:vm-141-disk-1,size=30G' })
 
 // prettier-ignore
@@ -111,6 +113,9 @@ const outcomes: readonly (readonly [story: string, guest: GuestHardwareState, ex
   ['a disk in another slot is refused', elsewhere, /^refuse: .*now the disk scsi5.*qm set 140 --delete scsi5 && qm set 140 --scsi1 a:vm-140-disk-1,ssd=1$/],
   ['a revert to the old slot is refused', readded(elsewhere), /^refuse: .*now the disk scsi5/],
   ['the old slot is free once the lab lists the new one', inLab(readded(elsewhere), { 'drive/scsi5': '30G' }), /^warn: .*scsi1 of db is created empty/],
+  ['a disk whose slot has changed in the lab gets its volume back', detachedAgain, /^attach --scsi5 a:vm-140-disk-1,/],
+  ['that disk also gets its volume back after a revert', { ...deploy(inLab(detachedAgain, { 'drive/scsi5': null })), wanted: relabelled.wanted }, /^attach --scsi5 a:vm-140-disk-1,/],
+  ['a volume is not attached in both its old and its new slot', inLab(detachedAgain, { 'drive/scsi1': '30G' }), /^attach --scsi5 a:vm-140-disk-1,.*\nwarn: .*scsi1 of db is created empty/],
   ['a disk at another mount point is refused', byHand(container, { mp0: mount.replace('/srv/café', '/b') }), /^refuse: .*pct set 140 --mp0 'a:subvol-140-disk-1,mp=\/srv\/café,backup=1'$/],
   ['a CD drive in its slot is not replaced', byHand(vm, { ...detached, scsi1: 'none,media=cdrom' }), /^refuse: .*remove what is in its place/],
   ['a protected container is left to the administrator', byHand(container, { mp0: null, unused0: 'a:subvol-140-disk-1', protection: '1' }), /^refuse: .*--protection 0 && pct set 140 --mp0 .*--protection 1;/],

@@ -29,6 +29,8 @@ export const detachedDisks: OperationKind = {
         // A node runs one task at a time.
         queue: `disks on ${node}`,
         needsFreshFacts: true,
+        // The review covered the step that would have added the disk.
+        supersedesReview: true,
         duration: typicalTime('hostCommands'),
         check() {
           if (facts.has(node) && !progress.operations.hasStarted(operation)) return

@@ -87,8 +87,8 @@ export async function listLeftoverVolumes(
 }
 
 /**
- * Lists the backup's disks that are volumes of other guests, and still exist. After a rebuild their names may mean other
- * disks, because a restore numbers the volumes again.
+ * Lists the backup's disks that are volumes of other guests, and still exist. Once the owner has been restored or
+ * created again, as in a rebuild, the same name may mean another disk or an empty one.
  */
 export async function listSurvivingSharedDisks(
   commands: PveQueryRunner,
@@ -98,7 +98,8 @@ export async function listSurvivingSharedDisks(
 ): Promise<ReturnType<typeof listDisks>> {
   const found = await mapConcurrently(isRebuild === true ? [] : listDisks(config), async (disk) => {
     const [owner, { storage = '' }] = [findOtherOwner(disk, vmid), disk]
-    if (owner === undefined) return []
+    if (owner === undefined || (await readPmxcfsFiles(commands, node, [`quorate/recovery/${owner}`])).size > 0)
+      return []
     if (!(await listNodeStorages(commands, node)).some(({ id, isActive }) => id === storage && isActive)) return []
     const volumes = await listStorageVolumes(commands, node, storage, { vmid: owner })
     return volumes.some(({ id }) => id === disk.source) ? [disk] : []

@@ -30,7 +30,7 @@ export type DiskLocation =
   | { readonly kind: 'missing'; readonly earlier: GuestDisk | null; readonly candidates: readonly string[] }
   | { readonly kind: 'new' }
 
-type DiskEvidence = Pick<GuestHardwareState, 'tool' | 'actual' | 'deployed' | 'record'>
+type DiskEvidence = Pick<GuestHardwareState, 'tool' | 'actual' | 'deployed' | 'wanted' | 'record'>
 
 export function locateDisk(guest: DiskEvidence, place: string): DiskLocation {
   const { tool, actual, deployed, record } = guest
@@ -93,11 +93,15 @@ function compareVolumes(
 }
 
 /** The detached volumes, except those that are known to be something else than the disk in `place`. */
-function listCandidates({ actual, record }: DiskEvidence, place: string): readonly string[] {
+function listCandidates({ tool, actual, deployed, wanted, record }: DiskEvidence, place: string): readonly string[] {
   const attached = listAttachedDisks(actual)
+  const [before, after] = [listLabDiskKeys(deployed, tool), listLabDiskKeys(wanted, tool)]
   const others = Object.entries(record.disks).flatMap(([otherPlace, line]) => {
     const [earlier, disk] = [parseRecordedDisk(line), attached.find((each) => each.place === otherPlace)]
     if (otherPlace === place || earlier === null) return []
+    // The record still has the old place of a disk that was given another one.
+    const isOldPlace = !before.has(otherPlace) && (before.has(place) || !after.has(otherPlace))
+    if (isOldPlace && earlier.source === parseRecordedDisk(record.disks[place])?.source) return []
     return disk === undefined || isMoved(earlier, disk) ? [earlier.source] : []
   })
   return listDetachedVolumes(actual).filter((volume) => ![...record.unrelated, ...others].includes(volume))
@@ -107,7 +111,7 @@ function listCandidates({ actual, record }: DiskEvidence, place: string): readon
  * Returns the record for the guest as it is now. A disk that has left the lab stays in it, so that a revert finds its
  * volume again.
  */
-export function learnVolumes(guest: DiskEvidence & Pick<GuestHardwareState, 'wanted'>): VolumeRecord {
+export function learnVolumes(guest: DiskEvidence): VolumeRecord {
   const { tool, actual, deployed, wanted, record } = guest
   const places = listLabDiskKeys(new Map([...deployed, ...wanted]), tool).keys()
   const leavingSlots = listLeavingDisks(actual).map(({ slot }) => slot)
