@@ -98,8 +98,9 @@ test("another server passes as a new address only if it has recent backups that 
       [1, 2],
       [1, 2, 3],
       [30, 60],
+      [1, 400],
     ].map(isLoss),
-    [false, true, true],
+    [false, true, true, true],
   )
 })
 
@@ -117,6 +118,13 @@ for (const idle of ['\tenabled 0\n', '\tnode pve2\n'])
     const found = [isLoss('keep-daily=2', [1, 2]), isLoss('keep-daily=2', [1, 2, 3]), isLoss('keep-monthly=9', [40])]
     assert.equal(found, [false, true, true])
   })
+
+test("the lab's job is checked while it is disabled, because it may be enabled by hand", () => {
+  const disabled = (keep: string) => job('lab', keep, '\tenabled 0\n')
+  const [long, short] = [disabled('keep-daily=9'), disabled('keep-daily=2')]
+  const isLoss = (before: string) => describeLoss(before, short, [30, 60, 90]) !== ''
+  assert.equal([short, long, `${pausePruning(short.slice(0, -1), now / 1000)}\n`].map(isLoss), [false, true, true])
+})
 
 test("a backup before a change skips disabled jobs and those of other nodes, and prefers the lab's", async () => {
   const jobs = [

@@ -4,6 +4,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { buildDriftJsonOutput } from '../../../scripts/drift.ts'
 import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
 import { formatDriftReport, formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
@@ -20,6 +21,16 @@ const fingerprint = `${'ab:'.repeat(31)}ab`
 const trusted = { servers: { safe: { fingerprint } } }
 const archive = { servers: { safe: { fingerprint, datastore: 'archive' } } }
 const readRetention = ({ read }: BackupBench) => /prune-backups (.*)/.exec(read('etc/pve/jobs.cfg'))?.[1]
+
+/** Collects the retention that a job would start with right after a step has written its files. */
+function watchRetention(bench: BackupBench) {
+  const seen = new Set<string>()
+  const report = (event: DeployEvent) => {
+    const retention = event.kind === 'phase' && event.phase === 'activated' ? readRetention(bench) : undefined
+    if (retention !== undefined) seen.add(retention)
+  }
+  return { seen, report }
+}
 
 /** A storage that lists the backups once the text is in its section or password, and is offline until then. */
 function listOnlyWith({ path, write, setOffline, haveBackups }: BackupBench, text: string, ages: readonly number[]) {
@@ -38,8 +49,9 @@ test('a first deployment keeps all backups in a place that it cannot list, and t
 }) => {
   listOnlyWith(bench, fingerprint, monthly)
   const paused = /quorate-daily prunes nothing \(keep-all=1\) until a deployment has listed the backups on "safe"/
-  assert.match((await bench.deployLab({})).warnings?.join() ?? '', paused)
-  assert.is(readRetention(bench), 'keep-all=1')
+  const { seen, report } = watchRetention(bench)
+  assert.match((await bench.deployLab({}, { report })).warnings?.join() ?? '', paused)
+  assert.equal([[...seen], readRetention(bench)], [['keep-all=1'], 'keep-all=1'])
   assert.match((await bench.deployLab({}, { apply: false })).warnings?.join() ?? '', paused)
   const state = await queryLabDriftStatus(renderBackupLab({}).rendering, [], bench.connect)
   assert.match(formatLabStatus(state, 0), paused)
@@ -77,7 +89,9 @@ test('a job keeps pruning an unchanged place that is offline, but a correction t
 
 test('another datastore is checked like a new storage, and a revert needs no option', async ({ bench }) => {
   bench.haveBackups([3])
-  const { exit, failure } = await bench.deployLab(archive)
+  const { seen, report } = watchRetention(bench)
+  const { exit, failure } = await bench.deployLab(archive, { report })
+  assert.equal([[...seen], readRetention(bench)], [['keep-all=1'], usual])
   assert.equal([exit, bench.read('etc/pve/storage.cfg').includes('archive')], [3, false])
   assert.match(failure?.what ?? '', /age-3.*--accept-loss backups@110/)
   listOnlyWith(bench, 'datastore vms', [1, 2, 3])
@@ -123,6 +137,45 @@ test('backups that only the end of a run can list stay unpruned, and fail the ru
   assertFailure(failure, 'cluster-config-unsafe', ['pruning stays paused'])
   await expectSuccess(bench.deployLab({ servers: { safe: { datastore: 'late' } } }, { acceptLoss: ['backups@110'] }))
   assert.is(readRetention(bench), usual)
+})
+
+const late = { servers: { safe: { datastore: 'late' } } }
+
+test('an account that reveals older backups is rolled back, even if they are few', async ({ bench }) => {
+  bench.haveBackups([])
+  const { exit, failure } = await bench.deployLab(
+    { servers: { safe: { datastore: 'late', username: 'owner@pbs' } } },
+    { report: (event) => void (event.kind === 'phase' && bench.haveBackups(monthly.slice(0, 6))) },
+  )
+  assert.equal([exit, readRetention(bench)], [3, usual])
+  assert.match(failure?.what ?? '', 'age-186')
+})
+
+test('a guest that joins a job whose place is offline is named in a warning', async ({ bench }) => {
+  bench.write('etc/pve/jobs.cfg', bench.read('etc/pve/jobs.cfg').replace('vmid 110', 'vmid 120'))
+  listOnlyWith(bench, 'never', [])
+  const { warnings } = await bench.deployLab(late, { override: ['pve1:/etc/pve/jobs.cfg'] })
+  assert.match(warnings?.join() ?? '', 'protect any backups of guest 110')
+  assert.is(readRetention(bench), usual)
+})
+
+test('a backup that the job creates during the run does not keep it paused', async ({ bench }) => {
+  bench.haveBackups([])
+  const report = (event: DeployEvent) =>
+    void (event.kind === 'phase' && event.phase === 'confirmed' && bench.haveBackups([0]))
+  await expectSuccess(bench.deployLab({ servers: { safe: { datastore: 'empty' } } }, { report }))
+  assert.is(readRetention(bench), usual)
+})
+
+test('a job from the web interface is checked when its storage moves, but is not edited', async ({ bench }) => {
+  const own = 'vzdump: other\n\tprune-backups keep-last=1\n\tschedule 03:30\n\tstorage safe\n\tvmid 300\n\n'
+  const jobs = bench.read('etc/pve/jobs.cfg') + own
+  bench.write('etc/pve/jobs.cfg', jobs)
+  bench.haveBackups([30, 60], 'safe', { vmid: 300 })
+  const { exit, failure, warnings } = await bench.deployLab(late)
+  assert.equal([exit, bench.read('etc/pve/jobs.cfg')], [3, jobs])
+  assert.match(failure?.what ?? '', /the job other would prune.*web interface, or add --accept-loss backups@300/)
+  assert.match(warnings?.join() ?? '', 'the job other is not in the lab')
 })
 
 test.run()

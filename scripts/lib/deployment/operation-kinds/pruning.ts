@@ -1,13 +1,15 @@
-/** Lets paused backup jobs prune again once their place has been listed, and records the places that jobs leave. */
+/** Pauses the pruning of backup jobs that move to another place, and resumes it once that place has been listed. */
 import { createRunRefusedError } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
-import { writeFormerJobs } from '../host/client/backup-jobs.ts'
+import { replaceJobsFile, writeFormerJobs } from '../host/client/backup-jobs.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { listPruningJobs } from '../proxmox-cluster/config/backup-loss.ts'
 import { readPveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
 import { formatFormerJobs } from '../proxmox-cluster/config/former-jobs.ts'
 import {
   findLossesToPruning,
+  findStorageWriter,
+  pauseNewJobs,
   resumeJobs,
   type PruneCheck,
   type PruningPlan,
@@ -19,27 +21,40 @@ import { describePausedPruning } from '../state/paused-jobs.ts'
 export const pruning: OperationKind = {
   plan: (input) =>
     (input.state?.pruning ?? []).flatMap((plan) => [
-      ...(plan.leaving.length === 0 ? [] : [recordLeavingJobs(plan)]),
+      ...pauseMovingJobs(input, plan),
       ...plan.checks.flatMap((check) => resumePausedJobs(input, plan, check)),
     ]),
   planCleanup: ({ state }) => (state.pruning ?? []).filter(({ leaving }) => leaving.length > 0).map(undoPause),
 }
 
-function recordLeavingJobs({ node, formerJobs, leaving }: PruningPlan): DeployOperation {
-  return {
-    kind: 'record-backup-jobs',
+/** A change of storage.cfg alone moves a job, so it is not enough that a step writes jobs.cfg with the pause. */
+function pauseMovingJobs({ state: planned }: PlanInput, plan: PruningPlan): readonly DeployOperation[] {
+  const { node, formerJobs, leaving, checks } = plan
+  const movesPausedJob = checks.some(({ newJobs, pausedJobs }) => newJobs.some((id) => pausedJobs.includes(id)))
+  if (leaving.length === 0 && !movesPausedJob) return []
+  const steps = planned?.rollout.waves.flat().filter(({ writes }) => findStorageWriter(plan, writes) !== undefined)
+  const pause: DeployOperation = {
+    kind: 'pause-pruning',
     subject: node,
-    title: 'record what the backup jobs have pruned so far',
-    done: 'recorded what the backup jobs have pruned so far',
+    title: 'pause the pruning of the backup jobs that move',
+    done: 'paused the pruning of the backup jobs that move',
     hosts: [],
-    when: 'before-rollout',
+    when: 'before-step',
+    steps: (steps ?? []).map(({ id }) => id),
     isRoutine: true,
     duration: typicalTime('bookkeeping'),
-    run: ({ run }) => writeFormerJobs(run.session, node, formatFormerJobs(formerJobs, leaving)),
+    async run({ run: { session }, state }) {
+      if (leaving.length > 0) await writeFormerJobs(session, node, formatFormerJobs(formerJobs, leaving))
+      const { 'jobs.cfg': jobs } = await readPveConfigFiles(session, node)
+      const paused = pauseNewJobs(jobs, plan, state.deployedAt)
+      if (paused !== jobs) await replaceJobsFile(session, node, jobs, paused)
+      return {}
+    },
   }
+  return [pause]
 }
 
-/** A later step may bring the storage online, so a job that this run pauses gets another chance at its end. */
+/** Waits for the end of the run, because a later step may bring the storage online. */
 function resumePausedJobs(
   { run: planned, hasWork }: PlanInput,
   { node, nodes }: PruningPlan,
@@ -67,7 +82,12 @@ function resumePausedJobs(
       const live = listPruningJobs(await readPveConfigFiles(run.session, node))
       const paused = live.filter(({ id, pausedAt }) => pausedAt !== null && jobs.includes(id)).map(({ id }) => id)
       if (paused.length === 0) return 'nothing-to-do'
-      const losses = await findLossesToPruning(run.session, check, run.clock.now())
+      // The job may have run since this deployment paused it.
+      const changes = check.changes.map((each) => ({
+        ...each,
+        pausedAt: each.pausedAt ?? live.find(({ id }) => id === each.job)?.pausedAt ?? undefined,
+      }))
+      const losses = await findLossesToPruning(run.session, { ...check, changes }, run.clock.now())
       if (typeof losses === 'string') {
         warnAboutPause(run, paused, check, losses)
         return 'nothing-to-do'
@@ -94,7 +114,7 @@ function warnAboutPause(run: PlanInput['run'], jobs: readonly string[], { id }: 
   )
 }
 
-/** A rollback takes a job back to its place, but leaves the pause that a step has added. */
+/** A rollback takes a job back to its place, but does not end its pause. */
 function undoPause({ node, leaving }: PruningPlan): DeployOperation {
   return {
     kind: 'undo-pause',

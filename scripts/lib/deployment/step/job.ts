@@ -9,7 +9,7 @@ import {
   managedAndReplacedEntryNames,
   deployedAndDesiredEntryTexts,
 } from '../state/shared-entries.ts'
-import type { PruneCheck } from '../proxmox-cluster/config/prune-check.ts'
+import { findStorageWriter, type PruneCheck } from '../proxmox-cluster/config/prune-check.ts'
 import type { PveConfigReadBackCheck } from '../proxmox-cluster/config/api-read-back.ts'
 import { nodesSharingPmxcfs } from '../proxmox-cluster/pmxcfs-read-only.ts'
 import {
@@ -71,8 +71,8 @@ export interface PreparedRolloutStep {
   /** The files in /etc/pve that the step writes and that other programs also write. */
   readonly sharedWrites: readonly CoManagedFileWrite[]
   readonly readBacks: readonly (PveConfigReadBackCheck & { readonly host: string })[]
-  /** The places to list once the step has written a storage, its password or the jobs. `host` has written them. */
-  readonly pruneChecks?: readonly { readonly host: string; readonly check: PruneCheck }[]
+  /** The places to list once the step has written a storage, its password or the jobs. */
+  readonly pruneChecks?: readonly PruneCheck[]
   /** The nodes that receive what the step writes to /etc/pve. */
   readonly nodes: readonly string[]
   readonly guests: readonly RestartedOrReaddressedGuest[]
@@ -312,15 +312,9 @@ export function stepNumbersForProgressEvents({ step: { ids }, steps }: Pick<Prep
   return { step, ...(mergedSteps.length === 0 ? {} : { mergedSteps }), steps }
 }
 
-function listPruneChecks(
-  { pruning = [] }: RolloutState,
-  writes: readonly StepChangesOnHost[],
-): NonNullable<PreparedRolloutStep['pruneChecks']> {
-  const writers = writes.filter(({ changes }) =>
-    changes.some(({ path }) => /^\/etc\/pve\/(?:jobs\.cfg|storage\.cfg|priv\/storage\/)/.test(path)),
-  )
-  return pruning.flatMap(({ nodes, checks }) => {
-    const host = writers.find((write) => nodes.includes(write.host))?.host
-    return host === undefined ? [] : checks.filter(({ needsListing }) => needsListing).map((check) => ({ host, check }))
+function listPruneChecks({ pruning = [] }: RolloutState, writes: readonly StepChangesOnHost[]): readonly PruneCheck[] {
+  return pruning.flatMap((plan) => {
+    if (findStorageWriter(plan, writes) === undefined) return []
+    return plan.checks.filter(({ needsListing }) => needsListing)
   })
 }

@@ -143,8 +143,8 @@ async function runPhases(
     const rejections = (
       await mapConcurrently(job.readBacks, (item) => verifyConfigThroughPveApi(session, item.host, item))
     ).flat()
-    for (const { host, check } of rejections.length === 0 ? (job.pruneChecks ?? []) : [])
-      rejections.push(...(await checkPruningAfterStep(session, host, check, clock.now())))
+    for (const check of rejections.length === 0 ? (job.pruneChecks ?? []) : [])
+      rejections.push(...(await checkPruningAfterStep(session, check, clock.now())))
     if (rejections.length > 0) return rollBack('validation-failed', rejections.join('; '), rejections)
     reportPhase(
       context,

@@ -17,6 +17,7 @@ import { backupJobStorage, coversGuest, mapGuestPools, parseBackupJobs, selectsG
 import { formatTruncatedList } from './config-files.ts'
 import type { PveConfigChange, PveConfigFiles, PveConfigProblem } from './config-files.ts'
 import {
+  estimateRetentionSeconds,
   predictPrunedBackups,
   formatBackupRetention,
   retentionKeepsMoreBackups,
@@ -56,9 +57,10 @@ export interface BackupRetentionChange {
   readonly rules: readonly RetentionRule[]
   /**
    * Set if the backups may be those of a job with this retention: one that was disabled or moved, or that ran on the
-   * cluster from which the guest has just been restored. With "other-server", it used another server's name.
+   * cluster from which the guest has just been restored. With "other-server", it used another server's name. With
+   * "unreached-place", it may never have got there.
    */
-  readonly formerJob?: 'same-place' | 'other-server' | undefined
+  readonly formerJob?: 'same-place' | 'other-server' | 'unreached-place' | undefined
   /** Unix time in seconds since which the job has backed up to this place without pruning. */
   readonly pausedAt?: number | undefined
   /** Replaces the usual advice. */
@@ -107,19 +109,31 @@ export function listPruningJobs(config: Pick<PveConfigFiles, 'jobs.cfg' | 'stora
   })
 }
 
+/** Returns the lab's jobs, and the other jobs that the change takes to another place. */
+export function listAffectedJobs({ before, after, managedEntries }: PveConfigChange): readonly PruningJob[] {
+  const [oldStorages, storages] = [parsePveStorageCfg(before['storage.cfg']), parsePveStorageCfg(after['storage.cfg'])]
+  return listPruningJobs(after).filter(({ id, storage, place }) => {
+    const old = storages.has(storage) ? oldStorages.get(storage) : undefined
+    return (
+      managedEntries['jobs.cfg']?.includes(id) === true || (old !== undefined && describeBackupPlace(old) !== place)
+    )
+  })
+}
+
 /** `previousJobs` are the IDs of the jobs that the lab had before this run. `allVmids` are for a job that lists none. */
 export function findBackupRetentionChanges(
-  { before, after, managedEntries }: PveConfigChange,
+  change: PveConfigChange,
   previousJobs: readonly string[],
   allVmids: readonly string[],
   { nodesByVmid, formerJobs = [], unreachedPlace }: BackupHistory = {},
 ): readonly BackupRetentionChange[] {
+  const { before, after, managedEntries } = change
   const managed = managedEntries['jobs.cfg'] ?? []
   const isLabJob = ({ id }: PruningJob) => managed.includes(id) || previousJobs.includes(id)
   const [oldPools, pools] = [mapGuestPools(before), mapGuestPools(after)]
   const oldJobs = listPruningJobs(before)
   const oldStorages = [...parsePveStorageCfg(before['storage.cfg']).values()]
-  const jobs = listPruningJobs(after).filter(({ id, retention }) => managed.includes(id) && retention !== null)
+  const jobs = listAffectedJobs(change).filter(({ retention }) => retention !== null)
   return jobs.flatMap(({ id, section, storage, place, retention }) => {
     const atPlace = oldJobs.filter((old) => old.place === place)
     const running = atPlace.filter((old) => old.pausedAt === null && !(isLabJob(old) && place === unreachedPlace))
@@ -127,11 +141,14 @@ export function findBackupRetentionChanges(
     const fallback: RetentionRule = { kind: 'storage', id: storage, retention: parseBackupRetention(ownSetting) }
     const vmids = [...new Set([...section.list('vmid'), ...allVmids])]
     return vmids.flatMap((vmid): readonly BackupRetentionChange[] => {
-      if (!coversGuest(section, { vmid, pool: pools.get(vmid) })) return []
+      // A disabled job counts, because nothing checks it when it is enabled in the web interface.
+      if (!selectsGuest(section, { vmid, pool: pools.get(vmid) })) return []
+      const covers = (old: PruningJob) =>
+        old.id === id && section.value('enabled') === '0' ? selectsGuest : coversGuest
       const guest = { vmid, node: nodesByVmid?.get(vmid), pool: oldPools.get(vmid) }
       // A job of the lab was checked for every node.
       const rules = running
-        .filter((old) => coversGuest(old.section, isLabJob(old) ? { ...guest, node: undefined } : guest))
+        .filter((old) => covers(old)(old.section, isLabJob(old) ? { ...guest, node: undefined } : guest))
         .map((old): RetentionRule => ({ kind: isLabJob(old) ? 'lab' : 'job', id: old.id, retention: old.retention }))
       const labRules = rules.filter(({ kind }) => kind === 'lab')
       if (labRules.length > 0 && !labRules.some((rule) => retentionKeepsMoreBackups(rule.retention, retention)))
@@ -149,9 +166,12 @@ export function findBackupRetentionChanges(
           job: id,
           retention,
           rules: labRules.length > 0 ? labRules : rules.length > 0 ? rules : [fallback],
-          formerJob: rules.length > 0 ? undefined : classifyFormerJobs(former, place, retention),
+          formerJob: rules.length > 0 ? undefined : classifyFormerJobs(former, place, retention, unreachedPlace),
           pausedAt:
             atPlace.find((old) => old.pausedAt !== null && selectsGuest(old.section, guest))?.pausedAt ?? undefined,
+          ...(!managed.includes(id) && {
+            fix: `first change the storage or the retention of the job ${id} in the web interface`,
+          }),
         },
       ]
     })
@@ -162,11 +182,13 @@ function classifyFormerJobs(
   jobs: readonly Pick<PruningJob, 'place' | 'retention'>[],
   place: string,
   retention: BackupRetention,
+  unreachedPlace: string | undefined,
 ): BackupRetentionChange['formerJob'] {
   const related = jobs.filter((job) => isSamePlaceOnAnyServer(job.place, place))
   if (related.length === 0 || related.some((job) => retentionKeepsMoreBackups(job.retention, retention)))
     return undefined
-  return related.some((job) => job.place === place) ? 'same-place' : 'other-server'
+  if (!related.some((job) => job.place === place)) return 'other-server'
+  return place === unreachedPlace ? 'unreached-place' : 'same-place'
 }
 
 /** A weekly job's newest backup is younger than this. */
@@ -186,7 +208,11 @@ export function findBackupsLostToRetention(
   const guestBackups = all?.filter(({ time }) => time < pausedAt)
   const times = (guestBackups ?? []).map(({ time }) => time)
   const isRecent = (times.at(-1) ?? 0) > Math.min(now / 1000, pausedAt) - recentSeconds
-  const mayBeOwn = formerJob === 'same-place' || (formerJob === 'other-server' && isRecent)
+  // A few monthly backups fit any counts, but the job would not have kept them for so long.
+  const fitsPeriod = (times.at(-1) ?? 0) - (times[0] ?? 0) <= estimateRetentionSeconds(retention)
+  const mayBeOwn =
+    formerJob === 'same-place' ||
+    (fitsPeriod && (formerJob === 'unreached-place' || (formerJob === 'other-server' && isRecent)))
   if (mayBeOwn && backups !== null && predictPrunedBackups(times, retention).length === 0) return null
   // The job runs within a day. What an earlier job would prune by then is not lost to this one.
   const pruneAtNextRun = (keepRules: BackupRetention) =>

@@ -1,12 +1,13 @@
 /**
- * Checks the backups in a place that could not be listed when the run was planned, and pauses the pruning of the lab's
- * jobs for as long as it cannot.
+ * Checks the backups in a place that could not be listed when the run was planned. The lab's jobs are paused before they
+ * get such a place, because a job may start at any moment.
  */
 import {
   splitPveSectionConfig,
   type PveConfigFileSection,
 } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { pausePruning, resumePruning } from '../../../../../renderers/shared/formats/paused-pruning.ts'
+import type { StepChangesOnHost } from '../../../rollout/rollout.ts'
 import { replaceJobsFile } from '../../host/client/backup-jobs.ts'
 import type { Session } from '../../host/session.ts'
 import { listBackupsOnStorage } from '../../proxmox/backups.ts'
@@ -41,7 +42,7 @@ export interface PruneCheck {
   readonly nodes: readonly string[]
   /** Without those whose loss is accepted. */
   readonly changes: readonly BackupRetentionChange[]
-  /** The lab's jobs that are new to the place. A step pauses them if it cannot be listed. */
+  /** The lab's jobs that are new to the place. They are paused until the end of the run has listed it. */
   readonly newJobs: readonly string[]
   readonly pausedJobs: readonly string[]
   /** Whether the run changes the storage or its password, or could not list it. */
@@ -80,39 +81,47 @@ export async function findLossesToPruning(
   return changes.flatMap((change) => findBackupsLostToRetention(change, backups, now) ?? [])
 }
 
+/** Returns the node on which the step writes a storage, its password or the jobs. */
+export function findStorageWriter({ nodes }: PruningPlan, writes: readonly StepChangesOnHost[]): string | undefined {
+  const pattern = /^\/etc\/pve\/(?:jobs\.cfg|storage\.cfg|priv\/storage\/)/
+  return writes.find(({ host, changes }) => nodes.includes(host) && changes.some(({ path }) => pattern.test(path)))
+    ?.host
+}
+
 /** Runs before a step is confirmed. Returns a message for each loss, for which the step must be rolled back. */
 export async function checkPruningAfterStep(
   session: Session,
-  node: string,
   check: PruneCheck,
   now: number,
 ): Promise<readonly string[]> {
   const losses = await findLossesToPruning(session, check, now)
-  if (typeof losses !== 'string')
-    return losses.map(({ what, fix, accept }) => `${what} (${fix}, or add --accept-loss ${accept})`)
-  if (check.newJobs.length > 0)
-    await editJobs(session, node, ({ id, section }) =>
-      check.newJobs.includes(id) ? pausePruning(section.text, Math.floor(now / 1000)) : null,
-    )
-  return []
+  if (typeof losses === 'string') return []
+  return losses.map(({ what, fix, accept }) => `${what} (${fix}, or add --accept-loss ${accept})`)
+}
+
+/** Returns the text of jobs.cfg with the plan's new jobs paused. `since` is a date in ISO 8601 format. */
+export function pauseNewJobs(jobs: string, { checks }: PruningPlan, since: string): string {
+  const ids = checks.flatMap(({ newJobs }) => newJobs)
+  return editJobs(jobs, ids, (text) => pausePruning(text, Math.floor(Date.parse(since) / 1000)))
 }
 
 /** Returns whether any of the selected jobs was paused. */
-export function resumeJobs(session: Session, node: string, select: (job: PruningJob) => boolean): Promise<boolean> {
-  return editJobs(session, node, (job) =>
-    job.pausedAt !== null && select(job) ? resumePruning(job.section.text) : null,
-  )
+export async function resumeJobs(
+  session: Session,
+  node: string,
+  select: (job: PruningJob) => boolean,
+): Promise<boolean> {
+  const config = await readPveConfigFiles(session, node)
+  const ids = listPruningJobs(config).flatMap((job) => (job.pausedAt !== null && select(job) ? [job.id] : []))
+  if (ids.length === 0) return false
+  await replaceJobsFile(session, node, config['jobs.cfg'], editJobs(config['jobs.cfg'], ids, resumePruning))
+  return true
 }
 
-/** `edit` returns the job's new text, or null to keep it. Returns whether the file has changed. */
-async function editJobs(session: Session, node: string, edit: (job: PruningJob) => string | null): Promise<boolean> {
-  const config = await readPveConfigFiles(session, node)
-  const edited = new Map(listPruningJobs(config).map((job) => [job.section.line, edit(job)]))
-  const spans = splitPveSectionConfig(config['jobs.cfg']).map(({ raw, section }) => {
-    const text = edited.get(section?.line ?? 0) ?? null
-    return text === null ? raw : `${text}${raw.slice(section?.text.length)}`
-  })
-  if (spans.join('') === config['jobs.cfg']) return false
-  await replaceJobsFile(session, node, config['jobs.cfg'], spans.join(''))
-  return true
+function editJobs(jobs: string, ids: readonly string[], edit: (job: string) => string): string {
+  return splitPveSectionConfig(jobs)
+    .map(({ raw, section }) =>
+      section !== null && ids.includes(section.id) ? `${edit(section.text)}${raw.slice(section.text.length)}` : raw,
+    )
+    .join('')
 }

@@ -47,6 +47,13 @@ export function suggestBackupKeepSetting(all: readonly BackupRetention[]): strin
 
 const daySeconds = 86_400
 
+/** Returns the longest time between the first and the last backup that a daily or weekly job keeps. */
+export function estimateRetentionSeconds(retention: BackupRetention): number {
+  if (retention === null) return Infinity
+  const { weekly, monthly, yearly } = retention
+  return (7 * (countDays(retention) + weekly) + 31 * monthly + 366 * yearly) * daySeconds
+}
+
 /**
  * Maps a time to its period in UTC. A node in another time zone may assign a backup near midnight to a different day.
  */

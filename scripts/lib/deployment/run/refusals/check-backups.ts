@@ -11,6 +11,7 @@ import {
 import {
   findBackupsLostToRetention,
   findBackupRetentionChanges,
+  listAffectedJobs,
   listPruningJobs,
   type BackupHistory,
   type BackupRetentionChange,
@@ -48,9 +49,9 @@ export async function checkBackups(
   run: CheckingRun,
   change: PlannedPveConfigChange,
 ): Promise<{ readonly losses: readonly PveConfigProblem[]; readonly pruning: PruningPlan }> {
-  const { node, nodes, after, managedEntries } = change
-  const nodesByVmid = await locateGuests(run, change)
-  const jobs = listPruningJobs(after).filter(({ id }) => managedEntries['jobs.cfg']?.includes(id))
+  const { node, nodes } = change
+  const jobs = listAffectedJobs(change)
+  const nodesByVmid = await locateGuests(run, change, jobs)
   const oldJobs = listPruningJobs(change.before)
   const leaving = listLeavingJobs(change, oldJobs, jobs, [...nodesByVmid.keys()])
   const isSettled = (job: PruningJob) => job.pausedAt === null && oldJobs.some((old) => isSameJobAndPlace(old, job))
@@ -68,11 +69,11 @@ export async function checkBackups(
 /** Returns the nodes by VMID. The cluster is asked only if a job's guests cannot be told from the files. */
 async function locateGuests(
   { target, session }: CheckingRun,
-  { node, before, after, managedEntries }: PlannedPveConfigChange,
+  { node, before, after }: PlannedPveConfigChange,
+  jobs: readonly PruningJob[],
 ): Promise<ReadonlyMap<string, string>> {
   const needsCluster = parseBackupJobs(`${before['jobs.cfg']}\n\n${after['jobs.cfg']}`).some(
-    ({ id, get }) =>
-      get('node') !== undefined || (get('vmid') === undefined && managedEntries['jobs.cfg']?.includes(id)),
+    ({ id, get }) => get('node') !== undefined || (get('vmid') === undefined && jobs.some((job) => job.id === id)),
   )
   const live = needsCluster ? await listClusterGuests(createPveQueryRunner(session), node) : []
   return new Map([...(target.guestOrder ?? []), ...live].map((guest) => [String(guest.vmid), guest.node]))
@@ -102,7 +103,7 @@ function listLeavingJobs(
 }
 
 interface JobsInPlace extends BackupHistory {
-  /** The lab's jobs that use the storage after the run. */
+  /** The affected jobs that use the storage after the run. */
   readonly jobs: readonly PruningJob[]
   readonly oldJobs: readonly PruningJob[]
 }
@@ -128,25 +129,39 @@ async function checkPlace(
   const mustList = reader !== undefined && (changes.length > 0 || isChanged)
   const listed = mustList ? await listUnprotectedBackups(run.session, change.joined, reader) : []
   const error = storage === undefined ? missingStorageReason : typeof listed === 'string' ? listed : undefined
-  // A correction may let the jobs reach the place for the first time.
-  const remaining = (isChanged && error !== undefined ? listChanges({ unreachedPlace: place }) : changes).filter(
-    ({ vmid }) => !isLossAccepted(run, `backups@${vmid}`),
-  )
+  // A correction may let the jobs reach a guest's backups for the first time. An account may see only its own.
+  const mayReveal = isChanged && (error !== undefined || reader?.get('username') !== storage?.get('username'))
+  const isUnseen = ({ vmid }: BackupRetentionChange) =>
+    mayReveal && (typeof listed === 'string' || !listed.some((backup) => backup.vmid === vmid))
+  const remaining = [
+    ...changes.filter((each) => !isUnseen(each)),
+    ...listChanges(reader === undefined ? {} : { unreachedPlace: place }).filter(isUnseen),
+  ].filter(({ vmid }) => !isLossAccepted(run, `backups@${vmid}`))
+  const isLabJob = (job: string) => change.managedEntries['jobs.cfg']?.includes(job) === true
   const newJobs = jobs
-    .filter((job) => !oldJobs.some((old) => isSameJobAndPlace(old, job)))
+    .filter((job) => isLabJob(job.id) && !oldJobs.some((old) => isSameJobAndPlace(old, job)))
     .filter((job) => remaining.some((each) => each.job === job.id && changes.some(({ vmid }) => vmid === each.vmid)))
     .map((job) => job.id)
   const pausedJobs = jobs.filter(({ pausedAt }) => pausedAt !== null).map((job) => job.id)
   const canWait = ({ job }: BackupRetentionChange) => newJobs.includes(job) || pausedJobs.includes(job)
+  const unchecked = [...new Set(changes.filter((each) => !canWait(each)).map(({ vmid }) => vmid))]
   reportDeploymentWarningsOnce(run, [
+    ...[...new Set(changes.map(({ job }) => job))]
+      .filter((job) => !isLabJob(job))
+      .map(
+        (job) =>
+          `the job ${job} is not in the lab, so it will prune ${place} even if quorate cannot list the backups there`,
+      ),
     ...changes.flatMap(({ vmid, job, rules }) =>
       rules.flatMap((rule) =>
         rule.kind === 'job' ? [`the job ${rule.id} already backs guest ${vmid} up, and will run besides ${job}`] : [],
       ),
     ),
-    ...(error === undefined || changes.every(canWait)
+    ...(error === undefined || unchecked.length === 0
       ? []
-      : [`cannot determine which backups on "${id}" the lab's job would prune, because ${error}`]),
+      : [
+          `cannot determine which backups on "${id}" the lab's job would prune, because ${error}; before the job next runs, protect any backups of guest ${unchecked.join(', ')} that you want to keep`,
+        ]),
   ])
   const losses = changes.flatMap((each) => {
     const backups = typeof listed !== 'string' ? listed : canWait(each) ? [] : null

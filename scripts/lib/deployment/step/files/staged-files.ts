@@ -29,6 +29,8 @@ import { findDriftedFiles, wouldOverwriteUnmanagedFile } from '../../state/asses
 import { canonicalJson } from '../../../bundle/canonical.ts'
 import { revertSharedConfigFileChange } from '../../../bundle/entries/merge-file.ts'
 import type { FileChange } from '../../../bundle/file-change.ts'
+import { backupJobsPath } from '../../../bundle/guests/withhold-guests.ts'
+import { pauseNewJobs } from '../../proxmox-cluster/config/prune-check.ts'
 import { keepGuestDisks } from '../../../bundle/guests/keep-guest-disks.ts'
 import { buildDesiredFile, type DesiredFile } from '../../state/desired-file.ts'
 import type { ManagedFileMetadata } from '../../../bundle/rendering.ts'
@@ -205,7 +207,12 @@ function buildStagedSharedFile(
   const unmerged = isLeftInPlace ? text : undoSharedWrites(state, host, file, text)
   const merge = () =>
     removal === null && state.rollbackSources === null
-      ? Buffer.from(buildDesiredFile(state.target, file, state.secrets, {}, live).source)
+      ? pauseStagedJobs(
+          state,
+          host,
+          path,
+          Buffer.from(buildDesiredFile(state.target, file, state.secrets, {}, live).source),
+        )
       : mergeEntriesIntoCoManagedFile(file, live, removal)
   const bytes = unmerged === null ? merge() : Buffer.from(unmerged, 'latin1')
   const currentKind = fresh.paths[path]?.kind ?? 'absent'
@@ -223,6 +230,17 @@ function buildStagedSharedFile(
     return { ...base, op: 'remove' }
   const renderHash = removal === null ? file.renderHash : '-'
   return { ...base, op: 'put', hash: sha256Hex(bytes), renderHash, source: bytes, serial: null }
+}
+
+/** A job is written with its pruning paused if its place has not been listed yet. */
+function pauseStagedJobs(
+  { pruning = [], deployedAt }: RolloutState,
+  host: string,
+  path: string,
+  bytes: Buffer,
+): Buffer {
+  const plan = path === backupJobsPath ? pruning.find(({ nodes }) => nodes.includes(host)) : undefined
+  return plan === undefined ? bytes : Buffer.from(pauseNewJobs(bytes.toString('latin1'), plan, deployedAt), 'latin1')
 }
 
 /**
