@@ -9,6 +9,7 @@ import { findStorageDependants } from '../../../scripts/lib/bundle/guests/storag
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { listRunningDependants, stopDependants } from '../../../scripts/lib/deployment/proxmox-guests/dependants.ts'
 import { addLiveStorageUsers } from '../../../scripts/lib/deployment/proxmox/storage-users.ts'
+import { listGuestsDownWithHost } from '../../../scripts/lib/deployment/upkeep/affected-guests.ts'
 import {
   listDependantsToStop,
   listMigrationDependants,
@@ -98,6 +99,16 @@ test('guests and storages that the lab does not name count, and a server starts 
     'nodes/pve2/lxc/140.conf': 'rootfs: thick:vm-140-disk-0\n',
   }
   assert.equal([await listWith(files), await listWith(files, '900')], [['900', 'blog'], ['blog']])
+})
+
+test('a guest goes down with the node of a storage server that the lab does not name', async () => {
+  const files = {
+    'storage.cfg': nfs('spare', '192.0.2.77'),
+    'nodes/pve1/lxc/900.conf': 'net0: name=eth0,ip=192.0.2.77/24\n',
+    'nodes/pve2/lxc/140.conf': 'rootfs: spare:140/a.raw\n',
+  }
+  const { live } = await read({ pve1: { ...cluster, ...files } })
+  assert.equal(listGuestsDownWithHost(live, { nas: 'pve1', blog: 'pve2' }, 'pve1'), ['nas', 'blog'])
 })
 
 test('a node serves a storage also at an address that quorate does not connect to', async () => {
