@@ -111,6 +111,7 @@ const outcomes: readonly (readonly [story: string, guest: GuestHardwareState, ex
   ['a deleted disk that returns to the lab is created, with a warning', readded(byHand(vm, { scsi1: null, unused0: null })), /^warn: .* is created empty; it has none of the data/],
   ['a new disk names the detached volumes', inLab(vm, { 'drive/scsi7': '1G' }), /^warn: .*scsi7 of db is created empty; the detached a:vm-140-disk-9 stays/],
   ['a disk in another slot is refused', elsewhere, /^refuse: .*now the disk scsi5.*qm set 140 --delete scsi5 && qm set 140 --scsi1 a:vm-140-disk-1,ssd=1$/],
+  ['the advice for a first disk in another slot names bootDisk, and a valid boot order', byHand(vm, { scsi0: null, sata0: 'a:vm-140-disk-0,size=8G', boot: 'order=sata0;net0' }), /^refuse: .*write {2}bootDisk: sata0 .* --boot 'order=scsi0;net0'$/],
   ['a revert to the old slot is refused', readded(elsewhere), /^refuse: .*now the disk scsi5/],
   ['the old slot is free once the lab lists the new one', inLab(readded(elsewhere), { 'drive/scsi5': '30G' }), /^warn: .*scsi1 of db is created empty/],
   ['a disk whose slot has changed in the lab gets its volume back', detachedAgain, /^attach --scsi5 a:vm-140-disk-1,/],

@@ -5,7 +5,7 @@ import { listAttachedDisks, listLeavingDisks, listLabDiskKeys } from '../../../b
 import { quoteShellWord } from '../../../quote-shell-word.ts'
 import type { GuestHardwareState } from './guest-state.ts'
 
-/** The options of "qm set" or "pct set" that attach a disk. A container keeps `slot` if that is free. */
+/** The options of "qm set" or "pct set" that attach a disk. `slot` is its last one, which a container keeps if it is free. */
 export function formatAttachOptions(
   { tool, actual, wanted, record }: GuestHardwareState,
   place: string,
@@ -23,7 +23,9 @@ export function formatAttachOptions(
   const isFirstDisk = listLabDiskKeys(wanted, tool).get(place)?.startsWith('disk') === true
   const position = earlier?.indexOf(place) ?? (isFirstDisk && actual.has('boot') ? 0 : -1)
   if (position < 0 || order?.includes(place) === true) return [`--${place}`, value]
-  return [`--${place}`, value, '--boot', `order=${(order ?? []).toSpliced(position, 0, place).join(';')}`]
+  // Proxmox VE refuses a boot order with an empty slot.
+  const others = (order ?? []).filter((each) => each !== slot)
+  return [`--${place}`, value, '--boot', `order=${others.toSpliced(position, 0, place).join(';')}`]
 }
 
 /** For an administrator. `source` is a volume, or "STORAGE:GIB" for a new one. The disk gets the lab's options. */
@@ -41,7 +43,7 @@ export function formatAttachCommand(guest: GuestHardwareState, place: string, so
   ]
   const value = [source, ...new Set(properties)].join(',')
   const isRemount = tool === 'pct' && from !== undefined
-  const words = isRemount ? [`--${from}`, value] : formatAttachOptions(guest, place, value)
+  const words = isRemount ? [`--${from}`, value] : formatAttachOptions(guest, place, value, from)
   const set = `${tool} set ${vmid}`
   const attach = `${set} ${words.map((word) => (/^[\w./@:+=,-]+$/.test(word) ? word : quoteShellWord(word))).join(' ')}`
   const command = from === undefined || isRemount ? attach : `${set} --delete ${from} && ${attach}`

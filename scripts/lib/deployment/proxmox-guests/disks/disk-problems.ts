@@ -1,4 +1,4 @@
-/** Says what a deployment does about each disk of the lab that is not simply in its place. Pure. */
+/** Says what a deployment does about each disk of the lab whose volume is missing, moved or foreign. Pure. */
 import { findOtherOwner, parseGuestVolume } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
 import { isSamePathIgnoringGuestNode } from '../../../bundle/guests/guest-config.ts'
 import {
@@ -90,7 +90,11 @@ function describeLocation(lab: LabDisk, found: DiskLocation): readonly Finding[]
       const { disk } = found
       if (!isDeployed && listLabDiskKeys(guest.wanted, guest.tool).has(disk.place)) return describeNewDisk(lab)
       const what = `${title} is now ${describeDiskPlace(disk.place)} (${disk.source})`
-      const next = `write ${disk.place} instead of ${place} in guests/${guest.name}.yaml, or put it back while ${guest.name} is shut down, on ${guest.node}: ${formatAttachCommand(guest, place, disk.source, disk.slot)}`
+      const edit =
+        guest.tool === 'qm' && lab.key.startsWith('disk')
+          ? ` bootDisk: ${disk.place}  under "create"`
+          : `${disk.place} instead of ${place}`
+      const next = `write ${edit} in guests/${guest.name}.yaml, or put it back while ${guest.name} is shut down, on ${guest.node}: ${formatAttachCommand(guest, place, disk.source, disk.slot)}`
       return [{ what, next, isDrift: isDeployed, isBlocking: true }]
     }
     case 'missing':
@@ -125,7 +129,7 @@ function describeReplacement(
       : `to undo that, shut ${guest.name} down, detach both disks and attach each in its old place`
   // Growing the wrong volume cannot be undone.
   const isBlocking = disk.sizeBytes < Math.min(earlier.sizeBytes, wantedBytes)
-  const keep = `to keep it so, enlarge ${disk.source} by hand, or take the disk out of guests/${guest.name}.yaml for one deployment`
+  const keep = `to keep ${disk.source}, enlarge it by hand, or remove the disk from guests/${guest.name}.yaml for one deployment`
   return {
     what: `${title} is now ${disk.source}; its deployed volume ${earlier.source} is ${where}`,
     next: `${isBlocking ? keep : 'a deployment accepts that'}; ${undo}`,
@@ -177,7 +181,7 @@ function adviseOnEmptyDisk({ guest, place, key, wantedBytes }: LabDisk, earlier:
   return `; for an empty disk instead, run on ${guest.node}: ${command}`
 }
 
-/** A first disk is never created. Any other is worth a word only if the user may expect earlier data on it. */
+/** A first disk is never created. Any other gets a warning only if the user may expect earlier data on it. */
 function describeNewDisk({ guest, place, key, title }: LabDisk): readonly Finding[] {
   const detached = listDetachedVolumes(guest.actual)
   if (key.startsWith('disk') || (detached.length === 0 && guest.record.disks[place] === undefined)) return []

@@ -1,4 +1,4 @@
-/** Puts side by side what a guest has, what was deployed to it, and what the lab says. Pure. */
+/** Collects what a guest has, what was deployed to it, and what the lab says. Pure. */
 import type { GuestCreationPlan } from '../../../../../renderers/renderer.ts'
 import { parseGuestLines, type GuestLines } from '../../../bundle/guests/guest-disks.ts'
 import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
@@ -14,7 +14,7 @@ export interface GuestHardwareState extends Pick<GuestCreationPlan, 'tool' | 'vm
   readonly path: string
   /** The node that has the guest. */
   readonly node: string
-  /** Its creation or restore may not have got to its disks yet. */
+  /** Its creation or restore may not have added its disks yet. */
   readonly isUnfinished: boolean
   readonly actual: GuestLines
   readonly deployed: GuestLines
