@@ -1,4 +1,4 @@
-/** The one answer to the question which guests depend on the storage of a host. */
+/** Finds the guests that depend on the storage of a host. */
 import type { LabRendering, LiveGuest } from '../rendering.ts'
 
 export type StorageUsers = Pick<LabRendering, 'guestOrder' | 'liveGuests'>

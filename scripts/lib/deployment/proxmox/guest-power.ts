@@ -46,7 +46,7 @@ export function isStuck(power: GuestPower): boolean {
 }
 
 export function adviseOnHaltedVm({ node, vmid }: Pick<LocatedGuest, 'node' | 'vmid'>): string {
-  return `on ${node}, let it continue with "qm resume ${vmid}", or give up what is in its memory with "qm stop ${vmid}"`
+  return `on ${node}, resume the VM with "qm resume ${vmid}", or stop it with "qm stop ${vmid}", which loses its unsaved data`
 }
 
 /** Asks the guest's node, because the status in the cluster's list can be ten seconds old. */

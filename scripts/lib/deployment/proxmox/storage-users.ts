@@ -75,8 +75,8 @@ export async function readGuestStorageUses(commands: PveQueryRunner, node: strin
 }
 
 /**
- * Returns the lab with `liveGuests`, after one call to each cluster or standalone node. The lab still speaks for a guest
- * that is on none of those nodes. For the guests in `changing`, whose disks a run may yet add, both count.
+ * Returns the lab with `liveGuests`, after one call to each cluster or standalone node. A guest that is on none of those nodes
+ * has the storages that the lab gives it. For the guests in `changing`, whose disks a run may yet add, both count.
  */
 export async function addLiveStorageUsers(
   commands: PveQueryRunner,
@@ -180,7 +180,7 @@ function listLiveGuests(
   return [...live, ...absent].toSorted((a, b) => position(a) - position(b))
 }
 
-/** LVM may lie on an iSCSI storage, and a directory on a share. */
+/** LVM may be on an iSCSI storage, and a directory on a share. */
 function findBaseStorage(storages: Storages, id: string): string {
   const { type, get } = storages.get(id) ?? {}
   return (type === 'dir' ? findMountedStorage(storages, get?.('path') ?? '') : get?.('base')?.split(':')[0]) ?? id

@@ -14,7 +14,7 @@ import { buildUnsafeServiceChangeRefusal } from '../unsafe-change-refusal.ts'
 export function applyGuestRestartPolicy(
   hostChange: ServicePartChangeOnHost,
   postponeRestarts: boolean,
-  lab: Pick<LabRendering, 'guestOrder' | 'guests'>,
+  lab: Pick<LabRendering, 'guestOrder' | 'liveGuests' | 'guests'>,
   stoppedGuests: readonly string[],
 ): ServicePartChangeOnHost {
   const applyPolicy = (effect: HostEffect): HostEffect => {
