@@ -35,14 +35,21 @@ export function findStartOrderProblems(lab: Lab): readonly Finding[] {
       ...(needsDelay ? [`startDelay: ${serverStartSeconds[tool]}`] : []),
     ]
     const names = (others: readonly OrderedGuest[]) => others.map((each) => each.name).join(', ')
+    const [side, others, relation] =
+      order < guest.order
+        ? ['before', dependants, 'the guests that need it']
+        : ['after', needs, 'the guests that it needs']
+    const misplaced = others.filter((each) =>
+      side === 'before' ? each.order <= guest.order : each.order >= guest.order,
+    )
     const problem = staysOff
       ? `Proxmox VE does not start ${name}, which is needed by ${names(dependants)}`
-      : order < guest.order
-        ? `Proxmox VE's start order does not put ${name} before the guests that need it: ${names(dependants)}`
-        : `Proxmox VE's start order does not put ${name} after the guests that it needs: ${names(needs)}`
+      : misplaced.length === 0
+        ? `${name} must still start ${side} ${names(others)} once the other guests are in order`
+        : `Proxmox VE's start order does not put ${name} ${side} ${relation}: ${names(misplaced)}`
     const help =
       create === undefined
-        ? `add  create: { existing: true, ${lines.join(', ')} }  to guests/${name}.yaml`
+        ? `add  create: { existing: true, ${lines.join(', ')} }  to guests/${name}.yaml. quorate then manages its hardware too, including any defaults under "create" in guest-defaults.yaml, so set those to null in guests/${name}.yaml, and review "quorate plan"`
         : `write  ${lines.join('  and  ')}  under "create" in guests/${name}.yaml`
     const at = hostLabPath(lab.hosts[name]!, create === undefined ? 'vmid' : 'create')
     return [warningFinding('start-order', at, `when ${node} reboots, ${problem}`, help)]

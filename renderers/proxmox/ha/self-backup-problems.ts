@@ -27,9 +27,7 @@ export function findSelfBackupProblems(lab: Lab): readonly Finding[] {
     const reason = host === servers[0] ? `${name} itself serves` : `needs a storage of ${name}`
     const message = `${name} is backed up to "${storage}", which ${reason}, so its backups cannot be read once it is lost`
     const steps = [
-      ...(guest.backup === undefined
-        ? []
-        : [`remove "backup" from guests/${name}.yaml (if it is a default, write  backup: null  there)`]),
+      ...(guest.backup === undefined ? [] : [`write  backup: null  in guests/${name}.yaml`]),
       ...(toExclude.includes(host)
         ? [`write  exclude: [${entries.join(', ')}]  under "backups" in services/proxmox.yaml`]
         : []),

@@ -311,7 +311,7 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
   [
     'warning start-order',
     [...onShare, guest('files1', 'create: null')],
-    'add  create: { existing: true, order: 1, startDelay: 20 }  to guests/files1.yaml',
+    'add  create: { existing: true, order: 1, startDelay: 20 }  to guests/files1.yaml. quorate then manages its hardware too, including any defaults',
     files('existing: true, order: 1, startDelay: 20'),
   ],
   [
@@ -325,6 +325,11 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
     [...backupsOnShare, guest('files1', 'backup: weekly'), guest('desk1', 'backup: daily')],
     /^files1 is backed up to "own", which files1 itself serves/,
     guest('files1', 'backup: null'),
+  ],
+  [
+    'warning backup-into-itself',
+    [...backupsOnShare, guest('files1', 'backup: weekly')],
+    'write  backup: null  in guests/files1.yaml',
   ],
   ['error storage-without-disks', [office, files('storage: local')], /cannot store container disks/],
   [

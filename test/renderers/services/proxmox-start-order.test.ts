@@ -54,4 +54,15 @@ test('check warns exactly if a guest may start before one that it needs, and its
   assert.is(seen.size, 2)
 })
 
+test('a guest that only makes room for another is not said to start too late', () => {
+  const guests = [2, 5, 3].map((order, index) => ({ order, node: 'pve1', after: index === 0 ? [] : [index - 1] }))
+  assert.equal(
+    listWarnings(guests).map(({ message }) => message.replace('when pve1 reboots, ', '')),
+    [
+      'g0 must still start before g1, g2 once the other guests are in order',
+      "Proxmox VE's start order does not put g1 before the guests that need it: g2",
+    ],
+  )
+})
+
 test.run()
