@@ -42,7 +42,7 @@ test('a paused or sleeping VM is resumed before its shutdown, and runs again aft
         assert.equal([changes.join().includes(`qm resume ${vmid}`), byName(name).status], [true, 'running'])
     }
   const { operations } = await createCluster('idle', 'paused').run('start', { apply: false })
-  assert.match(operations.find(({ kind }) => kind === 'shut-down-guests')!.title, /idle.*; resume idle first$/)
+  assert.match(operations.find(({ kind }) => kind === 'shut-down-guests')!.title, /idle.*; quorate resumes idle first$/)
 })
 
 test('a paused VM that can migrate does so, and stays paused', async () => {
@@ -59,6 +59,8 @@ test('a VM in any other state keeps its node from going down, and no other node'
     for (const { failure } of [await cluster.run('start'), await cluster.update()])
       assertFailure(failure, 'guests-still-running', [`VM 111 on pve1 (${status})`])
     assert.not.match(cluster.changes.join(), /ha-manager|stopall|migrate|restart|record/)
+    const { operations, alertsHeldUntil } = await cluster.run('start', { apply: false })
+    assert.equal([operations, alertsHeldUntil], [[], null])
     cluster.setup.needsReboot = 'pve2'
     assert.is((await cluster.update()).failure, null)
     assertFailure((await createCluster('app', status).run('start')).failure, 'dependant-not-stopped', [status])

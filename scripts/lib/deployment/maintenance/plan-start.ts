@@ -50,7 +50,8 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
   await checks.attempt(() => refuseUnfinishedUpdate(request))
   await checks.attempt(() => refuseDisarmedHa(request))
   const guestNodes = await queryCurrentNodeOfEachGuest(request)
-  const placement = (runsProxmox && (await checks.attempt(() => placeGuests(request, earlier)))) || emptyGuestPlacement
+  const placed = runsProxmox ? await checks.attempt(() => placeGuests(request, earlier)) : emptyGuestPlacement
+  const placement = placed ?? emptyGuestPlacement
   const vmidsToShutDown = new Set(
     placement.running.map(({ vmid }) => vmid).filter((vmid) => !placement.targets.has(vmid)),
   )
@@ -85,6 +86,8 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
   })
   await checks.attempt(() => requireHostCanGoDown(request, node))
   await checks.attempt(() => refuseCephOutage(request, reading))
+  // A plan without the guests would claim that none is affected.
+  if (placed === undefined) return { operations: [], readRecord: () => earlier, listDown: () => earlier?.down ?? [] }
   const operations = [
     createNodeOperation(
       request,
@@ -203,7 +206,7 @@ function planGuestOperations(
   const joinNames = (vmids: Iterable<number>) => [...vmids].map((vmid) => nameGuest(request, vmid)).join(', ')
   const migrating = [...targets.keys()].flatMap((vmid) => running.filter((guest) => guest.vmid === vmid))
   const paused = running.filter((guest) => isPaused(guest) && vmidsToShutDown.has(guest.vmid)).map(({ vmid }) => vmid)
-  const wakeUp = paused.length === 0 ? '' : `; resume ${joinNames(paused)} first`
+  const wakeUp = paused.length === 0 ? '' : `; quorate resumes ${joinNames(paused)} first`
   const haGuests = running.map(({ vmid }) => vmid).filter((vmid) => targets.has(vmid) && managed.includes(vmid))
   const migrations = migrating
     .filter(({ vmid }) => !managed.includes(vmid))
