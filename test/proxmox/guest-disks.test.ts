@@ -159,7 +159,7 @@ test('after a reboot of the node the data is there, and there is nothing to do',
 
 test('status names the other user of a volume before it says how to destroy its owner', async () => {
   user.commit({ 'guests/db.yaml': null })
-  assert.match((await user.quorate('status', null)).output, /guest 121 uses its volume one:120\/.*qm destroy 120/)
+  assert.match((await user.quorate('status', null)).output, /guest 121 uses the volume one:120\/[^]*qm destroy 120/)
 })
 
 test.after(() => nodes.twin.close())

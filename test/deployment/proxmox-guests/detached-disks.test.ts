@@ -5,15 +5,26 @@ import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-
 import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { listSurvivingSharedDisks } from '../../../scripts/lib/deployment/proxmox-recovery/restore-volumes.ts'
 import { runDriftCommand } from '../../../scripts/drift.ts'
+import { runPullCommand } from '../../../scripts/pull.ts'
 import { runStatusCommand } from '../../../scripts/status.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
-import { shopFile, wikiConfig, wikiFile, withBackedUpLab, type RecoveryBench } from '../recovery/recovery-bench.ts'
+import {
+  assertRecovered,
+  shopFile,
+  wikiConfig,
+  wikiFile,
+  withBackedUpLab,
+  type RecoveryBench,
+} from '../recovery/recovery-bench.ts'
 
 const shopConfig = 'etc/pve/nodes/pve2/qemu-server/120.conf'
 const overrideWiki = { override: [`pve1:/${wikiConfig}`] }
-const shopWith = (scsi1?: object) => ({
-  'guests/shop.yaml': shopFile({ create: { image: 'local:import/a.qcow2', ...(scsi1 && { disks: { scsi1 } }) } }),
+const shopWith = (scsi1?: object, more: object = {}) => ({
+  'guests/shop.yaml': shopFile({
+    create: { image: 'local:import/a.qcow2', ...(scsi1 && { disks: { scsi1 } }) },
+    ...more,
+  }),
 })
 const assertDeployed = ({ failure }: DeployOutcome) => assert.is(failure, null, JSON.stringify(failure))
 
@@ -28,9 +39,12 @@ test('--override gives a detached disk its volume back, also while the detachmen
     const [config, volumes] = [bench.read('pve1', wikiConfig), bench.readVolumes()]
     for (const restart of ['', 'pct reboot 110']) {
       bench.sh('pve1', `pct set 110 --delete mp0; ${restart}`)
-      assertFailure((await bench.deploy()).failure, 'files-drifted')
+      const { failure } = await bench.deploy()
+      assertFailure(failure, 'files-drifted')
+      assert.match(failure?.next ?? '', /^to attach fast:vm-110-disk-1 again, .*without backups, copy/)
       const dryRun = await bench.deploy({ ...overrideWiki, apply: false })
       assert.match(JSON.stringify(dryRun.operations), 'attach fast:vm-110-disk-1 again as the disk at /srv')
+      assert.not.match(dryRun.printed, 'with --override attaches')
       assertDeployed(await bench.deploy({ ...overrideWiki, reviewed: dryRun.rollout! }))
       assert.equal([bench.read('pve1', wikiConfig), bench.readVolumes()], [config, volumes])
     }
@@ -59,6 +73,54 @@ test('without a record a detached disk is refused, the advice works, and the vol
     assert.is((await readDrift(bench)).exit, 0)
     assert.equal([(await bench.deploy()).steps, bench.readVolumes()], [[], volumes])
     assert.match(bench.read('pve1', 'etc/pve/quorate/volumes/110'), 'fast:vm-110-disk-1')
+    await bench.assertIdle()
+  }))
+
+test('a disk that leaves the lab in a run that fails does not return empty', () =>
+  withBackedUpLab(async (bench) => {
+    bench.sh('pve1', 'rm -r etc/pve/quorate/volumes; pct set 110 --delete mp0; pct reboot 110')
+    await bench.commit({
+      'guests/wiki.yaml': wikiFile({ create: {} }),
+      'guests/shop.yaml': shopFile({ memory: '3GiB' }),
+    })
+    bench.write('pve2', 'run/sim/fails-to-set', 'timeout')
+    assert.ok((await bench.deploy()).failure)
+    assert.match(bench.read('pve1', 'etc/pve/quorate/volumes/110'), '"/srv":"unknown"')
+    await bench.commit({ 'guests/wiki.yaml': wikiFile(), 'guests/shop.yaml': shopFile() })
+    assertFailure((await bench.deploy({ apply: false })).failure, 'hardware-conflict', ['with an empty one'])
+  }))
+
+test('the volumes of a guest that leaves the lab are recorded for its return, and not for another guest', () =>
+  withBackedUpLab(async (bench) => {
+    await bench.commit(shopWith({ disk: '2GiB' }))
+    assertDeployed(await bench.deploy())
+    bench.sh('pve2', 'rm -r etc/pve/quorate/volumes; qm set 120 --delete scsi1')
+    await bench.commit({ 'guests/shop.yaml': null })
+    assertDeployed(await bench.deploy())
+    await bench.commit(shopWith({ disk: '2GiB' }, { backup: undefined }))
+    const adopt = () => bench.deploy({ adopt: true, apply: false })
+    assertFailure((await adopt()).failure, 'hardware-conflict', ['with an empty one'])
+    bench.write('pve2', shopConfig, bench.read('pve2', shopConfig).replace('BC:24:11', '02:00:00'))
+    const { failure, operations } = await adopt()
+    assert.equal([failure, operations?.some(({ kind }) => kind === 'record-volumes')], [null, true])
+  }))
+
+test('pull says that it takes a detached disk out of the lab', () =>
+  withBackedUpLab(async (bench) => {
+    bench.sh('pve1', 'pct set 110 --delete mp0; pct reboot 110')
+    const { document } = await bench.run(runPullCommand, { positionals: [], apply: false })
+    assert.match(JSON.stringify(document), /fast:vm-110-disk-1\) is detached, and so not backed up; after this pull/)
+  }))
+
+test('a guest whose backup is older than one of its disks starts with --accept-incomplete, and gets that disk', () =>
+  withBackedUpLab(async (bench) => {
+    const mounts = { '/srv': { disk: '2GiB' }, '/new': { disk: '1GiB' } }
+    await bench.commit({ 'guests/wiki.yaml': wikiFile({ create: { mounts } }) })
+    assertDeployed(await bench.deploy())
+    await bench.loseWiki()
+    assert.match((await bench.restore()).printed, 'the disk at /new is not in the backup')
+    assertRecovered(await bench.restore({ acceptIncomplete: ['wiki'] }), ['wiki restored'])
+    assert.match(bench.read('pve1', wikiConfig), 'mp=/new')
     await bench.assertIdle()
   }))
 
@@ -106,9 +168,10 @@ test("a volume that another guest uses is named before its owner migrates or is 
       `guest 110 uses its local volume ${shared}`,
     ])
     await bench.commit({ 'guests/files.yaml': null, 'guests/wiki.yaml': wikiFile() })
+    assert.match((await bench.deploy({ apply: false })).printed, `wiki uses the volume ${shared}, which is deleted if`)
     assert.match(
       JSON.stringify((await bench.run(runStatusCommand, { host: [] })).document),
-      `guest 110 uses its volume ${shared}`,
+      `"guest 110 uses the volume ${shared}`,
     )
     const volumes = bench.readVolumes()
     await bench.loseWiki()

@@ -5,7 +5,7 @@ import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-
 import { parseGuestLines } from '../../../scripts/lib/bundle/guests/guest-disks.ts'
 import { findDiskProblems } from '../../../scripts/lib/deployment/proxmox-guests/disks/disk-problems.ts'
 import type { GuestHardwareState } from '../../../scripts/lib/deployment/proxmox-guests/disks/guest-state.ts'
-import { learnVolumes } from '../../../scripts/lib/deployment/proxmox-guests/disks/locate-disk.ts'
+import { learnVolumes, omitEarlierGuest } from '../../../scripts/lib/deployment/proxmox-guests/disks/locate-disk.ts'
 import {
   emptyVolumeRecord,
   formatVolumeRecord,
@@ -97,6 +97,8 @@ const shared = byHand(vm, { scsi1: 'a:vm-141-disk-1,size=30G' })
 const outcomes: readonly (readonly [story: string, guest: GuestHardwareState, expected: RegExp])[] = [
   ['a detached disk gets its volume and its options back', byHand(vm, detached), /^attach --scsi1 a:vm-140-disk-1,serial=X,size=30G$/],
   ['the first disk returns to the boot order', byHand(vm, { scsi0: null, unused1: 'a:vm-140-disk-0', boot: 'order=net0' }), /^attach --scsi0 \S+ --boot order=scsi0;net0$/],
+  ['two disks both return to the boot order', byHand(deploy(byHand(vm, { boot: 'order=scsi1;scsi0;net0' })), { ...detached, scsi0: null, unused2: 'a:vm-140-disk-0', boot: 'order=net0' }), /order=scsi0;net0\n.*order=scsi1;scsi0;net0$/],
+  ['two mount points do not get the same slot', byHand(deploy(inLab(byHand(container, { mp1: 'a:subvol-140-disk-2,mp=/b,size=1G' }), { 'mount/b': '1G' })), { mp0: '/tank,mp=/x', mp1: null, unused0: 'a:subvol-140-disk-1', unused1: 'a:subvol-140-disk-2' }), /^attach --mp1 .*\nattach --mp2 /],
   ['a TPM state is attached again', byHand(vm, { tpmstate0: null, unused1: 'a:vm-140-disk-3' }), /^attach --tpmstate0 a:vm-140-disk-3,/],
   ['two detached disks each get their own volume', byHand(vm, { ...detached, scsi2: null, unused2: 'a:vm-140-disk-2' }), /^attach --scsi1 a:vm-140-disk-1,.*\nattach --scsi2 a:vm-140-disk-2,/],
   ['a mount point whose slot is taken gets a free one', byHand(container, { mp0: '/tank,mp=/x', unused0: 'a:subvol-140-disk-1' }), /^attach --mp1 a:subvol-140-disk-1,mp=\/srv\/café,/],
@@ -110,7 +112,7 @@ const outcomes: readonly (readonly [story: string, guest: GuestHardwareState, ex
   ['a deleted or reassigned disk is refused', byHand(vm, { scsi1: null }), /^refuse: the disk scsi1 of db \(a:vm-140-disk-1\) is no longer attached.*a later commit can add an empty one$/],
   ['a deleted disk that returns to the lab is created, with a warning', readded(byHand(vm, { scsi1: null, unused0: null })), /^warn: .* is created empty; it has none of the data/],
   ['a new disk names the detached volumes', inLab(vm, { 'drive/scsi7': '1G' }), /^warn: .*scsi7 of db is created empty; the detached a:vm-140-disk-9 stays/],
-  ['a disk in another slot is refused', elsewhere, /^refuse: .*now the disk scsi5.*qm set 140 --delete scsi5 && qm set 140 --scsi1 a:vm-140-disk-1,ssd=1$/],
+  ['a disk in another slot is refused', elsewhere, /^refuse: .*now the disk scsi5.*qm set 140 --delete scsi5 && qm set 140 --scsi1 a:vm-140-disk-1,serial=X,ssd=1$/],
   ['the advice for a first disk in another slot names bootDisk, and a valid boot order', byHand(vm, { scsi0: null, sata0: 'a:vm-140-disk-0,size=8G', boot: 'order=sata0;net0' }), /^refuse: .*write {2}bootDisk: sata0 .* --boot 'order=scsi0;net0'$/],
   ['a revert to the old slot is refused', readded(elsewhere), /^refuse: .*now the disk scsi5/],
   ['the old slot is free once the lab lists the new one', inLab(readded(elsewhere), { 'drive/scsi5': '30G' }), /^warn: .*scsi1 of db is created empty/],
@@ -134,6 +136,23 @@ test('a second deployment has nothing more to record', () => {
   const guests = [...Object.values(harmless), ...outcomes.map(([, each]) => each)]
   for (const guest of guests.filter((each) => !summarize(each).includes('is created empty')))
     assert.equal(deploy(deploy(guest)).record, deploy(guest).record)
+})
+
+test('a record is forgotten only for a new guest of the lab that has none of the recorded addresses', () => {
+  const known = deploy(byHand(vm, { net0: 'virtio=BC:24:11:00:00:01', smbios1: 'uuid=1a' }))
+  const isKept = (edits: Edits, deployed = new Map<string, string>()) =>
+    'scsi1' in omitEarlierGuest({ ...byHand(known, edits), deployed }).disks
+  const [net0, smbios1] = ['virtio=BC:24:11:00:00:02', 'uuid=2b']
+  assert.equal(
+    [
+      isKept({}),
+      isKept({ net0 }),
+      isKept({ net0: null, smbios1: null }),
+      isKept({ net0, smbios1 }, new Map(vm.wanted)),
+      isKept({ net0, smbios1 }),
+    ],
+    [true, true, true, true, false],
+  )
 })
 
 test('a damaged record counts as none', () => {

@@ -4,7 +4,7 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import type { PveQueryRunner } from '../proxmox/pvesh.ts'
 import { readGuestStorageUses, type ConfiguredGuest } from '../proxmox/storage-users.ts'
 import type { HostFacts } from '../state/facts.ts'
-import { listLentVolumes } from './disks/lent-volumes.ts'
+import { describeLentVolume, listLentVolumes } from './disks/lent-volumes.ts'
 import { nullForFailure } from './other-guest-status.ts'
 import { formatGuestLabel, isNamedAs } from './missing-guests.ts'
 
@@ -38,10 +38,6 @@ function describeRemovedGuests(
     const forgetCommand = `rm /etc/pve/quorate/guests/${vmid}`
     const steps = [
       configured === null && 'check that no other guest uses its volumes',
-      ...listLentVolumes(configured ?? [], vmid).map(
-        ({ volume, user }) =>
-          `guest ${user} uses its volume ${volume}, which would be deleted too, so first detach it there and reassign it to that guest`,
-      ),
       // Otherwise --purge would edit the lab's jobs and HA resources.
       managed.some(({ path }) => path.endsWith(`/${vmid}.conf`)) && 'deploy this lab',
       lock !== null && `wait until its lock (${lock}) is gone or, if no task holds it, run "${tool} unlock ${vmid}"`,
@@ -54,6 +50,9 @@ function describeRemovedGuests(
     ].filter((step) => step !== false)
     const what = `${recordedName} (${formatGuestLabel({ tool, vmid })}) is no longer in the lab but keeps running`
     return [
+      ...listLentVolumes(configured ?? [], vmid).map(({ volume, user }) =>
+        describeLentVolume(`guest ${user}`, volume, recordedName),
+      ),
       `${what}. Run "${forgetCommand}" to dismiss this note. To delete the guest and its disks: ${steps.join('; ')}`,
     ]
   })

@@ -1,4 +1,5 @@
 /** Keeps the nodes' records of the guests' files and volumes up to date, and notes there which deployment a stopped guest has missed. */
+import { listLabDiskKeys } from '../../bundle/guests/guest-disks.ts'
 import { FailureError } from '../../failure.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import { abbreviateHostList, isHostSelectedByOnlyOption } from '../host-selection.ts'
@@ -45,30 +46,30 @@ export async function planStoppedGuestRecords(run: DeploymentRun, facts: Facts):
   return updates
 }
 
-/** Returns the records that are outdated, as after a disk was moved by hand, or that an earlier release has not written. */
+/**
+ * Returns the records that are outdated, as after a disk was moved by hand, or that an earlier release has not written.
+ * `isUrgent` is set if the manifests will no longer tell which disks the guest had, or that the record is another guest's.
+ */
 export function listVolumeRecordUpdates(
   run: Pick<DeploymentRun, 'only'>,
   { before, target, facts }: Pick<RolloutState, 'before' | 'target' | 'facts'>,
-): readonly NodeUpdate[] {
+): readonly (NodeUpdate & { readonly isUrgent: boolean })[] {
   return listGuestHardwareStates(facts, target, Object.values(before)).flatMap((guest) => {
     if (guest.isUnfinished || !isHostSelectedByOnlyOption(run, guest.host)) return []
     const learnt = learnVolumes(guest)
     const volumes = formatVolumeRecord(learnt)
-    const isNeeded = Object.keys(learnt.disks).length > 0 && volumes !== formatVolumeRecord(guest.record)
-    return isNeeded ? [{ node: guest.host, vmid: guest.vmid, volumes }] : []
+    const { host: node, vmid, tool, deployed, wanted, record } = guest
+    const isKept = Object.keys(learnt.disks).length > 0 || record.identity !== undefined
+    const isUrgent =
+      deployed.size === 0
+        ? record.identity !== undefined
+        : [...listLabDiskKeys(deployed, tool).values()].some((key) => !wanted.has(key))
+    return isKept && volumes !== formatVolumeRecord(record) ? [{ node, vmid, volumes, isUrgent }] : []
   })
 }
 
-/**
- * `facts` have the manifests after the rollout. A failure is only a warning, because the guests have their files, and
- * /etc/pve may be read-only in a run without some nodes.
- */
-export async function recordGuestFiles(
-  run: DeploymentRun,
-  facts: Facts,
-  otherUpdates: readonly NodeUpdate[],
-): Promise<void> {
-  const updates = [...otherUpdates, ...listUpdatesOfInspectedGuests(run, facts)]
+/** A failure is only a warning, because /etc/pve may be read-only in a run without some nodes. */
+export async function writeGuestRecords(run: DeploymentRun, updates: readonly NodeUpdate[]): Promise<void> {
   for (const [node, onNode] of groupByKey(updates, (update) => update.node)) {
     try {
       await writeGuestFiles(run.session, node, onNode)
@@ -82,7 +83,8 @@ export async function recordGuestFiles(
   }
 }
 
-function listUpdatesOfInspectedGuests(run: DeploymentRun, facts: Facts): readonly NodeUpdate[] {
+/** `facts` have the manifests after the rollout. */
+export function listUpdatesOfInspectedGuests(run: DeploymentRun, facts: Facts): readonly NodeUpdate[] {
   const { target, renderers, progress } = run
   const [headers, vmids] = [collectGuestFilesHeaders(facts), listGuestVmids(target)]
   const managed = new Set([...vmids].flatMap(([name, vmid]) => (target.hosts[name]?.os === 'other' ? [] : [vmid])))

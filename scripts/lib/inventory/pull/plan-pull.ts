@@ -124,9 +124,9 @@ function omitSettings(host: Host): Host {
   return guest === null ? host : { ...host, guest: { type: guest.type, vmid: guest.vmid, node: guest.node } }
 }
 
-/** Adds the conflicts to the state, and returns the rest. `start` is the working tree before the pull. */
+/** Adds the conflicts and the disks that leave the lab to the state, and returns the rest. `start` is the working tree before the pull. */
 function reportRemainingDrift(
-  { facts, selectedVmids, tree: { rendering }, cluster, conflicts }: PullState,
+  { facts, selectedVmids, tree: { rendering }, cluster, conflicts, notes }: PullState,
   start: WorkingTree,
 ): readonly string[] {
   const [before, after] = [start.rendering, rendering].map(({ hosts }) => indexCoManagedFiles(Object.values(hosts)))
@@ -140,6 +140,12 @@ function reportRemainingDrift(
   const disks = describeDiskDrift(facts, rendering).filter(
     ({ path }) => selectedVmids?.some((vmid) => path.endsWith(`/${vmid}.conf`)) !== false,
   )
+  const remaining = describeDiskDrift(facts, rendering).map(({ what }) => what)
+  for (const { what } of describeDiskDrift(facts, start.rendering))
+    if (!remaining.includes(what))
+      notes.push(
+        `${what}; after this pull, the lab has no disk in that place. A detached volume keeps its data, without backups; "quorate drift" says how to attach it again`,
+      )
   left.push(...disks.map(({ what, next }) => `${what}; ${next}`))
   for (const drift of dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts))) {
     const { host, path } = drift

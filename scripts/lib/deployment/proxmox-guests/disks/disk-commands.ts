@@ -1,7 +1,12 @@
 /** The commands that put a volume into the place of a disk of the lab. Pure. */
 import { suspendProtection } from '../../../../../renderers/shared/formats/guest-commands.ts'
 import { parseSubOptionKey } from '../../../../../renderers/shared/formats/guest-sub-options.ts'
-import { listAttachedDisks, listLeavingDisks, listLabDiskKeys } from '../../../bundle/guests/guest-disks.ts'
+import {
+  listAttachedDisks,
+  listLeavingDisks,
+  listLabDiskKeys,
+  type GuestDisk,
+} from '../../../bundle/guests/guest-disks.ts'
 import { quoteShellWord } from '../../../quote-shell-word.ts'
 import type { GuestHardwareState } from './guest-state.ts'
 
@@ -11,7 +16,7 @@ export function formatAttachOptions(
   place: string,
   value: string,
   slot = 'mp0',
-): readonly string[] {
+): readonly [key: string, value: string, ...boot: string[]] {
   if (tool === 'pct') {
     const slots = [slot, ...Array.from({ length: 256 }, (_, index) => `mp${index}`)]
     const used = [...listAttachedDisks(actual), ...listLeavingDisks(actual)].find((each) => each.place === place)
@@ -25,15 +30,27 @@ export function formatAttachOptions(
   if (position < 0 || order?.includes(place) === true) return [`--${place}`, value]
   // Proxmox VE refuses a boot order with an empty slot.
   const others = (order ?? []).filter((each) => each !== slot)
-  return [`--${place}`, value, '--boot', `order=${others.toSpliced(position, 0, place).join(';')}`]
+  const index = others.findLastIndex((each) => earlier?.slice(0, position).includes(each)) + 1
+  return [`--${place}`, value, '--boot', `order=${others.toSpliced(index, 0, place).join(';')}`]
 }
 
-/** For an administrator. `source` is a volume, or "STORAGE:GIB" for a new one. The disk gets the lab's options. */
-export function formatAttachCommand(guest: GuestHardwareState, place: string, source: string, from?: string): string {
+/**
+ * For an administrator. `disk` is a volume, "STORAGE:GIB" for a new one, or a disk that keeps its options. The lab's options
+ * win. `from` is the slot that it leaves.
+ */
+export function formatAttachCommand(
+  guest: GuestHardwareState,
+  place: string,
+  disk: string | GuestDisk,
+  from?: string,
+): string {
   const { tool, vmid, actual, wanted } = guest
   const isMount = place.startsWith('/')
   const owner = isMount ? `mount${place}` : place === 'rootfs' ? place : `drive/${place}`
+  const own =
+    typeof disk === 'string' ? [] : disk.value.split(',').filter((each) => /^(?!size=|file=|volume=).*=/.test(each))
   const properties = [
+    ...own,
     ...(isMount ? [`mp=${place}`] : []),
     ...(place === 'tpmstate0' ? [`version=${wanted.get(owner)}`] : (wanted.get(owner)?.split(',').slice(1) ?? [])),
     ...[...wanted].flatMap(([key, value]) => {
@@ -41,7 +58,8 @@ export function formatAttachCommand(guest: GuestHardwareState, place: string, so
       return option?.owner === owner ? [`${option.name}=${value}`] : []
     }),
   ]
-  const value = [source, ...new Set(properties)].join(',')
+  const byName = new Map(properties.map((each) => [each.split('=')[0], each]))
+  const value = [typeof disk === 'string' ? disk : disk.source, ...byName.values()].join(',')
   const isRemount = tool === 'pct' && from !== undefined
   const words = isRemount ? [`--${from}`, value] : formatAttachOptions(guest, place, value, from)
   const set = `${tool} set ${vmid}`

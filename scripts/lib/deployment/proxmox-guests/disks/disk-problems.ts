@@ -1,6 +1,5 @@
 /** Says what a deployment does about each disk of the lab whose volume is missing, moved or foreign. Pure. */
 import { findOtherOwner, parseGuestVolume } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
-import { isSamePathIgnoringGuestNode } from '../../../bundle/guests/guest-config.ts'
 import {
   describeDiskPlace,
   listDetachedVolumes,
@@ -36,25 +35,21 @@ interface LabDisk {
   readonly isDeployed: boolean
   /** NaN for a TPM state. */
   readonly wantedBytes: number
+  /** The guest's view after the repairs of its earlier disks, which take slots and change the boot order. */
+  readonly repaired: Map<string, string>
 }
 
 export function findDiskProblems(guests: readonly GuestHardwareState[]): readonly DiskProblem[] {
   return guests.flatMap((guest) => {
     if (guest.isUnfinished) return []
-    const deployed = listLabDiskKeys(guest.deployed, guest.tool)
+    const [deployed, repaired] = [listLabDiskKeys(guest.deployed, guest.tool), new Map(guest.actual)]
     return [...listLabDiskKeys(guest.wanted, guest.tool)].flatMap(([place, key]) => {
       const title = `${describeDiskPlace(place)} of ${guest.name}`
       const wantedBytes = parseGuestVolume(`size=${guest.wanted.get(key)}`).sizeBytes
-      const labDisk = { guest, place, key, title, isDeployed: deployed.has(place), wantedBytes }
+      const labDisk = { guest, place, key, title, isDeployed: deployed.has(place), wantedBytes, repaired }
       return describeLocation(labDisk, locateDisk(guest, place)).map((finding) => ({ guest, place, ...finding }))
     })
   })
-}
-
-/** Returns a test for the configuration files that --override cannot overwrite, because a disk needs a decision first. */
-export function createBlockedGuestTest(...lab: Parameters<typeof listGuestHardwareStates>): (path: string) => boolean {
-  const blocking = findDiskProblems(listGuestHardwareStates(...lab)).filter(({ isBlocking }) => isBlocking)
-  return (path) => blocking.some(({ guest }) => isSamePathIgnoringGuestNode(guest.path, path))
 }
 
 /** The changes by hand to the volumes of deployed disks, as `drift` lists them. */
@@ -94,7 +89,7 @@ function describeLocation(lab: LabDisk, found: DiskLocation): readonly Finding[]
         guest.tool === 'qm' && lab.key.startsWith('disk')
           ? ` bootDisk: ${disk.place}  under "create"`
           : `${disk.place} instead of ${place}`
-      const next = `write ${edit} in guests/${guest.name}.yaml, or put it back while ${guest.name} is shut down, on ${guest.node}: ${formatAttachCommand(guest, place, disk.source, disk.slot)}`
+      const next = `write ${edit} in guests/${guest.name}.yaml, or put it back while ${guest.name} is shut down, on ${guest.node}: ${formatAttachCommand(guest, place, disk, disk.slot)}`
       return [{ what, next, isDrift: isDeployed, isBlocking: true }]
     }
     case 'missing':
@@ -125,7 +120,7 @@ function describeReplacement(
   const where = movedTo === undefined ? 'detached, and so not backed up' : `now ${describeDiskPlace(movedTo.place)}`
   const undo =
     movedTo === undefined
-      ? `to get it back, shut ${guest.name} down and run on ${guest.node}: ${formatAttachCommand(guest, place, earlier.source)}`
+      ? `to get it back, shut ${guest.name} down and run on ${guest.node}: ${formatAttachCommand(guest, place, earlier)}`
       : `to undo that, shut ${guest.name} down, detach both disks and attach each in its old place`
   // Growing the wrong volume cannot be undone.
   const isBlocking = disk.sizeBytes < Math.min(earlier.sizeBytes, wantedBytes)
@@ -139,20 +134,23 @@ function describeReplacement(
 }
 
 function describeDetachedDisk(lab: LabDisk, { disk, isPending }: Extract<DiskLocation, { kind: 'detached' }>): Finding {
-  const { guest, place, title, isDeployed } = lab
+  const { guest, place, title, isDeployed, repaired } = lab
   const { tool, actual, deployed } = guest
   const what = `${title} (${disk.source}) ${isPending ? 'will be detached at the next start' : 'is detached, and so not backed up'}`
   const isTaken = tool === 'qm' ? actual.has(place) : actual.has(`bind${place}`) && !deployed.has(`bind${place}`)
   if (isTaken || (tool === 'pct' && actual.get('protection') === '1')) {
     const first = isTaken ? `remove what is in its place, then ` : ''
-    const next = `${first}attach it on ${guest.node}: ${formatAttachCommand(guest, place, disk.source)}; or remove the disk from guests/${guest.name}.yaml`
+    const next = `${first}attach it on ${guest.node}: ${formatAttachCommand(guest, place, disk)}; or remove the disk from guests/${guest.name}.yaml`
     return { what, next, isDrift: isDeployed, isBlocking: true }
   }
+  const options = formatAttachOptions({ ...guest, actual: repaired }, place, disk.value, disk.slot)
+  repaired.set(options[0].slice(2), disk.value)
+  if (options[3] !== undefined) repaired.set('boot', options[3])
   return {
     what,
     next: `a deployment ${isDeployed ? 'with --override ' : ''}attaches it again${isPending ? '' : adviseOnEmptyDisk(lab, disk)}`,
     isDrift: isDeployed,
-    repair: { volume: disk.source, options: formatAttachOptions(guest, place, disk.value, disk.slot) },
+    repair: { volume: disk.source, options },
   }
 }
 

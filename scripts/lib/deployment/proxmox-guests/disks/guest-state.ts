@@ -5,6 +5,7 @@ import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.t
 import { groupByKey } from '../../../rollout/group-by-key.ts'
 import type { HostFacts } from '../../state/facts.ts'
 import { listVmidsInState, unfinishedStates } from '../../state/recovery-records.ts'
+import { omitEarlierGuest } from './locate-disk.ts'
 import { emptyVolumeRecord, listVolumeRecordPaths, parseVolumeRecord, type VolumeRecord } from './volume-record.ts'
 
 export interface GuestHardwareState extends Pick<GuestCreationPlan, 'tool' | 'vmid' | 'storage' | 'namedIn'> {
@@ -22,7 +23,7 @@ export interface GuestHardwareState extends Pick<GuestCreationPlan, 'tool' | 'vm
   readonly record: VolumeRecord
 }
 
-/** Covers the existing guests with `create` whose configuration is among the facts. */
+/** Covers the existing guests with `create` whose configuration is among the facts. One that is losing it wants nothing. */
 export function listGuestHardwareStates(
   facts: ReadonlyMap<string, HostFacts>,
   target: Pick<LabRendering, 'guests' | 'hosts'>,
@@ -32,13 +33,24 @@ export function listGuestHardwareStates(
   const reported = [...facts.values()].flatMap(({ guests = [] }) => guests.filter(({ node }) => node !== null))
   const statuses = new Map(reported.map((status) => [status.vmid, status]))
   const [restoring, restored] = [listVmidsInState(facts, unfinishedStates), listVmidsInState(facts, ['started'])]
-  return Object.entries(target.guests ?? {}).flatMap(([name, guest]) => {
+  const leaving = [...old].flatMap(([vmid, [file]]) => {
+    const tool = file?.path.includes('/lxc/') === true ? 'pct' : 'qm'
+    return next.has(vmid) || file === undefined ? [] : [[String(vmid), { vmid, tool }] as const]
+  })
+  const staying = Object.entries(target.guests ?? {}).filter(([, { vmid }]) => next.has(vmid))
+  return [...staying, ...leaving].flatMap(([name, guest]) => {
     const { vmid } = guest
     const [deployed, wanted] = [old.get(vmid) ?? [], next.get(vmid) ?? []]
     const file = [...wanted, ...deployed].find(({ host, path }) => (facts.get(host)?.texts[path] ?? '') !== '')
-    if (file === undefined || wanted.length === 0) return []
+    if (file === undefined) return []
     const { host, path } = file
-    const read = (each = '') => facts.get(host)?.texts[each] ?? ''
+    const [text = '', record] = [path, ...listVolumeRecordPaths(path)].map((each) => facts.get(host)?.texts[each])
+    if (wanted.length === 0 && record === undefined) return []
+    const lines = {
+      actual: parseGuestLines(text),
+      deployed: parseGuestLines(deployed.map((each) => each.text).join('')),
+      wanted: parseGuestLines(wanted.map((each) => each.text).join('')),
+    }
     return {
       ...guest,
       name,
@@ -46,11 +58,11 @@ export function listGuestHardwareStates(
       path,
       node: statuses.get(vmid)?.node ?? host,
       isUnfinished: statuses.get(vmid)?.recordedState === 'making' || restoring.includes(vmid),
-      actual: parseGuestLines(read(path)),
-      deployed: parseGuestLines(deployed.map(({ text }) => text).join('')),
-      wanted: parseGuestLines(wanted.map(({ text }) => text).join('')),
+      ...lines,
       // A restored guest has new volumes, and those that have survived are detached on purpose.
-      record: restored.includes(vmid) ? emptyVolumeRecord : parseVolumeRecord(read(listVolumeRecordPaths(path)[0])),
+      record: restored.includes(vmid)
+        ? emptyVolumeRecord
+        : omitEarlierGuest({ ...lines, record: parseVolumeRecord(record ?? '') }),
     }
   })
 }

@@ -16,3 +16,8 @@ export function listLentVolumes(guests: readonly ConfiguredGuest[], owner: numbe
     ),
   )
 }
+
+/** For an owner that leaves the lab. */
+export function describeLentVolume(user: string, volume: string, owner: string): string {
+  return `${user} uses the volume ${volume}, which is deleted if you destroy ${owner}; first detach it from ${user}, and reassign it to ${user}`
+}

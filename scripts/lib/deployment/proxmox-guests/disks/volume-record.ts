@@ -11,6 +11,8 @@ export interface VolumeRecord {
   readonly unrelated: readonly string[]
   /** The VM's boot order, from which Proxmox VE removes a disk that is detached. */
   readonly boot?: string
+  /** The guest's MAC addresses and UUID. The record outlasts the guest, and another one may get its VMID. */
+  readonly identity?: readonly string[]
 }
 
 export const emptyVolumeRecord: VolumeRecord = { disks: {}, unrelated: [] }
@@ -24,9 +26,13 @@ export function listVolumeRecordPaths(path: string): readonly string[] {
 /** A damaged record counts as none, as for a guest that an earlier release has deployed. */
 export function parseVolumeRecord(text: string): VolumeRecord {
   try {
-    const { disks, unrelated, boot } = JSON.parse(text) as VolumeRecord
-    const isValid = [...Object.values(disks), ...unrelated, boot ?? ''].every((each) => typeof each === 'string')
-    return isValid ? { disks, unrelated, ...(boot !== undefined && { boot }) } : emptyVolumeRecord
+    const { disks, unrelated, boot, identity } = JSON.parse(text) as VolumeRecord
+    const isValid = [...Object.values(disks), ...unrelated, ...(identity ?? []), boot ?? ''].every(
+      (each) => typeof each === 'string',
+    )
+    return isValid
+      ? { disks, unrelated, ...(boot !== undefined && { boot }), ...(identity && { identity }) }
+      : emptyVolumeRecord
   } catch {
     return emptyVolumeRecord
   }

@@ -3,7 +3,9 @@ import type { LabRendering } from '../../../bundle/rendering.ts'
 import { FailureError, nothingChangedMessage } from '../../../failure.ts'
 import type { FailureCode } from '../../../failure-codes.ts'
 import type { PendingFileChangeAssessment } from '../../state/assess.ts'
-import { createBlockedGuestTest } from '../../proxmox-guests/disks/disk-problems.ts'
+import { isSamePathIgnoringGuestNode } from '../../../bundle/guests/guest-config.ts'
+import { findDiskProblems } from '../../proxmox-guests/disks/disk-problems.ts'
+import { listGuestHardwareStates } from '../../proxmox-guests/disks/guest-state.ts'
 import { isPmxcfsPath } from '../../proxmox-cluster/predict-joined-facts.ts'
 import { dedupeFilesSharedByPmxcfs, clusterWideFileIdentity, hostsSharingPmxcfs } from '../../state/pmxcfs-sharing.ts'
 import { diffManualEdits, type ManualFileEditDiff, type ManuallyEditedFile } from '../../state/manual-edits.ts'
@@ -42,9 +44,13 @@ export async function refuseOverwritingUnmanagedFiles(
   const { facts, target, assessment } = input
   const blocking = findBlockingFiles(facts, target, assessment, run)
   if (blocking[kind].length === 0) return
+  const disks = findDiskProblems(listGuestHardwareStates(facts, target))
+  const listDisks = ({ path }: ManuallyEditedFile) =>
+    disks.filter(({ guest }) => isSamePathIgnoringGuestNode(guest.path, path))
   // Such a guest has a refusal of its own, which no option overrides.
-  const isBlockedByDisk = createBlockedGuestTest(facts, target)
-  const unmanaged = dedupeFilesSharedByPmxcfs(facts, blocking[kind]).filter(({ path }) => !isBlockedByDisk(path))
+  const unmanaged = dedupeFilesSharedByPmxcfs(facts, blocking[kind]).filter(
+    (file) => !listDisks(file).some(({ isBlocking }) => isBlocking),
+  )
   if (unmanaged.length === 0) return
   const edits = await diffManualEdits(run.session, facts, target, unmanaged, run.secrets)
   run.progress.edits = [...(run.progress.edits ?? []), ...edits]
@@ -53,6 +59,7 @@ export async function refuseOverwritingUnmanagedFiles(
     unmanaged,
     unmanaged.flatMap((file) => describeOverwrittenSettings(input, file, labFiles)),
     unmanaged.some((file) => canPull(input, file, labFiles)),
+    unmanaged.flatMap(listDisks).flatMap(({ repair }) => repair?.volume ?? []),
     run.outerCommand === undefined ? await suggestUnblockedHosts(run, input, Object.values(blocking).flat()) : '',
   )
 }
@@ -205,6 +212,7 @@ function unmanagedFilesError(
   unmanaged: readonly ManuallyEditedFile[],
   settings: readonly string[],
   isPullable: boolean,
+  detachedVolumes: readonly string[],
   alternative: string,
 ): FailureError {
   const names = unmanaged.map(({ host, path }) => `${host}:${path}`)
@@ -223,12 +231,18 @@ function unmanagedFilesError(
     )
   }
   const overrides = names.map((name) => `--override ${name}`).join(' ')
+  const copy = `copy the change into the lab${isPullable ? ' with "quorate pull"' : ''}`
+  const overwrite = `overwrite it with ${overrides} (the old content is saved on the host in ${backupDirectory})`
+  const next =
+    detachedVolumes.length === 0
+      ? `${copy}, or ${overwrite}`
+      : `to attach ${detachedVolumes.join(', ')} again, ${overwrite}; or, to leave that data detached and without backups, ${copy}`
   return refusalError(
     'files-drifted',
     `${names.length} ${isSingle ? 'file was' : 'files were'} changed on the hosts after being deployed: ${all}${details}`,
     all,
     nothingChangedMessage,
-    `copy the change into the lab${isPullable ? ' with "quorate pull"' : ''}, or overwrite it with ${overrides} (the old content is saved on the host in ${backupDirectory})${alternative}`,
+    `${next}${alternative}`,
     4,
   )
 }
