@@ -44,11 +44,12 @@ function formatText(found: LabSecretsReport, colour: boolean): string {
   return `${lines.join('')}${report === '' ? `${summary(found)}\n` : `\n${report}`}`
 }
 
-function summary({ declared, rule }: LabSecretsReport): string {
+function summary({ declared, metadata, rule }: LabSecretsReport): string {
   const hostGenerated = Object.values(declared).filter(({ madeOn }) => madeOn !== undefined).length
   const count = Object.keys(declared).length - hostGenerated
   if (count === 0)
     return hostGenerated === 0 ? 'the lab needs no secrets' : 'nothing to set, because the hosts generate these secrets'
   const recipientsNote = rule === null ? '' : `, encrypted for ${pluralize(rule.recipients.length, 'recipient')}`
-  return `${pluralize(count, 'secret')}, all set${recipientsNote}; no problems`
+  const keptKeys = Object.keys(metadata.fingerprints).filter((id) => !Object.hasOwn(declared, id))
+  return `${pluralize(count + keptKeys.length, 'secret')}, all set${recipientsNote}; no problems`
 }

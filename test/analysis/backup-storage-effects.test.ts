@@ -8,14 +8,14 @@ import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import { auditSecrets } from '../../scripts/lib/secrets/audit.ts'
 import { renderBackupLab, type BackupLab } from '../deployment/labs/backup-lab.ts'
 
-function listEffects(from: BackupLab, to: BackupLab): string {
+function listEffects(from: BackupLab, to: BackupLab, field: 'kind' | 'action' = 'kind'): string {
   const [old, next] = [renderBackupLab(from), renderBackupLab(to)]
   const changes = listRenderedFileChanges(old.rendering, next.rendering)
   const plan = planRollout(old.rendering, next.rendering, changes, renderers, { last: [] })
   if (plan.kind === 'refused') return 'refused'
   return listLabChangeEffects({ before: old.lab, after: next.lab, rollout: plan.rollout, renderers })
     .filter(({ kind }) => !kind.startsWith('storage-'))
-    .map(({ severity, kind }) => `${severity} ${kind}`)
+    .map((effect) => `${effect.severity} ${effect[field]}`)
     .join(', ')
 }
 
@@ -39,6 +39,10 @@ for (const [title, from, to, expected] of [
   ['pruning again is a loss', keepAll, {}, 'loss retention-shortened'],
 ] as const)
   test(title, () => assert.is(listEffects(from, to), expected))
+
+test('another datastore is not announced as another storage', () => {
+  assert.is(listEffects({}, server({ datastore: 'other' }), 'action'), 'info Changes the location of')
+})
 
 test('a lab that leaves the pruning to the server has keep-all=1', () => {
   assert.match(JSON.stringify(renderBackupLab(keepAll).rendering.contents), 'prune-backups keep-all=1\\n')

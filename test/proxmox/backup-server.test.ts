@@ -55,7 +55,6 @@ async function typeFromManual(heading: string, which: RegExp, values: Readonly<R
 }
 
 async function generateKey(): Promise<void> {
-  await sh('rm -f /root/safe.key')
   await typeFromManual('Proxmox Backup Server', /safe\.key/)
 }
 

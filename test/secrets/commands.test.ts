@@ -90,6 +90,14 @@ test('check passes without a key if all secrets are set and the recipients match
   assert.match(printed.out, '7 secrets, all set, encrypted for 2 recipients; no problems')
 })
 
+test('check counts a backup key that the lab no longer uses', async ({ lab }) => {
+  const kept: SopsEntries = [['proxmox', [['storage', [['safe', [['key', 'k'.repeat(190)]]]]]]]]
+  await writeSecretsAndConfig(lab, await textFor([mine, others], [...all, ...kept]))
+  const { printed, terminal } = recordingTerminal()
+  await runSecretsCheckCommand({ lab, json: false }, terminal)
+  assert.match(printed.out, '8 secrets, all set')
+})
+
 test('check reports every secret as unset if the lab has no secrets file', async ({ lab }) => {
   const { exit, rules, document } = await runCheck(lab)
   assert.equal({ exit, rules }, { exit: 1, rules: ['secrets-missing'] })

@@ -8,6 +8,7 @@ import { renderStorageCfgSection } from '../storage.ts'
 import type { GuestBeforeAndAfter } from './guest-pairs.ts'
 
 const backupsMoved = defineEffect('backups-moved', 'info', 'Sends backups to', 'storage')
+const placeChanged = defineEffect('backups-moved', 'info', 'Changes the location of', 'storage')
 const retentionShortened = defineEffect('retention-shortened', 'loss', 'Deletes older backups on', 'storage', false)
 const pruningStopped = defineEffect('pruning-stopped', 'info', 'Stops pruning on', 'storage')
 const ownerChanged = defineEffect('backup-owner-changed', 'unprotected', 'Changes the backup account of', 'storage')
@@ -61,7 +62,7 @@ function describeJobChanges(old: BackupStorages, next: BackupStorages): readonly
     from.id === to.id
       ? `New backups are stored in ${to.place}. Existing backups remain in ${from.place}, where ${to.id} no longer lists them.`
       : `New backups are stored on ${to.id}. Existing backups remain on ${from.id}.`
-  return [backupsMoved(to.id, detail)]
+  return [(from.id === to.id ? placeChanged : backupsMoved)(to.id, detail)]
 }
 
 function describeRetention(

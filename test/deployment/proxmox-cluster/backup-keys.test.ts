@@ -108,7 +108,12 @@ test('a second storage keeps the old key in the lab, and is needed for as long a
 }) => {
   for (const id of ['safe', 'former']) bench.haveBackups([1], id, { encrypted: oldPrint })
   const both = { servers: { safe: {}, former: {} }, keys: { safe: newKey, former: oldKey } }
+  assert.is(await describeRebuild(bench, both, true), fine)
   await expectSuccess(bench.deployLab(both))
+  bench.haveBackups([1], 'safe', { encrypted: newPrint })
+  const moved = { ...both, servers: { safe: { datastore: 'other' }, former: {} } }
+  assert.is((await bench.deployLab(moved, { apply: false })).failure, null)
+  bench.haveBackups([1], 'safe', { encrypted: oldPrint })
   assert.is(await describeRebuild(bench, both), fine)
   assertFailure((await bench.deployLab(withNew)).failure, 'cluster-config-unsafe', ['"former" would no longer belong'])
   for (const id of ['safe', 'former']) bench.haveBackups([1], id, { encrypted: newPrint })
@@ -117,7 +122,7 @@ test('a second storage keeps the old key in the lab, and is needed for as long a
 test('without "encrypted", the key stays on the nodes, and the run and status say so', async ({ bench }) => {
   assert.match((await bench.deployLab({})).warnings?.join() ?? '', 'backups on "safe" are encrypted with')
   assert.is(bench.read(keyPath), `${newKey}\n`)
-  assert.match(await describeRebuild(bench, {}), 'not in the repository: safe')
+  assert.match(await describeRebuild(bench, {}), 'not in the repository: safe; write  encrypted: true')
 })
 
 test('a rollback keeps the key that its step has added', async ({ bench }) => {

@@ -108,7 +108,7 @@ test("a job without a retention of its own prunes with the storage's", () => {
   const plain = 'vzdump: lab\n\tstorage safe\n\tvmid 110\n\n'
   const move = (more: string) =>
     describeLoss(plain, plain, [30, 60], [formatStorage('dir', 'path /a'), formatStorage('dir', `path /b${more}`)])
-  assert.equal([move(''), move(', prune-backups keep-last=1').includes('to keep-last=1')], ['', true])
+  assert.equal([move(''), move(', prune-backups keep-last=1').includes('with keep-last=1')], ['', true])
 })
 
 for (const idle of ['\tenabled 0\n', '\tnode pve2\n'])

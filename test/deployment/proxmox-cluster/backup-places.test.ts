@@ -62,7 +62,8 @@ test('a first deployment keeps all backups in a place that it cannot list, and t
 test('the commit that makes the place listable is rolled back if its backups would be pruned', async ({ bench }) => {
   const { exit, failure } = await bench.deployLab(trusted)
   assert.equal([exit, readRetention(bench)], [3, 'keep-all=1'])
-  assert.match(failure?.what ?? '', /110-744.*--accept-loss backups@110/)
+  assert.match(failure?.what ?? '', /110-744.* and 11 more;.*--accept-loss backups@110/)
+  assert.match(failure?.next ?? '', /never prunes, or .*weeks: 4, months: 24 }.*--accept-loss backups@110$/)
 })
 
 test('once the place is online, a deployment without a change checks it, and restores the retention', async ({
@@ -174,7 +175,8 @@ test('a job from the web interface is checked when its storage moves, but is not
   bench.haveBackups([30, 60], 'safe', { vmid: 300 })
   const { exit, failure, warnings } = await bench.deployLab(late)
   assert.equal([exit, bench.read('etc/pve/jobs.cfg')], [3, jobs])
-  assert.match(failure?.what ?? '', /the job other would prune.*web interface, or add --accept-loss backups@300/)
+  assert.match(failure?.what ?? '', 'the job other would prune')
+  assert.match(failure?.next ?? '', /web interface.*--accept-loss backups@300$/)
   assert.match(warnings?.join() ?? '', 'the job other is not in the lab')
 })
 

@@ -4,7 +4,7 @@ import { typicalTime } from '../../rollout/typical-times.ts'
 import { replaceJobsFile, writeFormerJobs } from '../host/client/backup-jobs.ts'
 import { isHostSelectedByOnlyOption } from '../host-selection.ts'
 import { listPruningJobs } from '../proxmox-cluster/config/backup-loss.ts'
-import { readPveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
+import { adviseOnPveConfigProblems, readPveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
 import { formatFormerJobs } from '../proxmox-cluster/config/former-jobs.ts'
 import {
   findLossesToPruning,
@@ -97,7 +97,7 @@ function resumePausedJobs(
           'cluster-config-unsafe',
           `pruning stays paused, because ${losses.map(({ what }) => what).join('; ')}`,
           node,
-          `${[...new Set(losses.map(({ fix }) => fix))].join('; ')}; then deploy again. To prune anyway, add --accept-loss ${losses.map(({ accept }) => accept).join(' ')}`,
+          adviseOnPveConfigProblems(losses),
         )
       await resumeJobs(run.session, node, ({ id }) => paused.includes(id))
       return {}

@@ -1,5 +1,8 @@
 /** Finds what would be lost together with all nodes. Changes nothing. */
-import type { PveConfigFileSection } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import {
+  parsePveSectionsById,
+  type PveConfigFileSection,
+} from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { describeBackupPlace, isSharedStorageSection } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { backupKeyPath } from '../../../../renderers/shared/model/backup-key.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
@@ -79,8 +82,11 @@ export async function queryRebuildReadiness(
     }
     const hasServer = [...storages.values()].some(({ type }) => type === 'pbs')
     const nodeKeys = hasServer ? await queryBackupKeys(commands, bundle.host) : new Map<string, string>()
-    const labKeys = await findLabKeys(target, facts, storages, nodeKeys, readSecrets)
-    const isInLab = createKeyLookup(storages, labKeys)
+    // A storage that is not deployed yet may have an earlier key.
+    const entries = Object.values(findBundleFileByPath(bundle, '/etc/pve/storage.cfg')?.entries ?? {})
+    const known = new Map([...parsePveSectionsById(entries.join('\n')), ...storages])
+    const labKeys = await findLabKeys(target, facts, known, nodeKeys, readSecrets)
+    const isInLab = createKeyLookup(known, labKeys)
     const recent = guests.map((guest) => {
       const since = now / 1000 - (guest.backup?.maxAgeHours ?? defaultMaxAgeHours) * 3600
       const own = backups.filter(({ vmid, isUnfinished }) => vmid === guest.vmid && isUnfinished !== true)

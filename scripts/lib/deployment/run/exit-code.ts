@@ -53,8 +53,11 @@ function stepExitInfo(
       ? 'give the step more time, or wait until the host is less busy'
       : 'fix the problem in the lab or on the host'
   const toCheck = Object.keys(result.hosts).filter((host) => result.hosts[host]?.needsCheck === true)
+  const advice =
+    result.next ??
+    `${result.hadConcurrentWrite === true ? 'check who else is making changes there' : remedy}, then deploy again`
   const next = isRolledBack
-    ? `${adviseOnFailedActions(toCheck)}${result.hadConcurrentWrite === true ? 'check who else is making changes there' : remedy}, then deploy again`
+    ? `${adviseOnFailedActions(toCheck)}${advice}`
     : `check ${unresolved.join(', ')}, then deploy again; quorate first finishes any pending work there`
   // The failure's `code` says why the step failed. The exit code says whether the step's rollback worked.
   return {

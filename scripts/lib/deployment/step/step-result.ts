@@ -36,6 +36,8 @@ export type RolloutStepResult =
         /** The known state of each host. */
         readonly hosts: Readonly<Record<string, HostRollbackOutcome>>
         readonly hadConcurrentWrite?: boolean
+        /** Replaces the general advice if the step was rolled back. */
+        readonly next?: string
       }
   ) & {
     /** Whether HA was rearmed, if it was disarmed for the step. */

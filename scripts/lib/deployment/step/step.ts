@@ -8,7 +8,8 @@ import type { FailureCode } from '../../failure-codes.ts'
 import { omitUnitChecks } from '../groups/host-health.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { verifyConfigThroughPveApi } from '../proxmox-cluster/config/api-read-back.ts'
-import { checkPruningAfterStep } from '../proxmox-cluster/config/prune-check.ts'
+import { adviseOnPveConfigProblems } from '../proxmox-cluster/config/config-files.ts'
+import { findLossesToPruning } from '../proxmox-cluster/config/prune-check.ts'
 import { restartFailedGuestUnits, stoppedGuestNames } from './changed-guests.ts'
 import { isConcurrentWriteError, detectOverwrittenConfigEntries } from './files/concurrent-writes.ts'
 import { confirmStepOnHost } from './confirm.ts'
@@ -63,7 +64,7 @@ async function runPhases(
     reason: string,
     failures: readonly string[] = [],
     hadConcurrentWrite = false,
-  ): Promise<RolloutStepResult> => {
+  ): Promise<Extract<RolloutStepResult, { readonly kind: 'undone' }>> => {
     const why = adviseOnSlowStep(reason, {
       code,
       parts: job.step.parts,
@@ -143,9 +144,15 @@ async function runPhases(
     const rejections = (
       await mapConcurrently(job.readBacks, (item) => verifyConfigThroughPveApi(session, item.host, item))
     ).flat()
-    for (const check of rejections.length === 0 ? (job.pruneChecks ?? []) : [])
-      rejections.push(...(await checkPruningAfterStep(session, check, clock.now())))
     if (rejections.length > 0) return rollBack('validation-failed', rejections.join('; '), rejections)
+    for (const check of job.pruneChecks ?? []) {
+      const losses = await findLossesToPruning(session, check, clock.now())
+      // A new place that cannot be listed is safe, because its jobs are paused.
+      if (typeof losses === 'string' || losses.length === 0) continue
+      const reasons = losses.map(({ what, accept }) => `${what} (not accepted with --accept-loss ${accept})`)
+      const result = await rollBack('validation-failed', reasons.join('; '), reasons)
+      return { ...result, next: adviseOnPveConfigProblems(losses) }
+    }
     reportPhase(
       context,
       job,

@@ -175,8 +175,6 @@ function listWorkstationSteps(failures: readonly Failure[]): readonly string[] {
     // Only the replaced advice would have offered --only.
     (failure.next.match(workstationPattern) ?? []).filter((name) => name !== '--only' || !isAdviceReplaced(failure)),
   )
-  // A step that was rolled back names the option with its cause.
-  if (failures.some(({ what }) => what.includes('--accept-loss'))) all.push('--accept-loss')
   const names = [...new Set(all)].map((name) => markdownCodeSpan(name))
   if (names.length === 0) return []
   return [`Workstation: the workflow cannot use ${names.join(' or ')}, so that needs a clone with your keys`]

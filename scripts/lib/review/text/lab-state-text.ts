@@ -193,21 +193,21 @@ function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']
   const line = (items: readonly string[], problem: string, help: string) =>
     items.length === 0 ? [] : [sanitizeForDisplay(`  ! ${problem}: ${items.join(', ')}; ${help}`)]
   const { missingKeys = [] } = readiness
-  const keyHelp = `see "Restore with an old key" in quorate's docs/backups.md`
+  const installHelp = `write  encrypted: true  for it, and check its secret as "Use an existing key" in quorate's docs/backups.md shows`
+  const keyHelp = ({ storage }: (typeof missingKeys)[number]) =>
+    readiness.keysOnlyOnNodes.includes(storage)
+      ? `first add the current key of ${storage} to the lab`
+      : `see "Restore with an old key" in quorate's docs/backups.md`
   const describeKey = ({ fingerprint, storage }: (typeof missingKeys)[number]) =>
-    `the key ${abbreviateFingerprint(fingerprint)} on ${storage}, which the repository lacks`
+    `the key ${abbreviateFingerprint(fingerprint)} on ${storage}, which the lab does not install there`
   const withoutBackup = readiness.withoutRecentBackup.filter(
     (name) => !missingKeys.some(({ guests }) => guests.includes(name)),
   )
   const problems = [
     ...line(withoutBackup, 'no recent backup', 'set "backup", or check the job in the web interface'),
-    ...missingKeys.flatMap((key) => line(key.guests, `the newest backup needs ${describeKey(key)}`, keyHelp)),
+    ...missingKeys.flatMap((key) => line(key.guests, `the newest backup needs ${describeKey(key)}`, keyHelp(key))),
     ...line(readiness.backedUpOnlyInLab, 'backups only inside the lab', 'keep a copy elsewhere'),
-    ...line(
-      readiness.keysOnlyOnNodes,
-      'backup key not in the repository',
-      `see "Use an existing key" in quorate's docs/backups.md`,
-    ),
+    ...line(readiness.keysOnlyOnNodes, 'backup key not enabled in the lab or not in the repository', installHelp),
     ...line(readiness.unreadable, 'backups unknown', 'bring the storage online'),
   ]
   return [

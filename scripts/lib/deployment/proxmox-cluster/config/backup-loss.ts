@@ -228,19 +228,38 @@ export function findBackupsLostToRetention(
     (guestBackups === undefined ? rule.kind === 'lab' || rule.retention !== null : guestBackups.length > 0)
   const isManual = rules[0]?.kind === 'storage' && guestBackups !== undefined && guestBackups.length > 0
   if (prunedNextRun.length === 0 && !isManual && !longer.some(isAtRisk)) return null
-  const keep = suggestBackupKeepSetting([retention, ...longer.map((rule) => rule.retention)])
   const what = [
-    `the job ${job} would prune all backups of guest ${vmid} on "${storage}" to ${formatBackupRetention(retention)}`,
+    `the job ${job} would prune the backups of guest ${vmid} on "${storage}" with ${formatBackupRetention(retention)}`,
     ...longer.map(describeRule),
     ...listVolumes('its next run would remove', prunedNextRun),
     ...listVolumes('later runs would remove', guestBackups?.filter((backup) => !prunedNextRun.includes(backup)) ?? []),
   ]
   const fixes = [
-    ...(longer.length === 0 ? [] : [`write  keep: ${keep}  under "backups" in services/proxmox.yaml`]),
+    ...suggestRetentions(retention, longer, prunedNextRun.length > 0 ? times : []),
     'protect the backups that you want to keep (Backup, Change Protection)',
     'back up to another storage',
   ]
   return { what: what.join('; '), fix: fix ?? fixes.join(', or '), accept: `backups@${vmid}` }
+}
+
+/** `times` are those of the backups that the next run would thin out. */
+function suggestRetentions(
+  retention: BackupRetention,
+  longer: readonly RetentionRule[],
+  times: readonly number[],
+): readonly string[] {
+  const write = (keep: string) => `write  keep: ${keep}  under "backups" in services/proxmox.yaml`
+  const counts = longer.flatMap((rule) => rule.retention ?? [])
+  if (longer.length === 0 || retention === null) return []
+  if (counts.length === longer.length) return [write(suggestBackupKeepSetting([retention, ...counts]))]
+  const months = new Set(times.map((time) => new Date(time * 1000).toISOString().slice(0, 7))).size
+  const keep = suggestBackupKeepSetting([retention, ...counts, { ...retention, monthly: months }])
+  return [
+    `${write('{ all: true }')} so that the job never prunes`,
+    ...(months > Math.max(1, retention.monthly)
+      ? [`write  keep: ${keep}  and accept that they expire month by month`]
+      : []),
+  ]
 }
 
 function describeRule({ kind, id, retention }: RetentionRule): string {
@@ -250,5 +269,5 @@ function describeRule({ kind, id, retention }: RetentionRule): string {
 
 function listVolumes(prefix: string, backups: readonly ExistingBackup[]): readonly string[] {
   const volumes = backups.map(({ volume }) => volume)
-  return volumes.length === 0 ? [] : [`${prefix} ${formatTruncatedList(volumes, 20)}`]
+  return volumes.length === 0 ? [] : [`${prefix} ${formatTruncatedList(volumes, 3)}`]
 }

@@ -35,6 +35,13 @@ export interface PveConfigProblem {
   readonly accept?: string
 }
 
+/** Returns the next step for a failure that has these problems. */
+export function adviseOnPveConfigProblems(problems: readonly PveConfigProblem[]): string {
+  const ids = [...new Set(problems.map(({ accept }) => accept))]
+  const overrideHint = ids.includes(undefined) ? '' : `. To deploy anyway, add --accept-loss ${ids.join(' ')}`
+  return `${[...new Set(problems.map(({ fix }) => fix))].join('; ')}; then deploy again${overrideHint}`
+}
+
 export function pveConfigFileNameFromPath(path: string): PveConfigFileName | undefined {
   return pveConfigFileNames.find((name) => path === `/etc/pve/${name}`)
 }

@@ -88,17 +88,6 @@ export function findStorageWriter({ nodes }: PruningPlan, writes: readonly StepC
     ?.host
 }
 
-/** Runs before a step is confirmed. Returns a message for each loss, for which the step must be rolled back. */
-export async function checkPruningAfterStep(
-  session: Session,
-  check: PruneCheck,
-  now: number,
-): Promise<readonly string[]> {
-  const losses = await findLossesToPruning(session, check, now)
-  if (typeof losses === 'string') return []
-  return losses.map(({ what, fix, accept }) => `${what} (${fix}, or add --accept-loss ${accept})`)
-}
-
 /** Returns the text of jobs.cfg with the plan's new jobs paused. `since` is a date in ISO 8601 format. */
 export function pauseNewJobs(jobs: string, { checks }: PruningPlan, since: string): string {
   const ids = checks.flatMap(({ newJobs }) => newJobs)

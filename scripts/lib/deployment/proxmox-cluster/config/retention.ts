@@ -35,9 +35,7 @@ export function retentionKeepsMoreBackups(other: BackupRetention, retention: Bac
 }
 
 /** Returns a value for the lab's "keep" setting that keeps as much as each given retention. */
-export function suggestBackupKeepSetting(all: readonly BackupRetention[]): string {
-  const limited = all.filter((retention) => retention !== null)
-  if (limited.length < all.length) return '{ all: true }'
+export function suggestBackupKeepSetting(limited: readonly NonNullable<BackupRetention>[]): string {
   const maximum = (period: Period) => Math.max(...limited.map((retention) => retention[period]))
   const days = Math.max(...limited.map(countDays))
   const counts = { days, weeks: maximum('weekly'), months: maximum('monthly'), years: maximum('yearly') }

@@ -64,7 +64,7 @@ export async function checkBackupKeys(
 }
 
 /**
- * Returns the keys that are overwritten, or whose place stays in use without them. A key is not dropped if another
+ * Returns the keys that are overwritten, or whose storage is removed while its place stays in use. A key is not dropped if another
  * storage in its place has it, and neither is the key of a place that the cluster no longer uses.
  */
 function findDroppedKeys(
@@ -81,7 +81,8 @@ function findDroppedKeys(
         (each) => old !== undefined && describeBackupPlace(each) === describeBackupPlace(old),
       )
       if (heirs.some((heir) => newKeys.get(heir.id) === key)) return false
-      return newKeys.get(id) !== key || (old?.type === 'pbs' && heirs.length > 0)
+      const isRemoved = old?.type === 'pbs' && !storages.some((each) => each.id === id)
+      return newKeys.get(id) !== key || (isRemoved && heirs.length > 0)
     }),
   )
 }

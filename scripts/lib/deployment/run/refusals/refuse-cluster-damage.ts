@@ -5,6 +5,7 @@
 import { FailureError, type Failure } from '../../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import {
+  adviseOnPveConfigProblems,
   pveConfigFileNames,
   type PveConfigChange,
   type PveConfigProblem,
@@ -139,14 +140,12 @@ async function checkJoins(
 }
 
 function toFailure(objections: readonly PveConfigProblem[], nodes: readonly string[]): FailureError {
-  const ids = [...new Set(objections.map(({ accept }) => accept))]
-  const overrideHint = ids.includes(undefined) ? '' : `. To deploy anyway, add --accept-loss ${ids.join(' ')}`
   const failure: Failure = {
     code: 'cluster-config-unsafe',
     what: objections.map(({ what }) => what).join('; '),
     where: [...new Set(nodes)].join(', '),
     now: 'no step was started',
-    next: `${[...new Set(objections.map(({ fix }) => fix))].join('; ')}; then deploy again${overrideHint}`,
+    next: adviseOnPveConfigProblems(objections),
   }
   return new FailureError(failure, 4)
 }
