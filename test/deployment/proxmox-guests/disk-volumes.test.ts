@@ -5,16 +5,18 @@ import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-
 import { parseGuestLines } from '../../../scripts/lib/bundle/guests/guest-disks.ts'
 import { findDiskProblems } from '../../../scripts/lib/deployment/proxmox-guests/disks/disk-problems.ts'
 import type { GuestHardwareState } from '../../../scripts/lib/deployment/proxmox-guests/disks/guest-state.ts'
-import { learnVolumes, omitEarlierGuest } from '../../../scripts/lib/deployment/proxmox-guests/disks/locate-disk.ts'
+import { learnVolumes } from '../../../scripts/lib/deployment/proxmox-guests/disks/locate-disk.ts'
 import {
   emptyVolumeRecord,
   formatVolumeRecord,
+  omitEarlierGuest,
   parseVolumeRecord,
 } from '../../../scripts/lib/deployment/proxmox-guests/disks/volume-record.ts'
 import {
   describeMissingDisks,
   formatRestoreCommand,
 } from '../../../scripts/lib/deployment/proxmox-recovery/restore-command.ts'
+import { formatDriftReport, formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
 
 /** Changes of lines by key. Null removes a line. */
 type Edits = Readonly<Record<string, string | null>>
@@ -153,6 +155,17 @@ test('a record is forgotten only for a new guest of the lab that has none of the
     ],
     [true, true, true, true, false],
   )
+})
+
+test('drift says what pull does to a detached disk, and status gives a long note its own line', () => {
+  const [note, file] = [
+    'long '.repeat(30).trim(),
+    { host: 'n1', path: '/etc/pve/nodes/n1/lxc/140.conf', what: 'changed' },
+  ]
+  const n1 = { reachable: true, commit: null, deployedAt: null, drift: [], pending: ['short', note], lease: null }
+  const state = { hosts: { n1 }, settings: [file], disks: [{ ...file, next: '', needsDecision: false }] } as never
+  assert.match(formatDriftReport(state), /quorate pull\n.*leaves the lab, and its data is not backed up\n/)
+  assert.match(formatLabStatus(state, 0), `· short\n    ${note}\n`)
 })
 
 test('a damaged record counts as none', () => {

@@ -81,6 +81,9 @@ function adviseOnSettings(
   const files = [...new Set(undoable.map(({ host, path }) => `--override ${host}:${path}`))]
   return [
     `to keep these settings, ${settings.some(({ path }) => isPullablePath(path)) ? 'run: quorate pull' : 'write them in the lab'}`,
+    ...(disks.length === 0
+      ? []
+      : ['a disk that is no longer attached then leaves the lab, and its data is not backed up']),
     ...(files.length === 0 ? [] : [`to undo them, run: quorate deploy --apply ${files.join(' ')}`]),
     ...(settings.some(({ path }) => path.endsWith('/user.cfg'))
       ? ['that leaves the users and permissions that were added by hand, which "quorate pull" lists']
@@ -136,6 +139,7 @@ export function formatLabStatus(
       (subject) => `${' '.repeat(width)}  ! has not booted with the change to ${sanitizeForDisplay(subject)} yet`,
     ),
     ...(state.troubles ?? []).map((text) => `${' '.repeat(width)}  ! ${sanitizeForDisplay(text)}`),
+    ...state.pending.filter(isLongNote).map((text) => `${' '.repeat(width)}  ${sanitizeForDisplay(text)}`),
   ])
   const others = Object.entries(otherGuests)
     .filter(([host]) => !guests.some(({ name, isInLab }) => isInLab && name === host))
@@ -250,6 +254,9 @@ function formatCephStatus({ health, why, checks, monitors, osds }: CephStatus): 
   ]
 }
 
+/** Such a note gets a line of its own. */
+const isLongNote = (text: string): boolean => text.length > 120
+
 function formatHostStatus(state: HostDriftStatus, now: number, isStopped: boolean): string {
   if (!state.reachable) return `${isStopped ? '' : 'unknown: '}${sanitizeForDisplay(state.why ?? '')}`
   if (state.behind !== undefined && state.stuckRollback === undefined) return formatBehind(state)
@@ -266,7 +273,9 @@ function formatHostStatus(state: HostDriftStatus, now: number, isStopped: boolea
   const ha = ['armed', 'disarming', 'disarmed'].includes(state.ha ?? '') ? [`HA ${state.ha}`] : []
   const other = state.otherRelease
   const release = other === undefined ? [] : [`runs Debian ${other.runs}, but the lab specifies ${other.lab}`]
-  return sanitizeForDisplay([deployed, drift, ...release, ...state.pending, ...lease, ...ha].join(' · '))
+  return sanitizeForDisplay(
+    [deployed, drift, ...release, ...state.pending.filter((text) => !isLongNote(text)), ...lease, ...ha].join(' · '),
+  )
 }
 
 export function formatAge(ms: number): string {

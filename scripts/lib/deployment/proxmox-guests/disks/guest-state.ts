@@ -5,8 +5,13 @@ import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.t
 import { groupByKey } from '../../../rollout/group-by-key.ts'
 import type { HostFacts } from '../../state/facts.ts'
 import { listVmidsInState, unfinishedStates } from '../../state/recovery-records.ts'
-import { omitEarlierGuest } from './locate-disk.ts'
-import { emptyVolumeRecord, listVolumeRecordPaths, parseVolumeRecord, type VolumeRecord } from './volume-record.ts'
+import {
+  emptyVolumeRecord,
+  listVolumeRecordPaths,
+  omitEarlierGuest,
+  parseVolumeRecord,
+  type VolumeRecord,
+} from './volume-record.ts'
 
 export interface GuestHardwareState extends Pick<GuestCreationPlan, 'tool' | 'vmid' | 'storage' | 'namedIn'> {
   readonly name: string

@@ -12,10 +12,9 @@ import {
   listLeavingDisks,
   parseGuestDisk,
   type GuestDisk,
-  type GuestLines,
 } from '../../../bundle/guests/guest-disks.ts'
 import type { GuestHardwareState } from './guest-state.ts'
-import type { VolumeRecord } from './volume-record.ts'
+import { listIdentifiers, type VolumeRecord } from './volume-record.ts'
 
 export type DiskLocation =
   | { readonly kind: 'attached'; readonly disk: GuestDisk }
@@ -138,21 +137,4 @@ export function learnVolumes(guest: DiskEvidence): VolumeRecord {
     ...(boot !== undefined && { boot }),
     identity: listIdentifiers(actual),
   }
-}
-
-function listIdentifiers(actual: GuestLines): readonly string[] {
-  const values = [...actual].flatMap(([key, value]) => (/^(?:net\d+|smbios1)$/.test(key) ? [value] : []))
-  return (
-    values
-      .join()
-      .toLowerCase()
-      .match(/(?:[\da-f]{2}:){5}[\da-f]{2}|uuid=[\da-f-]+/g) ?? []
-  )
-}
-
-/** Forgets the volumes of an earlier guest with this VMID. A guest that returns to the lab keeps its record. */
-export function omitEarlierGuest({ actual, deployed, record }: Omit<DiskEvidence, 'tool' | 'wanted'>): VolumeRecord {
-  const [{ identity = [] }, current] = [record, listIdentifiers(actual)]
-  const isOther = identity.length > 0 && current.length > 0 && !current.some((each) => identity.includes(each))
-  return isOther && deployed.size === 0 ? { disks: {}, unrelated: [], identity } : record
 }

@@ -1,5 +1,6 @@
 /** /etc/pve/quorate/volumes/VMID says which volumes a guest's disks had at the last deployment. It has one line of JSON. */
 import { canonicalJson } from '../../../bundle/canonical.ts'
+import type { GuestLines } from '../../../bundle/guests/guest-disks.ts'
 
 export interface VolumeRecord {
   /**
@@ -41,4 +42,29 @@ export function parseVolumeRecord(text: string): VolumeRecord {
 /** ASCII, because texts are read from the hosts with one character per byte. */
 export function formatVolumeRecord(record: VolumeRecord): string {
   return canonicalJson(record).replaceAll(/[^ -~]/g, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, '0')}`)
+}
+
+export function listIdentifiers(actual: GuestLines): readonly string[] {
+  const values = [...actual].flatMap(([key, value]) => (/^(?:net\d+|smbios1)$/.test(key) ? [value] : []))
+  return (
+    values
+      .join()
+      .toLowerCase()
+      .match(/(?:[\da-f]{2}:){5}[\da-f]{2}|uuid=[\da-f-]+/g) ?? []
+  )
+}
+
+/** Forgets the volumes of an earlier guest with this VMID. A guest that returns to the lab keeps its record. */
+export function omitEarlierGuest({
+  actual,
+  deployed,
+  record,
+}: {
+  readonly actual: GuestLines
+  readonly deployed: GuestLines
+  readonly record: VolumeRecord
+}): VolumeRecord {
+  const [{ identity = [] }, current] = [record, listIdentifiers(actual)]
+  const isOther = identity.length > 0 && current.length > 0 && !current.some((each) => identity.includes(each))
+  return isOther && deployed.size === 0 ? { disks: {}, unrelated: [], identity } : record
 }
