@@ -1,5 +1,5 @@
 /** What can happen in a history. Edits of the lab add up until the next deployment commits them. */
-import { appendFileSync, existsSync } from 'node:fs'
+import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { firstDiskKey, readClusterState, secondDiskKey } from './cluster-state.ts'
@@ -178,6 +178,9 @@ export const editDiskByHand = (vmid: ModelVmid, change: (typeof diskChanges)[num
       const key = change.includes('first') ? firstDiskKey(vmid) : secondDiskKey(vmid)
       if (settings[key] === undefined) return
       const { tool } = guestSlots[vmid]
+      const storages = join(system.bench.hosts.folder(node), 'etc/pve/storage.cfg')
+      if (!readFileSync(storages, 'utf8').includes('dir: spare'))
+        appendFileSync(storages, '\ndir: spare\n\tpath /mnt/spare\n\tcontent images,rootdir\n')
       const storage = settings[key].startsWith('spare:') ? 'local-lvm' : 'spare'
       const move = [...(tool === 'pct' ? ['move-volume'] : ['disk', 'move']), vmid, key, storage]
       const edit = change.startsWith('detach')

@@ -77,10 +77,7 @@ export function formatLabFiles(lab: ModelLab): Readonly<Record<string, string>> 
     'services/hosts.yaml': { network: 'public', hosts: [lab.hostsOn] },
     'services/proxmox.yaml': {
       version: 9,
-      storage: {
-        safe: { dir: '/mnt/safe', shared: true, content: ['backup'] },
-        spare: { dir: '/mnt/spare', content: ['images', 'rootdir'] },
-      },
+      storage: { safe: { dir: '/mnt/safe', shared: true, content: ['backup'] } },
       backups: { storage: 'safe', keep: { days: lab.hasShortRetention ? 1 : 7 } },
     },
     ...(Object.keys(custom).length > 0 && { 'services/custom.yaml': custom }),
