@@ -1,6 +1,8 @@
 /** Too slow for every change, so only `npm run test:long` runs them. Run them after a change to what they cover, and before a release. */
 export const longFiles: readonly string[] = [
   'bench/bench',
+  'bench/growth',
+  'bench/large-labs',
   'bench/rollout-times',
   'deployment/advice-accounts',
   'deployment/advice-commands',
@@ -49,6 +51,7 @@ export const longFiles: readonly string[] = [
   'twin/machines/corosync-change',
   'twin/machines/each-node',
   'twin/simulated/corosync-change',
+  'twin/simulated/example-lab',
   'twin/machines/faults',
   'twin/machines/installed-services',
   'twin/machines/peers',
