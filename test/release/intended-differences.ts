@@ -6,8 +6,14 @@
  */
 import type { IntendedDifference } from './differences.ts'
 
-/** After a release, set this to its commit and empty the list. */
+/** After a release, set this to its commit and empty the lists. */
 export const lastRelease = '1726e8c3'
+
+/** The release would refuse a whole lab for one of these keys, so they are removed from the labs of test/settings. */
+export const newLabKeys: readonly RegExp[] = [/(?<="keep": \{\n) *"all": \w+,\n/]
+
+/** The release's own harness runs its histories, and lacks these commands. */
+export const newHistoryCommands: readonly string[] = ['editDiskByHand']
 
 /** By the first eight digits of the commit that this checkout is compared with. */
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
@@ -16,6 +22,50 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       reason: 'The host script ends rollbacks. Its calls and their effects are still compared.',
       where: /:\/var\/lib\/quorate\/.*\.sh$/,
       lines: /^/,
+    },
+    {
+      reason: "The nodes record the volumes of each guest's disks.",
+      where: /:\/etc\/pve\/quorate\/volumes\/\d+$/,
+      lines: /^\+|^-\(absent\)$/,
+    },
+    {
+      reason: "The shutdown program finds a storage's users in the guests' configurations.",
+      where: /: out\/[^/]+\/etc\/quorate\/power\/(?:guests|shutdown)\.py$/,
+      lines: /^/,
+    },
+    {
+      reason: 'That program has other digests, and so has a plan that installs it.',
+      where:
+        /^labs\/docs\/examples\/home: (?:(?:plan|diff) --json: stdout|plan: stdout|out\/\w+\/manifest\.json)$|^(?:labs\/docs\/examples\/home|settings\/(?:lab\.format|ups|power)\b.*): render --json: stdout$/,
+      lines:
+        /^[-+] +"(?:content|renderHash|after|contentAfter|digest)": "\w{64}",?$|^[-+] +"\w{64}": \[$|^[-+] +\],$|"added": |^[-+]rollout \w{8}|The cluster's guests, and the order|A node's part in the shutdown/,
+    },
+    {
+      reason: 'A new backup job is written with its pruning paused, and resumes at the end of the run.',
+      where: /:\/var\/lib\/quorate\/copy\/(?:files|sums)$/,
+      lines: /^[-+]\/etc\/pve\/jobs\.cfg\t|^[-+]\w{64} {2}files$/,
+    },
+    {
+      reason: 'A plan says where backups remain, and which key they need.',
+      where: /^settings\/proxmox\.storage\..*: plan --base HEAD: stdout$/,
+      lines:
+        /^\+$|^\+.*(?:New backups are stored in|no longer lists them|still need their key|proxmox\.storage\.\w+\.key)/,
+    },
+    {
+      reason: 'The refusal of a shorter retention is reworded.',
+      where: /^histories\/.*: outcome$/,
+      lines: /"what": "the job \S+ would prune (?:all|the) backups/,
+    },
+    {
+      reason: 'The schema has backups.keep.all, and says what a backup server needs and does.',
+      where: /^help: lab\.schema\.json/,
+      lines:
+        /"description": "(?:The bandwidth limit for each|A (?:datastore on a )?Proxmox Backup Server|A user or API token on the backup|Whether .* encrypt|Backup storage, schedule|The nodes prune nothing)|^\+ +(?:"all": \{|"title": "All",|"type": "boolean"|\},)$/,
+    },
+    {
+      reason: '--accept-loss also takes key@ID.',
+      where: /^help: deploy --help/,
+      lines: /storage@ID|key@ID|settings@NODE|its users and keys/,
     },
     { reason: 'The host script has another checksum.', where: /: calls to \w+$/, lines: /^[-+] +sum \| host\.sh \| / },
     {

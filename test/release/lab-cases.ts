@@ -8,6 +8,7 @@ import { brokenLabNames, brokenLabSources } from '../definition/broken-lab.ts'
 import { listMistakeLabs } from '../renderers/mistakes/index.ts'
 import { labValuesToSources } from '../settings/lab-files.ts'
 import { buildSettingCase, listSettingCommits, locateAllSettings } from '../settings/setting-cases.ts'
+import { newLabKeys } from './intended-differences.ts'
 
 /** File contents by path relative to the lab's folder. */
 export type LabFiles = Readonly<Record<string, string>>
@@ -35,6 +36,11 @@ const againstBase = (lines: readonly string[]) => lines.map((line) => `${line} -
 
 const toFiles = (sources: readonly LabSourceFile[]): LabFiles =>
   Object.fromEntries(sources.map(({ path, text }) => [path, text]).toSorted(([a], [b]) => (a! < b! ? -1 : 1)))
+
+const withoutNewKeys = (text: string) => newLabKeys.reduce((rest, key) => rest.replace(key, ''), text)
+
+const toReleasedFiles = (values: Parameters<typeof labValuesToSources>[0]): LabFiles =>
+  toFiles(labValuesToSources(values).map((source) => ({ ...source, text: withoutNewKeys(source.text) })))
 
 /** A number below `limit`. It depends only on the name, so that a new case does not change what the others run. */
 const pickByName = (name: string, limit: number) => createHash('sha256').update(name).digest().readUInt32BE() % limit
@@ -75,7 +81,7 @@ export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): reado
     if (!isSampled(`settings/${setting.asked.key}`, 60)) continue
     for (const [what, from, to] of listSettingCommits(buildSettingCase(setting))) {
       const name = `settings/${setting.asked.key} ${what}`
-      const [before, files] = [toFiles(labValuesToSources(from)), toFiles(labValuesToSources(to))]
+      const [before, files] = [toReleasedFiles(from), toReleasedFiles(to)]
       add(name, files, ['render --json', ...takeTurns(name, [...checks, ...failures], 12)])
       add(
         `${name}, as a change`,

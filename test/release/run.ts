@@ -16,7 +16,7 @@ import { formatCounts, oneFailure } from '../runner/counts.ts'
 import { withTempFolder } from '../tools/folders.ts'
 import { nodeTypeScriptArgs } from '../tools/typescript.ts'
 import { formatDifferences, sortOutIntended } from './differences.ts'
-import { intendedDifferences, lastRelease } from './intended-differences.ts'
+import { intendedDifferences, lastRelease, newHistoryCommands } from './intended-differences.ts'
 import { listLabCases, type CaseFilter } from './lab-cases.ts'
 import { buildVersion, checkOutCommit } from './versions.ts'
 import type { CaseResult, ReleaseCase } from './worker.ts'
@@ -73,8 +73,11 @@ function listHostCases(isWanted: CaseFilter): readonly ReleaseCase[] {
     const reaction = index % 2 === 0 ? 'retry' : 'recover'
     add({ kind: 'takeover', name: `takeover/a run killed after call ${nth}`, kill, reaction }, nth === 13)
   }
-  for (const [index, [story, commands]] of Object.entries(writtenHistories).entries())
-    add({ kind: 'history', name: `histories/${story}`, commands: commands.map(String) }, index < 3)
+  for (const [index, [story, commands]] of Object.entries(writtenHistories).entries()) {
+    const texts = commands.map(String)
+    if (!newHistoryCommands.some((name) => texts.some((text) => text.startsWith(`${name}(`))))
+      add({ kind: 'history', name: `histories/${story}`, commands: texts }, index < 3)
+  }
   return cases
 }
 
