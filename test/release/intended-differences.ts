@@ -42,7 +42,7 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
     },
     {
       reason: 'A new backup job is written with its pruning paused, and resumes at the end of the run.',
-      where: /:\/var\/lib\/quorate\/copy\/(?:files|sums)$/,
+      where: /:\/var\/lib\/quorate\/(?:copy\/)?(?:files|sums)$/,
       lines: /^[-+]\/etc\/pve\/jobs\.cfg\t|^[-+]\w{64} {2}files$/,
     },
     {
