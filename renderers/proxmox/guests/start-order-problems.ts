@@ -49,7 +49,7 @@ export function findStartOrderProblems(lab: Lab): readonly Finding[] {
         : `Proxmox VE's start order does not put ${name} ${side} ${relation}: ${names(misplaced)}`
     const help =
       create === undefined
-        ? `add  create: { existing: true, ${lines.join(', ')} }  to guests/${name}.yaml. quorate then manages its hardware too, including any defaults under "create" in guest-defaults.yaml, so set those to null in guests/${name}.yaml, and review "quorate plan"`
+        ? `add  create: { existing: true, ${lines.join(', ')} }  to guests/${name}.yaml. quorate then manages its hardware too, including any defaults from guest-defaults.yaml, so set those to null in guests/${name}.yaml, and review "quorate plan"`
         : `write  ${lines.join('  and  ')}  under "create" in guests/${name}.yaml`
     const at = hostLabPath(lab.hosts[name]!, create === undefined ? 'vmid' : 'create')
     return [warningFinding('start-order', at, `when ${node} reboots, ${problem}`, help)]
