@@ -1,11 +1,13 @@
 /** Gives a YAML text a new value by editing only what differs, so that comments, order and spacing stay. */
 import { isDeepStrictEqual } from 'node:util'
 import {
+  CST,
   Document,
   isCollection,
   isMap,
   isPair,
   isScalar,
+  Lexer,
   parseDocument,
   type Pair,
   type ParsedNode,
@@ -65,14 +67,14 @@ function applyEdit(text: string, [path, value]: Edit): string {
   if (value === undefined) return removeItem(text, parent, index)
   const node = isPair(item) ? item.value : item
   const isInline = node !== null && (isCollection(node) ? node.flow === true : !isScalar(node) || node.source !== '')
-  if (isInline || !isPair(item)) return splice(text, node!.range[0], findEnd(text, item), formatInline(value))
-  return splice(text, item.key.range[1], findEnd(text, item), `: ${formatInline(value)}`)
+  if (isInline || !isPair(item)) return replace(text, node!.range[0], findEnd(text, item), formatInline(value))
+  return replace(text, item.key.range[1], findEnd(text, item), `: ${formatInline(value)}`)
 }
 
 function appendItem(text: string, parent: Collection, key: string, value: unknown): string {
   const last = parent.items.at(-1)
   const wrapped = isMap(parent) ? { [key]: value } : [value]
-  if (last === undefined) return splice(text, parent.range[0], parent.range[1], formatInline(wrapped))
+  if (last === undefined) return replace(text, parent.range[0], parent.range[1], formatInline(wrapped))
   const [item, end] = [formatInline(wrapped).slice(1, -1).trim(), findEnd(text, last)]
   if (parent.flow === true) return splice(text, end, end, `, ${item}`)
   const indent = ' '.repeat(parent.range[0] - findLineStart(text, parent.range[0]))
@@ -82,11 +84,49 @@ function appendItem(text: string, parent: Collection, key: string, value: unknow
 function removeItem(text: string, parent: Collection, index: number): string {
   const [previous, item, next] = [parent.items[index - 1], parent.items[index]!, parent.items[index + 1]]
   const [start, end] = [findStart(item), findEnd(text, item)]
-  const lineStart = findLineStart(text, start)
-  const hasOwnLines = parent.flow !== true && (!isMap(parent) || text.slice(lineStart, start).trim() === '')
-  if (hasOwnLines) return splice(text, lineStart, findLineEnd(text, end) + 1, '')
-  if (next !== undefined) return splice(text, start, findStart(next), '')
-  return splice(text, previous === undefined ? start : findEnd(text, previous), end, '')
+  const [lineStart, lineEnd] = [findLineStart(text, start), findLineEnd(text, end)]
+  const endsLine = (next === undefined ? /^\s*,?\s*(?:#.*)?$/ : /^\s*,\s*(?:#.*)?$/).test(text.slice(end, lineEnd))
+  const hasOwnLines =
+    parent.flow === true ? startsLine(text, start) && endsLine : !isMap(parent) || startsLine(text, start)
+  if (hasOwnLines) return removeLines(text, lineStart, lineEnd + 1, previous)
+  if (next !== undefined) return replace(text, start, findStart(next), '')
+  return replace(text, previous === undefined ? start : findEnd(text, previous), end, '')
+}
+
+/** Keeps the comments that have lines of their own. */
+function removeLines(text: string, start: number, end: number, previous: Item | undefined): string {
+  const kept = listComments(text, start, end)
+    .filter(({ offset }) => startsLine(text, offset))
+    .map(({ offset, source }) => `${findIndent(text, offset)}${source}\n`)
+  const rest = kept.join('') + text.slice(end)
+  const last = previous && findLastNode(previous)
+  if (!isScalar(last) || last.type?.startsWith('BLOCK') !== true) return text.slice(0, start) + rest
+  // Indented comments would become part of the block scalar above them.
+  const unindent = (comments: string) => comments.replaceAll(/^ *#/gm, `${findIndent(text, start)}#`)
+  return text.slice(0, start) + rest.replace(/^(?: *(?:#.*)?\n)+/, unindent)
+}
+
+/** Keeps the comments in the replaced text, behind the replacement. */
+function replace(text: string, start: number, end: number, replacement: string): string {
+  const comments = listComments(text, start, end).map(({ offset, source }) =>
+    offset < findLineEnd(text, start) ? ` ${source}` : `\n${findIndent(text, offset)}${source}`,
+  )
+  if (comments.length === 0) return splice(text, start, end, replacement)
+  const rest = text.slice(end).replace(/^[ \t]*(?=\S)/, `\n${findIndent(text, end)}`)
+  return (text.slice(0, start) + replacement).trimEnd() + comments.join('') + rest
+}
+
+function listComments(text: string, start: number, end: number): readonly { offset: number; source: string }[] {
+  const comments = []
+  let [offset, isInScalar] = [0, false]
+  for (const source of new Lexer().lex(text)) {
+    // The lexer adds markers that are not in the text.
+    const isMarker = !isInScalar && [CST.SCALAR, CST.DOCUMENT, CST.FLOW_END].includes(source)
+    if (!isInScalar && source.startsWith('#') && offset >= start && offset < end) comments.push({ offset, source })
+    isInScalar = isMarker && source === CST.SCALAR
+    if (!isMarker) offset += source.length
+  }
+  return comments
 }
 
 function findStart(item: Item): number {
@@ -95,9 +135,21 @@ function findStart(item: Item): number {
 
 /** The range of a block includes the comments after it, so its last item counts. */
 function findEnd(text: string, item: Item): number {
+  return text.slice(0, findLastNode(item).range[1]).trimEnd().length
+}
+
+function findLastNode(item: Item): ParsedNode {
   const node = isPair(item) ? (item.value ?? item.key) : item
   const last = isCollection(node) && node.flow !== true ? node.items.at(-1) : undefined
-  return last === undefined ? text.slice(0, node.range[1]).trimEnd().length : findEnd(text, last)
+  return last === undefined ? node : findLastNode(last)
+}
+
+function startsLine(text: string, offset: number): boolean {
+  return text.slice(findLineStart(text, offset), offset).trim() === ''
+}
+
+function findIndent(text: string, offset: number): string {
+  return /^ */.exec(text.slice(findLineStart(text, offset)))![0]
 }
 
 function findLineStart(text: string, offset: number): number {
