@@ -7,6 +7,7 @@ import { formatUntrustedValueForMessage } from '../display-value.ts'
 import { findYamlTypoInLine } from '../yaml/yaml-typo.ts'
 import { joinWithOr } from './describe-type.ts'
 import { findExampleValue, valuesUnderKey } from './example-value.ts'
+import { explainPatternMismatch } from './explain-pattern-mismatch.ts'
 import { findExplainTopic } from './explain-topics.ts'
 import { resolveSchemaRef, type JsonSchemaNode, type JsonSchemaDefinitions } from './schema-keys.ts'
 import { suggestSizeSpelling } from './suggest-spelling.ts'
@@ -135,9 +136,11 @@ function unknownKey({ schema, params, where }: ErrorContext): ErrorText {
 
 function patternMismatch(context: ErrorContext): ErrorText {
   const message = `${formatUntrustedValueForMessage(context.value)} is not valid here`
-  const odd = findOddCharacter(context.value, (text) => new RegExp(String(context.params['pattern']), 'u').test(text))
-  if (odd === null) return { rule: 'malformed', message, help: helpForPattern(context) }
-  return { rule: 'malformed', message: `${message}, because ${odd.cause}`, help: odd.help }
+  const pattern = String(context.params['pattern'])
+  const odd = findOddCharacter(context.value, (text) => new RegExp(pattern, 'u').test(text))
+  const cause = odd?.cause ?? explainPatternMismatch(String(context.value), pattern)
+  const help = odd?.help ?? helpForPattern(context)
+  return { rule: 'malformed', message: cause === null ? message : `${message}, because ${cause}`, help }
 }
 
 function helpForPattern(context: ErrorContext): string {

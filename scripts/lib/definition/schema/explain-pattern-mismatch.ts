@@ -1,0 +1,115 @@
+/** Finds the character or the limit for which a text fails a schema's pattern. Pure. */
+import { formatUntrustedValueForMessage } from '../display-value.ts'
+import { formatCodePoint } from '../yaml/yaml-typo.ts'
+
+/** One part of a pattern: syntax, or (captured) something that matches one character. */
+const patternPart = /\(\?<?[:=!]|\{[\d,]+\}|[()|^$*+?]|(\[(?:\\.|[^\]\\])*\]|\\[pP]\{\w+\}|\\u\w{4}|\\x\w\w|\\?.)/gu
+
+/** Most patterns take one of these wherever they take free text. */
+const ordinaryCharacters = ['a', '0', '1', 'A']
+
+/** Trying each position takes quadratic time. */
+const maxSearchedLength = 512
+
+const characterNames: Readonly<Record<string, string>> = {
+  ' ': 'a space',
+  '\t': 'a tab',
+  '\n': 'a line break',
+  '\r': 'a carriage return',
+  '\u00A0': 'a non-breaking space (U+00A0)',
+  '"': 'a double quote',
+}
+
+/** Returns a clause such as 'it contains a space', or null if the structure of the text is at fault. */
+export function explainPatternMismatch(text: string, pattern: string): string | null {
+  // Other patterns require something, and forbid nothing.
+  if (!pattern.startsWith('^')) return null
+  return (
+    findForeignCharacters(text, pattern) ?? findExceededLimit(text, pattern) ?? findMisplacedCharacter(text, pattern)
+  )
+}
+
+/** The characters that the pattern takes nowhere. A wrong word, such as "yesterday" for a date, has no guilty letter. */
+function findForeignCharacters(text: string, pattern: string): string | null {
+  const atoms = [...pattern.matchAll(patternPart)].flatMap(([, atom]) => atom ?? [])
+  const [known, whole] = [new RegExp(atoms.join('|'), 'u'), new RegExp(pattern, 'u')]
+  const characters = Array.from(text)
+  const foreign = new Set([...new Set(characters)].filter((each) => !known.test(each)))
+  const isOnlyFault = ordinaryCharacters.some((other) =>
+    whole.test(characters.map((each) => (foreign.has(each) ? other : each)).join('')),
+  )
+  const isWrongAnywhere = (each: string) => !/[A-Za-z0-9]/.test(each) || (/[A-Z]/.test(each) && pattern.includes('a-z'))
+  const guilty = [...foreign].filter((each) => isOnlyFault || isWrongAnywhere(each))
+  // One letter is enough to show that letters, or capitals, are wrong.
+  const letter = guilty.find((each) => /[A-Za-z]/.test(each))
+  const shown = guilty
+    .filter((each) => each === letter || !/[A-Za-z]/.test(each))
+    .slice(0, 3)
+    .map(nameCharacter)
+  return shown.length === 0 ? null : `it contains ${new Intl.ListFormat('en-GB').format(shown)}`
+}
+
+/** A limit is at fault if the text matches once that limit alone is lifted. */
+function findExceededLimit(text: string, pattern: string): string | null {
+  const parts = [...pattern.matchAll(patternPart)]
+  for (const [index, { 0: part, index: offset }] of parts.entries()) {
+    const [, low, high = low] = /^\{(\d+)(?:,(\d+))?\}$/.exec(part) ?? []
+    if (low === undefined) continue
+    const [min, max, atom] = [Number(low), Number(high), parts[index - 1]?.[1]]
+    const matches = (from: number, to: number) =>
+      new RegExp(`${pattern.slice(0, offset)}{${from},${to}}${pattern.slice(offset + part.length)}`, 'u').test(text)
+    const excess = findSmallest(text.length, (more) => matches(min, max + more))
+    if (excess !== null) return describeLimit(text, atom, max + excess, excess)
+    const lack = findSmallest(min, (fewer) => matches(min - fewer, max))
+    if (lack !== null) return describeLimit(text, atom, min - lack, -lack)
+  }
+  return null
+}
+
+/** `atom` is undefined for a group. It occurs `repeats` times, and `excess` is negative if that is too few. */
+function describeLimit(text: string, atom: string | undefined, repeats: number, excess: number): string | null {
+  const count = (number: number, noun: string) => `${number} ${noun}${number === 1 ? '' : 's'}`
+  if (atom === undefined) return `it has ${count(Math.abs(excess), 'part')} too ${excess > 0 ? 'many' : 'few'}`
+  const run = new RegExp(`${atom}{${repeats},}`, 'u').exec(text)?.[0] ?? ''
+  if (excess < 0 && run !== text)
+    return repeats === 0 ? null : `a part of it is ${count(-excess, 'character')} too short`
+  const [subject, { length }] = [run === text ? 'it' : formatUntrustedValueForMessage(run), Array.from(run)]
+  return `${subject} has ${count(length, 'character')}, but the ${excess > 0 ? 'maximum' : 'minimum'} is ${length - excess}`
+}
+
+/** The smallest number from 1 to `max` that is enough. All larger ones must be enough too. */
+function findSmallest(max: number, isEnough: (number: number) => boolean): number | null {
+  if (!isEnough(max)) return null
+  let [low, high] = [1, max]
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2)
+    if (isEnough(middle)) high = middle
+    else low = middle + 1
+  }
+  return high
+}
+
+/** If another digit could replace a digit, or another letter a letter, the value is wrong and not the character. */
+function findMisplacedCharacter(text: string, pattern: string): string | null {
+  const [characters, whole] = [Array.from(text), new RegExp(pattern, 'u')]
+  if (characters.length > maxSearchedLength) return null
+  const isAtFault = (character: string, index: number) => {
+    const kind = [/\d/, /[a-z]/, /[A-Z]/].find((each) => each.test(character))
+    const fixes = ordinaryCharacters.filter((other) => whole.test(characters.with(index, other).join('')))
+    return fixes.length > 0 && (kind === undefined || (index === 0 && !fixes.some((other) => kind.test(other))))
+  }
+  const index = characters.findLastIndex(isAtFault)
+  if (index === -1) return null
+  const name = nameCharacter(characters[index]!)
+  if (index === 0) return `it starts with ${name}`
+  return index === characters.length - 1 ? `it ends with ${name}` : `it has ${name} at position ${index + 1}`
+}
+
+function nameCharacter(character: string): string {
+  if (Object.hasOwn(characterNames, character)) return characterNames[character]!
+  if (/[!-~]/.test(character)) return `"${character}"`
+  const codePoint = formatCodePoint(character)
+  return /[\p{C}\p{M}\p{Z}]/u.test(character)
+    ? `an invisible character (${codePoint})`
+    : `"${character}" (${codePoint})`
+}
