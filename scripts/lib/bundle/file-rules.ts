@@ -151,7 +151,8 @@ function findViolations(file: RenderedServiceFile): readonly Violation[] {
   add(
     file.store === 'pmxcfs' && maxBytesWithPlaceholdersFilled(file.text) > maxPmxcfsBytes,
     'too-large-for-pmxcfs',
-    'is larger than 1 MiB, the maximum file size in /etc/pve',
+    () =>
+      `is larger than 1 MiB, the maximum file size in /etc/pve: it can have ${maxBytesWithPlaceholdersFilled(file.text)} bytes`,
     'split it into several files',
   )
   return violations

@@ -2,11 +2,11 @@
 import type { SecretPlaceholder, SerialPlaceholder, FileContent } from '../../../renderers/renderer.ts'
 import { compareStringsByCodeUnit } from './canonical.ts'
 
-/**
- * Large enough for a PEM with a full certificate chain. Every placeholder is counted at this size, so a filled file
- * cannot exceed its size limit.
- */
+/** Large enough for a PEM with a full certificate chain. */
 export const maxSecretBytes = 16_384
+
+/** All values together, because secrets.yaml has them in base64, and a YAML file has at most 512 KiB. */
+const maxBytesOfAllSecrets = 384 * 1024
 
 /** Joins adjacent strings and drops empty ones. */
 export function mergeAdjacentTextSegments(text: FileContent): FileContent {
@@ -47,8 +47,20 @@ export function endsWithNewline(text: FileContent): boolean {
 
 /** The maximum size of the text once its placeholders are filled. */
 export function maxBytesWithPlaceholdersFilled(text: FileContent): number {
-  const sizes = text.map((segment) => (typeof segment === 'string' ? Buffer.byteLength(segment) : maxSecretBytes))
-  return sizes.reduce((sum, size) => sum + size, 0)
+  const sizes = text.map(findFixedSize)
+  const open = text.filter((_, index) => sizes[index] === null).map(formatSegment)
+  const maxUses = Math.max(0, ...[...new Set(open)].map((name) => open.filter((each) => each === name).length))
+  const openBytes = Math.min(open.length * maxSecretBytes, maxUses * maxBytesOfAllSecrets)
+  return sizes.reduce((sum: number, size) => sum + (size ?? 0), openBytes)
+}
+
+/** In bytes. Null for a secret whose kind and format do not limit its size. */
+function findFixedSize(segment: FileContent[number]): number | null {
+  if (typeof segment === 'string') return Buffer.byteLength(segment)
+  if ('serial' in segment) return String(Number.MAX_SAFE_INTEGER).length
+  if (segment.format === 'uuid') return 36
+  if (segment.kind === 'vrrp-password') return 8
+  return segment.kind === 'x25519-key-pair' || segment.half === 'thumbprint' ? 44 : null
 }
 
 function formatSegment(segment: FileContent[number]): string {
