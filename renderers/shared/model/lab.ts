@@ -354,7 +354,8 @@ function indexHosts({ hosts: byName }: Lab): HostIndex {
 
 /** Returns every name that selects the host in a list of hosts and groups. */
 function hostSelectors({ name, kind, tags }: Host): readonly string[] {
-  return ['all', `${kind}s`, name, ...tags]
+  // In a firewall rule, an address must not stand for the hosts that have it as a tag.
+  return ['all', `${kind}s`, name, ...tags.filter((tag) => !/^\d+(?:\.\d+){3}$/.test(tag))]
 }
 
 /**

@@ -1,9 +1,10 @@
 /** Converts the guests found on the nodes into hosts of the lab. */
 import type { Attachment, Guest, Host, Lab, ImportRemark, Network, RunningHost } from '../../../renderers/renderer.ts'
-import { isIpInSubnet } from '../definition/ip-address.ts'
+import { isIpInSubnet, subnetOfInterfaceAddress } from '../definition/ip-address.ts'
 import type { ImportFactOfKind } from './filter-facts.ts'
 import { findNetworkOfNic, type ImportedGuestNic } from './networks/guest-networks.ts'
 import { parseCidrAddress } from './networks/parse-cidr-address.ts'
+import { withAddresses } from './prune-lab.ts'
 import { mayContainSecret } from './secrets/detect-secrets.ts'
 
 type GuestFact = ImportFactOfKind<'guest'>
@@ -35,33 +36,31 @@ export function importGuests(
     ...builtInGroups,
     ...reservedTags,
     ...nodes,
-    ...facts.flatMap(({ name, vmid }) => [name, `${name}-${vmid}`]),
+    ...facts.flatMap(({ name, vmid }) => [name, `${name}-${vmid}`, `guest-${vmid}`]),
   ])
-  const isImportable = (tag: string) => /^[a-z][a-z0-9_-]{0,31}$/.test(tag) && !reserved.has(tag)
+  const isImportable = (tag: string) => /^\w[\w+.-]*$/.test(tag) && !reserved.has(tag)
   for (const fact of facts.toSorted((a, b) => a.vmid - b.vmid)) {
     const { at, type, vmid, node, memoryMiB, whyNoCreate, pendingKeys, tags = [] } = fact
-    const isTaken = guests.has(fact.name) || [...builtInGroups, ...nodes, ...takenNames].includes(fact.name)
-    const name = isTaken && fact.isTemplate !== true ? `${fact.name}-${vmid}` : fact.name
     const remark = (message: string) => remarks.push({ at, message })
+    const isFree = (each: string) => !guests.has(each) && ![...builtInGroups, ...nodes, ...takenNames].includes(each)
     // The name is used as a file name.
-    if (!/^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(name)) {
-      remark(`the guest ${vmid} was not imported, because its name is not a valid host name`)
+    const names = [fact.name, `${fact.name}-${vmid}`, `guest-${vmid}`, `guest-${vmid}-${type}`].filter(isHostName)
+    const name = names.find((each) => fact.isTemplate === true || isFree(each))
+    const guest = `the guest "${name ?? fact.name}" (${vmid})`
+    const guestSkipReason = skipReason(fact, nodes)
+    if (guestSkipReason !== null || name === undefined) {
+      remark(`${guest} was not imported, because ${guestSkipReason ?? 'its name is taken; rename it in Proxmox VE'}`)
       continue
     }
-    const guest = `the guest "${name}" (${vmid})`
     const inside = scanned.find((host) => host.name === name)
     const { addresses, skipped } = guestAttachments(fact, inside, networks)
-    const guestSkipReason = skipReason(fact, nodes, guests.get(name), Object.keys(addresses).length)
-    if (guestSkipReason !== null) {
-      remark(`${guest} was not imported, because ${guestSkipReason}`)
-      continue
-    }
     for (const [nic, reason] of skipped) remark(`${nic} of ${guest} was not imported, because ${reason}`)
     if (whyNoCreate !== undefined) remark(`${guest} was imported without "create", because ${whyNoCreate}`)
     const { create, unmanaged } = withoutSecretOptions(fact)
     const left = [...unmanaged, ...tags.flatMap((tag) => (isImportable(tag) ? [] : [`the tag "${tag}"`]))]
-    if (isTaken)
-      remark(`${guest} has its VMID in its name, because "${fact.name}" is taken; it is not renamed in Proxmox VE`)
+    const whyRenamed = isHostName(fact.name) ? `"${fact.name}" is taken` : 'its own is not a valid host name'
+    if (name !== fact.name)
+      remark(`${guest} has its VMID in its name, because ${whyRenamed}; it is not renamed in Proxmox VE`)
     if (left.length > 0) remark(`these stay on ${guest}, and are not in the lab: ${left.join(', ')}`)
     if (pendingKeys !== undefined)
       remark(
@@ -85,7 +84,7 @@ export function importGuests(
       id: null,
       tags: tags.filter(isImportable).toSorted(),
     } as const
-    guests.set(name, { ...host, ...memory, addresses, guest: keys })
+    guests.set(name, withAddresses({ ...host, ...memory, addresses, guest: keys }, addresses))
   }
   return [...guests.values()]
 }
@@ -107,17 +106,13 @@ function withoutSecretOptions({ create, unmanaged = [] }: GuestFact) {
   }
 }
 
-function skipReason(
-  { node, isTemplate, feet: nics }: GuestFact,
-  nodes: readonly string[],
-  sameName: Host | undefined,
-  attachments: number,
-): string | null {
+function isHostName(name: string): boolean {
+  return /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(name)
+}
+
+function skipReason({ node, isTemplate }: GuestFact, nodes: readonly string[]): string | null {
   if (isTemplate === true) return 'it is a template'
-  if (!nodes.includes(node)) return `it is on "${node}", which is not among the imported hosts`
-  if (sameName !== undefined) return `the guest ${sameName.guest?.vmid} has the same name`
-  if (nics.length === 0) return 'it has no NIC'
-  return attachments === 0 ? 'none of its NICs has an address in a network of the lab' : null
+  return nodes.includes(node) ? null : `it is on "${node}", which is not among the imported hosts`
 }
 
 interface GuestAttachments {
@@ -145,23 +140,16 @@ function guestAttachments(
     else if (seen.has(network)) skipped.push([label, `the guest already has a NIC in "${network.name}"`])
     else if (parsed.length === 0 && byDhcp !== true) skipped.push([label, 'it has no address'])
     else {
-      const attachment = {
+      const own = byDhcp === true ? [...currentIpv4Address(inside, network), ...parsed] : parsed
+      addresses[network.name] = {
         network: network.name,
-        addresses: parsed,
-        gateways,
+        addresses: own,
+        gateways: gateways.filter((gateway) => byDhcp !== true || gateway.includes(':')),
         port: null,
         line: null,
-        ...listOwnNicSettings(nic, network),
+        ...(byDhcp === true && { byDhcp }),
+        ...listOwnNicSettings(nic, own, network),
       }
-      addresses[network.name] =
-        byDhcp === true
-          ? {
-              ...attachment,
-              addresses: [...currentIpv4Address(inside, network), ...parsed],
-              gateways: gateways.filter((gateway) => gateway.includes(':')),
-              byDhcp,
-            }
-          : attachment
     }
     if (network !== undefined) seen.add(network)
   }
@@ -170,11 +158,15 @@ function guestAttachments(
 
 function listOwnNicSettings(
   { bridge, tag, mac, options: all = {} }: ImportedGuestNic,
+  addresses: Attachment['addresses'],
   network: Network,
-): Pick<Attachment, 'bridge' | 'vlan' | 'mac' | 'options'> {
-  const options = Object.entries(all).filter(([name, value]) => name !== 'mtu' || value !== network.mtu)
+): Pick<Attachment, 'bridge' | 'vlan' | 'mac' | 'options' | 'inherit'> {
+  const { subnets, mtu } = network
+  const inherits = subnets.length === 0 || addresses.every((each) => subnets.includes(subnetOfInterfaceAddress(each)))
+  const options = Object.entries(all).filter(([name, value]) => !inherits || name !== 'mtu' || value !== mtu)
   const isElsewhere = bridge !== network.bridge || tag !== network.vlan?.toString()
   return {
+    ...(!inherits && { inherit: false }),
     ...(isElsewhere && { bridge, ...(tag !== undefined && { vlan: Number(tag) }) }),
     ...(mac !== undefined && { mac }),
     ...(options.length > 0 && { options: Object.fromEntries(options) }),

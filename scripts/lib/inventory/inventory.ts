@@ -110,6 +110,7 @@ export function buildLabFromScannedHosts(
     return trial.definition.lab === null ? null : compareRenderedWithHostFiles(trial.rendering, hosts, [])
   }
   const kept = { ...complete, lab: removeSettingsThatChangeGuests(complete.lab, compare, remarks) }
+  remarks.push(...listGuestsWithoutAddress(kept.lab, facts))
   const loaded = loadDraft(kept, renderers, location)
   const secrets = Object.keys(loaded.rendering.secrets).flatMap(
     (id) => seenSecrets.find((secret) => secret.id === id) ?? [],
@@ -205,6 +206,14 @@ function removalRemark(
     at: (service === null ? guest?.at : undefined) ?? findHostFileLineForImportError(message, hosts, { paths }),
     message: `${what} was not imported: ${message}`,
   }
+}
+
+function listGuestsWithoutAddress({ hosts }: Lab, facts: readonly ImportFact[]): readonly ImportRemark[] {
+  return Object.values(hosts).flatMap(({ name, guest, addresses }) => {
+    if (guest === null || Object.keys(addresses).length > 0) return []
+    const message = `the guest "${name}" (${guest.vmid}) has no address in the lab, so it has "os: other" and gets no services; its NICs stay as they are. To manage one, give it a valid address in Proxmox VE, and run "quorate pull"`
+    return facts.flatMap((fact) => (fact.kind === 'guest' && fact.vmid === guest.vmid ? { at: fact.at, message } : []))
+  })
 }
 
 /** The guests' configuration files on the nodes. The lab represents them by its guest files. */

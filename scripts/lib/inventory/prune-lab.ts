@@ -23,7 +23,15 @@ export function removeInvalidItemFromLab(lab: Lab, { at: { file, path } }: Findi
     : null
 }
 
-/** Removes as little as possible: one setting, then `create` or one address, and only then the guest. */
+/** quorate can neither create a guest without an address, nor log in to it. */
+export function withAddresses(host: Host, addresses: Host['addresses']): Host {
+  if (host.guest === null || Object.keys(addresses).length > 0) return { ...host, addresses }
+  const { create } = host.guest
+  const guest = { ...host.guest, os: 'other', ...(create && { create: { ...create, existing: true } }) } as const
+  return { ...host, addresses, guest }
+}
+
+/** Removes as little as possible: one setting, then `create` or one NIC, and only then the guest. */
 function pruneGuest(lab: Lab, host: Host, [first, ...rest]: readonly string[]): PrunedLab {
   const { name } = host
   if (first === 'create' && host.guest?.create !== undefined) {
@@ -34,8 +42,13 @@ function pruneGuest(lab: Lab, host: Host, [first, ...rest]: readonly string[]): 
     return { lab: { ...lab, hosts }, description: `create.${setting.join('.')} of "${name}"` }
   }
   const withoutAddress = first === 'addresses' ? pruneAttachment(lab, host, rest[0], rest[1]) : null
-  const { [name]: _, ...hosts } = lab.hosts
-  return withoutAddress ?? { lab: removeUnusedNetworks({ ...lab, hosts }), description: `the guest "${name}"` }
+  if (withoutAddress !== null) return withoutAddress
+  const { [name]: _, ...others } = lab.hosts
+  const { memoryMiB, ...withoutMemory } = host
+  if (first === 'memory' && memoryMiB !== undefined)
+    return { lab: { ...lab, hosts: { ...lab.hosts, [name]: withoutMemory } }, description: `the memory of "${name}"` }
+  if (host.guest?.create !== undefined) return pruneGuest(lab, host, ['create'])
+  return { lab: removeUnusedNetworks({ ...lab, hosts: others }), description: `the guest "${name}"` }
 }
 
 /** Removing `create` loses nothing, because the guest already exists. */
@@ -51,14 +64,19 @@ export function removeCreateSettingFromGuest(lab: Lab, name: string): Lab {
 function pruneAttachment(lab: Lab, host: Host, network = '', key = ''): PrunedLab | null {
   const attachment = host.addresses[network]
   if (attachment === undefined) return null
+  const update = (addresses: Host['addresses'], description: string): PrunedLab => {
+    const hosts = { ...lab.hosts, [host.name]: withAddresses(host, addresses) }
+    return { lab: removeUnusedNetworks({ ...lab, hosts }), description }
+  }
   const { [network]: _, ...others } = host.addresses
-  const isGateway = key === 'gateway' && attachment.gateways.length > 0
-  const isNeeded = (host.kind === 'node' && network === lab.management.network) || Object.keys(others).length === 0
-  if (!isGateway && isNeeded) return null
-  const addresses = isGateway ? { ...others, [network]: { ...attachment, gateways: [] } } : others
-  const hosts = { ...lab.hosts, [host.name]: { ...host, addresses } }
-  const description = isGateway ? `the gateway of ${host.name}` : `the address of ${host.name} in "${network}"`
-  return { lab: removeUnusedNetworks({ ...lab, hosts }), description }
+  if (key === 'gateway' && attachment.gateways.length > 0)
+    return update({ ...others, [network]: { ...attachment, gateways: [] } }, `the gateway of ${host.name}`)
+  if ((key === 'mac' || key === 'options') && attachment[key] !== undefined) {
+    const { [key]: __, ...rest } = attachment
+    return update({ ...others, [network]: rest }, `addresses.${network}.${key} of "${host.name}"`)
+  }
+  const isNeeded = host.kind === 'node' && (network === lab.management.network || Object.keys(others).length === 0)
+  return isNeeded ? null : update(others, `the address of ${host.name} in "${network}"`)
 }
 
 function pruneNetworkSetting(lab: Lab, network: Network | undefined, key = '', name = ''): PrunedLab | null {
@@ -76,14 +94,14 @@ function pruneNetworkSetting(lab: Lab, network: Network | undefined, key = '', n
   return { lab: removeNetwork(lab, network.name), description: `the network "${network.name}"` }
 }
 
-/** Also removes the hosts that are attached only to this network. */
+/** Also removes the nodes that are attached only to this network. */
 function removeNetwork(lab: Lab, name: string): Lab {
   const { [name]: _, ...networks } = lab.networks
   const hosts = Object.values(lab.hosts).map((host) => {
     const { [name]: __, ...addresses } = host.addresses
-    return { ...host, addresses }
+    return withAddresses(host, addresses)
   })
-  const attached = hosts.filter(({ addresses }) => Object.keys(addresses).length > 0)
+  const attached = hosts.filter(({ kind, addresses }) => kind === 'guest' || Object.keys(addresses).length > 0)
   return { ...lab, networks, hosts: Object.fromEntries(attached.map((host) => [host.name, host])) }
 }
 

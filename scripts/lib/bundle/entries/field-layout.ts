@@ -26,6 +26,11 @@ export interface ConfigListValueFormat {
   /** If set, removing quorate's items keeps the field and its entry, as long as items from other writers remain. */
   readonly keepsForeignItems?: true
   /**
+   * Set if an item may be stored in lower case. Proxmox VE does that to all tags whenever it sets them, unless
+   * datacenter.cfg says "tag-style: case-sensitive=1" (pve-guest-common, get_unique_tags).
+   */
+  readonly mayLowerCase?: true
+  /**
    * Items that quorate manages even before it has deployed them, because a lab that sets this field specifies all of
    * these items.
    */

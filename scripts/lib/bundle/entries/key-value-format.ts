@@ -30,7 +30,7 @@ const layouts = new Map<string, ConfigFieldValueFormat>([
   ['smbios', propertyString],
   ['spice_enhancements', propertyString],
   ['startup', { ...propertyString, defaultKey: 'order' }],
-  ['tags', { kind: 'list', separator: ';', keepsForeignItems: true }],
+  ['tags', { kind: 'list', separator: ';', keepsForeignItems: true, mayLowerCase: true }],
   ['usb', { kind: 'list', assign: '=', defaultKey: 'host' }],
   ['vga', { ...propertyString, defaultKey: 'type' }],
 ])

@@ -82,8 +82,15 @@ export function isSameFieldValue(
       layout.fallback.unless.some((name) => itemsB.has(name))
     )
   return [...parseConfigListItems(layout, ours).keys()].every(
-    (name) => itemsA.get(name)?.value === itemsB.get(name)?.value,
+    (name) =>
+      itemsA.get(findStoredName(layout, itemsA, name))?.value ===
+      itemsB.get(findStoredName(layout, itemsB, name))?.value,
   )
+}
+
+/** Never matches a stored name with other capitals, because that is another writer's item. */
+function findStoredName(layout: ConfigListValueFormat, stored: ReadonlyMap<string, unknown>, name: string): string {
+  return layout.mayLowerCase === true && !stored.has(name) && stored.has(name.toLowerCase()) ? name.toLowerCase() : name
 }
 
 /** Whether the entry has only defaults, which overwrite nothing. */
@@ -125,17 +132,24 @@ function mergeList(
   const { fallback } = layout
   const existing = parseConfigListItems(layout, current)
   const written = previous.filter((text) => text !== fallback?.value || current.split(',').includes(text))
-  const ours = new Set(written.flatMap((text) => [...parseConfigListItems(layout, text).keys()]))
+  const parseAsStored = (text: string) =>
+    new Map(
+      [...parseConfigListItems(layout, text)].map(([name, item]) => {
+        const stored = findStoredName(layout, existing, name)
+        return [stored, stored === name ? item : existing.get(stored)!]
+      }),
+    )
+  const ours = new Set(written.flatMap((text) => [...parseAsStored(text).keys()]))
   const isOverridden =
     wanted === fallback?.value && fallback.unless.some((name) => existing.has(name) && !ours.has(name))
-  const desired = parseConfigListItems(layout, isOverridden ? '' : wanted)
+  const desired = parseAsStored(isOverridden ? '' : wanted)
   const others = [...existing].filter(([name]) => !ours.has(name) && !desired.has(name))
   if (others.length + desired.size === 0) return undefined
   const isSame = [...desired].every(([name, { value }]) => existing.get(name)?.value === value)
   if (isSame && others.length + desired.size === existing.size) return current
   if (others.length === 0) return wanted
-  // Sort the items as Proxmox VE sorts a guest's tags and a NIC's options. The host later compares what Proxmox VE
-  // wrote with this text, so the order must match.
+  // Sort the items as Proxmox VE sorts a NIC's options. The host later compares what Proxmox VE wrote with this text,
+  // so the order must match.
   const rank = (name: string) => (name === layout.defaultKey ? '' : name)
   return [...desired, ...others]
     .toSorted(([a], [b]) => (rank(a) < rank(b) ? -1 : 1))

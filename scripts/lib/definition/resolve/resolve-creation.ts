@@ -1,5 +1,5 @@
 /** Converts between the `create` section of a guest's file and its resolved form. */
-import type { FileDownload, VmDisk } from '../../../../renderers/shared/model/guest-create-options.ts'
+import type { FileDownload, UsbDevice, VmDisk } from '../../../../renderers/shared/model/guest-create-options.ts'
 import type { GuestCreateOptions, Json } from '../../../../renderers/shared/model/lab.ts'
 import { sortEntriesByKey } from '../definition-file.ts'
 import { parseMebibytes, formatMebibytes } from './mebibytes.ts'
@@ -19,12 +19,13 @@ export interface RawGuestCreateSection extends Omit<GuestCreateOptions, Converte
 }
 
 export function resolveGuestCreateOptions(raw: RawGuestCreateSection): GuestCreateOptions {
-  const { disk, swap, features, mounts, disks, image, iso, ...plain } = raw
+  const { disk, swap, features, mounts, disks, image, iso, usb, ...plain } = raw
   return {
     ...plain,
     ...(disk === undefined ? {} : { diskGiB: parseGibibytes(disk) }),
     ...(swap === undefined ? {} : { swapMiB: parseMebibytes(swap) }),
-    ...(features === undefined ? {} : { features: features.toSorted() }),
+    ...(features && { features: [...new Set(features.map((feature) => feature.replace(/=1$/, '')))].toSorted() }),
+    ...(usb && { usb: usb.map(normalizeUsbId) }),
     ...(mounts === undefined ? {} : { mounts: resolveDisks(mounts) }),
     ...(disks === undefined ? {} : { disks: resolveDisks(disks) }),
     ...(typeof image === 'string' ? { image } : {}),
@@ -32,6 +33,11 @@ export function resolveGuestCreateOptions(raw: RawGuestCreateSection): GuestCrea
     ...(typeof iso === 'string' ? { iso } : {}),
     ...(typeof iso === 'object' ? { isoDownload: iso } : {}),
   }
+}
+
+/** Proxmox VE also takes capitals and "0x". The views of guests have the spelling of lsusb. */
+function normalizeUsbId(device: UsbDevice): UsbDevice {
+  return device.id === undefined ? device : { ...device, id: device.id.toLowerCase().replaceAll('0x', '') }
 }
 
 function resolveDisks(disks: RawDisks): ResolvedDisks {

@@ -91,6 +91,8 @@ export function resolveHostDefinition(
   const debian = raw.debian ?? defaults.debian
   if (raw.debian !== undefined && (raw.os ?? 'debian') !== 'debian')
     findings.push(debianWithOtherOsError(identity, raw))
+  if (identity.kind === 'guest' && Object.keys(raw.addresses).length === 0 && !isLeftAlone(raw))
+    findings.push(noAddressError(identity))
   const reachedAtIp = parseIpAddress(raw.reachedAt ?? '')?.ip ?? null
   if (raw.reachedAt !== undefined && reachedAtIp === null)
     findings.push(invalidIpAddressError(raw.reachedAt, hostLabPath(identity, 'reachedAt')))
@@ -119,6 +121,16 @@ export function resolveHostDefinition(
     gateways: attachments.flatMap(({ gateways }) => gateways),
     findings,
   }
+}
+
+/** Whether quorate neither creates the guest nor logs in to it. */
+function isLeftAlone({ os, create }: RawHostDefinition): boolean {
+  return os === 'other' && (create === undefined || create.existing === true)
+}
+
+function noAddressError(identity: Pick<Host, 'name' | 'kind'>): Finding {
+  const help = 'add a network with an address. Only a guest with "os: other" that quorate does not create needs none'
+  return errorFinding('address-missing', hostLabPath(identity, 'addresses'), `"${identity.name}" has no address`, help)
 }
 
 function debianWithOtherOsError(identity: Pick<Host, 'name' | 'kind'>, { os }: RawHostDefinition): Finding {

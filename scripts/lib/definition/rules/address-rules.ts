@@ -14,15 +14,17 @@ export function validateHostIpAddresses(draft: PartiallyResolvedLab): readonly F
 function checkAddress(draft: PartiallyResolvedLab, located: IpAddressWithSourceLocation): readonly Finding[] {
   const { address, at } = located
   const network = draft.lab.networks[located.network]!
-  const subnet = network.subnets.find((candidate) => isIpInSubnet(address.ip, candidate))
-  if (network.subnets.length > 0 && subnet === undefined) {
+  const host = draft.lab.hosts[located.host]
+  const subnets = located.prefixWritten && host?.addresses[network.name]?.inherit === false ? [] : network.subnets
+  const subnet = subnets.find((candidate) => isIpInSubnet(address.ip, candidate))
+  if (subnets.length > 0 && subnet === undefined) {
     const message = `${address.ip} is not in network "${network.name}" (${network.subnets.join(', ')})`
     return [errorFinding('address-outside-network', at, message, suggestFreeIpAddress(draft, network, address.family))]
   }
-  const host = draft.lab.hosts[located.host]
   const isRouted = hasHostPrefix(address) && host !== undefined && isRoutedAttachment(draft.lab, host, network.name)
   if (subnet !== undefined && !isRouted && subnetOfInterfaceAddress(address) !== subnet) {
     const message = `the prefix length of ${address.ip}/${address.prefix} does not match the network "${network.name}" (${subnet})`
+    const orKeep = host?.kind === 'guest' ? '. To keep it, add "inherit: false" next to "address:"' : ''
     return [
       errorFinding(
         'prefix-differs',
@@ -30,7 +32,7 @@ function checkAddress(draft: PartiallyResolvedLab, located: IpAddressWithSourceL
         message,
         isLoopbackOrDummyName(host?.addresses[network.name]?.port ?? null) && network.bridge === null
           ? `write ${address.ip}/${address.family === 4 ? 32 : 128}`
-          : `omit the prefix length, or write ${address.ip}/${subnet.split('/')[1]}`,
+          : `omit the prefix length, or write ${address.ip}/${subnet.split('/')[1]}${orKeep}`,
       ),
     ]
   }

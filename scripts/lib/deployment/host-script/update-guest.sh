@@ -217,7 +217,21 @@ function remount(folder, said,  number, storage, size) {
   sub(/:.*/, "", storage)
   say("mp" free("mp"), storage ":" mebibytes(size) / 1024 ",mp=" folder (property(said, "backup") == "" ? "" : ",backup=1"))
 }
+function has_tags(all, some,  tags, i) {
+  for (i = split(some, tags, ";"); i > 0; i--) if (!index(";" all ";", ";" tags[i] ";")) return 0
+  return 1
+}
+function is_same_tags(one, other) { return has_tags(one, other) && has_tags(other, one) }
+# Proxmox VE removes duplicate tags. Depending on "tag-style" in datacenter.cfg, it also sorts them and writes them in lower case.
+function adopt_tags(part,  text) {
+  if (!((part, "tags") in value && ("now", "tags") in value)) return 0
+  text = value[part, "tags"]
+  if (!is_same_tags(value["now", "tags"], text) && !is_same_tags(value["now", "tags"], tolower(text))) return 0
+  value["now", "tags"] = text
+  return 1
+}
 END {
+  if (!adopt_tags("to")) adopt_tags("from")
   for (i = 1; i <= count; i++) {
     key = order[i]
     if (key ~ /^(alias|card|mac|option)\//) continue

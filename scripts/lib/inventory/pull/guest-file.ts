@@ -27,7 +27,7 @@ export function fitNicsToNetworks({ networks }: Lab, found: Host, view: string, 
     const { gateway = [], router, mtu } = networks[nic.network]!
     const [networkGateways, earlier] = [[...gateway, ...router], old?.addresses[nic.network]]
     const hasMtu = mtu === null || nic.options?.['mtu'] !== undefined || view.includes(`mtu=${mtu}`)
-    if (!hasMtu || (!hasRoute && networkGateways.length > 0)) return { ...nic, inherit: false }
+    if (nic.inherit === false || !hasMtu || (!hasRoute && networkGateways.length > 0)) return { ...nic, inherit: false }
     const isInherited =
       (earlier === undefined ? nics.length === 1 : earlier.gateways.length === 0) &&
       nic.gateways.every((each) => networkGateways.includes(each))

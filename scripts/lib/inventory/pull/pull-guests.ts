@@ -58,7 +58,7 @@ function listReservedTags({ lab, sources }: WorkingTree, { byTag }: GuestDefault
     JSON.stringify(lab.services),
     ...sources.flatMap(({ path, text }) => (path.endsWith('.njk') ? [text] : [])),
   ]
-  const words = new Set(texts.flatMap((text) => text.match(/[\w-]+/g) ?? []))
+  const words = new Set(texts.flatMap((text) => [/[\w-]+/g, /[\w+.-]+/g].flatMap((word) => text.match(word) ?? [])))
   return new Set([
     ...Object.values(lab.hosts).flatMap(({ name, tags }) => [name, ...tags.filter((tag) => words.has(tag))]),
     ...byTag.keys(),
@@ -91,10 +91,12 @@ function listSettingEdits(context: GuestContext, guest: ClusterGuest, host: Host
   const [plan, deployed] = [state.tree.rendering.guests?.[host.name], state.cluster.deployed.get(path)]
   const found = readGuest(context, guest, [], [])
   if (plan === undefined || deployed === undefined || found?.guest?.create === undefined) return []
-  for (const tag of tags.filter((each) => !host.tags.includes(each) && !found.tags.includes(each)))
-    state.notes.push(
-      `the tag "${tag}" stays on ${host.name} only, because the lab would select hosts by it, or cannot spell it`,
-    )
+  // Proxmox VE may have written a tag of the lab in lower case.
+  const asStored = (tag: string) => (tags.includes(tag) ? tag : tag.toLowerCase())
+  const kept = host.tags.filter((tag) => tags.includes(asStored(tag)))
+  const added = tags.filter((tag) => !kept.map(asStored).includes(tag))
+  for (const tag of added.filter((each) => !found.tags.includes(each)))
+    state.notes.push(`the tag "${tag}" stays on ${host.name} only, because the lab would select hosts by it`)
   if (feet.length > Object.keys(found.addresses).length)
     state.notes.push(
       `a NIC of ${host.name} is not pulled, because it has no address or no network of its own in networks.yaml`,
@@ -103,11 +105,10 @@ function listSettingEdits(context: GuestContext, guest: ClusterGuest, host: Host
     state.notes.push(
       `${host.name} has pending changes of ${pendingKeys.join(', ')}, which apply at its next start; the lab gets the new values`,
     )
-  const kept = host.tags.filter((tag) => tags.includes(tag))
   const versions = {
     host,
     plan,
-    imported: { ...found, tags: [...kept, ...found.tags] },
+    imported: { ...found, tags: [...kept, ...added.filter((tag) => found.tags.includes(tag))] },
     deployed,
     working: working.get(path),
     text: state.cluster.texts.get(path) ?? '',

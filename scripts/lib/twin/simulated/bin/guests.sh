@@ -120,7 +120,11 @@ while [ $# -gt 0 ]; do
     value=$2
     check_protection update "$key"
     case $2 in *:cloudinit) value=${2%%:*}:vm-$vmid-cloudinit,media=cdrom ;; *) check "$key" "$2" ;; esac
-    case $program:$key in pct:net*) value=$(container_nic "$vmid" "$key" "$2") ;; esac
+    case $program:$key in
+    pct:net*) value=$(container_nic "$vmid" "$key" "$2") ;;
+    # The default of "tag-style" in datacenter.cfg.
+    *:tags) value=$(printf '%s\n' "$2" | tr 'A-Z;' 'a-z\n' | LC_ALL=C sort -u | tr '\n' ';') && value=${value%;} ;;
+    esac
     # "STORE:GIB" requests a new volume.
     case $key:${2%%,*} in
     *:*:*-disk-*) read_volume_size "$value" ;;

@@ -82,7 +82,7 @@ take() {
   pct:swap | *:cores) case $2 in *[!0-9]*) wrong "$1" "type check ('integer') failed - got '$2'" ;; esac ;;
   *:onboot | pct:unprivileged | qm:agent | qm:ciupgrade) case $2 in 0 | 1) ;; *) wrong "$1" "type check ('boolean') failed - got '$2'" ;; esac ;;
   *:startup) case $2 in order=[0-9]* | up=[0-9]* | down=[0-9]*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
-  *:tags) case ";$2" in *';'[!a-z0-9_]* | *[!a-z0-9_+.\;-]*) wrong "$1" 'invalid format - invalid characters in tag' ;; esac ;;
+  *:tags) case ";$2" in *';'[!A-Za-z0-9_]* | *[!A-Za-z0-9_+.\;-]*) wrong "$1" 'invalid format - invalid characters in tag' ;; esac ;;
   pct:features) case ,$2 in ,nesting=[01]* | ,keyctl=[01]* | ,fuse=[01]* | ,force_rw_sys=[01]* | ,mknod=[01]* | ,mount=?*) ;; *) wrong "$1" 'invalid format - format error' ;; esac ;;
   pct:net[0-9])
     case ,$2 in *,name=*) ;; *) wrong "$1" "invalid format - format error${NL}$1.name: property is missing and it is not optional" ;; esac
