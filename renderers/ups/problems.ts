@@ -14,6 +14,7 @@ import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
 import { listFedNodes, listUpsClients, upsDefinition, upsNetwork } from './definition.ts'
+import { findMisreadDriverOptions } from './driver-options.ts'
 import { findQuorumProblems } from './quorum-problems.ts'
 import type { UpsService } from './schema.ts'
 
@@ -38,7 +39,12 @@ function findFeedErrors(lab: Lab, { feeds }: UpsService): readonly Finding[] {
 
 function findSourceProblems(lab: Lab, service: UpsService): readonly Finding[] {
   if (service.server !== undefined) return findServerProblems(lab, service, service.server.address)
-  if (service.host !== undefined) return [...findHostProblems(lab, service, service.host), ...findOptionErrors(service)]
+  if (service.host !== undefined)
+    return [
+      ...findHostProblems(lab, service, service.host),
+      ...findOptionErrors(service),
+      ...findMisreadDriverOptions(service.options ?? {}),
+    ]
   const help = `write "host: ${listFedNodes(lab)[0]?.name}" if that node has the cable to the UPS, or name an existing NUT server under "server"`
   return [errorFinding('ups-without-source', at(), 'neither "host" nor "server" is set', help)]
 }

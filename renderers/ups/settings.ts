@@ -3,6 +3,7 @@ import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 import { powerSettingsByHost, type PowerSettings } from '../shared/power/power-settings.ts'
 import { shutdownAfterSeconds } from './battery-time.ts'
 import { listFedNodes, listUpsClients, nutPort, upsDefinition, upsNetwork } from './definition.ts'
+import { listDriverOptions } from './driver-options.ts'
 import type { UpsService } from './schema.ts'
 
 export type UpsSettings = {
@@ -69,10 +70,7 @@ function serverSettings(lab: Lab, service: UpsService): UpsServerSettings {
   return {
     driver,
     port,
-    options: Object.entries(all)
-      .filter(([, value]) => value !== false)
-      .map(([name, value]) => ({ name, value: value === true ? null : String(value) }))
-      .toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+    options: listDriverOptions(all),
     clients: sources.filter((address) => !address.includes(':')),
   }
 }
