@@ -24,6 +24,7 @@ import { sortKeysDeep } from './sort-keys.ts'
 import type { LabSourceFile } from './read-sources.ts'
 import { findServicesOnOtherGuests, tryFindServicesOnOtherGuests } from './services-on-other-guests.ts'
 import { findUnusedTagDefaults, traceInheritedFindings } from './guest-defaults/default-findings.ts'
+import { valueAtPath } from './value-at-path.ts'
 import { acceptsWarning, type WarningAcceptance } from './accepted-warnings.ts'
 
 export interface LabDefinitionWithProblems {
@@ -85,7 +86,7 @@ export function parseAndValidateLab(
   const unreadable = sizeError ?? checkLabFormatVersion(files.byPath.get(labFile)?.value)
   const found =
     unreadable === null
-      ? [...general, ...collectServiceConfigProblems(draft, renderers, general, valueAt)]
+      ? [...general, ...collectServiceConfigProblems(draft, renderers, general, valueAt), ...files.warnings]
       : [unreadable]
   const lab = found.some(isError) ? null : sortKeysDeep(addServiceNetworkFlowsToLab(draft.lab, renderers))
   const locate = (finding: Finding) => toProblem(traceInheritedFindings([finding], files)[0]!, files.byPath, labPath)
@@ -149,11 +150,4 @@ function toProblem(finding: Finding, files: ReadonlyMap<string, LabFileWithLineL
   const isHidden = rule === 'secret-in-url' || ['secrets', 'unexpected'].includes(classifyLabFile(at.file).kind)
   const position = textSpanToSourcePosition(file?.text ?? '', span, isHidden)
   return { severity, rule, file: labPath === '' ? at.file : `${labPath}/${at.file}`, ...position, message, help }
-}
-
-function valueAtPath(value: unknown, path: LabPath['path']): unknown {
-  return path.reduce<unknown>((inner, step) => {
-    if (inner === null || typeof inner !== 'object' || !Object.hasOwn(inner, step)) return undefined
-    return (inner as Readonly<Record<string | number, unknown>>)[step]
-  }, value)
 }

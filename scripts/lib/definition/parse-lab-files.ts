@@ -7,19 +7,23 @@ import { errorFinding } from '../../../renderers/shared/model/findings.ts'
 import { classifyLabFile, hostOrServiceNameFromYamlPath } from './file-kind.ts'
 import type { ParsedLabYamlFile } from './definition-file.ts'
 import { checkControlCharacters } from './rules/text-rules.ts'
-import { getSchemaValidator, type SchemaValidator } from './schema/schema-validator.ts'
+import { getSchemaDefinitions, getSchemaValidator, type SchemaValidator } from './schema/schema-validator.ts'
 import { unknownServiceFileError } from './service-findings.ts'
 import type { LabSourceFile } from './read-sources.ts'
 import type { YamlProblem } from './yaml/yaml-errors.ts'
 import { parseYaml, type ParsedYaml } from './yaml/parse-yaml.ts'
 import { applyGuestDefaults, type GuestWithDefaults } from './guest-defaults/apply-defaults.ts'
 import { guestDefaultsFile, readGuestDefaults, type GuestDefaults } from './guest-defaults/read-defaults.ts'
+import { createDefaultsFileContext, createGuestContext } from './guest-defaults/defaults-context.ts'
+import { reportTypingMistakes, reviewTypedText, type TypedTextContext } from './yaml/review-typed-text.ts'
 import type { TextSpan } from './yaml/text-span.ts'
 
 export interface ParsedLabFiles {
   readonly definitions: readonly ParsedLabYamlFile[]
   readonly byPath: ReadonlyMap<string, LabFileWithLineLocator>
   readonly findings: readonly Finding[]
+  /** About what was typed. Unlike `findings`, they are no reason to omit other problems at the same place. */
+  readonly warnings: readonly Finding[]
 }
 
 /** The parts of a source that are kept for reporting problems in it. */
@@ -35,7 +39,7 @@ export interface LabFileWithLineLocator {
 export function parseLabFiles(sources: readonly LabSourceFile[], renderers: readonly Renderer[]): ParsedLabFiles {
   const check = getSchemaValidator(renderers)
   const defaultsSource = sources.find(({ path }) => path === guestDefaultsFile)
-  const { defaults, findings: defaultFindings } = parseDefaults(defaultsSource, renderers, check)
+  const defaults = parseDefaults(defaultsSource, renderers, check)
   const last = lastResults.get(renderers)
   const cache = last?.get(guestDefaultsFile)?.file.text === defaultsSource?.text ? last : undefined
   const results = sources.map((source) => {
@@ -49,7 +53,8 @@ export function parseLabFiles(sources: readonly LabSourceFile[], renderers: read
   return {
     definitions: results.flatMap(({ definition }) => (definition === null ? [] : [definition])),
     byPath: new Map(results.map(({ path, file }) => [path, file])),
-    findings: [...missingFileErrors(sources), ...defaultFindings, ...results.flatMap(({ findings }) => findings)],
+    findings: [...missingFileErrors(sources), ...results.flatMap(({ findings }) => findings)],
+    warnings: results.flatMap(({ warnings = [] }) => warnings),
   }
 }
 
@@ -63,6 +68,7 @@ interface ParseResult {
   readonly file: LabFileWithLineLocator
   readonly definition: ParsedLabYamlFile | null
   readonly findings: readonly Finding[]
+  readonly warnings?: readonly Finding[]
 }
 
 /** With "invalid", nothing can be said about the guests. */
@@ -72,12 +78,10 @@ function parseDefaults(
   source: LabSourceFile | undefined,
   renderers: readonly Renderer[],
   check: SchemaValidator,
-): { readonly defaults: ParsedDefaults; readonly findings: readonly Finding[] } {
-  if (source === undefined) return { defaults: 'none', findings: [] }
+): ParsedDefaults {
+  if (source === undefined) return 'none'
   const { file, findings } = parseFile(source, renderers, check, 'none')
-  if (findings.length > 0) return { defaults: 'invalid', findings: [] }
-  const defaults = readGuestDefaults(file.value, check)
-  return { defaults: defaults.findings.length > 0 ? 'invalid' : defaults, findings: defaults.findings }
+  return findings.length > 0 ? 'invalid' : readGuestDefaults(file.value, check)
 }
 
 function parseFile(
@@ -95,7 +99,8 @@ function parseFile(
   if (kind.kind === 'text') return { path, file: wrapText(text), definition: null, findings: [] }
   if (kind.kind === 'unexpected')
     return { path, file: wrapText(text), definition: null, findings: [unexpectedFileWarning(path, kind.suggestedPath)] }
-  const { file, faults } = parseYamlFile(path, text)
+  const yaml = parseYaml(text)
+  const { file, faults } = wrapYaml(path, text, yaml)
   if (kind.kind === 'secrets') return { path, file, definition: null, findings: faults }
   if (
     kind.defines === 'service' &&
@@ -115,11 +120,23 @@ function parseFile(
   const inherited = kind.defines === 'guest' ? defaults : 'none'
   if (inherited === 'invalid')
     return { path, file, definition: { path, kind, value: file.value, invalidKeys: new Set(['create']) }, findings: [] }
+  const isDefaultsFile = kind.defines === 'guest-defaults'
+  const context: Omit<TypedTextContext, 'getDefs'> = isDefaultsFile
+    ? createDefaultsFileContext(file.value)
+    : inherited === 'none'
+      ? { locate: (steps) => [kind.def, steps], hasDefault: null }
+      : createGuestContext(file.value, inherited)
+  const mistakes = reviewTypedText(file.value, yaml.findTypedText(), {
+    ...context,
+    getDefs: () => getSchemaDefinitions(renderers),
+  })
   const { findings: conflicts, ...merged } =
     inherited === 'none' ? { value: file.value, findings: [] } : applyGuestDefaults(path, file.value, inherited)
   const { findings, all } = validateValue(path, merged.value, kind.def, check)
   const definition = { path, kind, value: merged.value, invalidKeys: findInvalidKeys(all) }
-  return { path, file: { ...file, ...merged }, definition, findings: [...conflicts, ...findings] }
+  const errors = isDefaultsFile && findings.length === 0 ? readGuestDefaults(file.value, check).findings : findings
+  const reported = reportTypingMistakes(path, mistakes, errors)
+  return { path, file: { ...file, ...merged }, definition, ...reported, findings: [...conflicts, ...reported.findings] }
 }
 
 /**
@@ -134,11 +151,11 @@ function wrapText(text: string): LabFileWithLineLocator {
   return { text, value: undefined, span: () => ({ start: 0, end: 1 }) }
 }
 
-function parseYamlFile(
+function wrapYaml(
   path: string,
   text: string,
+  yaml: ParsedYaml,
 ): { readonly file: LabFileWithLineLocator; readonly faults: readonly Finding[] } {
-  const yaml = parseYaml(text)
   const faults = new Map<Finding, YamlProblem>()
   for (const fault of yaml.problems)
     faults.set(errorFinding(fault.rule, { file: path, path: [] }, fault.message, fault.help), fault)

@@ -22,16 +22,17 @@ interface MergeLog {
 
 const sourceKeys = ['clone', 'existing', 'image', 'iso', 'template']
 
-export function applyGuestDefaults(file: string, own: unknown, { byType, byTag }: GuestDefaults): GuestWithDefaults {
+/** The first one wins. */
+export function listInheritedLayers(own: unknown, { byType, byTag }: GuestDefaults): readonly SettingLayer[] {
   const { type, tags } = asMap(own)
   const names = [...new Set([tags].flat())].filter((tag) => typeof tag === 'string')
   const inherited = [...names.map((tag) => byTag.get(tag)), typeof type === 'string' ? byType.get(type) : undefined]
+  return inherited.filter((layer) => layer !== undefined)
+}
+
+export function applyGuestDefaults(file: string, own: unknown, defaults: GuestDefaults): GuestWithDefaults {
   const log: MergeLog = { file, findings: [], origins: new Map() }
-  const value = merge(
-    [{ at: { file, path: [] }, value: own }, ...inherited.filter((layer) => layer !== undefined)],
-    [],
-    log,
-  )
+  const value = merge([{ at: { file, path: [] }, value: own }, ...listInheritedLayers(own, defaults)], [], log)
   const findOrigin = (path: LabPath['path']): LabPath => {
     const known = log.origins.get(JSON.stringify(path))
     if (known !== undefined || path.length === 0) return known ?? { file, path }

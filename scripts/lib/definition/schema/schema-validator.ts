@@ -8,7 +8,7 @@ import { schemaErrorToFinding, suggestKeyForSchemaTypo, parseJsonPointer } from 
 import { wrapScalarsInLists } from './wrap-scalars.ts'
 import { preparedChecks } from './prepared-checks.ts'
 import { findUnderIndentedYamlKeys, type UnderIndentedYamlKeys } from './under-indented-keys.ts'
-import { assembleLabJsonSchema, type LabJsonSchema } from './schema.ts'
+import { assembleLabJsonSchema } from './schema.ts'
 import type { JsonSchemaDefinitions } from './schema-keys.ts'
 import { formatUntrustedValueForMessage } from '../display-value.ts'
 
@@ -30,19 +30,27 @@ export function getSchemaValidator(renderers: readonly Pick<Renderer, 'service' 
   return check
 }
 
+const definitionsCache = new WeakMap<object, JsonSchemaDefinitions>()
+
+export function getSchemaDefinitions(
+  renderers: readonly Pick<Renderer, 'service' | 'schema'>[],
+): JsonSchemaDefinitions {
+  const defs = definitionsCache.get(renderers) ?? (assembleLabJsonSchema(renderers).$defs as JsonSchemaDefinitions)
+  definitionsCache.set(renderers, defs)
+  return defs
+}
+
 function createValidator(renderers: readonly Pick<Renderer, 'service' | 'schema'>[]): SchemaValidator {
   const prepared = preparedChecks !== null && preparedChecks.renderers === renderers ? preparedChecks.checks : {}
-  let assembled: LabJsonSchema | null = null
   let compileDef: ReturnType<typeof createDefCompiler> | null = null
   return (def, file, value) => {
     if (prepared[def]?.(value) === true) return []
-    const validate = (compileDef ??= createDefCompiler((assembled ??= assembleLabJsonSchema(renderers))))(def)
+    const validate = (compileDef ??= createDefCompiler(assembleLabJsonSchema(renderers)))(def)
     if (validate === undefined) throw new Error(`lab.schema.json has no $defs/${def}`)
     if (validate(value)) return []
     const errors = validate.errors ?? []
     if (wrapScalarsInLists(value, errors) && validate(value)) return []
-    const { $defs } = (assembled ??= assembleLabJsonSchema(renderers)) as { readonly $defs: JsonSchemaDefinitions }
-    return errorsToFindings(file, value, validate.errors ?? [], def, $defs)
+    return errorsToFindings(file, value, validate.errors ?? [], def, getSchemaDefinitions(renderers))
   }
 }
 

@@ -12,6 +12,7 @@ import { findDuplicateYamlKeys, findYamlSyntaxError, yamlSizeLimitError, type Ya
 import { findExcessiveYamlNesting, checkExpandedYamlSize } from './yaml-limits.ts'
 import { locateYamlPath } from './yaml-locate.ts'
 import type { TextSpan } from './text-span.ts'
+import { findTypedText, type TypedText } from './typed-text.ts'
 
 export interface ParsedYaml {
   /** A JSON value, or undefined if the file has errors. */
@@ -22,6 +23,8 @@ export interface ParsedYaml {
    * first.
    */
   toOrderedValue(): unknown
+  /** What `value` no longer shows. */
+  findTypedText(): TypedText
   /** Locates a value or its key. A missing value is located at its parent. */
   locate(path: readonly (string | number)[], onKey: boolean): TextSpan
 }
@@ -100,12 +103,19 @@ function fromDocument(document: Document.Parsed, tokens: readonly CST.Token[], t
     value,
     problems: [],
     toOrderedValue: () => document.toJS({ mapAsMap: true, maxAliasCount: 100 }) as unknown,
+    findTypedText: () => findTypedText(document, targets, text),
     locate: (path, onKey) => locateYamlPath(document, targets, path, onKey),
   }
 }
 
 function invalidYaml(...problems: readonly YamlProblem[]): ParsedYaml {
-  return { value: undefined, problems, toOrderedValue: () => undefined, locate: () => ({ start: 0, end: 1 }) }
+  return {
+    value: undefined,
+    problems,
+    toOrderedValue: () => undefined,
+    findTypedText: () => ({ scalars: [], keysWithoutValue: [], splitEntries: [] }),
+    locate: () => ({ start: 0, end: 1 }),
+  }
 }
 
 function firstMessageLine(error: unknown): string {

@@ -1,0 +1,91 @@
+/** Finds the places where a YAML document's value no longer shows what was typed. Keys are always read as typed. */
+import { isMap, isScalar, isSeq } from 'yaml'
+import type { Document, Node, Pair, Scalar, YAMLMap } from 'yaml'
+import type { YamlPath } from './edit-yaml.ts'
+import { isYamlMergeKey, resolveYamlAlias, resolveYamlMergeKeySources, type YamlAliasTargets } from './yaml-alias.ts'
+
+export interface TypedScalar {
+  readonly path: YamlPath
+  readonly value: string | number | boolean
+  readonly text: string
+}
+
+export interface KeyWithoutValue {
+  readonly path: YamlPath
+  /** "null" includes ~. An "empty" key has a colon, and a "bare" one does not. */
+  readonly spelling: 'null' | 'empty' | 'bare'
+}
+
+/** An entry in braces that a missing space or an unquoted comma may have turned into bare keys. */
+export interface SplitEntry {
+  /** Of the map. */
+  readonly path: YamlPath
+  readonly key: string
+  /** The value as typed, with its commas. */
+  text: string
+  /** The part before the first comma. Null if the space after the colon is missing. */
+  readonly kept: string | null
+  readonly bareKeys: string[]
+}
+
+/** Aliases and merge keys are expanded. */
+export interface TypedText {
+  /** The numbers that print differently, and all words for on and off. */
+  readonly scalars: TypedScalar[]
+  readonly keysWithoutValue: KeyWithoutValue[]
+  readonly splitEntries: SplitEntry[]
+}
+
+export const switchWords = /^(?:(on|yes|true)|off|no|false)$/i
+
+export function findTypedText(document: Document.Parsed, targets: YamlAliasTargets, source: string): TypedText {
+  const found: TypedText = { scalars: [], keysWithoutValue: [], splitEntries: [] }
+  const visitNode = (item: unknown, path: YamlPath): void => {
+    const node = resolveYamlAlias(targets, item as Node | null)
+    if (isMap(node)) return visitMap(node, path, new Set())
+    if (isSeq(node)) return node.items.forEach((each, index) => visitNode(each, [...path, index]))
+    const { value = null, source: text = '' } = (node ?? {}) as Partial<Scalar<TypedScalar['value'] | null>>
+    if (value !== null && (typeof value === 'number' ? String(value) !== text : switchWords.test(text)))
+      found.scalars.push({ path, value, text })
+    if (value === null && typeof path.at(-1) === 'string')
+      found.keysWithoutValue.push({ path, spelling: node === null ? 'bare' : text === '' ? 'empty' : 'null' })
+  }
+  const visitMap = (map: YAMLMap, path: YamlPath, seen: Set<string>): void => {
+    if (map.flow === true && map.items.some(({ value }) => value === null))
+      for (const entry of listSplitEntries(map.items, path, source)) found.splitEntries.push(entry)
+    for (const pair of map.items) {
+      const key = String(pair.key === null ? '' : (pair.key as Scalar).value)
+      if (!isYamlMergeKey(pair) && !seen.has(key)) visitNode(pair.value, [...path, key])
+      seen.add(key)
+    }
+    for (const pair of map.items.filter(isYamlMergeKey))
+      for (const merged of resolveYamlMergeKeySources(targets, pair)) visitMap(merged as YAMLMap, path, seen)
+  }
+  visitNode(document.contents, [])
+  return found
+}
+
+function listSplitEntries(pairs: readonly Pair[], path: YamlPath, source: string): readonly SplitEntry[] {
+  const entries: SplitEntry[] = []
+  let open: SplitEntry | null = null
+  let end = 0
+  for (const { key, value } of pairs) {
+    const last = value ?? key
+    if (!isScalar(key) || !isScalar(last) || last.type !== 'PLAIN' || last.source === '') {
+      open = null
+      continue
+    }
+    const [name, text] = [String(key.value), last.source ?? '']
+    // Neither a URL nor an IPv6 address lacks a space.
+    const [, meantKey, meantValue = ''] = /^(?![\da-f:]*::)([a-z/][^\s:=]*) *:(?!\/\/)(.+)$/i.exec(text) ?? []
+    if (value !== null) entries.push((open = { path, key: name, text, kept: text, bareKeys: [] }))
+    else if (meantKey !== undefined)
+      entries.push((open = { path, key: meantKey, text: meantValue, kept: null, bareKeys: [name] }))
+    else if (open !== null && /^ *, *$/.test(source.slice(end, key.range![0]))) {
+      open.text += source.slice(end, key.range![1])
+      open.bareKeys.push(name)
+    } else open = null
+    end = last.range![1]
+  }
+  return entries.filter(({ bareKeys }) => bareKeys.length > 0)
+}
