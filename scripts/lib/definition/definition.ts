@@ -15,11 +15,7 @@ import { parseLabRequirementsFile, type LabAvailabilityRequirement } from './req
 import { resolveLabFilesToDraft } from './resolve/resolve-lab.ts'
 import { runLabValidationRules } from './rules/rules.ts'
 import { readSecretsMetadata, secretsFileName, type SecretsFileMetadata } from './secrets-file.ts'
-import {
-  collectServiceConfigProblems,
-  networkCarrierMissingErrors,
-  unservedRouterAddressWarnings,
-} from './service-findings.ts'
+import { collectServiceConfigProblems, networkCarrierMissingErrors } from './service-findings.ts'
 import { sortKeysDeep } from './sort-keys.ts'
 import type { LabSourceFile } from './read-sources.ts'
 import { findServicesOnOtherGuests, tryFindServicesOnOtherGuests } from './services-on-other-guests.ts'
@@ -97,7 +93,6 @@ export function parseAndValidateLab(
         : tryFindServicesOnOtherGuests(draft.lab, renderers)
       : [
           ...networkCarrierMissingErrors(lab, renderers),
-          ...unservedRouterAddressWarnings(lab),
           ...renderers.flatMap((renderer) => renderer.flowProblems?.(lab) ?? []),
           ...findServicesOnOtherGuests(lab, renderers),
         ]
