@@ -23,6 +23,7 @@ import { validateKeepalivedService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { keepalivedConfPath, keepalivedSettingsByHost, type VrrpInstance, type KeepalivedSettings } from './settings.ts'
 import { keepalivedRolloutStrategy } from './transition.ts'
+import { findUnheldVirtualIps } from './unheld-addresses.ts'
 import { keepalivedUnitFiles } from './unit-files.ts'
 
 export const keepalived: Renderer<KeepalivedSettings> = {
@@ -30,6 +31,7 @@ export const keepalived: Renderer<KeepalivedSettings> = {
   version: 1,
   schema,
   problems: validateKeepalivedService,
+  flowProblems: findUnheldVirtualIps,
   flows: keepalivedNetworkFlows,
   settings: keepalivedSettingsByHost,
   parts,

@@ -6,7 +6,6 @@ import {
   errorFinding,
   keyErrorFinding,
   virtualIps,
-  virtualIpLabPath,
   serviceDefinition,
   serviceLabPath,
   type Finding,
@@ -39,7 +38,6 @@ export function validateKeepalivedService(lab: Lab): readonly Finding[] {
     ]),
     ...validateKeepalivedCustomLines(lab, service),
     ...checkDuplicateRouters(routers),
-    ...checkUnassignedVips(lab, routers),
   ]
 }
 
@@ -200,25 +198,4 @@ function checkDuplicateRouters(routers: readonly (readonly [string, VrrpRouterDe
       ),
     ]
   })
-}
-
-function checkUnassignedVips(
-  lab: Lab,
-  routers: readonly (readonly [string, VrrpRouterDefinition])[],
-): readonly Finding[] {
-  return Object.values(lab.networks).flatMap((network) =>
-    Object.keys(network.virtual ?? {})
-      .filter(
-        (name) =>
-          !routers.some(([, candidate]) => candidate.network === network.name && vrrpRouterVipName(candidate) === name),
-      )
-      .map((name) => {
-        const message = `no router manages the virtual IP "${name}" of network "${network.name}"`
-        const help = 'add a router for it in services/keepalived.yaml, or remove it'
-        return {
-          ...warningFinding('virtual-address-unheld', virtualIpLabPath(network.name, name), message, help),
-          onKey: true,
-        }
-      }),
-  )
 }

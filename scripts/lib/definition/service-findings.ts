@@ -10,7 +10,7 @@ import {
   type LabPath,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { warningFinding, errorFinding } from '../../../renderers/shared/model/findings.ts'
+import { errorFinding } from '../../../renderers/shared/model/findings.ts'
 import type { PartiallyResolvedLab, UnresolvedLabItemNames } from './resolve/draft.ts'
 import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mean.ts'
 import { cachedServiceAvailabilityGroups } from './service-settings.ts'
@@ -107,23 +107,6 @@ export function networkCarrierMissingErrors(lab: Lab, renderers: readonly Render
 function providedIds(lab: Lab, renderers: readonly Renderer[]): ReadonlySet<string> {
   const groups = renderers.flatMap((renderer) => cachedServiceAvailabilityGroups(lab, renderer))
   return new Set(groups.flatMap(({ members }) => members.flatMap(({ provides }) => provides)))
-}
-
-/**
- * Warns about router addresses that no host serves: no service uses VRRP in the network, and no custom file mentions
- * the address. The lab must have no errors and must include its flows.
- */
-export function unservedRouterAddressWarnings({ networks, flows = [], files }: Lab): readonly Finding[] {
-  const vrrpNetworks = new Set(
-    flows.filter(({ traffic }) => traffic.some(({ protocol }) => protocol === 'vrrp')).map(({ network }) => network),
-  )
-  const isNamed = (ip: string) => Object.values(files).some((text) => text.includes(ip) || text.includes('.router'))
-  return Object.values(networks).flatMap(({ name, router }) => {
-    if (router.length === 0 || vrrpNetworks.has(name) || router.some(isNamed)) return []
-    const message = `no host serves ${router.join(', ')}, the router address of "${name}", so hosts that use it as their gateway cannot reach other networks`
-    const help = 'serve the address with a service such as keepalived, or remove "router:"'
-    return [{ ...warningFinding('router-unheld', networkLabPath(name, 'router'), message, help), onKey: true }]
-  })
 }
 
 /** The error for a file in services/ that matches no service. */

@@ -98,11 +98,11 @@ export const keepalivedMistakes: readonly Mistake[] = [
   ],
   ['error unknown-network', [example, exampleRouter('network: servces')], /no network "servces"/],
   ['error unknown-virtual-address', [front, mailRouter('address: mial')], /no virtual IP "mial"/],
-  ['warning virtual-address-unheld', [front, mailRouter('address: ingress')], /no router manages .* "mail"/],
+  ['warning virtual-address-unheld', [front, keepalived('routers: { mail: null }')], /no host holds .* "mail"/],
   [
     'warning virtual-address-unheld',
     [...vrrp, lan('virtual: { www: 10.9.0.201 }')],
-    'or remove it',
+    'remove it, or',
     lan('virtual: null'),
     keepalived('routers: { www: { network: lan, address: www, id: 2, priorities: { n1: 250 } } }'),
   ],
