@@ -1,5 +1,5 @@
 /** User-supplied option lines, both for generated interfaces and for additional ones. */
-import { serviceDefinition, type Lab } from '../renderer.ts'
+import { selectServiceHosts, serviceDefinition, type Lab } from '../renderer.ts'
 import type { InterfacesService } from './schema.ts'
 import { vlanAwareLines } from './vlan-aware.ts'
 
@@ -9,14 +9,26 @@ export type ExtraIfupdownOptions = NonNullable<InterfacesService['options']>[str
 export function extraIfupdownOptionsForNode(lab: Lab, host: string): ExtraIfupdownOptions | null {
   const service = serviceDefinition<InterfacesService>(lab, 'interfaces')
   const options = service?.options?.[host] ?? null
-  const aware = service?.vlanAware?.filter((bridge) => listPhysicalBridges(lab, host).includes(bridge)) ?? []
+  const aware = service?.vlanAware?.filter((bridge) => canBeVlanAware(lab, host, bridge)) ?? []
   if (aware.length === 0) return options
   const lines = aware.map((bridge) => [bridge, mergeIfupdownOptionLines(vlanAwareLines, options?.[bridge])] as const)
   return { ...options, ...Object.fromEntries(lines) }
 }
 
+/**
+ * Whether "vlanAware" applies to this bridge of a node. If other nodes have an untagged network on it, it applies only
+ * to those. Such labs are deployed already, and switching the mode of a bridge breaks its VLANs until a reboot.
+ */
+export function canBeVlanAware(lab: Lab, host: string, bridge: string): boolean {
+  const { hosts = [], options } = serviceDefinition<InterfacesService>(lab, 'interfaces') ?? {}
+  const isGenerated = (name: string) => listPhysicalBridges(lab, name).includes(bridge)
+  if (isGenerated(host)) return true
+  const isDefined = options?.[host]?.[bridge]?.some((line) => optionKey(line) === 'bridge-ports') === true
+  return isDefined && !selectServiceHosts(lab, hosts).some(({ name, kind }) => kind === 'node' && isGenerated(name))
+}
+
 /** Returns the bridges that are generated for a node's untagged physical networks. */
-export function listPhysicalBridges({ hosts, networks }: Lab, host: string): readonly string[] {
+function listPhysicalBridges({ hosts, networks }: Lab, host: string): readonly string[] {
   return Object.keys(hosts[host]?.addresses ?? {}).flatMap((name) => {
     const network = networks[name]
     return network?.carrier === 'physical' && network.vlan === undefined ? (network.bridge ?? []) : []
@@ -42,6 +54,6 @@ export function userDefinedIfupdownStanzas(extra: ExtraIfupdownOptions, generate
     }))
 }
 
-function optionKey(line: string): string {
+export function optionKey(line: string): string {
   return line.split(' ')[0]?.replaceAll('_', '-') ?? ''
 }

@@ -17,33 +17,16 @@ import {
   type RollbackScope,
   type RolloutTransition,
 } from '../renderer.ts'
-import { dhcpLeaseCommentPrefix } from '../shared/formats/normalize-interfaces.ts'
 import { refuseVpnBridgeChange } from '../shared/network/refuse-vpn-bridge-change.ts'
 import { template } from '../shared/templates/template.ts'
-import { ifupdownBondOptionLines, nodeNetworkBonds, type NetworkBondSettings } from './bonds.ts'
 import file from './interfaces.njk'
 import { warnOfUnmanagedVlansAndBonds } from './unconfigured-port-warnings.ts'
 import { validateInterfacesService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { nodeInterfacesForNetwork, type NodeNetworkInterface } from './node-link.ts'
-import {
-  userDefinedIfupdownStanzas,
-  extraIfupdownOptionsForNode,
-  mergeIfupdownOptionLines,
-  type ExtraIfupdownOptions,
-} from './extra-options.ts'
+import type { NodeNetworkInterface } from './node-link.ts'
+import { buildStanzas, nodeInterfaceSettings, type NetworkInterfacesSettings } from './stanzas.ts'
 import type { InterfacesService } from './schema.ts'
 import { describeVlanModeChanges } from './vlan-effects.ts'
-
-export type NetworkInterfacesSettings = {
-  readonly links: readonly NodeNetworkInterface[]
-  /** Absent if there are no bonds. */
-  readonly bonds?: readonly NetworkBondSettings[]
-  /** The physical networks that this host is attached to through one of the links. */
-  readonly networks: readonly string[]
-  /** User-supplied option lines, keyed by interface. Absent if there are none. */
-  readonly own?: ExtraIfupdownOptions
-}
 
 export const interfaces: Renderer<NetworkInterfacesSettings> = {
   service: 'interfaces',
@@ -74,20 +57,7 @@ function settings(lab: Lab): PerHost<NetworkInterfacesSettings> {
   const service = serviceDefinition<InterfacesService>(lab, 'interfaces')
   if (service === null) return {}
   const nodes = selectServiceHosts(lab, service.hosts).filter((host) => host.kind === 'node')
-  return Object.fromEntries(
-    nodes.map((host) => {
-      const links = Object.values(host.addresses).flatMap((attachment) =>
-        nodeInterfacesForNetwork(lab, host.name, attachment),
-      )
-      const networks = links.filter((link) => link.physical).map((link) => link.network)
-      const bonds = nodeNetworkBonds(host)
-      const own = extraIfupdownOptionsForNode(lab, host.name)
-      return [
-        host.name,
-        { links, networks, ...(bonds.length === 0 ? {} : { bonds }), ...(own === null ? {} : { own }) },
-      ]
-    }),
-  )
+  return Object.fromEntries(nodes.map((host) => [host.name, nodeInterfaceSettings(lab, host)]))
 }
 
 function transition(
@@ -129,7 +99,8 @@ function refuseDhcpSwitch(hosts: readonly string[]): RolloutTransition {
   }
 }
 
-function parts(host: string, { links, bonds = [], own = {} }: NetworkInterfacesSettings): readonly Part[] {
+function parts(host: string, nodeSettings: NetworkInterfacesSettings): readonly Part[] {
+  const { links } = nodeSettings
   return [
     {
       id: 'interfaces',
@@ -141,17 +112,7 @@ function parts(host: string, { links, bonds = [], own = {} }: NetworkInterfacesS
           mode: '0644',
           owner: 'root:root',
           store: 'disk',
-          text: template(file, {
-            bonds: bonds.map((bond) => ({
-              ...bond,
-              lines: mergeIfupdownOptionLines(ifupdownBondOptionLines(bond), own[bond.name]),
-            })),
-            links: links.map((link) => linkStanzas(link, bonds, own[link.name])),
-            others: userDefinedIfupdownStanzas(
-              own,
-              [...bonds, ...links].map(({ name }) => name),
-            ),
-          }),
+          text: template(file, buildStanzas(nodeSettings)),
           from: labPaths(host, links),
           syntax: { comments: '#', indents: true, between: ' ', order: 'lines', stanzas: true },
           // Without this file, the host would have no network after the next boot.
@@ -226,55 +187,6 @@ const routingTablesFolder = '/etc/iproute2/rt_tables.d'
  * (nlmanager/nllistener.py).
  */
 const ifupErrorPattern = String.raw`^(?!.*(?:bridge-ports: invalid value "none"|bridge inherits mtu from its ports|brctl: missing|recv\(\) error)).*(?:error|warning|invalid)`
-
-/**
- * Builds the stanzas of one interface as the Proxmox web interface writes them, with bridge options only in the first
- * stanza.
- */
-function linkStanzas(
-  link: NodeNetworkInterface,
-  bonds: readonly NetworkBondSettings[],
-  extraLines: readonly string[] | undefined,
-) {
-  const options = [
-    ...(link.bridge === null ? [] : bridgeLines(link.bridge)),
-    ...(link.mtu === null ? [] : [`mtu ${link.mtu}`]),
-  ]
-  const addressLines = (family: 4 | 6) =>
-    link.addresses
-      .filter((address) => address.family === family)
-      .map((address) => `address ${address.ip}/${address.prefix}`)
-  const gatewayLines = (family: 4 | 6) =>
-    link.gateways.filter((gateway) => gateway.includes(':') === (family === 6)).map((ip) => `gateway ${ip}`)
-  const inet = [...addressLines(4), ...gatewayLines(4)]
-  const families = [
-    link.byDhcp === undefined
-      ? { name: 'inet', method: 'static', lines: inet }
-      : { name: 'inet', method: 'dhcp', lines: inet.map((line) => `${dhcpLeaseCommentPrefix}${line}`) },
-    { name: 'inet6', method: 'static', lines: [...addressLines(6), ...gatewayLines(6)] },
-  ].filter(({ lines }) => lines.length > 0)
-  const rendered = families.length > 0 ? families : [{ name: 'inet', method: 'manual', lines: [] }]
-  return {
-    name: link.name,
-    mtu: link.mtu,
-    // A bond already has a stanza that lists its ports, and ifupdown2 merges all stanzas of an interface.
-    ports: (link.bridge?.ports ?? []).filter((port) => link.mtu !== null || !bonds.some(({ name }) => name === port)),
-    families: rendered.map((family, index) => ({
-      ...family,
-      lines: index === 0 ? mergeIfupdownOptionLines([...family.lines, ...options], extraLines) : family.lines,
-    })),
-  }
-}
-
-function bridgeLines(bridge: NonNullable<NodeNetworkInterface['bridge']>): readonly string[] {
-  return [
-    `bridge-ports ${bridge.ports.join(' ') || 'none'}`,
-    'bridge-stp off',
-    'bridge-fd 0',
-    `bridge-ports-condone-regex ${bridge.condone}`,
-    ...(bridge.hardwareAddress === null ? [] : [`hwaddress ${bridge.hardwareAddress}`]),
-  ]
-}
 
 function addressProbes(links: readonly NodeNetworkInterface[]) {
   return links.flatMap((link) => link.addresses.map((address) => interfaceAddressProbe(address.ip, link.name, 10)))

@@ -10,6 +10,7 @@ import {
 } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import type { ExtraIfupdownOptions } from './extra-options.ts'
+import { describeNodeInterfaces, isBridgeName } from './node-interfaces.ts'
 import type { InterfacesService } from './schema.ts'
 
 /** These are warnings, because the lab deploys without the lines. */
@@ -40,11 +41,10 @@ function unusedOptionsWarning(lab: Lab, name: string): Finding {
 }
 
 function checkBridgeNames(lab: Lab, host: Host, options: ExtraIfupdownOptions): readonly Finding[] {
-  const bridges = Object.keys(host.addresses).flatMap((name) => lab.networks[name]?.bridge ?? [])
-  return Object.entries(options).flatMap(([name, lines]) => {
-    const isDefined = bridges.includes(name) || lines.some((line) => /^(?:bridge[-_]ports|ovs[-_]type) /.test(line))
-    if (isDefined || !/^vmbr\d+$/.test(name)) return []
-    const message = `no network of ${host.name} has the bridge ${name}, and these lines give it no ports`
+  const { created } = describeNodeInterfaces(lab, host)
+  return Object.keys(options).flatMap((name) => {
+    if (created.has(name) || !isBridgeName(name)) return []
+    const message = `no untagged network of ${host.name} has the bridge ${name}, and these lines give it no ports`
     const help = 'correct the name, or define the bridge with a line such as "bridge-ports eno2" or "bridge-ports none"'
     return [warningFinding('unknown-bridge', serviceLabPath('interfaces', 'options', host.name, name), message, help)]
   })

@@ -11,7 +11,10 @@ import {
   type Lab,
 } from '../renderer.ts'
 import { findContainingSubnet } from '../shared/network/subnet.ts'
-import { warnOfUndefinedVirtualInterfaces } from './virtual-port-problems.ts'
+import { indexBridgeUses, type BridgeUse } from './bridge-uses.ts'
+import { findMtuProblems } from './mtu-problems.ts'
+import { describeNodeInterfaces } from './node-interfaces.ts'
+import { findSharedPorts, findUndefinedInterfaces } from './virtual-port-problems.ts'
 import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
 import { validateVlanAwareBridges, validateVlanPorts } from './vlan-problems.ts'
 import { findVlansMissingFromBridges } from './bridge-vid-problems.ts'
@@ -25,20 +28,31 @@ export function validateInterfacesService(lab: Lab): readonly Finding[] {
   if (service === null) return []
   const at = serviceLabPath('interfaces', 'hosts')
   const guests = selectServiceHosts(lab, service.hosts).filter(({ kind }) => kind === 'guest')
+  const nodes = selectServiceHosts(lab, service.hosts).filter(({ kind }) => kind === 'node')
+  const listUses = indexBridgeUses(lab)
   return [
     ...errorsForUnknownHostsInList(lab, service.hosts, at),
     ...guests.map(({ name }) => {
       const message = `"${name}" is a guest, so its network is configured by its node`
       return errorFinding('interfaces-of-a-guest', at, message, 'list only nodes')
     }),
-    ...selectServiceHosts(lab, service.hosts).flatMap((host) => [
-      ...warnOfUndefinedVirtualInterfaces(lab, host),
-      ...missingRouteProblems(lab, host),
-      ...validateVlanPorts(lab, host),
+    ...nodes.flatMap((node) => [
+      ...missingRouteProblems(lab, node),
+      ...(isAsFound(lab, node.name, '/etc/network/interfaces') ? [] : checkStanzas(lab, node, listUses(node.name))),
     ]),
-    ...validateVlanAwareBridges(lab, selectServiceHosts(lab, service.hosts), service.vlanAware ?? []),
+    ...validateVlanAwareBridges(lab, nodes, service.vlanAware ?? []),
     ...findUnusedInterfaceOptions(lab, service),
-    ...findVlansMissingFromBridges(lab, selectServiceHosts(lab, service.hosts)),
+  ]
+}
+
+function checkStanzas(lab: Lab, node: Host, uses: readonly BridgeUse[]): readonly Finding[] {
+  const interfaces = describeNodeInterfaces(lab, node)
+  return [
+    ...findUndefinedInterfaces(lab, interfaces, uses),
+    ...findSharedPorts(interfaces),
+    ...validateVlanPorts(lab, interfaces, uses),
+    ...findVlansMissingFromBridges(interfaces, uses),
+    ...findMtuProblems(interfaces, uses),
   ]
 }
 
@@ -47,7 +61,7 @@ export function validateInterfacesService(lab: Lab): readonly Finding[] {
  * the route.
  */
 function missingRouteProblems(lab: Lab, host: Host): readonly Finding[] {
-  const attachments = host.kind === 'node' ? Object.values(host.addresses) : []
+  const attachments = Object.values(host.addresses)
   if (attachments.some(({ gateways, byDhcp }) => gateways.length > 0 || byDhcp === true)) return []
   const hasOwnRoutes = () =>
     isAsFound(lab, host.name, '/etc/network/interfaces') ||

@@ -15,8 +15,9 @@ import type {
   RunningHost,
 } from '../renderer.ts'
 import { netmaskToPrefixLength } from '../shared/network/subnet.ts'
-import { interfaces, type NetworkInterfacesSettings } from './index.ts'
-import { listPhysicalBridges } from './extra-options.ts'
+import { interfaces } from './index.ts'
+import type { NetworkInterfacesSettings } from './stanzas.ts'
+import { canBeVlanAware } from './extra-options.ts'
 import { extractVlanAwareBridges } from './vlan-aware.ts'
 import { readHostIfupdownStanzas, type IfupdownStanzaWithFilePath } from './sourced-stanzas.ts'
 import { parseNetworkInterfacesFile, type IfupdownStanzaOption } from '../shared/formats/parse-interfaces.ts'
@@ -122,8 +123,11 @@ function readService(
     const lines = settings === undefined || mayContainSecret(text) ? {} : extraLines(text, renderedText(name, settings))
     return [name, lines] as const
   })
-  const bridges = new Set(managedNodes.flatMap(({ name }) => listPhysicalBridges(lab, name)))
-  const extraOptions = extractVlanAwareBridges(Object.fromEntries(options), [...bridges])
+  const found = { hosts: names, options: Object.fromEntries(options) }
+  const bridges = Object.keys(options[0]?.[1] ?? {}).filter((bridge) =>
+    managedNodes.every(({ name }) => canBeVlanAware({ ...lab, services: { interfaces: found } }, name, bridge)),
+  )
+  const extraOptions = extractVlanAwareBridges(found.options, bridges)
   return {
     service: managedNodes.length === 0 ? null : { hosts: names, ...extraOptions },
     remarks: [...remarks, ...managedNodes.flatMap(unsourcedFileRemarks)],

@@ -1,14 +1,16 @@
-import { nodeNetworkBonds } from './bonds.ts'
+/** Finds interfaces that something uses but nothing creates, and ports that are used twice. */
+import { warningFinding, hostLabPath, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
+import type { BridgeUse } from './bridge-uses.ts'
 import {
-  warningFinding,
-  hostLabPath,
-  isAsFound,
-  isHostSelected,
-  type Finding,
-  type Host,
-  type Lab,
-} from '../renderer.ts'
-import { extraIfupdownOptionsForNode } from './extra-options.ts'
+  formatOptionsHelp,
+  isBridgeName,
+  listInterfaceNames,
+  listPorts,
+  locateInterface,
+  parseVlanDevice,
+  type NodeInterfaces,
+} from './node-interfaces.ts'
+import { vlanAwareLines } from './vlan-aware.ts'
 
 /**
  * Name patterns of virtual ports, each with the ifupdown2 options that create such a port
@@ -20,41 +22,92 @@ const virtualPortHints: readonly (readonly [name: RegExp, lines: string])[] = [
 ]
 
 /**
- * Warns if a node uses a virtual port, such as a bond, that no lab file defines. The renderer writes only the port's
- * name, and ifupdown2 sets a bond without members down (3.0.0). This is only a warning, because a file outside the lab
- * may define the port.
+ * The renderer writes only a port's name, and ifupdown2 sets a bond without members down (3.0.0). These are only
+ * warnings, because a file outside the lab may define the interface.
  */
-export function warnOfUndefinedVirtualInterfaces(lab: Lab, host: Host): readonly Finding[] {
-  if (host.kind !== 'node' || isAsFound(lab, host.name, '/etc/network/interfaces')) return []
-  const bonds = nodeNetworkBonds(host).map(({ name }) => name)
-  return Object.values(host.addresses).flatMap(({ network, port }) => {
-    if (port === null || isPortDefined(lab, host, port)) return []
-    const [name = port] = port.split('.')
+export function findUndefinedInterfaces(
+  lab: Lab,
+  interfaces: NodeInterfaces,
+  uses: readonly BridgeUse[],
+): readonly Finding[] {
+  const { node, created } = interfaces
+  const missingBridges = new Set<string>()
+  const portWarnings = listUsedPorts(interfaces).flatMap((port) => {
+    const [at, name] = [locateInterface(interfaces, port), findBaseInterface(interfaces, port)]
+    if (at === null || created.has(name) || (name !== port && port.includes('.') && created.has(port))) return []
+    const warn = (message: string, help: string) => [warningFinding('port-not-made', at, message, help)]
+    const isAttached = at.path[0] === 'addresses'
+    const effect = `${isAttached ? `${node.name} will lose this network` : `it will not work on ${node.name}`} unless a file on the host defines`
     if (/^(?:bond|team)/.test(name)) {
-      if (bonds.includes(name) || isPortDefined(lab, host, name)) return []
-      const bondMessage = `the lab does not list the ports of "${name}", so ${host.name} will lose this network unless a file on the host defines them`
-      const bondHelp = 'list them next to "port:", for example  bond: { ports: [eno1, eno2] }'
-      return [warningFinding('port-not-made', hostLabPath(host, 'addresses', network, 'port'), bondMessage, bondHelp)]
+      const help = isAttached
+        ? 'list them next to "port:", for example  bond: { ports: [eno1, eno2] }'
+        : `with the NICs of the bond, ${formatOptionsHelp(node.name, name, ['bond-slaves eno2 eno3', 'bond-miimon 100', 'bond-mode active-backup'])}`
+      return warn(`the lab does not list the ports of "${name}", so ${effect} them`, help)
+    }
+    if (isBridgeName(name) || Object.values(lab.networks).some(({ bridge }) => bridge === name)) {
+      if (missingBridges.has(name)) return []
+      missingBridges.add(name)
+      const subject = name === port ? `${port} is a bridge` : `${port} is a VLAN on ${name}`
+      return warn(
+        `${subject}, which the lab does not define, so ${effect} it`,
+        suggestBridge(interfaces, name, name !== port),
+      )
     }
     const lines = virtualPortHints.find(([pattern]) => pattern.test(port))?.[1]
-    if (lines === undefined) return []
-    const file = `/etc/network/interfaces.d/${port}`
-    const message = `"${port}" is not a physical NIC and the lab does not define it, so ${host.name} will lose this network unless a file on the host defines it`
-    const help = `add ${file} for ${host.name} as a custom file (services/custom.yaml), containing "iface ${port} inet manual" with ${lines}`
-    return [warningFinding('port-not-made', hostLabPath(host, 'addresses', network, 'port'), message, help)]
+    if (lines === undefined || !isAttached || created.has(port)) return []
+    const help = `add /etc/network/interfaces.d/${port} for ${node.name} as a custom file (services/custom.yaml), containing "iface ${port} inet manual" with ${lines}`
+    return warn(`"${port}" is not a physical NIC and the lab does not define it, so ${effect} it`, help)
   })
+  const guestWarnings = uses.flatMap(({ bridge, host, network, isHome }) => {
+    if (!isHome || !isBridgeName(bridge) || created.has(bridge) || missingBridges.has(bridge)) return []
+    missingBridges.add(bridge)
+    const message = `the lab does not define the bridge ${bridge} on ${node.name}, so ${host} cannot start unless a file on the node defines it`
+    const at = hostLabPath({ name: host, kind: 'guest' }, 'addresses', network)
+    return [warningFinding('unknown-bridge', at, message, suggestBridge(interfaces, bridge, false))]
+  })
+  return [...portWarnings, ...guestWarnings]
 }
 
-/** Options that create an interface. */
-const creatingOptionPattern = /^(?:ovs[_-]type|vlan[_-]raw[_-]device|bond[_-]slaves|slaves|link[_-]type|pre-up) /
+/** The ports of the node's networks come first. A stanza that only sets options of its own interface uses no port. */
+function listUsedPorts(interfaces: NodeInterfaces): readonly string[] {
+  const names = listInterfaceNames(interfaces)
+  const attached = Object.values(interfaces.node.addresses).flatMap(({ port }) => names.filter((name) => name === port))
+  const others = names.flatMap((name) => [
+    ...(parseVlanDevice(interfaces, name) === null ? [] : [name]),
+    ...listPorts(interfaces, name),
+  ])
+  return [...new Set([...attached, ...others])]
+}
 
-/** Also searches custom files, because ifupdown2 merges the stanzas of an interface from all files. */
-function isPortDefined(lab: Lab, host: Host, port: string): boolean {
-  if ((extraIfupdownOptionsForNode(lab, host.name)?.[port] ?? []).some((line) => creatingOptionPattern.test(line)))
-    return true
-  const stanza = new RegExp(String.raw`^\s*iface\s+${port.replaceAll('.', String.raw`\.`)}\s`, 'm')
-  return Object.entries(lab.files).some(([path, text]) => {
-    const [folder = '', ...rest] = path.split('/')
-    return isHostSelected(host, [folder]) && rest.join('/').startsWith('etc/network/interfaces.d/') && stanza.test(text)
+function findBaseInterface(interfaces: NodeInterfaces, name: string): string {
+  return (parseVlanDevice(interfaces, name)?.parent ?? name).replace(/(?:\.\d+)+$/, '')
+}
+
+/** The lab does not know the node's NICs, so the help has an example that nothing else uses. */
+function suggestBridge(interfaces: NodeInterfaces, bridge: string, isVlanAware: boolean): string {
+  const used = listInterfaceNames(interfaces)
+  // Proxmox VE reuses a bridge such as vmbr0v20 if its port is a VLAN on the port of vmbr0.
+  const vlanPort = used.flatMap((name) => (name.startsWith(`${bridge}v`) ? listPorts(interfaces, name) : []))[0]
+  let number = 1
+  while (used.includes(`eno${number}`)) number++
+  const nic = vlanPort === undefined ? `eno${number}` : findBaseInterface(interfaces, vlanPort)
+  const lines = [`bridge-ports ${nic}`, 'bridge-stp off', 'bridge-fd 0', ...(isVlanAware ? vlanAwareLines : [])]
+  const hint = vlanPort === undefined ? `, and replace ${nic} with the bridge's NIC` : ''
+  return `${formatOptionsHelp(interfaces.node.name, bridge, lines)}${hint}`
+}
+
+/** An interface can be the port of only one bridge or bond. The rules for nodes cover the generated stanzas. */
+export function findSharedPorts(interfaces: NodeInterfaces): readonly Finding[] {
+  const { node, lines, options } = interfaces
+  const names = [...lines.keys()]
+  return Object.keys(options).flatMap((name) => {
+    const others = names.slice(0, names.indexOf(name)).concat(names.filter((each) => !Object.hasOwn(options, each)))
+    return listPorts(interfaces, name).flatMap((port) => {
+      const other = others.find((each) => each !== name && listPorts(interfaces, each).includes(port))
+      if (other === undefined) return []
+      const message = `${port} is a port of both ${other} and ${name} on ${node.name}, so one of them loses it`
+      const at = serviceLabPath('interfaces', 'options', node.name, name)
+      return [warningFinding('port-taken', at, message, `give ${name} or ${other} another NIC`)]
+    })
   })
 }

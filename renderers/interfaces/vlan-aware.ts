@@ -7,7 +7,7 @@ type OptionsByNode = NonNullable<InterfacesService['options']>
 /** What the Proxmox VE web interface writes for "VLAN aware". */
 export const vlanAwareLines: readonly string[] = ['bridge-vlan-aware yes', 'bridge-vids 2-4094']
 
-export function isVlanAware(lines: readonly string[]): boolean {
+export function isVlanAware(lines: readonly string[] = []): boolean {
   return lines.some((line) => /^bridge[-_]vlan[-_]aware (?:yes|on|1)$/.test(line))
 }
 

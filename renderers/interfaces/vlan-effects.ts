@@ -1,6 +1,6 @@
 /** Describes bridges on which "VLAN aware" is turned on or off. */
 import { defineEffect, selectServiceHosts, serviceDefinition, type Lab, type LabEffect } from '../renderer.ts'
-import { extraIfupdownOptionsForNode, listPhysicalBridges } from './extra-options.ts'
+import { describeNodeInterfaces, listBridges } from './node-interfaces.ts'
 import type { InterfacesService } from './schema.ts'
 import { isVlanAware } from './vlan-aware.ts'
 
@@ -12,11 +12,14 @@ const switched = defineEffect('vlan-mode-changed', 'notice', 'Changes the VLAN m
  */
 export function describeVlanModeChanges(before: Lab, after: Lab): readonly LabEffect[] {
   const { hosts = [] } = serviceDefinition<InterfacesService>(after, 'interfaces') ?? {}
-  const bridges = selectServiceHosts(after, hosts).flatMap(({ name }) => {
-    const isAware = (lab: Lab, bridge: string) => isVlanAware(extraIfupdownOptionsForNode(lab, name)?.[bridge] ?? [])
-    return listPhysicalBridges(before, name).filter(
+  const bridges = selectServiceHosts(after, hosts).flatMap((host) => {
+    const earlier = before.hosts[host.name]
+    if (host.kind !== 'node' || earlier?.kind !== 'node') return []
+    const [old, next] = [describeNodeInterfaces(before, earlier), describeNodeInterfaces(after, host)]
+    return listBridges(old).filter(
       (bridge) =>
-        listPhysicalBridges(after, name).includes(bridge) && isAware(before, bridge) !== isAware(after, bridge),
+        listBridges(next).includes(bridge) &&
+        isVlanAware(old.lines.get(bridge)) !== isVlanAware(next.lines.get(bridge)),
     )
   })
   return [...new Set(bridges)].map((bridge) =>

@@ -75,6 +75,13 @@ export function listCustomInterfaceAddresses(lab: Lab, node: Host): readonly str
   return listCustomLines(lab, node).flatMap(({ line }) => parseAddressLine(line) ?? [])
 }
 
+/** Returns the MTU of a node's interface in a network. The user's own lines replace that of the network. */
+export function findNodeMtu(lab: Lab, node: Host, network: string): number {
+  const main = nodeInterfaceNameForNetwork(lab, node, network)
+  const custom = listCustomLines(lab, node).findLast(({ name, line }) => name === main && /^mtu \d+$/.test(line))
+  return custom === undefined ? (lab.networks[network]?.mtu ?? 1500) : Number(custom.line.slice('mtu '.length))
+}
+
 function parseAddressLine(line: string): string | undefined {
   const [, ip = ''] = /(?:^address|\bip (?:-[46] )?(?:a|addr|address) (?:add|replace)) +([\da-f.:]+)/i.exec(line) ?? []
   return isIpAddressOrCidr(ip) ? ip : undefined
@@ -88,15 +95,22 @@ function listCustomLines(lab: Lab, node: Host): readonly InterfaceLine[] {
   const cached = byNode.get(node.name)
   if (cached !== undefined) return cached
   const extra = serviceDefinition<InterfaceOptions>(lab, 'interfaces')?.options?.[node.name] ?? {}
-  const stanzas = [...Object.entries(lab.asFound ?? {}), ...Object.entries(lab.files)]
-    .filter(([path]) => path.includes('/etc/network/interfaces') && isHostSelected(node, path.split('/', 1)))
-    .flatMap(([, text]) => parseNetworkInterfacesFile(text))
   const lines = [
     ...Object.entries(extra).flatMap(([name, options]) => options.map((line) => ({ name, line }))),
-    ...stanzas.flatMap(({ words: [name = ''], options }) =>
-      options.map(({ key, value }) => ({ name: name.replace(/:.*/, ''), line: `${key} ${value}` })),
-    ),
+    ...listInterfaceFileStanzas(lab, node).flatMap(({ name, lines: own }) => own.map((line) => ({ name, line }))),
   ]
   linesCache.set(lab, byNode.set(node.name, lines))
   return lines
+}
+
+/** Returns the stanzas of the node's imported and custom files in /etc/network/. */
+export function listInterfaceFileStanzas(lab: Lab, node: Host): readonly { name: string; lines: readonly string[] }[] {
+  return [...Object.entries(lab.asFound ?? {}), ...Object.entries(lab.files)]
+    .filter(([path]) => path.includes('/etc/network/interfaces') && isHostSelected(node, path.split('/', 1)))
+    .flatMap(([, text]) => parseNetworkInterfacesFile(text))
+    .filter(({ kind, options }) => kind === 'iface' || options.length > 0)
+    .map(({ words: [name = ''], options }) => ({
+      name: name.replace(/:.*/, ''),
+      lines: options.map(({ key, value }) => `${key} ${value}`),
+    }))
 }

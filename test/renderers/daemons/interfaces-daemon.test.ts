@@ -5,6 +5,8 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { requireValidLabState } from '../../settings/state.ts'
+import { buildSmallLab } from '../small-lab.ts'
 import { withLabValue } from '../with-lab-value.ts'
 import { withFilledFiles } from '../filled-files.ts'
 import { loadTestLab } from '../lab-folder.ts'
@@ -74,6 +76,23 @@ ip -o addr show dev vmbr9 | grep -o 'inet [^ ]*'
     const { stdout, stderr } = inNamespace(asked, join(folder, 'pve1/etc/network/interfaces'), '')
     assert.match(stdout, 'ifup: 0\nifreload: 0\n')
     assert.match(stdout, 'dev vmbr0\ninet 10.9.0.1/24\n', stderr)
+  })
+})
+
+it("ifupdown2 accepts a node's address in a VLAN on a bridge from the options, and creates the bridge first", async () => {
+  const values = buildSmallLab(
+    'networks.yaml: { lan: { vlan: 7 } }',
+    'nodes/n1.yaml: { addresses: { lan: { port: vmbr0.7 } } }',
+    'services/interfaces.yaml: { hosts: [n1], vlanAware: [vmbr0], options: { n1: { vmbr0: [bridge-ports eno1] } } }',
+  )
+  await withFilledFiles(requireValidLabState(values).lab, async (folder) => {
+    const queries = `${script.slice(0, script.indexOf('ifup -a'))}
+ifup -a -s; echo "syntax: $?"
+ifquery -a --print-dependency=list
+ifquery vmbr0`
+    const { stdout, stderr } = inNamespace(queries, join(folder, 'n1/etc/network/interfaces'), '')
+    assert.match(stdout, 'syntax: 0\n', stderr)
+    assert.match(stdout, /vmbr0\.7 : \['vmbr0'\][^]*vmbr0 : \['eno1'\][^]*bridge-vlan-aware yes/, stdout)
   })
 })
 

@@ -21,6 +21,14 @@ const aware = (host: string, line = 'mtu 1500') =>
 const wanGateway = (id: number) => patchNode(id, `addresses: { wan: { gateway: 192.168.${id}.254 } }`)
 const iotVlan = 'networks.yaml: { iot: { carrier: physical, bridge: vmbr0, vlan: 30, subnets: [10.9.30.0/24] } }'
 const tagged = [iotVlan, 'guests/web.yaml: { addresses: { iot: 10.9.30.20 } }']
+const n1 = (stanzas: string) => interfaceOptions(`n1: { ${stanzas} }`)
+const onSecondBridge = (keys = '') => [
+  iot(`bridge: vmbr1, ${keys}`),
+  'guests/web.yaml: { addresses: { iot: 10.9.30.20 } }',
+]
+const secondBridge = (lines = '') => n1(`vmbr1: [bridge-ports eno2, ${lines}]`)
+const awareLines = 'bridge-vlan-aware yes, bridge-vids 2-4094'
+const plainLines = 'bridge-stp off, bridge-fd 0'
 
 export const interfacesMistakes: readonly Mistake[] = [
   ['error interfaces-of-a-guest', [example, interfaces('hosts: [all]')], /dns1.* is a guest/],
@@ -94,5 +102,86 @@ export const interfacesMistakes: readonly Mistake[] = [
       node('pve1', 'addresses: { iot: { port: vmbr0.20, address: 10.20.0.2/24 } }'),
     ],
     /vmbr0 is not VLAN-aware on pve1/,
+  ],
+  [
+    'warning port-not-made',
+    [managed, ...onSecondBridge('vlan: 30'), iotPort('vmbr1.30')],
+    `n1: { vmbr1: [bridge-ports eno2, ${plainLines}, ${awareLines}] }`,
+    secondBridge(`${plainLines}, ${awareLines}`),
+    [secondBridge(), interfaces('vlanAware: [vmbr1]')],
+  ],
+  [
+    'warning port-not-made',
+    [n1('vmbr1.30: [address 10.9.30.1/24]')],
+    'vmbr1: [bridge-ports eno2',
+    secondBridge(awareLines),
+  ],
+  [
+    'warning port-not-made',
+    [n1('vmbr1: [bridge-ports bond1]')],
+    'bond1: [bond-slaves eno2 eno3',
+    n1('bond1: [bond-slaves eno2 eno3]'),
+  ],
+  [
+    'warning unknown-bridge',
+    [managed, ...onSecondBridge()],
+    `vmbr1: [bridge-ports eno2, ${plainLines}]`,
+    secondBridge(plainLines),
+    iot('bridge: vnet1'),
+  ],
+  [
+    'warning unknown-bridge',
+    [managed, ...onSecondBridge('vlan: 30'), iotPort('eno7.30')],
+    'vmbr1: [bridge-ports eno7,',
+    n1('vmbr1: [bridge-ports eno7]'),
+  ],
+  [
+    'error unknown-bridge',
+    [managed, iot('bridge: vmbr1, vlan: 30'), interfaces('vlanAware: [vmbr1]')],
+    'vmbr1: [bridge-ports',
+    secondBridge(),
+  ],
+  [
+    'warning no-effect',
+    [
+      iot('bridge: vmbr1'),
+      iotPort('eno2'),
+      interfaceOptions('n2: { vmbr1: [bridge-ports eno2] }'),
+      interfaces('vlanAware: [vmbr1]'),
+    ],
+    'options of vmbr1 on n2',
+    interfaceOptions(`n2: { vmbr1: [bridge-ports eno2, ${awareLines}] }`),
+  ],
+  ['warning port-taken', [n1('vmbr1: [bridge-ports eno1]')], 'another NIC', secondBridge()],
+  [
+    'warning vlan-port',
+    [...onSecondBridge('vlan: 30'), iotPort('vmbr1.30'), secondBridge()],
+    'vlanAware: [vmbr1]',
+    interfaces('vlanAware: [vmbr1]'),
+  ],
+  [
+    'warning vlan-port',
+    [...tagged, n1('eno1.30: [address 10.9.30.1/24]')],
+    'use vmbr0.30 instead of eno1.30, and add  vlanAware: [vmbr0]',
+    [n1('eno1.30: null, vmbr0.30: [address 10.9.30.1/24]'), interfaces('vlanAware: [vmbr0]')],
+  ],
+  [
+    'warning vlan-not-on-bridge',
+    [n1('vmbr0: [bridge-vlan-aware yes, bridge-vids 20], vmbr0.30: [address 10.9.30.1/24]')],
+    'bridge-vids 20 30',
+    aware('n1', 'bridge-vids 20 30'),
+  ],
+  [
+    'warning mtu-too-large',
+    [...onSecondBridge('mtu: 9000'), secondBridge()],
+    '"mtu 9000" in the options of vmbr1 and eno2',
+    n1('vmbr1: [bridge-ports eno2, mtu 9000], eno2: [mtu 9000]'),
+    n1('eno2: [mtu 9000]'),
+  ],
+  [
+    'warning mtu-too-large',
+    [iot('mtu: 9000'), iotPort('vmbr1.30'), secondBridge(awareLines)],
+    'lower the MTU of vmbr1.30',
+    secondBridge(`${awareLines}, mtu 9000`),
   ],
 ]

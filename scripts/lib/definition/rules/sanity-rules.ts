@@ -5,7 +5,7 @@
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { hostLabPath, labFile, networkLabPath, listNodes } from '../../../../renderers/shared/model/lab.ts'
 import { warningFinding, errorFinding } from '../../../../renderers/shared/model/findings.ts'
-import { hasHostPrefix } from '../../../../renderers/shared/network/mesh.ts'
+import { findNodeMtu, hasHostPrefix } from '../../../../renderers/shared/network/mesh.ts'
 import type { PartiallyResolvedLab } from '../resolve/draft.ts'
 import { formatMebibytes } from '../resolve/mebibytes.ts'
 
@@ -65,7 +65,10 @@ export function checkVlanMtuFitsParentPort({ lab }: PartiallyResolvedLab): reado
     const all = Object.values(node.addresses)
     return all.flatMap(({ network, port }) => {
       const parent = all.find((other) => other.port !== port && other.port === port?.replace(/\.\d+$/, ''))
-      return parent !== undefined && mtuOf(network) > mtuOf(parent.network) ? [[network, parent.network] as const] : []
+      if (parent === undefined || mtuOf(network) <= mtuOf(parent.network)) return []
+      return findNodeMtu(lab, node, network) > findNodeMtu(lab, node, parent.network)
+        ? [[network, parent.network] as const]
+        : []
     })
   })
   return [...new Map(pairs)].map(([network, parent]) => {

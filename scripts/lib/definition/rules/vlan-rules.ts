@@ -10,6 +10,7 @@ import {
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
 import { findUntaggedNetwork, nodeBridgeName } from '../../../../renderers/shared/network/guest-networks.ts'
+import { findNodeMtu } from '../../../../renderers/shared/network/mesh.ts'
 import type { PartiallyResolvedLab } from '../resolve/draft.ts'
 
 export function validateVlans({ lab }: PartiallyResolvedLab): readonly Finding[] {
@@ -27,7 +28,7 @@ export function validateVlans({ lab }: PartiallyResolvedLab): readonly Finding[]
       return [keyErrorFinding('vlan-not-physical', at, message, 'remove "vlan", and give the network its own bridge')]
     }
     const bridgeMtu = untagged?.mtu ?? 1500
-    if (untagged !== undefined && mtu !== null && mtu > bridgeMtu) {
+    if (untagged !== undefined && mtu !== null && mtu > bridgeMtu && !isMtuRaised(lab, untagged.name, mtu)) {
       const message = `"${name}" is a VLAN on the bridge of "${untagged.name}", whose MTU is only ${bridgeMtu}`
       return [errorFinding('mtu-too-large', networkLabPath(name, 'mtu'), message, `write  mtu: ${bridgeMtu}`)]
     }
@@ -36,6 +37,11 @@ export function validateVlans({ lab }: PartiallyResolvedLab): readonly Finding[]
       ...checkNameLengths(node, network),
     ])
   })
+}
+
+function isMtuRaised(lab: Lab, network: string, mtu: number): boolean {
+  const nodes = listNodes(lab, network)
+  return nodes.length > 0 && nodes.every((node) => findNodeMtu(lab, node, network) >= mtu)
 }
 
 /**

@@ -1,0 +1,83 @@
+/** Answers which interfaces a node has, from the stanzas that are rendered and the files that they source. */
+import { hostLabPath, serviceLabPath, type Host, type Lab, type LabPath } from '../renderer.ts'
+import { listInterfaceFileStanzas } from '../shared/network/mesh.ts'
+import { optionKey, type ExtraIfupdownOptions } from './extra-options.ts'
+import { buildStanzas, nodeInterfaceSettings } from './stanzas.ts'
+
+export interface NodeInterfaces {
+  readonly node: Host
+  /** The lines of each interface that has a stanza. ifupdown2 merges the stanzas of an interface from all files. */
+  readonly lines: ReadonlyMap<string, readonly string[]>
+  /** The lines that come from "options" and "vlanAware". */
+  readonly options: ExtraIfupdownOptions
+  /** The virtual interfaces that a stanza creates. Any stanza in a custom file counts. */
+  readonly created: ReadonlySet<string>
+}
+
+const creatingOptionPattern = /^(?:bridge-ports|ovs-type|vlan-raw-device|bond-slaves|slaves|link-type|pre-up)$/
+
+export function describeNodeInterfaces(lab: Lab, node: Host): NodeInterfaces {
+  const settings = nodeInterfaceSettings(lab, node)
+  const { bonds, links, others } = buildStanzas(settings)
+  const custom = listInterfaceFileStanzas(lab, node)
+  const generated = links.flatMap(({ name, mtu, ports, families }) => [
+    ...ports.map((port) => ({ name: port, lines: mtu === null ? [] : [`mtu ${mtu}`] })),
+    { name, lines: families.flatMap((family) => family.lines) },
+  ])
+  const lines = new Map<string, readonly string[]>()
+  for (const { name, lines: own } of [...bonds, ...generated, ...others, ...custom])
+    lines.set(name, [...(lines.get(name) ?? []), ...own])
+  const created = [...lines].filter(([, own]) => own.some((line) => creatingOptionPattern.test(optionKey(line))))
+  const names = [...created.map(([name]) => name), ...custom.map(({ name }) => name)]
+  return { node, lines, options: settings.own ?? {}, created: new Set(names) }
+}
+
+/** Returns the values of an option, or null if no line sets it. `key` is a regular expression with hyphens. */
+export function readOption({ lines }: NodeInterfaces, name: string, key: string): readonly string[] | null {
+  const pattern = new RegExp(`^(?:${key})$`)
+  const matching = (lines.get(name) ?? []).filter((line) => pattern.test(optionKey(line)))
+  return matching.length === 0 ? null : matching.flatMap((line) => line.replace(/ #.*/, '').split(/[ ,]+/).slice(1))
+}
+
+/** Linux bridges only, not those of Open vSwitch. */
+export function listBridges(interfaces: NodeInterfaces): readonly string[] {
+  return [...interfaces.lines.keys()].filter((name) => readOption(interfaces, name, 'bridge-ports') !== null)
+}
+
+/** Returns the ports of a bridge or bond. Empty if a pattern selects them. */
+export function listPorts(interfaces: NodeInterfaces, name: string): readonly string[] {
+  const ports = readOption(interfaces, name, 'bridge-ports|bond-slaves|slaves') ?? []
+  return ports.some((port) => ['none', 'regex', 'glob', 'all'].includes(port)) ? [] : ports
+}
+
+/** Returns null if the interface is not a VLAN on another one. */
+export function parseVlanDevice(interfaces: NodeInterfaces, name: string): { parent: string; vlan: number } | null {
+  const [, prefix, number] = /^(?:(.+)\.|vlan)(\d+)$/.exec(name) ?? []
+  const parent = readOption(interfaces, name, 'vlan-raw-device')?.[0] ?? prefix
+  const vlan = readOption(interfaces, name, 'vlan-id')?.[0] ?? number
+  return parent === undefined || vlan === undefined ? null : { parent, vlan: Number(vlan) }
+}
+
+/** Lists every interface that has a stanza or is a port, because ifupdown2 creates a port such as eno1.20 without one. */
+export function listInterfaceNames(interfaces: NodeInterfaces): readonly string[] {
+  return [...new Set([...interfaces.lines.keys()].flatMap((name) => [name, ...listPorts(interfaces, name)]))]
+}
+
+/** Returns where the lab names an interface, or null if only a custom file does. */
+export function locateInterface({ node, options }: NodeInterfaces, name: string): LabPath | null {
+  const attachment = Object.values(node.addresses).find(({ port }) => port === name)
+  if (attachment !== undefined) return hostLabPath(node, 'addresses', attachment.network, 'port')
+  const stanza = Object.hasOwn(options, name)
+    ? name
+    : Object.keys(options).find((key) => options[key]?.some((line) => line.split(' ').includes(name)))
+  return stanza === undefined ? null : serviceLabPath('interfaces', 'options', node.name, stanza)
+}
+
+/** Proxmox VE's names for the bridges in /etc/network/interfaces. Others, such as SDN VNets, are defined elsewhere. */
+export function isBridgeName(name: string): boolean {
+  return /^vmbr\d+$/.test(name)
+}
+
+export function formatOptionsHelp(node: string, name: string, lines: readonly string[]): string {
+  return `add  options: { ${node}: { ${name}: [${lines.join(', ')}] } }  to services/interfaces.yaml`
+}
