@@ -1,5 +1,13 @@
 /** Reports settings of a new guest that Proxmox VE accepts, but that do not work as intended. */
-import { warningFinding, hostLabPath, keyErrorFinding, type Finding, type Lab } from '../../renderer.ts'
+import {
+  warningFinding,
+  hostLabPath,
+  keyErrorFinding,
+  serviceDefinition,
+  virtualIps,
+  type Finding,
+  type Lab,
+} from '../../renderer.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
 import { buildGuestNics } from './nics.ts'
 
@@ -17,8 +25,40 @@ function findMissingGateway(lab: Lab, host: VmOrContainerHost): readonly Finding
   if (routed === undefined) return []
   const { network, gateways } = routed
   const message = `${host.name} gets no default route, so it cannot reach the internet or install packages`
-  const help = `write  ${network}: { address: ${host.addresses[network]?.addresses[0]?.ip}, gateway: ${gateways[0]} }`
+  const help = suggestGateway(lab, host, network, gateways)
   return [warningFinding('guest-without-gateway', hostLabPath(host, 'addresses', network), message, help)]
+}
+
+/** `gateways` are those of the guest's node. If the guest has or can take over one of them, it is the router. */
+function suggestGateway(lab: Lab, host: VmOrContainerHost, network: string, gateways: readonly string[]): string {
+  const { addresses } = host.addresses[network]!
+  const { routers = {} } = serviceDefinition<{ routers: Record<string, VrrpRouter> }>(lab, 'keepalived') ?? {}
+  const ownIps = [
+    ...addresses.map(({ ip }) => ip),
+    ...Object.values(routers)
+      .filter(({ priorities }) => Object.hasOwn(priorities, host.name))
+      .flatMap((router) => virtualIps(lab.networks[router.network], router.address ?? 'router')),
+  ]
+  if (gateways.some((ip) => ownIps.includes(ip))) {
+    const uplinks = Object.keys(host.addresses).filter((name) => name !== network)
+    const uplink =
+      uplinks.length === 0 ? 'it a NIC in its upstream network, with' : `its NIC in "${uplinks.join('" or "')}"`
+    return `${host.name} is the router of "${network}", so give ${uplink} the upstream router as "gateway:", or "dhcp: true"`
+  }
+  const [usable] = addresses.flatMap(({ ip, prefix, family }) => {
+    const gateway = gateways.find((each) => each.includes(':') === (family === 6))
+    const hasSubnet = lab.networks[network]?.subnets.some((subnet) => subnet.endsWith(`/${prefix}`)) === true
+    return gateway === undefined ? [] : [`{ address: ${hasSubnet ? ip : `${ip}/${prefix}`}, gateway: ${gateway} }`]
+  })
+  return usable === undefined || addresses.length > 1
+    ? `add "gateway:" with the address of the router in "${network}"`
+    : `write  ${network}: ${usable}`
+}
+
+interface VrrpRouter {
+  readonly network: string
+  readonly address?: string
+  readonly priorities: object
 }
 
 function findBadMounts(host: VmOrContainerHost): readonly Finding[] {

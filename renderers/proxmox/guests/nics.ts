@@ -1,5 +1,5 @@
 /** Builds the NICs of a new guest, one for each of its networks, in network order. */
-import { findUplinkNetwork, locateGuestNic } from '../../shared/network/guest-networks.ts'
+import { findUplinkNetwork, listInheritedGateways, locateGuestNic } from '../../shared/network/guest-networks.ts'
 import { findContainingSubnet } from '../../shared/network/subnet.ts'
 import { networkAttachmentId, type Id, type InterfaceAddress, type Lab, type Network } from '../../renderer.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
@@ -115,12 +115,13 @@ function findGateway(lab: Lab, { addresses }: VmOrContainerHost, family: 4 | 6) 
     gateways.filter(isInFamily).map((address) => ({ network, address })),
   )
   if (family === 4 && attachments.some(({ byDhcp }) => byDhcp === true)) return explicit[0] ?? null
-  const routers = attachments.flatMap(({ network, addresses: own, inherit }) => {
-    if (inherit === false) return []
-    const { router, gateway = [], subnets } = lab.networks[network]!
-    const external = own.some((address) => address.family === family) ? gateway : []
-    return [...external, ...router.filter((address) => findContainingSubnet(address, subnets) !== null)]
-      .filter(isInFamily)
+  const routers = attachments.flatMap((nic) => {
+    const { name: network, router, subnets } = lab.networks[nic.network]!
+    return listInheritedGateways(lab, nic)
+      .filter(
+        (address) =>
+          isInFamily(address) && (!router.includes(address) || findContainingSubnet(address, subnets) !== null),
+      )
       .map((address) => ({ network, address }))
   })
   return explicit[0] ?? routers[0] ?? null

@@ -45,6 +45,15 @@ export function locateGuestNic({ networks }: Pick<Lab, 'networks'>, { network, b
   return { ...untagged, bridge: bridge ?? declared.bridge, ...(vlan !== undefined && { vlan }) }
 }
 
+/** Returns the gateways that a guest's NIC gets from its network. The network's router does not get its own address. */
+export function listInheritedGateways({ networks }: Pick<Lab, 'networks'>, nic: Attachment): readonly string[] {
+  const { gateway = [], router = [] } = networks[nic.network] ?? {}
+  const isUsable = (ip: string) =>
+    nic.addresses.some(({ family }) => ip.includes(':') === (family === 6)) &&
+    nic.addresses.every((own) => own.ip !== ip)
+  return nic.inherit === false ? [] : [...gateway.filter(isUsable), ...router]
+}
+
 /** Whether a guest gets its address by DHCP and the lab does not know it. */
 export function hasUnknownAddress({ addresses }: Attachment): boolean {
   return addresses.length === 0

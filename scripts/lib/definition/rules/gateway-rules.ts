@@ -28,7 +28,7 @@ export function validateDefaultGateways(draft: PartiallyResolvedLab): readonly F
     const subnets = sameFamily.map(subnetOfInterfaceAddress)
     const hasHostPrefix = sameFamily.some(({ prefix }) => prefix === (family === 4 ? 32 : 128))
     if (hostAddresses.some((address) => address.ip === ip)) {
-      const help = "write the router's address"
+      const help = `write the router's address, or remove this gateway if ${host} is the router of "${gateway.network}"`
       findings.push(
         errorFinding('gateway-is-self', at, `${ip} is the host's own address, and cannot be its gateway`, help),
       )

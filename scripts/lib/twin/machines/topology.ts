@@ -15,7 +15,7 @@ import {
 } from '../../definition/ip-address.ts'
 import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
 import { FailureError } from '../../failure.ts'
-import { nodeBridgeName } from '../../../../renderers/shared/network/guest-networks.ts'
+import { listInheritedGateways, nodeBridgeName } from '../../../../renderers/shared/network/guest-networks.ts'
 import { buildSshRoute, isPlaceholderAddress } from '../../bundle/ssh-route.ts'
 
 export interface RehearsalNetworkTopology {
@@ -76,7 +76,7 @@ export interface RehearsalGuestNic {
    */
   readonly routedFrom?: string
   readonly addresses: readonly InterfaceAddress[]
-  /** The guest's own gateways, or else the network's virtual router. */
+  /** The guest's own gateways, or else those of its network. */
   readonly gateways: readonly string[]
   readonly mtu: number | null
 }
@@ -201,12 +201,19 @@ function guestWiring(lab: Lab, host: Host): readonly RehearsalGuestNetworkLayout
     ({ network }) => (lab.networks[network]?.bridge ?? null) !== null,
   )
   const placeholders = buildSshRoute(lab, host).addresses.filter(isPlaceholderAddress)
-  const ports = attachments.map(({ network: networkName, addresses, gateways }, index): RehearsalGuestNic => {
+  const ports = attachments.map((attachment, index): RehearsalGuestNic => {
+    const { network: networkName, addresses, gateways } = attachment
     const network = lab.networks[networkName]!
     const nic = { port: `eth${index}`, peer: `veth${guest.vmid}i${index}`, mtu: network.mtu }
     const shared = addresses.length === 0 ? undefined : node?.addresses[networkName]
     const bridge = shared === undefined ? null : nodeBridgeName(network, shared.port)
-    if (bridge !== null) return { ...nic, bridge, addresses, gateways: gateways.length > 0 ? gateways : network.router }
+    if (bridge !== null)
+      return {
+        ...nic,
+        bridge,
+        addresses,
+        gateways: gateways.length > 0 ? gateways : listInheritedGateways(lab, attachment),
+      }
     const nodeAddresses = (shared ?? node?.addresses[lab.management.network])?.addresses ?? []
     const routedFrom = nodeAddresses.find(({ family }) => family === 4)?.ip ?? ''
     const substitutes = index === 0 ? placeholders.map((ip) => ({ ip, prefix: 32, family: 4 as const })) : []
