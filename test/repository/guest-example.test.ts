@@ -49,6 +49,19 @@ test('the example guest gets an address in the subnet that no node, gateway or q
   for (const [given, nic] of cases) assert.match((await renderExample(given)).command, nic)
 })
 
+test('a LAN gets the gateway, so that the examples have only an address and the nodes get the same files', async () => {
+  const { files } = await renderExample({ shape: 'lan', node: ['a=10.0.5.11/24', 'b=10.0.5.12/24,10.0.5.254'] })
+  assert.match(files['networks.yaml'] ?? '', '  gateway: 10.0.5.254\n')
+  for (const name of ['wiki', 'docker']) assert.match(files[`guests/${name}.yaml`] ?? '', /^# {3}lan: [\d.]+$/m)
+  const renderHosts = (networks = '') => {
+    const all = { ...files, 'networks.yaml': networks, 'services/interfaces.yaml': 'hosts: [nodes]' }
+    const sources = Object.entries(all).map(([path, text]) => ({ path, text }))
+    return renderLab(parseAndValidateLab(sources, 'lab', renderers).lab!, renderers, {}).rendering.hosts
+  }
+  assert.equal(renderHosts(files['networks.yaml']), renderHosts(files['networks.yaml']?.replace(/ {2}gateway.*\n/, '')))
+  assert.not.match((await renderExample({ node: ['a=198.51.100.11/24'] })).files['networks.yaml'] ?? '', 'gateway')
+})
+
 test('a full subnet gets no example', async () => {
   assert.is((await renderExample({ node: ['a=10.0.5.2/30'] })).files['guests/wiki.yaml'], undefined)
 })

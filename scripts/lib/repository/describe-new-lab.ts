@@ -45,7 +45,5 @@ function describeGuests(answers: InitWizardAnswers): readonly string[] {
   if (example === null) return ['The lab has no example guest, because it has no guest network with a free address.']
   const storage = (answers.storage ?? answers.nodes[0]?.storages?.[0])?.id
   const guessed = 'local-lvm (guessed; an installation on ZFS needs --storage local-zfs)'
-  return [
-    `The example guest in lab/${exampleGuestPath} uses ${example.address}, and the storage ${storage ?? guessed}.`,
-  ]
+  return [`The example guest in lab/${exampleGuestPath} uses ${example}, and the storage ${storage ?? guessed}.`]
 }

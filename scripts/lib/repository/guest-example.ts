@@ -10,17 +10,8 @@ import { isProxmoxPlatform, type InitWizardAnswers } from './answers.ts'
 
 export const exampleGuestPath = 'guests/wiki.yaml'
 
-export interface ExampleGuestAddress {
-  readonly address: string
-  /** Null if the network's router is the gateway, or if the node has no gateway in the LAN. */
-  readonly gateway: string | null
-}
-
 /** Null if the lab has no network for guests, or if that network is full. `excludedAddress` is another example's address. */
-export function chooseExampleGuestAddress(
-  answers: InitWizardAnswers,
-  excludedAddress = '',
-): ExampleGuestAddress | null {
+export function chooseExampleGuestAddress(answers: InitWizardAnswers, excludedAddress = ''): string | null {
   const { nodes, guests, witness, shape, installed } = answers
   if (guests === null) return null
   const { family, first, last } = usableIpRangeOfSubnet(guests)
@@ -29,7 +20,7 @@ export function chooseExampleGuestAddress(
     const free = [19, 20, nodes.length + 1, nodes.length + 2]
       .map((offset) => first + BigInt(offset))
       .find((ip) => ip > first + BigInt(nodes.length) && ip <= last && ipFromBigInt(family, ip) !== excludedAddress)
-    return free === undefined ? null : { address: ipFromBigInt(family, free), gateway: null }
+    return free === undefined ? null : ipFromBigInt(family, free)
   }
   const isInLan = (ip: string) => parseIpAddress(ip) !== null && isIpInSubnet(ip, guests)
   const nodeIps = nodes.flatMap(({ addresses }) => addresses.map((address) => address.split('/')[0]!))
@@ -50,8 +41,7 @@ export function chooseExampleGuestAddress(
     ...offsets.map((offset) => node + offset),
   ]
   const free = candidates.find((ip) => ip >= first && ip <= last && !taken.has(ip))
-  if (free === undefined) return null
-  return { address: ipFromBigInt(family, free), gateway: nodes[0]?.gateways.find(isInLan) ?? null }
+  return free === undefined ? null : ipFromBigInt(family, free)
 }
 
 export function findFreeExampleVmid({ installed }: InitWizardAnswers, from = 110): number {
@@ -60,14 +50,10 @@ export function findFreeExampleVmid({ installed }: InitWizardAnswers, from = 110
   return vmid
 }
 
-export function formatExampleAttachment({ address, gateway }: ExampleGuestAddress): string {
-  return gateway === null ? address : `{ address: ${address}, gateway: ${gateway} }`
-}
-
 /** `schema` is the relative path to lab.schema.json. */
 export function formatExampleGuest(
   answers: InitWizardAnswers,
-  address: ExampleGuestAddress,
+  address: string,
   network: string,
   schema: string,
 ): string {
@@ -90,6 +76,6 @@ export function formatExampleGuest(
 # vmid: ${findFreeExampleVmid(answers)}
 # node: ${nodes[0]?.name}
 # addresses:
-#   ${network}: ${formatExampleAttachment(address)}
+#   ${network}: ${address}
 ${canCreate ? '# create: {}\n' : ''}${shape === 'lan' ? '' : next}`
 }

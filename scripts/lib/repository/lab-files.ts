@@ -3,7 +3,7 @@
  * them and a guest network that they route. On a LAN, the nodes keep the network configuration of their installer.
  */
 import { networksFile, labFile, type Platform, type Renderer } from '../../../renderers/renderer.ts'
-import { doSubnetsOverlap, nextFreeIpInSubnet, parseIpAddress } from '../definition/ip-address.ts'
+import { doSubnetsOverlap, isIpInSubnet, nextFreeIpInSubnet, parseIpAddress } from '../definition/ip-address.ts'
 import { parseAndValidateLab } from '../definition/definition.ts'
 import { classifyLabFile } from '../definition/file-kind.ts'
 import { currentLabFormatVersion } from '../definition/format-migrations.ts'
@@ -78,10 +78,12 @@ function baseFiles(answers: InitWizardAnswers): Files<object> {
   const subnets = listNodeSubnets(nodes).filter(
     (subnet, index, all) => !all.slice(0, index).some((earlier) => doSubnetsOverlap(subnet, earlier)),
   )
+  const gateways = shape === 'lan' ? chooseLanGateways(nodes, subnets) : []
   const network = {
     title: shape === 'lan' ? 'LAN' : 'Management network',
     carrier: 'physical',
     ...(shape === 'lan' && { subnets }),
+    ...(gateways.length > 0 && { gateway: scalarOrList(gateways) }),
     ...(bridge && { bridge }),
     ...(mtu !== 1500 && { mtu }),
   }
@@ -97,6 +99,14 @@ function baseFiles(answers: InitWizardAnswers): Files<object> {
     },
     [networksFile]: { [management]: network },
   }
+}
+
+/** One of the nodes' gateways per address family, for the guests. One that was entered or read wins over a guess. */
+function chooseLanGateways(nodes: readonly InitWizardNode[], subnets: readonly string[]): readonly string[] {
+  const gateways = [...nodes.filter(({ isGatewayGuessed }) => isGatewayGuessed !== true), ...nodes]
+    .flatMap((node) => node.gateways)
+    .filter((ip) => parseIpAddress(ip) !== null && [...subnets, 'fe80::/10'].some((subnet) => isIpInSubnet(ip, subnet)))
+  return [4, 6].flatMap((family) => gateways.find((ip) => parseIpAddress(ip)?.family === family) ?? [])
 }
 
 function nodeFiles(answers: InitWizardAnswers): Files<object> {
@@ -218,7 +228,7 @@ function exampleGuestFile(answers: InitWizardAnswers): Files<string> {
   if (address === null) return {}
   const network = answers.shape === 'lan' ? managementNetwork(answers) : guestNetwork
   const schema = relativeSchemaPath(exampleGuestPath)
-  const second = isProxmoxPlatform(answers.platform) ? chooseExampleGuestAddress(answers, address.address) : null
+  const second = isProxmoxPlatform(answers.platform) ? chooseExampleGuestAddress(answers, address) : null
   return {
     [exampleGuestPath]: formatExampleGuest(answers, address, network, schema),
     ...(second === null ? {} : { [exampleVmPath]: formatExampleVm(answers, second, network, schema) }),

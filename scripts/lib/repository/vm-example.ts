@@ -1,16 +1,11 @@
 /** The example VM of a new lab. Like the example container, it is commented out. */
 import { chooseLabDebianRelease, type InitWizardAnswers } from './answers.ts'
-import { findFreeExampleVmid, formatExampleAttachment, type ExampleGuestAddress } from './guest-example.ts'
+import { findFreeExampleVmid } from './guest-example.ts'
 
 export const exampleVmPath = 'guests/docker.yaml'
 
 /** `schema` is the relative path to lab.schema.json. */
-export function formatExampleVm(
-  answers: InitWizardAnswers,
-  address: ExampleGuestAddress,
-  network: string,
-  schema: string,
-): string {
+export function formatExampleVm(answers: InitWizardAnswers, address: string, network: string, schema: string): string {
   const { nodes, storage, shape } = answers
   const storages = [...(storage === undefined ? [] : [storage]), ...(nodes[0]?.storages ?? [])]
   const files = storages.find(({ content }) => content.includes('vztmpl'))?.id ?? 'local'
@@ -29,7 +24,7 @@ ${shape === 'lan' ? lanNote : ''}# It needs a cloud image from https://cloud.deb
 # node: ${nodes[0]?.name}
 # memory: 2GiB
 # addresses:
-#   ${network}: ${formatExampleAttachment(address)}
+#   ${network}: ${address}
 # create:
 #   image: ${files}:import/${image}
 #   disk: 16GiB
