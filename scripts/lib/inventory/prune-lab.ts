@@ -27,7 +27,11 @@ export function removeInvalidItemFromLab(lab: Lab, { at: { file, path } }: Findi
 export function withAddresses(host: Host, addresses: Host['addresses']): Host {
   if (host.guest === null || Object.keys(addresses).length > 0) return { ...host, addresses }
   const { create } = host.guest
-  const guest = { ...host.guest, os: 'other', ...(create && { create: { ...create, existing: true } }) } as const
+  const guest = {
+    ...host.guest,
+    os: 'other',
+    ...(create && { create: { ...create, existing: true as const } }),
+  } as const
   return { ...host, addresses, guest }
 }
 

@@ -26,7 +26,7 @@ test('after a deployment and a pull, neither tags nor unusual addresses are drif
   withBackedUpLab(async (bench) => {
     const pull = () => bench.run<PullCommandOptions, PullDocument>(runPullCommand, { positionals: [] })
     const readTags = () => /^tags: (.*)/m.exec(bench.read('pve1', wikiConfig))?.[1]
-    // "pct create" keeps capitals.
+    // Scripts write tags with capitals directly into the file.
     bench.write('pve1', wikiConfig, bench.read('pve1', wikiConfig).replace('tags: app', 'tags: app;Own'))
     await bench.commit({ 'guests/wiki.yaml': wikiFile({ tags: ['app', 'Zone', '_x', '24.04'] }) })
     assert.equal([(await bench.deploy()).failure, readTags()], [null, '24.04;_x;app;own;zone'])
