@@ -43,7 +43,18 @@ function findChild(form: SchemaForm, step: string | number, defs: JsonSchemaDefi
   return matching?.[1] ?? additionalProperties
 }
 
+/** Cached, because hundreds of guests may each remove a default. */
+const formsCache = new WeakMap<JsonSchemaDefinitions, Map<SchemaForm | boolean, readonly SchemaForm[]>>()
+
 function expand(schema: SchemaForm | boolean, defs: JsonSchemaDefinitions): readonly SchemaForm[] {
+  const cache = formsCache.get(defs) ?? new Map<SchemaForm | boolean, readonly SchemaForm[]>()
+  formsCache.set(defs, cache)
+  const forms = cache.get(schema) ?? listAlternatives(schema, defs)
+  cache.set(schema, forms)
+  return forms
+}
+
+function listAlternatives(schema: SchemaForm | boolean, defs: JsonSchemaDefinitions): readonly SchemaForm[] {
   if (typeof schema === 'boolean') return schema ? [{}] : []
   const { $ref, allOf = [], anyOf, oneOf, ...own } = schema
   const target = $ref === undefined ? true : ((valueAtPath(defs, $ref.split('/').slice(2)) ?? true) as SchemaForm)

@@ -1,5 +1,5 @@
 /** Errors that make a file invalid as YAML. */
-import { isScalar, visit } from 'yaml'
+import { isMap, isScalar, isSeq } from 'yaml'
 import type { CST, Document, Node, YAMLError } from 'yaml'
 import { sanitizeForDisplay, formatUntrustedValueForMessage } from '../display-value.ts'
 import { findUnclosedYamlQuoteOrBracket, findMismatchedBracket } from './yaml-unclosed.ts'
@@ -82,21 +82,24 @@ const messagesByCode: Readonly<Record<string, { readonly words?: string; readonl
  */
 export function findDuplicateYamlKeys(document: Document.Parsed): YamlProblem[] {
   const errors: YamlProblem[] = []
-  visit(document, {
-    Map(_key, map) {
-      const seen = new Set<string>()
-      for (const { key } of map.items) {
-        if (!isScalar(key)) continue
-        const name = String(key.value)
-        if (seen.has(name)) {
-          const help = 'remove one of the two'
-          const message = `the key ${formatUntrustedValueForMessage(name)} appears twice`
-          errors.push({ rule: 'yaml-duplicate-key', at: yamlNodeSpan(key), message, help })
-        }
-        seen.add(name)
+  // Several times faster than yaml's visit(), which copies the path at each node.
+  const search = (node: unknown): void => {
+    if (isSeq(node)) node.items.forEach(search)
+    if (!isMap(node)) return
+    const seen = new Set<string>()
+    for (const { key } of node.items) {
+      if (!isScalar(key)) continue
+      const name = String(key.value)
+      if (seen.has(name)) {
+        const help = 'remove one of the two'
+        const message = `the key ${formatUntrustedValueForMessage(name)} appears twice`
+        errors.push({ rule: 'yaml-duplicate-key', at: yamlNodeSpan(key), message, help })
       }
-    },
-  })
+      seen.add(name)
+    }
+    for (const { value } of node.items) search(value)
+  }
+  search(document.contents)
   return errors
 }
 
