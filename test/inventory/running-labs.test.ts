@@ -40,6 +40,10 @@ interface Case {
 }
 
 const vlanAware = '\tbridge-vlan-aware yes\n\tbridge-vids 2-4094\n'
+const trunk = (ip: string) =>
+  rootOwnedFile(
+    `auto lo\niface lo inet loopback\n\niface eno1 inet manual\n\nauto vmbr0\niface vmbr0 inet manual\n\tbridge-ports eno1\n${vlanAware}\nauto vmbr0.4\niface vmbr0.4 inet static\n\taddress ${ip}/24\n\tgateway 10.4.0.1\n`,
+  )
 
 const cases: readonly Case[] = [
   {
@@ -49,6 +53,14 @@ const cases: readonly Case[] = [
       a2: { [interfaces]: bridge('10.4.0.12', 'eno1', `${vlanAware}\tbridge-mcsnoop 0\n`) },
     },
     says: { 'services/interfaces.yaml': ['vlanAware: [vmbr0]', 'vmbr0: [bridge-mcsnoop 0]', /^(?![^]*(?:a1|vids))/] },
+  },
+  {
+    title: 'a VLAN-aware bridge without an address becomes "vlanAware", with its port under "options"',
+    files: { a1: { [interfaces]: trunk('10.4.0.11') }, a2: { [interfaces]: trunk('10.4.0.12') } },
+    says: {
+      'services/interfaces.yaml': ['vlanAware: [vmbr0]', 'vmbr0: [bridge-ports eno1]'],
+      'nodes/a1.yaml': ['port: vmbr0.4'],
+    },
   },
   {
     title: 'a bridge that is VLAN-aware on only one node keeps its lines there',

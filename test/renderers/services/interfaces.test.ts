@@ -3,6 +3,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { interfaces } from '../../../renderers/interfaces/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
+import { requireValidLabState } from '../../settings/state.ts'
+import { buildSmallLab, listLabProblems } from '../small-lab.ts'
 import { withLabValue } from '../with-lab-value.ts'
 import { loadTestLab } from '../lab-folder.ts'
 
@@ -30,6 +32,34 @@ test('there is no warning if a custom file for the host or its group creates the
   assert.equal(found(having('pve1/etc/network/interfaces.d/bond0')), [])
   assert.equal(found(having('nodes/etc/network/interfaces.d/bonds')), [])
   assert.equal(found(having('pve2/etc/network/interfaces.d/bond0')), ['warning port-not-made'])
+})
+
+const withService = (keys: string, ...patches: readonly string[]) =>
+  buildSmallLab(`services/interfaces.yaml: { hosts: [nodes], ${keys} }`, ...patches)
+const onEachNode = (stanzas: string) => `options: { ${[1, 2, 3].map((id) => `n${id}: { ${stanzas} }`).join(', ')} }`
+
+test('the plan says if a bridge from the options becomes VLAN-aware', () => {
+  const load = (keys: string) =>
+    requireValidLabState(withService(`${onEachNode('vmbr1: [bridge-ports eno2]')}, ${keys}`)).lab
+  assert.match(JSON.stringify(interfaces.effects?.(load(''), load('vlanAware: [vmbr1]'))), 'in use on vmbr1 stop')
+})
+
+test('an MTU under the options counts for the VLANs on that bridge', () => {
+  const jumbo = 'networks.yaml: { san: { carrier: physical, bridge: vmbr0, vlan: 9, mtu: 9000 } }'
+  const listRules = (mtu: number) =>
+    listLabProblems(withService(onEachNode(`vmbr0: [mtu ${mtu}], eno1: [mtu ${mtu}]`), jumbo)).map(({ rule }) => rule)
+  assert.equal([listRules(9000), listRules(4000)], [[], ['mtu-too-large']])
+})
+
+test('usual stanzas under the options get no warning', () => {
+  for (const stanzas of [
+    'bond1: [bond-slaves eno2 eno3], vmbr1: [bridge-ports bond1.40], vmbr2: [bridge-ports bond1.50]',
+    'vmbr1: [bridge-ports none], vmbr2: [bridge-ports none], vmbr1.5: [address 10.5.0.1/24]',
+    'vmbr1: [ovs_type OVSBridge, ovs_ports bond1 vlan7], bond1: [ovs_type OVSBond], vlan7: [ovs_type OVSIntPort]',
+    'vmbr0.8: [], vmbr8: [bridge_ports vmbr0.8], vlan9: [vlan-raw-device vmbr0]',
+    'eno2: [mtu 9000], eno2.6: [mtu 9000], eno3: []',
+  ])
+    assert.equal(listLabProblems(withService(onEachNode(stanzas))), [], stanzas)
 })
 
 /** Switching between DHCP and a static address is allowed only if ifupdown2 stops the DHCP client. */

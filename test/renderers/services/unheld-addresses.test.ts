@@ -46,7 +46,7 @@ test('several suggestions fit together, and beside the existing routers', () => 
     'services/keepalived.yaml: { routers: { www: { network: lan, address: old, id: 21, priorities: { n1: 250 } } } }'
   assert.equal(
     followHelp(more, existing)
-      .map((entry) => /^(\S+): .* id: (\d+)/.exec(entry)?.slice(1).join(' '))
+      .map((entry) => /^(\S+): .* id: (\d+)/.exec(entry)?.slice(1).join(' ') ?? entry)
       .toSorted(),
     ['lan 20', 'lan-2 22', 'www-2 23'],
   )
