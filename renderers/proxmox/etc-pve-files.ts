@@ -5,7 +5,6 @@
 import { noEffect, serviceLabPath, template, type ManagedFile, type EntryOwnership } from '../renderer.ts'
 import { planGuestRestartForChanges } from './guests/guest-restart.ts'
 import { guestConfigYamlLocations, type ManagedPveGuestConfig } from './guests/guest-settings.ts'
-import { attachedDrivePrefixes, deviceKeyPrefixes } from './guests/hardware-lines.ts'
 import lines from './lines.njk'
 import type { PveConfigSection } from './config-section.ts'
 import { addClientSecrets } from './realms/realm-files.ts'
@@ -13,6 +12,8 @@ import sections from './sections.njk'
 import type { ProxmoxSettings } from './settings.ts'
 import { renderPveTokenFiles } from './users/token-files.ts'
 import { pveUserRecords } from '../shared/formats/pve-user-records.ts'
+import { listRemovedKeyPrefixes } from '../shared/guests/keys.ts'
+import { isRestartOptional } from '../shared/guests/restarts.ts'
 
 /** Renders the datacenter options, realms, backup jobs, storage, permissions and the secrets that they need. */
 export function renderClusterWidePveFiles(settings: ProxmoxSettings): readonly ManagedFile[] {
@@ -79,16 +80,11 @@ function replaceMigratedGroups(placement: readonly PveConfigSection[]): EntryOwn
  */
 export function renderPveGuestConfigFile(guest: ManagedPveGuestConfig): ManagedFile {
   const isCreated = guest.made !== undefined
-  // Mount points are excluded, because their backup flag does not affect the running guest.
-  const keys = guest.lines.map((line) => line.slice(0, line.indexOf(':'))).filter((key) => !key.startsWith('mount/'))
-  const devices = [deviceKeyPrefixes, attachedDrivePrefixes, ['option/']]
-    .filter((prefixes) => prefixes.some((prefix) => keys.some((key) => key.startsWith(prefix))))
-    .flat()
+  const keys = guest.lines.map((line) => line.slice(0, line.indexOf(':'))).filter((key) => !isRestartOptional(key))
   return {
     ...pveFile(guest.path.replace('/etc/pve/', ''), ['guests']),
     from: guestConfigYamlLocations(guest),
-    // NICs, tags, replicas, devices and sub-options are removed from the guest when they are removed from the lab.
-    own: { by: 'keys', waits: true, ...(isCreated ? { goes: ['card/', 'copies', 'tags', ...devices] } : {}) },
+    own: { by: 'keys', waits: true, ...(isCreated ? { goes: listRemovedKeyPrefixes(keys) } : {}) },
     text: template(lines, { lines: guest.lines }),
     onChange: isCreated ? planGuestRestartForChanges(guest, keys) : noEffect,
   }

@@ -5,9 +5,9 @@ import { parse } from 'yaml'
 import { renderers } from '../../renderers/index.ts'
 import { describeProxmoxChangeImpact } from '../../renderers/proxmox/effects/effects.ts'
 import { planGuestCreation } from '../../renderers/proxmox/guests/create-commands.ts'
+import { listConfiguredNodeTies } from '../../renderers/shared/guests/node-ties.ts'
 import { buildSshRoute } from '../../scripts/lib/bundle/ssh-route.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
-import { listConfiguredNodeTies } from '../../scripts/lib/deployment/proxmox-guests/mobility/node-ties.ts'
 import { guestLabFiles } from '../deployment/labs/guest-lab.ts'
 
 function load(type: string, create: string, more = '') {

@@ -1,14 +1,18 @@
 /** Describes changes to a guest's hardware and `create.options`, and edits that quorate does not apply. */
 import { defineEffect, type GuestCreateOptions, type LabEffect } from '../../renderer.ts'
 import { adviseOnMovingDisk, suspendProtection } from '../../shared/formats/guest-commands.ts'
-import type { GuestWithCreateOptions } from '../guests/guest-spec.ts'
+import { bootDiskSlot, tpmSlot } from '../../shared/guests/disks.ts'
 import {
-  describeHardwareKey,
-  listDeviceEntries,
-  listOptionEntries,
-  type GuestConfigEntry,
-} from '../guests/hardware-lines.ts'
-import { bootDiskSlot } from '../guests/hardware-options.ts'
+  describeGuestKey,
+  deviceKinds,
+  formatGuestLines,
+  listGuestItems,
+  parseGuestKey,
+} from '../../shared/guests/keys.ts'
+import type { GuestLine } from '../../shared/guests/kind.ts'
+import { optionKind } from '../../shared/guests/options.ts'
+import { cpuKind, formatNewEfiDisk, machineKind } from '../../shared/guests/settings.ts'
+import type { GuestWithCreateOptions } from '../guests/guest-spec.ts'
 
 const reconfigured = defineEffect('guest-hardware-changed', 'info', 'Changes the hardware of', 'guest')
 const detached = defineEffect('guest-device-removed', 'notice', 'Removes a device from', 'guest')
@@ -37,8 +41,10 @@ export function describeHardwareChanges(
   const { name, guest } = host
   const next = guest.create
   const changes = listChanges(old, next)
-  const devices = new Map(listDeviceEntries(next))
-  const removed = listDeviceEntries(old).flatMap(([key]) => (devices.has(key) ? [] : [describeHardwareKey(key)]))
+  const devices = formatGuestLines(next, deviceKinds)
+  const removed = [...formatGuestLines(old, deviceKinds).keys()].flatMap((key) =>
+    devices.has(key) ? [] : [describeGuestKey(key)],
+  )
   return [
     ...(changes.length === 0 ? [] : [reconfigured(name, `${name} gets ${changes.join(', ')}.`)]),
     ...(removed.length === 0 ? [] : [detached(name, `${name} loses ${removed.join(', ')}. No data is deleted.`)]),
@@ -48,27 +54,26 @@ export function describeHardwareChanges(
 }
 
 function listChanges(old: GuestCreateOptions, next: GuestCreateOptions): readonly string[] {
-  const [oldDevices, devices] = [new Map(listDeviceEntries(old)), new Map(listDeviceEntries(next))]
+  const [oldDevices, devices] = [formatGuestLines(old, deviceKinds), formatGuestLines(next, deviceKinds)]
   const oldSettings = new Map(listSettings(old))
   return [
     ...listSettings(next).flatMap(([key, value]) =>
       oldSettings.get(key) === value ? [] : [key === 'description' ? 'a new description' : `${key}: ${value}`],
     ),
     ...[...devices].flatMap(([key, value]) =>
-      oldDevices.get(key) === value ? [] : [`${describeHardwareKey(key)}${describeProperties(key, value)}`],
+      oldDevices.get(key) === value ? [] : [`${describeGuestKey(key)}${describeProperties(key, value)}`],
     ),
   ]
 }
 
-function listSettings(create: GuestCreateOptions): readonly GuestConfigEntry[] {
-  const own = (['cpu', 'machine'] as const).flatMap((key): readonly GuestConfigEntry[] =>
-    create[key] === undefined ? [] : [[key, create[key]]],
-  )
-  return [...own, ...listOptionEntries(create)]
+/** Under Proxmox VE's keys. */
+function listSettings(create: GuestCreateOptions): readonly GuestLine[] {
+  const items = listGuestItems(create, [cpuKind, machineKind, optionKind])
+  return items.map(({ kind, key, value = '' }) => [kind.proxmoxKeys[0] ?? key, value])
 }
 
 function describeProperties(key: string, value: string): string {
-  const properties = value.split(',').slice(/^(?:bind|cdrom|nodedisk)\//.test(key) ? 0 : 1)
+  const properties = value.split(',').slice(parseGuestKey(key).kind.isNamedAfterSource === true ? 1 : 0)
   return properties.length === 0 ? '' : ` (${properties.join(' ')})`
 }
 
@@ -97,7 +102,7 @@ function describeDisks(name: string, old: GuestCreateOptions, next: GuestCreateO
 
 /** The command may be run before or after the deployment. A "protection" that leaves the lab stays on the guest. */
 function allowDespiteProtection(old: GuestCreateOptions, { guest }: GuestWithCreateOptions, command: string): string {
-  const [previous, next] = [old, guest.create].map((create) => new Map(listOptionEntries(create)).get('protection'))
+  const [previous, next] = [old, guest.create].map((create) => formatGuestLines(create, [optionKind]).get('protection'))
   const protection = { before: previous === '1' || next === '1', after: next === '1' }
   return suspendProtection({ tool: guest.type === 'vm' ? 'qm' : 'pct', vmid: guest.vmid }, command, protection)
 }
@@ -107,7 +112,7 @@ function listCreationEdits(old: GuestCreateOptions, host: GuestWithCreateOptions
   const { type, vmid, create } = guest
   const isUefi = create.firmware === 'uefi'
   const hasOtherFirmware = isUefi !== (old.firmware === 'uefi')
-  const efiDisk = `--efidisk0 ${storage}:1,efitype=4m,pre-enrolled-keys=${create.secureBoot === true ? 1 : 0}`
+  const efiDisk = `--efidisk0 ${formatNewEfiDisk(create, storage)}`
   const slot = bootDiskSlot(create)
   const restore = `pct restore ${vmid} BACKUP --force 1 --storage ${storage} --unprivileged ${create.privileged === true ? 0 : 1}`
   const reattach = `qm set ${vmid} --delete ${bootDiskSlot(old)} && qm set ${vmid} --${slot} VOLUME --boot order=${slot}`
@@ -141,7 +146,7 @@ function listKeptSettings(old: GuestCreateOptions, host: GuestWithCreateOptions)
   const settings = new Map(listSettings(create))
   const disks = [
     ...Object.keys(old.disks ?? {}).filter((slot) => create.disks?.[slot] === undefined),
-    ...(old.tpm === true && create.tpm !== true ? ['tpmstate0'] : []),
+    ...(old.tpm === true && create.tpm !== true ? [tpmSlot] : []),
   ]
   const kept = [...listSettings(old).flatMap(([key]) => (settings.has(key) ? [] : [key])), ...disks]
   if (kept.length === 0) return []

@@ -1,10 +1,10 @@
 /** Describes changes to a guest's sub-options, features and start settings. */
 import { defineEffect, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
-import { isPermanentSubOption, parseSubOptionKey } from '../../shared/formats/guest-sub-options.ts'
-import type { GuestWithCreateOptions } from '../guests/guest-spec.ts'
-import { describeHardwareKey, formatHardwareLines } from '../guests/hardware-lines.ts'
-import { bootDiskSlot } from '../guests/hardware-options.ts'
-import { describeSubOptionRisk, listSubOptionEntries } from '../guests/sub-options.ts'
+import { describeGuestKey, formatSubOptionLines, listGuestItems, parseGuestKey } from '../../shared/guests/keys.ts'
+import type { LabGuest } from '../../shared/guests/kind.ts'
+import { nicKind } from '../../shared/guests/nics.ts'
+import { describeSubOptionRisk, isPermanentSubOption } from '../../shared/guests/sub-options.ts'
+import { toLabGuest, type GuestWithCreateOptions } from '../guests/guest-spec.ts'
 
 const changed = defineEffect('guest-hardware-changed', 'info', 'Changes the hardware of', 'guest')
 const riskyOptionSet = defineEffect('guest-option-risky', 'notice', 'Sets a risky option of', 'guest')
@@ -27,16 +27,14 @@ export function describeOptionChanges(old: GuestInLab | null, next: GuestInLab):
     },
     previous,
   ] = [next[1], old?.[1].guest.create ?? {}]
-  const [before, after] = [
-    new Map(old === null ? [] : listSubOptionEntries(...old)),
-    new Map(listSubOptionEntries(...next)),
-  ]
+  const guest = toLabGuest(...next)
+  const [before, after] = [formatSubOptionLines(old === null ? {} : toLabGuest(...old)), formatSubOptionLines(guest)]
   const set = [...after]
     .filter(([key, value]) => before.get(key) !== value)
     .map(([key, value]) => {
-      const option = parseSubOptionKey(key)!
+      const option = parseGuestKey(key)
       return {
-        text: `${option.name}=${value} for ${describeHardwareKey(option.owner)}`,
+        text: `${option.name}=${value} for ${describeGuestKey(option.owner!.key)}`,
         risk: describeSubOptionRisk(option.name, value),
       }
     })
@@ -51,7 +49,7 @@ export function describeOptionChanges(old: GuestInLab | null, next: GuestInLab):
       create[key] === undefined || create[key] === previous[key] ? [] : [`${key}: ${create[key]}`],
     ),
   ]
-  const resets = [...before.keys()].filter((key) => !after.has(key) && isReset(key, next[1])).map(describeHardwareKey)
+  const resets = [...before.keys()].filter((key) => !after.has(key) && isReset(key, guest)).map(describeGuestKey)
   return [
     ...(old === null || harmlessOptions.length === 0
       ? []
@@ -69,13 +67,9 @@ export function describeOptionChanges(old: GuestInLab | null, next: GuestInLab):
 }
 
 /** False if the option's hardware has left the lab too. */
-function isReset(key: string, { guest: { create } }: GuestWithCreateOptions): boolean {
-  const { owner } = parseSubOptionKey(key)!
-  if (owner.startsWith('card/')) return !isPermanentSubOption(key)
-  const disks = [
-    'rootfs',
-    `drive/${bootDiskSlot(create)}`,
-    ...Object.keys(create.mounts ?? {}).map((folder) => `mount${folder}`),
-  ]
-  return disks.includes(owner) || formatHardwareLines(create).some((line) => line.startsWith(`${owner}:`))
+function isReset(key: string, guest: LabGuest): boolean {
+  const { owner } = parseGuestKey(key)
+  return owner?.kind === nicKind
+    ? !isPermanentSubOption(key)
+    : listGuestItems(guest).some((item) => item.key === owner?.key)
 }

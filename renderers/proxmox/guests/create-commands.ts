@@ -1,5 +1,8 @@
 /** Plans how each guest is created from its file. */
 import { serviceDefinition, type Lab, type GuestCreationPlan, type PerHost } from '../../renderer.ts'
+import { firstDiskKind } from '../../shared/guests/disks.ts'
+import { completeIdMap } from '../../shared/guests/id-map.ts'
+import { formatGuestLines } from '../../shared/guests/keys.ts'
 import { listGuestsWithCreateOptions, resolveGuestHardwareSpec, type GuestWithCreateOptions } from './guest-spec.ts'
 import type { PveHaDefinition } from '../definition-types.ts'
 import type { ProxmoxService } from '../schema.ts'
@@ -10,12 +13,9 @@ import {
 } from '../ha/replication-jobs-and-ha-guests.ts'
 import { buildManagedPveGuestConfigs } from './guest-settings.ts'
 import { describeGuestSource, resolveContainerTemplate, resolveGuestSource, type GuestSource } from './guest-source.ts'
-import { formatDiskSize } from './hardware-lines.ts'
-import { bootDiskKey } from './hardware-options.ts'
 import { containerCommand, planClone, vmCommands, type NewGuest } from './new-guest-options.ts'
 import { listNicNeeds } from './nics.ts'
 import { planVendorData } from './vendor-data.ts'
-import { completeIdMap } from './id-map.ts'
 import { pveStorageType } from '../storage.ts'
 
 export function planGuestCreation(lab: Lab): PerHost<GuestCreationPlan> {
@@ -55,8 +55,8 @@ function planGuest(
   const creation = planCreation(guest, source)
   const isVm = type === 'vm'
   const growsImage = source.kind === 'image' && create.diskGiB === undefined
-  const defaultDisk = growsImage ? [`${bootDiskKey(create)}: ${formatDiskSize(spec.diskGiB)}`] : []
-  const settings = source.kind === 'existing' ? [] : [...defaultDisk, ...managedLines]
+  const defaultDisk = growsImage ? [...formatGuestLines({ ...create, diskGiB: spec.diskGiB }, [firstDiskKind])] : []
+  const settings = source.kind === 'existing' ? [] : [...defaultDisk.map((line) => line.join(': ')), ...managedLines]
   const isSelfContained = vendorData === null && (creation.template !== null || creation.image !== undefined)
   const size =
     source.kind === 'clone'

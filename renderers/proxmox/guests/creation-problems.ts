@@ -7,6 +7,7 @@ import {
   type Finding,
   type Lab,
 } from '../../renderer.ts'
+import { findCreateKeyKind, listCreateKeys } from '../../shared/guests/keys.ts'
 import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
 import { validateGuestHardware } from './hardware-problems.ts'
 import { findIneffectiveGuestSettings } from './ineffective-settings.ts'
@@ -15,10 +16,7 @@ import { findGuestSourceProblems } from './source-problems.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { findNicProblems } from './nic-problems.ts'
 import { findSubOptionProblems } from './sub-option-problems.ts'
-import { findIdMapProblems } from './id-map.ts'
-
-const containerOnlyKeys = ['template', 'features', 'mounts', 'swapMiB'] as const
-const yamlKeys = { template: 'template', features: 'features', mounts: 'mounts', swapMiB: 'swap' } as const
+import { findIdMapProblems } from './id-map-problems.ts'
 
 export function validateGuestCreateOptions(lab: Lab): readonly Finding[] {
   const hasService = serviceDefinition<ProxmoxService>(lab, 'proxmox') !== null
@@ -54,12 +52,27 @@ function prerequisiteProblems(lab: Lab, host: VmOrContainerHost): readonly Findi
   return []
 }
 
+/** This has four rules, because their names are released. */
 function guestTypeProblems(host: VmOrContainerHost): readonly Finding[] {
   const { type, create = {} } = host.guest
-  const misplaced = type === 'lxc' ? [] : containerOnlyKeys.filter((key) => create[key] !== undefined)
-  return misplaced.map((key) => {
-    const message = `"${yamlKeys[key]}" applies only to containers, and ${host.name} is a VM`
-    return keyErrorFinding('container-only', hostLabPath(host, 'create', yamlKeys[key]), message, 'remove it')
+  const [others, own] = type === 'vm' ? ['containers', 'VM'] : ['VMs', 'container']
+  return listCreateKeys(create).flatMap((key) => {
+    if ((findCreateKeyKind(key)?.only ?? type) === type) return []
+    const at = hostLabPath(host, 'create', key)
+    if (key === 'image') {
+      const help = 'use "template" instead, or remove "image"'
+      return keyErrorFinding(
+        'image-of-a-container',
+        at,
+        'a container is created from a template, not from an image',
+        help,
+      )
+    }
+    const message = `"${key}" applies only to ${others}, and ${host.name} is a ${own}`
+    if (['iso', 'cloudInit'].includes(key)) return keyErrorFinding('source-for-vms-only', at, message, 'remove it')
+    if (['template', 'features', 'mounts', 'swap'].includes(key))
+      return keyErrorFinding('container-only', at, message, 'remove it')
+    return keyErrorFinding('hardware-of-other-type', at, message, 'remove it')
   })
 }
 

@@ -12,6 +12,7 @@ import {
   type Lab,
 } from '../../renderer.ts'
 import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
+import { listGuestItems } from '../../shared/guests/keys.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { listGuestsWithCreateOptions, resolveGuestHardwareSpec } from './guest-spec.ts'
 import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
@@ -117,12 +118,10 @@ function findStorageServers(lab: Lab): ReadonlyMap<string, string> {
 
 function listStorageUses(lab: Lab): readonly { readonly host: Host; readonly storage: string }[] {
   return listGuestsWithCreateOptions(lab).flatMap((host) => {
-    const { existing, storage: given, disks, mounts, cdroms = {}, bindMounts = {} } = host.guest.create
+    const { existing, storage: given } = host.guest.create
     const storages = [
       existing === true ? given : resolveGuestHardwareSpec(lab, host).storage,
-      ...Object.values({ ...disks, ...mounts }).map((disk) => disk.storage),
-      ...Object.values(cdroms).map((volume) => /^([^:]+):/.exec(volume)?.[1]),
-      ...Object.values(bindMounts).map(({ source }) => /^\/mnt\/pve\/([^/]+)/.exec(source)?.[1]),
+      ...listGuestItems(host.guest.create).map(({ storage }) => storage),
     ]
     return [...new Set(storages)].flatMap((storage) => (storage === undefined ? [] : [{ host, storage }]))
   })

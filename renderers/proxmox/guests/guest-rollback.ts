@@ -1,14 +1,20 @@
 /** Declares what a rollback can and cannot undo after a change to a guest's settings. */
 import type { PartActivation, RollbackScope } from '../../renderer.ts'
-import { describeHardwareKey } from './hardware-lines.ts'
+import { parseGuestConfigPath } from '../../shared/guests/config-path.ts'
+import { firstDiskKind } from '../../shared/guests/disks.ts'
+import {
+  describeGuestKeyWithoutArticle,
+  deviceKinds,
+  parseGuestKey,
+  parseGuestLines,
+} from '../../shared/guests/keys.ts'
+import type { GuestLines } from '../../shared/guests/kind.ts'
+import { listNicKeys } from '../../shared/guests/nic-changes.ts'
+import { listReplicaNodes } from '../../shared/guests/settings.ts'
 import type { ProxmoxSettings } from '../settings.ts'
 
-const guestPath = /^\/etc\/pve\/nodes\/[^/]+\/(?:lxc|qemu-server)\/(\d+)\.conf$/
-
-type GuestConfig = ReadonlyMap<string, string>
-
 export function guestConfigRollbackScope({ files, before, after }: PartActivation<ProxmoxSettings>): RollbackScope {
-  const vmids = files.flatMap(({ path }) => guestPath.exec(path)?.[1] ?? [])
+  const vmids = files.flatMap(({ path }) => parseGuestConfigPath(path)?.vmid ?? [])
   const irreversible = vmids.flatMap((vmid) => {
     const [old, next] = [guestConfig(before, vmid), guestConfig(after, vmid)]
     return old === null || next === null ? [] : irreversibleChanges(`guest ${vmid}`, old, next)
@@ -20,59 +26,42 @@ export function guestConfigRollbackScope({ files, before, after }: PartActivatio
  * Proxmox VE cannot shrink disks, and quorate never deletes them. Removing a replication job deletes its replicas, and
  * a NIC that is added again gets a new MAC address.
  */
-function irreversibleChanges(guest: string, old: GuestConfig, next: GuestConfig): readonly string[] {
-  const disks = [...next].flatMap(([key, value]) => {
-    if (key !== 'disk' && !key.startsWith('mount/')) return []
-    const disk = key === 'disk' ? 'disk' : `disk at ${key.slice('mount'.length)}`
-    const previous = old.get(key)
-    if (previous === undefined) return key === 'disk' ? [] : [`the new ${disk} of ${guest}`]
-    return diskSize(previous) === diskSize(value) ? [] : [`the larger ${disk} of ${guest}`]
+function irreversibleChanges(guest: string, old: GuestLines, next: GuestLines): readonly string[] {
+  const keys = [...next.keys()].map(parseGuestKey)
+  const disks = keys.flatMap(({ key, kind }) => {
+    const [previous, disk] = [old.get(key), `${describeGuestKeyWithoutArticle(key)} of ${guest}`]
+    if (kind.holdsData !== true) return []
+    if (previous === undefined) return kind === firstDiskKind ? [] : [`the new ${disk}`]
+    return diskSize(previous) === diskSize(next.get(key) ?? '') ? [] : [`the larger ${disk}`]
   })
-  const kept = replicaNodes(next)
-  const dropped = replicaNodes(old).filter((node) => !kept.includes(node))
+  // A running container gets these at once, but loses them only at its next start.
+  const devices = keys
+    .filter(({ key, kind }) => kind.only === 'lxc' && deviceKinds.includes(kind) && !old.has(key))
+    .map(({ key }) => `the new ${describeGuestKeyWithoutArticle(key)} of ${guest}, until its next start`)
+  const kept = listReplicaNodes(next)
+  const dropped = listReplicaNodes(old).filter((node) => !kept.includes(node))
   return [
     ...disks,
-    ...irreversibleHardwareChanges(guest, old, next),
+    ...devices,
     ...(dropped.length === 0 ? [] : [`the deletion of replicas of ${guest}`]),
-    ...(countNics(next) < countNics(old) ? [`the loss of the MAC address of a NIC of ${guest}`] : []),
+    ...(listNicKeys(next).length < listNicKeys(old).length ? [`the loss of the MAC address of a NIC of ${guest}`] : []),
   ]
 }
 
-/** A bind mount or device is added to a running container at once, but only removed at its next start. */
-function irreversibleHardwareChanges(guest: string, old: GuestConfig, next: GuestConfig): readonly string[] {
-  return [...next].flatMap(([key, value]) => {
-    const previous = old.get(key)
-    const name = describeHardwareKey(key).replace(/^the /, '')
-    if (/^(?:bind|device)\//.test(key))
-      return previous === undefined ? [`the new ${name} of ${guest}, until its next start`] : []
-    if (!/^(?:disk|drive)\//.test(key)) return []
-    if (previous === undefined) return key.startsWith('drive/') ? [`the new ${name} of ${guest}`] : []
-    return diskSize(previous) === diskSize(value) ? [] : [`the larger ${name} of ${guest}`]
-  })
-}
-
-function countNics(config: GuestConfig): number {
-  return [...config.keys()].filter((key) => key.startsWith('card/')).length
-}
-
 /** Cached, because each guest is a separate step and a lab may have thousands of guests. */
-const linesByVmid = new WeakMap<ProxmoxSettings, ReadonlyMap<string | undefined, readonly string[]>>()
+const linesByVmid = new WeakMap<ProxmoxSettings, ReadonlyMap<number | undefined, readonly string[]>>()
 
-function guestConfig(settings: ProxmoxSettings | null, vmid: string): GuestConfig | null {
+function guestConfig(settings: ProxmoxSettings | null, vmid: number): GuestLines | null {
   if (settings === null) return null
   const index =
-    linesByVmid.get(settings) ?? new Map(settings.guests.map(({ path, lines }) => [guestPath.exec(path)?.[1], lines]))
+    linesByVmid.get(settings) ??
+    new Map(settings.guests.map(({ path, lines }) => [parseGuestConfigPath(path)?.vmid, lines]))
   linesByVmid.set(settings, index)
-  const pairs = index.get(vmid)?.map((line) => line.split(/: (.*)/, 2) as [string, string])
-  return pairs === undefined ? null : new Map(pairs)
+  const lines = index.get(vmid)
+  return lines === undefined ? null : parseGuestLines(lines.join('\n'))
 }
 
 /** "8G,backup=1" → "8G". */
 function diskSize(disk: string): string {
   return disk.replace(/,.*/, '')
-}
-
-/** The line is "copies: pve1,pve2 rate=…". */
-function replicaNodes(config: GuestConfig): readonly string[] {
-  return config.get('copies')?.split(' ')[0]?.split(',') ?? []
 }

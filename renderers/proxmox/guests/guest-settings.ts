@@ -1,18 +1,11 @@
 import { hostLabPath, serviceLabPath, type Lab, type LabPath } from '../../renderer.ts'
-import {
-  listGuestsWithCreateOptions,
-  resolveGuestHardwareSpec,
-  type GuestWithCreateOptions,
-  type GuestHardwareSpec,
-} from './guest-spec.ts'
-import { formatNicLines } from './nics.ts'
-import { formatDiskSize, formatHardwareLines } from './hardware-lines.ts'
-import { bootDiskKey } from './hardware-options.ts'
+import { formatGuestConfigPath } from '../../shared/guests/config-path.ts'
+import { formatGuestLines, formatSubOptionLines } from '../../shared/guests/keys.ts'
+import { listGuestsWithCreateOptions, toLabGuest } from './guest-spec.ts'
 import { formatOptionLines } from './service-options.ts'
 import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { formatGuestReplicationJobs, listHaGuests } from '../ha/replication-jobs-and-ha-guests.ts'
-import { listSubOptionEntries } from './sub-options.ts'
 
 /**
  * The configuration keys that quorate manages for a guest. Disks, NICs and snapshots are left to Proxmox VE and the
@@ -52,7 +45,7 @@ export function buildManagedPveGuestConfigs(
     lines: readonly string[],
     fields: Omit<ManagedPveGuestConfig, 'path' | 'lines'>,
   ) => {
-    const existing = all.get(guest.name) ?? { path: configPath(guest), lines: [] }
+    const existing = all.get(guest.name) ?? { path: formatGuestConfigPath(guest.guest), lines: [] }
     const keys = new Set(lines.map(lineKey))
     const kept = existing.lines.filter((line) => !keys.has(lineKey(line)))
     const other = guest.guest.os === 'other' && guest.guest.type === 'lxc' ? { otherContainer: guest.guest.vmid } : {}
@@ -62,10 +55,10 @@ export function buildManagedPveGuestConfigs(
     for (const guest of selectGuestsByNameOrTag(lab, [named])) add(guest, formatOptionLines(options), { named })
   for (const guest of listGuestsWithCreateOptions(lab)) {
     const configured = (all.get(guest.name)?.lines ?? []).map(lineKey)
-    const specLines = [
-      ...formatSpecLines(guest, resolveGuestHardwareSpec(lab, guest)),
-      ...listSubOptionEntries(lab, guest).map((entry) => entry.join(': ')),
-    ].filter((line) => !configured.includes(lineKey(line)))
+    const keys = toLabGuest(lab, guest)
+    const specLines = [...formatGuestLines(keys), ...formatSubOptionLines(keys)].flatMap((line) =>
+      configured.includes(line[0]) ? [] : [line.join(': ')],
+    )
     const { restart, options } = guest.guest.create
     add(guest, specLines, {
       made: guest.name,
@@ -89,38 +82,6 @@ export function guestConfigYamlLocations({ named, made, survives }: ManagedPveGu
   ]
 }
 
-function configPath({ guest: { type, vmid, node } }: VmOrContainerHost): string {
-  return `/etc/pve/nodes/${node}/${type === 'vm' ? 'qemu-server' : 'lxc'}/${vmid}.conf`
-}
-
 function lineKey(line: string): string {
   return line.slice(0, line.indexOf(':'))
-}
-
-/**
- * Returns sorted lines in the format that Proxmox VE writes. Settings that the guest's file does not specify are left
- * to the administrator.
- */
-function formatSpecLines(
-  host: GuestWithCreateOptions,
-  { nics, features, mounts, onboot, startup, tags }: GuestHardwareSpec,
-): readonly string[] {
-  const { create } = host.guest
-  const line = (key: string, value: string | number | undefined) => (value === undefined ? [] : [`${key}: ${value}`])
-  return [
-    ...formatNicLines(nics),
-    ...line('cores', create.cores),
-    ...formatHardwareLines(create),
-    ...line(bootDiskKey(create), create.diskGiB === undefined ? undefined : formatDiskSize(create.diskGiB)),
-    ...line('features', create.features === undefined || features === '' ? undefined : features),
-    ...line('memory', host.memoryMiB),
-    ...mounts.map(
-      ({ folder, diskGiB: size, backup }) => `mount${folder}: ${formatDiskSize(size)}${backup ? ',backup=1' : ''}`,
-    ),
-    ...mounts.flatMap(({ folder, storage }) => line(`storage/mount${folder}`, storage)),
-    ...line('onboot', create.boot === undefined ? undefined : onboot),
-    ...line('startup', startup ?? undefined),
-    ...line('swap', create.swapMiB),
-    ...line('tags', tags === '' ? undefined : tags),
-  ].toSorted()
 }

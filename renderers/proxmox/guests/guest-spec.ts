@@ -1,8 +1,11 @@
 /** Resolves the hardware and options of a guest with `create`, and fills in the defaults. */
 import { serviceDefinition, type GuestCreateOptions, type Lab } from '../../renderer.ts'
 import { defaultDiskGiB } from '../../shared/model/guest-create-options.ts'
+import { formatGuestLines } from '../../shared/guests/keys.ts'
+import type { GuestNic, LabGuest } from '../../shared/guests/kind.ts'
+import { featuresKind, startupKind } from '../../shared/guests/settings.ts'
 import type { PveStorageDefinition } from '../definition-types.ts'
-import { buildGuestNics, type GuestNic } from './nics.ts'
+import { buildGuestNics } from './nics.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 
@@ -49,10 +52,8 @@ export function listGuestsWithCreateOptions(lab: Lab): readonly GuestWithCreateO
 
 export function resolveGuestHardwareSpec(lab: Lab, host: GuestWithCreateOptions): GuestHardwareSpec {
   const { type, node, create } = host.guest
-  const { features = ['nesting'], mounts = {}, order, startDelay, shutdownTimeout } = create
-  const startup = Object.entries({ order, up: startDelay, down: shutdownTimeout }).filter(
-    ([, value]) => value !== undefined,
-  )
+  const { features = ['nesting'], mounts = {} } = create
+  const lines = formatGuestLines({ ...create, features }, [featuresKind, startupKind])
   return {
     storage:
       create.storage ??
@@ -62,14 +63,20 @@ export function resolveGuestHardwareSpec(lab: Lab, host: GuestWithCreateOptions)
     memoryMiB: host.memoryMiB ?? defaultMemoryMiB[type],
     cores: create.cores ?? (type === 'vm' ? 1 : null),
     swapMiB: create.swapMiB ?? null,
-    features:
-      type === 'vm' ? '' : features.map((feature) => (feature.includes('=') ? feature : `${feature}=1`)).join(','),
+    features: type === 'vm' ? '' : (lines.get('features') ?? ''),
     mounts: Object.entries(mounts).map(([folder, mount]) => ({ folder, backup: true, ...mount })),
     nics: buildGuestNics(lab, host),
     onboot: create.boot === false ? 0 : 1,
-    startup: startup.map((entry) => entry.join('=')).join(',') || null,
+    startup: lines.get('startup') ?? null,
     tags: host.tags.join(';'),
   }
+}
+
+/** The guest as the description of guest keys reads it. */
+export function toLabGuest(lab: Lab, host: VmOrContainerHost): LabGuest {
+  const { guest, memoryMiB, tags, addresses } = host
+  const nics = buildGuestNics(lab, host).map((nic) => ({ ...nic, options: addresses[nic.network]?.options }))
+  return { ...guest.create, type: guest.type, memoryMiB, tags, nics }
 }
 
 type StorageContent = PveStorageDefinition['content'][number]

@@ -1,17 +1,15 @@
 /** Decides how guests with `create` move from their old to their new settings. */
 import { noEffect, type HostEffect, type PerHost, type RolloutTransition } from '../../renderer.ts'
-import {
-  changedDhcpNics,
-  diffGuestIpAddresses,
-  addedRemovedOrReaddressedNics,
-  isNicMovedToOtherBridge,
-} from './address-change.ts'
 import { guestHomeNode, guestConfigServicePartId } from './guest-part.ts'
 import { planGuestRestartForChanges } from './guest-restart.ts'
-import { describeHardwareKey, isDeviceKey } from './hardware-lines.ts'
-import { isLiveHardwareChange } from './hardware-restart.ts'
 import type { ProxmoxSettings } from '../settings.ts'
-import { isPermanentSubOption } from '../../shared/formats/guest-sub-options.ts'
+import { parseGuestConfigPath, wildcardNodeInGuestConfigPath } from '../../shared/guests/config-path.ts'
+import { hasCloudInitDrive } from '../../shared/guests/disks.ts'
+import { describeGuestKeyWithoutArticle, isDiskKey, parseGuestKey, parseGuestLines } from '../../shared/guests/keys.ts'
+import type { GuestLines } from '../../shared/guests/kind.ts'
+import { diffGuestIpAddresses, isNicMovedToOtherBridge } from '../../shared/guests/nic-changes.ts'
+import { nicKind } from '../../shared/guests/nics.ts'
+import { listRestartCandidates } from '../../shared/guests/restarts.ts'
 
 export function guestConfigRolloutStrategy(
   before: PerHost<ProxmoxSettings>,
@@ -53,10 +51,13 @@ function observedChangeEffect(
 ): HostEffect {
   const [old, next] = [parseConfig(previous ?? current), parseConfig(current)]
   // A VM gets its addresses from its cloud-init drive.
-  const readsAddresses = current.path.includes('/lxc/') || live.some((line) => /vm-\d+-cloudinit\b/.test(line))
+  const readsAddresses = !isVm(current) || live.some(hasCloudInitDrive)
   const lines = [...parseConfig({ lines: live })]
     .filter(([key]) => old.has(key) || next.has(key))
-    .map(([key, value]) => `${key}: ${key.startsWith('card/') && !readsAddresses ? (next.get(key) ?? value) : value}`)
+    .map(
+      ([key, value]) =>
+        `${key}: ${parseGuestKey(key).kind === nicKind && !readsAddresses ? (next.get(key) ?? value) : value}`,
+    )
   const { readdresses: _, ...effect } = changeEffect({ ...current, lines }, current)
   const readdresses = readsAddresses ? diffGuestIpAddresses(current.made ?? '', old, next) : null
   return readdresses === null ? effect : { ...effect, readdresses }
@@ -64,15 +65,10 @@ function observedChangeEffect(
 
 function changeEffect(previous: GuestEntry, current: GuestEntry): HostEffect {
   const [old, next] = [parseConfig(previous), parseConfig(current)]
-  const { restarts, ...effect } = planGuestRestartForChanges(current, [
-    ...changedKeys(previous, current),
-    ...addedRemovedOrReaddressedNics(old, next),
-    ...changedDhcpNics(old, next),
-  ])
+  const { restarts, ...effect } = planGuestRestartForChanges(current, listRestartCandidates(old, next))
   const readdresses = diffGuestIpAddresses(current.made ?? '', old, next)
   // A VM's NIC moves to the other bridge immediately, but keeps its old address until the next boot.
-  const required =
-    current.path.includes('/qemu-server/') && isNicMovedToOtherBridge(old, next) ? { isRequired: true as const } : {}
+  const required = isVm(current) && isNicMovedToOtherBridge(old, next) ? { isRequired: true as const } : {}
   return {
     ...effect,
     ...(restarts === undefined ? {} : { restarts: { ...restarts, ...required } }),
@@ -88,36 +84,17 @@ function refuseShrinkingDisks(previous: GuestEntry, current: GuestEntry): readon
   return [...diskSizesGiB(current)].flatMap(([disk, size]): readonly Refusal[] => {
     const oldSize = old.get(disk) ?? 0
     if (size >= oldSize) return []
-    const diskName = disk === 'disk' ? 'the disk' : describeHardwareKey(disk)
-    const why = `${diskName} of ${current.made} would shrink from ${oldSize} to ${size} GiB, but Proxmox VE cannot shrink disks`
+    const why = `the ${describeGuestKeyWithoutArticle(disk)} of ${current.made} would shrink from ${oldSize} to ${size} GiB, but Proxmox VE cannot shrink disks`
     return [{ kind: 'refuse', why, manual: `write  disk: ${oldSize}GiB  for that disk in guests/${current.made}.yaml` }]
   })
 }
 
-/**
- * Returns the keys whose change may need a restart, except NICs. Except for devices and sub-options, keys that are removed
- * from the lab keep their value on the guest.
- */
-function changedKeys(previous: GuestEntry, current: GuestEntry): readonly string[] {
-  const [old, next] = [parseConfig(previous), parseConfig(current)]
-  const removed = [...old.keys()].filter((key) => isDeviceKey(key) && !next.has(key))
-  const unset = [...old.keys()].filter(
-    (key) => key.startsWith('option/') && !next.has(key) && !isPermanentSubOption(key),
-  )
-  const changed = [...next].flatMap(([key, value]) => {
-    // Only a changed backup flag counts for a mount point, because adding or growing a disk takes effect immediately.
-    const isSame = key.startsWith('mount/') && hasBackup(old.get(key) ?? value) === hasBackup(value)
-    return isSame || key.startsWith('card/') || old.get(key) === value ? [] : [key]
-  })
-  return [...[...changed, ...unset].filter((key) => !isLiveHardwareChange(key, old, next)), ...removed]
+function isVm({ path }: GuestEntry): boolean {
+  return parseGuestConfigPath(path)?.type === 'vm'
 }
 
-function hasBackup(disk: string): boolean {
-  return disk.endsWith(',backup=1')
-}
-
-function parseConfig({ lines }: Pick<GuestEntry, 'lines'>): ReadonlyMap<string, string> {
-  return new Map(lines.map((line) => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 2)]))
+function parseConfig({ lines }: Pick<GuestEntry, 'lines'>): GuestLines {
+  return parseGuestLines(lines.join('\n'))
 }
 
 type GuestEntry = ProxmoxSettings['guests'][number]
@@ -129,15 +106,14 @@ function createdGuests(all: PerHost<ProxmoxSettings>): readonly GuestEntry[] {
 
 /** The key omits the node, because a guest can migrate. */
 function guestKey({ path }: GuestEntry): string {
-  return path.split('/').slice(-2).join('/')
+  return wildcardNodeInGuestConfigPath(path)
 }
 
-/** Keyed by configuration key, such as "disk" or "mount/srv". */
-function diskSizesGiB({ lines }: GuestEntry): ReadonlyMap<string, number> {
+function diskSizesGiB(guest: GuestEntry): ReadonlyMap<string, number> {
   return new Map(
-    lines.flatMap((line) => {
-      const [, disk = '', size, unit] = /^(disk|(?:disk|drive|mount)\/[^:]+): (\d+)([GT])/.exec(line) ?? []
-      return size === undefined ? [] : [[disk, Number(size) * (unit === 'T' ? 1024 : 1)] as const]
+    [...parseConfig(guest)].flatMap(([key, value]) => {
+      const [, size, unit] = /^(\d+)([GT])/.exec(value) ?? []
+      return size === undefined || !isDiskKey(key) ? [] : [[key, Number(size) * (unit === 'T' ? 1024 : 1)] as const]
     }),
   )
 }

@@ -8,16 +8,12 @@ import {
   type GuestCreateOptions,
   type Lab,
 } from '../../renderer.ts'
-import { formatPciEntry, formatUsbEntry } from './hardware-lines.ts'
-import { bootDiskSlot } from './hardware-options.ts'
-import { findOptionKeyRefusal, isValidOptionValue } from './pass-through-options.ts'
+import { bootDiskSlot } from '../../shared/guests/disks.ts'
+import { listUsedSlots } from '../../shared/guests/keys.ts'
+import { doClaimsOverlap, listGuestClaims } from '../../shared/guests/node-ties.ts'
+import { findOptionKeyRefusal, isValidOptionValue } from '../../shared/guests/option-refusals.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
 import { listServiceOptionLines } from './service-options.ts'
-
-const keysByType = {
-  vm: ['cpu', 'machine', 'firmware', 'secureBoot', 'tpm', 'bootDisk', 'disks', 'nodeDisks', 'cdroms', 'pci', 'usb'],
-  lxc: ['privileged', 'idmap', 'bindMounts', 'devices'],
-} as const
 
 /** qemu-server 9.2.6, USB.pm. */
 const maxUsbPorts = 14
@@ -29,27 +25,11 @@ export function validateGuestHardware(lab: Lab, host: VmOrContainerHost): readon
       ? [
           ...firmwareProblems(host, create),
           ...slotProblems(host, create),
-          ...nodeDiskProblems(lab, host, create),
+          ...physicalDiskProblems(lab, host),
           ...passthroughProblems(lab, host, create),
         ]
       : [...bindMountProblems(host, create), ...featureProblems(host, create)]
-  return [
-    ...wrongTypeProblems(host, create),
-    ...problems,
-    ...cloneProblems(host, create),
-    ...optionProblems(lab, host, create),
-  ]
-}
-
-function wrongTypeProblems(host: VmOrContainerHost, create: GuestCreateOptions): readonly Finding[] {
-  const isVm = host.guest.type === 'vm'
-  return keysByType[isVm ? 'lxc' : 'vm']
-    .filter((key) => create[key] !== undefined)
-    .map((key) => {
-      const at = hostLabPath(host, 'create', key)
-      const message = `"${key}" applies only to ${isVm ? 'containers' : 'VMs'}, and ${host.name} is a ${isVm ? 'VM' : 'container'}`
-      return keyErrorFinding('hardware-of-other-type', at, message, 'remove it')
-    })
+  return [...problems, ...cloneProblems(host, create), ...optionProblems(lab, host, create)]
 }
 
 function firmwareProblems(host: VmOrContainerHost, { secureBoot, firmware }: GuestCreateOptions): readonly Finding[] {
@@ -70,42 +50,34 @@ function cloneProblems(host: VmOrContainerHost, create: GuestCreateOptions): rea
 
 function slotProblems(host: VmOrContainerHost, create: GuestCreateOptions): readonly Finding[] {
   const owners = new Map([[bootDiskSlot(create), 'disk']])
-  return (['disks', 'nodeDisks', 'cdroms'] as const).flatMap((key) =>
-    Object.keys(create[key] ?? {}).flatMap((slot) => {
-      const owner = owners.get(slot)
-      owners.set(slot, key)
-      if (owner === undefined) return []
-      const message = owner === 'disk' ? `${slot} is the first disk` : `"${owner}" already uses ${slot}`
-      const help = key === 'disks' ? 'use "disk" and "diskOptions" for it, or a free slot' : 'use a free slot'
-      return [keyErrorFinding('disk-slot-taken', hostLabPath(host, 'create', key, slot), message, help)]
-    }),
-  )
+  return listUsedSlots(create).flatMap(([slot, key]) => {
+    const owner = owners.get(slot)
+    owners.set(slot, key)
+    if (owner === undefined) return []
+    const message = owner === 'disk' ? `${slot} is the first disk` : `"${owner}" already uses ${slot}`
+    const help = key === 'disks' ? 'use "disk" and "diskOptions" for it, or a free slot' : 'use a free slot'
+    return [keyErrorFinding('disk-slot-taken', hostLabPath(host, 'create', key, slot), message, help)]
+  })
 }
 
-function nodeDiskProblems(
-  lab: Lab,
-  host: VmOrContainerHost,
-  { nodeDisks = {} }: GuestCreateOptions,
-): readonly Finding[] {
-  return Object.entries(nodeDisks).flatMap(([slot, { device }]) => {
+function physicalDiskProblems(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
+  return listGuestClaims(host).flatMap((disk) => {
+    if (disk.resource !== 'disk') return []
     const other = Object.values(lab.hosts).find(
-      ({ name, guest }) =>
-        guest?.node === host.guest.node &&
-        Object.entries(guest.create?.nodeDisks ?? {}).some(
-          ([key, disk]) => disk.device === device && (name !== host.name || key !== slot),
+      (each) =>
+        each.guest?.node === host.guest.node &&
+        listGuestClaims(each).some(
+          (claim) => doClaimsOverlap(claim, disk) && (each.name !== host.name || claim.key !== disk.key),
         ),
     )
-    const at = hostLabPath(host, 'create', 'nodeDisks', slot, 'device')
-    return other === undefined
-      ? []
-      : [
-          errorFinding(
-            'device-listed-twice',
-            at,
-            `${other.name} has this disk too, and two writers would corrupt it`,
-            'remove one of the two entries',
-          ),
-        ]
+    if (other === undefined) return []
+    const message = `${other.name} has this disk too, and two writers would corrupt it`
+    return errorFinding(
+      'device-listed-twice',
+      hostLabPath(host, ...disk.at.path, 'device'),
+      message,
+      'remove one of the two entries',
+    )
   })
 }
 
@@ -125,27 +97,18 @@ function featureProblems(host: VmOrContainerHost, { features = [] }: GuestCreate
 function passthroughProblems(lab: Lab, host: VmOrContainerHost, create: GuestCreateOptions): readonly Finding[] {
   const { pci = [], usb = [], machine, clone, existing } = create
   const at = (...path: readonly (string | number)[]) => hostLabPath(host, 'create', ...path)
-  const devices = [
-    ...pci.map((device, index) => ({
-      path: at('pci', index),
-      key: formatPciEntry(device)[0],
-      names: [device.address, device.mapping],
-      choices: 'address or mapping',
-    })),
-    ...usb.map((device, index) => ({
-      path: at('usb', index),
-      key: formatUsbEntry(device)[0],
-      names: [device.id, device.port, device.mapping],
-      choices: 'id, port or mapping',
-    })),
-  ]
-  const named = devices.flatMap(({ path, key, names, choices }, index) => {
-    if (names.filter((name) => name !== undefined).length !== 1)
-      return [errorFinding('device-not-named', path, 'a device needs exactly one name', `set one of ${choices}`)]
-    // "0000:01:00" includes the function "0000:01:00.1".
-    const overlaps = (other: string) =>
-      other === key || (key.startsWith('pci/') && (other.startsWith(`${key}.`) || key.startsWith(`${other}.`)))
-    return devices.slice(0, index).some((other) => overlaps(other.key))
+  const devices = listGuestClaims(host).filter(({ kind }) => kind.identifiers !== undefined)
+  const named = devices.flatMap((device, index) => {
+    const {
+      kind: { identifiers = [] },
+      at: path,
+    } = device
+    const item = (device.resource === 'pci' ? pci : usb)[Number(path.path.at(-1))] ?? {}
+    if (identifiers.filter((key) => Object.hasOwn(item, key)).length !== 1) {
+      const help = `set one of ${identifiers.slice(0, -1).join(', ')} or ${identifiers.at(-1)}`
+      return [errorFinding('device-not-named', path, 'a device needs exactly one name', help)]
+    }
+    return devices.slice(0, index).some((other) => doClaimsOverlap(other, device))
       ? [errorFinding('device-listed-twice', path, 'this device is already listed', 'remove one of the two entries')]
       : []
   })

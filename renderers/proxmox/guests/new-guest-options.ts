@@ -3,9 +3,13 @@
  * 9.2.6 (API2/Qemu.pm, QemuServer/Cloudinit.pm).
  */
 import type { GuestClonePlan } from '../../shared/model/guest-source-plan.ts'
+import { bootDiskSlot } from '../../shared/guests/disks.ts'
+import { formatGuestLines, listUsedSlots } from '../../shared/guests/keys.ts'
+import type { GuestLine } from '../../shared/guests/kind.ts'
+import { optionKind } from '../../shared/guests/options.ts'
+import { formatNewEfiDisk } from '../../shared/guests/settings.ts'
 import type { GuestSource } from './guest-source.ts'
 import type { GuestHardwareSpec, GuestWithCreateOptions } from './guest-spec.ts'
-import { bootDiskSlot, hardwareCreateOptions } from './hardware-options.ts'
 import { containerNicOptions, vmNicOptions } from './nics.ts'
 
 /** Command line options by name. Options with a null value are omitted. */
@@ -123,10 +127,33 @@ function listCloudInitSlots(host: GuestWithCreateOptions): readonly string[] {
 }
 
 function listFreeSlots({ guest: { create } }: GuestWithCreateOptions, slots: readonly string[]): readonly string[] {
-  return slots.filter(
-    (slot) =>
-      slot !== bootDiskSlot(create) && !Object.hasOwn({ ...create.disks, ...create.nodeDisks, ...create.cdroms }, slot),
-  )
+  const used = [bootDiskSlot(create), ...listUsedSlots(create).map(([slot]) => slot)]
+  return slots.filter((slot) => !used.includes(slot))
+}
+
+/**
+ * The hardware and `create.options`, also for `set` after cloning. They override quorate's defaults, so spread them last.
+ * None of them replaces a disk of a clone. `storage` is the storage of the first disk.
+ */
+function hardwareCreateOptions({ guest: { type, create } }: GuestWithCreateOptions, storage: string): CommandOptions {
+  const { cpu, machine, firmware, privileged, clone } = create
+  return {
+    ...(cpu === undefined ? {} : { cpu }),
+    ...(machine === undefined ? {} : { machine }),
+    ...(firmware === 'uefi' && clone === undefined
+      ? { bios: 'ovmf', efidisk0: formatNewEfiDisk(create, storage) }
+      : {}),
+    ...(type === 'lxc' && privileged === true && clone === undefined ? { unprivileged: '0' } : {}),
+    ...Object.fromEntries([...formatGuestLines(create, [optionKind])].filter(isSafeArgument)),
+  }
+}
+
+/**
+ * The other options are left to `GuestCreationPlan.settings`. Their values could be taken for an option or a placeholder,
+ * or are encoded. The boot order needs all disks, and a protected container cannot get mount points.
+ */
+function isSafeArgument([key, value]: GuestLine): boolean {
+  return !['boot', 'description', 'protection'].includes(key) && /^[\w/][^{]*$/.test(value)
 }
 
 function commonOptions({ memoryMiB, cores, onboot, startup, tags }: GuestHardwareSpec): CommandOptions {

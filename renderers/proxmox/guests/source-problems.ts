@@ -43,24 +43,10 @@ function conflictProblems(host: GuestWithCreateOptions): readonly Finding[] {
 }
 
 function containerProblems(host: GuestWithCreateOptions): readonly Finding[] {
-  const { os, create } = host.guest
-  const at = (...path: readonly string[]) => hostLabPath(host, 'create', ...path)
-  const problems: Finding[] = []
-  if ((create.image ?? create.imageDownload) !== undefined) {
-    const message = 'a container is created from a template, not from an image'
-    const help = 'use "template" instead, or remove "image"'
-    problems.push(keyErrorFinding('image-of-a-container', at('image'), message, help))
-  }
-  for (const [key, value] of Object.entries({ iso: create.iso ?? create.isoDownload, cloudInit: create.cloudInit })) {
-    const message = `"${key}" applies only to VMs, and ${host.name} is a container`
-    if (value !== undefined) problems.push(keyErrorFinding('source-for-vms-only', at(key), message, 'remove it'))
-  }
-  if (os === 'other' && listSourceKeys(host).length === 0) {
-    const message = `${host.name} has "os: other", so it has no default template`
-    const help = 'name one that "pveam available" lists, without its version:  template: alpine-3.22-default'
-    problems.push(keyErrorFinding('container-without-template', at(), message, help))
-  }
-  return problems
+  if (host.guest.os !== 'other' || listSourceKeys(host).length > 0) return []
+  const message = `${host.name} has "os: other", so it has no default template`
+  const help = 'name one that "pveam available" lists, without its version:  template: alpine-3.22-default'
+  return [keyErrorFinding('container-without-template', hostLabPath(host, 'create'), message, help)]
 }
 
 function vmProblems(host: GuestWithCreateOptions): readonly Finding[] {

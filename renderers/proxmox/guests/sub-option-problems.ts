@@ -1,21 +1,40 @@
 /** Reports the options of disks, NICs and devices that are refused, endanger data or failover, or have no effect. */
 import { errorFinding, hostLabPath, keyErrorFinding, warningFinding, type Finding, type Lab } from '../../renderer.ts'
 import { chooseGuestAccess } from '../../shared/network/guest-networks.ts'
+import { bindMountKind } from '../../shared/guests/devices.ts'
+import { describeGuestKey, driveKinds, listGuestItems, parseGuestKey } from '../../shared/guests/keys.ts'
+import type { GuestKeyKind } from '../../shared/guests/kind.ts'
+import { describeSubOptionRisk, findSubOptionRefusal, formatSubOptionValue } from '../../shared/guests/sub-options.ts'
 import { formatGuestReplicationJobs, listHaGuests } from '../ha/replication-jobs-and-ha-guests.ts'
-import { describeHardwareKey } from './hardware-lines.ts'
+import { toLabGuest } from './guest-spec.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
-import {
-  describeSubOptionRisk,
-  findSubOptionRefusal,
-  listDeclaredSubOptions,
-  type DeclaredSubOption,
-} from './sub-options.ts'
+
+interface DeclaredSubOption {
+  readonly kind: GuestKeyKind
+  /** The key of the hardware's line. */
+  readonly owner: string
+  readonly name: string
+  /** As Proxmox VE stores it. */
+  readonly value: string
+  /** In the guest's file. */
+  readonly path: readonly (string | number)[]
+}
 
 export function findSubOptionProblems(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
-  return listDeclaredSubOptions(lab, host).flatMap((option) => {
-    const { place, name, value, path } = option
+  const declared = listGuestItems(toLabGuest(lab, host)).flatMap(
+    ({ kind, key: owner, options = {}, path = [], optionsPath = [...path, 'options'] }) =>
+      Object.entries(options).map(([name, value]) => ({
+        kind,
+        owner,
+        name,
+        value: formatSubOptionValue(name, value),
+        path: [...optionsPath, name],
+      })),
+  )
+  return declared.flatMap((option) => {
+    const { kind, name, value, path } = option
     const at = hostLabPath(host, ...path)
-    const refusal = findSubOptionRefusal(place, name)
+    const refusal = findSubOptionRefusal(kind, name)
     if (refusal !== null) return [keyErrorFinding('option-refused', at, `"${name}" ${refusal.reason}`, refusal.help)]
     if (name === 'iothread' && value === '1') return findIgnoredIoThread(host, option)
     const hasIpv6 = host.addresses[path[1] ?? '']?.addresses.some(({ family }) => family === 6) === true
@@ -35,17 +54,17 @@ export function findSubOptionProblems(lab: Lab, host: VmOrContainerHost): readon
 function findRisk(
   lab: Lab,
   host: VmOrContainerHost,
-  { place, owner, name, value, path }: DeclaredSubOption,
+  { kind, owner, name, value, path }: DeclaredSubOption,
 ): readonly Finding[] {
   const risk = describeSubOptionRisk(name, value)
   if (risk === undefined) return []
   const at = hostLabPath(host, ...path)
-  const message = `${describeHardwareKey(owner)} of ${host.name} has ${name}=${value}, so ${risk}`
+  const message = `${describeGuestKey(owner)} of ${host.name} has ${name}=${value}, so ${risk}`
   if (name === 'replicate') {
     const isReplicated = listHaGuests(lab).some(
       (each) => each.host.name === host.name && formatGuestReplicationJobs(each) !== null,
     )
-    return isReplicated && place !== 'bindMounts'
+    return isReplicated && kind !== bindMountKind
       ? [
           errorFinding(
             'option-breaks-guest',
@@ -67,16 +86,17 @@ function findRisk(
 function findIgnoredIoThread(host: VmOrContainerHost, { owner, path }: DeclaredSubOption): readonly Finding[] {
   const at = hostLabPath(host, ...path)
   const controller = host.guest.create?.options?.['scsihw'] ?? 'virtio-scsi-single'
-  if (!/^(?:drive|nodedisk)\/(?:scsi|virtio)/.test(owner))
+  const { kind, name: slot } = parseGuestKey(owner)
+  if (!driveKinds.includes(kind) || !/^(?:scsi|virtio)/.test(slot))
     return [
       keyErrorFinding(
         'option-refused',
         at,
-        `"iothread" works only for SCSI and VirtIO disks, and not for ${describeHardwareKey(owner)} of ${host.name}`,
+        `"iothread" works only for SCSI and VirtIO disks, and not for ${describeGuestKey(owner)} of ${host.name}`,
         'remove it',
       ),
     ]
-  if (owner.includes('/virtio') || controller === 'virtio-scsi-single') return []
+  if (slot.startsWith('virtio') || controller === 'virtio-scsi-single') return []
   const message = `"iothread" has no effect, because ${host.name} has the controller ${controller}`
   return [
     warningFinding(

@@ -9,6 +9,8 @@ import {
   type Finding,
   type Lab,
 } from '../../renderer.ts'
+import { cdromKind } from '../../shared/guests/devices.ts'
+import { listGuestItems } from '../../shared/guests/keys.ts'
 import { proxmoxReservedMemoryMiB, listDefaultMemory } from './failover.ts'
 import { selectGuestsByNameOrTag } from '../guests/select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
@@ -83,17 +85,12 @@ function failoverProblems(haGuest: HaGuest, { ha, storage = {} }: ProxmoxService
 }
 
 function isoWarnings({ host }: HaGuest, { storage = {} }: ProxmoxService): readonly Finding[] {
-  return Object.entries(host.guest.create?.cdroms ?? {}).flatMap(([slot, volume]) => {
-    const found = storage[volume.split(':')[0] ?? '']
-    if (volume === 'none' || (found !== undefined && isSharedStorage(found))) return []
+  return listGuestItems(host.guest.create ?? {}, [cdromKind]).flatMap(({ storage: id, path = [] }) => {
+    const found = storage[id ?? '']
+    if (id === undefined || (found !== undefined && isSharedStorage(found))) return []
     const message = `${host.name} cannot migrate with this ISO, and starts only on nodes that have the file`
     return [
-      warningFinding(
-        'survives-with-iso',
-        hostLabPath(host, 'create', 'cdroms', slot),
-        message,
-        'write none, or use a shared storage',
-      ),
+      warningFinding('survives-with-iso', hostLabPath(host, ...path), message, 'write none, or use a shared storage'),
     ]
   })
 }

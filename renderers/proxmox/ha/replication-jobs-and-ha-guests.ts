@@ -9,6 +9,8 @@ import { proxmoxNodes } from '../nodes.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isSharedStorage } from '../storage.ts'
 import { findUplinkNetwork } from '../../shared/network/guest-networks.ts'
+import { diskKind, mountKind } from '../../shared/guests/disks.ts'
+import { listGuestItems } from '../../shared/guests/keys.ts'
 
 export interface HaGuest {
   readonly host: VmOrContainerHost
@@ -106,9 +108,7 @@ export function findGuestHaPlacementRule(guest: string, ha: PveHaDefinition | un
 
 /** Returns the storages of all the guest's disks. `first` is that of its first disk, if known. */
 export function listDiskStorages({ guest }: Pick<Host, 'guest'>, first: string | null): readonly string[] {
-  const additional = Object.values({ ...guest?.create?.disks, ...guest?.create?.mounts }).flatMap(
-    ({ storage }) => storage ?? [],
-  )
+  const additional = listGuestItems(guest?.create ?? {}, [diskKind, mountKind]).flatMap(({ storage }) => storage ?? [])
   return [...new Set([...(first === null ? [] : [first]), ...additional])]
 }
 

@@ -3,6 +3,8 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { defaultDebianRelease } from '../../../renderers/shared/model/lab.ts'
+import { storageKind } from '../../../renderers/shared/guests/disks.ts'
+import { parseGuestKey, parseGuestLines } from '../../../renderers/shared/guests/keys.ts'
 import type { LabRendering } from '../../lib/bundle/rendering.ts'
 import { stripChecksDemoCannotSimulate } from './unsimulated-services.ts'
 import type { Clock } from '../../lib/deployment/clock.ts'
@@ -100,7 +102,9 @@ function provideDebianReleases(lab: SimulatedLab, { hosts }: LabRendering): void
 function provideGuestStorages(lab: SimulatedLab, { hosts }: LabRendering, { guests = {} }: LabRendering): void {
   const storages = Object.values(guests).flatMap(({ storage, settings = [] }) => [
     storage ?? '',
-    ...settings.flatMap((line) => /^storage\/\w+: (.+)/.exec(line)?.[1] ?? []),
+    ...[...parseGuestLines(settings.join('\n'))].flatMap(([key, id]) =>
+      parseGuestKey(key).kind === storageKind ? [id] : [],
+    ),
   ])
   if (storages.length === 0) return
   for (const { host } of Object.values(hosts).filter(({ kind }) => kind === 'node'))

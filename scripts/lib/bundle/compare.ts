@@ -1,7 +1,7 @@
 /** Compares two renderings file by file. */
+import { isGuestConfigPath, wildcardNodeInGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { compareStringsByCodeUnit } from './canonical.ts'
 import type { FileChange } from './file-change.ts'
-import { wildcardNodeInGuestConfigPath } from './guests/guest-config.ts'
 import { indexHostBundleFilesByPath, type HostBundleFileEntry } from './file-index.ts'
 import type { HostConfigBundle, LabRendering } from './rendering.ts'
 
@@ -29,7 +29,7 @@ export function listRenderedFileChanges(
 }
 
 function isGuestConfigRemoval({ path, kind }: FileChange): boolean {
-  return kind === 'removed' && wildcardNodeInGuestConfigPath(path) !== path
+  return kind === 'removed' && isGuestConfigPath(path)
 }
 
 /** A guest configuration that moves to another host does not count as removed. */
@@ -39,9 +39,7 @@ function dropMigratedGuests(
 ): readonly FileChange[] {
   const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
   const guestConfigs = new Set(
-    files.flatMap(({ path }) =>
-      wildcardNodeInGuestConfigPath(path) === path ? [] : [wildcardNodeInGuestConfigPath(path)],
-    ),
+    files.flatMap(({ path }) => (isGuestConfigPath(path) ? [wildcardNodeInGuestConfigPath(path)] : [])),
   )
   return changes.filter(
     (change) => !isGuestConfigRemoval(change) || !guestConfigs.has(wildcardNodeInGuestConfigPath(change.path)),
@@ -88,7 +86,7 @@ function followMigrations(
   next: ReadonlyMap<string, HostBundleFileEntry>,
 ): ReadonlyMap<string, HostBundleFileEntry> {
   const moved = [...next.keys()].flatMap((path) => {
-    const id = path.startsWith('/etc/pve/nodes/') && !old.has(path) ? wildcardNodeInGuestConfigPath(path) : path
+    const id = old.has(path) ? path : wildcardNodeInGuestConfigPath(path)
     return id === path ? [] : [[id, path] as const]
   })
   if (moved.length === 0) return old

@@ -1,9 +1,10 @@
 /** Compares the files that an imported lab renders with the files on the hosts. */
 import type { ImportedSecret, EntryOwnership, RunningHost, FileContent } from '../../../renderers/renderer.ts'
+import { isGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
+import { normalizePendingGuestConfig } from '../../../renderers/shared/guests/view.ts'
 import { parseSharedConfigFileEntries } from '../bundle/entries/format.ts'
 import { mergeIntoSharedConfigFile } from '../bundle/entries/merge-file.ts'
 import { fillSecretAndSerialPlaceholders } from '../bundle/fill-placeholders.ts'
-import { wildcardNodeInGuestConfigPath, normalizePendingGuestConfig } from '../bundle/guests/guest-config.ts'
 import { isEquivalentConfig } from '../bundle/meaning/equivalent-config.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
@@ -48,7 +49,7 @@ export function compareRenderedWithHostFiles(
         const { path, mode, owner, store } = file
         const existing = host.files[path]
         const found =
-          existing === undefined || wildcardNodeInGuestConfigPath(path) === path
+          existing === undefined || !isGuestConfigPath(path)
             ? existing
             : { ...existing, text: normalizePendingGuestConfig(existing.text) }
         const identity = { host: host.name, path, service }

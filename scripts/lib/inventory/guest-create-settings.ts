@@ -1,5 +1,6 @@
 /** Lists and removes single settings in the `create` section of an imported guest. */
 import type { Host, Json } from '../../../renderers/renderer.ts'
+import { findCreateKeyKind } from '../../../renderers/shared/guests/keys.ts'
 import {
   resolveGuestCreateOptions,
   serializeGuestCreateOptions,
@@ -14,7 +15,7 @@ export type CreateSettingPath = readonly (string | number)[]
 export function listCreateSettings({ guest }: Host): readonly CreateSettingPath[] {
   const { existing: _, ...section } = serializeGuestCreateOptions(guest?.create ?? {}) as Record<string, Json>
   return Object.entries(section).flatMap(([key, value]) =>
-    typeof value === 'object' && key !== 'features' && key !== 'idmap'
+    typeof value === 'object' && findCreateKeyKind(key)?.type !== 'words'
       ? Object.keys(value ?? {}).map((entry) => [key, entry])
       : [[key]],
   )

@@ -1,10 +1,12 @@
 /** Removes from the imported guests each setting with which the first deployment would change the guest. */
 import type { Host, ImportRemark, Lab } from '../../../renderers/renderer.ts'
-import { wildcardNodeInGuestConfigPath } from '../bundle/guests/guest-config.ts'
 import type { ImportFileComparison } from './compare-files.ts'
 import { listCreateSettings, removeCreateSetting, type CreateSettingPath } from './guest-create-settings.ts'
 import { removeCreateSettingFromGuest } from './prune-lab.ts'
 import { locateGuestNic } from '../../../renderers/shared/network/guest-networks.ts'
+import { isGuestConfigPath, parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
+import { formatGuestKey } from '../../../renderers/shared/guests/keys.ts'
+import { formatNicId, nicKind } from '../../../renderers/shared/guests/nics.ts'
 
 /** Renders a lab and compares it with the hosts. Null if the lab has an error. */
 type LabComparer = (lab: Lab) => readonly ImportFileComparison[] | null
@@ -21,8 +23,7 @@ export function removeSettingsThatChangeGuests(found: Lab, compare: LabComparer,
 /** A NIC that differs has another MTU than its network, or lacks the network's gateway. */
 function withoutInheritedNicSettings({ networks }: Lab, host: Host, changes: readonly string[]): Host {
   const addresses = Object.values(host.addresses).map((attachment) => {
-    const { bridge, vlan } = locateGuestNic({ networks }, attachment)
-    const key = `+card/${bridge}${vlan === undefined ? '' : `/${vlan}`}:`
+    const key = `+${formatGuestKey(nicKind, formatNicId(locateGuestNic({ networks }, attachment)))}:`
     const differs = changes.some((line) => line.startsWith(key))
     return [attachment.network, differs ? { ...attachment, inherit: false as const } : attachment] as const
   })
@@ -52,7 +53,8 @@ function removeCreateSettings(found: Lab, compare: LabComparer, remarks: ImportR
   const irreconcilable = files === null ? differing : findDifferingGuests(lab, files)
   for (const [name, file] of differing) {
     const guest = `the guest "${name}" (${found.hosts[name]?.guest?.vmid})`
-    const changes = (irreconcilable.get(name) ?? file).changes?.join(' ').replaceAll('card/', 'NIC on ') ?? ''
+    const changes =
+      (irreconcilable.get(name) ?? file).changes?.join(' ').replaceAll(formatGuestKey(nicKind, ''), 'NIC on ') ?? ''
     const keys = omitted.get(name)?.map((path) => path.join('.')) ?? []
     const what = irreconcilable.has(name) ? '"create"' : keys.join(', ')
     if (irreconcilable.has(name)) lab = removeCreateSettingFromGuest(lab, name)
@@ -66,10 +68,10 @@ function findDifferingGuests(
   lab: Lab,
   files: readonly ImportFileComparison[],
 ): ReadonlyMap<string, ImportFileComparison> {
-  const differing = files.filter(({ path, same }) => wildcardNodeInGuestConfigPath(path) !== path && same === 'other')
+  const differing = files.filter(({ path, same }) => isGuestConfigPath(path) && same === 'other')
   return new Map(
     Object.values(lab.hosts).flatMap(({ name, guest }) => {
-      const file = differing.find(({ path }) => path.endsWith(`/${guest?.vmid}.conf`))
+      const file = differing.find(({ path }) => parseGuestConfigPath(path)?.vmid === guest?.vmid)
       return file === undefined || guest?.create === undefined ? [] : [[name, file] as const]
     }),
   )

@@ -6,6 +6,7 @@ import {
   type GuestBackupSchedule,
 } from '../../../renderers/shared/model/backup-interval.ts'
 import { defaultDiskGiB } from '../../../renderers/shared/model/guest-create-options.ts'
+import { deviceKinds, listGuestItems } from '../../../renderers/shared/guests/keys.ts'
 import type { GuestFailover } from '../analysis/guest-failover.ts'
 import { joinWithAnd } from '../definition/resolve/draft.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
@@ -122,40 +123,12 @@ function diskSection(create: GuestCreateOptions, plannedStorage: string | undefi
     ${htmlTable({ label: 'Disks' }, ['Disk', 'Size', 'Storage', 'Backed up'], rows)}`
 }
 
-function deviceSection({
-  pci = [],
-  usb = [],
-  nodeDisks = {},
-  bindMounts = {},
-  devices = {},
-}: GuestCreateOptions): Markup {
-  const row = (kind: string, source: string, ...details: readonly (string | false | undefined)[]) => [
-    kind,
-    html`<code>${source}</code>`,
-    details.filter((detail) => typeof detail === 'string').join(', '),
-  ]
-  const rows = [
-    ...pci.map(({ address, mapping, mdev, pcie, primaryGpu }) =>
-      row(
-        'PCI device',
-        mapping ?? address ?? '',
-        mapping !== undefined && 'resource mapping',
-        mdev,
-        pcie && 'PCI Express',
-        primaryGpu && 'primary GPU',
-      ),
-    ),
-    ...usb.map(({ id, port, mapping, usb3 }) =>
-      row('USB device', mapping ?? id ?? `port ${port}`, mapping !== undefined && 'resource mapping', usb3 && 'USB 3'),
-    ),
-    ...Object.entries(nodeDisks).map(([slot, { device, backup }]) =>
-      row('Node disk', device, `as ${slot}`, backup !== true && 'not backed up'),
-    ),
-    ...Object.entries(bindMounts).map(([folder, { source, readOnly, shared }]) =>
-      row('Bind mount', source, `at ${folder}`, readOnly && 'read-only', shared && 'on every node', 'not backed up'),
-    ),
-    ...Object.entries(devices).map(([path, { readOnly }]) => row('Device node', path, readOnly && 'read-only')),
-  ]
+function deviceSection(create: GuestCreateOptions): Markup {
+  const rows = listGuestItems(create, deviceKinds).flatMap(({ summary }) => {
+    if (summary === undefined) return []
+    const [title, source, ...details] = summary
+    return [[title, html`<code>${source}</code>`, details.filter((detail) => typeof detail === 'string').join(', ')]]
+  })
   return html`<h2>Devices</h2>
     ${rows.length === 0 ? html`<p>The lab passes no device or folder of the node through.</p>` : htmlTable({ label: 'Devices' }, ['Device', 'On the node', 'Details'], rows)}`
 }

@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-config.ts'
-import { parseGuestLines } from '../../../scripts/lib/bundle/guests/guest-disks.ts'
+import { parseGuestLines } from '../../../renderers/shared/guests/keys.ts'
 import { findDiskProblems } from '../../../scripts/lib/deployment/proxmox-guests/disks/disk-problems.ts'
 import type { GuestHardwareState } from '../../../scripts/lib/deployment/proxmox-guests/disks/guest-state.ts'
 import { learnVolumes } from '../../../scripts/lib/deployment/proxmox-guests/disks/locate-disk.ts'

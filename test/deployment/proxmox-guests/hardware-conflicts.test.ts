@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { normalizeGuestConfig } from '../../../scripts/lib/bundle/guests/guest-config.ts'
+import { normalizeGuestConfig } from '../../../renderers/shared/guests/view.ts'
 import { refuseGuestHardwareConflict } from '../../../scripts/lib/deployment/run/refusals/refuse-hardware-conflict.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'

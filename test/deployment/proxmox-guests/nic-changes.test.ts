@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { normalizeGuestConfig } from '../../../renderers/shared/guests/view.ts'
 import { revertSharedConfigFileChange } from '../../../scripts/lib/bundle/entries/merge-file.ts'
-import { normalizeGuestConfig } from '../../../scripts/lib/bundle/guests/guest-config.ts'
 import { hostScriptSectionDeclarations } from '../../../scripts/lib/deployment/host-script/parts.ts'
 import {
   haveSameConfigFileEntries,

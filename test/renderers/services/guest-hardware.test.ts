@@ -1,7 +1,8 @@
 /** What `create.options` accepts, and how the plan classifies changes to a guest's hardware. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { formatOptionValue, isPassThroughOption } from '../../../renderers/proxmox/guests/pass-through-options.ts'
+import { isPassThroughOption } from '../../../renderers/shared/guests/option-refusals.ts'
+import { formatOptionValue } from '../../../renderers/shared/guests/options.ts'
 import { adaptGuestsForRealPveRehearsal } from '../../../scripts/lib/twin/node-image/adapt-guests.ts'
 import { renderHardwareLab } from '../../deployment/labs/guest-lab.ts'
 import { applyMergePatch, readLabValues } from '../../settings/lab-files.ts'
@@ -51,6 +52,7 @@ test('values are spelled as Proxmox VE stores them', () => {
     Object.entries(values).map(([key, value]) => formatOptionValue(key, value)),
     ['0', 'no', '1', '1.5', 'a b', '%C3%A4%3A %25'],
   )
+  assert.is(formatOptionValue('keyboard', '007'), '007')
 })
 
 test('a value that looks like an option or a placeholder is not an argument of the create command', () => {

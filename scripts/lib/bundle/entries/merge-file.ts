@@ -1,4 +1,5 @@
 /** Merges the entries that quorate manages into a file shared with other writers. */
+import { resolveNicAliases, restoreNicAliases } from '../../../../renderers/shared/guests/nic-aliases.ts'
 import {
   isEmptyParent,
   parseSharedConfigFileEntries,
@@ -6,7 +7,6 @@ import {
   type SharedConfigFileFormat,
   type SharedConfigFileTextSpan,
 } from './format.ts'
-import { resolveNicAliases, restoreNicAliases } from '../guests/guest-nics.ts'
 import { threeWayMergeConfigEntry } from './merge-entry.ts'
 
 /**

@@ -4,9 +4,15 @@ import {
   parseGuestVolume,
   type GuestConfigVolume,
 } from '../../../../renderers/shared/formats/parse-guest-config.ts'
-
-/** The values of a view, by key. */
-export type GuestLines = ReadonlyMap<string, string>
+import {
+  bootDiskSlot,
+  formatDiskKey,
+  pendingRemovalKind,
+  tpmKind,
+  tpmSlot,
+} from '../../../../renderers/shared/guests/disks.ts'
+import { describeGuestKey, parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
+import type { GuestLines } from '../../../../renderers/shared/guests/kind.ts'
 
 export interface GuestDisk extends GuestConfigVolume {
   /** Where the guest sees it: at a container's mount point, or else in its slot. The lab names a disk by its place. */
@@ -14,10 +20,6 @@ export interface GuestDisk extends GuestConfigVolume {
   /** The key in the guest's configuration. */
   readonly slot: string
   readonly value: string
-}
-
-export function parseGuestLines(text: string): GuestLines {
-  return new Map([...text.matchAll(/^([^:\n]+): (.*)$/gm)].map(([, key = '', value = '']) => [key, value]))
 }
 
 /** Null for a CD drive, a bind mount, a disk of the node, and any other setting. */
@@ -35,9 +37,10 @@ export function listAttachedDisks(view: GuestLines): readonly GuestDisk[] {
 
 /** The disks that a pending change detaches at the next start. */
 export function listLeavingDisks(view: GuestLines): readonly GuestDisk[] {
-  return [...view].flatMap(([key, value]) =>
-    key.startsWith('deleted/') ? (parseGuestDisk(key.slice('deleted/'.length), value) ?? []) : [],
-  )
+  return [...view].flatMap(([key, value]) => {
+    const { kind, name } = parseGuestKey(key)
+    return kind === pendingRemovalKind ? (parseGuestDisk(name, value) ?? []) : []
+  })
 }
 
 /** The IDs of the volumes that are unused, or will be from the next start. */
@@ -54,15 +57,14 @@ export function listDetachedVolumes(view: GuestLines): readonly string[] {
 export function listLabDiskKeys(lines: GuestLines, tool: 'pct' | 'qm'): ReadonlyMap<string, string> {
   return new Map(
     [...lines.keys()].flatMap((key) => {
-      if (key === 'disk') return [[tool === 'pct' ? 'rootfs' : 'scsi0', key] as const]
-      const place = /^(?:disk\/|drive\/|mount(?=\/))(.*)/.exec(key)?.[1]
-      return place === undefined ? [] : [[place, key] as const]
+      const { kind, name } = parseGuestKey(key)
+      const first = tool === 'pct' ? 'rootfs' : bootDiskSlot({})
+      return kind.holdsData === true ? [[name || (kind === tpmKind ? tpmSlot : first), key] as const] : []
     }),
   )
 }
 
 /** For example "the disk scsi1" or "the disk at /srv". */
 export function describeDiskPlace(place: string): string {
-  if (place === 'tpmstate0') return 'the TPM state'
-  return place === 'rootfs' ? 'the root disk' : `the disk ${place.startsWith('/') ? 'at ' : ''}${place}`
+  return place === tpmSlot ? 'the TPM state' : describeGuestKey(formatDiskKey(place))
 }

@@ -1,6 +1,6 @@
 /** Detects renamed guests by their VMID and applies the new names. Pure. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import { wildcardNodeInGuestConfigPath } from './guest-config.ts'
+import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import type { HostConfigBundle, LabRendering } from '../rendering.ts'
 
 /** Maps each old name to the new name. */
@@ -30,7 +30,7 @@ export function renameGuestsInBundle(bundle: HostConfigBundle, renames: GuestRen
     )
   }
   const parts = bundle.parts.map((part) => {
-    const isGuest = part.files.some(({ path }) => wildcardNodeInGuestConfigPath(path) !== path)
+    const isGuest = part.files.some(({ path }) => isGuestConfigPath(path))
     return isGuest ? { ...part, id: part.id.replace(/(?<=\.guest\.).+/, rename) } : part
   })
   return {

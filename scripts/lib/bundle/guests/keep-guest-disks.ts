@@ -1,5 +1,12 @@
-/** The lines of a guest's view (host-script/guest-config.sh) that start with the size of a disk. */
-const diskLine = /^(disk|(?:disk|drive|mount)\/[^:\n]+): ([^,\n]*)(.*)\n/gm
+/** A disk never shrinks and is never removed, whatever the lab or a rollback wants. */
+import { isDiskKey } from '../../../../renderers/shared/guests/keys.ts'
+
+const anyLine = /^([^:\n]+): ([^,\n]*)(.*)\n/gm
+
+/** The lines of a guest's view that start with the size of a disk. */
+function matchDiskLines(view: string): readonly RegExpMatchArray[] {
+  return [...view.matchAll(anyLine)].filter(([, key = '']) => isDiskKey(key))
+}
 
 const mebibytesPerUnit: Readonly<Record<string, number>> = { K: 1 / 1024, M: 1, G: 1024, T: 1024 * 1024 }
 
@@ -13,8 +20,8 @@ export function findLargerDisks(
   wanted: string,
   current: string,
 ): readonly { readonly key: string; readonly wanted: string; readonly size: string; readonly line: string }[] {
-  const sizes = new Map([...current.matchAll(diskLine)].map(([, key, size]) => [key, size]))
-  return [...wanted.matchAll(diskLine)].flatMap(([, key = '', wantedSize = '', rest]) => {
+  const sizes = new Map(matchDiskLines(current).map(([, key, size]) => [key, size]))
+  return matchDiskLines(wanted).flatMap(([, key = '', wantedSize = '', rest]) => {
     const size = sizes.get(key) ?? ''
     const isLarger = parseMebibytes(size) > parseMebibytes(wantedSize)
     return isLarger ? [{ key, wanted: wantedSize, size, line: `${key}: ${size}${rest}\n` }] : []
@@ -41,9 +48,7 @@ export function keepLargerDisks(
  * Backup flags are still reverted.
  */
 export function keepGuestDisks(reverted: string, current: string): string {
-  const flags = new Map([...reverted.matchAll(diskLine)].map(([, key, , rest]) => [key, rest]))
-  const disks = [...current.matchAll(diskLine)].map(
-    ([, key, size, rest]) => `${key}: ${size}${flags.get(key) ?? rest}\n`,
-  )
-  return reverted.replaceAll(diskLine, '') + disks.join('')
+  const flags = new Map(matchDiskLines(reverted).map(([, key, , rest]) => [key, rest]))
+  const disks = matchDiskLines(current).map(([, key, size, rest]) => `${key}: ${size}${flags.get(key) ?? rest}\n`)
+  return reverted.replaceAll(anyLine, (line, key: string) => (isDiskKey(key) ? '' : line)) + disks.join('')
 }

@@ -1,4 +1,4 @@
-# Derives the lines for a guest's hardware in its view (guest-config.sh). scripts/lib/bundle/guests/guest-hardware.ts does the same for import.
+# Derives the lines for a guest's hardware in its view (guest-config.sh). renderers/shared/guests/ does the same for import.
 #
 #   bind/FOLDER       the source and options of a bind mount
 #   device/PATH       a container's device

@@ -7,7 +7,7 @@
 #   alias/BRIDGE  only if all NICs on the bridge are tagged: the ID of the first one, which card/BRIDGE and mac/BRIDGE then describe too. So a lab that
 #                 declares no VLAN manages a NIC that was tagged by hand, and leaves its tag alone.
 #
-# bundle/guests/guest-nics.ts derives the same lines.
+# renderers/shared/guests/nics.ts derives the same lines.
 
 # choose_nic is called for each NIC. It keeps the NIC's number in `nic`, by ID, and the first ID in `first_nic`, by bridge.
 # shellcheck disable=SC2016,SC2034 # awk's own variables; used by guest-config.sh

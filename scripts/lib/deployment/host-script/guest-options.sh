@@ -2,7 +2,7 @@
 #
 #   option/OWNER,NAME  OWNER is "rootfs", or the key of the hardware's own line, such as drive/scsi1 or card/vmbr0
 #
-# So the lab manages single options, and leaves the others alone. renderers/shared/formats/guest-sub-options.ts derives the same lines.
+# So the lab manages single options, and leaves the others alone. renderers/shared/guests/sub-options.ts derives the same lines.
 
 # shellcheck disable=SC2016 # awk's own variables
 guest_options='

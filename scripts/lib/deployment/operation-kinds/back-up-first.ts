@@ -1,5 +1,7 @@
 /** Implements `deploy --backup-first`: backs up the guests whose disks the rollout changes. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
+import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
+import { isDiskKey } from '../../../../renderers/shared/guests/keys.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { transferTime } from '../../rollout/typical-times.ts'
 import { createHostCommandRunner } from '../host/command-runner.ts'
@@ -44,9 +46,9 @@ function backUp(planned: PlanInput['run'], host: string, node: string, vmid: num
 function listDiskLines(bundles: PerHost<HostConfigBundle>, vmid: number): string {
   const file = Object.values(bundles)
     .flatMap(({ parts }) => parts.flatMap(({ files }) => files))
-    .find(({ path }) => path.startsWith('/etc/pve/nodes/') && path.endsWith(`/${vmid}.conf`))
-  return Object.values(file?.entries ?? {})
-    .filter((line) => /^(disk[:/]|drive\/|mount\/)/.test(line))
+    .find(({ path }) => isConfigOfGuest(path, vmid))
+  return Object.entries(file?.entries ?? {})
+    .flatMap(([key, line]) => (isDiskKey(key) ? [line] : []))
     .toSorted()
     .join('\n')
 }

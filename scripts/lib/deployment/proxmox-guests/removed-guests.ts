@@ -1,4 +1,5 @@
 /** Guests that were removed from the lab keep running until an administrator decides what to do with them. */
+import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { PveQueryRunner } from '../proxmox/pvesh.ts'
@@ -39,7 +40,7 @@ function describeRemovedGuests(
     const steps = [
       configured === null && 'check that no other guest uses its volumes',
       // Otherwise --purge would edit the lab's jobs and HA resources.
-      managed.some(({ path }) => path.endsWith(`/${vmid}.conf`)) && 'deploy this lab',
+      managed.some(({ path }) => isConfigOfGuest(path, vmid)) && 'deploy this lab',
       lock !== null && `wait until its lock (${lock}) is gone or, if no task holds it, run "${tool} unlock ${vmid}"`,
       // --purge removes the jobs, but not the replicas (pve-guest-common, ReplicationConfig.pm).
       (pve?.nodes.length ?? 0) > 1 &&

@@ -8,9 +8,9 @@ import {
   type GuestConfigSetting,
 } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
-import { normalizeGuestConfig } from '../../bundle/guests/guest-config.ts'
+import { mountKind } from '../../../../renderers/shared/guests/disks.ts'
+import { isProxmoxKeyOfKind } from '../../../../renderers/shared/guests/keys.ts'
 import { describeDiskPlace } from '../../bundle/guests/guest-disks.ts'
-import { resolveNicAliases } from '../../bundle/guests/guest-nics.ts'
 
 type Config = readonly GuestConfigSetting[]
 type Volume = ReturnType<typeof listConfiguredVolumes>[number]
@@ -26,18 +26,19 @@ export function listBindMounts(config: Config): readonly Volume[] {
 }
 
 function isBindMount({ key, storage }: Volume): boolean {
-  return key.startsWith('mp') && storage === undefined
+  return isProxmoxKeyOfKind(mountKind, key) && storage === undefined
 }
 
 /** A container's mount points are excluded by default, and all other disks are included. */
 function isExcluded({ key, properties }: Volume): boolean {
-  return /^(?:0|no|off|false)$/.test(properties.get('backup') ?? (key.startsWith('mp') ? '0' : '1'))
+  return /^(?:0|no|off|false)$/.test(properties.get('backup') ?? (isProxmoxKeyOfKind(mountKind, key) ? '0' : '1'))
 }
 
 /** An excluded mount point is created empty, unless its volume belongs to another guest. */
 function listRestoredDisks(config: Config, vmid: number): readonly Volume[] {
   return listDisks(config).filter(
-    (disk) => !isExcluded(disk) || (disk.key.startsWith('mp') && findOtherOwner(disk, vmid) === undefined),
+    (disk) =>
+      !isExcluded(disk) || (isProxmoxKeyOfKind(mountKind, disk.key) && findOtherOwner(disk, vmid) === undefined),
   )
 }
 
@@ -83,20 +84,6 @@ export function describeMissingDisks(
     if (isExcluded(disk)) return isReattached ? [] : [`${name} is not in the backup`]
     return disk.storage === undefined ? [`${name} was ${disk.source}, and returns as a virtual disk`] : []
   })
-}
-
-/**
- * The "card/" lines of the backup's NICs whose place a NIC of the lab takes. Any further NIC may have been added by
- * hand, and stays. `keys` are those that the lab manages.
- */
-export function listMovedNics(config: Config, keys: readonly string[]): readonly string[] {
-  const normalized = normalizeGuestConfig(config.map(({ line }) => line).join('\n'))
-  const added = keys.filter((key) => key.startsWith('card/') && !normalized.includes(`\n${key}:`))
-  const isManaged = (id: string) =>
-    keys.some((key) => key === `card/${id}` || normalized.includes(`${key.replace('card/', 'alias/')}: ${id}\n`))
-  return [...resolveNicAliases(normalized).matchAll(/^card\/(\S+):.*/gm)]
-    .flatMap(([line, id = '']) => (isManaged(id) ? [] : [line]))
-    .slice(0, added.length)
 }
 
 /**

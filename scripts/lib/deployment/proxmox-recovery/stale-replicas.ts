@@ -4,6 +4,7 @@
  */
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import { readPmxcfsFiles } from '../proxmox/read-files.ts'
@@ -23,7 +24,7 @@ export async function planRenamingReplicas(
   const isReplicated =
     files.get('replication.cfg')?.includes(`local: ${guest.vmid}-`) === true ||
     [...indexCoManagedFiles(Object.values(target.hosts))].some(
-      ([path, { entries }]) => path.endsWith(`/${guest.vmid}.conf`) && entries?.['copies'] !== undefined,
+      ([path, { entries }]) => isConfigOfGuest(path, guest.vmid) && entries?.['copies'] !== undefined,
     )
   const storages = parsePveSectionsById(files.get('storage.cfg') ?? '')
   const renames = replicas.flatMap(({ node, id }) => {

@@ -1,7 +1,11 @@
 /** The operations that take a guest from its restored disks to running, if it is complete. */
 import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
-import { listLabDiskKeys, parseGuestLines } from '../../bundle/guests/guest-disks.ts'
+import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
+import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
+import { listMovedNics } from '../../../../renderers/shared/guests/nic-aliases.ts'
+import { normalizeGuestConfig } from '../../../../renderers/shared/guests/view.ts'
+import { listLabDiskKeys } from '../../bundle/guests/guest-disks.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { createRunRefusedError } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
@@ -18,7 +22,7 @@ import { readPmxcfsFiles } from '../proxmox/read-files.ts'
 import { listNodeStorages } from '../proxmox/storages.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 import { setHaState, type RestoreOperation } from './restore-backup.ts'
-import { describeMissingDisks, listBindMounts, listMovedNics } from './restore-command.ts'
+import { describeMissingDisks, listBindMounts } from './restore-command.ts'
 import type { RestoreContext } from './restore-context.ts'
 import { listSurvivingSharedDisks } from './restore-volumes.ts'
 import { refuseUnavailableDevices } from '../run/refusals/refuse-unsafe-passthrough.ts'
@@ -58,7 +62,7 @@ export async function listGaps(
 
 function findLabEntries({ hosts }: RestoreContext['target'], vmid: number): Readonly<Record<string, string>> {
   const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
-  return files.find(({ path }) => path.startsWith('/etc/pve/nodes/') && path.endsWith(`/${vmid}.conf`))?.entries ?? {}
+  return files.find(({ path }) => isConfigOfGuest(path, vmid))?.entries ?? {}
 }
 
 /** Adds what the restore command has left out or copied, except "onboot" and "protection". */
@@ -148,7 +152,8 @@ async function applyLabSettings(context: RestoreContext, guest: OrderedGuest, co
   const { name, node, vmid } = guest
   const entries = findLabEntries(target, vmid)
   const lines = Object.values(entries).map((line) => line.replace(/\n$/, ''))
-  if (lines.length > 0) await configureRestoredGuest(session, guest, lines, listMovedNics(config, Object.keys(entries)))
+  const view = normalizeGuestConfig(config.map(({ line }) => line).join('\n'))
+  if (lines.length > 0) await configureRestoredGuest(session, guest, lines, listMovedNics(view, Object.keys(entries)))
   const absentKeys = ['onboot', 'protection'].filter((key) => entries[key] === undefined)
   const unset = absentKeys.filter((key) => config.every((each) => each.key !== key))
   await setOptions(context, guest, [

@@ -9,6 +9,8 @@ import {
   parseGuestVolume,
   type GuestConfigSetting,
 } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { bindMountKind } from '../../../../renderers/shared/guests/devices.ts'
+import { isProxmoxKeyOfKind } from '../../../../renderers/shared/guests/keys.ts'
 
 /**
  * The options that give no access to anything outside the guest (pct.conf(5), qm.conf(5)). Options added by later
@@ -49,7 +51,7 @@ export function resourcesNeededToRestoreGuest(config: readonly GuestConfigSettin
     .filter(
       ({ key, source, properties }) =>
         !key.startsWith('unused') &&
-        !(key.startsWith('mp') && source.startsWith('/')) &&
+        !(isProxmoxKeyOfKind(bindMountKind, key) && source.startsWith('/')) &&
         properties.get('media') !== 'cdrom' &&
         properties.get('backup') !== '0',
     )

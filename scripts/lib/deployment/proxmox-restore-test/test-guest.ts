@@ -3,7 +3,10 @@
  * ever destroys.
  */
 import { parseGuestConfig, type GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { driveKeyPattern } from '../../../../renderers/shared/guests/disks.ts'
+import { isProxmoxNicKey } from '../../../../renderers/shared/guests/nics.ts'
 import { FailureError } from '../../failure.ts'
+import { pmxcfsGuestPath } from '../proxmox/read-files.ts'
 import { queryPveBwlimitArgs } from '../proxmox/limits.ts'
 import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
@@ -34,7 +37,7 @@ export async function restoreBackupAsTestGuest(
   const { node, type, vmid, tag } = testGuest
   const { volume, storage, diskGiB, config } = backup
   const nicArgs = config
-    .filter(({ key }) => /^net\d+$/.test(key))
+    .filter(({ key }) => isProxmoxNicKey(key))
     .flatMap(({ key, value }) => {
       const nic = type === 'lxc' ? `name=eth${key.slice(3)}` : 'virtio'
       return [`--${key}`, [nic, ...(/bridge=[^,]+/.exec(value) ?? []), 'link_down=1'].join(',')]
@@ -121,7 +124,7 @@ async function deleteCloudInitDrive(
   config: readonly GuestConfigSetting[],
 ): Promise<void> {
   const drive = config.find(
-    ({ key, value }) => /^(ide|sata|scsi)\d+$/.test(key) && value.includes(`vm-${vmid}-cloudinit`),
+    ({ key, value }) => driveKeyPattern.test(key) && value.includes(`vm-${vmid}-cloudinit`),
   )?.key
   if (drive === undefined) return
   const args = ['qm', 'set', String(vmid), '--delete', drive]
@@ -158,8 +161,8 @@ async function readTaggedConfig(
 }
 
 /** Returns a command that runs the script with the guest's configuration file in $file. */
-function onConfigFile({ node, type, vmid }: RestoreTestGuest, script: string): readonly string[] {
-  const path = `nodes/${node}/${type === 'lxc' ? 'lxc' : 'qemu-server'}/${vmid}.conf`
+function onConfigFile(guest: RestoreTestGuest, script: string): readonly string[] {
+  const path = pmxcfsGuestPath(guest)
   return ['sh', '-c', `file=\${QUORATE_ROOT-}/etc/pve/$1; ${script}`, 'sh', path]
 }
 

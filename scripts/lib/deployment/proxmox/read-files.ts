@@ -1,5 +1,6 @@
 import type { PveConfigFileSection } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { parsePveStorageCfg } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import { formatGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import type { PveClusterGuestSummary } from './guests.ts'
 import type { PveQueryRunner } from './pvesh.ts'
@@ -26,7 +27,7 @@ export async function readPmxcfsFiles(
 
 /** Relative to /etc/pve. */
 export function pmxcfsGuestPath({ node, type, vmid }: Pick<PveClusterGuestSummary, 'node' | 'type' | 'vmid'>): string {
-  return `nodes/${node}/${type === 'lxc' ? 'lxc' : 'qemu-server'}/${vmid}.conf`
+  return formatGuestConfigPath({ node, type: type === 'lxc' ? type : 'vm', vmid }).slice('/etc/pve/'.length)
 }
 
 /** Returns the storages by ID. */

@@ -9,6 +9,9 @@ import {
 import { parsePvePropertyString } from '../../../../renderers/shared/formats/parse-property-string.ts'
 import type { PveConfigFileSection } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { parsePveStorageCfg } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { isProxmoxKeyOfKind } from '../../../../renderers/shared/guests/keys.ts'
+import { nicKind } from '../../../../renderers/shared/guests/nics.ts'
 import type { LabRendering, LiveGuest } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
@@ -57,8 +60,9 @@ export async function readGuestStorageUses(commands: PveQueryRunner, node: strin
   const storages = parsePveStorageCfg(files.get('storage.cfg') ?? '')
   const members = (files.get('corosync.conf') ?? '').matchAll(/^\s*name:\s*(\S+)/gm)
   const guests = [...files].flatMap(([path, text]): readonly ConfiguredGuest[] => {
-    const [, home, folder, vmid] = /^nodes\/([^/]+)\/(lxc|qemu-server)\/(\d+)\.conf$/.exec(path) ?? []
-    if (home === undefined) return []
+    const location = parseGuestConfigPath(`/etc/pve/${path}`)
+    if (location === null) return []
+    const { node: home, type, vmid } = location
     const config = parseGuestConfig(text)
     const current = new Set(config.current)
     const pending = config.pendingKeys.map((key) => ({ key, value: config.values.get(key) ?? '', line: '' }))
@@ -68,8 +72,8 @@ export async function readGuestStorageUses(commands: PveQueryRunner, node: strin
       const isAttached = current.has(setting) && !/^(?:unused\d+|vmstate)$/.test(setting.key)
       return storage === undefined ? [] : [{ storage, source, isAttached }]
     })
-    const [tool, isTemplate] = [folder === 'lxc' ? 'pct' : 'qm', config.values.get('template') === '1'] as const
-    return [{ node: home, vmid: Number(vmid), tool, isTemplate, names: config.current.flatMap(listNames), uses }]
+    const [tool, isTemplate] = [type === 'lxc' ? 'pct' : 'qm', config.values.get('template') === '1'] as const
+    return [{ node: home, vmid, tool, isTemplate, names: config.current.flatMap(listNames), uses }]
   })
   return { nodes: [...new Set([node, ...[...members].map(([, name]) => name!)])], storages, guests }
 }
@@ -123,7 +127,7 @@ function findMountedStorage(storages: Storages, path: string): string | undefine
 
 function listNames({ key, value }: GuestConfigSetting): readonly string[] {
   if (key === 'hostname' || key === 'name') return [value.toLowerCase()]
-  const addresses = /^(?:net|ipconfig)\d+$/.test(key) ? value.matchAll(/(?:^|,)ip6?=([^,/]+)\//g) : []
+  const addresses = isProxmoxKeyOfKind(nicKind, key) ? value.matchAll(/(?:^|,)ip6?=([^,/]+)\//g) : []
   return [...addresses].map(([, ip = '']) => ip.toLowerCase())
 }
 

@@ -1,5 +1,5 @@
 /** Adds to a guest's outcome what the steps on its node have done to it, or have left undone. Pure. */
-import { wildcardNodeInGuestConfigPath } from '../../bundle/guests/guest-config.ts'
+import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { HostDeployOutcome } from '../outcome.ts'
 import type { DeploymentOutcomeInput, DeploymentRunProgress } from './run.ts'
@@ -32,9 +32,7 @@ export function addNodeStepsToGuestOutcome(
 }
 
 function changesConfig({ writes }: Step, vmid: number): boolean {
-  return writes.some(({ changes }) =>
-    changes.some(({ path }) => path.endsWith(`/${vmid}.conf`) && wildcardNodeInGuestConfigPath(path) !== path),
-  )
+  return writes.some(({ changes }) => changes.some(({ path }) => isConfigOfGuest(path, vmid)))
 }
 
 function describeReboots(progress: DeploymentRunProgress, steps: readonly Step[], host: string): readonly string[] {

@@ -1,4 +1,5 @@
 /** Turns the hosts' state into the rollout that will be carried out. */
+import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
@@ -74,10 +75,7 @@ async function addUsersOfChangingGuests(
   facts: ReadonlyMap<string, HostFacts>,
   { target, assessment }: TargetVsHostsComparison,
 ): Promise<LabRendering> {
-  const vmids = assessment.changes.flatMap(({ path }) => {
-    const vmid = /^\/etc\/pve\/nodes\/.*\/(\d+)\.conf$/.exec(path)?.[1]
-    return vmid === undefined ? [] : [Number(vmid)]
-  })
+  const vmids = assessment.changes.flatMap(({ path }) => parseGuestConfigPath(path)?.vmid ?? [])
   if (vmids.length === 0) return target
   const isAvailable = (node: string) => facts.get(node)?.pve?.isMounted === true
   return await addLiveStorageUsers(createPveQueryRunner(session), target, isAvailable, vmids)

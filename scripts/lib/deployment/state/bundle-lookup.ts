@@ -1,4 +1,4 @@
-import { isSamePathIgnoringGuestNode } from '../../bundle/guests/guest-config.ts'
+import { isSamePathIgnoringGuestNode } from '../../../../renderers/shared/guests/config-path.ts'
 import type { HostConfigBundle, ManagedFileMetadata, ServicePartManifest } from '../../bundle/rendering.ts'
 
 /** Returns null if the bundle has no file at that path. */

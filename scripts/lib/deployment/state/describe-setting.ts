@@ -1,5 +1,6 @@
 /** Names the settings in Proxmox VE's files as the lab does. Pure. */
-import { parseSubOptionKey } from '../../../../renderers/shared/formats/guest-sub-options.ts'
+import { describeGuestKey, parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
+import type { GuestKeyKind } from '../../../../renderers/shared/guests/kind.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { formatMebibytes } from '../../definition/resolve/mebibytes.ts'
 import type { DriftedSetting, SettingDifference } from './setting-drift.ts'
@@ -10,15 +11,7 @@ export const labKeysByField: ReadonlyMap<string, string> = new Map(Object.entrie
   'user.2': 'enabled', 'user.3': 'expires', 'user.4': 'firstName', 'user.5': 'lastName', 'user.6': 'email',
   'user.7': 'comment', 'token.2': 'expires', 'token.3': 'privilegeSeparation', 'token.4': 'comment',
   'group.3': 'comment', 'pool.2': 'comment', 'role.2': 'privileges', 'acl.1': 'propagate',
-  onboot: 'boot', 'machine/unpinned': 'machine', is_mountpoint: 'mountpoint', 'data-pool': 'dataPool',
-  'fs-name': 'name', monhost: 'monitors',
-}))
-
-// prettier-ignore
-const hardwareNames: ReadonlyMap<string, string> = new Map(Object.entries({
-  bind: 'the bind mount at /', card: 'the NIC on ', cdrom: 'the CD drive ', device: 'the device /', disk: 'the disk ',
-  drive: 'the disk ', mac: 'the MAC address on ', mount: 'the disk at /', nodedisk: 'the disk ', pci: 'the PCI device ',
-  storage: 'the storage of ', usb: 'the USB device ',
+  is_mountpoint: 'mountpoint', 'data-pool': 'dataPool', 'fs-name': 'name', monhost: 'monitors',
 }))
 
 // prettier-ignore
@@ -37,14 +30,15 @@ export function describeSettingDifference(
   const { entry, field, wanted, actual } = setting
   const subject = describeSubject(lab, path, entry)
   if (field === null) return `${subject} was removed`
-  const key = describeKey(field)
+  const key = labKeysByField.get(field) ?? describeGuestKey(field)
   if (/password|secret|client-key|^description$/.test(field) || path.includes('/priv/'))
     return `${subject}: ${key} has changed`
-  const found = `${subject}: ${key} is ${formatValue(key, actual)}`
-  if (!('inLab' in setting)) return `${found}, the lab says ${formatValue(key, wanted)}`
+  const format = (value: string | undefined) => formatValue(key, parseGuestKey(field).kind.type, value)
+  const found = `${subject}: ${key} is ${format(actual)}`
+  if (!('inLab' in setting)) return `${found}, the lab says ${format(wanted)}`
   return setting.inLab === undefined
-    ? `${found}, but was deployed as ${formatValue(key, wanted)}`
-    : `${found}, the lab says ${formatValue(key, setting.inLab)}`
+    ? `${found}, but was deployed as ${format(wanted)}`
+    : `${found}, the lab says ${format(setting.inLab)}`
 }
 
 export function describeSubject({ guestOrder = [] }: GuestNames, path: string, entry: string): string {
@@ -58,17 +52,12 @@ export function describeSubject({ guestOrder = [] }: GuestNames, path: string, e
   return item === undefined ? entry : `${guest(item)} in ${kind} ${name}`
 }
 
-function describeKey(field: string): string {
-  const option = parseSubOptionKey(field)
-  if (option !== null) return `${option.name} of ${describeKey(option.owner)}`
-  if (field === 'copies') return 'replication'
-  return labKeysByField.get(field) ?? field.replace(/^(\w+)\//, (all, kind: string) => hardwareNames.get(kind) ?? all)
-}
-
-function formatValue(key: string, value: string | undefined): string {
+function formatValue(key: string, type: GuestKeyKind['type'], value: string | undefined): string {
   if (value === undefined) return 'not set'
   if (!/^\d{1,12}$/.test(value)) return value.replace(/^\d+[MGT]\b/, '$&iB')
-  if (key === 'memory' || key === 'swap') return formatMebibytes(Number(value))
+  if (type === 'size') return formatMebibytes(Number(value))
   if (key === 'expires') return value === '0' ? 'never' : new Date(Number(value) * 1000).toISOString().slice(0, 10)
-  return ['boot', 'enabled', 'privilegeSeparation', 'propagate'].includes(key) ? String(value === '1') : value
+  return type === 'boolean' || ['enabled', 'privilegeSeparation', 'propagate'].includes(key)
+    ? String(value === '1')
+    : value
 }

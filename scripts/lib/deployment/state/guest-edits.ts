@@ -3,6 +3,7 @@
  * manifests and on the records of unfinished runs.
  */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { renameGuestsInBundle, type GuestRenames } from '../../bundle/guests/guest-renames.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { StartedRelocation } from '../host/client/proxmox-guests.ts'
@@ -27,9 +28,9 @@ function listDeployed(facts: AllFacts): ReadonlyMap<number, readonly { node: str
   const found = new Map<number, { node: string; name: string }[]>()
   for (const { id, files } of [...facts.values()].flatMap(({ manifest }) => manifest?.parts ?? [])) {
     const [, name] = id.split('.guest.')
-    const [, node, vmid] = /^\/etc\/pve\/nodes\/([^/]+)\/[^/]+\/(\d+)\.conf$/.exec(files[0]?.path ?? '') ?? []
-    if (name === undefined || node === undefined) continue
-    found.set(Number(vmid), [...(found.get(Number(vmid)) ?? []), { node, name }])
+    const config = parseGuestConfigPath(files[0]?.path ?? '')
+    if (name === undefined || config === null) continue
+    found.set(config.vmid, [...(found.get(config.vmid) ?? []), { node: config.node, name }])
   }
   return found
 }

@@ -2,7 +2,9 @@
  * Guest options that are set with qm(1) and pct(1): how long setting them takes, and which ones wait for the next
  * start.
  */
-import { wildcardNodeInGuestConfigPath } from '../../bundle/guests/guest-config.ts'
+import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { isDiskKey, parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
+import { listReplicaNodes } from '../../../../renderers/shared/guests/settings.ts'
 import type { GuestChangeAwaitingRestart } from '../host/client/generation.ts'
 
 /** A file as a step writes it, with the names of the entries that the step sets or removes. */
@@ -22,10 +24,10 @@ const diskSeconds = 60
  * each disk and one for each replication job.
  */
 export function estimateGuestReconfigureSeconds(files: readonly WrittenFile[]): number {
-  const guests = files.filter(({ path }) => wildcardNodeInGuestConfigPath(path) !== path)
+  const guests = files.filter(({ path }) => isGuestConfigPath(path))
   return guests.reduce((sum, { names, text }) => {
-    const disks = new Set(names.filter((name) => /^(?:disk$|(?:disk|drive|mount)\/)/.test(name))).size
-    const jobs = /^copies: (\S+)/m.exec(text)?.[1]?.split(',').length ?? 0
+    const disks = new Set(names.filter(isDiskKey)).size
+    const jobs = listReplicaNodes(parseGuestLines(text)).length
     return sum + callSeconds * (1 + jobs) + diskSeconds * disks
   }, 0)
 }

@@ -1,9 +1,10 @@
 /** Tells the planner what settings the changing guests really have. Pure. */
+import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { removeManagedNicAliases } from '../../../../renderers/shared/guests/nic-aliases.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
 import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
 import { haveSameManagedFields } from '../../bundle/entries/merge-entry.ts'
 import { findFileInHostBundle } from '../../bundle/file-index.ts'
-import { removeManagedNicAliases } from '../../bundle/guests/guest-nics.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { HostFacts } from './facts.ts'
 import {
@@ -20,7 +21,7 @@ export function readLiveGuestSettings(
   changes: readonly FileChange[],
 ): Readonly<Record<string, readonly string[]>> {
   const configs = changes.flatMap(({ host, path }) => {
-    const file = path.startsWith('/etc/pve/nodes/') ? findFileInHostBundle(hosts[host], path)?.file : undefined
+    const file = isGuestConfigPath(path) ? findFileInHostBundle(hosts[host], path)?.file : undefined
     if (file?.own === undefined || !isFileCreatedByOtherProgram(file)) return []
     const live = currentCoManagedFileOnHost(facts, host, file)
     if (live.text === '') return []

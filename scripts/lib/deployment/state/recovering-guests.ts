@@ -1,4 +1,5 @@
 /** Keeps what the loss or restore of a guest has changed on a node from counting as drift. Pure. */
+import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
 import { haveSameManagedFields } from '../../bundle/entries/merge-entry.ts'
 import { filesThatNameGuests, removeGuestsFromEntries } from '../../bundle/guests/withhold-guests.ts'
@@ -37,7 +38,7 @@ export function applyRecoveriesToFacts(fact: HostFacts, recreated: readonly numb
 }
 
 function isConfigOf(vmids: readonly number[], path: string): boolean {
-  return vmids.includes(Number(/^\/etc\/pve\/nodes\/.*\/(\d+)\.conf$/.exec(path)?.[1]))
+  return vmids.includes(parseGuestConfigPath(path)?.vmid ?? NaN)
 }
 
 function differsOnlyInGuests(

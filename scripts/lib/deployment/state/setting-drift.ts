@@ -1,8 +1,8 @@
 /** Compares the lab's entries in Proxmox VE's files with what the cluster has, setting by setting. Pure. */
+import { isGuestConfigPath, wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { keepUnreadAddresses, removeManagedNicAliases } from '../../../../renderers/shared/guests/nic-aliases.ts'
 import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
 import { isSameFieldValue } from '../../bundle/entries/merge-entry.ts'
-import { wildcardNodeInGuestConfigPath } from '../../bundle/guests/guest-config.ts'
-import { keepUnreadAddresses, removeManagedNicAliases } from '../../bundle/guests/guest-nics.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import type { FileDrift } from './assess.ts'
 import type { HostFacts } from './facts.ts'
@@ -97,5 +97,5 @@ export function areEditsKept(
 
 /** Whether `quorate pull` copies edits of this file into the lab. */
 export function isPullablePath(path: string): boolean {
-  return /^\/etc\/pve\/(?:user\.cfg|storage\.cfg|nodes\/.*\/\d+\.conf)$/.test(path)
+  return path === '/etc/pve/user.cfg' || path === '/etc/pve/storage.cfg' || isGuestConfigPath(path)
 }

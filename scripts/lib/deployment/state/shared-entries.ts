@@ -7,8 +7,6 @@ import type { EntryOwnership } from '../../../../renderers/renderer.ts'
 import { removeReferencesToRemovedAccounts } from '../../bundle/entries/accounts.ts'
 import { isSecretFieldValue } from '../../bundle/entries/entry-secrets.ts'
 import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
-import { isSamePathIgnoringGuestNode } from '../../bundle/guests/guest-config.ts'
-import { keepUnreadAddresses, removeManagedNicAliases } from '../../bundle/guests/guest-nics.ts'
 import { keepLargerDisks } from '../../bundle/guests/keep-guest-disks.ts'
 import { haveSameManagedFields, isFallbackEntry } from '../../bundle/entries/merge-entry.ts'
 import {
@@ -24,7 +22,10 @@ import { findBundleFileByPath } from './bundle-lookup.ts'
 import { inspectFilesOnHost } from './inspect.ts'
 import type { HostFacts, ManagedFileStatus } from './facts.ts'
 import type { Session } from '../host/session.ts'
-import { isPermanentSubOption, parseSubOptionKey } from '../../../../renderers/shared/formats/guest-sub-options.ts'
+import { isSamePathIgnoringGuestNode } from '../../../../renderers/shared/guests/config-path.ts'
+import { parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
+import { keepUnreadAddresses, removeManagedNicAliases } from '../../../../renderers/shared/guests/nic-aliases.ts'
+import { isPermanentSubOption } from '../../../../renderers/shared/guests/sub-options.ts'
 import type { CoManagedFileOnHost } from './co-managed-file.ts'
 import { selectSharedConfigFileFormat } from '../../bundle/entries/select-format.ts'
 
@@ -83,7 +84,7 @@ export function currentCoManagedFileOnHost(
   const removedPrefixes = [file, ...files].flatMap((version) => removedKeyPrefixes(version) ?? [])
   // A disk that leaves the lab stays on the guest, with its options.
   const isKeptOption = (name: string) => {
-    const owner = parseSubOptionKey(name)?.owner
+    const owner = parseGuestKey(name).owner?.key
     return (
       owner !== undefined &&
       (isPermanentSubOption(name) ||

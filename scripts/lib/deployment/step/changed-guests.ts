@@ -1,5 +1,8 @@
 /** Handles the guests that a step restarts or readdresses, and preserves quorate's SSH access to them. */
 import type { Id } from '../../../../renderers/renderer.ts'
+import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
+import { parseGuestKey, parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
+import { macKind, nicKind } from '../../../../renderers/shared/guests/nics.ts'
 import { listSshRouteEndpoints, hasGuestSshAddressBeenRemoved, type SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
@@ -104,16 +107,21 @@ export function findVmsWithChangedNics(
   { target, facts }: RolloutState,
   files: readonly CoManagedFileWrite[],
 ): readonly VmWithChangedNics[] {
+  const isRead = (key: string) =>
+    [nicKind, macKind].includes(parseGuestKey(key).kind) ||
+    /^(?:ciupgrade|citype|ciuser|nameserver|searchdomain)$/.test(key)
   const nics = (text = '') =>
-    text
-      .match(/^(?:(?:card|mac)\/|(?:ciupgrade|citype|ciuser|nameserver|searchdomain):).*/gm)
-      ?.toSorted()
+    [...parseGuestLines(text)]
+      .flatMap((line) => (isRead(line[0]) ? [line.join(': ')] : []))
+      .toSorted()
       .join()
   return files
     .filter(({ host, path, text }) => nics(text) !== nics(facts.get(host)?.texts[path]))
     .flatMap(({ host: node, path }) =>
-      Object.entries(target.guests ?? {}).flatMap(([host, { vmid }]) =>
-        path.endsWith(`/qemu-server/${vmid}.conf`) && target.hosts[host]?.os !== 'other' ? [{ host, vmid, node }] : [],
+      Object.entries(target.guests ?? {}).flatMap(([host, { tool, vmid }]) =>
+        tool === 'qm' && isConfigOfGuest(path, vmid) && target.hosts[host]?.os !== 'other'
+          ? [{ host, vmid, node }]
+          : [],
       ),
     )
 }

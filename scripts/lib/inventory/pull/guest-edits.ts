@@ -2,6 +2,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { GuestCreationPlan, Host, Lab } from '../../../../renderers/renderer.ts'
 import { locateGuestNic } from '../../../../renderers/shared/network/guest-networks.ts'
+import { defaultDiskGiB } from '../../../../renderers/shared/model/guest-create-options.ts'
+import { cdromKind } from '../../../../renderers/shared/guests/devices.ts'
+import { diskKind, firstDiskKind } from '../../../../renderers/shared/guests/disks.ts'
+import { parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
+import { listRepeatedNicKeys } from '../../../../renderers/shared/guests/nic-aliases.ts'
+import { formatNicId, macKind } from '../../../../renderers/shared/guests/nics.ts'
+import { machineKind, unpinnedMachineKey } from '../../../../renderers/shared/guests/settings.ts'
 import type { GuestDefaults } from '../../definition/guest-defaults/read-defaults.ts'
 import type { SettingDifference } from '../../deployment/state/setting-drift.ts'
 import { mayContainSecret } from '../secrets/detect-secrets.ts'
@@ -32,7 +39,7 @@ export function listGuestEdits(
   const versions = {
     working: serializeGuest(lab, host),
     imported: serializeGuest(lab, fitNicsToNetworks(lab, imported, text, host)),
-    networks: new Map(nics.map(({ name, bridge, vlan }) => [`${bridge}${vlan === undefined ? '' : `/${vlan}`}`, name])),
+    networks: new Map(nics.map((nic) => [formatNicId(nic), nic.name])),
   }
   const tags = [...new Set([...host.tags.filter((tag) => reservedTags.has(tag)), ...imported.tags])].toSorted()
   const values = listChangedSettings({ by: 'keys' }, guest)
@@ -77,17 +84,18 @@ function isDefaultOrDerived(
   ]
   const isCreated = plan.existing !== true
   const isManaged = (key: string) => deployed?.entries?.[key] !== undefined
-  const aliases = [...text.matchAll(/^alias\/(\S+): (\S+)$/gm)].map(
-    ([, bridge, id]) => `card/${isManaged(`card/${bridge}`) ? id : bridge}`,
-  )
+  const { kind, name, owner } = parseGuestKey(entry)
   // Proxmox VE pins the machine version of a Windows VM.
-  if (entry.startsWith('machine'))
-    return isManaged('machine') || isManaged('machine/unpinned') || text.includes('machine/unpinned: pc\n')
+  if (kind === machineKind) return kind.lines.some(isManaged) || text.includes(`${unpinnedMachineKey}: pc\n`)
+  const isSetAtCreation =
+    kind === cdromKind ||
+    (kind === firstDiskKind && actual === `${defaultDiskGiB}G`) ||
+    (owner?.kind === diskKind && name === 'discard' && actual === 'on')
   return (
     args.some((arg, index) => arg === `--${entry}` && args[index + 1] === actual) ||
-    aliases.includes(entry) ||
-    entry.startsWith('mac/') ||
+    listRepeatedNicKeys(text, isManaged).includes(entry) ||
+    kind === macKind ||
     /^(?:swap: 512|onboot: 1)$/.test(`${entry}: ${actual}`) ||
-    (isCreated && /^(?:disk(?:\/\w+)?: 8G|option\/drive\/.*,discard: on|cdrom\/.*)$/.test(`${entry}: ${actual}`))
+    (isCreated && isSetAtCreation)
   )
 }

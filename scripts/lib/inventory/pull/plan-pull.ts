@@ -2,7 +2,7 @@
 import type { EntryOwnership, Host, ImportReader, Json } from '../../../../renderers/renderer.ts'
 import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
 import { pveUserRecords } from '../../../../renderers/shared/formats/pve-user-records.ts'
-import { wildcardNodeInGuestConfigPath } from '../../bundle/guests/guest-config.ts'
+import { isConfigOfGuest, wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { getSchemaValidator } from '../../definition/schema/schema-validator.ts'
 import { describeDiskDrift } from '../../deployment/proxmox-guests/disks/disk-problems.ts'
 import { findDriftedFiles } from '../../deployment/state/assess.ts'
@@ -133,12 +133,11 @@ function reportRemainingDrift(
   const deletedPaths = [...cluster.deployed.keys()].filter((path) => !cluster.texts.has(path))
   const left = (rendering.guestOrder ?? [])
     .filter(
-      ({ vmid }) =>
-        selectedVmids?.includes(vmid) !== false && deletedPaths.some((path) => path.endsWith(`/${vmid}.conf`)),
+      ({ vmid }) => selectedVmids?.includes(vmid) !== false && deletedPaths.some((path) => isConfigOfGuest(path, vmid)),
     )
     .map(({ name }) => `${name} no longer exists; run "quorate restore ${name}", or delete its file`)
   const disks = describeDiskDrift(facts, rendering).filter(
-    ({ path }) => selectedVmids?.some((vmid) => path.endsWith(`/${vmid}.conf`)) !== false,
+    ({ path }) => selectedVmids?.some((vmid) => isConfigOfGuest(path, vmid)) !== false,
   )
   const remaining = describeDiskDrift(facts, rendering).map(({ what }) => what)
   for (const { what } of describeDiskDrift(facts, start.rendering))
@@ -149,10 +148,7 @@ function reportRemainingDrift(
   left.push(...disks.map(({ what, next }) => `${what}; ${next}`))
   for (const drift of dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts))) {
     const { host, path } = drift
-    if (
-      selectedVmids?.some((vmid) => path.endsWith(`/${vmid}.conf`)) === false ||
-      areEditsKept(facts, rendering, drift)
-    )
+    if (selectedVmids?.some((vmid) => isConfigOfGuest(path, vmid)) === false || areEditsKept(facts, rendering, drift))
       continue
     const key = wildcardNodeInGuestConfigPath(path)
     const [file, text] = [after?.get(key), facts.get(host)?.texts[path] ?? '']

@@ -1,5 +1,6 @@
 /** Handles the guests that a rollout adds. A deployment creates each one just before its first step. */
 import type { Id, GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
+import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { DraftRolloutStep } from './draft.ts'
@@ -23,8 +24,8 @@ export function isNewGuestConfig(
   { path, kind }: FileChange,
   guests: PerHost<Pick<GuestCreationPlan, 'vmid'>>,
 ): boolean {
-  const [, vmid] = /^\/etc\/pve\/nodes\/[^/]+\/(?:lxc|qemu-server)\/(\d+)\.conf$/.exec(path) ?? []
-  return kind === 'new' && Object.values(guests).some((guest) => String(guest.vmid) === vmid)
+  const vmid = parseGuestConfigPath(path)?.vmid
+  return kind === 'new' && Object.values(guests).some((guest) => guest.vmid === vmid)
 }
 
 /**

@@ -1,6 +1,8 @@
 /** Adapts guests with "create" for a rehearsal whose nodes run the real Proxmox VE. Pure. */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import { wildcardNodeInGuestConfigPath } from '../../bundle/guests/guest-config.ts'
+import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { mountKind, rootDiskKind, storageKind } from '../../../../renderers/shared/guests/disks.ts'
+import { deviceKinds, isProxmoxKeyOfKind, parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { rehearsalSharedStoragePath } from './node-files.ts'
 
@@ -70,7 +72,9 @@ function needsOutsideNetwork({ guestBridges = [] }: LabRendering, { node, comman
 
 /** A rehearsal node has none of the folders, devices and storages of the real one. */
 function isNodeDevice(line: string): boolean {
-  return /^(?:(?:option\/)?bind|device|storage\/mount)\//.test(line)
+  const key = parseGuestKey(line.replace(/:.*/, ''))
+  const { kind, name } = key.owner ?? key
+  return (kind.only === 'lxc' && deviceKinds.includes(kind)) || (kind === storageKind && name.startsWith('/'))
 }
 
 function withoutDeviceSettings(guest: GuestCreationPlan): GuestCreationPlan {
@@ -82,7 +86,7 @@ function withoutDeviceSettings(guest: GuestCreationPlan): GuestCreationPlan {
 function withoutDeviceEntries(bundle: HostConfigBundle): HostConfigBundle {
   const parts = bundle.parts.map((part) => {
     const files = part.files.map((file) => {
-      if (file.entries === undefined || !file.path.includes('/lxc/')) return file
+      if (file.entries === undefined || parseGuestConfigPath(file.path)?.type !== 'lxc') return file
       return {
         ...file,
         entries: Object.fromEntries(Object.entries(file.entries).filter(([key]) => !isNodeDevice(key))),
@@ -99,9 +103,11 @@ function useRehearsalTemplate(
   zfs: ReadonlyMap<string, string>,
 ): GuestCreationPlan {
   const template = { name: `${rehearsalStorage}:vztmpl/${host}.tar.gz`, storage: rehearsalStorage }
+  const isVolumeOption = (arg: string) =>
+    [rootDiskKind, mountKind].some((kind) => isProxmoxKeyOfKind(kind, arg.slice(2)))
   const commands = guest.commands.map((args) =>
     args.map((arg, index) =>
-      /^--(rootfs|mp\d+)$/.test(args[index - 1] ?? '') && !zfs.has(arg.split(':')[0] ?? '')
+      isVolumeOption(args[index - 1] ?? '') && !zfs.has(arg.split(':')[0] ?? '')
         ? arg.replace(/^[^:]+/, rehearsalStorage)
         : arg,
     ),
@@ -112,13 +118,9 @@ function useRehearsalTemplate(
 function withoutVms(bundle: HostConfigBundle, vms: ReadonlyMap<string, GuestCreationPlan>): HostConfigBundle {
   const { guest: _, ...way } = bundle.way
   if (vms.has(bundle.host)) return { ...bundle, way }
-  const configs = new Set(
-    [...vms.values()].map(({ tool, vmid }) => `/etc/pve/nodes/*/${tool === 'qm' ? 'qemu-server' : 'lxc'}/${vmid}.conf`),
-  )
+  const vmids = new Set<number | undefined>([...vms.values()].map(({ vmid }) => vmid))
   return {
     ...bundle,
-    parts: bundle.parts.filter(
-      ({ files }) => !files.some(({ path }) => configs.has(wildcardNodeInGuestConfigPath(path))),
-    ),
+    parts: bundle.parts.filter(({ files }) => !files.some(({ path }) => vmids.has(parseGuestConfigPath(path)?.vmid))),
   }
 }

@@ -1,6 +1,7 @@
 /** The commands that put a volume into the place of a disk of the lab. Pure. */
 import { suspendProtection } from '../../../../../renderers/shared/formats/guest-commands.ts'
-import { parseSubOptionKey } from '../../../../../renderers/shared/formats/guest-sub-options.ts'
+import { formatDiskKey, pendingRemovalKind, tpmSlot } from '../../../../../renderers/shared/guests/disks.ts'
+import { formatGuestKey, isFirstDiskKey, parseGuestKey } from '../../../../../renderers/shared/guests/keys.ts'
 import {
   listAttachedDisks,
   listLeavingDisks,
@@ -20,12 +21,15 @@ export function formatAttachOptions(
   if (tool === 'pct') {
     const slots = [slot, ...Array.from({ length: 256 }, (_, index) => `mp${index}`)]
     const used = [...listAttachedDisks(actual), ...listLeavingDisks(actual)].find((each) => each.place === place)
-    return [`--${used?.slot ?? slots.find((each) => !actual.has(each) && !actual.has(`deleted/${each}`))}`, value]
+    return [
+      `--${used?.slot ?? slots.find((each) => !actual.has(each) && !actual.has(formatGuestKey(pendingRemovalKind, each)))}`,
+      value,
+    ]
   }
   const [order, earlier] = [actual.get('boot'), record.boot].map((boot) =>
     /order=([^,]+)/.exec(boot ?? '')?.[1]?.split(';'),
   )
-  const isFirstDisk = listLabDiskKeys(wanted, tool).get(place)?.startsWith('disk') === true
+  const isFirstDisk = isFirstDiskKey(listLabDiskKeys(wanted, tool).get(place) ?? '')
   const position = earlier?.indexOf(place) ?? (isFirstDisk && actual.has('boot') ? 0 : -1)
   if (position < 0 || order?.includes(place) === true) return [`--${place}`, value]
   // Proxmox VE refuses a boot order with an empty slot.
@@ -46,16 +50,16 @@ export function formatAttachCommand(
 ): string {
   const { tool, vmid, actual, wanted } = guest
   const isMount = place.startsWith('/')
-  const owner = isMount ? `mount${place}` : place === 'rootfs' ? place : `drive/${place}`
+  const owner = formatDiskKey(place)
   const own =
     typeof disk === 'string' ? [] : disk.value.split(',').filter((each) => /^(?!size=|file=|volume=).*=/.test(each))
   const properties = [
     ...own,
     ...(isMount ? [`mp=${place}`] : []),
-    ...(place === 'tpmstate0' ? [`version=${wanted.get(owner)}`] : (wanted.get(owner)?.split(',').slice(1) ?? [])),
+    ...(place === tpmSlot ? [`version=${wanted.get(owner)}`] : (wanted.get(owner)?.split(',').slice(1) ?? [])),
     ...[...wanted].flatMap(([key, value]) => {
-      const option = parseSubOptionKey(key)
-      return option?.owner === owner ? [`${option.name}=${value}`] : []
+      const option = parseGuestKey(key)
+      return option.owner?.key === owner ? [`${option.name}=${value}`] : []
     }),
   ]
   const byName = new Map(properties.map((each) => [each.split('=')[0], each]))

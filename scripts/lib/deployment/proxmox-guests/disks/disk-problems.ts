@@ -1,5 +1,8 @@
 /** Says what a deployment does about each disk of the lab whose volume is missing, moved or foreign. Pure. */
 import { findOtherOwner, parseGuestVolume } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
+import { bindMountKind } from '../../../../../renderers/shared/guests/devices.ts'
+import { formatStorageKey } from '../../../../../renderers/shared/guests/disks.ts'
+import { formatGuestKey, isFirstDiskKey } from '../../../../../renderers/shared/guests/keys.ts'
 import {
   describeDiskPlace,
   listDetachedVolumes,
@@ -86,7 +89,7 @@ function describeLocation(lab: LabDisk, found: DiskLocation): readonly Finding[]
       if (!isDeployed && listLabDiskKeys(guest.wanted, guest.tool).has(disk.place)) return describeNewDisk(lab)
       const what = `${title} is now ${describeDiskPlace(disk.place)} (${disk.source})`
       const edit =
-        guest.tool === 'qm' && lab.key.startsWith('disk')
+        guest.tool === 'qm' && isFirstDiskKey(lab.key)
           ? ` bootDisk: ${disk.place}  under "create"`
           : `${disk.place} instead of ${place}`
       const next = `write ${edit} in guests/${guest.name}.yaml, or put it back while ${guest.name} is shut down, on ${guest.node}: ${formatAttachCommand(guest, place, disk, disk.slot)}`
@@ -100,10 +103,10 @@ function describeLocation(lab: LabDisk, found: DiskLocation): readonly Finding[]
 }
 
 /** An earlier release imported such a volume as a disk, and that lab still deploys. */
-function describeOtherOwner({ guest, key, title, wantedBytes }: LabDisk, disk: GuestDisk): readonly Finding[] {
+function describeOtherOwner({ guest, place, title, wantedBytes }: LabDisk, disk: GuestDisk): readonly Finding[] {
   const owner = findOtherOwner(disk, guest.vmid)
   if (owner === undefined) return []
-  const storage = guest.wanted.get(`storage/${key.replace(/^drive\//, '')}`) ?? disk.storage
+  const storage = guest.wanted.get(formatStorageKey(place)) ?? disk.storage
   return [
     {
       what: `${title} is ${disk.source}, which belongs to guest ${owner}, so quorate neither enlarges nor moves it for ${guest.name}`,
@@ -137,7 +140,8 @@ function describeDetachedDisk(lab: LabDisk, { disk, isPending }: Extract<DiskLoc
   const { guest, place, title, isDeployed, repaired } = lab
   const { tool, actual, deployed } = guest
   const what = `${title} (${disk.source}) ${isPending ? 'will be detached at the next start' : 'is detached, and so not backed up'}`
-  const isTaken = tool === 'qm' ? actual.has(place) : actual.has(`bind${place}`) && !deployed.has(`bind${place}`)
+  const bindMount = formatGuestKey(bindMountKind, place)
+  const isTaken = tool === 'qm' ? actual.has(place) : actual.has(bindMount) && !deployed.has(bindMount)
   if (isTaken || (tool === 'pct' && actual.get('protection') === '1')) {
     const first = isTaken ? `remove what is in its place, then ` : ''
     const next = `${first}attach it on ${guest.node}: ${formatAttachCommand(guest, place, disk)}; or remove the disk from guests/${guest.name}.yaml`
@@ -164,7 +168,7 @@ function describeMissingDisk(
     candidates.length === 0
       ? `if a storage still has its data, attach that volume on ${guest.node}: ${attach}; otherwise restore a backup under another VMID, and reassign the disk to ${guest.name}`
       : `if ${candidates.length === 1 ? '' : 'one of '}the detached ${candidates.join(', ')} has its data, attach it on ${guest.node}: ${attach}`
-  const again = candidates.length === 0 && !key.startsWith('disk') ? ', and a later commit can add an empty one' : ''
+  const again = candidates.length === 0 && !isFirstDiskKey(key) ? ', and a later commit can add an empty one' : ''
   return {
     what: `${title}${earlier === null ? '' : ` (${earlier.source})`} is no longer attached, and quorate does not replace it with an empty one`,
     next: `${recover}${adviseOnEmptyDisk(lab, earlier)}; or remove the disk from guests/${guest.name}.yaml${again}`,
@@ -173,8 +177,8 @@ function describeMissingDisk(
   }
 }
 
-function adviseOnEmptyDisk({ guest, place, key, wantedBytes }: LabDisk, earlier: GuestDisk | null): string {
-  const storage = guest.wanted.get(`storage/${key.replace(/^drive\//, '')}`) ?? earlier?.storage ?? guest.storage
+function adviseOnEmptyDisk({ guest, place, wantedBytes }: LabDisk, earlier: GuestDisk | null): string {
+  const storage = guest.wanted.get(formatStorageKey(place)) ?? earlier?.storage ?? guest.storage
   const command = formatAttachCommand(guest, place, `${storage ?? 'STORAGE'}:${wantedBytes / 2 ** 30 || 1}`)
   return `; for an empty disk instead, run on ${guest.node}: ${command}`
 }
@@ -182,7 +186,7 @@ function adviseOnEmptyDisk({ guest, place, key, wantedBytes }: LabDisk, earlier:
 /** A first disk is never created. Any other gets a warning only if the user may expect earlier data on it. */
 function describeNewDisk({ guest, place, key, title }: LabDisk): readonly Finding[] {
   const detached = listDetachedVolumes(guest.actual)
-  if (key.startsWith('disk') || (detached.length === 0 && guest.record.disks[place] === undefined)) return []
+  if (isFirstDiskKey(key) || (detached.length === 0 && guest.record.disks[place] === undefined)) return []
   const next =
     detached.length === 0
       ? 'it has none of the data that the earlier disk in that place had'

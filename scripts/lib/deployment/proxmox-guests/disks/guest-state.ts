@@ -1,6 +1,8 @@
 /** Collects what a guest has, what was deployed to it, and what the lab says. Pure. */
 import type { GuestCreationPlan } from '../../../../../renderers/renderer.ts'
-import { parseGuestLines, type GuestLines } from '../../../bundle/guests/guest-disks.ts'
+import { parseGuestConfigPath } from '../../../../../renderers/shared/guests/config-path.ts'
+import { parseGuestLines } from '../../../../../renderers/shared/guests/keys.ts'
+import type { GuestLines } from '../../../../../renderers/shared/guests/kind.ts'
 import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
 import { groupByKey } from '../../../rollout/group-by-key.ts'
 import type { HostFacts } from '../../state/facts.ts'
@@ -39,7 +41,7 @@ export function listGuestHardwareStates(
   const statuses = new Map(reported.map((status) => [status.vmid, status]))
   const [restoring, restored] = [listVmidsInState(facts, unfinishedStates), listVmidsInState(facts, ['started'])]
   const leaving = [...old].flatMap(([vmid, [file]]) => {
-    const tool = file?.path.includes('/lxc/') === true ? 'pct' : 'qm'
+    const tool = parseGuestConfigPath(file?.path ?? '')?.type === 'lxc' ? 'pct' : 'qm'
     return next.has(vmid) || file === undefined ? [] : [[String(vmid), { vmid, tool }] as const]
   })
   const staying = Object.entries(target.guests ?? {}).filter(([, { vmid }]) => next.has(vmid))
@@ -79,5 +81,5 @@ function indexGuestFiles(bundles: readonly HostConfigBundle[]) {
       .flatMap((part) => (part.id.includes('.guest.') ? part.files : []))
       .map(({ path, entries = {} }) => ({ host, path, text: Object.values(entries).join('') })),
   )
-  return groupByKey(files, ({ path }) => Number(/(\d+)\.conf$/.exec(path)?.[1]))
+  return groupByKey(files, ({ path }) => parseGuestConfigPath(path)?.vmid ?? NaN)
 }

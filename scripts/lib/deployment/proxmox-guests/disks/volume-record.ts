@@ -1,6 +1,8 @@
 /** /etc/pve/quorate/volumes/VMID says which volumes a guest's disks had at the last deployment. It has one line of JSON. */
+import { parseGuestConfigPath } from '../../../../../renderers/shared/guests/config-path.ts'
+import type { GuestLines } from '../../../../../renderers/shared/guests/kind.ts'
+import { isProxmoxNicKey } from '../../../../../renderers/shared/guests/nics.ts'
 import { canonicalJson } from '../../../bundle/canonical.ts'
-import type { GuestLines } from '../../../bundle/guests/guest-disks.ts'
 
 export interface VolumeRecord {
   /**
@@ -20,7 +22,7 @@ export const emptyVolumeRecord: VolumeRecord = { disks: {}, unrelated: [] }
 
 /** Returns the path of the record if `path` is a guest's configuration, so that the two are read together. */
 export function listVolumeRecordPaths(path: string): readonly string[] {
-  const vmid = /^\/etc\/pve\/nodes\/[^/]+\/(?:lxc|qemu-server)\/(\d+)\.conf$/.exec(path)?.[1]
+  const vmid = parseGuestConfigPath(path)?.vmid
   return vmid === undefined ? [] : [`/etc/pve/quorate/volumes/${vmid}`]
 }
 
@@ -45,7 +47,7 @@ export function formatVolumeRecord(record: VolumeRecord): string {
 }
 
 export function listIdentifiers(actual: GuestLines): readonly string[] {
-  const values = [...actual].flatMap(([key, value]) => (/^(?:net\d+|smbios1)$/.test(key) ? [value] : []))
+  const values = [...actual].flatMap(([key, value]) => (isProxmoxNicKey(key) || key === 'smbios1' ? [value] : []))
   return (
     values
       .join()

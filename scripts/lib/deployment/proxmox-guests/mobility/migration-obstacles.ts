@@ -5,10 +5,11 @@ import {
 } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
 import { parsePvePropertyString } from '../../../../../renderers/shared/formats/parse-property-string.ts'
 import { findGuestPlacementObstacles } from '../../../../../renderers/shared/model/guest-placement.ts'
+import { isProxmoxNicKey } from '../../../../../renderers/shared/guests/nics.ts'
+import { listConfiguredNodeTies, type ConfiguredNodeTie } from '../../../../../renderers/shared/guests/node-ties.ts'
 import { isStuck } from '../../proxmox/guest-power.ts'
 import { findDiskObstacles } from './disk-obstacles.ts'
 import { listHaRulesOfGuest } from './ha-rules.ts'
-import { listConfiguredNodeTies, type ConfiguredNodeTie } from './node-ties.ts'
 import type { MigrationObstacleKind, MigrationObstacle, GuestMigrationPrecheckFacts } from './migration-precheck.ts'
 
 export function findMigrationObstacles(facts: GuestMigrationPrecheckFacts): readonly MigrationObstacle[] {
@@ -44,7 +45,7 @@ export function findMigrationObstacles(facts: GuestMigrationPrecheckFacts): read
 }
 
 export function listConfiguredBridges({ current }: ParsedGuestConfig): readonly string[] {
-  const nics = current.filter(({ key }) => /^net\d/.test(key))
+  const nics = current.filter(({ key }) => isProxmoxNicKey(key))
   return [...new Set(nics.flatMap(({ value }) => parsePvePropertyString(value).get('bridge') ?? []))]
 }
 

@@ -1,12 +1,12 @@
 /** Keeps a run from giving a guest an empty disk in place of its data, and from changing the wrong volume. */
 import { findOtherOwner } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
+import { isConfigOfGuest, wildcardNodeInGuestConfigPath } from '../../../../../renderers/shared/guests/config-path.ts'
 import { listAttachedDisks } from '../../../bundle/guests/guest-disks.ts'
 import { createRunRefusedError } from '../../../failure.ts'
 import { isHostSelectedByOnlyOption } from '../../host-selection.ts'
 import { findDiskProblems } from '../../proxmox-guests/disks/disk-problems.ts'
 import { listGuestHardwareStates } from '../../proxmox-guests/disks/guest-state.ts'
 import { describeLentVolume } from '../../proxmox-guests/disks/lent-volumes.ts'
-import { wildcardNodeInGuestConfigPath } from '../../../bundle/guests/guest-config.ts'
 import type { TargetVsHostsComparison } from '../compare-with-hosts.ts'
 import { reportDeploymentWarningsOnce } from '../report-warnings.ts'
 import type { DeploymentRun } from '../run.ts'
@@ -24,7 +24,7 @@ export function refuseDiskProblems(
   const refused = inRun.filter(({ isBlocking }) => isBlocking === true)
   const settled = [...refused, ...inRun.filter(({ repair }) => repair !== undefined && run.override.length > 0)]
   const isLeaving = (owner: number) =>
-    assessment.changes.some(({ path }) => path.startsWith('/etc/pve/nodes/') && path.endsWith(`/${owner}.conf`)) &&
+    assessment.changes.some(({ path }) => isConfigOfGuest(path, owner)) &&
     target.guestOrder?.some(({ vmid }) => vmid === owner) !== true
   const lent = guests.flatMap(({ name, vmid, actual }) =>
     listAttachedDisks(actual).flatMap((disk) => {

@@ -1,12 +1,30 @@
 /** Refuses hardware for which a guest's slot or mount point is already in use. */
 import { findLargerDisks } from '../../../bundle/guests/keep-guest-disks.ts'
-import { listAttachedDisks, type GuestLines } from '../../../bundle/guests/guest-disks.ts'
+import { listAttachedDisks } from '../../../bundle/guests/guest-disks.ts'
 import { createRunRefusedError } from '../../../failure.ts'
 import { findDiskProblems } from '../../proxmox-guests/disks/disk-problems.ts'
 import { listGuestHardwareStates, type GuestHardwareState } from '../../proxmox-guests/disks/guest-state.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
 import { adviseOnMovingDisk, suspendProtection } from '../../../../../renderers/shared/formats/guest-commands.ts'
-import { parseSubOptionKey } from '../../../../../renderers/shared/formats/guest-sub-options.ts'
+import { bindMountKind, nodeDiskKind, usbKind } from '../../../../../renderers/shared/guests/devices.ts'
+import {
+  bootDiskSlot,
+  diskKind,
+  firstDiskKind,
+  formatDiskKey,
+  storageKind,
+  tpmKind,
+  tpmSlot,
+} from '../../../../../renderers/shared/guests/disks.ts'
+import {
+  describeGuestKeyWithoutArticle,
+  driveKinds,
+  isProxmoxKeyOfKind,
+  parseGuestKey,
+} from '../../../../../renderers/shared/guests/keys.ts'
+import type { GuestLines } from '../../../../../renderers/shared/guests/kind.ts'
+import { unpinnedMachineKey } from '../../../../../renderers/shared/guests/settings.ts'
+import { formatSubOptionKey } from '../../../../../renderers/shared/guests/sub-options.ts'
 
 interface HardwareConflict {
   readonly what: string
@@ -40,14 +58,16 @@ export function refuseGuestHardwareConflict({
 function describeLargerDisks({ name: host, wanted: lab, actual }: GuestHardwareState): readonly string[] {
   const print = (lines: GuestLines) => [...lines].map((line) => `${line.join(': ')}\n`).join('')
   return findLargerDisks(print(lab), print(actual)).map(({ key, wanted, size }) => {
-    const disk = key.replace(/^mount/, 'disk at ').replace(/^(?:disk|drive)\//, 'disk ')
+    const disk = describeGuestKeyWithoutArticle(key)
     return `the ${disk} of ${host} stays at ${size}iB instead of ${wanted}iB, because a disk cannot shrink; write that size in guests/${host}.yaml`
   })
 }
 
 function findDisksThatPreventFailover({ name: host, actual }: GuestHardwareState): readonly string[] {
   return [...actual]
-    .filter(([key]) => key.startsWith('nodedisk/') && actual.get(`option/${key},shared`) !== '1')
+    .filter(
+      ([key]) => parseGuestKey(key).kind === nodeDiskKind && actual.get(formatSubOptionKey(key, 'shared')) !== '1',
+    )
     .map(
       ([, path]) =>
         `HA cannot start ${host} on another node, because it has the disk ${path}; take it out of HA, or detach the disk`,
@@ -56,7 +76,10 @@ function findDisksThatPreventFailover({ name: host, actual }: GuestHardwareState
 
 /** `check` reports them if the lab names the controller. */
 function findIgnoredIoThreads({ name: host, actual, wanted }: GuestHardwareState): readonly string[] {
-  const hasThread = [...wanted].some(([key, value]) => /\/scsi\d+,iothread$/.test(key) && value === '1')
+  const hasThread = [...wanted].some(([key, value]) => {
+    const { name, owner } = parseGuestKey(key)
+    return name === 'iothread' && value === '1' && owner?.name.startsWith('scsi') === true
+  })
   if (!hasThread || wanted.has('scsihw') || actual.get('scsihw') === 'virtio-scsi-single') return []
   return [`the SCSI controller of ${host} ignores "iothread"; write  scsihw: virtio-scsi-single  under create.options`]
 }
@@ -64,22 +87,21 @@ function findIgnoredIoThreads({ name: host, actual, wanted }: GuestHardwareState
 function findConflict(key: string, state: GuestHardwareState): HardwareConflict | null {
   const { vmid, actual, wanted } = state
   if (actual.get(key) === wanted.get(key)) return null
-  const [, kind, name = ''] = /^([a-z]+)\/(.*)/.exec(key) ?? []
-  if (kind === 'drive') return findSlotConflict(name, state)
-  const isForeign = !actual.has(key) || (kind === 'nodedisk' && !state.deployed.has(key))
-  if ((kind === 'cdrom' || kind === 'nodedisk') && actual.has(name) && isForeign)
+  const { kind, name, owner } = parseGuestKey(key)
+  if (kind === diskKind || kind === tpmKind) return findSlotConflict(name || tpmSlot, state)
+  const isForeign = !actual.has(key) || (kind === nodeDiskKind && !state.deployed.has(key))
+  if (driveKinds.includes(kind) && actual.has(name) && isForeign)
     return { what: `already has ${actual.get(name)} in ${name}`, next: 'use a free slot' }
-  const owner = parseSubOptionKey(key)?.owner ?? ''
-  const isFirstDisk =
-    kind === 'disk' ||
-    (owner.startsWith('drive/') && !wanted.has(owner)) ||
-    (key === 'disk' && actual.has('machine/unpinned'))
-  const slot = owner.slice('drive/'.length) || name || 'scsi0'
-  if (isFirstDisk && !actual.has(kind === 'disk' ? key : slot))
+  const isFirstDiskOfVm =
+    kind === firstDiskKind
+      ? name !== '' || actual.has(unpinnedMachineKey)
+      : owner?.kind === diskKind && !wanted.has(owner.key)
+  const slot = (owner?.name ?? name) || bootDiskSlot({})
+  if (isFirstDiskOfVm && !actual.has(kind === firstDiskKind && name !== '' ? key : slot))
     return { what: `has no disk ${slot}`, next: 'set "bootDisk" to the slot of its first disk' }
-  if (kind === 'storage' && actual.has(key)) return describeOtherStorage(key, state)
-  if (kind === 'bind' && !actual.has(key)) return findMountConflict(`/${name.replaceAll('%3A', ':')}`, state)
-  const device = /^usb\d+$/.test(key) ? actual.get(key) : undefined
+  if (kind === storageKind && actual.has(key)) return describeOtherStorage(key, name, state)
+  if (kind === bindMountKind && !actual.has(key)) return findMountConflict(name, state)
+  const device = isProxmoxKeyOfKind(usbKind, key) ? actual.get(key) : undefined
   if (device === undefined || /^(?:host=)?spice\b/i.test(device)) return null
   const free = Array.from({ length: 14 }, (_, index) => `usb${index}`).find((to) => !actual.has(to) && !wanted.has(to))
   return {
@@ -90,18 +112,17 @@ function findConflict(key: string, state: GuestHardwareState): HardwareConflict 
 
 /** A disk that the lab did not list before is only adopted at its current size, because growing it cannot be undone. */
 function findSlotConflict(slot: string, { actual, deployed, wanted }: GuestHardwareState): HardwareConflict | null {
-  const key = `drive/${slot}`
+  const key = formatDiskKey(slot)
   const [size, wantedSize] = [actual, wanted].map((lines) => lines.get(key)?.split(',')[0])
   if (size === undefined || size === wantedSize) return null
   const what = `already has ${actual.get(slot)} in ${slot}`
-  if (slot === 'tpmstate0') return { what, next: 'remove "tpm", because quorate does not replace a TPM' }
+  if (slot === tpmSlot) return { what, next: 'remove "tpm", because quorate does not replace a TPM' }
   if (size === 'other') return { what, next: 'use a free slot under "disks"' }
   if (deployed.has(key)) return null
   return { what, next: `use a free slot under "disks", or write  disk: ${size}iB  to manage that disk` }
 }
 
-function describeOtherStorage(key: string, state: GuestHardwareState): HardwareConflict {
-  const place = key.replace(/^storage\/(?:mount(?=\/))?/, '')
+function describeOtherStorage(key: string, place: string, state: GuestHardwareState): HardwareConflict {
   const [storage, slot = place] = [state.actual.get(key), findSlot(place, state.actual)]
   return {
     what: `has its disk ${place.startsWith('/') ? 'at ' : ''}${place} on ${storage}, and quorate does not move disks`,

@@ -1,4 +1,7 @@
 import type { PerHost } from '../../../../../renderers/renderer.ts'
+import { isConfigOfGuest } from '../../../../../renderers/shared/guests/config-path.ts'
+import { bootDiskSlot, firstDiskKind } from '../../../../../renderers/shared/guests/disks.ts'
+import { parseGuestKey } from '../../../../../renderers/shared/guests/keys.ts'
 import type { HostConfigBundle } from '../../../bundle/rendering.ts'
 import { createRunRefusedError } from '../../../failure.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
@@ -17,8 +20,8 @@ export function refuseGuestStorageMismatch({
     if (old?.entries?.['copies'] === undefined || old.entries['copies'] === next?.entries?.['copies']) continue
     const slot =
       Object.keys(old.entries)
-        .find((key) => key.startsWith('disk/'))
-        ?.slice('disk/'.length) ?? 'scsi0'
+        .map(parseGuestKey)
+        .find(({ kind }) => kind === firstDiskKind)?.name || bootDiskSlot({})
     const actual = new RegExp(`^(?:rootfs|${slot}): ([^:\n]+):`, 'm').exec(facts.get(node)?.texts[old.path] ?? '')?.[1]
     if (actual === undefined || actual === storage) continue
     const what = `the replication of ${host} would be changed for the storage ${storage}, but its disk is on ${actual}`
@@ -32,5 +35,5 @@ export function refuseGuestStorageMismatch({
 }
 
 function findDefinition(bundles: PerHost<HostConfigBundle>, node: string, vmid: number) {
-  return bundles[node]?.parts.find(({ files }) => files[0]?.path.endsWith(`/${vmid}.conf`) === true)?.files[0]
+  return bundles[node]?.parts.find(({ files }) => isConfigOfGuest(files[0]?.path ?? '', vmid))?.files[0]
 }

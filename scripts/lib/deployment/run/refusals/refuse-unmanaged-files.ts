@@ -1,9 +1,9 @@
 /** Stops a run that would overwrite edited or unmanaged files without permission, and shows those files. */
+import { isSamePathIgnoringGuestNode } from '../../../../../renderers/shared/guests/config-path.ts'
 import type { LabRendering } from '../../../bundle/rendering.ts'
 import { FailureError, nothingChangedMessage } from '../../../failure.ts'
 import type { FailureCode } from '../../../failure-codes.ts'
 import type { PendingFileChangeAssessment } from '../../state/assess.ts'
-import { isSamePathIgnoringGuestNode } from '../../../bundle/guests/guest-config.ts'
 import { findDiskProblems } from '../../proxmox-guests/disks/disk-problems.ts'
 import { listGuestHardwareStates } from '../../proxmox-guests/disks/guest-state.ts'
 import { isPmxcfsPath } from '../../proxmox-cluster/predict-joined-facts.ts'

@@ -1,3 +1,4 @@
+import { isConfigOfGuest } from '../../../../../renderers/shared/guests/config-path.ts'
 import { createRunRefusedError } from '../../../failure.ts'
 import { createHostCommandRunner } from '../../host/command-runner.ts'
 import { queryNodeDevices, type NodeDevices } from '../../proxmox-guests/passthrough/node-devices.ts'
@@ -21,7 +22,7 @@ export async function refuseUnsafePassthrough(
   const devicesByNode = new Map<string, NodeDevices>()
   for (const [guest, wanted] of Object.entries(target.passthrough)) {
     const isCreated = rollout.makes?.some(({ host }) => host === guest) === true
-    if (!isCreated && !changes.some(({ path }) => path.endsWith(`/qemu-server/${wanted.vmid}.conf`))) continue
+    if (!isCreated && !changes.some(({ path }) => isConfigOfGuest(path, wanted.vmid))) continue
     const current = [...facts.values()].flatMap(({ guests = [] }) => guests).find(({ vmid }) => vmid === wanted.vmid)
     const homeNodes = [...wanted.nodes.slice(0, 1), ...(current?.node == null ? [] : [current.node])]
     for (const node of new Set([...homeNodes, ...wanted.nodes].filter((each) => facts.has(each)))) {

@@ -1,4 +1,6 @@
 /** Builds the firewall rulesets of a node and its guests from the node's response. Pure. */
+import { parseGuestConfig } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
+import { isProxmoxNicKey } from '../../../../../renderers/shared/guests/nics.ts'
 import type { LabIpAddressAssignment, LabAddressesAndNetworkFlows } from '../../../bundle/lab-traffic.ts'
 import { optionalCommandOutput, HostNetworkQueryError } from '../command-output.ts'
 import { parseInterfaceAddresses, type LiveInterfaceAddress } from '../parse-addresses.ts'
@@ -116,10 +118,9 @@ function parsePortNames(services: string | null): ReadonlyMap<string, number> | 
  * identified by the bridge.
  */
 function filteredNics(nics: string, { ip, interface: bridge }: LabIpAddressAssignment): readonly string[] | null {
-  const all = Array.from(nics.matchAll(/^(net\d+):\s*(\S+)/gm), ([, name = '', settings = '']) => ({
-    name,
-    settings: settings.split(','),
-  }))
+  const all = parseGuestConfig(nics).current.flatMap(({ key, value }) =>
+    isProxmoxNicKey(key) ? [{ name: key, settings: value.split(',') }] : [],
+  )
   const byAddress = all.filter(({ settings }) => settings.some((setting) => /^ip6?=([^/]+)/.exec(setting)?.[1] === ip))
   const onBridge = all.filter(({ settings }) => bridge === null || settings.includes(`bridge=${bridge}`))
   const found = byAddress.length > 0 ? byAddress : onBridge

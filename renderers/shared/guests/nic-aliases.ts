@@ -1,54 +1,8 @@
-/** The lines that describe NICs in the view of a guest's configuration. host-script/guest-nics.sh explains them. */
-import { formatSubOptionKey, listSubOptions } from '../../../../renderers/shared/formats/guest-sub-options.ts'
-
-type GuestConfigValues = ReadonlyMap<string, string>
-
-const addressOptions = ['gw', 'gw6', 'ip', 'ip6'] as const
-
-/** Returns one value of a property string such as "name=eth0,bridge=vmbr0". */
-export function optionValue(from: string, name: string): string | undefined {
-  return from
-    .split(',')
-    .find((option) => option.startsWith(`${name}=`))
-    ?.slice(name.length + 1)
-}
-
-export function deriveOptionLines(owner: string | null, key: string, value: string): readonly string[] {
-  return owner === null
-    ? []
-    : listSubOptions(key, value).map(([name, text]) => `${formatSubOptionKey(owner, name)}: ${text}`)
-}
-
-/** Derives the lines for the NIC `key`, such as "net0". */
-export function deriveNicLines(key: string, values: GuestConfigValues): readonly string[] {
-  const value = values.get(key) ?? ''
-  const bridge = optionValue(value, 'bridge')
-  const onBridge = [...values]
-    .filter(([name, nic]) => /^net\d+$/.test(name) && optionValue(nic, 'bridge') === bridge)
-    .map(([name, nic]) => ({ name, tag: optionValue(nic, 'tag') }))
-    .toSorted((one, other) => Number(one.name.slice('net'.length)) - Number(other.name.slice('net'.length)))
-  const tag = optionValue(value, 'tag')
-  if (bridge === undefined || onBridge.find((nic) => nic.tag === tag)?.name !== key) return []
-  const isContainerNic = optionValue(value, 'name') !== undefined
-  const addresses = values.get(key.replace('net', 'ipconfig')) ?? (isContainerNic ? value : 'ip=dhcp')
-  const settings = [
-    ...addressOptions.map((name) => [name, optionValue(addresses, name)] as const),
-    ['mtu', optionValue(value, 'mtu')] as const,
-  ].flatMap(([name, setting]) => (setting === undefined ? [] : [`${name}=${setting}`]))
-  const mac = optionValue(value, 'hwaddr') ?? /^[a-z0-9_-]+=((?:..:){5}..)(?:,|$)/.exec(value)?.[1]
-  const lines = (id: string) => [
-    ...(mac === undefined ? [] : [`mac/${id}: ${mac.toUpperCase()}`]),
-    `card/${id}: ${settings.join(',')}`,
-  ]
-  const options = deriveOptionLines(`card/${bridge}${tag === undefined ? '' : `/${tag}`}`, key, value)
-  if (tag === undefined) return [...options, ...lines(bridge)]
-  const isAliased = onBridge[0]?.name === key && onBridge.every((nic) => nic.tag !== undefined)
-  return [
-    ...options,
-    ...lines(`${bridge}/${tag}`),
-    ...(isAliased ? [`alias/${bridge}: ${bridge}/${tag}`, ...lines(bridge)] : []),
-  ]
-}
+/**
+ * Adapts the NICs in a guest's view to what the lab manages: those that were tagged by hand, and addresses that the guest
+ * does not read. host-script/guest-nics.sh explains the lines.
+ */
+import type { GuestLines } from './kind.ts'
 
 /**
  * Removes the aliases of NICs that the lab manages by their VLAN tag. `names` are the keys that it manages, or managed
@@ -61,7 +15,7 @@ export function removeManagedNicAliases(view: string, names: ReadonlySet<string>
 }
 
 /** Gives the NICs in `entries` the addresses of `view`, if that is a VM without a cloud-init drive to read them from. */
-export function keepUnreadAddresses(entries: GuestConfigValues, view: string): GuestConfigValues {
+export function keepUnreadAddresses(entries: GuestLines, view: string): GuestLines {
   if (!/^net\d+: (?!.*\bname=)/m.test(view) || /vm-\d+-cloudinit\b/.test(view)) return entries
   const kept = [...view.matchAll(/^(card\/\S+): (.*)$/gm)].flatMap(([, key = '', actual = '']) => {
     const wanted = entries.get(key)
@@ -86,6 +40,24 @@ export function restoreNicAliases(view: string, original: string): string {
     ({ bridge, id }) => copyNicLines(view, id, id).includes('card/') && !view.includes(`card/${bridge}:`),
   )
   return view + aliases.map(({ bridge, id }) => `alias/${bridge}: ${id}\n${copyNicLines(view, id, bridge)}`).join('')
+}
+
+/** Lists the lines of NICs that only repeat another one, given the keys that the lab manages. */
+export function listRepeatedNicKeys(view: string, isManaged: (key: string) => boolean): readonly string[] {
+  return listAliases(view).map(({ bridge, id }) => `card/${isManaged(`card/${bridge}`) ? id : bridge}`)
+}
+
+/**
+ * The lines of the NICs in the `view` of a backup whose place a NIC of the lab takes. Any further NIC may have been added
+ * by hand, and stays. `keys` are those that the lab manages.
+ */
+export function listMovedNics(view: string, keys: readonly string[]): readonly string[] {
+  const added = keys.filter((key) => key.startsWith('card/') && !view.includes(`\n${key}:`))
+  const isManaged = (id: string) =>
+    keys.some((key) => key === `card/${id}` || view.includes(`${key.replace('card/', 'alias/')}: ${id}\n`))
+  return [...resolveNicAliases(view).matchAll(/^card\/(\S+):.*/gm)]
+    .flatMap(([line, id = '']) => (isManaged(id) ? [] : [line]))
+    .slice(0, added.length)
 }
 
 function listAliases(view: string): readonly { readonly bridge: string; readonly id: string }[] {

@@ -1,19 +1,36 @@
 /** Hands out each key of a guest's configuration once, and collects what the lab cannot hold. */
-import { findOtherOwner, parseGuestVolume, type GuestConfigVolume } from '../../shared/formats/parse-guest-config.ts'
-import { isPveTrue } from '../../shared/formats/parse-property-string.ts'
+import {
+  findOtherOwner,
+  parseGuestVolume,
+  type GuestConfigVolume,
+  type ParsedGuestConfig,
+} from '../formats/parse-guest-config.ts'
+import { isPveTrue } from '../formats/parse-property-string.ts'
 
 export interface GuestConfigReader {
+  readonly type: 'lxc' | 'vm'
   readonly vmid: number
+  /** All settings, including those that are taken. */
+  readonly values: ReadonlyMap<string, string>
+  /** The values of a key that may appear more than once. */
+  listValues(key: string): readonly string[]
   /** Returns the value, and marks the key as handled. */
   take(key: string): string | undefined
-  /** Takes all matching keys, in natural order. */
-  takeAll(pattern: RegExp): readonly (readonly [key: string, value: string])[]
+  /** Takes all matching settings, in natural order. */
+  takeAll(
+    pattern: RegExp,
+    filter?: (key: string, value: string) => boolean,
+  ): readonly (readonly [key: string, value: string])[]
   /** Records a setting that stays on the guest. `what` must not contain a value that could be a secret. */
   markUnmanaged(what: string): void
   readonly unmanaged: readonly string[]
 }
 
-export function createGuestConfigReader(vmid: number, values: ReadonlyMap<string, string>): GuestConfigReader {
+export function createGuestConfigReader(
+  type: GuestConfigReader['type'],
+  vmid: number,
+  { values, current }: ParsedGuestConfig,
+): GuestConfigReader {
   const unread = new Map(values)
   const unmanaged: string[] = []
   const take = (key: string) => {
@@ -23,11 +40,14 @@ export function createGuestConfigReader(vmid: number, values: ReadonlyMap<string
   }
   const sortKey = (key: string) => key.replace(/\d+$/, (number) => number.padStart(4, '0'))
   return {
+    type,
     vmid,
+    values,
+    listValues: (key) => current.flatMap((setting) => (setting.key === key ? [setting.value] : [])),
     take,
-    takeAll: (pattern) =>
+    takeAll: (pattern, filter = () => true) =>
       [...unread.keys()]
-        .filter((key) => pattern.test(key))
+        .filter((key) => pattern.test(key) && filter(key, unread.get(key) ?? ''))
         .toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
         .map((key) => [key, take(key) ?? '']),
     markUnmanaged: (what) => void unmanaged.push(what),

@@ -1,17 +1,12 @@
 /**
- * Decides which keys `create.options` accepts, and spells their values as Proxmox VE stores them. A key that is not
- * listed here is passed on, and Proxmox VE validates it. Based on qemu-server 9.2.6 and pve-container 6.1.10.
+ * Decides which keys and values `create.options` accepts. A key that is not listed here is passed on, and Proxmox VE
+ * validates it. Based on qemu-server 9.2.6 and pve-container 6.1.10.
  */
-import type { GuestCreateOptions } from '../../renderer.ts'
-
-type GuestType = 'lxc' | 'vm'
-type OptionValue = NonNullable<GuestCreateOptions['options']>[string]
-
-export interface OptionRefusal {
-  /** Completes a sentence that starts with the key. */
-  readonly reason: string
-  readonly help: string
-}
+import { driveKeyPattern } from './disks.ts'
+import { guestKeyKinds } from './keys.ts'
+import type { GuestType } from './kind.ts'
+import { booleanOptions, type GuestOptionValue } from './options.ts'
+import type { OptionRefusal } from './sub-options.ts'
 
 function words(text: string): readonly string[] {
   return text.split(/\s+/)
@@ -23,17 +18,17 @@ function refuseAll(keys: string, reason: string, help: string): readonly (readon
 
 const byHand = 'remove it, and set it in Proxmox VE, where quorate leaves it alone'
 
-/** "#" stands for any number. */
-// prettier-ignore
-const labKeys: Readonly<Record<string, string>> = {
-  bios: 'create.firmware', bootdisk: 'create.bootDisk', cdrom: 'create.iso', cicustom: 'create.cloudInit',
-  copies: 'survives', cores: 'create.cores', cpu: 'create.cpu', 'dev#': 'create.devices', disk: 'create.disk',
-  'efidisk#': 'create.firmware', features: 'create.features', hostname: 'the name of the file',
-  'hostpci#': 'create.pci', 'ide#': 'create.disks', 'ipconfig#': 'addresses', machine: 'create.machine',
-  memory: 'memory', 'mp#': 'create.mounts or create.bindMounts', name: 'the name of the file', 'net#': 'addresses',
-  onboot: 'create.boot', rootfs: 'create.disk and create.diskOptions', 'sata#': 'create.disks', 'scsi#': 'create.disks', smp: 'create.cores',
-  startup: 'create.order, create.startDelay and create.shutdownTimeout', swap: 'create.swap', tags: 'tags', 'tpmstate#': 'create.tpm',
-  unprivileged: 'create.privileged', 'usb#': 'create.usb', 'virtio#': 'create.disks',
+/** What to write in the lab instead of each key of Proxmox VE, or of a line, that the description has. */
+const labKeys = new Map([
+  ['copies', 'survives'],
+  ['disk', 'create.disk'],
+  ['hostname', 'the name of the file'],
+  ['name', 'the name of the file'],
+])
+for (const kind of guestKeyKinds) {
+  const text = kind.labKeys.join(', ').replace(/, (?!.*,)/, ' and ')
+  for (const key of text === '' ? [] : kind.proxmoxKeys)
+    labKeys.set(key, labKeys.has(key) ? `${labKeys.get(key)} or ${text}` : text)
 }
 
 const refusals: ReadonlyMap<string, OptionRefusal> = new Map([
@@ -60,23 +55,19 @@ const refusals: ReadonlyMap<string, OptionRefusal> = new Map([
     'is state that Proxmox VE maintains',
     'remove it',
   ),
-  ...Object.entries(labKeys).flatMap(([key, labKey]) => refuseAll(key, 'has a key of its own', `use ${labKey}`)),
+  ...[...labKeys.keys()].toSorted().flatMap((key) => refuseAll(key, 'has a key of its own', `use ${labKeys.get(key)}`)),
 ])
-
-const booleanKeys = words(
-  'acpi allow-ksm autostart ciupgrade console debug freeze keephugepages kvm localtime numa protection reboot tablet tdf',
-)
 
 /** Only used to recognize abbreviations, which qm and pct would accept and store under the full name. */
 const fullNames = [
-  ...booleanKeys,
+  ...booleanOptions,
   ...words(`affinity agent amd-sev arch audio0 balloon boot citype cmode cpulimit cpuunits description entrypoint hotplug
     hugepages intel-tdx ivshmem keyboard migrate_downtime migrate_speed nameserver ostype rng0 scsihw searchdomain shares
     smbios1 sockets spice_enhancements startdate timezone tty vcpus vga vmstatestorage watchdog`),
 ]
 
 /** Returns why the key may not be in `create.options`, or null if it may. */
-export function findOptionKeyRefusal(type: GuestType, key: string, value?: OptionValue): OptionRefusal | null {
+export function findOptionKeyRefusal(type: GuestType, key: string, value?: GuestOptionValue): OptionRefusal | null {
   if (fullNames.includes(key) || (type === 'vm' && /^serial\d$/.test(key) && value === 'socket')) return null
   const specific = findKeyForValue(key, String(value))
   if (specific !== null) return { reason: 'has a key of its own', help: `use ${specific}` }
@@ -95,7 +86,7 @@ function findKeyForValue(key: string, value: string): string | null {
   if (key === 'lxc.idmap') return 'create.idmap, or the option "idmap" of a bind mount'
   if (/^net\d+$/.test(key)) return 'addresses, where each NIC takes "mac", "bridge", "vlan" and "options"'
   if (/^usb\d+$/.test(key) && value.includes('spice')) return '"usb" under "guests" in services/proxmox.yaml'
-  if (!/^(?:ide|sata|scsi|virtio)\d+$/.test(key)) return null
+  if (!driveKeyPattern.test(key)) return null
   if (value.includes('cloudinit')) return 'create.cloudInit; a VM from an image gets its cloud-init drive without that'
   if (/media=cdrom|:iso\//.test(value)) return 'create.cdroms'
   return value.includes('/dev/')
@@ -104,21 +95,12 @@ function findKeyForValue(key: string, value: string): string | null {
 }
 
 /** A value is one line. Only a description can have other characters than ASCII, because Proxmox VE encodes it. */
-export function isValidOptionValue(key: string, value: OptionValue): boolean {
+export function isValidOptionValue(key: string, value: GuestOptionValue): boolean {
   const pattern = key === 'description' ? /^[^\p{Cc}\p{Co}\p{Cs}\u2028\u2029]+$/u : /^[ -~]+$/
   return pattern.test(String(value)) && String(value).trim() !== ''
 }
 
 /** Whether `check` accepts the key under `create.options`, and the value if one is given. */
-export function isPassThroughOption(type: GuestType, key: string, value?: OptionValue): boolean {
+export function isPassThroughOption(type: GuestType, key: string, value?: GuestOptionValue): boolean {
   return findOptionKeyRefusal(type, key, value) === null && (value === undefined || isValidOptionValue(key, value))
-}
-
-/** Returns the value as it appears in the guest's configuration. */
-export function formatOptionValue(key: string, value: OptionValue): string {
-  const text = String(typeof value === 'boolean' ? Number(value) : value).trim()
-  if (key === 'description') return text.replaceAll(/[^ -$&-9;-~]/gu, encodeURIComponent)
-  if (key === 'nameserver' || key === 'searchdomain') return text.split(/[\s,;]+/).join(' ')
-  if (booleanKeys.includes(key)) return text.replace(/^(?:on|yes|true)$/i, '1').replace(/^(?:off|no|false)$/i, '0')
-  return /^\d{1,15}(?:\.\d+)?$/.test(text) ? String(Number(text)) : text
 }

@@ -1,0 +1,315 @@
+/**
+ * The kinds of guest keys that hold data. The lab names a disk by its place: a container's mount point, or else its
+ * slot.
+ */
+import { parseGuestVolume } from '../formats/parse-guest-config.ts'
+import { isPveTrue } from '../formats/parse-property-string.ts'
+import type { VmDisk } from '../model/guest-create-options.ts'
+import { describeUnsupportedVolume, omitEmptyValues, readGuestVolume, type GuestConfigReader } from './config-reader.ts'
+import {
+  canHotplug,
+  escapePath,
+  formatItem,
+  formatItems,
+  type GuestKeyKind,
+  type GuestLine,
+  type LabGuest,
+  type RunningGuest,
+} from './kind.ts'
+import { formatProperties, readProperties, viewProperties } from './properties.ts'
+import { backupOptionRefusal, readSubOptions, viewSubOptions } from './sub-options.ts'
+
+/** In the order in which an import looks for the first disk. */
+const buses = ['scsi', 'virtio', 'sata', 'ide']
+export const driveKeys = buses.map((bus) => `${bus}#`)
+export const driveKeyPattern = new RegExp(`^(?:${buses.join('|')})\\d+$`)
+
+const defaultBootDisk = 'scsi0'
+export const tpmSlot = 'tpmstate0'
+
+/** The slot of a VM's first disk. */
+export function bootDiskSlot({ bootDisk = defaultBootDisk }: LabGuest): string {
+  return bootDisk
+}
+
+/** The size of the first disk. Unlike the line of another disk, it never creates one. */
+export const firstDiskKind: GuestKeyKind = {
+  labKeys: ['create.disk', 'create.diskOptions'],
+  proxmoxKeys: ['rootfs', defaultBootDisk],
+  lines: ['disk', 'disk/NAME'],
+  type: 'size',
+  label: (slot) => (slot === '' ? 'disk' : `the disk ${slot}`),
+  holdsData: true,
+  format({ diskGiB, bootDisk = defaultBootDisk }) {
+    const key = bootDisk === defaultBootDisk ? 'disk' : `disk/${bootDisk}`
+    return diskGiB === undefined ? [] : formatItem(key, formatDiskSize(diskGiB))
+  },
+  view(_key, value) {
+    const size = parseGuestVolume(value).properties.get('size')
+    return size === undefined ? [] : [['disk', size]]
+  },
+}
+
+const optionsPath = ['create', 'diskOptions']
+
+/** A container's first disk, as the owner of `diskOptions`. */
+export const rootDiskKind: GuestKeyKind = {
+  labKeys: [],
+  proxmoxKeys: ['rootfs'],
+  lines: ['rootfs'],
+  only: 'lxc',
+  label: () => 'the root disk',
+  properties: { size: { labKey: 'disk' } },
+  refusedOptions: [
+    backupOptionRefusal,
+    [
+      /^idmap$/,
+      "would change the owners of the container's files",
+      'remove it, or use create.idmap for a new container',
+    ],
+  ],
+  format: ({ type, diskOptions }) => (type === 'lxc' ? [{ key: 'rootfs', options: diskOptions, optionsPath }] : []),
+  view: viewSubOptions,
+  read(config) {
+    const value = config.take('rootfs') ?? ''
+    const volume = readGuestVolume(config, value)
+    const { storage, diskGiB } = volume
+    if (diskGiB === undefined) config.markUnmanaged(describeUnsupportedVolume('rootfs', volume))
+    return omitEmptyValues({ storage, diskGiB, diskOptions: readSubOptions(config, rootDiskKind, 'rootfs', value) })
+  },
+}
+
+/** A VM's first disk, as the owner of `diskOptions`. It has the lines of `diskKind`, which also reads it. */
+export const bootDiskKind: GuestKeyKind = {
+  labKeys: ['create.bootDisk'],
+  proxmoxKeys: ['bootdisk'],
+  lines: [],
+  type: 'text',
+  only: 'vm',
+  properties: { size: { labKey: 'disk' } },
+  format: (guest) =>
+    guest.type === 'vm' ? [{ key: `drive/${bootDiskSlot(guest)}`, options: guest.diskOptions, optionsPath }] : [],
+}
+
+/** Only SCSI and VirtIO drives can be added to a running VM, or removed from it. */
+export const driveRestart = {
+  when: (slot: string, guest: RunningGuest) => !/^(?:scsi|virtio)/.test(slot) || !canHotplug(guest, 'disk'),
+  // See vmconfig_update_disk.
+  forOption: (option: string) => /^(?:aio|cache|discard|iothread|product|queues|ro|ssd|vendor)$/.test(option),
+}
+
+const diskProperties = { size: { labKey: 'disk' }, backup: { labKey: 'backup', default: true } }
+
+export const diskKind: GuestKeyKind = {
+  labKeys: ['create.disks'],
+  proxmoxKeys: driveKeys,
+  lines: ['drive/NAME'],
+  type: 'map',
+  only: 'vm',
+  label: (slot) => `the disk ${slot}`,
+  restart: { ...driveRestart, isLive: (old) => old !== undefined },
+  holdsData: true,
+  properties: diskProperties,
+  format: ({ disks }) =>
+    formatItems('disks', disks, (disk, slot) => ({
+      key: `drive/${slot}`,
+      value: formatProperties(formatDiskSize(disk.diskGiB), diskProperties, disk),
+      options: disk.options,
+      storage: disk.storage,
+    })),
+  // A slot that has anything else gets the line too, so that no disk is created in it.
+  view(slot, value) {
+    const { storage, properties } = parseGuestVolume(value)
+    const size = properties.get('size')
+    const options = classifyDrive(value) === 'disk' ? viewSubOptions(`drive/${slot}`, value) : []
+    if (storage === undefined || size === undefined || properties.get('media') === 'cdrom')
+      return [[`drive/${slot}`, 'other'], ...options]
+    return [
+      [`drive/${slot}`, viewProperties(size, diskProperties, properties)],
+      [formatStorageKey(slot), storage],
+      ...(slot === defaultBootDisk ? [] : [[`disk/${slot}`, size] as const]),
+      ...options,
+    ]
+  },
+  read: readVmDisks,
+}
+
+/** A cloud-init drive counts as a disk, because the lab does not manage it as a CD drive. */
+export function classifyDrive(value: string): 'disk' | 'cdrom' | 'node-disk' {
+  const { source, properties } = parseGuestVolume(value)
+  if (properties.get('media') === 'cdrom') return hasCloudInitDrive(source) ? 'disk' : 'cdrom'
+  return source.startsWith('/dev/') ? 'node-disk' : 'disk'
+}
+
+/** `text` is any part of a VM's configuration. */
+export function hasCloudInitDrive(text: string): boolean {
+  return /vm-\d+-cloudinit\b/.test(text)
+}
+
+/** Leaves ide2, because that drive has the installer, which is changed and ejected by hand. */
+export function isImportedCdDrive(slot: string, value: string): boolean {
+  return classifyDrive(value) === 'cdrom' && slot !== 'ide2' && /^none$|:iso\//.test(parseGuestVolume(value).source)
+}
+
+export function isImportedNodeDisk(_slot: string, value: string): boolean {
+  return classifyDrive(value) === 'node-disk' && parseGuestVolume(value).source.startsWith('/dev/disk/by-id/')
+}
+
+/** Takes the drives of one bus after the other. */
+export function takeDrives(
+  config: GuestConfigReader,
+  filter: (slot: string, value: string) => boolean,
+): readonly GuestLine[] {
+  return buses.flatMap((bus) => config.takeAll(new RegExp(`^${bus}\\d+$`), filter))
+}
+
+/** The first disk is the first one in the boot order. */
+function readVmDisks(config: GuestConfigReader): LabGuest {
+  const drives = takeDrives(
+    config,
+    (slot, value) => !isImportedCdDrive(slot, value) && !isImportedNodeDisk(slot, value),
+  )
+  const disks = drives.flatMap(([slot, value]) => {
+    const volume = readGuestVolume(config, value)
+    if (/[:/]vm-\d+-cloudinit(?:\.\w+)?$/.test(volume.source)) return []
+    const isCdDrive = volume.properties.get('media') === 'cdrom'
+    if (isCdDrive) config.markUnmanaged(`${slot} (a CD drive)`)
+    else if (volume.diskGiB === undefined) config.markUnmanaged(describeUnsupportedVolume(slot, volume))
+    const isOwnDisk = !isCdDrive && volume.storage !== undefined && volume.otherOwner === undefined
+    return isOwnDisk ? [{ slot, value, ...volume }] : []
+  })
+  const order = [
+    ...(/order=([^,]*)/.exec(config.values.get('boot') ?? '')?.[1]?.split(';') ?? []),
+    config.take('bootdisk'),
+  ]
+  const first = order.flatMap((name) => disks.find(({ slot }) => slot === name) ?? [])[0] ?? disks[0]
+  if (first === undefined) return {}
+  const others = disks.flatMap(({ slot, value, storage, diskGiB, properties }) => {
+    if (slot === first.slot || diskGiB === undefined) return []
+    const own = omitEmptyValues({
+      storage: storage === first.storage ? undefined : storage,
+      ...readProperties(diskProperties, properties),
+      options: readSubOptions(config, diskKind, slot, value),
+    })
+    return [[slot, { diskGiB, ...own }] as const]
+  })
+  return omitEmptyValues({
+    storage: first.storage,
+    diskGiB: first.diskGiB,
+    diskOptions: readSubOptions(config, bootDiskKind, first.slot, first.value),
+    bootDisk: first.slot === defaultBootDisk ? undefined : first.slot,
+    disks: Object.fromEntries(others),
+  })
+}
+
+/** Its line has the TPM's version instead of a size. */
+export const tpmKind: GuestKeyKind = {
+  labKeys: ['create.tpm'],
+  proxmoxKeys: ['tpmstate#'],
+  lines: [`drive/${tpmSlot}`],
+  type: 'boolean',
+  only: 'vm',
+  label: () => 'the TPM',
+  restart: { when: 'always', isLive: (old) => old !== undefined },
+  holdsData: true,
+  format: ({ tpm }) => (tpm === true ? formatItem(`drive/${tpmSlot}`, 'v2.0') : []),
+  view: (slot, value) => [[`drive/${slot}`, parseGuestVolume(value).properties.get('version') ?? 'v1.2']],
+  read(config) {
+    if (!config.values.has(tpmSlot)) return {}
+    const volume = readGuestVolume(config, config.take(tpmSlot) ?? '')
+    if (volume.otherOwner !== undefined) config.markUnmanaged(describeUnsupportedVolume(tpmSlot, volume))
+    else if (volume.properties.get('version') === 'v2.0') return { tpm: true }
+    else config.markUnmanaged(`${tpmSlot} (a TPM 1.2)`)
+    return {}
+  },
+}
+
+const hasBackup = (line: string | undefined) => line?.endsWith(',backup=1')
+
+/** Unlike the lab, Proxmox VE leaves a mount point out of backups by default. */
+export const mountKind: GuestKeyKind = {
+  labKeys: ['create.mounts'],
+  proxmoxKeys: ['mp#'],
+  lines: ['mount/PATH'],
+  type: 'map',
+  only: 'lxc',
+  label: (folder) => `the disk at ${folder}`,
+  restart: {
+    when: 'lxc',
+    isLive: (old, next) => hasBackup(old ?? next) === hasBackup(next),
+    label: (folder) => `the backup of ${folder}`,
+    isOptional: true,
+  },
+  holdsData: true,
+  properties: diskProperties,
+  format: ({ mounts }) =>
+    formatItems('mounts', mounts, ({ diskGiB, backup = true, options, storage }, folder) => ({
+      key: `mount${escapePath(folder)}`,
+      value: `${formatDiskSize(diskGiB)}${backup ? ',backup=1' : ''}`,
+      options,
+      storage,
+    })),
+  view(_slot, value) {
+    const { storage, properties } = parseGuestVolume(value)
+    if (storage === undefined) return []
+    const key = `mount${properties.get('mp')}`
+    return [
+      [key, `${properties.get('size')}${properties.get('backup') === '1' ? ',backup=1' : ''}`],
+      [`storage/${key}`, storage],
+      ...viewSubOptions(key, value),
+    ]
+  },
+  read(config) {
+    const rootStorage = parseGuestVolume(config.values.get('rootfs') ?? '').storage
+    const mounts: Record<string, VmDisk> = {}
+    for (const [slot, value] of config.takeAll(/^mp\d+$/, (_slot, text) => !isImportedBindMount(text))) {
+      const volume = readGuestVolume(config, value)
+      const { source, storage, diskGiB, properties } = volume
+      const folder = properties.get('mp') ?? ''
+      if (!folder.startsWith('/')) config.markUnmanaged(`${slot} (its mount point is not an absolute path)`)
+      else if (source.startsWith('/dev/')) config.markUnmanaged(`${slot} (a block device of the node)`)
+      else if (diskGiB === undefined) config.markUnmanaged(describeUnsupportedVolume(slot, volume))
+      else {
+        const options = readSubOptions(config, mountKind, slot, value)
+        const own = omitEmptyValues({ storage: storage === rootStorage ? undefined : storage, options })
+        mounts[folder] = { diskGiB, backup: isPveTrue(properties.get('backup')), ...own }
+      }
+    }
+    return omitEmptyValues({ mounts })
+  },
+}
+
+export function isImportedBindMount(value: string): boolean {
+  const { source, properties } = parseGuestVolume(value)
+  return /^\/(?!dev\/)/.test(source) && properties.get('mp')?.startsWith('/') === true
+}
+
+/** The storage of a disk, by its place. The lab has no such line for the first disk. */
+export const storageKind: GuestKeyKind = {
+  labKeys: ['create.storage'],
+  proxmoxKeys: [],
+  lines: ['storage/mount/PATH', 'storage/NAME'],
+  type: 'text',
+  label: (place) => `the storage of ${place}`,
+  format: ({ disks, mounts }) =>
+    Object.entries({ ...disks, ...mounts }).flatMap(([place, { storage }]) =>
+      formatItem(formatStorageKey(place), storage),
+    ),
+}
+
+export function formatStorageKey(place: string): string {
+  return `storage/${place.startsWith('/') ? 'mount' : ''}${escapePath(place)}`
+}
+
+/** The key under which the disk at this place has its sub-options and, unless it is the first disk, its size. */
+export function formatDiskKey(place: string): string {
+  return place.startsWith('/') ? `mount${escapePath(place)}` : place === 'rootfs' ? place : `drive/${place}`
+}
+
+/** Only the view has these lines: a disk or device, by its key in the configuration, that goes at the next start. */
+export const pendingRemovalKind: GuestKeyKind = { labKeys: [], proxmoxKeys: [], lines: ['deleted/NAME'] }
+
+/** Uses the largest unit that gives a whole number, as pve-common does (JSONSchema.pm format_size). */
+function formatDiskSize(gibibytes: number): string {
+  return gibibytes % 1024 === 0 ? `${gibibytes / 1024}T` : `${gibibytes}G`
+}

@@ -1,0 +1,43 @@
+/** Converts between a container's `idmap` and the values of lxc.idmap. */
+
+/** pve-container 6.1.10, LXC.pm parse_id_maps. */
+const defaultOffset = 100_000
+const defaultCount = 65_536
+
+export interface IdRange {
+  readonly kind: string
+  readonly inside: number
+  readonly outside: number
+  readonly count: number
+}
+
+export function parseIdRange(text: string): IdRange {
+  const [kind = '', inside, outside, count] = text.split(' ')
+  return { kind, inside: Number(inside), outside: Number(outside), count: Number(count) }
+}
+
+/** Returns the values of lxc.idmap, with the default mapping for the IDs that `given` leaves out. */
+export function completeIdMap(given: readonly string[]): readonly string[] {
+  return ['u', 'g'].flatMap((kind) => {
+    const fill = (from: number, to: number) =>
+      from < to ? [`${kind} ${from} ${defaultOffset + from} ${to - from}`] : []
+    const lines: string[] = []
+    let next = 0
+    for (const text of given
+      .filter((each) => each.startsWith(kind))
+      .toSorted((a, b) => parseIdRange(a).inside - parseIdRange(b).inside)) {
+      const { inside, count } = parseIdRange(text)
+      lines.push(...fill(next, Math.min(inside, defaultCount)), text)
+      next = inside + count
+    }
+    return [...lines, ...fill(next, defaultCount)]
+  })
+}
+
+/** The inverse of `completeIdMap`. */
+export function omitDefaultIdRanges(lines: readonly string[]): readonly string[] {
+  return lines.filter((line) => {
+    const { inside, outside, count } = parseIdRange(line)
+    return outside !== defaultOffset + inside || inside + count > defaultCount
+  })
+}

@@ -1,0 +1,70 @@
+/** Finds the devices and folders of its node that a guest uses: in the lab, and in its configuration. */
+import { isGuestVolumeKey, parseGuestVolume, type GuestConfigSetting } from '../formats/parse-guest-config.ts'
+import { parsePvePropertyString } from '../formats/parse-property-string.ts'
+import { hostLabPath, type Host, type LabPath } from '../model/lab.ts'
+import { bindMountKind, isDeviceOfEveryNode } from './devices.ts'
+import { deviceKinds, listGuestItems, type GuestItemOfKind } from './keys.ts'
+import type { NodeClaim } from './kind.ts'
+
+export interface GuestNodeTie {
+  /** For example "the PCI device 01:00.0". */
+  readonly what: string
+  /** A guest with a mapped device can start on any node of the mapping, but cannot migrate while it is running. */
+  readonly isMapped: boolean
+  readonly at: LabPath
+  /** How to let the guest start on another node. */
+  readonly help: string
+}
+
+/** Bind mounts come last, because messages name the first tie, and a folder is the easiest to share. */
+export function listGuestNodeTies(host: Host): readonly GuestNodeTie[] {
+  return listGuestItems(host.guest?.create ?? {}, deviceKinds)
+    .toSorted((a, b) => Number(a.kind === bindMountKind) - Number(b.kind === bindMountKind))
+    .flatMap(({ tie, path = [] }) =>
+      tie === undefined
+        ? []
+        : { what: tie.what, isMapped: tie.isMapped === true, at: hostLabPath(host, ...path), help: tie.help },
+    )
+}
+
+/** A claim, with the item of the guest's file that makes it. */
+export type GuestClaim = NodeClaim & GuestItemOfKind & { readonly at: LabPath }
+
+export function listGuestClaims(host: Host): readonly GuestClaim[] {
+  return listGuestItems(host.guest?.create ?? {}, deviceKinds).flatMap((item) =>
+    item.claim === undefined ? [] : { ...item, ...item.claim, at: hostLabPath(host, ...(item.path ?? [])) },
+  )
+}
+
+/** Whether two claims on one node are for the same thing. "0000:01:00" includes the function "0000:01:00.1". */
+export function doClaimsOverlap(a: NodeClaim, b: NodeClaim): boolean {
+  if (a.resource !== b.resource) return false
+  return a.id === b.id || (a.resource === 'pci' && (a.id.startsWith(`${b.id}.`) || b.id.startsWith(`${a.id}.`)))
+}
+
+export interface ConfiguredNodeTie {
+  readonly key: string
+  readonly isMapped: boolean
+}
+
+/** Also finds what the lab cannot describe, such as a serial port or a raw mount entry. */
+export function listConfiguredNodeTies(settings: readonly GuestConfigSetting[]): readonly ConfiguredNodeTie[] {
+  return settings
+    .filter((setting) => isMapped(setting) || isNodeResource(setting))
+    .map((setting) => ({ key: setting.key, isMapped: isMapped(setting) }))
+}
+
+function isMapped({ key, value }: GuestConfigSetting): boolean {
+  return /^virtiofs\d/.test(key) || (/^(?:hostpci|usb)\d/.test(key) && /(?:^|,)mapping=/.test(value))
+}
+
+function isNodeResource({ key, value }: GuestConfigSetting): boolean {
+  if (isGuestVolumeKey(key)) {
+    const { source, properties } = parseGuestVolume(value)
+    return (source.startsWith('/') || source === 'cdrom') && properties.get('shared') !== '1'
+  }
+  // Every node has these two devices, and the kernel's own file systems have no path as their source.
+  if (key === 'lxc.mount.entry') return /^\/(?!dev\/(?:net|net\/tun|fuse) )/.test(value)
+  if (/^dev\d/.test(key)) return !isDeviceOfEveryNode(parsePvePropertyString(value, 'path').get('path') ?? '')
+  return /^(?:hostpci|parallel)\d/.test(key) || (/^(?:usb|serial)\d/.test(key) && !/spice|socket/.test(value))
+}
