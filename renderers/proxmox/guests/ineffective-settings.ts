@@ -12,7 +12,24 @@ import type { VmOrContainerHost } from './select-guests.ts'
 import { buildGuestNics } from './nics.ts'
 
 export function findIneffectiveGuestSettings(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
-  return [...findMissingGateway(lab, host), ...findBadMounts(host), ...findIgnoredByHa(host)]
+  return [
+    ...findOwnGateway(lab, host),
+    ...findMissingGateway(lab, host),
+    ...findBadMounts(host),
+    ...findIgnoredByHa(host),
+  ]
+}
+
+/** The route is left as it is, because changing it would restart a VM. A VM with another system sets its own routes. */
+function findOwnGateway(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
+  if (host.guest.type === 'vm' && host.guest.os === 'other') return []
+  return buildGuestNics(lab, host).flatMap(({ network, at }) => {
+    const own = host.addresses[network]?.addresses.find(({ ip }) => at.includes(`gw=${ip}`) || at.includes(`gw6=${ip}`))
+    if (own === undefined) return []
+    const message = `${host.name} inherits its own address ${own.ip} as its gateway, so it cannot reach the internet`
+    const help = suggestGateway(lab, host, network, [own.ip])
+    return [warningFinding('guest-without-gateway', hostLabPath(host, 'addresses', network), message, help)]
+  })
 }
 
 /** Warns only if the guest's node has a gateway in that network. Otherwise the network is isolated on purpose. */

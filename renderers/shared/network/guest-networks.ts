@@ -45,12 +45,10 @@ export function locateGuestNic({ networks }: Pick<Lab, 'networks'>, { network, b
   return { ...untagged, bridge: bridge ?? declared.bridge, ...(vlan !== undefined && { vlan }) }
 }
 
-/** Returns the gateways that a guest's NIC gets from its network. The network's router does not get its own address. */
+/** Returns the gateways that a guest's NIC gets from its network. */
 export function listInheritedGateways({ networks }: Pick<Lab, 'networks'>, nic: Attachment): readonly string[] {
   const { gateway = [], router = [] } = networks[nic.network] ?? {}
-  const isUsable = (ip: string) =>
-    nic.addresses.some(({ family }) => ip.includes(':') === (family === 6)) &&
-    nic.addresses.every((own) => own.ip !== ip)
+  const isUsable = (ip: string) => nic.addresses.some(({ family }) => ip.includes(':') === (family === 6))
   return nic.inherit === false ? [] : [...gateway.filter(isUsable), ...router]
 }
 

@@ -1,4 +1,4 @@
-/** A guest that is a network's router neither gets itself as its gateway, nor is told to use itself. */
+/** A guest that is a network's router is never told to use itself as its gateway. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { buildRehearsalNetworkTopology } from '../../../scripts/lib/twin/machines/topology.ts'
@@ -21,10 +21,13 @@ const listGateways = (...patches: readonly string[]) =>
 const listHelp = (...patches: readonly string[]) =>
   listLabProblems(buildSmallLab(created, ...patches)).map(({ help }) => help)
 
-test("a guest that has its network's gateway address gets the gateway of its other network, or none", () => {
-  assert.equal(listGateways(lanGateway('10.9.0.254'), ...wan('gateway: 192.0.2.1')), ['gw=10.9.0.254'])
-  assert.equal(listGateways(lanGateway('10.9.0.20'), ...wan('gateway: 192.0.2.1')), ['gw=192.0.2.1'])
-  assert.equal(listGateways(lanGateway('10.9.0.20')), [])
+test('a router that inherits its own address keeps it, and is told to name its upstream router', () => {
+  const router = [lanGateway('10.9.0.20'), ...wan('gateway: 192.0.2.1')]
+  assert.equal(listGateways(...router), ['gw=10.9.0.20'])
+  assert.match(listHelp(...router).join(), /^web is the router of "lan", so give its NIC in "wan" the upstream router/)
+  const corrected = [...router, patchWebGuest('addresses: { wan: { address: 192.0.2.2, gateway: 192.0.2.1 } }')]
+  assert.equal([listGateways(...corrected), listHelp(...corrected)], [['gw=192.0.2.1'], []])
+  assert.equal(listHelp(lanGateway('10.9.0.254'), ...wan('gateway: 192.0.2.1')), [])
 })
 
 test('a router without a default route is told to name its upstream router', () => {
