@@ -1,7 +1,7 @@
 /** Checks the NICs that have a bridge or VLAN of their own. */
 import { hostLabPath, keyErrorFinding, listNodes, type Attachment, type Finding, type Lab } from '../../renderer.ts'
+import { formatNicId } from '../../shared/guests/nics.ts'
 import { findUntaggedNetwork, locateGuestNic, nodeBridgeName } from '../../shared/network/guest-networks.ts'
-import { formatNicId } from './nics.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
 
 export function findNicProblems(lab: Lab, host: VmOrContainerHost): readonly Finding[] {

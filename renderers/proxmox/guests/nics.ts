@@ -1,19 +1,9 @@
 /** Builds the NICs of a new guest, one for each of its networks, in network order. */
+import type { GuestNic } from '../../shared/guests/kind.ts'
 import { findUplinkNetwork, listInheritedGateways, locateGuestNic } from '../../shared/network/guest-networks.ts'
 import { findContainingSubnet } from '../../shared/network/subnet.ts'
-import { networkAttachmentId, type Id, type InterfaceAddress, type Lab, type Network } from '../../renderer.ts'
+import { networkAttachmentId, type Id, type InterfaceAddress, type Lab } from '../../renderer.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
-
-export interface GuestNic {
-  readonly network: string
-  readonly bridge: string
-  /** Absent for an untagged NIC. */
-  readonly vlan?: number
-  /** Absent if Proxmox VE chooses the MAC address. */
-  readonly mac?: string
-  /** Sorted options in the format of pct(1) and qm(1): "gw=10.0.1.1", "ip=10.0.1.60/24", "mtu=1400". */
-  readonly at: readonly string[]
-}
 
 export function buildGuestNics(lab: Lab, host: VmOrContainerHost): readonly GuestNic[] {
   const defaultRoutes = { 4: findGateway(lab, host, 4), 6: findGateway(lab, host, 6) }
@@ -69,18 +59,6 @@ export function vmNicOptions(nics: readonly GuestNic[]): Readonly<Record<string,
       ]
     }),
   )
-}
-
-/** The lines of the guest's managed configuration that describe its NICs. guest-nics.sh explains the keys. */
-export function formatNicLines(nics: readonly GuestNic[]): readonly string[] {
-  return nics.flatMap((nic) => {
-    const [{ mac, at }, id] = [nic, formatNicId(nic)]
-    return [`card/${id}: ${at.join(',')}`, ...(mac === undefined ? [] : [`mac/${id}: ${mac}`])]
-  })
-}
-
-export function formatNicId({ bridge, vlan }: Pick<Network, 'bridge' | 'vlan'>): string {
-  return vlan === undefined ? `${bridge}` : `${bridge}/${vlan}`
 }
 
 /** The node's network attachments that must be up before the guest starts. */

@@ -1,5 +1,6 @@
 /** Validates guest-defaults.yaml, and splits it into one layer for each type and tag. */
 import type { Finding, LabPath } from '../../../../renderers/renderer.ts'
+import { findCreateKeyKind } from '../../../../renderers/shared/guests/keys.ts'
 import { keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
 import { isRecord } from '../is-record.ts'
 import type { SchemaValidator } from '../schema/schema-validator.ts'
@@ -64,7 +65,9 @@ function validateLayer({ at, value }: SettingLayer, check: SchemaValidator): rea
 function listUniqueSettings(layer: Readonly<Record<string, unknown>>): readonly (readonly string[])[] {
   return [
     ...['type', 'tags', 'vmid'].filter((key) => Object.hasOwn(layer, key)).map((key) => [key]),
-    ...(Object.hasOwn(asMap(layer['create']), 'nodeDisks') ? [['create', 'nodeDisks']] : []),
+    ...Object.keys(asMap(layer['create'])).flatMap((key) =>
+      findCreateKeyKind(key)?.isUnique === true ? [['create', key]] : [],
+    ),
     ...Object.entries(asMap(layer['addresses'])).flatMap(([network, nic]) =>
       isRecord(nic) || nic === null
         ? Object.keys(nic ?? {}).flatMap((key) => (sharedNicKeys.includes(key) ? [] : [['addresses', network, key]]))

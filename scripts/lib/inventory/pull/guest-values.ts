@@ -1,6 +1,6 @@
 /** Finds the keys of a guest's file, and their new values, for a changed line of its view. Pure. */
 import { isDeepStrictEqual } from 'node:util'
-import { cdromKind, nodeDiskKind } from '../../../../renderers/shared/guests/devices.ts'
+import { cdromKind } from '../../../../renderers/shared/guests/devices.ts'
 import {
   bootDiskSlot,
   diskKind,
@@ -57,7 +57,7 @@ export function listGuestValues(
     [path, getValue(imported, path) ?? (wanted === undefined ? undefined : actual)],
   ]
   if (kind === optionKind) return setting(['create', 'options', name])
-  if (kind === rootDiskKind || (name === bootDisk && kind !== nodeDiskKind))
+  if (kind === rootDiskKind || (name === bootDisk && [diskKind, storageKind, cdromKind].includes(kind)))
     return option === null ? [copy('create', 'storage')] : setting(['create', 'diskOptions', option])
   const item = findItem(versions, kind === storageKind ? parseGuestKey(formatDiskKey(name)) : (line.owner ?? line))
   if (item === null) return []
