@@ -102,7 +102,7 @@ export function listWords(text: string): readonly string[] {
 export function findApiCalls({ path, text }: SourceFile): readonly CallSite[] {
   const code = maskVariables(withoutComments(text))
   const paths =
-    /(?<=['"`= ])(?<!(?:get|set|create|delete|"\*")['",\s`f]+)\/(?:nodes|cluster|access|pools|storage|version)\b[\w/*-]*/g
+    /(?<=['"`= ])(?<!(?:get|set|create|delete|"\*")['",\s`f]+)\/(?:nodes|cluster|access|pools|storage|version)\b(?!\$\/)[\w/*-]*/g
   return [...code.matchAll(paths)].map(({ 0: api, index }) =>
     createCallSite(path, ['pvesh', 'get', api, ...listWords(code.slice(index + api.length + 1))]),
   )
