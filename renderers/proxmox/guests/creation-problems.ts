@@ -15,6 +15,7 @@ import { storageAcceptsContentOnNode } from './guest-spec.ts'
 import { findGuestSourceProblems } from './source-problems.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { findNicProblems } from './nic-problems.ts'
+import { findOptionProblems } from './option-problems.ts'
 import { findSubOptionProblems } from './sub-option-problems.ts'
 import { findIdMapProblems } from './id-map-problems.ts'
 
@@ -33,6 +34,7 @@ export function validateGuestCreateOptions(lab: Lab): readonly Finding[] {
         ...findIdMapProblems(host),
         ...findIneffectiveGuestSettings(lab, host),
         ...validateGuestHardware(lab, host),
+        ...findOptionProblems(lab, host),
       ]
     const unsupported = prerequisiteProblems(lab, host)
     if (unsupported.length > 0) return unsupported

@@ -1,4 +1,4 @@
-/** Reports hardware and `create.options` that a guest cannot have. */
+/** Reports hardware that a guest cannot have. */
 import {
   errorFinding,
   hostLabPath,
@@ -11,7 +11,6 @@ import {
 import { bootDiskSlot } from '../../shared/guests/disks.ts'
 import { listUsedSlots } from '../../shared/guests/keys.ts'
 import { doClaimsOverlap, listGuestClaims } from '../../shared/guests/node-ties.ts'
-import { findOptionKeyRefusal, isValidOptionValue } from '../../shared/guests/option-refusals.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
 import { listServiceOptionLines } from './service-options.ts'
 
@@ -29,7 +28,7 @@ export function validateGuestHardware(lab: Lab, host: VmOrContainerHost): readon
           ...passthroughProblems(lab, host, create),
         ]
       : [...bindMountProblems(host, create), ...featureProblems(host, create)]
-  return [...problems, ...cloneProblems(host, create), ...optionProblems(lab, host, create)]
+  return [...problems, ...cloneProblems(host, create)]
 }
 
 function firmwareProblems(host: VmOrContainerHost, { secureBoot, firmware }: GuestCreateOptions): readonly Finding[] {
@@ -137,30 +136,5 @@ function bindMountProblems(host: VmOrContainerHost, create: GuestCreateOptions):
     if (!/^\/(?:bin|dev|etc|lib|proc|sbin|sys|usr)$/.test(folder)) return []
     const message = `a bind mount at ${folder} would prevent the container from starting`
     return [keyErrorFinding('mount-on-system', at, message, 'use /srv, for example')]
-  })
-}
-
-function optionProblems(lab: Lab, host: VmOrContainerHost, { options }: GuestCreateOptions): readonly Finding[] {
-  if (options === undefined) return []
-  const serviceLines = listServiceOptionLines(lab, host)
-  return Object.entries(options).flatMap(([key, value]) => {
-    const at = hostLabPath(host, 'create', 'options', key)
-    const isUserName = host.guest.type === 'vm' && /^[a-z_][\w.-]{0,31}$/.test(String(value))
-    const isAccount = key === 'ciuser' && (host.guest.os === 'other' || isUserName)
-    const refusal = isAccount ? null : findOptionKeyRefusal(host.guest.type, key, value)
-    if (refusal !== null) return [keyErrorFinding('option-refused', at, `"${key}" ${refusal.reason}`, refusal.help)]
-    if (serviceLines.some((line) => line.startsWith(`${key}: `))) {
-      const message = `"guests" in services/proxmox.yaml already sets "${key}" for ${host.name}`
-      return [keyErrorFinding('option-set-twice', at, message, 'set it in only one of the two files')]
-    }
-    if (isValidOptionValue(key, value)) return []
-    return [
-      errorFinding(
-        'option-value',
-        at,
-        `Proxmox VE cannot store this value of "${key}"`,
-        'write one line of ASCII text',
-      ),
-    ]
   })
 }
