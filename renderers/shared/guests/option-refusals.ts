@@ -94,10 +94,10 @@ function findKeyForValue(key: string, value: string): string | null {
     : 'create.disk and create.diskOptions for the first disk, and create.disks for the others'
 }
 
-/** A value is one line. Only a description can have other characters than ASCII, because Proxmox VE encodes it. */
+/** A value is one line of ASCII text. A description can have more, because Proxmox VE encodes it. */
 export function isValidOptionValue(key: string, value: GuestOptionValue): boolean {
-  const pattern = key === 'description' ? /^[^\p{Cc}\p{Co}\p{Cs}\u2028\u2029]+$/u : /^[ -~]+$/
-  return pattern.test(String(value)) && String(value).trim() !== ''
+  const forbidden = key === 'description' ? /(?![\t\n\r])[\p{Cc}\p{Co}\p{Cs}\u2028\u2029]/u : /[^ -~]/
+  return !forbidden.test(String(value)) && String(value).trim() !== ''
 }
 
 /** Whether `check` accepts the key under `create.options`, and the value if one is given. */

@@ -32,8 +32,8 @@ export const optionKind: GuestKeyKind = {
 
 /** Returns the value as it appears in the guest's configuration. */
 export function formatOptionValue(key: string, value: GuestOptionValue): string {
+  if (key === 'description' && typeof value === 'string') return encodeDescription(value)
   const text = String(typeof value === 'boolean' ? Number(value) : value).trim()
-  if (key === 'description') return text.replaceAll(/[^ -$&-9;-~]/gu, encodeURIComponent)
   if (key === 'nameserver' || key === 'searchdomain') return text.split(/[\s,;]+/).join(' ')
   if (booleanOptions.includes(key)) return formatFlag(text)
   const isNumber =
@@ -41,12 +41,27 @@ export function formatOptionValue(key: string, value: GuestOptionValue): string 
   return isNumber ? String(Number(text)) : text
 }
 
-/** Proxmox VE writes the description as percent-encoded comment lines, which each start with "#". */
+/**
+ * The value of a description's line. It is percent-encoded as Proxmox VE does it (pve-common, encode_text). Blank lines
+ * and spaces around the text, and the kind of line break, make no difference. guest-hardware.sh has the same rules.
+ */
+function encodeDescription(text: string): string {
+  const lines = text.trimEnd().split(/\r*\n/)
+  const kept = lines.slice(lines.findIndex((line) => line.trim() !== ''))
+  const trimmed = kept.length === 1 ? kept.join('').trimStart() : kept.join('\n')
+  return trimmed.replaceAll(/^ |[^ -$&-9;-~]/gu, encodeURIComponent)
+}
+
+/** Returns the text for the value of a description's line. Like Proxmox VE, it keeps a "%" that encodes nothing. */
+export function decodeDescription(value: string): string {
+  const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
+  return value.replaceAll(/(?:%[\da-f]{2})+/gi, (codes) =>
+    decoder.decode(Uint8Array.from(codes.split('%').slice(1), (code) => Number.parseInt(code, 16))),
+  )
+}
+
+/** Proxmox VE writes the description as comment lines, which each start with "#". Scripts often omit the encoding. */
 export function viewDescription(comments: readonly string[]): readonly GuestLine[] {
-  const lines = comments.map((line) => line.slice(1).trimEnd())
-  const text = lines
-    .join('\n')
-    .replaceAll(/[^ -9;-~]/gu, encodeURIComponent)
-    .replaceAll(/^(?: |%0[9A])+|(?: |%0[9A])+$/g, '')
-  return text === '' ? [] : [['description', text]]
+  const value = encodeDescription(comments.map((line) => decodeDescription(line.slice(1))).join('\n'))
+  return value === '' ? [] : [['description', value]]
 }

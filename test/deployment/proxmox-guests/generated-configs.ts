@@ -10,7 +10,28 @@ function properties(first: fc.Arbitrary<string>, options: string): fc.Arbitrary<
 }
 
 function config(required: Record<string, fc.Arbitrary<string>>, optional: typeof required): fc.Arbitrary<string> {
-  const notes = oneOf('', '', '#one line\n', '#a%3A b\n#\n#c: d  \n')
+  const words = [
+    '',
+    ' ',
+    '  ',
+    '\t',
+    '\r',
+    '%0D',
+    '%09',
+    '%20',
+    '%',
+    '%25',
+    '%3a',
+    ':',
+    '#',
+    'a',
+    'é',
+    '%C3%A9',
+    '%C2%A0',
+    '\u3000',
+  ]
+  const line = fc.array(fc.constantFrom(...words), { maxLength: 3 }).map((parts) => `#${parts.join('')}\n`)
+  const notes = fc.array(line, { maxLength: 4 }).map((lines) => lines.join(''))
   const values = fc.record({ ...required, ...optional }, { requiredKeys: Object.keys(required) })
   return fc.tuple(notes, values).map(([comments, settings]) => {
     const lines = Object.entries(settings).map(([key, value]) => `${key}: ${value}\n`)

@@ -43,7 +43,9 @@ test('other keys pass through, including those that quorate does not know', () =
     assert.ok(isPassThroughOption('vm', key, 1), key)
   assert.ok(isPassThroughOption('vm', 'serial0', 'socket'))
   assert.not(isPassThroughOption('vm', 'serial0', '/dev/ttyS0'))
-  assert.not(isPassThroughOption('vm', 'description', 'two\nlines'))
+  assert.ok(isPassThroughOption('vm', 'description', 'two\n\tlines'))
+  assert.not(isPassThroughOption('vm', 'description', 'a\u0001b'))
+  assert.not(isPassThroughOption('vm', 'searchdomain', 'two\nlines'))
 })
 
 test('values are spelled as Proxmox VE stores them', () => {

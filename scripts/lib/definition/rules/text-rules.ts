@@ -12,8 +12,12 @@ const forbiddenCharacters = /[\p{Cc}\p{Co}\p{Cs}\u2028\u2029]/u
  * contain cycles.
  */
 export function checkControlCharacters(file: string, value: unknown, path: readonly string[] = []): readonly Finding[] {
-  if (typeof value === 'string')
-    return forbiddenCharacters.test(value) ? [controlCharacterError(file, path, value, false)] : []
+  if (typeof value === 'string') {
+    // A guest's notes are percent-encoded.
+    const isNote = file.startsWith('guest') && path.slice(-3).join() === 'create,options,description'
+    if (!forbiddenCharacters.test(isNote ? value.replaceAll(/[\t\n\r]/g, '') : value)) return []
+    return [controlCharacterError(file, path, value, false, isNote)]
+  }
   if (value === null || typeof value !== 'object') return []
   return Object.entries(value).flatMap(([key, item]) => [
     ...(forbiddenCharacters.test(key) ? [controlCharacterError(file, [...path, key], key, true)] : []),
@@ -21,8 +25,18 @@ export function checkControlCharacters(file: string, value: unknown, path: reado
   ])
 }
 
-function controlCharacterError(file: string, path: readonly string[], text: string, isKey: boolean): Finding {
-  const message = `${formatUntrustedValueForMessage(text)} contains a line break, a tab or another control character`
-  const help = 'write it on one line, without control characters'
+function controlCharacterError(
+  file: string,
+  path: readonly string[],
+  text: string,
+  isKey: boolean,
+  isNote = false,
+): Finding {
+  const found = forbiddenCharacters.exec(text.replaceAll(/[\t\n\r]/g, ''))?.[0].codePointAt(0)
+  const what = isNote
+    ? `the character U+${found?.toString(16).toUpperCase().padStart(4, '0')}`
+    : 'a line break, a tab or another control character'
+  const message = `${formatUntrustedValueForMessage(text)} contains ${what}`
+  const help = isNote ? 'remove that character' : 'write it on one line, without control characters'
   return (isKey ? keyErrorFinding : errorFinding)('control-character', { file, path }, message, help)
 }

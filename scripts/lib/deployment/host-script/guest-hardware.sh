@@ -89,15 +89,23 @@ function derive_hardware(key, text,  name, size) {
   }
 }
 # Proxmox VE writes a description as percent-encoded comment lines. Scripts often write them without encoding.
-function encode_comment(line,  i) {
-  sub(/[ \t\r]+$/, "", line)
-  if (!(":" in byte)) for (i = 1; i < 256; i++) byte[sprintf("%c", i)] = i
-  while (match(line, /[^ -9;-~]/)) line = substr(line, 1, RSTART - 1) sprintf("%%%02X", byte[substr(line, RSTART, 1)]) substr(line, RSTART + 1)
-  return substr(line, 2) "%0A"
+function encode_comment(line,  result, code) {
+  if (!(":" in byte)) for (code = 1; code < 256; code++) byte[sprintf("%c", code)] = byte[sprintf("%%%02X", code)] = code
+  while (match(line, /%[0-9A-Fa-f][0-9A-Fa-f]|[^ -$&-9;-~]/)) {
+    code = byte[RLENGTH == 3 ? toupper(substr(line, RSTART, 3)) : substr(line, RSTART, 1)] + 0
+    result = result substr(line, 1, RSTART - 1) sprintf(code < 32 || code == 37 || code == 58 || code > 126 ? "%%%02X" : "%c", code)
+    line = substr(line, RSTART + RLENGTH)
+  }
+  return substr(result line, 2) "%0A"
 }
-function print_description(text) {
-  sub(/^( |%0[9A])+/, "", text)
-  sub(/( |%0[9A])+$/, "", text)
+# As encodeDescription in renderers/shared/guests/options.ts. `space` is what trim() removes there.
+function print_description(text,  space) {
+  space = "( |%0[9A-D]|%C2%A0|%E1%9A%80|%E2%80%(8[0-9A]|A[89F])|%E2%81%9F|%E3%80%80|%EF%BB%BF)"
+  gsub(/(%0D)+%0A/, "%0A", text)
+  sub(space "+$", "", text)
+  sub("^" space "*%0A", "", text)
+  if (text !~ /%0A/) sub("^" space "+", "", text)
+  sub(/^ /, "%20", text)
   if (text != "") printf "description: %s\n", text >out
 }
 '
