@@ -113,7 +113,7 @@ test('a container is imported with its bind mounts and devices, and only unsuppo
       'unprivileged: 0',
       'dev0: /dev/dri/renderD128,gid=104,mode=0666',
       'mp0: /tank/media,mp=/media,ro=1',
-      'mp1: /tank/my files,mp=/files',
+      'mp1: /tank/Bücher,mp=/files',
       'mp2: tank:subvol-101-disk-1,mp=/data,backup=1,size=50G',
       'entrypoint: /bin/app --password=hunter2',
       'timezone: Europe/Madrid',
@@ -132,6 +132,34 @@ test('a container is imported with its bind mounts and devices, and only unsuppo
   })
   assert.match(messages[0] ?? '', /: lxc\.cap\.drop, entrypoint \(it may contain a secret\)$/)
   assert.match(messages[1] ?? '', 'create.bindMounts./files of "media" was not imported')
+})
+
+test('mounts are imported whatever their spelling, and of two at one place only the one that the lab would manage', () => {
+  const { guest, messages } = importGuests(
+    container(
+      101,
+      'media',
+      'dev0: /dev//net/tun',
+      'mp0: /tank//my films/,mp=/films',
+      'mp1: /tank/books,mp=/my books/,ro=1',
+      'mp2: tank:subvol-101-disk-1,mp=/data/,size=50G',
+      'mp3: tank:subvol-101-disk-2,mp=/data,size=2G',
+      'mp4: tank:subvol-101-disk-3,mp=srv/a:b c/,acl=1,size=3G',
+      'mp5: /tank/other,mp=/films/',
+    ),
+  )
+  assert.equal(guest('media')['create'], {
+    storage: 'tank',
+    disk: '8GiB',
+    features: [],
+    mounts: {
+      '/data': { disk: '2GiB', backup: false },
+      '/srv/a:b c': { disk: '3GiB', backup: false, options: { acl: 1 } },
+    },
+    bindMounts: { '/films': { source: '/tank/my films' }, '/my books': { source: '/tank/books', readOnly: true } },
+    devices: { '/dev/net/tun': {} },
+  })
+  assert.match(messages.join(), /: mp2 \(another disk has its mount point\), mp5 \(an earlier one has the same path\)$/)
 })
 
 test('os comes from a login, or else from the ostype of a container, and is never guessed', () => {

@@ -1,7 +1,8 @@
 /** The kinds of guest keys that give a guest something of its node. host-script/guest-hardware.sh has their lines too. */
+import { normalizePath } from '../formats/normalize-path.ts'
 import { parseGuestVolume } from '../formats/parse-guest-config.ts'
 import { parsePvePropertyString } from '../formats/parse-property-string.ts'
-import { omitEmptyValues, trueIfSet } from './config-reader.ts'
+import { omitEmptyValues, trueIfSet, type GuestConfigReader } from './config-reader.ts'
 import {
   classifyDrive,
   driveKeys,
@@ -55,8 +56,8 @@ export const bindMountKind: GuestKeyKind = {
   view(_slot, value) {
     const { source, properties } = parseGuestVolume(value)
     if (!source.startsWith('/')) return []
-    const key = escapePath(['bind', ...(properties.get('mp') ?? '').split('/').filter(Boolean)].join('/'))
-    return [[key, viewProperties(source, bindProperties, properties)], ...viewSubOptions(key, value)]
+    const key = `bind${escapePath(normalizePath(properties.get('mp') ?? ''))}`
+    return [[key, viewProperties(normalizePath(source), bindProperties, properties)], ...viewSubOptions(key, value)]
   },
   read(config) {
     const mounts = config
@@ -64,13 +65,24 @@ export const bindMountKind: GuestKeyKind = {
       .map(([slot, value]) => {
         const { source, properties } = parseGuestVolume(value)
         const options = omitEmptyValues({ options: readSubOptions(config, bindMountKind, slot, value) })
-        return [
-          properties.get('mp') ?? '',
-          { source, ...readProperties(bindProperties, properties), ...options },
-        ] as const
+        const mount = { source: normalizePath(source), ...readProperties(bindProperties, properties), ...options }
+        return [slot, properties.get('mp') ?? '', mount] as const
       })
-    return omitEmptyValues({ bindMounts: Object.fromEntries(mounts) })
+    return omitEmptyValues({ bindMounts: indexByPath(config, mounts) })
   },
+}
+
+/** Of two with one path the first counts, as in the view. */
+function indexByPath<T>(
+  config: GuestConfigReader,
+  items: readonly (readonly [slot: string, path: string, item: T])[],
+): Readonly<Record<string, T>> {
+  const byPath: Record<string, T> = {}
+  for (const [slot, path, item] of items) {
+    if (normalizePath(path) in byPath) config.markUnmanaged(`${slot} (an earlier one has the same path)`)
+    else byPath[normalizePath(path)] = item
+  }
+  return byPath
 }
 
 const deviceProperties = {
@@ -101,15 +113,15 @@ export const containerDeviceKind: GuestKeyKind = {
     })),
   view(_slot, value) {
     const properties = parsePvePropertyString(value, 'path')
-    const path = properties.get('path') ?? ''
-    return path === '' ? [] : [[`device${escapePath(path)}`, viewProperties(path, deviceProperties, properties)]]
+    const path = normalizePath(properties.get('path') ?? '')
+    return path === '/' ? [] : [[`device${escapePath(path)}`, viewProperties(path, deviceProperties, properties)]]
   },
   read(config) {
-    const devices = config.takeAll(/^dev\d+$/).map(([, value]) => {
+    const devices = config.takeAll(/^dev\d+$/).map(([slot, value]) => {
       const properties = parsePvePropertyString(value, 'path')
-      return [properties.get('path') ?? '', readProperties(deviceProperties, properties)] as const
+      return [slot, properties.get('path') ?? '', readProperties(deviceProperties, properties)] as const
     })
-    return omitEmptyValues({ devices: Object.fromEntries(devices) })
+    return omitEmptyValues({ devices: indexByPath(config, devices) })
   },
 }
 
@@ -152,8 +164,8 @@ export const pciKind: GuestKeyKind = {
         key: formatBusKey('pci', id),
         value: formatProperties(id, pciProperties, device),
         options,
-        // A mapping may list several devices of a node, and a VM gets a free one (qemu-server 9.2.6, PCI.pm).
-        claim: { resource: 'pci', id, isExclusive: mdev === undefined && mapping === undefined },
+        // A mapping may list several devices of a node, which only Proxmox VE knows (qemu-server 9.2.6, PCI.pm).
+        claim: { resource: 'pci', id, isExclusive: mdev === undefined },
         tie: describeBusTie('PCI', address, mapping),
         summary: ['PCI device', mapping ?? address ?? '', ...details],
       }

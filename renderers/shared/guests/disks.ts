@@ -2,6 +2,7 @@
  * The kinds of guest keys that hold data. The lab names a disk by its place: a container's mount point, or else its
  * slot.
  */
+import { normalizePath } from '../formats/normalize-path.ts'
 import { parseGuestVolume } from '../formats/parse-guest-config.ts'
 import { isPveTrue } from '../formats/parse-property-string.ts'
 import type { VmDisk } from '../model/guest-create-options.ts'
@@ -13,6 +14,7 @@ import {
   formatItems,
   type GuestKeyKind,
   type GuestLine,
+  type GuestLines,
   type LabGuest,
   type RunningGuest,
 } from './kind.ts'
@@ -244,15 +246,15 @@ export const mountKind: GuestKeyKind = {
   properties: diskProperties,
   format: ({ mounts }) =>
     formatItems('mounts', mounts, ({ diskGiB, backup = true, options, storage }, folder) => ({
-      key: `mount${escapePath(folder)}`,
+      key: formatDiskKey(folder),
       value: `${formatDiskSize(diskGiB)}${backup ? ',backup=1' : ''}`,
       options,
       storage,
     })),
-  view(_slot, value) {
+  view(_slot, value, config) {
     const { storage, properties } = parseGuestVolume(value)
     if (storage === undefined) return []
-    const key = `mount${properties.get('mp')}`
+    const key = `mount${escapePath(findMountPoint(value, config))}`
     return [
       [key, `${properties.get('size')}${properties.get('backup') === '1' ? ',backup=1' : ''}`],
       [`storage/${key}`, storage],
@@ -265,9 +267,9 @@ export const mountKind: GuestKeyKind = {
     for (const [slot, value] of config.takeAll(/^mp\d+$/, (_slot, text) => !isImportedBindMount(text))) {
       const volume = readGuestVolume(config, value)
       const { source, storage, diskGiB, properties } = volume
-      const folder = properties.get('mp') ?? ''
-      if (!folder.startsWith('/')) config.markUnmanaged(`${slot} (its mount point is not an absolute path)`)
-      else if (source.startsWith('/dev/')) config.markUnmanaged(`${slot} (a block device of the node)`)
+      const folder = findMountPoint(value, config.values)
+      if (source.startsWith('/dev/')) config.markUnmanaged(`${slot} (a block device of the node)`)
+      else if (folder !== normalizePath(folder)) config.markUnmanaged(`${slot} (another disk has its mount point)`)
       else if (diskGiB === undefined) config.markUnmanaged(describeUnsupportedVolume(slot, volume))
       else {
         const options = readSubOptions(config, mountKind, slot, value)
@@ -280,8 +282,21 @@ export const mountKind: GuestKeyKind = {
 }
 
 export function isImportedBindMount(value: string): boolean {
-  const { source, properties } = parseGuestVolume(value)
-  return /^\/(?!dev\/)/.test(source) && properties.get('mp')?.startsWith('/') === true
+  return /^\/(?!dev\/)/.test(parseGuestVolume(value).source)
+}
+
+/**
+ * The place of a container's disk. It keeps its own spelling if another disk in `config` has the normal one, as when an
+ * earlier release created the lab's /data beside a hand-made /data/.
+ */
+export function findMountPoint(value: string, config: GuestLines = new Map()): string {
+  const typed = parseGuestVolume(value).properties.get('mp') ?? ''
+  const folder = normalizePath(typed)
+  const hasFolder = ([key, other]: GuestLine) => {
+    const { storage, properties } = parseGuestVolume(other)
+    return /^mp\d+$/.test(key) && storage !== undefined && properties.get('mp') === folder
+  }
+  return folder !== typed && [...config].some(hasFolder) ? typed : folder
 }
 
 /** The storage of a disk, by its place. The lab has no such line for the first disk. */

@@ -147,13 +147,13 @@ export function formatItems<T>(
   }))
 }
 
-/** A key ends at the first colon. */
+/** A key is one word that ends at the first colon, and the host script ends a list of keys with "|". */
 export function escapePath(path: string): string {
-  return path.replaceAll(':', '%3A')
+  return path.replaceAll(/[ %:|]/g, encodeURIComponent)
 }
 
 export function unescapePath(text: string): string {
-  return text.replaceAll('%3A', ':')
+  return text.replaceAll(/%(?:20|25|3A|7C)/g, decodeURIComponent)
 }
 
 export function canHotplug({ lines }: RunningGuest, hardware: 'disk' | 'network' | 'usb'): boolean {

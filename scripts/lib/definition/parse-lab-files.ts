@@ -6,6 +6,7 @@ import type { Finding, Renderer } from '../../../renderers/renderer.ts'
 import { errorFinding } from '../../../renderers/shared/model/findings.ts'
 import { classifyLabFile, hostOrServiceNameFromYamlPath } from './file-kind.ts'
 import type { ParsedLabYamlFile } from './definition-file.ts'
+import { findRepeatedPaths } from './resolve/resolve-creation.ts'
 import { checkControlCharacters } from './rules/text-rules.ts'
 import { getSchemaDefinitions, getSchemaValidator, type SchemaValidator } from './schema/schema-validator.ts'
 import { unknownServiceFileError } from './service-findings.ts'
@@ -181,7 +182,7 @@ function createSpanLocator(text: string, faults: ReadonlyMap<Finding, YamlProble
 function validateValue(path: string, value: unknown, def: string, check: SchemaValidator) {
   const texts = checkControlCharacters(path, value)
   const reportedPaths = new Set(texts.map(({ at }) => JSON.stringify(at.path)))
-  const checked = check(def, path, value)
+  const checked = [...check(def, path, value), ...(def === 'guest' ? findRepeatedPaths(path, value) : [])]
   const others = checked.filter(({ at }) => !reportedPaths.has(JSON.stringify(at.path)))
   return { findings: [...texts, ...others], all: [...texts, ...checked] }
 }

@@ -50,6 +50,17 @@ const volume = (name: string) =>
     `tank:vm-200-${name},size=4G`,
   )
 
+const path = fc
+  .tuple(
+    oneOf('/', '//'),
+    fc.array(oneOf('srv', 'My Media', 'a:b', '100%', '%3A', 'a|b', "Tom & Jerry's (1)", '"$x*"', 'a\\nb', 'Bücher'), {
+      minLength: 1,
+      maxLength: 2,
+    }),
+    oneOf('', '/', '//'),
+  )
+  .map(([slash, names, end]) => `${slash}${names.join(slash)}${end}`)
+
 const nicOptions = 'tag=10 tag=20 mtu=1400 firewall=1 rate=12.5 link_down=1 trunks=1;2'
 const common = {
   cores: oneOf('2'),
@@ -65,15 +76,17 @@ export const containerConfigs = config(
     ...repeat('mp0 mp1 mp10', (key) =>
       properties(
         fc.oneof(
-          volume(key).map((each) => `${each},mp=/data/${key}`),
-          oneOf('/tank,mp=/srv', 'volume=/mnt/pve/nas/a,mp=/a:b/', '/dev/sdb,mp=//disk'),
+          fc.tuple(volume(key), path).map(([each, folder]) => `${each},mp=${folder.replace(/\/*$/, `/${key}$&`)}`),
+          volume(key).map((each) => `${each},mp=${{ mp0: '/data/', mp1: '/data' }[key] ?? 'other'}`),
+          fc.tuple(path, path).map(([source, folder]) => `${source},mp=${folder}`),
+          oneOf('/tank,mp=/srv', 'volume=/mnt/pve/nas/a,mp=/a:b/', '/dev/sdb,mp=//disk', '/,mp=srv', '/tank,mp=/a=b'),
         ),
         'backup=1 backup=0 ro=1 ro=off shared=yes replicate=0 acl=on',
       ),
     ),
     ...repeat('dev0 dev1', () =>
       properties(
-        oneOf('/dev/net/tun', 'path=/dev/dri/card0', '/dev/serial/a:b'),
+        oneOf('/dev/net/tun', 'path=/dev/dri/card0', '/dev/serial/a:b', '/dev//net/tun/', '/dev/disk/by-label/a b'),
         'uid=0 uid=5 gid=44 mode=0660 mode=0666 deny-write=1',
       ),
     ),

@@ -6,6 +6,7 @@ import {
 } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import {
   bootDiskSlot,
+  findMountPoint,
   formatDiskKey,
   pendingRemovalKind,
   tpmKind,
@@ -23,23 +24,23 @@ export interface GuestDisk extends GuestConfigVolume {
 }
 
 /** Null for a CD drive, a bind mount, a disk of the node, and any other setting. */
-export function parseGuestDisk(slot: string, value: string): GuestDisk | null {
+export function parseGuestDisk(slot: string, value: string, view?: GuestLines): GuestDisk | null {
   if (!isGuestVolumeKey(slot)) return null
   const volume = parseGuestVolume(value)
   if (volume.storage === undefined || volume.properties.get('media') === 'cdrom') return null
-  return { ...volume, place: volume.properties.get('mp') ?? slot, slot, value }
+  return { ...volume, place: volume.properties.has('mp') ? findMountPoint(value, view) : slot, slot, value }
 }
 
 /** The disks that the guest has from its next start. */
 export function listAttachedDisks(view: GuestLines): readonly GuestDisk[] {
-  return [...view].flatMap(([key, value]) => (key.startsWith('unused') ? [] : (parseGuestDisk(key, value) ?? [])))
+  return [...view].flatMap(([key, value]) => (key.startsWith('unused') ? [] : (parseGuestDisk(key, value, view) ?? [])))
 }
 
 /** The disks that a pending change detaches at the next start. */
 export function listLeavingDisks(view: GuestLines): readonly GuestDisk[] {
   return [...view].flatMap(([key, value]) => {
     const { kind, name } = parseGuestKey(key)
-    return kind === pendingRemovalKind ? (parseGuestDisk(name, value) ?? []) : []
+    return kind === pendingRemovalKind ? (parseGuestDisk(name, value, view) ?? []) : []
   })
 }
 

@@ -1,6 +1,7 @@
 /** Merges a guest's file with the defaults of its tags and its type. Pure. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Finding, LabPath } from '../../../../renderers/renderer.ts'
+import { findKeySpelling, normalizePathKey } from '../../../../renderers/shared/formats/normalize-path.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
 import { hostOrServiceNameFromYamlPath } from '../file-kind.ts'
 import { isRecord } from '../is-record.ts'
@@ -16,7 +17,7 @@ export interface GuestWithDefaults {
 interface MergeLog {
   readonly file: string
   readonly findings: Finding[]
-  /** By the JSON of a path. */
+  /** By the result of `formatOriginKey`. */
   readonly origins: Map<string, LabPath>
 }
 
@@ -34,12 +35,16 @@ export function applyGuestDefaults(file: string, own: unknown, defaults: GuestDe
   const log: MergeLog = { file, findings: [], origins: new Map() }
   const value = merge([{ at: { file, path: [] }, value: own }, ...listInheritedLayers(own, defaults)], [], log)
   const findOrigin = (path: LabPath['path']): LabPath => {
-    const known = log.origins.get(JSON.stringify(path))
+    const known = log.origins.get(formatOriginKey(path))
     if (known !== undefined || path.length === 0) return known ?? { file, path }
     const parent = findOrigin(path.slice(0, -1))
     return { ...parent, path: [...parent.path, ...path.slice(-1)] }
   }
   return { value: value ?? own, findings: log.findings, findOrigin }
+}
+
+function formatOriginKey(path: LabPath['path']): string {
+  return JSON.stringify(path.map((step) => normalizePathKey(String(step))))
 }
 
 /** The first of `layers` wins. Returns undefined if the guest does not get the key. */
@@ -48,7 +53,7 @@ function merge(layers: readonly SettingLayer[], path: readonly string[], log: Me
   // Defaults give a guest neither "create" nor a NIC.
   const isOwnOnly = path.join() === 'create' || (path[0] === 'addresses' && path.length <= 2)
   if (first === undefined || (isOwnOnly && first.at.file === guestDefaultsFile)) return undefined
-  log.origins.set(JSON.stringify(path), first.at)
+  log.origins.set(formatOriginKey(path), first.at)
   const top = isOwnOnly && path.length === 2 && layers.length > 1 ? toLongForm(first.value) : first.value
   if (!isRecord(top) || (path[0] === 'create' && sourceKeys.includes(path[1] ?? ''))) {
     reportDisagreement(layers, path, log, ({ value }) => value)
@@ -65,12 +70,16 @@ function merge(layers: readonly SettingLayer[], path: readonly string[], log: Me
   return Object.keys(merged).length > 0 || mayBeEmpty ? merged : undefined
 }
 
+/** A key that is a path keeps the spelling of the first map that has it. */
 function mergeMaps(maps: readonly SettingLayer[], path: readonly string[], log: MergeLog): object {
+  const findLayers = (key: string) =>
+    maps.flatMap(({ at, value }) => {
+      const [map, own] = [asMap(value), findKeySpelling(asMap(value), key)]
+      return Object.hasOwn(map, own) ? [{ at: { ...at, path: [...at.path, own] }, value: map[own] }] : []
+    })
   const entries = [...new Set(maps.flatMap(({ value }) => Object.keys(asMap(value))))].map((key) => {
-    const layers = maps
-      .filter(({ value }) => Object.hasOwn(asMap(value), key))
-      .map(({ at, value }) => ({ at: { ...at, path: [...at.path, key] }, value: asMap(value)[key] }))
-    return [key, merge(layers, [...path, key], log)] as const
+    const layers = findLayers(key)
+    return [key, layers[0]?.at.path.at(-1) === key ? merge(layers, [...path, key], log) : undefined] as const
   })
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
 }

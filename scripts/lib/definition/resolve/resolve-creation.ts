@@ -1,7 +1,12 @@
 /** Converts between the `create` section of a guest's file and its resolved form. */
+import type { Finding } from '../../../../renderers/renderer.ts'
+import { normalizePath, normalizePathKey } from '../../../../renderers/shared/formats/normalize-path.ts'
+import { keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
 import type { FileDownload, UsbDevice, VmDisk } from '../../../../renderers/shared/model/guest-create-options.ts'
 import type { GuestCreateOptions, Json } from '../../../../renderers/shared/model/lab.ts'
 import { sortEntriesByKey } from '../definition-file.ts'
+import { formatUntrustedValueForMessage as quote } from '../display-value.ts'
+import { valueAtPath } from '../value-at-path.ts'
 import { parseMebibytes, formatMebibytes } from './mebibytes.ts'
 
 type RawDisks = Readonly<Record<string, Omit<VmDisk, 'diskGiB'> & { readonly disk: string }>>
@@ -22,6 +27,10 @@ export function resolveGuestCreateOptions(raw: RawGuestCreateSection): GuestCrea
   const { disk, swap, features, mounts, disks, image, iso, usb, ...plain } = raw
   return {
     ...plain,
+    ...(raw.bindMounts && {
+      bindMounts: resolvePaths(raw.bindMounts, (mount) => ({ ...mount, source: normalizePath(mount.source) })),
+    }),
+    ...(raw.devices && { devices: resolvePaths(raw.devices, (device) => device) }),
     ...(disk === undefined ? {} : { diskGiB: parseGibibytes(disk) }),
     ...(swap === undefined ? {} : { swapMiB: parseMebibytes(swap) }),
     ...(features && { features: [...new Set(features.map((feature) => feature.replace(/=1$/, '')))].toSorted() }),
@@ -41,10 +50,25 @@ function normalizeUsbId(device: UsbDevice): UsbDevice {
 }
 
 function resolveDisks(disks: RawDisks): ResolvedDisks {
-  const entries = sortEntriesByKey(Object.entries(disks))
-  return Object.fromEntries(
-    entries.map(([key, { disk, ...rest }]) => [key, { diskGiB: parseGibibytes(disk), ...rest }]),
-  )
+  const resolved = resolvePaths(disks, ({ disk, ...rest }) => ({ diskGiB: parseGibibytes(disk), ...rest }))
+  return Object.fromEntries(sortEntriesByKey(Object.entries(resolved)))
+}
+
+function resolvePaths<T, R>(items: Readonly<Record<string, T>>, resolve: (item: T) => R): Readonly<Record<string, R>> {
+  return Object.fromEntries(Object.entries(items).map(([key, item]) => [normalizePathKey(key), resolve(item)]))
+}
+
+/** The resolution would keep only one of two spellings of a path. `guest` need not be valid. */
+export function findRepeatedPaths(file: string, guest: unknown): readonly Finding[] {
+  return ['mounts', 'bindMounts', 'devices'].flatMap((map) => {
+    const keys = Object.keys(valueAtPath(guest, ['create', map]) ?? {}).filter((key) => key.startsWith('/'))
+    return keys.flatMap((key) => {
+      const first = keys.find((each) => normalizePath(each) === normalizePath(key))
+      if (first === key) return []
+      const message = `${quote(key)} and ${quote(first)} are the same path`
+      return [keyErrorFinding('duplicate-entry', { file, path: ['create', map, key] }, message, 'remove one of them')]
+    })
+  })
 }
 
 function parseGibibytes(text: string): number {

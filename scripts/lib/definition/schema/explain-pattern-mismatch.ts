@@ -98,8 +98,10 @@ function findMisplacedCharacter(text: string, pattern: string): string | null {
     const fixes = ordinaryCharacters.filter((other) => whole.test(characters.with(index, other).join('')))
     return fixes.length > 0 && (kind === undefined || (index === 0 && !fixes.some((other) => kind.test(other))))
   }
-  const index = characters.findLastIndex(isAtFault)
-  if (index === -1) return null
+  const suspects = [...characters.keys()].filter((each) => isAtFault(characters[each]!, each))
+  // A letter in place of the slash would also make "/a/../b" valid.
+  const index = suspects.findLast((each) => characters[each] !== '/') ?? suspects.at(-1)
+  if (index === undefined) return null
   const name = nameCharacter(characters[index]!)
   if (index === 0) return `it starts with ${name}`
   return index === characters.length - 1 ? `it ends with ${name}` : `it has ${name} at position ${index + 1}`

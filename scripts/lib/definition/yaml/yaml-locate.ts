@@ -1,6 +1,7 @@
 /** Maps a path in a YAML value back to its position in the text. */
 import { isCollection, isMap, isScalar, isSeq } from 'yaml'
 import type { Document, Node, Pair, ParsedNode, YAMLMap } from 'yaml'
+import { normalizePathKey } from '../../../../renderers/shared/formats/normalize-path.ts'
 import { isYamlMergeKey, resolveYamlMergeKeySources, resolveYamlAlias, type YamlAliasTargets } from './yaml-alias.ts'
 import { yamlNodeSpan } from './yaml-errors.ts'
 import type { TextSpan } from './text-span.ts'
@@ -47,14 +48,14 @@ type Pairs = ReadonlyMap<string, Pair<ParsedNode, ParsedNode | null>>
 
 const pairsCache = new WeakMap<Node, Pairs>()
 
-/** Cached per map, because a map can have thousands of keys with a finding each. */
+/** Cached per map, because a map can have thousands of keys with a finding each. A path is also found in its normal spelling. */
 function pairsByKey(map: YAMLMap): Pairs {
   const cached = pairsCache.get(map)
   if (cached !== undefined) return cached
   const pairs = (map.items as Pair<ParsedNode, ParsedNode | null>[]).flatMap((pair) =>
     isScalar(pair.key) ? [[String(pair.key.value), pair] as const] : [],
   )
-  const byKey: Pairs = new Map(pairs)
+  const byKey: Pairs = new Map([...pairs.map(([key, pair]) => [normalizePathKey(key), pair] as const), ...pairs])
   pairsCache.set(map, byKey)
   return byKey
 }

@@ -102,6 +102,8 @@ function done_with(  i) {
   for (i = 1; i <= count; i++) if (order[i] in value) printf "%s: %s\n", order[i], value[order[i]] >out
   split("", nic)
   split("", first_nic)
+  split("", disk_at)
+  for (i = 1; i <= count; i++) if (order[i] in value) note_disk(order[i], value[order[i]])
   for (i = 1; i <= count; i++) if (order[i] in value && order[i] ~ /^net[0-9]+$/) choose_nic(order[i], value[order[i]])
   for (i = 1; i <= count; i++) if (order[i] in value) derive(order[i])
   for (i = 1; i <= count; i++) if (order[i] in value) {
@@ -124,8 +126,9 @@ function derive(key,  text) {
   } else if (key == "rootfs" || key == "scsi0") {
     if (property(text, "size") != "") printf "disk: %s\n", property(text, "size") >out
   } else if (key ~ /^mp[0-9]+$/ && volume(text) !~ /^\//) {
-    printf "mount%s: %s%s\n", property(text, "mp"), property(text, "size"), property(text, "backup") == "1" ? ",backup=1" : "" >out
-    printf "storage/mount%s: %s\n", property(text, "mp"), substr(volume(text), 1, index(volume(text), ":") - 1) >out
+    key = mount_key(property(text, "mp"))
+    printf "%s: %s%s\n", key, property(text, "size"), property(text, "backup") == "1" ? ",backup=1" : "" >out
+    printf "storage/%s: %s\n", key, substr(volume(text), 1, index(volume(text), ":") - 1) >out
   }
 }
 # A disabled job counts like any other, because it may protect unreplicated data on a node that has returned.

@@ -11,7 +11,7 @@
 #   machine/unpinned  the machine type, without the version that Proxmox VE adds for Windows
 #   deleted/KEY       a mount point, device or drive that the guest has until its next start
 #
-# The lines of devices omit default values, and properties that the lab cannot set.
+# The lines of devices omit default values, and properties that the lab cannot set. Paths have no doubled or trailing slashes.
 
 # shellcheck disable=SC2016 # awk's own variables
 guest_hardware='
@@ -33,10 +33,25 @@ function drive_kind(text,  source) {
   return source ~ /^\/dev\// ? "nodedisk" : "drive"
 }
 function flag(text) { return tolower(text) ~ /^(on|yes|true)$/ ? "1" : tolower(text) ~ /^(off|no|false)$/ ? "0" : text }
+function normalize_path(path) {
+  path = "/" path
+  gsub(/\/+/, "/", path)
+  if (path != "/") sub(/\/$/, "", path)
+  return path
+}
+# A key is one word that ends at the first colon, and "|" ends a list of keys.
+function escape_path(path) {
+  gsub(/%/, "%25", path); gsub(/ /, "%20", path); gsub(/:/, "%3A", path); gsub(/[|]/, "%7C", path)
+  return path
+}
+# Call it for all settings before mount_key.
+function note_disk(key, text) { if (key ~ /^mp[0-9]+$/ && device_name("mp", text) == "") disk_at[property(text, "mp")] = key }
+# The mount point of a disk keeps its own spelling if another disk has the normal one.
+function mount_key(folder) { return "mount" escape_path((normalize_path(folder) in disk_at) ? folder : normalize_path(folder)) }
 # Empty for a volume or a SPICE port.
 function device_name(kind, text,  name) {
-  if (kind == "mp") return (name = main_property(text, "volume")) ~ /^\// ? name : ""
-  if (kind == "dev") return main_property(text, "path")
+  if (kind == "mp") return (name = main_property(text, "volume")) ~ /^\// ? normalize_path(name) : ""
+  if (kind == "dev") return (name = normalize_path(main_property(text, "path"))) == "/" ? "" : name
   if (property(text, "mapping") != "") return "mapping=" property(text, "mapping")
   name = tolower(main_property(text, "host"))
   if (kind == "hostpci") return name ~ /^[^:]*:[^:]*$/ ? "0000:" name : name
@@ -45,10 +60,11 @@ function device_name(kind, text,  name) {
 }
 function device_key(kind, text,  name) {
   if (kind == "" || (name = device_name(kind, text)) == "") return ""
-  if (kind == "mp") { name = "/" property(text, "mp") "/"; gsub(/\/+/, "/", name); sub(/\/$/, "", name) }
+  if (kind == "mp") return "bind" escape_path(normalize_path(property(text, "mp")))
+  if (kind == "dev") return "device" escape_path(name)
   sub(/^host=/, "", name)
-  gsub(/:/, kind == "mp" || kind == "dev" ? "%3A" : "-", name)
-  return (kind == "mp" ? "bind" : kind == "dev" ? "device" : kind == "usb" ? "usb/" : "pci/") name
+  gsub(/:/, "-", name)
+  return (kind == "usb" ? "usb/" : "pci/") name
 }
 function device_value(kind, text,  all, count, i, pair, found, result) {
   result = device_name(kind, text)

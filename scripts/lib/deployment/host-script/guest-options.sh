@@ -10,7 +10,7 @@ function option_owner(key, text) {
   if (key ~ /^net[0-9]+$/) return "card/" nic_id(text)
   if (key ~ /^(scsi|virtio|sata|ide)[0-9]+$/) return drive_kind(text) "/" key
   if (key !~ /^(mp|hostpci)[0-9]+$/) return key == "rootfs" ? key : ""
-  return (key = device_key(slot_kind(key), text)) != "" ? key : "mount" property(text, "mp")
+  return (key = device_key(slot_kind(key), text)) != "" ? key : mount_key(property(text, "mp"))
 }
 function starts_with_model(key, text) { return key ~ /^net/ && text ~ /^[a-z0-9_-]+(=..:..:..:..:..:..)?(,|$)/ && text !~ /^(hw|mac)addr/ }
 '

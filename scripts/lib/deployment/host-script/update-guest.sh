@@ -120,7 +120,7 @@ grow_disk() {
 has_disk_size() {
   awk -v "disk=$1:" -v "wanted=$2" "$guest_properties"'
     /^\[/ { exit }
-    $1 == disk { has_grown = mebibytes(property($2, "size")) >= mebibytes(wanted) }
+    $1 == disk { has_grown = mebibytes(property($0, "size")) >= mebibytes(wanted) }
     END { exit !has_grown }' "$guest_at"
 }
 
@@ -186,8 +186,7 @@ guest_changes=$guest_properties$guest_nics$guest_nic_changes$guest_hardware_chan
   note_slot(part, key, text)
   if (part != "now") next
   if (key ~ /^net[0-9]+$/) { choose_nic(key, text); taken[key] }
-  if (key ~ /^mp[0-9]+$/ && device_key("mp", text) == "") mount[property(text, "mp")] = substr(key, 3)
-  else if (key ~ /^mp[0-9]+$/) bound[property(text, "mp")] = device_key("mp", text)
+  note_disk(key, text)
 }
 function of(part, key) { return (part, key) in value ? "=" value[part, key] : "" }
 function free(kind,  number) { while ((kind number + 0) in taken) number++; taken[kind number + 0]; return number + 0 }
@@ -202,18 +201,19 @@ function grow(disk, size) {
   if (mebibytes(size) > mebibytes(now_size)) sizes = sizes " " disk "=" size
   else if (mebibytes(size) < mebibytes(now_size)) sizes = sizes " smaller=" now_size
 }
-function remount(folder, said,  number, storage, size) {
+function remount(key, said,  folder, slot, storage, size) {
   size = said
   sub(/,.*/, "", size)
-  if (folder in mount) {
-    number = mount[folder]
-    now_size = property(value["now", "mp" number], "size")
-    grow("mp" number, size)
-    if (property(value["now", "mp" number], "backup") != property(said, "backup")) say("mp" number, with_property(value["now", "mp" number], "backup", property(said, "backup")))
+  for (folder in disk_at) if (mount_key(folder) == key) slot = disk_at[folder]
+  if (slot != "") {
+    now_size = property(current(slot), "size")
+    grow(slot, size)
+    if (property(current(slot), "backup") != property(said, "backup")) say(slot, with_property(current(slot), "backup", property(said, "backup")))
     return
   }
-  if (folder in bound && ("to", bound[folder]) in value) refuse_change("the container has a bind mount at " folder ", which a disk would hide: use another mount point")
-  storage = ("to", "storage/mount" folder) in value ? value["to", "storage/mount" folder] : value["now", "rootfs"]
+  folder = decode_percent(substr(key, 6))
+  if (current("bind" substr(key, 6)) != "" && ("to", "bind" substr(key, 6)) in value) refuse_change("the container has a bind mount at " folder ", which a disk would hide: use another mount point")
+  storage = ("to", "storage/" key) in value ? value["to", "storage/" key] : value["now", "rootfs"]
   sub(/:.*/, "", storage)
   say("mp" free("mp"), storage ":" mebibytes(size) / 1024 ",mp=" folder (property(said, "backup") == "" ? "" : ",backup=1"))
 }
@@ -240,7 +240,7 @@ END {
     if (of("now", key) != of("from", key) && !is_halfway(key)) theirs = theirs " " key
     # Disks only grow and are never removed. One that the lab no longer lists stays as it is.
     else if (key == "disk") { now_size = value["now", key]; if (!is_going) grow(tool == "pct" ? "rootfs" : "scsi0", value["to", key]) }
-    else if (key ~ /^mount\//) { if (!is_going) remount(substr(key, 6), value["to", key]) }
+    else if (key ~ /^mount\//) { if (!is_going) remount(key, value["to", key]) }
     else if (key == "copies") { text = value["to", key]; gsub(/ /, "~", text); sizes = sizes " copies=" text }
     else if (change_hardware(key, is_going)) continue
     else if (is_going) gone = gone "," key

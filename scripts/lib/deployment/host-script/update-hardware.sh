@@ -27,7 +27,7 @@ function change_hardware(key, is_going) {
   } else if (key ~ /^(cdrom|nodedisk)\//) {
     attach_drive(key, substr(key, index(key, "/") + 1), substr(of("to", key), 2))
   } else if (key == "machine/unpinned") set_machine(value["to", key])
-  else if (key == "description" && !is_going) say(key, decode_description(value["to", key]))
+  else if (key == "description" && !is_going) say(key, decode_percent(value["to", key]))
   else return key ~ /^deleted\//
   return 1
 }
@@ -39,9 +39,8 @@ function set_device(key, wanted,  kind, part, slot, text, all, count, i, name) {
   if (("to", key) in slot_of && device_value(kind, text_of["to", key]) == wanted) { say(slot, text_of["to", key]); return }
   if (part != "") text = text_of[part, key]
   else if (kind == "mp") {
-    text = substr(key, 5)
-    gsub(/%3A/, ":", text)
-    if (current("mount" text) != "") refuse_change("the container has a disk at " text ", which a bind mount would hide: use another mount point")
+    text = decode_percent(substr(key, 5))
+    if (current("mount" substr(key, 5)) != "") refuse_change("the container has a disk at " text ", which a bind mount would hide: use another mount point")
     text = "mp=" text
   }
   count = split(text, all, ",")
@@ -97,7 +96,7 @@ function set_machine(wanted,  old) {
   else gone = gone ",machine"
 }
 # Arguments are separated by newlines, so the byte 1 stands for one.
-function decode_description(text,  result, code) {
+function decode_percent(text,  result, code) {
   while (match(text, /%[0-9A-F][0-9A-F]/)) {
     code = index("123456789ABCDEF", substr(text, RSTART + 1, 1)) * 16 + index("123456789ABCDEF", substr(text, RSTART + 2, 1))
     result = result substr(text, 1, RSTART - 1) sprintf("%c", code == 10 ? 1 : code)
