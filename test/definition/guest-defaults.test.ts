@@ -19,8 +19,12 @@ function load(defaults: string | null, ...guests: readonly string[]) {
     const guest = { type: 'lxc', vmid: 200 + index, node: 'pve1', addresses: { public: `192.0.2.${200 + index}` } }
     return { path: `guests/g${index}.yaml`, text: JSON.stringify({ ...guest, ...(parse(`{ ${keys} }`) as object) }) }
   })
-  const base = Object.entries(guestLabFiles).filter(([path]) => !/^(?:guests|services)\//.test(path))
+  const base = Object.entries(guestLabFiles).filter(([path]) => !/^(?:guests|services|networks)\b/.test(path))
   const more = [
+    [
+      'networks.yaml',
+      `${guestLabFiles['networks.yaml']}other: { carrier: physical, subnets: [10.8.0.0/24], bridge: vmbr1 }`,
+    ],
     ['services/proxmox.yaml', 'version: 9'],
     ...(defaults === null ? [] : [['guest-defaults.yaml', defaults]]),
   ]
@@ -115,6 +119,19 @@ test('an error points to the line of the default, once, and also if no guest use
   )
   assert.equal(listProblems('vm:\n  memroy: 1GiB', ''), ['unknown-key guest-defaults.yaml:2'])
   assert.equal(listProblems('tags:\n  wbe: { memory: 1GiB }', 'tags: [web]'), ['defaults-unused guest-defaults.yaml:2'])
+})
+
+test('defaults for a network that does not exist, or for a tag that no guest has, are reported', () => {
+  const listHelps = (defaults: string) =>
+    load(defaults, 'tags: [web]').problems.flatMap(({ rule, help }) => (rule === 'defaults-unused' ? [help] : []))
+  assert.equal(listHelps('lxc: { addresses: { pubilc: { vlan: 5 } } }'), ['did you mean "public"?'])
+  assert.equal(listHelps('tags: { web: { addresses: { dmz: { vlan: 5 } } } }'), [
+    'add it to networks.yaml, or remove these defaults',
+  ])
+  assert.equal(listHelps('vm: { addresses: { public: { vlan: 5 } } }'), [])
+  assert.equal(listHelps('tags: { 24.10: { memory: 1GiB } }'), [
+    "add  tags: ['24.10']  to a guest, or remove these defaults",
+  ])
 })
 
 test('the review names each container that a changed default affects', () => {

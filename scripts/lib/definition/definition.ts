@@ -19,7 +19,7 @@ import { collectServiceConfigProblems, networkCarrierMissingErrors } from './ser
 import { sortKeysDeep } from './sort-keys.ts'
 import type { LabSourceFile } from './read-sources.ts'
 import { findServicesOnOtherGuests, tryFindServicesOnOtherGuests } from './services-on-other-guests.ts'
-import { findUnusedTagDefaults, traceInheritedFindings } from './guest-defaults/default-findings.ts'
+import { findUnusedDefaults, traceInheritedFindings } from './guest-defaults/default-findings.ts'
 import { valueAtPath } from './value-at-path.ts'
 import { acceptsWarning, type WarningAcceptance } from './accepted-warnings.ts'
 
@@ -73,7 +73,7 @@ export function parseAndValidateLab(
   const secrets = readSecretsMetadata(files.byPath.get(secretsFileName)?.value)
   const general = [
     ...files.findings,
-    ...findUnusedTagDefaults(files),
+    ...findUnusedDefaults(files),
     ...findings,
     ...secrets.findings,
     ...runLabValidationRules(draft),

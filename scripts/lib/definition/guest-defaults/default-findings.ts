@@ -1,9 +1,12 @@
 /** The findings that belong in guest-defaults.yaml, although they come from the guests. */
-import type { Finding } from '../../../../renderers/renderer.ts'
+import type { Finding, LabPath } from '../../../../renderers/renderer.ts'
 import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
 import { warningFinding } from '../../../../renderers/shared/model/findings.ts'
+import { networksFile } from '../../../../renderers/shared/model/lab.ts'
+import { formatUntrustedValueForMessage as show } from '../display-value.ts'
 import type { ParsedLabFiles } from '../parse-lab-files.ts'
-import { asMap, guestDefaultsFile } from './read-defaults.ts'
+import { formatYaml } from '../yaml/format-yaml.ts'
+import { asMap, guestDefaultsFile, readGuestDefaults } from './read-defaults.ts'
 
 /** Moves each finding to the line that its value came from. One that many guests share is reported once. */
 export function traceInheritedFindings(findings: readonly Finding[], { byPath }: ParsedLabFiles): readonly Finding[] {
@@ -17,18 +20,29 @@ export function traceInheritedFindings(findings: readonly Finding[], { byPath }:
   return [...new Map(traced).values()]
 }
 
-export function findUnusedTagDefaults({ byPath, definitions }: ParsedLabFiles): readonly Finding[] {
-  const tags = Object.keys(asMap(asMap(byPath.get(guestDefaultsFile)?.value)['tags']))
-  if (tags.length === 0 || definitions.some(({ value }) => value === undefined)) return []
+/** The defaults for a tag that no guest has, or for a network that does not exist. */
+export function findUnusedDefaults({ byPath, definitions }: ParsedLabFiles): readonly Finding[] {
+  if (!byPath.has(guestDefaultsFile) || definitions.some(({ value }) => value === undefined)) return []
+  const { byType, byTag } = readGuestDefaults(byPath.get(guestDefaultsFile)?.value, () => [])
   const guests = definitions.filter(({ kind }) => kind.defines === 'guest')
-  const used = new Set(guests.flatMap(({ value }) => asMap(value)['tags']).filter((tag) => typeof tag === 'string'))
-  return tags
-    .filter((tag) => !used.has(tag))
-    .map((tag) => {
-      const similar = closestNameByEditDistance(tag, [...used])
-      const help =
-        similar === null ? `add  tags: [${tag}]  to a guest, or remove these defaults` : `did you mean "${similar}"?`
-      const at = { file: guestDefaultsFile, path: ['tags', tag] }
-      return { ...warningFinding('defaults-unused', at, `no guest has the tag "${tag}"`, help), onKey: true }
-    })
+  const tags = new Set(guests.flatMap(({ value }) => asMap(value)['tags']).filter((tag) => typeof tag === 'string'))
+  const networks = new Set(Object.keys(asMap(byPath.get(networksFile)?.value)))
+  const warn = (path: LabPath['path'], known: ReadonlySet<string>, message: string, advice: string) => {
+    const name = String(path.at(-1))
+    if (known.has(name)) return []
+    const similar = closestNameByEditDistance(name, [...known])
+    const help = similar === null ? `${advice}, or remove these defaults` : `did you mean "${similar}"?`
+    const at = { file: guestDefaultsFile, path }
+    return [{ ...warningFinding('defaults-unused', at, `${message} ${show(name)}`, help), onKey: true }]
+  }
+  return [
+    ...[...byTag.keys()].flatMap((tag) =>
+      warn(['tags', tag], tags, 'no guest has the tag', `add  tags: ${formatYaml([tag]).trim()}  to a guest`),
+    ),
+    ...[...byType.values(), ...byTag.values()].flatMap(({ at, value }) =>
+      Object.keys(asMap(asMap(value)['addresses'])).flatMap((name) =>
+        warn([...at.path, 'addresses', name], networks, 'there is no network', `add it to ${networksFile}`),
+      ),
+    ),
+  ]
 }
