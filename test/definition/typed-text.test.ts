@@ -184,13 +184,39 @@ for (const [files, message] of [
     }
   })
 
-test('a value is reviewed wherever an alias or a merge key puts it, unless it is overridden', () => {
+test('a comment that is the rest of a name or a command is reported, and no other', () => {
+  const review = (line: string) =>
+    parseFiles({ 'services/mine.yaml': `values:\r\n  ${line}\r\n` }).warnings.map(({ help }) => help.split('  ')[1])
+  for (const [line, correction] of [
+    ['title: Shelf #4, left', "title: 'Shelf #4, left'"],
+    ['run: echo "a # b" > /c', `run: 'echo "a # b" > /c'`],
+    ["run: sed -i 's/^a/ #a/' b", "run: 'sed -i ''s/^a/ #a/'' b'"],
+  ] as const)
+    assert.equal([review(line), review(correction)], [[correction], []])
+  for (const line of [
+    'title: Shelf # 4 is full',
+    'title: Shelf #todo',
+    'title: Shelf   #4',
+    "title: 'Shelf' #4",
+    'storage: nas #2TB',
+    'run: echo "a " # prints "a"',
+    "run: echo it's # isn't quoted",
+  ])
+    assert.equal(review(line), [], line)
+})
+
+test('a value gets one warning, wherever an alias or a merge key puts it, unless it is overridden', () => {
+  const review = (map: string) =>
+    parseFiles({ 'guests/a.yaml': `{ x: &m { serial: 01 }, create: { diskOptions: ${map} } }` }).warnings.map(
+      ({ at }) => at.path.join('.'),
+    )
+  assert.equal([review('{ <<: *m }'), review('{ <<: *m, serial: a }')], [['create.diskOptions.serial'], []])
   const { warnings } = parseFiles({
     'services/mine.yaml': 'workers: &n 007\nvalues: { a: &m { x: 1.10, y: 010 }, b: { <<: *m, y: 3 }, c: *n }',
   })
   assert.equal(
     warnings.map(({ at }) => at.path.join('.')),
-    ['values.a.x', 'values.a.y', 'values.b.x', 'values.c'],
+    ['values.a.x', 'values.a.y', 'values.c'],
   )
 })
 
@@ -216,6 +242,7 @@ for (const [type, keys, mistake, correction] of [
   ['lxc', 'create: { options: { MISTAKE } }', 'nameserver: 10.9.0.1,fd00:1::1', "nameserver: '10.9.0.1,fd00:1::1'"],
   ['vm', 'create: { clone: 900, options: { MISTAKE } }', 'hotplug: disk,cpu,usb', "hotplug: 'disk,cpu,usb'"],
   ['vm', 'create: { clone: 900, options: { MISTAKE } }', 'agent:1,type=isa', "agent: '1,type=isa'"],
+  ['vm', 'create: { clone: 900, diskOptions: { MISTAKE } }', 'discard', 'discard: true'],
   ['vm', 'create: { clone: 900, cloudInit: { MISTAKE } }', 'package_update:true', 'package_update: true'],
 ] as const)
   test(`"${mistake}" gets a warning with its correction, in a guest's file and in the defaults`, () => {
@@ -240,6 +267,27 @@ test('without defaults, such a key stays an error, and gets the same help', () =
     ]),
     [['error', 'write  vlan: 20']],
   )
+})
+
+test('a value that commas split is one problem, with a line that works', () => {
+  const nic = (entry: string) =>
+    guest('lxc', `addresses: { lan: { address: 10.9.0.30, options: { ${entry} } } }\ncreate: {}`)
+  for (const more of [{}, defaults()])
+    assert.equal(
+      check({ ...nic('trunks: 5,7-9, 30'), ...more }).problems.map(({ help }) => help),
+      ['write  trunks: 5;7-9;30'],
+    )
+  assert.match(check(nic('trunks: 5;7-9;30')).render(), '5;7-9;30')
+})
+
+test('a bare key that removes a default is reported, and an empty option is not taken for a flag', () => {
+  const review = (keys: string) =>
+    check({ ...vm(keys), ...defaults('vm: { create: { diskOptions: { ssd: true } } }') }).problems.map(
+      ({ message, help }) => `${message}: ${help}`,
+    )
+  assert.match(review('diskOptions: { ssd }').join(), /^"ssd" has no value, so it removes the default: .* ssd: null /)
+  assert.equal(review('diskOptions: { ssd: null }'), [])
+  assert.match(review('options: { nameserver: }').join(), /: give it a value, or remove it$/)
 })
 
 test('an unknown key is reported even if it is null, and an empty key unless it removes a default', () => {

@@ -41,6 +41,9 @@ function correctValue({ key, text }: SplitEntry, map: SchemaPlace): string | nul
       : null
   }
   if (isText) return quoteText(text)
+  // In the options of a NIC, Proxmox VE separates numbers with semicolons.
+  const numbers = text.replaceAll(/ *, */g, ';')
+  if (/^[\d;-]+$/.test(numbers) && forms.some((form) => allowsText(form, numbers))) return numbers
   return forms.some((form) => allowsType(form, 'array')) ? `[${text.split(/ *, */).join(', ')}]` : null
 }
 
@@ -54,11 +57,12 @@ export function reviewKeyWithoutValue(
   hasDefault: ((path: YamlPath) => boolean) | null,
 ): TypingMistake | null {
   const [key, forms] = [show(path.at(-1)), findPlace(path).listForms()]
-  if (forms.some((form) => allowsType(form, 'null'))) {
+  const removesDefault = hasDefault?.(path) === true
+  if (removesDefault || forms.some((form) => allowsType(form, 'null'))) {
+    // "{ ssd }" looks like a flag that is on.
+    const message = `${key} has no value, so ${removesDefault ? 'it removes the default' : 'the host gets null'}`
     const help = `give it a value, or write  ${formatEntry(path, 'null')}  to keep what the host gets`
-    return spelling === 'bare' && hasDefault?.(path) !== true
-      ? { rule, path, message: `${key} has no value, so the host gets null`, help }
-      : null
+    return spelling === 'bare' ? { rule, path, message, help } : null
   }
   if (hasDefault === null) return null
   if (forms.length === 0) {
@@ -71,8 +75,9 @@ export function reviewKeyWithoutValue(
     const help = similar === null ? 'remove it; "quorate explain guests" lists the keys' : `did you mean "${similar}"?`
     return { rule, path: path.slice(0, depth + 1), message: `the unknown key ${show(path[depth])} is ignored`, help }
   }
-  if (spelling === 'null' || hasDefault(path)) return null
-  const example = forms.map(findExample).find((each) => each !== undefined)
+  if (spelling === 'null') return null
+  // Any option may be true, but only a bare one was meant as a flag.
+  const [example] = forms.slice(0, spelling === 'bare' ? undefined : 1).flatMap((form) => findExample(form) ?? [])
   const help = `${example === undefined ? 'give it a value' : `write  ${formatEntry(path, example)}  to use it`}, or remove it`
   return { rule, path, message: `${key} is ignored, because it is empty and removes no default`, help }
 }

@@ -1,6 +1,6 @@
 /** Decides about each scalar that YAML has retyped: it means the same, it is used as typed, or it is reported. */
 import { findScalarKind } from '../../../../renderers/shared/model/scalar-kind.ts'
-import { formatUntrustedValueForMessage } from '../display-value.ts'
+import { formatUntrustedValueForMessage as show } from '../display-value.ts'
 import { allowsText, allowsType, type SchemaForm } from '../schema/schema-forms.ts'
 import { formatEntry, quoteText, type SchemaPlace, type TypingMistake } from './typing-mistake.ts'
 import { switchWords, type TypedScalar } from './typed-text.ts'
@@ -12,6 +12,11 @@ import { switchWords, type TypedScalar } from './typed-text.ts'
 export function reviewScalar(scalar: TypedScalar, place: SchemaPlace): TypingMistake | 'use-text' | null {
   const { path, value, text } = scalar
   const kind = findScalarKind(place.def, place.path, text)
+  if (typeof value === 'string' && value !== text) {
+    const message = `YAML reads ${show(text.slice(value.length).trim())} as a comment, so the value is only ${show(value)}`
+    const mistake = { ...describeRetyping(scalar, value, quoteText(text)), message }
+    return place.listForms().some((form) => allowsText(form, text)) ? mistake : null
+  }
   if (typeof value !== 'number') {
     if (kind === 'identifier' && typeof value === 'boolean' && value) return 'use-text'
     const isRetyped = kind === 'label' || (kind === 'text' && typeof value === 'boolean')
@@ -44,11 +49,11 @@ export function reviewScalar(scalar: TypedScalar, place: SchemaPlace): TypingMis
 
 function describeRetyping(
   { path, text }: TypedScalar,
-  result: number,
+  result: number | string,
   alternative: string | null,
   purpose = 'to use it as typed',
 ): TypingMistake {
-  const key = formatUntrustedValueForMessage(path.findLast((step) => typeof step === 'string'))
+  const key = show(path.findLast((step) => typeof step === 'string'))
   const keep = `${formatEntry(path, String(result))}  to keep what the host gets`
   return {
     rule: 'value-retyped',

@@ -19,53 +19,60 @@ export interface TypedTextContext {
   readonly hasDefault: ((path: YamlPath) => boolean) | null
 }
 
+/** By path. A mistake that shows at several paths is the same object at each. */
+type TypingMistakes = ReadonlyMap<string, TypingMistake>
+
 /** Modifies `value`, which gets the typed text in place of each number that cannot work. */
 export function reviewTypedText(
   value: unknown,
   { scalars, splitEntries, keysWithoutValue }: TypedText,
   { getDefs, locate, hasDefault }: TypedTextContext,
-): readonly TypingMistake[] {
+): TypingMistakes {
   const findPlace = (pathInFile: YamlPath): SchemaPlace => {
     const [def, path] = locate(pathInFile)
     return { def, path, listForms: (...steps) => listSchemaForms(getDefs(), def, [...path, ...steps]) }
   }
-  const mistakes: (TypingMistake | null)[] = []
+  const mistakes = new Map<string, TypingMistake>()
+  const bySource = new Map<string, TypingMistake>()
   for (const scalar of scalars.filter(({ path }) => path.length > 0)) {
     const verdict = reviewScalar(scalar, findPlace(scalar.path))
-    if (verdict !== 'use-text') mistakes.push(verdict)
-    else Reflect.set(valueAtPath(value, scalar.path.slice(0, -1)) as object, scalar.path.at(-1)!, scalar.text)
+    if (verdict === 'use-text')
+      Reflect.set(valueAtPath(value, scalar.path.slice(0, -1)) as object, scalar.path.at(-1)!, scalar.text)
+    else if (verdict !== null) {
+      const source = `${scalar.offset} ${verdict.help}`
+      if (!bySource.has(source)) bySource.set(source, verdict)
+      mistakes.set(formatPath(scalar.path), bySource.get(source)!)
+    }
   }
-  const explained = new Set<string>()
+  for (const key of keysWithoutValue) {
+    const mistake = reviewKeyWithoutValue(key, findPlace, hasDefault)
+    if (mistake !== null) mistakes.set(formatPath(mistake.path), mistake)
+  }
   for (const entry of splitEntries) {
-    if (hasDefault !== null && entry.bareKeys.every((key) => hasDefault([...entry.path, key]))) continue
     const mistake = reviewSplitEntry(entry, findPlace(entry.path))
-    mistakes.push(mistake)
-    if (mistake !== null) for (const key of entry.bareKeys) explained.add(formatPath([...entry.path, key]))
+    if (mistake !== null) for (const key of entry.bareKeys) mistakes.set(formatPath([...entry.path, key]), mistake)
   }
-  for (const key of keysWithoutValue)
-    if (!explained.has(formatPath(key.path))) mistakes.push(reviewKeyWithoutValue(key, findPlace, hasDefault))
-  return mistakes.filter((each) => each !== null)
+  return mistakes
 }
 
 /** A mistake that the schema has rejected stays that error. The others are warnings, because such labs deploy. */
 export function reportTypingMistakes(
   file: string,
-  mistakes: readonly TypingMistake[],
+  mistakes: TypingMistakes,
   errors: readonly Finding[],
 ): { readonly findings: readonly Finding[]; readonly warnings: readonly Finding[] } {
-  const byPath = new Map(mistakes.map((mistake) => [formatPath(mistake.path), mistake]))
-  const rejected = new Set(errors.map(({ at }) => formatPath(at.path)))
-  return {
-    findings: errors.map((error) => {
-      const mistake = byPath.get(formatPath(error.at.path))
-      return mistake?.explainsError === true ? { ...error, message: mistake.message, help: mistake.help } : error
-    }),
-    warnings: [...byPath].flatMap(([id, { rule, path, message, help }]) =>
-      rejected.has(id)
-        ? []
-        : [{ ...warningFinding(rule, { file, path }, message, help), onKey: rule === 'key-without-value' }],
-    ),
-  }
+  const unreported = new Set(mistakes.values())
+  const findings = errors.flatMap((error) => {
+    const mistake = mistakes.get(formatPath(error.at.path))
+    const isFirst = mistake !== undefined && unreported.delete(mistake)
+    if (mistake?.explainsError !== true) return [error]
+    return isFirst ? [{ ...error, message: mistake.message, help: mistake.help }] : []
+  })
+  const warnings = [...unreported].map(({ rule, path, message, help }) => ({
+    ...warningFinding(rule, { file, path }, message, help),
+    onKey: rule === 'key-without-value',
+  }))
+  return { findings, warnings }
 }
 
 /** The schema's errors have a list's index as text. */

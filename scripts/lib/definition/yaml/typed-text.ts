@@ -7,7 +7,10 @@ import { isYamlMergeKey, resolveYamlAlias, resolveYamlMergeKeySources, type Yaml
 export interface TypedScalar {
   readonly path: YamlPath
   readonly value: string | number | boolean
+  /** Includes a comment that looks like the rest of the value. */
   readonly text: string
+  /** In the file. Aliases and merge keys repeat it. */
+  readonly offset: number
 }
 
 export interface KeyWithoutValue {
@@ -30,7 +33,7 @@ export interface SplitEntry {
 
 /** Aliases and merge keys are expanded. */
 export interface TypedText {
-  /** The numbers that print differently, and all words for on and off. */
+  /** The numbers and texts that print differently, and all words for on and off. */
   readonly scalars: TypedScalar[]
   readonly keysWithoutValue: KeyWithoutValue[]
   readonly splitEntries: SplitEntry[]
@@ -44,9 +47,16 @@ export function findTypedText(document: Document.Parsed, targets: YamlAliasTarge
     const node = resolveYamlAlias(targets, item as Node | null)
     if (isMap(node)) return visitMap(node, path, new Set())
     if (isSeq(node)) return node.items.forEach((each, index) => visitNode(each, [...path, index]))
-    const { value = null, source: text = '' } = (node ?? {}) as Partial<Scalar<TypedScalar['value'] | null>>
-    if (value !== null && (typeof value === 'number' ? String(value) !== text : switchWords.test(text)))
-      found.scalars.push({ path, value, text })
+    const {
+      value = null,
+      source: typed = '',
+      range,
+      type,
+    } = (node ?? {}) as Partial<Scalar<TypedScalar['value'] | null>>
+    const rest = type === 'PLAIN' && typeof value === 'string' ? findCutText(path, value, source.slice(range![1])) : ''
+    const text = typed + rest
+    if (value !== null && (typeof value === 'number' ? String(value) !== text : rest !== '' || switchWords.test(text)))
+      found.scalars.push({ path, value, text, offset: range![0] })
     if (value === null && typeof path.at(-1) === 'string')
       found.keysWithoutValue.push({ path, spelling: node === null ? 'bare' : text === '' ? 'empty' : 'null' })
   }
@@ -63,6 +73,15 @@ export function findTypedText(document: Document.Parsed, targets: YamlAliasTarge
   }
   visitNode(document.contents, [])
   return found
+}
+
+/** The comment behind a value, if it continues a name such as "Rack #2" or closes a quotation in a command. */
+function findCutText(path: YamlPath, value: string, following: string): string {
+  const rest = /^ +#.*/.exec(following)?.[0].trimEnd()
+  if (rest === undefined) return ''
+  const [, openQuote] = /[ =](["'])/.exec(value.replaceAll(/"[^"]*"|'[^']*'/g, '')) ?? []
+  const isProse = /^(?:comment|description|reason|stdout|title)$/.test(String(path.at(-1)))
+  return (isProse ? /^ #\d/.test(rest) : openQuote !== undefined && rest.includes(openQuote)) ? rest : ''
 }
 
 function listSplitEntries(pairs: readonly Pair[], path: YamlPath, source: string): readonly SplitEntry[] {
