@@ -1,8 +1,22 @@
-/** Reports the keys and values of `create.options` that a guest cannot have. */
-import { errorFinding, hostLabPath, keyErrorFinding, type Finding, type Lab } from '../../renderer.ts'
+/** Reports the keys and values of `create.options` that a guest cannot have, and what the table of options rules out. */
+import { errorFinding, hostLabPath, keyErrorFinding, warningFinding, type Finding, type Lab } from '../../renderer.ts'
+import { parseGuestKey } from '../../shared/guests/keys.ts'
+import { findBalloonFault, findLineOption, findOptionFault } from '../../shared/guests/option-faults.ts'
 import { findOptionKeyRefusal, isValidOptionValue } from '../../shared/guests/option-refusals.ts'
+import { formatOptionValue, type GuestOptionValue } from '../../shared/guests/options.ts'
+import { resolveGuestHardwareSpec } from './guest-spec.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
 import { listServiceOptionLines } from './service-options.ts'
+
+export interface DeclaredOption {
+  /** The key of its line. */
+  readonly key: string
+  readonly typed: GuestOptionValue
+  /** As Proxmox VE stores it. */
+  readonly value: string
+  /** In the guest's file. */
+  readonly path: readonly (string | number)[]
+}
 
 export function findOptionProblems(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
   const options = host.guest.create?.options
@@ -18,7 +32,13 @@ export function findOptionProblems(lab: Lab, host: VmOrContainerHost): readonly 
       const message = `"guests" in services/proxmox.yaml already sets "${key}" for ${host.name}`
       return [keyErrorFinding('option-set-twice', at, message, 'set it in only one of the two files')]
     }
-    if (isValidOptionValue(key, value)) return []
+    if (isValidOptionValue(key, value))
+      return findTypeProblems(lab, host, {
+        key,
+        typed: value,
+        value: formatOptionValue(key, value),
+        path: ['create', 'options', key],
+      })
     return [
       errorFinding(
         'option-value',
@@ -28,4 +48,65 @@ export function findOptionProblems(lab: Lab, host: VmOrContainerHost): readonly 
       ),
     ]
   })
+}
+
+/**
+ * An error is only for what no guest can have been given. A guest that was set up by hand or by an earlier Proxmox VE
+ * may have a value already, and then it is never sent. The dry run knows whether it is.
+ */
+export function findTypeProblems(lab: Lab, host: VmOrContainerHost, option: DeclaredOption): readonly Finding[] {
+  const { key, value, path } = option
+  const { type, create } = host.guest
+  const at = hostLabPath(host, ...path)
+  const fault =
+    findOptionFault({ name: host.name, type }, key, value) ??
+    (key === 'balloon' ? findLargeBalloon(lab, host, value) : null)
+  if (fault === null) return findRetypedSwitch(lab, host, option)
+  const { name, owner } = parseGuestKey(key)
+  const { kind, message } = fault
+  const help =
+    kind === 'misplaced'
+      ? `${fault.help}; if it is a default that other guests need, write  ${name}: null  under ${path.slice(0, -1).join('.')} in ${at.file}`
+      : fault.help
+  if (kind === 'unknown') return [warningFinding('option-unknown', at, message, help)]
+  if (kind === 'range' || (create?.existing === true && owner === undefined))
+    return [warningFinding('option-rejected', at, message, help)]
+  return [
+    kind === 'type'
+      ? errorFinding('option-value', at, message, help)
+      : keyErrorFinding('option-refused', at, message, help),
+  ]
+}
+
+function findLargeBalloon(lab: Lab, host: VmOrContainerHost, balloon: string) {
+  const memory = String(findMemoryMiB(lab, host))
+  return findBalloonFault(host.name, new Map(Object.entries({ balloon, memory })))
+}
+
+/** A clone has its template's memory, and an existing guest its own. */
+function findMemoryMiB(lab: Lab, host: VmOrContainerHost): number | undefined {
+  const { create = {} } = host.guest
+  if (create.clone !== undefined || create.existing === true) return host.memoryMiB
+  return resolveGuestHardwareSpec(lab, { ...host, guest: { ...host.guest, create } }).memoryMiB
+}
+
+/** For a number, 0 does mean "off". Labels and notes are reported where YAML is read, which knows their spelling. */
+function findRetypedSwitch(
+  lab: Lab,
+  host: VmOrContainerHost,
+  { key, typed, value, path }: DeclaredOption,
+): readonly Finding[] {
+  const { kind, name } = findLineOption(host.guest.type, key) ?? {}
+  const isSwitch = /^(?:true|false|on|off|yes|no)$/i.test(String(typed))
+  const isNumber = kind === 'integer' || kind === 'number'
+  const isText = (kind === 'text' || kind === 'list') && name !== 'description'
+  if (!isSwitch || !((value === '1' && (isNumber || isText)) || (value === '0' && isText))) return []
+  const memory = key === 'balloon' ? findMemoryMiB(lab, host) : undefined
+  const meant =
+    memory === undefined
+      ? `the ${isNumber ? 'number' : 'value'} that you mean`
+      : ` balloon: ${memory}  to let the VM keep its memory`
+  const message = `"${name}" is written as ${typed}, but the host gets ${value}${key === 'balloon' ? ', which is a minimum memory of 1 MiB' : ''}`
+  const help = `write ${meant}, or  ${name}: ${value}  to keep what the host gets`
+  return [warningFinding('value-retyped', hostLabPath(host, ...path), message, help)]
 }

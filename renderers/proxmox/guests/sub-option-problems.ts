@@ -2,22 +2,24 @@
 import { errorFinding, hostLabPath, keyErrorFinding, warningFinding, type Finding, type Lab } from '../../renderer.ts'
 import { chooseGuestAccess } from '../../shared/network/guest-networks.ts'
 import { bindMountKind } from '../../shared/guests/devices.ts'
-import { describeGuestKey, driveKinds, listGuestItems, parseGuestKey } from '../../shared/guests/keys.ts'
+import { describeGuestKey, listGuestItems, parseGuestKey } from '../../shared/guests/keys.ts'
 import type { GuestKeyKind } from '../../shared/guests/kind.ts'
-import { describeSubOptionRisk, findSubOptionRefusal, formatSubOptionValue } from '../../shared/guests/sub-options.ts'
+import {
+  describeSubOptionRisk,
+  findSubOptionRefusal,
+  formatSubOptionKey,
+  formatSubOptionValue,
+} from '../../shared/guests/sub-options.ts'
 import { formatGuestReplicationJobs, listHaGuests } from '../ha/replication-jobs-and-ha-guests.ts'
 import { toLabGuest } from './guest-spec.ts'
+import { findTypeProblems, type DeclaredOption } from './option-problems.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
 
-interface DeclaredSubOption {
+interface DeclaredSubOption extends DeclaredOption {
   readonly kind: GuestKeyKind
   /** The key of the hardware's line. */
   readonly owner: string
   readonly name: string
-  /** As Proxmox VE stores it. */
-  readonly value: string
-  /** In the guest's file. */
-  readonly path: readonly (string | number)[]
 }
 
 export function findSubOptionProblems(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
@@ -27,6 +29,8 @@ export function findSubOptionProblems(lab: Lab, host: VmOrContainerHost): readon
         kind,
         owner,
         name,
+        key: formatSubOptionKey(owner, name),
+        typed: value,
         value: formatSubOptionValue(name, value),
         path: [...optionsPath, name],
       })),
@@ -36,6 +40,8 @@ export function findSubOptionProblems(lab: Lab, host: VmOrContainerHost): readon
     const at = hostLabPath(host, ...path)
     const refusal = findSubOptionRefusal(kind, name)
     if (refusal !== null) return [keyErrorFinding('option-refused', at, `"${name}" ${refusal.reason}`, refusal.help)]
+    const mistyped = findTypeProblems(lab, host, option)
+    if (mistyped.length > 0) return mistyped
     if (name === 'iothread' && value === '1') return findIgnoredIoThread(host, option)
     const hasIpv6 = host.addresses[path[1] ?? '']?.addresses.some(({ family }) => family === 6) === true
     if (name === 'ip6' && (hasIpv6 || !['auto', 'dhcp', 'manual'].includes(value)))
@@ -86,17 +92,7 @@ function findRisk(
 function findIgnoredIoThread(host: VmOrContainerHost, { owner, path }: DeclaredSubOption): readonly Finding[] {
   const at = hostLabPath(host, ...path)
   const controller = host.guest.create?.options?.['scsihw'] ?? 'virtio-scsi-single'
-  const { kind, name: slot } = parseGuestKey(owner)
-  if (!driveKinds.includes(kind) || !/^(?:scsi|virtio)/.test(slot))
-    return [
-      keyErrorFinding(
-        'option-refused',
-        at,
-        `"iothread" works only for SCSI and VirtIO disks, and not for ${describeGuestKey(owner)} of ${host.name}`,
-        'remove it',
-      ),
-    ]
-  if (slot.startsWith('virtio') || controller === 'virtio-scsi-single') return []
+  if (!parseGuestKey(owner).name.startsWith('scsi') || controller === 'virtio-scsi-single') return []
   const message = `"iothread" has no effect, because ${host.name} has the controller ${controller}`
   return [
     warningFinding(

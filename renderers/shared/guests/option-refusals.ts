@@ -5,15 +5,13 @@
 import { driveKeyPattern } from './disks.ts'
 import { guestKeyKinds } from './keys.ts'
 import type { GuestType } from './kind.ts'
-import { booleanOptions, type GuestOptionValue } from './options.ts'
+import { findOptionFault } from './option-faults.ts'
+import { isGuestScope, knownOptions } from './option-table.ts'
+import { formatOptionValue, type GuestOptionValue } from './options.ts'
 import type { OptionRefusal } from './sub-options.ts'
 
-function words(text: string): readonly string[] {
-  return text.split(/\s+/)
-}
-
 function refuseAll(keys: string, reason: string, help: string): readonly (readonly [string, OptionRefusal])[] {
-  return words(keys).map((key) => [key, { reason, help }])
+  return keys.split(/\s+/).map((key) => [key, { reason, help }])
 }
 
 const byHand = 'remove it, and set it in Proxmox VE, where quorate leaves it alone'
@@ -59,12 +57,9 @@ const refusals: ReadonlyMap<string, OptionRefusal> = new Map([
 ])
 
 /** Only used to recognize abbreviations, which qm and pct would accept and store under the full name. */
-const fullNames = [
-  ...booleanOptions,
-  ...words(`affinity agent amd-sev arch audio0 balloon boot citype cmode cpulimit cpuunits description entrypoint hotplug
-    hugepages intel-tdx ivshmem keyboard migrate_downtime migrate_speed nameserver ostype rng0 scsihw searchdomain shares
-    smbios1 sockets spice_enhancements startdate timezone tty vcpus vga vmstatestorage watchdog`),
-]
+const fullNames = knownOptions.flatMap(({ scope, name }) =>
+  isGuestScope(scope) && !name.endsWith('#') && !refusals.has(name) ? name : [],
+)
 
 /** Returns why the key may not be in `create.options`, or null if it may. */
 export function findOptionKeyRefusal(type: GuestType, key: string, value?: GuestOptionValue): OptionRefusal | null {
@@ -102,5 +97,9 @@ export function isValidOptionValue(key: string, value: GuestOptionValue): boolea
 
 /** Whether `check` accepts the key under `create.options`, and the value if one is given. */
 export function isPassThroughOption(type: GuestType, key: string, value?: GuestOptionValue): boolean {
-  return findOptionKeyRefusal(type, key, value) === null && (value === undefined || isValidOptionValue(key, value))
+  if (findOptionKeyRefusal(type, key, value) !== null) return false
+  if (value === undefined) return true
+  if (!isValidOptionValue(key, value)) return false
+  const fault = findOptionFault({ name: '', type }, key, formatOptionValue(key, value))
+  return fault?.kind !== 'misplaced' && fault?.kind !== 'type'
 }

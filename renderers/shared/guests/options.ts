@@ -1,19 +1,10 @@
 /** `create.options`: the settings that are passed to Proxmox VE under their own names. */
 import type { GuestCreateOptions } from '../model/guest-create-options.ts'
-import { findScalarKind } from '../model/scalar-kind.ts'
 import { canHotplug, formatItems, type GuestKeyKind, type GuestLine } from './kind.ts'
+import { findOption, isQuantity, listOptionsNamed } from './option-table.ts'
 import { formatFlag } from './properties.ts'
 
 export type GuestOptionValue = NonNullable<GuestCreateOptions['options']>[string]
-
-/** Options that apply at once, or that only matter at a later boot. */
-const liveOptions =
-  /^(?:ci(?:type|upgrade|user)|cpu(?:limit|units)|description|migrate_.*|protection|shares|vmstatestorage)$/
-
-export const booleanOptions: readonly string[] =
-  'acpi allow-ksm autostart ciupgrade console debug freeze keephugepages kvm localtime numa protection reboot tablet tdf'.split(
-    ' ',
-  )
 
 /** Every line of no other kind is of this one, and its name is its key. An import takes what the other kinds leave. */
 export const optionKind: GuestKeyKind = {
@@ -23,7 +14,9 @@ export const optionKind: GuestKeyKind = {
   type: 'map',
   restart: {
     when: (key, guest) =>
-      key === 'tablet' ? !canHotplug(guest, 'usb') : guest.options.includes(key) && !liveOptions.test(key),
+      key === 'tablet'
+        ? !canHotplug(guest, 'usb')
+        : guest.options.includes(key) && findOption(guest.type, key)?.isLive !== true,
     isLive: (old, next, key) => key === 'balloon' && (old === '0') === (next === '0'),
   },
   format: ({ options }) =>
@@ -35,9 +28,9 @@ export function formatOptionValue(key: string, value: GuestOptionValue): string 
   if (key === 'description' && typeof value === 'string') return encodeDescription(value)
   const text = String(typeof value === 'boolean' ? Number(value) : value).trim()
   if (key === 'nameserver' || key === 'searchdomain') return text.split(/[\s,;]+/).join(' ')
-  if (booleanOptions.includes(key)) return formatFlag(text)
-  const isNumber =
-    /^\d{1,15}(?:\.\d+)?$/.test(text) && findScalarKind('guest', ['create', 'options', key], text) === 'quantity'
+  const [option] = listOptionsNamed('guest', key)
+  if (option?.kind === 'boolean' && option.defaultKey === undefined) return formatFlag(text)
+  const isNumber = option !== undefined && /^\d{1,15}(?:\.\d+)?$/.test(text) && isQuantity(option, text)
   return isNumber ? String(Number(text)) : text
 }
 

@@ -1,4 +1,5 @@
 /** What the program on the host makes of a value that the lab passes through, which its schema cannot say. */
+import { isQuantity, listOptionsNamed } from '../guests/option-table.ts'
 
 export type ScalarKind =
   /** A number, which means the same in any spelling. */
@@ -12,20 +13,13 @@ export type ScalarKind =
   /** Never a number or a switch. */
   | 'text'
 
-const subOption = String.raw`guest\.(?:create\.diskOptions|(?:addresses|create\.(?!cloudInit\.)\w+)\..+\.options)`
+/** Captures the name of a guest's option, or that of an option of its disk, NIC or device. */
+const guestOptionPath =
+  /^create\.options\.([^.]+)$|^(?:create\.diskOptions|(?:addresses|create\.(?!cloudInit\.)\w+)\..+\.options)\.([^.]+)$/
 
 /** Each pattern matches the start of "DEFINITION.PATH: TEXT". The first match decides. */
 const kinds: readonly (readonly [ScalarKind, RegExp])[] = [
-  // qemu-server's Drive.pm and PCI.pm accept these only as 0x and a fixed number of digits.
-  ['identifier', new RegExp(String.raw`^${subOption}\.(?:wwn|(?:sub-)?(?:vendor|device)-id): 0x`)],
-  ['label', new RegExp(String.raw`^${subOption}\.(?:model|name|product|serial|vendor): `)],
-  ['quantity', new RegExp(String.raw`^${subOption}\.(?:(?:bps|iops|mbps)\w*|mtu|queues|rate): |\.trunks: \d+$`)],
   ['text', /^guest\.create\.options\.description: /],
-  [
-    'quantity',
-    /^guest\.create\.options\.(?:balloon|cpulimit|cpuunits|hugepages|migrate_\w+|shares|sockets|tty|vcpus): /,
-  ],
-  ['quantity', /^guest\.create\.options\.(?:affinity|agent|hotplug): [\d.]+$/],
   ['quantity', /^guest\.create\.cloudInit\..+\.permissions: 0o/],
   // NUT compares these with the whole of what the device reports, in which IDs have four digits and buses three.
   ['identifier', /^ups\.options\.(?:bus|busport|device|product|productid|serial|vendor|vendorid): /i],
@@ -41,6 +35,11 @@ const kinds: readonly (readonly [ScalarKind, RegExp])[] = [
 
 /** `def` is the file's schema definition, such as "guest". Undefined if the kind is not known. */
 export function findScalarKind(def: string, path: readonly (string | number)[], text: string): ScalarKind | undefined {
+  const [, own, ofHardware] = (def === 'guest' ? guestOptionPath.exec(path.join('.')) : null) ?? []
+  const [option] = listOptionsNamed(own === undefined ? 'hardware' : 'guest', own ?? ofHardware ?? '')
+  if (option?.kind === 'label') return 'label'
+  if (option?.kind === 'id') return 'identifier'
+  if (option !== undefined && isQuantity(option, text)) return 'quantity'
   const line = `${def}.${path.join('.')}: ${text}`
   return kinds.find(([, pattern]) => pattern.test(line))?.[0]
 }

@@ -97,11 +97,11 @@ test('an option that Proxmox VE rejects is reported with its message, and the gu
 }) => {
   const conf = 'cores: 2\n'
   write(bench, `etc/pve/${fileOf(204)}`, conf)
-  const failed = await bench.deploy(renderSharedFileLab(options(204, 'vga: best\n')))
+  const failed = await bench.deploy(renderSharedFileLab(options(204, 'virtio1: local:1,ssd=1\n')))
   assert.is(failed.exit, 3, JSON.stringify(failed.failure))
   assert.match(
     failed.failure?.what ?? '',
-    /204\.conf cannot be written: 400 Parameter verification failed\. vga: invalid/,
+    /204\.conf cannot be written: 400 Parameter verification failed\. virtio1: invalid/,
   )
   assert.is(read(bench, fileOf(204)), conf)
 })

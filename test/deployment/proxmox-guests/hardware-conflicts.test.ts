@@ -64,4 +64,20 @@ test('a deployment with a hardware conflict is refused before its first step', a
   }
 })
 
+test('an option that Proxmox VE would reject stops the dry run, for an existing and for a new guest', async () => {
+  const bench = await startTestBench(renderHardwareLab({}), 20, renderers, {
+    proxmox: 'clustered',
+    uncreatedGuests: ['wiki'],
+  })
+  try {
+    for (const lab of [{ shop: { options: { shares: 50_001 } } }, { wiki: { options: { tty: 7 } } }]) {
+      const { exit, failure } = await bench.deploy(renderHardwareLab(lab), { apply: false })
+      assert.is(exit, 4)
+      assert.match(failure?.what ?? '', `${Object.keys(lab).join()} cannot get an option`)
+    }
+  } finally {
+    await bench.close()
+  }
+})
+
 test.run()

@@ -40,7 +40,7 @@ test('parameters of create and set are not accepted as options, in any abbreviat
 
 test('other keys pass through, including those that quorate does not know', () => {
   for (const key of ['balloon', 'boot', 'numa', 'numa1', 'scsihw', 'allow-ksm', 'startdate', 'a-future-key'])
-    assert.ok(isPassThroughOption('vm', key, 1), key)
+    assert.ok(isPassThroughOption('vm', key), key)
   assert.ok(isPassThroughOption('vm', 'serial0', 'socket'))
   assert.not(isPassThroughOption('vm', 'serial0', '/dev/ttyS0'))
   assert.ok(isPassThroughOption('vm', 'description', 'two\n\tlines'))
@@ -58,10 +58,10 @@ test('values are spelled as Proxmox VE stores them', () => {
 })
 
 test('a value that looks like an option or a placeholder is not an argument of the create command', () => {
-  const { guests = {} } = renderHardwareLab({ shop: { options: { acpi: '--force', keyboard: '{template}' } } })
+  const { guests = {} } = renderHardwareLab({ shop: { options: { affinity: '--force', keyboard: '{template}' } } })
   assert.not.match(JSON.stringify(guests['shop']?.commands), /force|template/)
   assert.equal(guests['shop']?.settings?.slice(1), [
-    'acpi: --force',
+    'affinity: --force',
     'card/vmbr0: ip=192.0.2.111/24',
     'keyboard: {template}',
   ])

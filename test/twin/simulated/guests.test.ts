@@ -47,9 +47,8 @@ test("qm set and pct set refuse invalid calls with Proxmox VE's messages, and ch
     const refused: Readonly<Record<string, string>> = {
       'qm set 202 --vga qxl': "Configuration file 'nodes/n1/qemu-server/202.conf' does not exist",
       'qm set 110 --onboot 1': "Configuration file 'nodes/n1/qemu-server/110.conf' does not exist",
-      'qm set 201 --vga best': '400 Parameter verification failed.\nvga: invalid format',
-      'qm set 201 --onboot maybe': "400 Parameter verification failed.\nonboot: type check ('boolean') failed",
-      'qm set 201 --usb0 spices': '400 Parameter verification failed.\nusb0: invalid format',
+      'qm set 201 --onboot maybe': '400 unable to parse boolean option',
+      'qm set 201 --virtio1 local-lvm:1,ssd=1': '400 Parameter verification failed.\nvirtio1: invalid format',
       'qm set 201 --display spice': 'Unknown option: display\n400 unable to parse option',
       'pct set 110 --vga qxl': 'Unknown option: vga\n400 unable to parse option',
       'pct set 110 --onboot 1': 'CT is locked (backup)',
@@ -61,6 +60,13 @@ test("qm set and pct set refuse invalid calls with Proxmox VE's messages, and ch
       assert.ok(said.startsWith(`255 ${why}`), `${words}: ${said}`)
     }
     assert.equal([read('qemu-server/201.conf'), read('lxc/110.conf')], before)
+  })
+})
+
+test('qm set takes a property string with or without the name of its default key', () => {
+  withNode((tell) => {
+    for (const words of ['--agent enabled=1', '--vga type=qxl,memory=32', '--startup 2', '--usb0 host=spice'])
+      assert.is(tell(`qm set 201 ${words}`), '0', words)
   })
 })
 

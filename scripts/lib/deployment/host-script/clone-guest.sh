@@ -66,6 +66,8 @@ configure_clone() {
   shift
   for clone_option; do
     shift
+    # It may be more than the template's memory, so apply_settings sets both in one call.
+    case $clone_option in balloon=*) continue ;; esac
     case $clone_option in net[0-9]*) clone_option=${clone_option%%=*}=$(print_cloned_nic "${clone_option%%=*}" "${clone_option#*=}") ;; esac
     clone_keys="$clone_keys${clone_option%%=*} "
     set -- "$@" "--${clone_option%%=*}" "${clone_option#*=}"

@@ -1,12 +1,14 @@
 /** Runs the checks of a run's new guests before the first change. */
 import type { GuestCreationPlan } from '../../../../../renderers/renderer.ts'
+import { parseGuestLines } from '../../../../../renderers/shared/guests/keys.ts'
 import { FailureError } from '../../../failure.ts'
 import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
 import type { CollectedChecks } from '../../operations/checks.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
 import type { ResumeInput } from '../operation-kind.ts'
-import { findBackupPolicy, listCreationChecks } from '../../proxmox-guests/creation-checks.ts'
+import { findBackupPolicy, listCreationChecks, type GuestCreationCheck } from '../../proxmox-guests/creation-checks.ts'
 import { startCreationQueries, type GuestCreationQueries } from '../../proxmox-guests/creation-queries.ts'
+import { refuseRejectedOptions } from './refuse-rejected-options.ts'
 
 /** A problem that the steps may resolve is reported as unchecked. Returns the queries if every check has passed. */
 export async function checkNewGuests(
@@ -27,7 +29,10 @@ export async function checkNewGuests(
       state.facts,
       findBackupPolicy(state.target, run.createEmpty, host),
     )
-    for (const { check, needsStorage = false } of all)
+    const options: GuestCreationCheck = {
+      check: () => refuseRejectedOptions(host, guest, parseGuestLines(guest.settings?.join('\n') ?? '')),
+    }
+    for (const { check, needsStorage = false } of [options, ...all])
       await checks.attempt(async () => {
         try {
           await check()

@@ -25,6 +25,7 @@ import {
 import type { GuestLines } from '../../../../../renderers/shared/guests/kind.ts'
 import { unpinnedMachineKey } from '../../../../../renderers/shared/guests/settings.ts'
 import { formatSubOptionKey } from '../../../../../renderers/shared/guests/sub-options.ts'
+import { refuseRejectedOptions } from './refuse-rejected-options.ts'
 
 interface HardwareConflict {
   readonly what: string
@@ -40,6 +41,7 @@ export function refuseGuestHardwareConflict({
   const warnings: string[] = []
   for (const state of listGuestHardwareStates(facts, target, Object.values(before))) {
     const { name } = state
+    refuseRejectedOptions(name, state, state.wanted, state.actual)
     const conflict = [...state.wanted.keys()].map((key) => findConflict(key, state)).find((found) => found !== null)
     warnings.push(
       ...describeLargerDisks(state),
@@ -131,7 +133,7 @@ function describeOtherStorage(key: string, place: string, state: GuestHardwareSt
 }
 
 function findSlot(place: string, actual: GuestLines): string | undefined {
-  return listAttachedDisks(actual).find((disk) => disk.place === place || disk.place === `${place}/`)?.slot
+  return listAttachedDisks(actual).find((disk) => disk.place === place)?.slot
 }
 
 function findMountConflict(folder: string, { vmid, actual, wanted }: GuestHardwareState): HardwareConflict | null {

@@ -1,23 +1,30 @@
 #!/bin/sh
-# The hardware and the other configuration keys that the test doubles of qm and pct accept. Sourced by guests.sh and new-guests.sh.
+# The configuration keys that the test doubles of qm and pct accept. Sourced by guests.sh and new-guests.sh.
 # shellcheck disable=SC2154 # `program` is set by the caller
 
-# $1 is the key, $2 the value. Fails for an unknown key, and exits for an invalid value.
-check_hardware() {
+# $1 is the key, $2 the value. Exits if Proxmox VE would reject them. Most values are accepted as they are, because "quorate check" knows their types, and a
+# rule that is too strict here would make the demo fail for a correct lab.
+check_option() {
   case $program:$1 in
-  qm:acpi | qm:allow-ksm | qm:autostart | qm:ciupgrade | qm:freeze | qm:keephugepages | qm:kvm | qm:localtime | qm:numa | qm:reboot | qm:tablet | qm:tdf | pct:console | pct:debug | *:protection)
-    case $2 in 0 | 1) ;; *) echo '400 unable to parse boolean option' >&2 && exit 255 ;; esac
+  qm:acpi | qm:allow-ksm | qm:autostart | qm:ciupgrade | qm:freeze | qm:keephugepages | qm:kvm | qm:localtime | qm:numa | qm:reboot | qm:tablet | qm:tdf | pct:console | pct:debug | pct:unprivileged | *:onboot | *:protection)
+    case $2 in 0 | 1 | on | off | yes | no | true | false) ;; *) echo '400 unable to parse boolean option' >&2 && exit 255 ;; esac
     ;;
-  qm:balloon | qm:migrate_speed | qm:shares | qm:sockets | qm:vcpus | pct:tty | *:cpuunits)
-    case $2 in *[!0-9]*) refuse_hardware "$1" "type check ('integer') failed - got '$2'" ;; esac
-    ;;
-  pct:dev[0-9]*) case $2 in /dev/* | *path=/dev/*) ;; *) refuse_hardware "$1" 'invalid format - format error' ;; esac ;;
-  qm:scsi[0-9]* | qm:virtio[0-9]* | qm:sata[0-5] | qm:ide[0-3] | qm:tpmstate0 | qm:hostpci[0-9]* | qm:numa[0-7] | qm:serial[0-3]) ;;
-  qm:affinity | qm:agent | qm:amd-sev | qm:audio0 | qm:bios | qm:boot | qm:citype | qm:ciuser | qm:cpu | qm:hotplug | qm:hugepages | qm:intel-tdx | qm:ivshmem) ;;
-  qm:keyboard | qm:machine | qm:migrate_downtime | qm:rng0 | qm:scsihw | qm:smbios1 | qm:spice_enhancements | qm:startdate | qm:vmstatestorage | qm:watchdog) ;;
-  pct:cmode | pct:entrypoint | pct:timezone | *:arch | *:cpulimit | *:nameserver | *:ostype | *:searchdomain) ;;
-  *) return 1 ;;
+  qm:virtio[0-9]*) case ,$2 in *,ssd=*) refuse_hardware "$1" "invalid format - format error${NL}$1.ssd: property is not defined in schema and the schema does not allow additional properties" ;; esac ;;
+  pct:net[0-9]*) require_property name "$@" ;;
+  pct:mp[0-9]*) require_property mp "$@" ;;
+  qm:scsi[0-9]* | qm:sata[0-5] | qm:ide[0-3] | qm:efidisk0 | qm:tpmstate0 | qm:hostpci[0-9]* | qm:usb[0-9]* | qm:net[0-9]* | qm:ipconfig[0-9]* | qm:numa[0-7] | qm:serial[0-3]) ;;
+  qm:affinity | qm:agent | qm:amd-sev | qm:audio0 | qm:balloon | qm:bios | qm:boot | qm:cicustom | qm:citype | qm:ciuser | qm:cpu | qm:hotplug | qm:hugepages) ;;
+  qm:intel-tdx | qm:ivshmem | qm:keyboard | qm:machine | qm:migrate_downtime | qm:migrate_speed | qm:name | qm:rng0 | qm:scsihw | qm:shares | qm:smbios1 | qm:sockets) ;;
+  qm:spice_enhancements | qm:sshkeys | qm:startdate | qm:vcpus | qm:vga | qm:vmstatestorage | qm:watchdog) ;;
+  pct:cmode | pct:dev[0-9]* | pct:entrypoint | pct:features | pct:hostname | pct:rootfs | pct:swap | pct:timezone | pct:tty) ;;
+  *:arch | *:cores | *:cpulimit | *:cpuunits | *:memory | *:nameserver | *:ostype | *:searchdomain | *:startup | *:tags) ;;
+  *) printf 'Unknown option: %s\n400 unable to parse option\n' "$1" >&2 && exit 255 ;;
   esac
+}
+
+# $1 is the property, $2 the key, $3 its value.
+require_property() {
+  case ,$3 in *,"$1"=*) ;; *) refuse_hardware "$2" "invalid format - format error${NL}$2.$1: property is missing and it is not optional" ;; esac
 }
 
 refuse_hardware() {

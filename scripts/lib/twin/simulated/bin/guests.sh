@@ -39,41 +39,10 @@ fi
 conf=$R/etc/pve/$node/$kind/$vmid.conf
 [ -f "$conf" ] || refuse "Configuration file '$node/$kind/$vmid.conf' does not exist"
 
-# $1 is the key, $2 the value.
-check() {
-  case $program:$1 in
-  *:onboot | *:protection) case $2 in 0 | 1) ;; *) refuse_value "$1" "type check ('boolean') failed - got '$2'" ;; esac ;;
-  *:tags | *:memory | *:cores | qm:name | pct:hostname | pct:rootfs | pct:swap) ;;
-  pct:features) case ,$2 in ,nesting=[01]* | ,keyctl=[01]* | ,fuse=[01]* | ,force_rw_sys=[01]* | ,mknod=[01]* | ,mount=?*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
-  *:startup) case $2 in order=[0-9]* | up=[0-9]* | down=[0-9]*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
-  pct:net[0-9]) case ,$2 in *,name=*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.name: property is missing and it is not optional" ;; esac ;;
-  qm:net[0-9]) case $2 in virtio* | e1000* | i825* | ne2k* | pcnet* | rtl8139* | vmxnet3*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
-  qm:ipconfig[0-9]) case ,$2 in *,ip=dhcp* | *,ip=*/* | *,ip6=*/*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
-  pct:mp[0-9]*) case $2 in *:*,mp=/* | /*,mp=/*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.mp: property is missing and it is not optional" ;; esac ;;
-  qm:agent | qm:serial0 | qm:ciuser | qm:ciupgrade | qm:cicustom) ;;
-  # The simulated VM gets the keys at once.
-  qm:sshkeys)
-    home=${R%/*}/$(sed -n 's/^name: *//p' "$conf" | head -n 1)
-    [ -z "$R" ] || [ "$home" = "${R%/*}/" ] || [ ! -d "$home" ] || { mkdir -p "$home/root/.ssh" && cp "$2" "$home/root/.ssh/authorized_keys"; }
-    ;;
-  qm:vga)
-    case ${2%%,*} in
-    cirrus | none | qxl | qxl[234] | serial[0-3] | std | virtio | virtio-gl | vmware) ;;
-    *) refuse_value vga "invalid format - format error${NL}vga.type: value '$2' does not have a value in the enumeration" ;;
-    esac
-    ;;
-  qm:audio0)
-    case ,$2, in
-    *,device=ich9-intel-hda,* | *,device=intel-hda,* | *,device=AC97,*) ;;
-    *) refuse_value audio0 "invalid format - format error${NL}audio0.device: property is missing and it is not optional" ;;
-    esac
-    ;;
-  qm:usb[0-9] | qm:usb1[0-3]) case $2 in spice | spice,usb3=[01] | host=* | mapping=*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
-  qm:spice_enhancements)
-    case ,$2, in *,foldersharing=[01],* | *,videostreaming=off,* | *,videostreaming=all,* | *,videostreaming=filter,*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac
-    ;;
-  *) check_hardware "$1" "$2" || refuse "Unknown option: $1${NL}400 unable to parse option" ;;
-  esac
+# $1 is a file of SSH keys. The simulated VM gets them at once.
+install_keys() {
+  home=${R%/*}/$(sed -n 's/^name: *//p' "$conf" | head -n 1)
+  [ -z "$R" ] || [ "$home" = "${R%/*}/" ] || [ ! -d "$home" ] || { mkdir -p "$home/root/.ssh" && cp "$1" "$home/root/.ssh/authorized_keys"; }
 }
 
 # $1 is "STORE:GIB,mp=…". Sets `value` to the volume's configuration entry. A volume is a file that contains a random token.
@@ -119,8 +88,10 @@ while [ $# -gt 0 ]; do
   else
     value=$2
     check_protection update "$key"
-    case $2 in *:cloudinit) value=${2%%:*}:vm-$vmid-cloudinit,media=cdrom ;; *) check "$key" "$2" ;; esac
+    check_option "$key" "$2"
+    case $2 in *:cloudinit) value=${2%%:*}:vm-$vmid-cloudinit,media=cdrom ;; esac
     case $program:$key in
+    qm:sshkeys) install_keys "$2" ;;
     pct:net*) value=$(container_nic "$vmid" "$key" "$2") ;;
     # The default of "tag-style" in datacenter.cfg.
     *:tags) value=$(printf '%s\n' "$2" | tr 'A-Z;' 'a-z\n' | LC_ALL=C sort -u | tr '\n' ';') && value=${value%;} ;;
@@ -166,7 +137,7 @@ text=$(printf '%s' "$changes" | description=$description awk -v "runs=$runs" -v 
   }
   function at_once(key, is, text) {
     if (key == stuck) return 0
-    if (key ~ /^(cpulimit|cpuunits|onboot|startup|protection|tags|hostname|name|(net|unused)[0-9]+)$/) return 1
+    if (key ~ /^(cpulimit|cpuunits|migrate_.*|vmstatestorage|ci(type|upgrade|user)|onboot|startup|protection|tags|hostname|name|(net|unused)[0-9]+)$/) return 1
     if (is && key in own && key ~ /^(scsi|virtio|sata|ide)[0-9]+$/) return cold_options(own[key]) == cold_options(text)
     if (key == "balloon") return (key in own && own[key] == "0") == (is && text == "0")
     return program == "pct" ? key ~ /^(cores|memory|swap)$/ || (key ~ /^(mp|dev)[0-9]+$/ && !(key in own)) : key ~ /^((usb|ipconfig|scsi|virtio)[0-9]+|shares|tablet)$/

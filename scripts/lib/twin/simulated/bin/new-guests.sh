@@ -76,18 +76,12 @@ allocate() {
 # $1 is the key, $2 the value. Validates as Proxmox VE does, and sets `value` to the configuration entry, or to empty if the option is not stored.
 take() {
   value=$2
+  case $1 in archive) not_implemented create --archive ;; ssh-public-keys) ;; *) check_option "$1" "$2" ;; esac
   case $program:$1 in
   pct:hostname | qm:name) case $2 in *[!A-Za-z0-9.-]* | -* | '') wrong "$1" "value does not look like a valid DNS name" ;; esac ;;
   *:memory) [ "$2" -ge 16 ] 2>/dev/null || wrong "$1" "value must have a minimum value of 16" ;;
-  pct:swap | *:cores) case $2 in *[!0-9]*) wrong "$1" "type check ('integer') failed - got '$2'" ;; esac ;;
-  *:onboot | pct:unprivileged | qm:agent | qm:ciupgrade) case $2 in 0 | 1) ;; *) wrong "$1" "type check ('boolean') failed - got '$2'" ;; esac ;;
-  *:startup) case $2 in order=[0-9]* | up=[0-9]* | down=[0-9]*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
   *:tags) case ";$2" in *';'[!A-Za-z0-9_]* | *[!A-Za-z0-9_+.\;-]*) wrong "$1" 'invalid format - invalid characters in tag' ;; esac ;;
-  pct:features) case ,$2 in ,nesting=[01]* | ,keyctl=[01]* | ,fuse=[01]* | ,force_rw_sys=[01]* | ,mknod=[01]* | ,mount=?*) ;; *) wrong "$1" 'invalid format - format error' ;; esac ;;
-  pct:net[0-9])
-    case ,$2 in *,name=*) ;; *) wrong "$1" "invalid format - format error${NL}$1.name: property is missing and it is not optional" ;; esac
-    value=$(container_nic "$vmid" "$1" "$2")
-    ;;
+  pct:net[0-9]*) value=$(container_nic "$vmid" "$1" "$2") ;;
   pct:ssh-public-keys | qm:sshkeys)
     [ -f "$2" ] || wrong "$1" "unable to open file '$2'"
     ! grep -qv '^\(ssh\|ecdsa\)-[^ ]* [^ ]' "$2" || wrong "$1" 'SSH public key validation error'
@@ -100,16 +94,12 @@ take() {
   qm:scsi[0-9]* | qm:virtio[0-9]* | qm:sata[0-5] | qm:ide[0-3] | qm:efidisk0)
     case $2 in
     *:cloudinit) value=${2%%:*}:vm-$vmid-cloudinit,media=cdrom ;;
-    *:iso/*,media=cdrom) ;;
+    *,media=cdrom* | /dev/*) ;;
     *) allocate "$2" "$1" && value=$volume ;;
     esac
     ;;
-  qm:cicustom) case $2 in *=*:snippets/*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
-  qm:net[0-9]) value=virtio=BC:24:11:00:0${1#net}:$(printf %02X $((vmid % 256)))${2#virtio} ;;
-  qm:ipconfig[0-9]) case ,$2 in *,ip=dhcp* | *,ip=*/* | *,ip6=*/*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
-  qm:archive) not_implemented create --archive ;;
-  qm:ostype | qm:cpu | qm:scsihw | qm:boot | qm:serial0 | qm:vga | qm:ciuser) ;;
-  *) check_hardware "$1" "$2" || die "Unknown option: $1${NL}400 unable to parse option" ;;
+  # A NIC gets a MAC address, unless it has one.
+  qm:net[0-9]*) case $2 in *=??:??:??:??:??:??*) ;; *) value=${2%%,*}=BC:24:11:00:$(printf %02X:%02X "${1#net}" $((vmid % 256)))${2#"${2%%,*}"} ;; esac ;;
   esac
 }
 
@@ -126,7 +116,7 @@ create() {
   shift 2
   if [ "$program" = pct ]; then
     case ${1-} in
-    local:vztmpl/*) [ -f "$R/var/lib/vz/template/cache/${1##*/}" ] || die "unable to create CT $vmid - volume '$1' does not exist" ;;
+    *:vztmpl/*) [ -f "$R/var/lib/vz/template/cache/${1##*/}" ] || die "unable to create CT $vmid - volume '$1' does not exist" ;;
     *) die "unable to use volume ${1-} - content type needs to be 'vztmpl'" ;;
     esac
     shift
@@ -173,14 +163,14 @@ clone() {
   lines=$name$NL
   while IFS= read -r line; do
     case $line in
-    template:* | name:* | hostname:*) continue ;;
+    '#'* | template:* | name:* | hostname:*) continue ;;
     *-cloudinit*) line="${line%%:*}: $to:vm-$vmid-cloudinit,media=cdrom" ;;
     *-disk-*,size=*G) size=${line##*size=} && allocate "$to:${size%G}" "${line%%:*}" && line="${line%%:*}: $volume" ;;
     esac
     lines=$lines$line$NL
   done <"$template"
   mkdir -p "${conf%/*}"
-  printf '%s' "$lines" | sort | tee "$conf" >/dev/null
+  { sed -n '/^#/p' "$template" && printf '%s' "$lines" | sort; } | tee "$conf" >/dev/null
 }
 
 # Arguments: SLOT STORAGE [--delete 1]. The copy gets the lowest free number. A pending change keeps the old volume.
