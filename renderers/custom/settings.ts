@@ -12,6 +12,7 @@ import {
 } from '../renderer.ts'
 import { findCustomFileSource } from './source-lookup.ts'
 import type { CustomService } from './schema.ts'
+import { normalizePath } from '../shared/formats/normalize-path.ts'
 import { markAsPlainData } from '../shared/templates/placeholder.ts'
 
 export type CustomFilesSettings = {
@@ -160,7 +161,7 @@ function sharedItemSettings(definition: CustomFileSetDefinition): Omit<ResolvedC
   return {
     layer: rolloutLayerNumbersByName[definition.layer],
     packages: definition.packages ?? {},
-    directories: definition.directories ?? [],
+    directories: definition.directories?.map(normalizePath) ?? [],
     check: (definition.check ?? []).map((probe) => ({ exit: [0], withinSeconds: 0, ...probe })),
     probe: (definition.probe ?? []).map((probe) => ({ exit: [0], withinSeconds: 10, ...probe })),
     onChange: definition.onChange ?? [],

@@ -4,7 +4,7 @@ import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
 import { unknownNetworkError } from '../shared/unknown-name.ts'
 import type { PveStorageDefinition } from './definition-types.ts'
 import { proxmoxNodes } from './nodes.ts'
-import { nfsServerAddresses, pveStorageTypeKeys as kinds } from './storage.ts'
+import { nfsServerAddresses, normalizeStorageFolders, pveStorageTypeKeys as kinds } from './storage.ts'
 import type { ProxmoxService } from './schema.ts'
 
 /**
@@ -14,7 +14,7 @@ import type { ProxmoxService } from './schema.ts'
 const diskContentTypes = ['images', 'rootdir']
 
 export function validatePveStorages(lab: Lab, { storage = {} }: ProxmoxService): readonly Finding[] {
-  const all = Object.entries(storage)
+  const all = Object.entries(storage).map(([id, each]) => [id, normalizeStorageFolders(each)] as const)
   return [
     ...all.flatMap(([id, definition]) => [
       ...kindProblems(id, definition),

@@ -1,5 +1,6 @@
 /** Renders the sections of storage.cfg. */
 import type { Lab } from '../renderer.ts'
+import { normalizePath } from '../shared/formats/normalize-path.ts'
 import type { PveStorageDefinition } from './definition-types.ts'
 import { booleanToPveFlag, createPveConfigSection, type PveConfigSection } from './config-section.ts'
 
@@ -30,9 +31,23 @@ export function isSharedStorage(storage: PveStorageDefinition): boolean {
   return storage.shared === true || sharedTypes.includes(pveStorageType(storage))
 }
 
+/** A slash that is added or removed in the lab changes nothing on the nodes. */
+export function normalizeStorageFolders(storage: PveStorageDefinition): PveStorageDefinition {
+  const { dir, btrfs, nfs, cifs, cephfs } = storage
+  return {
+    ...storage,
+    ...(dir !== undefined && { dir: normalizePath(dir) }),
+    ...(btrfs !== undefined && { btrfs: normalizePath(btrfs) }),
+    ...(nfs !== undefined && { nfs: { ...nfs, export: normalizePath(nfs.export) } }),
+    ...(cifs?.subdir !== undefined && { cifs: { ...cifs, subdir: normalizePath(cifs.subdir) } }),
+    ...(cephfs?.subdir !== undefined && { cephfs: { ...cephfs, subdir: normalizePath(cephfs.subdir) } }),
+  }
+}
+
 /** Null for a storage that the lab only refers to. The mount point of a share is written because Proxmox VE would add it (pve-storage, Plugin.pm). */
 export function renderStorageCfgSection(lab: Lab, id: string, storage: PveStorageDefinition): PveConfigSection | null {
-  const { dir, btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, rbd, cephfs, existing, content, nodes } = storage
+  const { dir, btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, rbd, cephfs, existing, content, nodes } =
+    normalizeStorageFolders(storage)
   const common = { content: content.join(','), nodes: nodes?.join(',') ?? null }
   const shared = booleanToPveFlag(storage.shared)
   const path = `/mnt/pve/${id}`

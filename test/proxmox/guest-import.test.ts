@@ -10,12 +10,13 @@ let imported: ReimportedLab
 
 /** No guest is started, so the devices and VLANs need not exist. */
 const byHand = `
-mkdir -p /srv/media
+mkdir -p /srv/media '/srv/my books'
 ip link add vnet1 type bridge
 pvesm add dir files --path /srv/files --content images
 pct create 110 ${templateVolume} --hostname media --rootfs local-zfs:1 --unprivileged 0 --timezone Europe/Madrid \
   --net0 name=eth0,bridge=vmbr0,tag=20,ip=10.20.0.5/24,gw=10.20.0.1 --net1 name=eth1,bridge=vmbr0,ip=dhcp,ip6=auto \
-  --mp0 /srv/media,mp=/media,ro=1 --dev0 /dev/null,gid=44,mode=0666 --description 'My notes: none'
+  --mp0 /srv/media/,mp=/media,ro=1 --mp1 '/srv/my books,mp=/my books/' --mp2 'local-zfs:1,mp=/my data/' \
+  --dev0 /dev/null,gid=44,mode=0666 --description 'My notes: none'
 echo 'lxc.cap.drop: sys_time' >>/etc/pve/lxc/110.conf
 qm create 120 --name Desk --ostype win11 --memory 128 --balloon 0 --cpu 'host,flags=+aes' --machine q35 --bios ovmf \
   --efidisk0 files:1,efitype=4m,pre-enrolled-keys=0 --tpmstate0 files:1,version=v2.0 --sata0 files:1 \
@@ -32,7 +33,11 @@ test('a container and two VMs are imported with their hardware and networks', as
   imported = await assertReimportChangesNothing(nodes, ['media', 'desk', 'cloud'])
   const { media, desk, cloud, golden } = imported.guests
   assert.equal(Object.keys(media?.addresses ?? {}).toSorted(), ['public', 'vlan20'])
-  assert.equal(media?.create?.['bindMounts'], { '/media': { source: '/srv/media', readOnly: true } })
+  assert.equal(media?.create?.['bindMounts'], {
+    '/media': { source: '/srv/media', readOnly: true },
+    '/my books': { source: '/srv/my books' },
+  })
+  assert.equal(media?.create?.['mounts'], { '/my data': { backup: false, disk: '1GiB' } })
   assert.equal(media?.create?.['devices'], { '/dev/null': { gid: 44, mode: '0666' } })
   const { cpu, firmware, tpm, bootDisk, disks, pci, usb } = desk?.create ?? {}
   assert.equal([desk?.os, cpu, firmware, tpm, bootDisk], ['other', 'host,flags=+aes', 'uefi', true, 'sata0'])

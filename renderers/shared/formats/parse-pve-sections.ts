@@ -3,6 +3,7 @@
  * parse_config). A "type: id" header is followed by indented properties. Only a completely empty line ends a section,
  * so a header without an empty line before it is swallowed by the previous section.
  */
+import { normalizePath } from './normalize-path.ts'
 
 export interface PveConfigFileSection {
   readonly id: string
@@ -61,10 +62,11 @@ export function splitPveSectionConfig(text: string): readonly PveSectionConfigSp
   return spans
 }
 
-/** Returns null for a comment, a header or an empty line. */
+/** Returns null for a comment, a header or an empty line. The folder of a storage is returned in its normal spelling. */
 export function parsePveSectionProperty(line: string): readonly [key: string, value: string] | null {
   const [, key, value = ''] = comment.test(line) ? [] : (property.exec(line) ?? [])
-  return key === undefined ? null : [key, value]
+  if (key === undefined) return null
+  return [key, ['export', 'path', 'subdir'].includes(key) && value.startsWith('/') ? normalizePath(value) : value]
 }
 
 export function splitPveListValue(text: string): readonly string[] {

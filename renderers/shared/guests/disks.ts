@@ -3,7 +3,7 @@
  * slot.
  */
 import { normalizePath } from '../formats/normalize-path.ts'
-import { parseGuestVolume } from '../formats/parse-guest-config.ts'
+import { parseGuestVolume, type GuestConfigVolume } from '../formats/parse-guest-config.ts'
 import { isPveTrue } from '../formats/parse-property-string.ts'
 import type { VmDisk } from '../model/guest-create-options.ts'
 import { describeUnsupportedVolume, omitEmptyValues, readGuestVolume, type GuestConfigReader } from './config-reader.ts'
@@ -251,10 +251,10 @@ export const mountKind: GuestKeyKind = {
       options,
       storage,
     })),
-  view(_slot, value, config) {
+  view(slot, value, config) {
     const { storage, properties } = parseGuestVolume(value)
     if (storage === undefined) return []
-    const key = `mount${escapePath(findMountPoint(value, config))}`
+    const key = `mount${escapePath(findDiskPlace(slot, { properties }, config))}`
     return [
       [key, `${properties.get('size')}${properties.get('backup') === '1' ? ',backup=1' : ''}`],
       [`storage/${key}`, storage],
@@ -267,7 +267,7 @@ export const mountKind: GuestKeyKind = {
     for (const [slot, value] of config.takeAll(/^mp\d+$/, (_slot, text) => !isImportedBindMount(text))) {
       const volume = readGuestVolume(config, value)
       const { source, storage, diskGiB, properties } = volume
-      const folder = findMountPoint(value, config.values)
+      const folder = findDiskPlace(slot, volume, config.values)
       if (source.startsWith('/dev/')) config.markUnmanaged(`${slot} (a block device of the node)`)
       else if (folder !== normalizePath(folder)) config.markUnmanaged(`${slot} (another disk has its mount point)`)
       else if (diskGiB === undefined) config.markUnmanaged(describeUnsupportedVolume(slot, volume))
@@ -286,11 +286,16 @@ export function isImportedBindMount(value: string): boolean {
 }
 
 /**
- * The place of a container's disk. It keeps its own spelling if another disk in `config` has the normal one, as when an
- * earlier release created the lab's /data beside a hand-made /data/.
+ * A mount point keeps its own spelling if another disk in `config` has the normal one, as when an earlier release
+ * created the lab's /data beside a hand-made /data/.
  */
-export function findMountPoint(value: string, config: GuestLines = new Map()): string {
-  const typed = parseGuestVolume(value).properties.get('mp') ?? ''
+export function findDiskPlace(
+  slot: string,
+  volume: Pick<GuestConfigVolume, 'properties'>,
+  config: GuestLines = new Map(),
+): string {
+  const typed = volume.properties.get('mp')
+  if (typed === undefined) return slot
   const folder = normalizePath(typed)
   const hasFolder = ([key, other]: GuestLine) => {
     const { storage, properties } = parseGuestVolume(other)

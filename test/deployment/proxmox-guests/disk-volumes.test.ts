@@ -184,9 +184,9 @@ test('a pending line has the size of its volume, however it is spelled', () => {
 test("a restore names each disk that would be empty, and allocates none for another guest's volume", () => {
   const { current } = parseGuestConfig(`rootfs: a:subvol-140-disk-0,size=8G
 mp0: a:subvol-141-disk-1,mp=/a,size=70G
-mp1: a:subvol-141-disk-2,mp=/b,backup=1,size=1G
+mp1: a:subvol-141-disk-2,mp=/b/,backup=1,size=1G
 `)
-  assert.equal(describeMissingDisks(current, 140, [], ['rootfs', '/c']), [
+  assert.equal(describeMissingDisks(current, 140, [], ['rootfs', '/b', '/c']), [
     'the disk at /a was a:subvol-141-disk-1 of guest 141, and is not in the backup',
     'the disk at /b was a:subvol-141-disk-2 of guest 141, and returns as a separate copy',
     'the disk at /c is not in the backup',

@@ -79,6 +79,7 @@ test('a guest depends on what is attached to it now, whatever the lab says, and 
     ['scsi0: below:150/vm-150-disk-0.raw', true],
     ['virtiofs0: docs,cache=never', true],
     ['lxc.mount.entry: /mnt/pve/share srv none bind 0 0', true],
+    ['mp0: //mnt/pve//share/my films/,mp=/my films', true],
     ['virtiofs0: own', false],
     ['sata0: /mnt/pve/shared/disk.img', false],
     ['unused0: share:150/vm-150-disk-0.raw', false],

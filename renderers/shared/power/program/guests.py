@@ -85,7 +85,7 @@ def parse_guest(vmid: int, node: str, is_container: bool, config: str, tier: int
     current = re.split(r"^\[", config, flags=re.M)[0]
     keys = dict(re.findall(r"^(\w+): (.*)$", current, re.M))
     startup = {key or "order": int(value) for key, value in re.findall(r"(?:(\w+)=)?(\d+)", keys.get("startup", ""))}
-    volumes = re.findall(rf"^{DISK_KEYS}: (?:\w+=)?(?:([\w.-]+):|/mnt/pve/([^/,\s]+))", current, re.M)
+    volumes = re.findall(rf"^{DISK_KEYS}: (?:\w+=)?(?:([\w.-]+):|/+mnt/+pve/+([^/,\s]+))", current, re.M)
     name = keys.get("hostname") or keys.get("name") or str(vmid)
     rank = (tier, startup.get("order", UNORDERED), 0)
     storages = {volume or folder for volume, folder in volumes}

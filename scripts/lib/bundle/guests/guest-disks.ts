@@ -6,7 +6,7 @@ import {
 } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import {
   bootDiskSlot,
-  findMountPoint,
+  findDiskPlace,
   formatDiskKey,
   pendingRemovalKind,
   tpmKind,
@@ -28,7 +28,7 @@ export function parseGuestDisk(slot: string, value: string, view?: GuestLines): 
   if (!isGuestVolumeKey(slot)) return null
   const volume = parseGuestVolume(value)
   if (volume.storage === undefined || volume.properties.get('media') === 'cdrom') return null
-  return { ...volume, place: volume.properties.has('mp') ? findMountPoint(value, view) : slot, slot, value }
+  return { ...volume, place: findDiskPlace(slot, volume, view), slot, value }
 }
 
 /** The disks that the guest has from its next start. */

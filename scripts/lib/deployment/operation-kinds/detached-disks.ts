@@ -1,6 +1,7 @@
 /** Attaches the volumes of the lab's detached disks again, before a step would create those disks empty. */
 import { describeDiskPlace } from '../../bundle/guests/guest-disks.ts'
 import { createRunRefusedError } from '../../failure.ts'
+import { quoteShellWord } from '../../quote-shell-word.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import { findDiskProblems } from '../proxmox-guests/disks/disk-problems.ts'
@@ -35,7 +36,7 @@ export const detachedDisks: OperationKind = {
         check() {
           if (facts.has(node) && !progress.operations.hasStarted(operation)) return
           const why = facts.has(node) ? 'is still detached' : `cannot be attached without ${node}`
-          const next = `attach it on ${node}, and deploy again: ${tool} set ${vmid} ${repair.options[0]} ${repair.volume}${tool === 'pct' ? `,mp=${place}` : ''}`
+          const next = `attach it on ${node}, and deploy again: ${tool} set ${vmid} ${repair.options[0]} ${quoteShellWord(tool === 'pct' ? `${repair.volume},mp=${place}` : repair.volume)}`
           throw createRunRefusedError('hardware-conflict', `${describeDiskPlace(place)} of ${name} ${why}`, name, next)
         },
         async run({ commands }) {

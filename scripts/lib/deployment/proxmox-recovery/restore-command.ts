@@ -8,7 +8,7 @@ import {
   type GuestConfigSetting,
 } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
-import { mountKind } from '../../../../renderers/shared/guests/disks.ts'
+import { findDiskPlace, mountKind } from '../../../../renderers/shared/guests/disks.ts'
 import { isProxmoxKeyOfKind } from '../../../../renderers/shared/guests/keys.ts'
 import { describeDiskPlace } from '../../bundle/guests/guest-disks.ts'
 
@@ -74,7 +74,8 @@ export function describeMissingDisks(
   reattached: readonly string[],
   labPlaces: readonly string[],
 ): readonly string[] {
-  const disks = new Map(listDisks(config).map((disk) => [disk.properties.get('mp') ?? disk.key, disk]))
+  const lines = new Map(config.map(({ key, value }) => [key, value]))
+  const disks = new Map(listDisks(config).map((disk) => [findDiskPlace(disk.key, disk, lines), disk]))
   return [...new Set([...disks.keys(), ...labPlaces])].flatMap((place) => {
     const [name, disk] = [describeDiskPlace(place), disks.get(place)]
     if (disk === undefined) return [`${name} is not in the backup`]

@@ -1,5 +1,6 @@
 /** Reads from the guests' configurations on the nodes which storages they use, and which hosts serve those. */
 import { runsProxmox } from '../../../../renderers/renderer.ts'
+import { normalizePath } from '../../../../renderers/shared/formats/normalize-path.ts'
 import {
   isGuestVolumeKey,
   parseGuestConfig,
@@ -121,7 +122,8 @@ function findMountedStorage(storages: Storages, path: string): string | undefine
   return [...storages.values()].find(
     ({ id, type, get }) =>
       ['nfs', 'cifs', 'cephfs', 'glusterfs'].includes(type) &&
-      `${path}/`.startsWith(`${(get('path') ?? `/mnt/pve/${id}`).replace(/\/$/, '')}/`),
+      path.startsWith('/') &&
+      `${normalizePath(path)}/`.startsWith(`${get('path') ?? `/mnt/pve/${id}`}/`),
   )?.id
 }
 

@@ -67,7 +67,7 @@ export function formatAttachCommand(
   const isRemount = tool === 'pct' && from !== undefined
   const words = isRemount ? [`--${from}`, value] : formatAttachOptions(guest, place, value, from)
   const set = `${tool} set ${vmid}`
-  const attach = `${set} ${words.map((word) => (/^[\w./@:+=,-]+$/.test(word) ? word : quoteShellWord(word))).join(' ')}`
+  const attach = `${set} ${words.map(quoteShellWord).join(' ')}`
   const command = from === undefined || isRemount ? attach : `${set} --delete ${from} && ${attach}`
   const isProtected = actual.get('protection') === '1' && (tool === 'pct' || from !== undefined)
   return suspendProtection(guest, command, { before: isProtected, after: true })
