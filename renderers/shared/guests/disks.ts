@@ -18,6 +18,7 @@ import {
   type LabGuest,
   type RunningGuest,
 } from './kind.ts'
+import { findOption } from './option-table.ts'
 import { formatProperties, readProperties, viewProperties } from './properties.ts'
 import { backupOptionRefusal, readSubOptions, viewSubOptions } from './sub-options.ts'
 
@@ -96,8 +97,8 @@ export const bootDiskKind: GuestKeyKind = {
 /** Only SCSI and VirtIO drives can be added to a running VM, or removed from it. */
 export const driveRestart = {
   when: (slot: string, guest: RunningGuest) => !/^(?:scsi|virtio)/.test(slot) || !canHotplug(guest, 'disk'),
-  // See vmconfig_update_disk.
-  forOption: (option: string) => /^(?:aio|cache|discard|iothread|product|queues|ro|ssd|vendor)$/.test(option),
+  // SCSI disks have every option that needs a restart. See vmconfig_update_disk.
+  forOption: (option: string) => findOption('scsi', option)?.isLive === false,
 }
 
 const diskProperties = { size: { labKey: 'disk' }, backup: { labKey: 'backup', default: true } }
