@@ -4,6 +4,8 @@ import type { UpsServerSettings } from './settings.ts'
 export interface DeviceAccess {
   /** For the [Service] section of the driver's unit. */
   readonly unitLines: readonly string[]
+  /** For the driver's command line in that unit. They must precede -a, which reads ups.conf. */
+  readonly driverArgs?: readonly string[]
   /** The options of ups.conf, including the lab's own. */
   readonly options: UpsServerSettings['options']
 }
@@ -13,10 +15,12 @@ export function grantDeviceAccess(server: UpsServerSettings): DeviceAccess {
   if (usesUsb(server)) return { unitLines: formatUdevTrigger(server), options }
   const isSerial = port.startsWith('/dev/') && driver !== 'dummy-ups'
   if (!isSerial || readOption(server, 'user') !== undefined) return { unitLines: [], options }
-  // A driver that starts as root drops the unit's groups when it becomes nut, and one that starts as nut ignores "user".
-  // So "user" affects only NUT's shutdown hook, which opens the port outside this unit to switch the UPS off.
+  // A driver that starts as root drops the unit's groups when it becomes nut, so the unit starts it as nut.
+  // "user" is for NUT's shutdown hook, which opens the port outside this unit to switch the UPS off. Without -u, the
+  // unit's driver would also log that upsd may be unable to use its socket (2.8.1).
   return {
     unitLines: ['User=nut', 'SupplementaryGroups=dialout'],
+    driverArgs: ['-u', 'nut'],
     options: [...options, { name: 'user', value: 'root' }],
   }
 }
@@ -29,25 +33,27 @@ function usesUsb(server: UpsServerSettings): boolean {
 }
 
 /**
- * On Debian 13, installing nut-server does not apply its udev rules to a UPS that is already plugged in. The marker
- * prevents a trigger every five seconds while the UPS is unplugged. Device class 09 is a hub.
+ * On Debian 13, installing nut-server does not apply its udev rules to a UPS that is already plugged in. Only a device
+ * that those rules list, and that lacks their group, gets an event. So a failed attempt is repeated with the next start
+ * of the driver, and nothing is triggered after a reboot.
  */
 function formatUdevTrigger(server: UpsServerSettings): readonly string[] {
   // NUT also accepts a regular expression and upper case, but sysfs has four digits in lower case.
   const ids = Object.entries({ idVendor: 'vendorid', idProduct: 'productid' }).flatMap(([attribute, option]) => {
     const id = readOption(server, option)?.toLowerCase() ?? ''
-    return /^[\da-f]{4}$/.test(id) ? [{ attribute, id }] : []
+    return /^[\da-f]{4}$/.test(id) ? [`--attr-match=${attribute}=${id}`] : []
   })
-  const marker = ['/run/nut/quorate-udev', ...ids.map(({ id }) => id)].join('-')
-  const trigger = [
-    'udevadm trigger --action=change --subsystem-match=usb --property-match=DEVTYPE=usb_device',
-    '--attr-nomatch=bDeviceClass=09',
-    ...ids.map(({ attribute, id }) => `--attr-match=${attribute}=${id}`),
-    '--settle',
+  const filter = ['--subsystem-match=usb', '--property-match=DEVTYPE=usb_device', ...ids].join(' ')
+  // systemd turns $$ into $, and %% into %.
+  const script = [
+    `for d in $$(udevadm trigger --dry-run --verbose ${filter}); do`,
+    'grep -q "idVendor.==.$$(cat $$d/idVendor).*idProduct.==.$$(cat $$d/idProduct)" /lib/udev/rules.d/*-nut-usbups.rules &&',
+    '[ "$$(stat -c %%G "$$(udevadm info --root --query=name $$d)")" != nut ] || continue;',
+    'udevadm control --reload; udevadm trigger --action=change --settle $$d; done',
   ].join(' ')
   return [
-    "# Applies NUT's udev rules, once per boot, to a UPS that was plugged in before they were installed.",
-    `ExecStartPre=-/usr/bin/timeout 10 /bin/sh -c 'mkdir ${marker} 2>/dev/null || exit 0; udevadm control --reload; ${trigger}'`,
+    "# Applies NUT's udev rules to a UPS that was plugged in before they were installed.",
+    `ExecStartPre=-/usr/bin/timeout 10 /bin/sh -c '${script}'`,
   ]
 }
 

@@ -3,7 +3,7 @@ import { serviceLabPath, template, type HostAction, type ManagedFile } from '../
 import { unitFile } from '../shared/units/script-part.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { nutPort } from './definition.ts'
-import { grantDeviceAccess } from './device-access.ts'
+import { grantDeviceAccess, type DeviceAccess } from './device-access.ts'
 import { enableAndRestartActions, nutConfigFile, nutPasswordPlaceholder } from './nut-file.ts'
 import type { UpsServerSettings } from './settings.ts'
 import upsConf from './ups.conf.njk'
@@ -29,11 +29,14 @@ export function renderNutServerFiles(server: UpsServerSettings): readonly Manage
   const origin = serviceLabPath('ups')
   const roles = server.clients.length === 0 ? ['primary'] : ['primary', 'secondary']
   const users = roles.map((role) => ({ role, password: nutPasswordPlaceholder(`ups.${role}`) }))
-  const { unitLines, options } = grantDeviceAccess(server)
+  const access = grantDeviceAccess(server)
   return [
-    unitFile(origin, nutDriverUnit, formatDriverUnit(server, unitLines), restartDriver),
+    unitFile(origin, nutDriverUnit, formatDriverUnit(server, access), restartDriver),
     unitFile(origin, `${nutServerUnit}.d/quorate.conf`, formatServerDropIn(server), restartServer),
-    nutConfigFile('ups.conf', template(upsConf, { ...server, options }), [...restartDriver, ...restartServer]),
+    nutConfigFile('ups.conf', template(upsConf, { ...server, options: access.options }), [
+      ...restartDriver,
+      ...restartServer,
+    ]),
     nutConfigFile('upsd.conf', template(upsdConf, { address: nutListenAddress(server), port: nutPort }), restartServer),
     nutConfigFile('upsd.users', template(upsdUsers, { users }), restartServer),
   ]
@@ -48,15 +51,15 @@ export function nutDriverPath({ driver }: UpsServerSettings): string {
 }
 
 /** Unlike Debian's unit, it starts even if the UPS does not answer, and keeps trying. */
-function formatDriverUnit(server: UpsServerSettings, accessLines: readonly string[]): string {
+function formatDriverUnit(server: UpsServerSettings, { unitLines, driverArgs = [] }: DeviceAccess): string {
   return `[Unit]
 Description=Network UPS Tools - driver of the UPS
 Before=${nutServerUnit}
 StartLimitIntervalSec=0
 
 [Service]
-${['Type=exec', ...accessLines].join('\n')}
-ExecStart=${nutDriverPath(server)} -a ups -F
+${['Type=exec', ...unitLines].join('\n')}
+ExecStart=${[nutDriverPath(server), ...driverArgs].join(' ')} -a ups -F
 Restart=always
 RestartSec=5
 

@@ -55,30 +55,38 @@ test('only a USB driver triggers udev, and only a serial one gets the group dial
   }
 })
 
+test('the user root in ups.conf does not apply to the driver in the unit', async () => {
+  const unit = await withNodeFiles('driver: apcsmart, port: /dev/ttyS0', (folder) =>
+    readFileSync(join(folder, unitPath), 'utf8'),
+  )
+  assert.match(unit, /^User=nut\n[^]*^ExecStart=\S+ -u nut -a ups/m)
+})
+
 const listTriggered = `
-mount -t tmpfs tmpfs /sys
+mount -t tmpfs tmpfs /sys; mount -t tmpfs tmpfs /dev/shm
 mkdir -p /sys/bus/usb/devices /sys/class /run/bin
 add() {
   mkdir -p /sys/devices/$1 && cd /sys/devices/$1 && ln -s ../../bus/usb subsystem && ln -s ../../../devices/$1 /sys/bus/usb/devices/
-  echo DEVTYPE=$2 >uevent
-  if [ $# -gt 2 ]; then echo $3 >idVendor; echo $4 >idProduct; echo $5 >bDeviceClass; fi
+  printf 'DEVTYPE=%s\\nDEVNAME=shm/%s\\n' $2 $1 >uevent; touch /dev/shm/$1
+  if [ $# -gt 2 ]; then echo $3 >idVendor; echo $4 >idProduct; fi
 }
-add hub usb_device 1d6b 0002 09; add apc usb_device 051d 0002 00; add apc2 usb_device 051d 0003 00
-add keyboard usb_device 046d c31c 00; add interface usb_interface
-printf '#!/bin/sh\\n[ "$1" != trigger ] || exec %s "$@" --dry-run --verbose\\n' "$(command -v udevadm)" >/run/udevadm
+add hub usb_device 1d6b 0002; add apc usb_device 051d 0002; add apc2 usb_device 051d 0003; add cyber usb_device 0764 0501
+add hp-keyboard usb_device 03f0 0024; add disk usb_device 0bc2 0002; add interface usb_interface
+printf '#!/bin/sh\\ncase $1 in trigger) exec %s "$@" --dry-run --verbose ;; info) exec %s "$@" ;; esac\\n' $(which udevadm udevadm) >/run/udevadm
 mount -t tmpfs -o exec tmpfs /run/bin; install /run/udevadm /run/bin
 export PATH=/run/bin:$PATH SYSTEMD_DEVICE_VERIFY_SYSFS=0
-for start in first second; do sh -c "$(sed -n 's/^ExecStartPre=-//p' "$2")" | sed 's|.*/||' | sort | xargs echo $start; done`
+start() { sh -c "$(sed -n 's/[$][$]/$/g; s/%%/%/g; s/^ExecStartPre=-//p' "$1")" | sed 's|.*/||' | sort | xargs echo $2; }
+start "$2" first; start "$2" again; chgrp nut /dev/shm/*; start "$2" applied`
 
-it('udev gets an event only for the USB devices that can be the UPS, and only at the first start', async () => {
+it("udev gets an event only for a device in NUT's rules, and only until the rules have been applied to it", async () => {
   const cases = {
-    '': 'apc apc2 keyboard',
+    '': 'apc apc2 cyber',
     "options: { vendorid: '051D' }": 'apc apc2',
     "options: { vendorid: '051d', productid: '0003' }": 'apc2',
     "options: { vendorid: '051.', productid: '0002' }": 'apc',
   }
   for (const [keys, devices] of Object.entries(cases))
-    assert.is(await run(keys, listTriggered), `first ${devices}\nsecond\n`)
+    assert.is(await run(keys, listTriggered), `first ${devices}\nagain ${devices}\napplied\n`)
 })
 
 it('systemd accepts both units', async () => {
