@@ -17,6 +17,7 @@ import {
   type RollbackScope,
   type RolloutTransition,
 } from '../renderer.ts'
+import { interfacesMemberId } from '../shared/network/option-bridges.ts'
 import { refuseVpnBridgeChange } from '../shared/network/refuse-vpn-bridge-change.ts'
 import { template } from '../shared/templates/template.ts'
 import file from './interfaces.njk'
@@ -117,7 +118,7 @@ function parts(host: string, nodeSettings: NetworkInterfacesSettings): readonly 
           syntax: { comments: '#', indents: true, between: ' ', order: 'lines', stanzas: true },
           // Without this file, the host would have no network after the next boot.
           stays: true,
-          onChange: { acts: [{ run: ['ifreload', '-a'] }], interrupts: [memberId(host)], maxSeconds: 5 },
+          onChange: { acts: [{ run: ['ifreload', '-a'] }], interrupts: [interfacesMemberId(host)], maxSeconds: 5 },
         },
       ],
       onRemove: noEffect,
@@ -152,7 +153,7 @@ function parts(host: string, nodeSettings: NetworkInterfacesSettings): readonly 
 
 function groups(all: PerHost<NetworkInterfacesSettings>): readonly Group[] {
   const members = Object.entries(all).map(([host, { links, networks }]) => ({
-    id: memberId(host),
+    id: interfacesMemberId(host),
     host,
     votes: 1,
     needs: [],
@@ -198,8 +199,4 @@ function labPaths(host: string, links: readonly NodeNetworkInterface[]): readonl
     ...links.map((link) => hostLabPath(node, 'addresses', link.network)),
     ...links.map((link) => networkLabPath(link.network)),
   ]
-}
-
-function memberId(host: string): string {
-  return `interfaces@${host}`
 }

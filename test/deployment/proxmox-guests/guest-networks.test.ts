@@ -77,4 +77,20 @@ test("removing a bridge that the node's guests are connected to is refused", () 
   })
 })
 
+test('a bridge under options is created before its guest, and may replace a generated one', () => {
+  const withNode = (more: string, options: string) =>
+    lab('tenant: 10.40.0.5', 20, {
+      'nodes/pve1.yaml': `id: 1\naddresses: { public: { port: eno1, address: 192.0.2.11, gateway: 192.0.2.1 }${more} }\n`,
+      'services/interfaces.yaml': `hosts: [nodes]\n${options}`,
+    })
+  const inOptions = withNode('', 'options: { pve1: { tenant: [bridge-ports eno2] } }\n')
+  return withLab(inOptions, async (bench) => {
+    rmSync(onNode(bench, 'run/sim/bridges'))
+    await expectSuccess(bench.deploy(inOptions))
+    assert.match(config(bench), 'bridge=tenant')
+    await expectSuccess(bench.deploy(withNode(', tenant: { port: eno2, address: 10.40.0.2 }', '')))
+    await expectSuccess(bench.deploy(inOptions))
+  })
+})
+
 test.run()

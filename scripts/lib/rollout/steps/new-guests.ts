@@ -1,7 +1,9 @@
 /** Handles the guests that a rollout adds. A deployment creates each one just before its first step. */
 import type { Id, GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
 import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { interfacesMemberId } from '../../../../renderers/shared/network/option-bridges.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
+import { isBridgeAdded } from '../../bundle/guests/guest-bridges.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { DraftRolloutStep } from './draft.ts'
 import type { StepChangesOnHost } from '../rollout.ts'
@@ -52,22 +54,32 @@ export function createLookupOfGuestsNeededByWrites(
 
 /**
  * Returns a function that lists the prerequisites for creating a step's new guests: their attachments to the node's
- * networks, and their other dependencies. The set is empty for a step that needs no new guest.
+ * networks, and their other dependencies. A step that creates or changes a guest also needs the new
+ * bridges of its node. The set is empty for any other step.
  */
 export function createNewGuestPrerequisiteLookup({
   before,
   after,
 }: RolloutPlannerModel): (draft: DraftRolloutStep) => ReadonlySet<Id> {
   const newGuests = findNewGuests(before.rendering, after.rendering)
+  const newBridges = new Map(
+    (after.rendering.guestBridges ?? [])
+      .filter((bridge) => isBridgeAdded(before.rendering.hosts, after.rendering.hosts, bridge))
+      .map(({ node }) => [node, new Set([interfacesMemberId(node)])]),
+  )
   const prerequisites = new Map(
-    Object.entries(newGuests).map(([name, { needs }]) => {
+    Object.entries(newGuests).map(([name, { needs, node }]) => {
       const attachments = after.groups.get(`guest@${name}`)?.members.map(({ id }) => id) ?? []
-      return [name, new Set([...attachments, ...needs])] as const
+      return [name, new Set([...attachments, ...needs, ...(newBridges.get(node) ?? [])])] as const
     }),
   )
   const requiredGuests = createLookupOfGuestsNeededByWrites(newGuests)
   return ({ writes }) => {
-    const [first = none, ...more] = requiredGuests(writes).flatMap((guest) => prerequisites.get(guest) ?? [])
+    const changed = newBridges.size === 0 ? [] : writes.flatMap(({ changes }) => changes)
+    const [first = none, ...more] = [
+      ...requiredGuests(writes).flatMap((guest) => prerequisites.get(guest) ?? []),
+      ...changed.flatMap(({ path }) => newBridges.get(parseGuestConfigPath(path)?.node ?? '') ?? []),
+    ]
     return more.length === 0 ? first : new Set([first, ...more].flatMap((ids) => [...ids]))
   }
 }

@@ -1,19 +1,17 @@
 /** Checks the bridges that guests need, but in whose network their node has no address. */
-import type { PerHost } from '../../../../../renderers/renderer.ts'
-import type { GuestBridge } from '../../../bundle/guests/guest-bridges.ts'
-import type { HostConfigBundle } from '../../../bundle/rendering.ts'
+import { isBridgeAdded, isBridgeDefined, isBridgeGenerated } from '../../../bundle/guests/guest-bridges.ts'
 import { createRunRefusedError } from '../../../failure.ts'
 import { runBatchedHostCommands } from '../../host/probe.ts'
 import type { Session } from '../../host/session.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
 
-/** Refuses if such a bridge does not exist, or if the rollout would remove it together with the node's address. */
+/** Refuses if such a bridge neither exists nor is created, or if the rollout would remove it with the node's address. */
 export async function refuseMissingGuestBridges(
   session: Session,
   { before, target, facts, rollout }: Pick<RolloutState, 'before' | 'target' | 'facts' | 'rollout'>,
 ): Promise<void> {
   const bridges = (target.guestBridges ?? []).filter(({ node }) => facts.has(node))
-  const removed = bridges.find((bridge) => isDefinedBy(before, bridge) && !isDefinedBy(target.hosts, bridge))
+  const removed = bridges.find((bridge) => isBridgeGenerated(before, bridge) && !isBridgeDefined(target.hosts, bridge))
   if (removed !== undefined) {
     const { node, network, name, guest } = removed
     throw createRunRefusedError(
@@ -24,7 +22,9 @@ export async function refuseMissingGuestBridges(
     )
   }
   if (rollout.waves.length === 0) return
-  const required = bridges.filter(({ isCreatedOnDemand }) => isCreatedOnDemand === undefined)
+  const required = bridges.filter(
+    (bridge) => bridge.isCreatedOnDemand === undefined && !isBridgeAdded(before, target.hosts, bridge),
+  )
   const results = await Promise.all(
     required.map(({ node, name }) => runBatchedHostCommands(node, session, [['ip', 'link', 'show', 'dev', name]])),
   )
@@ -35,11 +35,6 @@ export async function refuseMissingGuestBridges(
     'bridge-missing',
     `${node} has no bridge ${name}, which ${guest} needs for the network "${network}"${isForFailover === true ? ' after a failover' : ''}`,
     node,
-    `create the bridge on ${node} (for an SDN VNet, apply the configuration: pvesh set /cluster/sdn), correct "bridge" in networks.yaml, or give ${node} an address in "${network}" so that quorate creates it`,
+    `create the bridge on ${node} (for an SDN VNet, apply the configuration: pvesh set /cluster/sdn), correct "bridge" in networks.yaml, or define the bridge under "options" in services/interfaces.yaml so that quorate creates it`,
   )
-}
-
-function isDefinedBy(bundles: PerHost<HostConfigBundle>, { node, name }: GuestBridge): boolean {
-  const members = bundles[node]?.groups.flatMap((group) => group.members) ?? []
-  return members.some(({ provides }) => provides.includes(`bridge:${name}@${node}`))
 }
