@@ -20,15 +20,21 @@ export function findMtuProblems(interfaces: NodeInterfaces, uses: readonly Bridg
   const needs = new Map([...guests, ...vlans].toSorted((a, b) => a.mtu - b.mtu).map((need) => [need.parent, need]))
   return [...needs.values()].flatMap(({ user, parent, mtu }) => {
     const ports = listPorts(interfaces, parent)
-    // A bridge or bond without an MTU of its own has that of its ports.
-    const inherited = ports.length === 0 ? 1500 : Math.min(...ports.map((port) => readMtu(interfaces, port) ?? 1500))
-    const available = readMtu(interfaces, parent) ?? inherited
+    const available = findEffectiveMtu(interfaces, parent)
     if (!(mtu > available)) return []
     const message = `${user} has the MTU ${mtu}, but ${parent} on ${node.name} has only ${available}`
     const help = `write "mtu ${mtu}" in the options of ${[parent, ...ports].join(' and ')}, or lower the MTU of ${user}`
     const at = serviceLabPath('interfaces', 'options', node.name, Object.hasOwn(options, parent) ? parent : user)
     return [warningFinding('mtu-too-large', at, message, help)]
   })
+}
+
+/** Without an MTU of its own, a VLAN has that of its parent, and a bridge the smallest of its ports. A bond sets that of its ports. */
+function findEffectiveMtu(interfaces: NodeInterfaces, name: string, above: readonly string[] = []): number {
+  const isBridge = readOption(interfaces, name, 'bridge-ports') !== null
+  const below = isBridge ? listPorts(interfaces, name) : [parseVlanDevice(interfaces, name)?.parent ?? []].flat()
+  const mtus = above.includes(name) ? [] : below.map((each) => findEffectiveMtu(interfaces, each, [...above, name]))
+  return readMtu(interfaces, name) ?? (mtus.length === 0 ? 1500 : Math.min(...mtus))
 }
 
 function readMtu(interfaces: NodeInterfaces, name: string): number | null {

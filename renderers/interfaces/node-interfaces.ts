@@ -14,7 +14,8 @@ export interface NodeInterfaces {
   readonly created: ReadonlySet<string>
 }
 
-const creatingOptionPattern = /^(?:bridge-ports|ovs-type|vlan-raw-device|bond-slaves|slaves|link-type|pre-up)$/
+const creatingOptionPattern =
+  /^(?:bridge-ports|ovs-type|vlan-raw-device|bond-slaves|bond-ports|slaves|link-type|pre-up)$/
 
 export function describeNodeInterfaces(lab: Lab, node: Host): NodeInterfaces {
   const settings = nodeInterfaceSettings(lab, node)
@@ -46,7 +47,7 @@ export function listBridges(interfaces: NodeInterfaces): readonly string[] {
 
 /** Returns the ports of a bridge or bond. Empty if a pattern selects them. */
 export function listPorts(interfaces: NodeInterfaces, name: string): readonly string[] {
-  const ports = readOption(interfaces, name, 'bridge-ports|bond-slaves|slaves') ?? []
+  const ports = readOption(interfaces, name, 'bridge-ports|bond-slaves|bond-ports|slaves') ?? []
   return ports.some((port) => ['none', 'regex', 'glob', 'all'].includes(port)) ? [] : ports
 }
 

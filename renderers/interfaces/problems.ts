@@ -14,13 +14,18 @@ import { findContainingSubnet } from '../shared/network/subnet.ts'
 import { indexBridgeUses, type BridgeUse } from './bridge-uses.ts'
 import { findMtuProblems } from './mtu-problems.ts'
 import { describeNodeInterfaces } from './node-interfaces.ts'
-import { findSharedPorts, findUndefinedInterfaces } from './virtual-port-problems.ts'
+import {
+  findAddressesOnPorts,
+  findBondsNamedAsBridges,
+  findSharedPorts,
+  findUndefinedInterfaces,
+} from './virtual-port-problems.ts'
 import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
 import { validateVlanAwareBridges, validateVlanPorts } from './vlan-problems.ts'
 import { findVlansMissingFromBridges } from './bridge-vid-problems.ts'
 import { findUnusedInterfaceOptions } from './option-problems.ts'
 import type { InterfacesService } from './schema.ts'
-import { isRoutedAttachment } from '../shared/network/mesh.ts'
+import { isRoutedAttachment, listCustomLines } from '../shared/network/mesh.ts'
 
 /** Reports hosts that do not exist or are not nodes, and virtual ports that nothing creates. */
 export function validateInterfacesService(lab: Lab): readonly Finding[] {
@@ -47,9 +52,13 @@ export function validateInterfacesService(lab: Lab): readonly Finding[] {
 
 function checkStanzas(lab: Lab, node: Host, uses: readonly BridgeUse[]): readonly Finding[] {
   const interfaces = describeNodeInterfaces(lab, node)
+  // The other checks would report only the consequences.
+  const misnamed = findBondsNamedAsBridges(lab, interfaces)
+  if (misnamed.length > 0) return misnamed
   return [
     ...findUndefinedInterfaces(lab, interfaces, uses),
     ...findSharedPorts(interfaces),
+    ...findAddressesOnPorts(lab, interfaces),
     ...validateVlanPorts(lab, interfaces, uses),
     ...findVlansMissingFromBridges(interfaces, uses),
     ...findMtuProblems(interfaces, uses),
@@ -57,15 +66,17 @@ function checkStanzas(lab: Lab, node: Host, uses: readonly BridgeUse[]): readonl
 }
 
 /**
- * Reports a node without a gateway that has peers in another subnet. This is only a warning if a custom file may add
- * the route.
+ * Reports a node without a gateway that has peers in another subnet. This is only a warning if a custom file or
+ * "options" may add the route.
  */
 function missingRouteProblems(lab: Lab, host: Host): readonly Finding[] {
   const attachments = Object.values(host.addresses)
   if (attachments.some(({ gateways, byDhcp }) => gateways.length > 0 || byDhcp === true)) return []
+  const lines = listCustomLines(lab, host).map(({ line }) => line)
+  if (lines.some((line) => line.startsWith('gateway '))) return []
   const hasOwnRoutes = () =>
     isAsFound(lab, host.name, '/etc/network/interfaces') ||
-    Object.values(lab.files).some((text) => /\b(?:gateway|route)\b/i.test(text))
+    [...lines, ...Object.values(lab.files)].some((text) => /\b(?:gateway|route)\b/i.test(text))
   return attachments.flatMap(({ network, addresses, port }) => {
     const subnets = addresses.map(({ ip, prefix }) => `${ip}/${prefix}`)
     const isInSameSubnet = ({ addresses: all }: Host) =>

@@ -1,5 +1,6 @@
 /** Finds interfaces that something uses but nothing creates, and ports that are used twice. */
 import { warningFinding, hostLabPath, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
+import { ifupdownBondOptionLines } from './bonds.ts'
 import type { BridgeUse } from './bridge-uses.ts'
 import {
   formatOptionsHelp,
@@ -8,6 +9,7 @@ import {
   listPorts,
   locateInterface,
   parseVlanDevice,
+  readOption,
   type NodeInterfaces,
 } from './node-interfaces.ts'
 import { vlanAwareLines } from './vlan-aware.ts'
@@ -44,7 +46,8 @@ export function findUndefinedInterfaces(
         : `with the NICs of the bond, ${formatOptionsHelp(node.name, name, ['bond-slaves eno2 eno3', 'bond-miimon 100', 'bond-mode active-backup'])}`
       return warn(`the lab does not list the ports of "${name}", so ${effect} them`, help)
     }
-    if (isBridgeName(name) || Object.values(lab.networks).some(({ bridge }) => bridge === name)) {
+    // A bridge with another name may be an SDN VNet, which the node's own management address cannot depend on.
+    if (/^(?:vm)?br\d+$/.test(name) || lab.networks[lab.management.network]?.bridge === name) {
       if (missingBridges.has(name)) return []
       missingBridges.add(name)
       const subject = name === port ? `${port} is a bridge` : `${port} is a VLAN on ${name}`
@@ -84,7 +87,7 @@ function findBaseInterface(interfaces: NodeInterfaces, name: string): string {
 }
 
 /** The lab does not know the node's NICs, so the help has an example that nothing else uses. */
-function suggestBridge(interfaces: NodeInterfaces, bridge: string, isVlanAware: boolean): string {
+export function suggestBridge(interfaces: NodeInterfaces, bridge: string, isVlanAware: boolean): string {
   const used = listInterfaceNames(interfaces)
   // Proxmox VE reuses a bridge such as vmbr0v20 if its port is a VLAN on the port of vmbr0.
   const vlanPort = used.flatMap((name) => (name.startsWith(`${bridge}v`) ? listPorts(interfaces, name) : []))[0]
@@ -109,5 +112,31 @@ export function findSharedPorts(interfaces: NodeInterfaces): readonly Finding[] 
       const at = serviceLabPath('interfaces', 'options', node.name, name)
       return [warningFinding('port-taken', at, message, `give ${name} or ${other} another NIC`)]
     })
+  })
+}
+
+/** A bridge or bond takes all untagged frames of its ports, so an address on a port is unreachable. */
+export function findAddressesOnPorts(lab: Lab, interfaces: NodeInterfaces): readonly Finding[] {
+  const { node, options } = interfaces
+  return Object.values(node.addresses).flatMap(({ network, port }) => {
+    if (port === null || readOption(interfaces, port, 'address') === null) return []
+    const owner = Object.keys(options).find((name) => listPorts(interfaces, name).includes(port))
+    if (owner === undefined) return []
+    const { bridge, vlan } = lab.networks[network] ?? {}
+    const message = `${port} is a port of ${owner}, so ${node.name} loses its address in "${network}"`
+    const help = `write  port: ${bridge === owner && vlan !== undefined ? `${owner}.${vlan}` : owner}  or give ${owner} another NIC`
+    return [warningFinding('port-taken', hostLabPath(node, 'addresses', network, 'port'), message, help)]
+  })
+}
+
+/** "bond" applies to the interface that "port" names, so with a port such as vmbr0.100 the bond takes the bridge's name. */
+export function findBondsNamedAsBridges(lab: Lab, { node }: NodeInterfaces): readonly Finding[] {
+  return Object.values(node.addresses).flatMap(({ network, port, bond }) => {
+    const { bridge } = lab.networks[network] ?? {}
+    if (bond === undefined || bridge == null || port?.split('.')[0] !== bridge) return []
+    const message = `"bond" turns ${bridge} on ${node.name} into a bond instead of a bridge, so guests cannot connect to it`
+    const lines = ifupdownBondOptionLines({ name: 'bond0', ...bond }).join(', ')
+    const help = `remove "bond:", and write  options: { ${node.name}: { bond0: [${lines}], ${bridge}: [bridge-ports bond0, bridge-stp off, bridge-fd 0, ${vlanAwareLines.join(', ')}] } }  in services/interfaces.yaml`
+    return [warningFinding('port-taken', hostLabPath(node, 'addresses', network, 'bond'), message, help)]
   })
 }

@@ -23,6 +23,7 @@ import {
   type NodeInterfaces,
 } from './node-interfaces.ts'
 import { isVlanAware, vlanAwareLines } from './vlan-aware.ts'
+import { suggestBridge } from './virtual-port-problems.ts'
 
 /**
  * Checks that a node's VLAN devices fit their bridges. A device such as eno1.20 takes the VLAN's frames before the
@@ -117,12 +118,12 @@ export function validateVlanAwareBridges(
     }
     const message = `${name} cannot be VLAN-aware, because it is neither the bridge of an untagged physical network of these nodes, nor has "bridge-ports" under "options"`
     const isNamed = Object.values(lab.networks).some(({ bridge, carrier }) => bridge === name && carrier === 'physical')
-    const defineBridge = `${formatOptionsHelp(nodes[0]?.name ?? 'pve1', name, ['bridge-ports eno1', 'bridge-stp off', 'bridge-fd 0'])}, with the bridge's NIC and for each node`
-    const help = isNamed
-      ? defineBridge
-      : known.length === 0
-        ? `add  bridge: ${name}  to the nodes' physical network in networks.yaml`
-        : formatDidYouMeanHelp(name, known, 'bridge')
+    const help =
+      isNamed && nodes[0] !== undefined
+        ? `${suggestBridge(describeNodeInterfaces(lab, nodes[0]), name, false)}; do likewise for each node`
+        : known.length === 0
+          ? `add  bridge: ${name}  to the nodes' physical network in networks.yaml`
+          : formatDidYouMeanHelp(name, known, 'bridge')
     return [errorFinding('unknown-bridge', at, message, help)]
   })
 }

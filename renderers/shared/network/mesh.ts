@@ -90,7 +90,7 @@ function parseAddressLine(line: string): string | undefined {
 const linesCache = new WeakMap<Lab, Map<string, readonly InterfaceLine[]>>()
 
 /** Reads services/interfaces.yaml, imported files and custom files. Cached, because every flow needs the result. */
-function listCustomLines(lab: Lab, node: Host): readonly InterfaceLine[] {
+export function listCustomLines(lab: Lab, node: Host): readonly InterfaceLine[] {
   const byNode = linesCache.get(lab) ?? new Map<string, readonly InterfaceLine[]>()
   const cached = byNode.get(node.name)
   if (cached !== undefined) return cached

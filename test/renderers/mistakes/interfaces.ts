@@ -28,6 +28,8 @@ const onSecondBridge = (keys = '') => [
 ]
 const secondBridge = (lines = '') => n1(`vmbr1: [bridge-ports eno2, ${lines}]`)
 const awareLines = 'bridge-vlan-aware yes, bridge-vids 2-4094'
+const iotBond = (bond: string) => patchNode(1, `addresses: { iot: { bond: ${bond} } }`)
+const bondLines = 'bond-slaves eno2 eno3, bond-miimon 100, bond-mode active-backup, bond-primary eno2'
 const plainLines = 'bridge-stp off, bridge-fd 0'
 
 export const interfacesMistakes: readonly Mistake[] = [
@@ -184,4 +186,35 @@ export const interfacesMistakes: readonly Mistake[] = [
     'lower the MTU of vmbr1.30',
     secondBridge(`${awareLines}, mtu 9000`),
   ],
+  [
+    'warning mtu-too-large',
+    [...onSecondBridge('mtu: 9000'), n1('vmbr1: [bridge-ports eno2.30], eno2: [mtu 1500]')],
+    'lower the MTU of web',
+    n1('eno2: [mtu 9000]'),
+  ],
+  [
+    'warning port-taken',
+    [iot('bridge: vmbr1, vlan: 30'), iotPort('eno2'), secondBridge(awareLines)],
+    'write  port: vmbr1.30',
+    iotPort('vmbr1.30'),
+  ],
+  [
+    'warning port-taken',
+    [managed, iot('bridge: vmbr1, vlan: 30'), iotPort('vmbr1.30'), iotBond('{ ports: [eno2, eno3] }')],
+    `n1: { bond0: [${bondLines}], vmbr1: [bridge-ports bond0, ${plainLines}, ${awareLines}] }`,
+    [iotBond('null'), n1(`bond0: [${bondLines}], vmbr1: [bridge-ports bond0, ${plainLines}, ${awareLines}]`)],
+  ],
+  [
+    'warning port-not-made',
+    [managed, iot('bridge: vmbr1, vlan: 30'), iotPort('vmbr1.30')],
+    'vmbr1: [bridge-ports',
+    [iot('bridge: vnet1'), iotPort('vnet1.30')],
+  ],
+  [
+    'warning port-not-made',
+    [n1('vmbr1: [bridge-ports bond1]')],
+    'with the NICs of the bond',
+    n1('bond1: [bond-ports eno2 eno3]'),
+  ],
+  ['warning no-route', [managed, ...separateSites, wanGateway(2)], '"gateway:"', n1('eno2: [gateway 192.168.1.254]')],
 ]
