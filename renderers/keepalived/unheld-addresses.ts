@@ -11,6 +11,7 @@ import {
   type Json,
   type Lab,
 } from '../renderer.ts'
+import { listInheritedGateways } from '../shared/network/guest-networks.ts'
 import { listCustomInterfaceAddresses } from '../shared/network/mesh.ts'
 import type { KeepalivedService } from './schema.ts'
 import { firstHostIpInFamily, vrrpRouterVipName, type VrrpRouterDefinition } from './settings.ts'
@@ -56,11 +57,16 @@ function listVirtualIps({ networks }: Lab): readonly VirtualIp[] {
   )
 }
 
-/** Any custom file that has the address may configure its holder, such as kube-vip or Pacemaker. */
+/** Words in the path or text of a file that assigns an address, as those of kube-vip, Pacemaker and scripts do. */
+const holderPattern = /addr|\bip (?:-[46] )?a\b|ifconfig|vip|virtual|vrrp|carp|float|failover|balanc/i
+
+/** A custom file that has the address may configure its holder. It may also only use it, as a proxy's file does. */
 function isHeldOtherwise(lab: Lab, { network, name, ips }: VirtualIp): boolean {
   const { files, asFound = {}, flows = [], services } = lab
   const texts = [
-    ...Object.values(files),
+    ...Object.entries(files).flatMap(([path, text]) =>
+      name === 'router' || holderPattern.test(path + text) ? [text] : [],
+    ),
     ...Object.entries(asFound).flatMap(([path, text]) => (path.includes('/keepalived/') ? [text] : [])),
     JSON.stringify(services['keepalived'] ?? null),
     ...listNodes(lab).flatMap((node) => listCustomInterfaceAddresses(lab, node)),
@@ -103,11 +109,11 @@ function listListeners(lab: Lab, vip: VirtualIp): ReadonlyMap<string, readonly H
 }
 
 /** Returns the services and hosts whose settings have the address, for example as a backend, name server or gateway. */
-function listUsers({ services, hosts, networks }: Lab, vip: VirtualIp): readonly string[] {
+function listUsers(lab: Lab, vip: VirtualIp): readonly string[] {
   const settings = [
-    ...Object.entries(services).map(([service, value]) => [`the service ${service}`, value] as const),
-    ...Object.values(hosts).map(({ name, addresses, guest, reachedAt }) => {
-      const gateways = Object.values(addresses).map((nic) => [nic.gateways, networks[nic.network]?.gateway])
+    ...Object.entries(lab.services).map(([service, value]) => [`the service ${service}`, value] as const),
+    ...Object.values(lab.hosts).map(({ name, addresses, guest, reachedAt }) => {
+      const gateways = Object.values(addresses).map((nic) => [nic.gateways, guest && listInheritedGateways(lab, nic)])
       return [name, [gateways, guest?.create, reachedAt]] as const
     }),
   ]

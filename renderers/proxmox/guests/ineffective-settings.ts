@@ -24,10 +24,10 @@ export function findIneffectiveGuestSettings(lab: Lab, host: VmOrContainerHost):
 function findOwnGateway(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
   if (host.guest.type === 'vm' && host.guest.os === 'other') return []
   return buildGuestNics(lab, host).flatMap(({ network, at }) => {
-    const own = host.addresses[network]?.addresses.find(({ ip }) => at.includes(`gw=${ip}`) || at.includes(`gw6=${ip}`))
-    if (own === undefined) return []
-    const message = `${host.name} inherits its own address ${own.ip} as its gateway, so it cannot reach the internet`
-    const help = suggestGateway(lab, host, network, [own.ip])
+    const own = listOwnIps(lab, host, network).find((ip) => at.includes(`gw=${ip}`) || at.includes(`gw6=${ip}`))
+    if (own === undefined || host.addresses[network]!.gateways.includes(own)) return []
+    const message = `${host.name} inherits its own address ${own} as its gateway, so it cannot reach the internet`
+    const help = suggestGateway(lab, host, network, [own])
     return [warningFinding('guest-without-gateway', hostLabPath(host, 'addresses', network), message, help)]
   })
 }
@@ -48,15 +48,8 @@ function findMissingGateway(lab: Lab, host: VmOrContainerHost): readonly Finding
 
 /** `gateways` are those of the guest's node. If the guest has or can take over one of them, it is the router. */
 function suggestGateway(lab: Lab, host: VmOrContainerHost, network: string, gateways: readonly string[]): string {
-  const { addresses } = host.addresses[network]!
-  const { routers = {} } = serviceDefinition<{ routers: Record<string, VrrpRouter> }>(lab, 'keepalived') ?? {}
-  const ownIps = [
-    ...addresses.map(({ ip }) => ip),
-    ...Object.values(routers)
-      .filter(({ priorities }) => Object.hasOwn(priorities, host.name))
-      .flatMap((router) => virtualIps(lab.networks[router.network], router.address ?? 'router')),
-  ]
-  if (gateways.some((ip) => ownIps.includes(ip))) {
+  const { addresses, inherit, mac, vlan, bridge, options } = host.addresses[network]!
+  if (listOwnIps(lab, host, network).some((ip) => gateways.includes(ip))) {
     const uplinks = Object.keys(host.addresses).filter((name) => name !== network)
     const uplink =
       uplinks.length === 0 ? 'it a NIC in its upstream network, with' : `its NIC in "${uplinks.join('" or "')}"`
@@ -67,9 +60,22 @@ function suggestGateway(lab: Lab, host: VmOrContainerHost, network: string, gate
     const hasSubnet = lab.networks[network]?.subnets.some((subnet) => subnet.endsWith(`/${prefix}`)) === true
     return gateway === undefined ? [] : [`{ address: ${hasSubnet ? ip : `${ip}/${prefix}`}, gateway: ${gateway} }`]
   })
-  return usable === undefined || addresses.length > 1
+  // The suggested line replaces the NIC's other settings.
+  const hasOtherSettings = addresses.length > 1 || (inherit ?? mac ?? vlan ?? bridge ?? options) !== undefined
+  return usable === undefined || hasOtherSettings
     ? `add "gateway:" with the address of the router in "${network}"`
     : `write  ${network}: ${usable}`
+}
+
+/** Includes the virtual IPs that the guest can take over. */
+function listOwnIps(lab: Lab, host: VmOrContainerHost, network: string): readonly string[] {
+  const { routers = {} } = serviceDefinition<{ routers: Record<string, VrrpRouter> }>(lab, 'keepalived') ?? {}
+  return [
+    ...host.addresses[network]!.addresses.map(({ ip }) => ip),
+    ...Object.values(routers)
+      .filter(({ priorities }) => Object.hasOwn(priorities, host.name))
+      .flatMap((router) => virtualIps(lab.networks[router.network], router.address ?? 'router')),
+  ]
 }
 
 interface VrrpRouter {

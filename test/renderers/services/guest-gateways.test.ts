@@ -38,9 +38,18 @@ test('a router without a default route is told to name its upstream router', () 
     'networks.yaml: { lan: { virtual: { gw: 10.9.0.254 } } }',
     'services/keepalived.yaml: { routers: { gw: { network: lan, address: gw, id: 1, priorities: { web: 250 } } } }',
   ]
-  assert.equal(listHelp(nodeGateway('10.9.0.254'), ...wan(), ...shared), [upstream])
+  for (const gateway of [nodeGateway, lanGateway])
+    assert.equal(listHelp(gateway('10.9.0.254'), ...wan(), ...shared), [upstream])
   for (const nic of ['{ address: 192.0.2.2, gateway: 192.0.2.1 }', '{ address: 192.0.2.2, dhcp: true }'])
     assert.equal(listHelp(nodeGateway('10.9.0.20'), ...wan(), patchWebGuest(`addresses: { wan: ${nic} }`)), [])
+})
+
+test("the help does not replace a NIC's other settings", () => {
+  const findHelp = (keys: string) =>
+    listHelp(nodeGateway('10.9.0.254'), patchWebGuest(`addresses: { lan: { address: 10.9.0.20, ${keys} } }`)).join()
+  assert.is(findHelp(''), 'write  lan: { address: 10.9.0.20, gateway: 10.9.0.254 }')
+  for (const keys of ['inherit: false', "mac: 'BC:24:11:00:00:05'", 'vlan: 20'])
+    assert.is(findHelp(keys), 'add "gateway:" with the address of the router in "lan"')
 })
 
 test("a forward's help does not send a router's traffic back through the node that uses it", () => {

@@ -71,4 +71,16 @@ test('an address that is only reserved, or that something else holds, gets no wa
   assert.equal(listRules(...listening, ...appliances), ['virtual-address-unheld'])
 })
 
+test('a custom file that only uses the address does not hide the warning', () => {
+  const proxyFile = [
+    'services/custom.yaml: { site: { hosts: [nodes], title: Site, layer: names, files: [/etc/site.conf], onChange: [{ run: ["true"] }] } }',
+    'files/nodes/etc/site.conf: "proxy_pass http://10.9.0.200;\\n"',
+  ]
+  assert.equal(listRules(...listening, ...proxyFile), ['virtual-address-unheld'])
+})
+
+test("only guests use a network's gateway", () => {
+  assert.match(findProblems('networks.yaml: { lan: { gateway: 10.9.0.200 } }')[0]?.message ?? '', /used by web$/)
+})
+
 test.run()
