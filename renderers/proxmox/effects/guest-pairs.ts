@@ -1,4 +1,9 @@
 import type { Lab } from '../../renderer.ts'
+import { listChangedLines, type ChangedLine } from '../../shared/guests/changed-lines.ts'
+import { parseGuestLines } from '../../shared/guests/keys.ts'
+import type { GuestLines } from '../../shared/guests/kind.ts'
+import { buildCreatedGuestConfig, type ManagedPveGuestConfig } from '../guests/guest-settings.ts'
+import type { GuestWithCreateOptions } from '../guests/guest-spec.ts'
 import { selectGuestsByNameOrTag, type VmOrContainerHost } from '../guests/select-guests.ts'
 
 /** One guest before and after a change. At least one of `old` and `next` is set. */
@@ -17,4 +22,35 @@ export function matchOldAndNewGuests(before: Lab, after: Lab): readonly GuestBef
   for (const next of selectGuestsByNameOrTag(after, Object.keys(after.hosts)))
     pairs.set(guestKey(next), { ...pairs.get(guestKey(next)), name: next.name, next })
   return [...pairs.values()]
+}
+
+interface GuestVersion {
+  readonly lab: Lab
+  readonly host: GuestWithCreateOptions
+  /** What the guest's step deploys. */
+  readonly config: ManagedPveGuestConfig
+  readonly lines: GuestLines
+}
+
+/** A guest that has `create` before and after a change. */
+export interface GuestChange {
+  readonly name: string
+  readonly old: GuestVersion
+  readonly next: GuestVersion
+  readonly lines: readonly ChangedLine[]
+}
+
+type GuestInLab = readonly [Lab, GuestWithCreateOptions]
+
+export function compareGuests(before: GuestInLab, after: GuestInLab): GuestChange {
+  const toVersion = ([lab, host]: GuestInLab): GuestVersion => {
+    const config = buildCreatedGuestConfig(lab, host)
+    return { lab, host, config, lines: parseGuestLines(config.lines.join('\n')) }
+  }
+  const [old, next] = [toVersion(before), toVersion(after)]
+  return { name: next.host.name, old, next, lines: listChangedLines(old.lines, next.lines) }
+}
+
+export function isRebootedByRename(old: GuestWithCreateOptions, { name, guest }: GuestWithCreateOptions): boolean {
+  return old.name !== name && guest.type === 'vm' && guest.os !== 'other' && guest.create.restart !== false
 }

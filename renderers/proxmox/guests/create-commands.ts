@@ -12,9 +12,15 @@ import {
   addHaGuestsToPveDefinition,
 } from '../ha/replication-jobs-and-ha-guests.ts'
 import { buildManagedPveGuestConfigs } from './guest-settings.ts'
-import { describeGuestSource, resolveContainerTemplate, resolveGuestSource, type GuestSource } from './guest-source.ts'
+import {
+  describeGuestSource,
+  getsCloudInitDrive,
+  resolveContainerTemplate,
+  resolveGuestSource,
+  type GuestSource,
+} from './guest-source.ts'
 import { containerCommand, planClone, vmCommands, type NewGuest } from './new-guest-options.ts'
-import { listNicNeeds } from './nics.ts'
+import { describeNicOrder, listNicNeeds } from './nics.ts'
 import { planVendorData } from './vendor-data.ts'
 import { pveStorageType } from '../storage.ts'
 
@@ -63,6 +69,7 @@ function planGuest(
       ? `on ${spec.storage}`
       : `${spec.diskGiB} GiB on ${spec.storage}, ${spec.memoryMiB} MiB of memory`
   const extras = [...(vendorData === null ? [] : ['cloud-init data']), ...(replication === null ? [] : ['replication'])]
+  const nics = spec.nics.length > 1 && source.kind !== 'existing' ? `; ${describeNicOrder(spec.nics)}` : ''
   return {
     node,
     tool: isVm ? 'qm' : 'pct',
@@ -72,6 +79,7 @@ function planGuest(
     ...(create.restart === false ? { keepsRunning: true } : {}),
     ...(os === 'other' ? { unmanaged: true } : {}),
     ...(vendorData === null ? {} : { vendorData }),
+    ...(getsCloudInitDrive(host, source) === false ? { lacksCloudInit: true } : {}),
     ...(isSelfContained ? {} : { substitute: planSubstitute(lab, guest) }),
     ...(settings.length === 0 ? {} : { settings }),
     ...(create.idmap === undefined ? {} : { idMap: completeIdMap(create.idmap) }),
@@ -80,7 +88,7 @@ function planGuest(
     // node (pve-ha-manager 5.2.0, Manager.pm).
     ...(Object.hasOwn(resources, host.name) ? { namedIn: ['/etc/pve/ha/resources.cfg'] } : {}),
     needs: [...listNicNeeds(lab, node, spec.nics), `proxmox@${node}`],
-    title: `${isVm ? 'VM' : 'container'} ${vmid} on ${node}: ${size}, ${describeGuestSource(source)}${extras.length === 0 ? '' : `, with ${extras.join(' and ')}`}`,
+    title: `${isVm ? 'VM' : 'container'} ${vmid} on ${node}: ${size}, ${describeGuestSource(source)}${extras.length === 0 ? '' : `, with ${extras.join(' and ')}`}${nics}`,
   }
 }
 

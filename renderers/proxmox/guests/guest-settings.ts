@@ -1,8 +1,8 @@
 import { hostLabPath, serviceLabPath, type Lab, type LabPath } from '../../renderer.ts'
 import { formatGuestConfigPath } from '../../shared/guests/config-path.ts'
 import { formatGuestLines, formatSubOptionLines } from '../../shared/guests/keys.ts'
-import { listGuestsWithCreateOptions, toLabGuest } from './guest-spec.ts'
-import { formatOptionLines } from './service-options.ts'
+import { listGuestsWithCreateOptions, toLabGuest, type GuestWithCreateOptions } from './guest-spec.ts'
+import { formatOptionLines, listServiceOptionLines } from './service-options.ts'
 import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { formatGuestReplicationJobs, listHaGuests } from '../ha/replication-jobs-and-ha-guests.ts'
@@ -54,23 +54,29 @@ export function buildManagedPveGuestConfigs(
   for (const [named, options] of Object.entries(guests))
     for (const guest of selectGuestsByNameOrTag(lab, [named])) add(guest, formatOptionLines(options), { named })
   for (const guest of listGuestsWithCreateOptions(lab)) {
-    const configured = (all.get(guest.name)?.lines ?? []).map(lineKey)
-    const keys = toLabGuest(lab, guest)
-    const specLines = [...formatGuestLines(keys), ...formatSubOptionLines(keys)].flatMap((line) =>
-      configured.includes(line[0]) ? [] : [line.join(': ')],
-    )
-    const { restart, options } = guest.guest.create
-    add(guest, specLines, {
-      made: guest.name,
-      ...(restart === false ? { byHand: true } : {}),
-      ...(options === undefined ? {} : { options: Object.keys(options).toSorted() }),
-    })
+    const { path: _, lines, ...fields } = buildCreatedGuestConfig(lab, guest)
+    add(guest, lines, fields)
   }
   for (const guest of selectGuestsByNameOrTag(lab, Object.keys(lab.hosts))) {
     const configured = replication.get(guest.name) ?? null
     if (configured !== null) add(guest, [`copies: ${configured}`], { survives: guest.name })
   }
   return [...all.values()]
+}
+
+/** The lines are in the order of the guest's file, and lack its replication. services/proxmox.yaml overrides the file. */
+export function buildCreatedGuestConfig(lab: Lab, host: GuestWithCreateOptions): ManagedPveGuestConfig {
+  const keys = toLabGuest(lab, host)
+  const own = [...formatGuestLines(keys), ...formatSubOptionLines(keys)].map((line) => line.join(': '))
+  const lines = new Map([...own, ...listServiceOptionLines(lab, host)].map((line) => [lineKey(line), line]))
+  const { restart, options } = host.guest.create
+  return {
+    path: formatGuestConfigPath(host.guest),
+    lines: [...lines.values()],
+    made: host.name,
+    ...(restart === false ? { byHand: true } : {}),
+    ...(options === undefined ? {} : { options: Object.keys(options).toSorted() }),
+  }
 }
 
 /** Returns the lab paths that define these settings. */

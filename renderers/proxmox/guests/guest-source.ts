@@ -48,6 +48,17 @@ export function resolveDownload(
   }
 }
 
+/**
+ * Whether a VM is created with a cloud-init drive, from which it reads its addresses. Null if only its node can tell.
+ * Most installers ignore the drive, but Talos's "nocloud" ISO reads it.
+ */
+export function getsCloudInitDrive({ guest }: GuestWithCreateOptions, source: GuestSource): boolean | null {
+  if (source.kind === 'existing') return null
+  if (source.kind === 'image' || guest.create.cloudInit !== undefined) return true
+  if (source.kind === 'iso') return /nocloud/i.test(source.download?.url ?? source.volume)
+  return guest.os === 'other' ? null : true
+}
+
 /** Completes the sentence "The guest is created …". */
 export function describeGuestSource(source: GuestSource): string {
   if (source.kind === 'existing') return 'outside quorate'

@@ -44,7 +44,7 @@ export function guestConfigRolloutStrategy(
 }
 
 /** Restarts the guest only for settings that differ from the `live` ones, and that the guest reads. */
-function observedChangeEffect(
+export function observedChangeEffect(
   previous: GuestEntry | undefined,
   current: GuestEntry,
   live: readonly string[],

@@ -8,7 +8,7 @@ import { formatGuestLines, listUsedSlots } from '../../shared/guests/keys.ts'
 import type { GuestLine } from '../../shared/guests/kind.ts'
 import { optionKind } from '../../shared/guests/options.ts'
 import { formatNewEfiDisk } from '../../shared/guests/settings.ts'
-import type { GuestSource } from './guest-source.ts'
+import { getsCloudInitDrive, type GuestSource } from './guest-source.ts'
 import type { GuestHardwareSpec, GuestWithCreateOptions } from './guest-spec.ts'
 import { containerNicOptions, vmNicOptions } from './nics.ts'
 
@@ -48,16 +48,16 @@ export function containerCommand({ host, spec }: NewGuest): readonly string[] {
 /** An imported disk has the size of the image, so a second command grows it. */
 export function vmCommands(
   guest: NewGuest,
-  { kind, volume, download }: Extract<GuestSource, { kind: 'image' | 'iso' }>,
+  source: Extract<GuestSource, { kind: 'image' | 'iso' }>,
 ): readonly (readonly string[])[] {
+  const { kind, volume } = source
   const { host, spec } = guest
   const { vmid, os, create } = host.guest
   const { storage, diskGiB } = spec
   const [id, disk, isImage] = [String(vmid), bootDiskSlot(create), kind === 'image']
   const [cdrom = 'ide2'] = listFreeSlots(host, ['ide2', 'ide0', 'sata5', 'sata4'])
   const [drive = 'scsi30'] = listCloudInitSlots(host).filter((slot) => isImage || slot !== cdrom)
-  // Most installers ignore a cloud-init drive. Talos's "nocloud" ISO reads its address from it.
-  const hasDrive = isImage || guest.vendorVolume !== null || /nocloud/i.test(download?.url ?? volume)
+  const hasDrive = getsCloudInitDrive(host, source) === true
   const discard = guest.isThin ? ',discard=on' : ''
   const options: CommandOptions = {
     name: host.name,

@@ -1,4 +1,4 @@
-/** Builds the NICs of a new guest, one for each of its networks, in network order. */
+/** Builds the NICs of a new guest, one for each of its networks, in the alphabetical order of their names. */
 import type { GuestNic } from '../../shared/guests/kind.ts'
 import { findUplinkNetwork, listInheritedGateways, locateGuestNic } from '../../shared/network/guest-networks.ts'
 import { findContainingSubnet } from '../../shared/network/subnet.ts'
@@ -32,6 +32,11 @@ export function buildGuestNics(lab: Lab, host: VmOrContainerHost): readonly Gues
       at,
     }
   })
+}
+
+/** For example "net0 is in lan, net1 is in wan". Some systems assign their interfaces by these numbers. */
+export function describeNicOrder(nics: readonly GuestNic[]): string {
+  return nics.map(({ network }, index) => `net${index} is in ${network}`).join(', ')
 }
 
 /** The options of `pct create` for the NICs, by name. */

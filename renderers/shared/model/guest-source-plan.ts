@@ -11,6 +11,8 @@ export interface GuestSourcePlan {
   readonly installer?: string
   /** Set if quorate never logs in to the guest. */
   readonly unmanaged?: true
+  /** Set for a VM that is created without a cloud-init drive, and so sets its own addresses. */
+  readonly lacksCloudInit?: true
   readonly vendorData?: GuestVendorData
   /**
    * Creates a similar guest that needs no download, template or vendor file, for the demo and rehearsals. Absent if the

@@ -30,7 +30,11 @@ import { addRollbackScopesToSteps } from './steps/rollback.ts'
 import { refusePostponingVitalGuestRestart } from './steps/guest-restarts.ts'
 import { findMultiHostSecretChangeRefusal } from './steps/shared-secret.ts'
 import { splitIntoIndependentStepSequences, type IndependentStepSequence } from './ordering/step-sequences.ts'
-import { resolveServiceRolloutStrategy, type PlannedServiceRolloutStrategy } from './steps/transition.ts'
+import {
+  assumeGuestsWithoutCloudInit,
+  resolveServiceRolloutStrategy,
+  type PlannedServiceRolloutStrategy,
+} from './steps/transition.ts'
 import { packStepsIntoParallelWaves } from './ordering/pack-into-waves.ts'
 import { keepServicesAtOldRevision } from './steps/withhold-services.ts'
 import { findRenderedHostBundle, type RolloutPlannerModel, buildRolloutPlannerModel } from './planner-model.ts'
@@ -101,9 +105,10 @@ function serviceTransitions(
   { lost = [], undoneSteps, liveGuestSettings }: RolloutPlannerOptions,
 ): ReadonlyMap<string, PlannedServiceRolloutStrategy> {
   const services = [...new Set(changes.map(({ service }) => service))].toSorted(compareStringsByCodeUnit)
+  const live = liveGuestSettings ?? (undoneSteps === undefined ? assumeGuestsWithoutCloudInit(before, after) : {})
   return new Map(
     services.map((service) => {
-      const transition = resolveServiceRolloutStrategy(before, after, service, renderers, lost, liveGuestSettings)
+      const transition = resolveServiceRolloutStrategy(before, after, service, renderers, lost, live)
       const replacement = undoneSteps !== undefined && transition.kind === 'refuse' ? transition.inRollback : undefined
       return [service, replacement ?? transition]
     }),

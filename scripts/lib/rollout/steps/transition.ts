@@ -1,5 +1,6 @@
 /** Determines how a service moves from its old settings to its new ones. */
 import type { Json, PerHost, Renderer, RolloutTransition } from '../../../../renderers/renderer.ts'
+import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
 import { sortedEntries } from '../../bundle/canonical.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { RolloutPlannerOptions } from '../planner-options.ts'
@@ -42,6 +43,28 @@ export function resolveServiceRolloutStrategy(
   )
   if (found.size === 0 || transition.kind !== 'rolling') return transition
   return { kind: 'unexplained', reason: `${service} has as-found files` }
+}
+
+/**
+ * The live settings for a plan that has not asked the nodes. A VM that quorate creates without a cloud-init drive is
+ * taken to have only its deployed lines, so that the plan, like the deployment, does not reboot it for a new address.
+ */
+export function assumeGuestsWithoutCloudInit(
+  before: LabRendering,
+  after: LabRendering,
+): NonNullable<RolloutPlannerOptions['liveGuestSettings']> {
+  const vms = Object.values(after.guests ?? {}).filter(({ lacksCloudInit }) => lacksCloudInit === true)
+  const findConfig = ({ hosts }: LabRendering, vmid: number) =>
+    Object.values(hosts)
+      .flatMap(({ parts }) => parts.flatMap(({ files }) => files))
+      .find(({ path }) => isConfigOfGuest(path, vmid))
+  return Object.fromEntries(
+    vms.flatMap(({ vmid }) => {
+      const [old, next] = [findConfig(before, vmid), findConfig(after, vmid)]
+      const lines = Object.values(old?.entries ?? {}).map((line) => line.replace(/\n$/, ''))
+      return old === undefined || next === undefined || old.content === next.content ? [] : [[next.path, lines]]
+    }),
+  )
 }
 
 /**

@@ -1,0 +1,212 @@
+/** Describes the changed lines of a guest that a step applies, except for its NICs. The step says whether it reboots. */
+import { defineEffect, setDifference, type GuestCreateOptions, type Lab, type LabEffect } from '../../renderer.ts'
+import { listChangedLines, type ChangedLine } from '../../shared/guests/changed-lines.ts'
+import { diskKind, firstDiskKind, mountKind, tpmKind } from '../../shared/guests/disks.ts'
+import {
+  describeGuestKey,
+  deviceKinds,
+  formatGuestLines,
+  formatSubOptionLines,
+  listGuestItems,
+} from '../../shared/guests/keys.ts'
+import type { GuestKeyKind } from '../../shared/guests/kind.ts'
+import { optionKind } from '../../shared/guests/options.ts'
+import * as settings from '../../shared/guests/settings.ts'
+import { describeSubOptionRisk, isPermanentSubOption, subOptionKind } from '../../shared/guests/sub-options.ts'
+import { findBackupInterval } from '../../shared/model/backup-interval.ts'
+import { defaultDiskGiB } from '../../shared/model/guest-create-options.ts'
+import { toLabGuest, type GuestWithCreateOptions } from '../guests/guest-spec.ts'
+import type { GuestChange } from './guest-pairs.ts'
+
+const resized = defineEffect('guest-resized', 'info', 'Resizes', 'guest')
+const diskGrown = defineEffect('disk-grown', 'info', 'Adds disk space to', 'guest', false)
+const reconfigured = defineEffect('guest-hardware-changed', 'info', 'Changes the hardware of', 'guest')
+const retagged = defineEffect('guest-tags-changed', 'info', 'Changes the tags of', 'guest')
+const detached = defineEffect('guest-device-removed', 'notice', 'Removes a device from', 'guest')
+const excluded = defineEffect('disk-not-backed-up', 'notice', 'Stops backing up a disk of', 'guest')
+const riskyOptionSet = defineEffect('guest-option-risky', 'notice', 'Sets a risky option of', 'guest')
+const permitted = defineEffect('guest-feature-added', 'notice', 'Loosens the isolation of', 'guest')
+
+const sizeUnits = new Map([
+  [settings.memoryKind, 'MiB of memory'],
+  [settings.coresKind, 'CPU core(s)'],
+  [settings.swapKind, 'MiB of swap'],
+])
+/** The kinds that a sentence names as Proxmox VE does. */
+export const plainKinds = [settings.cpuKind, settings.machineKind, optionKind]
+const startKeys = ['order', 'startDelay', 'shutdownTimeout'] as const
+const featureRights: ReadonlyMap<string, string> = new Map([
+  ['force_rw_sys', 'write to /sys'],
+  ['mknod', 'create device nodes'],
+  ['mount', 'mount file systems, which can hang the node or attack its kernel'],
+])
+
+type Lines = readonly ChangedLine[]
+
+/** The lines of these kinds that are added or get another value. */
+function selectSet(lines: Lines, ...kinds: readonly GuestKeyKind[]) {
+  return kinds.flatMap((kind) =>
+    lines.flatMap(({ next, ...line }) => (line.kind === kind && next !== undefined ? [{ ...line, next }] : [])),
+  )
+}
+
+/** No effect if there are no `parts`. */
+function say(effect: typeof resized, name: string, verb: string, parts: readonly string[], glue = ', ', end = '') {
+  return parts.length === 0 ? [] : [effect(name, `${name} ${verb} ${parts.join(glue)}.${end}`)]
+}
+
+export function describeSizeChanges({ name, old, lines }: GuestChange): readonly LabEffect[] {
+  const sizes = selectSet(lines, ...sizeUnits.keys()).map(({ kind, next }) => `${next} ${sizeUnits.get(kind)}`)
+  const disks = listGrownDisks(lines, mountKind, 'at')
+  const oldSize = old.host.guest.create.diskGiB
+  for (const size of selectSet(lines, firstDiskKind).map(({ next }) => toGiB(next)))
+    if (size > (oldSize ?? defaultDiskGiB)) disks.unshift(`a disk of ${size} GiB`)
+    else if (oldSize === undefined) sizes.push(`a disk of at least ${size} GiB`)
+  return [
+    ...say(resized, name, 'gets', sizes, ' and '),
+    ...say(diskGrown, name, 'gets', disks, ' and ', ' Disks cannot be shrunk later.'),
+  ]
+}
+
+export function describeSettingChanges(change: GuestChange): readonly LabEffect[] {
+  const { name, old, next, lines } = change
+  const [previous, create] = [old.host.guest.create, next.host.guest.create]
+  const removed = lines.filter((line) => line.next === undefined)
+  const devices = deviceKinds.flatMap((kind) => removed.filter((line) => line.kind === kind))
+  const [features, lostFeatures] = compareFeatures(lines)
+  const startChanges = selectSet(lines, settings.startupKind).flatMap(() =>
+    startKeys.filter((key) => create[key] !== previous[key]),
+  )
+  const options = [
+    ...listSubOptions(lines).flatMap(({ text, risk }) => (risk === undefined ? [text] : [])),
+    ...features.flatMap((feature) => (findRight(feature) === undefined ? [`the feature ${feature}`] : [])),
+    ...startChanges.flatMap((key) => (create[key] === undefined ? [] : [`${key}: ${create[key]}`])),
+    ...selectSet(lines, settings.onbootKind).map((line) => `boot: ${line.next === '1'}`),
+  ]
+  // The options of hardware that leaves the lab go or stay with it.
+  const hardware = listGuestItems(toLabGuest(next.lab, next.host)).map(({ key }) => key)
+  const resets = [
+    ...removed.flatMap(({ key, owner }) =>
+      hardware.includes(owner?.key ?? '') && !isPermanentSubOption(key) ? [describeGuestKey(key)] : [],
+    ),
+    ...startChanges.filter((key) => create[key] === undefined),
+  ]
+  return [
+    ...say(reconfigured, name, 'gets', listSettingsAndDevices(lines)),
+    ...say(
+      detached,
+      name,
+      'loses',
+      devices.map(({ key }) => describeGuestKey(key)),
+      ', ',
+      ' No data is deleted.',
+    ),
+    ...say(diskGrown, name, 'gets', listAddedDisks(lines), ' and ', ' quorate never shrinks or removes a disk.'),
+    ...describeBackupFlags(change),
+    ...say(reconfigured, name, 'gets', options),
+    ...say(
+      reconfigured,
+      name,
+      'loses',
+      lostFeatures.map((feature) => `the feature ${feature}`),
+    ),
+    ...say(reconfigured, name, "returns to Proxmox VE's default for", resets),
+    ...lines.flatMap(({ kind, next: tags }) =>
+      kind === settings.tagsKind
+        ? retagged(
+            name,
+            tags === undefined ? `${name} loses its tags.` : `${name} gets the tags ${tags.replaceAll(';', ', ')}.`,
+          )
+        : [],
+    ),
+  ]
+}
+
+/** Without `changed`, all the guest's options and features count as new. */
+export function describeRisks(lab: Lab, host: GuestWithCreateOptions, changed?: Lines): readonly LabEffect[] {
+  const { name } = host
+  const listAll = (guest = toLabGuest(lab, host)) =>
+    listChangedLines(
+      new Map(),
+      new Map([...formatGuestLines(guest, [settings.featuresKind]), ...formatSubOptionLines(guest)]),
+    )
+  const lines = changed ?? listAll()
+  return [
+    ...listSubOptions(lines).flatMap(({ text, risk }) =>
+      risk === undefined ? [] : riskyOptionSet(name, `${name} gets ${text}, so ${risk}.`),
+    ),
+    ...compareFeatures(lines)[0].flatMap((feature) => {
+      const right = findRight(feature)
+      return right === undefined ? [] : permitted(name, `With the feature ${feature}, ${name} can ${right}.`)
+    }),
+  ]
+}
+
+export function listNewHardware(create: GuestCreateOptions): readonly string[] {
+  const lines = listChangedLines(new Map(), formatGuestLines(create))
+  return [
+    ...(create.firmware === 'uefi' ? [create.secureBoot === true ? 'UEFI with Secure Boot' : 'UEFI'] : []),
+    ...listAddedDisks(lines),
+    ...listSettingsAndDevices(lines),
+    ...(create.idmap === undefined ? [] : [`the ID map ${create.idmap.join('; ')}`]),
+  ]
+}
+
+function listSettingsAndDevices(lines: Lines): readonly string[] {
+  return [
+    ...selectSet(lines, ...plainKinds).map(({ kind, key, next }) =>
+      key === 'description' ? 'a new description' : `${kind.proxmoxKeys[0] ?? key}: ${next}`,
+    ),
+    ...selectSet(lines, ...deviceKinds).map(({ kind, key, next }) => {
+      const properties = next.split(',').slice(kind.isNamedAfterSource === true ? 1 : 0)
+      return `${describeGuestKey(key)}${properties.length === 0 ? '' : ` (${properties.join(' ')})`}`
+    }),
+  ]
+}
+
+/** `line` starts with a size, such as "8G" or "2T". */
+function toGiB(line = '0G'): number {
+  return Number.parseInt(line) * (/^\d+T/.test(line) ? 1024 : 1)
+}
+
+function listGrownDisks(lines: Lines, kind: GuestKeyKind, preposition: string): string[] {
+  return selectSet(lines, kind).flatMap(({ name, old, next }) =>
+    toGiB(next) > toGiB(old) ? [`${toGiB(next)} GiB ${preposition} ${name}`] : [],
+  )
+}
+
+function listAddedDisks(lines: Lines): readonly string[] {
+  return [...listGrownDisks(lines, diskKind, 'in'), ...selectSet(lines, tpmKind).map(() => 'a TPM')]
+}
+
+/** protection-effects.ts names the mount points that leave the backups of a guest with a backup job. */
+function describeBackupFlags({ name, next: { lab, host }, lines }: GuestChange): readonly LabEffect[] {
+  return selectSet(lines, diskKind, mountKind).flatMap(({ kind, name: place, old, next }) => {
+    const isIncluded = (line: string) => (kind === mountKind ? line.endsWith('backup=1') : !line.endsWith('backup=0'))
+    if (old === undefined || isIncluded(old) === isIncluded(next)) return []
+    if (isIncluded(next)) return reconfigured(name, `Backups of ${name} include ${place}.`)
+    const isNamed = kind === mountKind && findBackupInterval(lab, host) !== undefined
+    return isNamed ? [] : excluded(name, `Backups of ${name} no longer include ${place}.`)
+  })
+}
+
+function listSubOptions(lines: Lines) {
+  return selectSet(lines, subOptionKind).map(({ name, next, owner }) => ({
+    text: `${name}=${next} for ${describeGuestKey(owner!.key)}`,
+    risk: describeSubOptionRisk(name, next),
+  }))
+}
+
+/** A container whose file has no features was created with "nesting". */
+function compareFeatures(lines: Lines): readonly [gained: readonly string[], lost: readonly string[]] {
+  const [line] = selectSet(lines, settings.featuresKind)
+  if (line === undefined) return [[], []]
+  const parse = (text = 'nesting') => text.split(',').map((feature) => feature.replace(/=1$/, ''))
+  const [old, next] = [parse(line.old), parse(line.next)]
+  const [gained, lost] = [setDifference(next, old), setDifference(old, next)]
+  return [gained.length + lost.length === 0 ? next : gained, lost]
+}
+
+function findRight(feature: string): string | undefined {
+  return featureRights.get(feature.replace(/=.*/, ''))
+}
