@@ -9,6 +9,7 @@ import {
 } from '../../renderer.ts'
 import { findCreateKeyKind, listCreateKeys } from '../../shared/guests/keys.ts'
 import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
+import { findClaimProblems } from './claim-problems.ts'
 import { validateGuestHardware } from './hardware-problems.ts'
 import { findIneffectiveGuestSettings } from './ineffective-settings.ts'
 import { storageAcceptsContentOnNode } from './guest-spec.ts'
@@ -21,7 +22,7 @@ import { findIdMapProblems } from './id-map-problems.ts'
 
 export function validateGuestCreateOptions(lab: Lab): readonly Finding[] {
   const hasService = serviceDefinition<ProxmoxService>(lab, 'proxmox') !== null
-  return selectGuestsByNameOrTag(lab, Object.keys(lab.hosts)).flatMap((host) => {
+  const findings = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts)).flatMap((host) => {
     if (host.guest.create === undefined) return []
     if (hasService)
       return [
@@ -42,6 +43,7 @@ export function validateGuestCreateOptions(lab: Lab): readonly Finding[] {
     const help = 'add services/proxmox.yaml with the line  version: 9'
     return [keyErrorFinding('create-without-service', hostLabPath(host, 'create'), message, help)]
   })
+  return hasService ? [...findings, ...findClaimProblems(lab)] : findings
 }
 
 function prerequisiteProblems(lab: Lab, host: VmOrContainerHost): readonly Finding[] {

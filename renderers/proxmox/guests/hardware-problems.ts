@@ -10,7 +10,6 @@ import {
 } from '../../renderer.ts'
 import { bootDiskSlot } from '../../shared/guests/disks.ts'
 import { listUsedSlots } from '../../shared/guests/keys.ts'
-import { doClaimsOverlap, listGuestClaims } from '../../shared/guests/node-ties.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
 import { listServiceOptionLines } from './service-options.ts'
 
@@ -21,12 +20,7 @@ export function validateGuestHardware(lab: Lab, host: VmOrContainerHost): readon
   const { type, create = {} } = host.guest
   const problems =
     type === 'vm'
-      ? [
-          ...firmwareProblems(host, create),
-          ...slotProblems(host, create),
-          ...physicalDiskProblems(lab, host),
-          ...passthroughProblems(lab, host, create),
-        ]
+      ? [...firmwareProblems(host, create), ...slotProblems(host, create), ...passthroughProblems(lab, host, create)]
       : [...bindMountProblems(host, create), ...featureProblems(host, create)]
   return [...problems, ...cloneProblems(host, create)]
 }
@@ -59,27 +53,6 @@ function slotProblems(host: VmOrContainerHost, create: GuestCreateOptions): read
   })
 }
 
-function physicalDiskProblems(lab: Lab, host: VmOrContainerHost): readonly Finding[] {
-  return listGuestClaims(host).flatMap((disk) => {
-    if (disk.resource !== 'disk') return []
-    const other = Object.values(lab.hosts).find(
-      (each) =>
-        each.guest?.node === host.guest.node &&
-        listGuestClaims(each).some(
-          (claim) => doClaimsOverlap(claim, disk) && (each.name !== host.name || claim.key !== disk.key),
-        ),
-    )
-    if (other === undefined) return []
-    const message = `${other.name} has this disk too, and two writers would corrupt it`
-    return errorFinding(
-      'device-listed-twice',
-      hostLabPath(host, ...disk.at.path, 'device'),
-      message,
-      'remove one of the two entries',
-    )
-  })
-}
-
 function featureProblems(host: VmOrContainerHost, { features = [] }: GuestCreateOptions): readonly Finding[] {
   const types = features.flatMap((feature) => feature.split('=').slice(1))
   if (types.length < 2) return []
@@ -96,21 +69,6 @@ function featureProblems(host: VmOrContainerHost, { features = [] }: GuestCreate
 function passthroughProblems(lab: Lab, host: VmOrContainerHost, create: GuestCreateOptions): readonly Finding[] {
   const { pci = [], usb = [], machine, clone, existing } = create
   const at = (...path: readonly (string | number)[]) => hostLabPath(host, 'create', ...path)
-  const devices = listGuestClaims(host).filter(({ kind }) => kind.identifiers !== undefined)
-  const named = devices.flatMap((device, index) => {
-    const {
-      kind: { identifiers = [] },
-      at: path,
-    } = device
-    const item = (device.resource === 'pci' ? pci : usb)[Number(path.path.at(-1))] ?? {}
-    if (identifiers.filter((key) => Object.hasOwn(item, key)).length !== 1) {
-      const help = `set one of ${identifiers.slice(0, -1).join(', ')} or ${identifiers.at(-1)}`
-      return [errorFinding('device-not-named', path, 'a device needs exactly one name', help)]
-    }
-    return devices.slice(0, index).some((other) => doClaimsOverlap(other, device))
-      ? [errorFinding('device-listed-twice', path, 'this device is already listed', 'remove one of the two entries')]
-      : []
-  })
   const lacksPcie = machine === undefined ? clone === undefined && existing !== true : !machine.includes('q35')
   const pcieErrors = pci.flatMap(({ pcie }, index) =>
     pcie === true && lacksPcie
@@ -119,13 +77,9 @@ function passthroughProblems(lab: Lab, host: VmOrContainerHost, create: GuestCre
   )
   const spicePorts =
     usb.length === 0 ? 0 : listServiceOptionLines(lab, host).filter((line) => line.startsWith('usb')).length
-  if (spicePorts + usb.length <= maxUsbPorts) return [...named, ...pcieErrors]
+  if (spicePorts + usb.length <= maxUsbPorts) return pcieErrors
   const message = `a VM has ${maxUsbPorts} USB ports, and services/proxmox.yaml uses ${spicePorts} of them for SPICE`
-  return [
-    ...named,
-    ...pcieErrors,
-    keyErrorFinding('too-many-usb-devices', at('usb'), message, 'remove a device or a port'),
-  ]
+  return [...pcieErrors, keyErrorFinding('too-many-usb-devices', at('usb'), message, 'remove a device or a port')]
 }
 
 function bindMountProblems(host: VmOrContainerHost, create: GuestCreateOptions): readonly Finding[] {

@@ -64,6 +64,12 @@ export function haFailoverPolicy(lab: Lab): FailoverPolicy | null {
   }
 }
 
+/** A guest's own node, followed by the others that HA may start it on and that have its disks. */
+export function listPossibleNodes(home: string, ha: FailoverGuest | undefined): readonly string[] {
+  const others = ha?.ranks.flat().filter((node) => ha.disks?.includes(node) !== false) ?? []
+  return [...new Set([home, ...others])]
+}
+
 /** A clone has the memory of its template, and an existing guest its own. */
 export function listDefaultMemory(lab: Lab): PerHost<number> {
   const guests = listGuestsWithCreateOptions(lab).filter(

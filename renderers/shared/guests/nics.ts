@@ -6,6 +6,7 @@ import { parsePvePropertyString } from '../formats/parse-property-string.ts'
 import type { GuestImportFact } from '../model/import-reader.ts'
 import { omitEmptyValues, parseWholeNumber, type GuestConfigReader } from './config-reader.ts'
 import { canHotplug, formatItem, type GuestKeyKind, type GuestLine, type GuestLines } from './kind.ts'
+import { findOption } from './option-table.ts'
 import { readSubOptions, viewSubOptions } from './sub-options.ts'
 
 export function formatNicId({
@@ -29,7 +30,7 @@ export const nicKind: GuestKeyKind = {
   label: (id) => `the NIC on ${id}`,
   restart: {
     when: 'vm',
-    forOption: (option, guest) => ['model', 'queues'].includes(option) && !canHotplug(guest, 'network'),
+    forOption: (option, guest) => findOption('vm-net', option)?.isLive === false && !canHotplug(guest, 'network'),
     label: describeAddress,
   },
   removalGroup: 'always',

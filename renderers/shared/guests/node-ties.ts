@@ -1,4 +1,5 @@
 /** Finds the devices and folders of its node that a guest uses: in the lab, and in its configuration. */
+import { normalizePath } from '../formats/normalize-path.ts'
 import { isGuestVolumeKey, parseGuestVolume, type GuestConfigSetting } from '../formats/parse-guest-config.ts'
 import { parsePvePropertyString } from '../formats/parse-property-string.ts'
 import { hostLabPath, type Host, type LabPath } from '../model/lab.ts'
@@ -36,10 +37,13 @@ export function listGuestClaims(host: Host): readonly GuestClaim[] {
   )
 }
 
-/** Whether two claims on one node are for the same thing. "0000:01:00" includes the function "0000:01:00.1". */
+/** The suffix that names a part: "0000:01:00" includes its function ".1", and a disk includes its partitions. */
+const partSuffixes: Readonly<Record<string, RegExp>> = { pci: /\.\d$/, disk: /-part\d+$/ }
+
+/** Whether two claims on one node are for the same thing, or one is for a part of the other. */
 export function doClaimsOverlap(a: NodeClaim, b: NodeClaim): boolean {
-  if (a.resource !== b.resource) return false
-  return a.id === b.id || (a.resource === 'pci' && (a.id.startsWith(`${b.id}.`) || b.id.startsWith(`${a.id}.`)))
+  const toWhole = ({ resource, id }: NodeClaim) => id.replace(partSuffixes[resource] ?? '', '')
+  return a.resource === b.resource && (a.id === b.id || a.id === toWhole(b) || toWhole(a) === b.id)
 }
 
 export interface ConfiguredNodeTie {
@@ -65,6 +69,7 @@ function isNodeResource({ key, value }: GuestConfigSetting): boolean {
   }
   // Every node has these two devices, and the kernel's own file systems have no path as their source.
   if (key === 'lxc.mount.entry') return /^\/(?!dev\/(?:net|net\/tun|fuse) )/.test(value)
-  if (/^dev\d/.test(key)) return !isDeviceOfEveryNode(parsePvePropertyString(value, 'path').get('path') ?? '')
+  if (/^dev\d/.test(key))
+    return !isDeviceOfEveryNode(normalizePath(parsePvePropertyString(value, 'path').get('path') ?? ''))
   return /^(?:hostpci|parallel)\d/.test(key) || (/^(?:usb|serial)\d/.test(key) && !/spice|socket/.test(value))
 }
