@@ -172,9 +172,11 @@ export const failureCodeDescriptions = {
   'guest-migration-blocked': 'A guest cannot migrate to its new node.',
   'guest-migration-failed': 'Proxmox VE or HA gave up the migration of a guest.',
   'passthrough-unsafe': 'A PCI or USB device cannot be passed through, for example because the node uses it.',
+  'guest-path-missing': 'A node lacks the folder of a bind mount, or a device of a container.',
   'guest-relocation-timeout': 'A guest did not stop or arrive in time for a migration or rename.',
   'bridge-missing': 'A node lacks a bridge that one of its guests needs.',
-  'hardware-conflict': "A guest's slot or mount point holds something else than the lab says.",
+  'hardware-conflict':
+    "A guest's slot or mount point holds something else than the lab says, or Proxmox VE would reject an option.",
   'storage-mismatch': "A guest's disk is on another storage than the lab says.",
   'backup-job-missing': 'No backup job covers a guest that has to be backed up.',
   'backup-not-found': 'A guest has no backup.',

@@ -11,6 +11,8 @@ import {
   listHaGuests,
   addHaGuestsToPveDefinition,
 } from '../ha/replication-jobs-and-ha-guests.ts'
+import { haFailoverPolicy } from '../ha/failover.ts'
+import { listGuestNodePaths } from '../ha/passthrough.ts'
 import { buildManagedPveGuestConfigs } from './guest-settings.ts'
 import {
   describeGuestSource,
@@ -34,11 +36,15 @@ export function planGuestCreation(lab: Lab): PerHost<GuestCreationPlan> {
   const managed = new Map(
     (service === null ? [] : buildManagedPveGuestConfigs(lab, service)).map(({ made, lines }) => [made, lines]),
   )
+  const hasMounts = guests.some(({ guest }) => guest.create.bindMounts !== undefined)
+  const haGuests = hasMounts ? (haFailoverPolicy(lab)?.guests ?? []) : []
   return Object.fromEntries(
-    guests.map((guest) => [
-      guest.name,
-      planGuest(lab, guest, resources, replication.get(guest.name) ?? null, managed.get(guest.name) ?? []),
-    ]),
+    guests.map((host) => {
+      const plan = planGuest(lab, host, resources, replication.get(host.name) ?? null, managed.get(host.name) ?? [])
+      const ha = haGuests.find(({ guest }) => guest === host.name)
+      const nodePaths = listGuestNodePaths(host, ha)
+      return [host.name, nodePaths.length === 0 ? plan : { ...plan, nodePaths }]
+    }),
   )
 }
 

@@ -1,9 +1,11 @@
-/** Lists the PCI and USB devices and the disks that a deployment checks on the nodes before a guest gets them. */
-import type { GuestPassthrough, Lab, PerHost } from '../../renderer.ts'
+/** Lists the devices, disks and folders that a deployment checks on the nodes before a guest gets them. */
+import type { FailoverGuest, GuestPassthrough, Lab, PerHost } from '../../renderer.ts'
+import { isDeviceOfEveryNode } from '../../shared/guests/devices.ts'
 import { parseGuestKey } from '../../shared/guests/keys.ts'
 import { listGuestClaims } from '../../shared/guests/node-ties.ts'
-import { listGuestsWithCreateOptions } from '../guests/guest-spec.ts'
-import { haFailoverPolicy } from './failover.ts'
+import type { GuestNodePath } from '../../shared/model/optional-hooks.ts'
+import { listGuestsWithCreateOptions, type GuestWithCreateOptions } from '../guests/guest-spec.ts'
+import { haFailoverPolicy, listPossibleNodes } from './failover.ts'
 
 export function listGuestPassthrough(lab: Lab): PerHost<GuestPassthrough> {
   const guests = listGuestsWithCreateOptions(lab).filter(
@@ -32,4 +34,15 @@ export function listGuestPassthrough(lab: Lab): PerHost<GuestPassthrough> {
       ]
     }),
   )
+}
+
+export function listGuestNodePaths(
+  host: GuestWithCreateOptions,
+  ha: FailoverGuest | undefined,
+): readonly GuestNodePath[] {
+  return listGuestClaims(host).flatMap(({ resource, id: path, key, storage, tie }) => {
+    if ((resource !== 'folder' && resource !== 'device') || isDeviceOfEveryNode(path)) return []
+    const sharedWith = tie === undefined ? listPossibleNodes(host.guest.node, ha) : []
+    return { resource, path, key, ...(storage !== undefined && { storage }), sharedWith }
+  })
 }

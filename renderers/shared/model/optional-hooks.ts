@@ -228,8 +228,22 @@ export interface GuestCreationPlan extends GuestSourcePlan {
   readonly namedIn?: readonly string[]
   /** Set if a deployment must not restart the guest. */
   readonly keepsRunning?: true
+  /** What a container needs on its node in order to start. Absent if there is nothing. */
+  readonly nodePaths?: readonly GuestNodePath[]
   /** A short description of the guest that is created. */
   readonly title: string
+}
+
+/** The source of a bind mount, or a device. */
+export interface GuestNodePath {
+  readonly resource: 'folder' | 'device'
+  readonly path: string
+  /** The key of its line. */
+  readonly key: string
+  /** The storage below whose mount point it is. */
+  readonly storage?: string
+  /** The nodes that HA may start the container on, if the lab says that they have the path. */
+  readonly sharedWith: readonly string[]
 }
 
 export interface GuestPassthrough {

@@ -1,4 +1,4 @@
-/** Removes the checks that need the real guests' systems or the real nodes' devices. Pure. */
+/** Removes the checks that need the real guests' systems or the real nodes' devices and folders. Pure. */
 import type { LabRendering } from '../bundle/rendering.ts'
 import { isProbedGuestGroup } from '../rollout/probed-guest-groups.ts'
 
@@ -13,5 +13,13 @@ export function omitGuestProbesAndDeviceChecks(original: LabRendering): LabRende
     )
     return [host, { ...bundle, groups }] as const
   })
-  return { ...rendering, isRehearsal: true, hosts: Object.fromEntries(hosts) }
+  const guests = Object.entries(rendering.guests ?? {}).map(
+    ([name, { nodePaths: _paths, ...guest }]) => [name, guest] as const,
+  )
+  return {
+    ...rendering,
+    ...(guests.length > 0 && { guests: Object.fromEntries(guests) }),
+    isRehearsal: true,
+    hosts: Object.fromEntries(hosts),
+  }
 }

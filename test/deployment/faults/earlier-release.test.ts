@@ -100,6 +100,7 @@ test('guests that an earlier release created but could not start are started wit
       mkdirSync(hostFilePath(bench, guest, 'root/.ssh'), { recursive: true })
       writeFileSync(hostFilePath(bench, guest, 'root/.ssh/authorized_keys'), read('root/.ssh/authorized_keys'))
     }
+    mkdirSync(hostFilePath(bench, 'pve1', 'tank'))
     await expectSuccess(bench.deploy(lab))
     assert.match(read(newGuestConfigPaths.shop), 'memory: 2048\n')
     assert.equal(read(newGuestConfigPaths.wiki).match(/^(?:mp\d|protection):.*/gm), [

@@ -30,7 +30,7 @@ const handMade = {
   shop: ['hostpci1: 09:00.0,x-vga=on', 'sata1: /dev/disk/by-id/by-hand,size=9G', 'usb2: host=0x1A2B:0x0001'],
 }
 
-/** Gives the node the devices and mappings that the VM asks for. */
+/** Gives the node the devices, mappings and folders that the guests ask for. */
 function addNodeDevices(): void {
   const write = (path: string, text: string) => {
     mkdirSync(dirname(onNode(path)), { recursive: true })
@@ -41,6 +41,8 @@ function addNodeDevices(): void {
     write(`${device}/class`, '0x030000\n')
     symlinkSync(`../iommu_groups/${group}`, onNode(`${device}/iommu_group`))
   }
+  for (const folder of ['tank/media', 'tank/a', 'tank/b', 'mnt/share']) write(`${folder}/file`, '')
+  write('dev/dri/by-path/pci-0000:00:02.0-render', '')
   write('etc/pve/mapping/pci.cfg', 'gpu\n\tmap node=pve1,path=0000:03:00.1\n')
   write('etc/pve/mapping/usb.cfg', 'stick\n\tmap node=pve1,id=1234:0001\n')
 }

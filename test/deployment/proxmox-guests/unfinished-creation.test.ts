@@ -17,7 +17,11 @@ type Guest = keyof typeof newGuestConfigPaths
 
 function withoutGuests(lab: LabRendering, run: (bench: TestBench) => Promise<void>): Promise<void> {
   const options = { proxmox: 'clustered', uncreatedGuests: Object.keys(lab.guests ?? {}) } as const
-  return useAndClose(startTestBench(lab, 20, renderers, options), run)
+  return useAndClose(startTestBench(lab, 20, renderers, options), (bench) => {
+    for (const folder of ['tnak', 'tank/media', 'tank/films'])
+      mkdirSync(hostFilePath(bench, 'pve1', folder), { recursive: true })
+    return run(bench)
+  })
 }
 
 const readConfig = (bench: TestBench, guest: Guest) => readHostFile(bench, 'pve1', newGuestConfigPaths[guest])
@@ -66,8 +70,8 @@ test("a continued creation removes the lab's wrong bind mount even after a secon
   return withoutGuests(first, async (bench) => {
     await failToStart(bench, first, '/tnak')
     appendFileSync(hostFilePath(bench, 'pve1', newGuestConfigPaths.wiki), 'mp5: /own,mp=/own\n')
-    const invalid = render({ wiki: { create: { options: { tty: 'many' } } } })
-    assertFailure((await bench.deploy(invalid)).failure, 'guest-create-failed', ['tty'])
+    const invalid = render({ wiki: { create: { options: { bogus: 1 } } } })
+    assertFailure((await bench.deploy(invalid)).failure, 'guest-create-failed', ['bogus'])
     await expectSuccess(bench.deploy(render({ wiki: { create: { mounts: { '/srv': { disk: '1GiB' } } } } })))
     assert.not.match(readConfig(bench, 'wiki'), /tnak|protection/)
     assert.match(readConfig(bench, 'wiki'), /mp=\/srv[^]*^mp5: \/own/m)

@@ -11,7 +11,7 @@ function matchDiskLines(view: string): readonly RegExpMatchArray[] {
 const mebibytesPerUnit: Readonly<Record<string, number>> = { K: 1 / 1024, M: 1, G: 1024, T: 1024 * 1024 }
 
 /** NaN for a value that is not a size, such as the version of a TPM. */
-function parseMebibytes(size: string): number {
+export function parseMebibytes(size: string): number {
   return Number(size.slice(0, -1)) * (mebibytesPerUnit[size.slice(-1)] ?? NaN)
 }
 

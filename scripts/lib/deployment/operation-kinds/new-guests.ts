@@ -12,6 +12,7 @@ import { estimateGuestCreation } from '../operations/durations.ts'
 import { operationId } from '../operations/operation.ts'
 import { installMissingPackages } from '../packages/install-packages.ts'
 import { checkNewGuests, mayChangeStorages } from '../run/refusals/check-new-guests.ts'
+import { refuseNewGuestWithMissingPaths } from '../run/refusals/refuse-missing-paths.ts'
 import { createAndStartGuest, stopUnusedNewGuest } from '../proxmox-guests/create-guest.ts'
 import { findBackupPolicy } from '../proxmox-guests/creation-checks.ts'
 import type { GuestCreationQueries } from '../proxmox-guests/creation-queries.ts'
@@ -109,6 +110,7 @@ function planCreation(
     duration: estimateGuestCreation(state.target, host, guest, exists),
     check: () => requireNodeInRun(state, host, guest),
     async run({ run }) {
+      await refuseNewGuestWithMissingPaths(run, state, host)
       const fresh = await createAndInspectGuest(run, state, host, guest, queries, arePackagesRetried)
       if (steps.length === 0) return
       return {

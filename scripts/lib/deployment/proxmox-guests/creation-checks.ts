@@ -1,9 +1,14 @@
 /** What must hold before a guest is created. The checks run with the plan, and again right before the creation. */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import { describeGuestKeyWithoutArticle, isDiskKey, parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
+import { normalizeGuestConfig } from '../../../../renderers/shared/guests/view.ts'
+import { findLargerDisks, parseMebibytes } from '../../bundle/guests/keep-guest-disks.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { createRunRefusedError } from '../../failure.ts'
 import { isBackupVolume } from '../proxmox/backups.ts'
+import { listClusterGuests } from '../proxmox/guests.ts'
 import type { PveQueryRunner } from '../proxmox/pvesh.ts'
+import { pmxcfsGuestPath, readPmxcfsFiles } from '../proxmox/read-files.ts'
 import { listNodeStorages, queryImageSizeBytes } from '../proxmox/storages.ts'
 import type { GuestCreationQueries } from './creation-queries.ts'
 import { adviseOnLostGuests } from './recovery-advice.ts'
@@ -55,6 +60,7 @@ export function listCreationChecks(
       ? []
       : [{ check: () => refuseUnreadableBackups(commands, host, node, backupStorage), needsStorage: true as const }]),
     { check: () => refuseLargeImage(commands, host, guest) },
+    { check: () => refuseLargeTemplate(commands, host, guest) },
     { check: () => refuseExcludedVendorNodes(host, guest, hostsInRun) },
     ...files.map((file) => ({
       check: () => refuseUnsuitableStorage(commands, host, file),
@@ -112,6 +118,27 @@ async function refuseLargeImage(
     `the image ${image.volume} needs ${gibibytes} GiB, but the disk of ${host} has only ${image.diskGiB} GiB`,
     host,
     `write  disk: ${gibibytes}GiB  or more under "create" in guests/${host}.yaml`,
+  )
+}
+
+/** A clone gets the disks of its template, and they cannot shrink. The creation reports a template that is missing. */
+async function refuseLargeTemplate(
+  commands: PveQueryRunner,
+  host: string,
+  { node, tool, clone, settings = [] }: GuestCreationPlan,
+): Promise<void> {
+  if (clone === undefined || ![...parseGuestLines(settings.join('\n')).keys()].some(isDiskKey)) return
+  const template = (await listClusterGuests(commands, node)).find(({ vmid }) => vmid === clone.source)
+  if (template?.type !== (tool === 'pct' ? 'lxc' : 'qemu')) return
+  const [config = ''] = (await readPmxcfsFiles(commands, node, [pmxcfsGuestPath(template)])).values()
+  const [disk] = findLargerDisks(`${settings.join('\n')}\n`, normalizeGuestConfig(config))
+  if (disk === undefined) return
+  const label = describeGuestKeyWithoutArticle(disk.key)
+  throw createRunRefusedError(
+    'guest-create-failed',
+    `the ${label} of ${host} would have ${disk.wanted}iB, but that of template ${clone.source} has ${disk.size}iB, and a disk cannot shrink`,
+    host,
+    `write  disk: ${Math.ceil(parseMebibytes(disk.size) / 1024)}GiB  or more for that disk in guests/${host}.yaml`,
   )
 }
 

@@ -11,6 +11,7 @@ import { exitInfoForPendingManualSteps } from './exit-code.ts'
 import type { DeployContext, DeployOperation, LockedContext, OperationKind } from './operation-kind.ts'
 import { planAndCheckRun, planResumption, type RunPlan } from './plan-run.ts'
 import { refuseStepClosingUsedPorts } from './refusals/refuse-blocked-traffic.ts'
+import { refuseStepWithMissingPaths } from './refusals/refuse-missing-paths.ts'
 import { addStoppedDependantsToFailure, createDependantsWrapper } from './restart-storage-server.ts'
 import type { LockedDeploymentRun } from './run.ts'
 import { isStop } from './stop.ts'
@@ -72,7 +73,9 @@ export async function executePlan(
   const wrapStep = createDependantsWrapper(context)
   const beforeStep = async (step: MergedRolloutStep) => {
     await refuseStepClosingUsedPorts(run, state, step)
-    return await runOperationsBeforeStep(context, selectOperations(operations, 'before-step'), step)
+    const prepared = await runOperationsBeforeStep(context, selectOperations(operations, 'before-step'), step)
+    await refuseStepWithMissingPaths(run, state, step)
+    return prepared
   }
   const failed = await executeRollout(run, context.state, beforeStep, wrapStep)
   if (failed !== null) {

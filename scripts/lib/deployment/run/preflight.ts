@@ -48,6 +48,7 @@ import { refuseHostsWithoutSystemd } from './refusals/refuse-without-systemd.ts'
 import { refuseHostNameMismatch, refuseNodeAddressChange } from './refusals/refuse-wrong-identity.ts'
 import type { DeploymentRun } from './run.ts'
 import { refuseMissingGuestBridges } from './refusals/refuse-missing-bridges.ts'
+import { checkGuestPaths } from './refusals/refuse-missing-paths.ts'
 import { refuseLockstepWithoutStoppedGuests } from './stopped-guests.ts'
 import { reportDeploymentWarningsOnce } from './report-warnings.ts'
 
@@ -187,6 +188,9 @@ const preflightChecks: PreflightChecks = {
     },
     async guestsHaveTheirBridges({ run, state }) {
       await refuseMissingGuestBridges(run.session, state)
+    },
+    async containersHaveTheirPaths({ run, state }) {
+      await checkGuestPaths(run, state)
     },
     async movedGuestsKeepTheirGroups({ run, state }) {
       await refuseOutageOfMovedGuests(run, state)
