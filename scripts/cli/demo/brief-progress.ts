@@ -1,4 +1,5 @@
 /** The demo's short form of a deployment: a few lines of progress, and details only about what failed. */
+import { sanitizeForDisplay } from '../../lib/definition/display-value.ts'
 import type { DeployEvent } from '../../lib/deployment/event.ts'
 import type { DeployOutcome } from '../../lib/deployment/outcome.ts'
 import { pluralize } from '../../lib/plural.ts'
@@ -9,6 +10,7 @@ import {
   formatHostDeployResultCounts,
   type DeployProgressFormatter,
 } from '../../lib/review/text/deployment-text.ts'
+import { listNotableOperations } from '../../lib/review/text/operations-text.ts'
 import { formatRolloutSizeSummary } from '../../lib/review/text/rollout-text.ts'
 import type { Step } from '../../lib/rollout/rollout.ts'
 
@@ -56,10 +58,12 @@ export function createBriefProgress(full: DeployProgressFormatter): DeployProgre
 
 /** One line on success. On failure, the whole error, without the hosts and files that it did not affect. */
 export function formatBriefOutcome(outcome: DeployOutcome): string {
-  if (outcome.failure === null)
-    return outcome.steps.length === 0
-      ? `${formatNothingToDeploy(outcome.hosts)}\n`
-      : `hosts: ${formatHostDeployResultCounts(outcome)}\n`
+  if (outcome.failure === null) {
+    if (outcome.steps.length > 0) return `hosts: ${formatHostDeployResultCounts(outcome)}\n`
+    // A guest is created without a step.
+    const done = listNotableOperations(outcome).map(({ subject, title }) => `${subject}: ${title}`)
+    return `${done.map(sanitizeForDisplay).join('\n') || formatNothingToDeploy(outcome.hosts)}\n`
+  }
   const hosts = Object.fromEntries(Object.entries(outcome.hosts).filter(([, host]) => host.outcome !== 'unchanged'))
   return formatDeploymentOutcome({ ...outcome, hosts, adopted: [], left: [] }, true)
 }
