@@ -21,6 +21,16 @@ const unit = String.raw`srv-media\x2dlibrary.mount`
 const defaults = `lxc: { create: { storage: local-zfs, disk: 1GiB } }
 vm: { os: other, memory: 64MiB, create: { storage: local, restart: false, iso: local:iso/a.iso } }
 `
+const notes = `  options:
+    description: |2
+        indented
+      # Café ☕: 100%${'  '}
+
+      \tmemory: 1
+      [snap]
+      --force
+`
+const storedNotes = '#  indented\n## Caf%C3%A9 %E2%98%95%3A 100%25  \n#\n#%09memory%3A 1\n#[snap]\n#--force'
 const media = `type: lxc
 vmid: 110
 node: pve1
@@ -35,7 +45,7 @@ create:
   mounts: { /srv/.data: { disk: 1GiB, storage: bulk, options: { mountoptions: nodev } } }
   bindMounts: { /media: { source: /srv/media-library, options: { idmap: 'u:33:3000:1' } } }
   devices: { /dev/net/tun: {} }
-`
+${notes}`
 const nas = `type: vm
 vmid: 120
 node: pve1
@@ -47,7 +57,7 @@ create:
   disks: { virtio1: { disk: 1GiB, options: { cache: writeback } } }
   cdroms: { ide0: local:iso/b.iso }
   nodeDisks: { scsi2: { device: ${disk}, options: { serial: ONE } } }
-`
+${notes}`
 const mountUnit = (options: string) => ({
   [`files/nodes/etc/systemd/system/${unit}`]: `[Mount]\nWhat=/srv/share\nWhere=/srv/media-library\nOptions=${options}\n[Install]\nWantedBy=local-fs.target\n`,
 })
@@ -56,6 +66,10 @@ const connectHardware = () => sh(`mkdir -p /dev/disk/by-id; ln -s ${loop} ${disk
 async function assertConfig(vmid: number, ...lines: readonly RegExp[]) {
   const text = await sh(`${vmid === 110 ? 'pct' : 'qm'} config ${vmid}`)
   for (const line of lines) assert.ok(line.test(text), `${line} is not in:\n${text}`)
+}
+
+async function assertNotes(expected = storedNotes) {
+  for (const vmid of [110, 120]) assert.is(await sh(`grep '^#' /etc/pve/local/*/${vmid}.conf`), expected)
 }
 
 async function assertOwners() {
@@ -137,15 +151,29 @@ test("a node's disk is passed to a VM only after it is unmounted, and a clone ke
     /^net0: e1000=.*bridge=vmbr1,firewall=0/m,
   )
   await assertConfig(121, /^net0: vmxnet3=.*queues=2/m, /cloudinit/)
+  await assertNotes()
+})
+
+test('the dry run stops a value that is out of range, and a rollback restores the notes', async () => {
+  user.commit({ 'guests/nas.yaml': `${nas}    shares: 50001\n` })
+  assert.match((await user.quorate('deploy', 4)).output, 'Proxmox VE rejects 50001')
+  // Only Proxmox VE knows that this key does not exist.
+  user.commit({
+    'guests/media.yaml': media.replace('--force', 'changed'),
+    'guests/nas.yaml': `${nas.replace('--force', 'changed')}    bogus: 1\n`,
+  })
+  await user.quorate('deploy --apply', 3)
+  await assertNotes()
 })
 
 test('options change on running guests, and a revert removes them, but not those that were set by hand', async () => {
   await sh(`qm set 120 --scsi0 "$(qm config 120 | sed -n 's/^scsi0: //p'),serial=HAND"`)
   const larger = nas.replace('disk: 1GiB', 'disk: 2GiB')
   user.commit({
-    'guests/media.yaml': media.replace('nodev', 'nodev;noexec, replicate: false'),
+    'guests/media.yaml': media.replace('nodev', 'nodev;noexec, replicate: false').replace('[snap]', 'new'),
     'guests/nas.yaml': larger
       .replace('ssd: true', 'ssd: false, cache: none')
+      .replace('[snap]', 'new')
       .replace('local:iso/b.iso', 'none')
       .replace('firewall: false', 'link_down: true'),
   })
@@ -153,6 +181,7 @@ test('options change on running guests, and a revert removes them, but not those
   await sh(restartVmScript(120))
   await assertConfig(120, /^scsi0: .*cache=none.*size=2G,ssd=0/m, /^ide0: none/m, /bridge=vmbr1,link_down=1$/m)
   await assertConfig(110, /nodev;noexec,replicate=0/)
+  await assertNotes(storedNotes.replace('[snap]', 'new'))
   user.commit({ 'guests/media.yaml': media, 'guests/nas.yaml': larger })
   await user.deploy()
   await assertConfig(
@@ -161,11 +190,12 @@ test('options change on running guests, and a revert removes them, but not those
     /bridge=vmbr1,firewall=0$/m,
   )
   await assertConfig(110, /mountoptions=nodev,size/)
+  await assertNotes()
 })
 
 test('restored guests get their passed-through disk and their ID map back', async () => {
   await sh(`qm stop 120; cd "$(mktemp -d)"; truncate -s 1M drive-scsi0 drive-virtio1
-    { qm config 120; printf '#qmdump#map:%s:drive-%s:local:raw:\\n' scsi0 scsi0 virtio1 virtio1; } >qemu-server.conf
+    { cat /etc/pve/qemu-server/120.conf; printf '#qmdump#map:%s:drive-%s:local:raw:\\n' scsi0 scsi0 virtio1 virtio1; } >qemu-server.conf
     pct stop 110; vzdump 110 --storage local --bwlimit 0; pct destroy 110
     tar -cf "/var/lib/vz/dump/vzdump-qemu-120-$(date +%Y_%m_%d-%H_%M_%S).vma" .; qm destroy 120`)
   await user.quorate('restore nas media --apply')
@@ -179,6 +209,7 @@ test('the ID map and the mounts still work after a power cut, and there is no dr
   await connectHardware()
   await assertOwners()
   await assertIdle(user)
+  await assertNotes()
 })
 
 test('an import finds the same settings', async () => {

@@ -1,4 +1,5 @@
 /** Guests from a URL, a template and an ISO, on one real node. Only the last VM boots a system. */
+import { existsSync } from 'node:fs'
 import * as assert from 'uvu/assert'
 import { bootLab, lanLab, templateVolume, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { assertReimportChangesNothing } from './harness/reimport.ts'
@@ -52,7 +53,8 @@ test('VMs are created from a compressed image, from an ISO and from a template',
       --net0 virtio,bridge=vmbr7 --net1 virtio,bridge=vmbr0 --ipconfig1 ip=192.0.2.9/24; qm template 900`)
   commitOtherVm('talos', 120, { disk: '1GiB', image: await served('tiny.img.xz') })
   commitOtherVm('windows', 121, { disk: '1GiB', iso: await served('installer.iso') })
-  commitOtherVm('copy', 122, { disk: '1GiB', clone: 900 })
+  // The balloon is more than the template's memory.
+  commitOtherVm('copy', 122, { disk: '1GiB', clone: 900, options: { balloon: 96 } })
   await user.deploy('--at HEAD')
   const [talos, windows, copy] = [await config(120), await config(121), await config(122)]
   assert.match(talos, /^ide2: disks:120\/vm-120-cloudinit/m)
@@ -60,6 +62,7 @@ test('VMs are created from a compressed image, from an ISO and from a template',
   assert.match(windows, /^boot: order=scsi0;ide2\n[^]*^ide2: local:iso\/quorate-\w+\.iso,media=cdrom/m)
   assert.not.match(windows, /cloudinit|vga|serial0/)
   assert.match(copy, /^cores: 2\nipconfig0: ip=192\.0\.2\.122\/24\nmemory: 128\n[^]*^name: copy\nnet0: .*vmbr0\n/m)
+  assert.match(copy, /^balloon: 96$/m)
   assert.not.match(copy, /net1|ipconfig1|base-900|template/)
   for (const vmid of [120, 122])
     await sh(`qemu-io -r -U -c 'read -P 0x51 1M 64k' /var/lib/disks/images/${vmid}/vm-${vmid}-disk-0.*`)
@@ -99,9 +102,15 @@ test('a cloned container gets its own address and host keys, and quorate logs in
   assert.not.match(templateKey, key)
 })
 
-test('a managed VM runs its vendor data at its first boot, which needs no internet access', async () => {
+const cloudImage = 'import/debian-13-genericcloud-amd64.qcow2'
+const testWithImage = (name: string, run: () => Promise<void>) =>
+  existsSync(`${process.env['QUORATE_PVE_ROOT']}/var/lib/vz/${cloudImage}`)
+    ? test(name, run)
+    : test.skip(`${name} (the node image lacks ${cloudImage})`, run)
+
+testWithImage('a managed VM runs its vendor data at its first boot, which needs no internet access', async () => {
   await sh(`qm create 902 --name debian --memory 1024 --scsihw virtio-scsi-single \
-      --scsi0 disks:0,import-from=local:import/debian-13-genericcloud-amd64.qcow2 >/dev/null; qm template 902
+      --scsi0 disks:0,import-from=local:${cloudImage} >/dev/null; qm template 902
     pvesm set local --content iso,vztmpl,backup,import,snippets`)
   commitGuest('apps', 131, {}, { clone: 902, cloudInit: { runcmd: ['echo from the lab >/etc/vendor-ran'] } })
   const { output } = await user.deploy()

@@ -7,6 +7,7 @@ import { suite } from 'uvu'
 
 export interface SequentialSuite {
   (name: string, run: () => Promise<void>): void
+  skip(name: string, run: () => Promise<void>): void
   after(close: () => Promise<void>): void
   run(): void
 }
@@ -35,6 +36,10 @@ export function sequentialSuite(title: string): SequentialSuite {
       process.stderr.write(`## passed in ${Math.round((Date.now() - startedAt) / 1000)} s\n`)
     })
   return Object.assign(add, {
+    skip: (name: string, run: () => Promise<void>) => {
+      printProgress(`## skipped: ${name}`)
+      tests.skip(name, run)
+    },
     after: (close: () => Promise<void>) => tests.after(close),
     run: () => tests.run(),
   })
