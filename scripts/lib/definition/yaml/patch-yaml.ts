@@ -15,6 +15,7 @@ import {
   type YAMLSeq,
 } from 'yaml'
 import { isRecord } from '../is-record.ts'
+import { convertToBlockScalar } from './block-scalar.ts'
 import type { YamlPath } from './edit-yaml.ts'
 import { parseYaml } from './parse-yaml.ts'
 
@@ -27,9 +28,20 @@ type Item = ParsedNode | Pair<ParsedNode, ParsedNode | null>
 export function patchYaml(text: string, value: unknown): string | null {
   const isCrlf = text.includes('\r\n')
   const plain = text.replaceAll('\r\n', '\n')
-  const patched = listEdits(parseYaml(plain).value, value, []).reduce(applyEdit, plain)
-  if (!isDeepStrictEqual(structuredClone(parseYaml(patched).value), structuredClone(value))) return null
+  const hasValue = (each: string) => isDeepStrictEqual(structuredClone(parseYaml(each).value), structuredClone(value))
+  const edits = listEdits(parseYaml(plain).value, value, [])
+  let patched = edits.reduce(applyEdit, plain)
+  if (!hasValue(patched)) return null
+  for (const path of edits.flatMap(listMultilinePaths))
+    patched = [convertToBlockScalar(patched, path)].find(hasValue) ?? patched
   return isCrlf ? patched.replaceAll('\n', '\r\n') : patched
+}
+
+function listMultilinePaths([path, value]: Edit): readonly YamlPath[] {
+  if (typeof value === 'string') return value.includes('\n') && !value.includes('\r') ? [path] : []
+  return Object.entries(isRecord(value) ? value : {}).flatMap(([key, inner]) =>
+    listMultilinePaths([[...path, key], inner]),
+  )
 }
 
 /** Adds before it removes, so that no collection is empty in between. */
@@ -58,7 +70,7 @@ function isSame(one: unknown, other: unknown): boolean {
 }
 
 function applyEdit(text: string, [path, value]: Edit): string {
-  const found: unknown = parseDocument(text).getIn(path.slice(0, -1), true)
+  const found: unknown = parseDocument(text, { stringKeys: true }).getIn(path.slice(0, -1), true)
   if (!isCollection(found) || path.length === 0) return text
   const [parent, key] = [found as Collection, path.at(-1)]
   const index = isMap(parent) ? parent.items.findIndex((pair) => String(pair.key) === key) : Number(key)
