@@ -1,4 +1,5 @@
 /** Says in the lab's terms what was changed in Proxmox VE. Pure. */
+import { findLargerDisks } from '../../bundle/guests/keep-guest-disks.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { describeDiskDrift, type DiskDrift } from '../proxmox-guests/disks/disk-problems.ts'
 import { findDriftedFiles } from './assess.ts'
@@ -6,11 +7,17 @@ import { describeSettingDifference } from './describe-setting.ts'
 import type { HostFacts } from './facts.ts'
 import { listPausedJobs, type PausedJob } from './paused-jobs.ts'
 import { dedupeFilesSharedByPmxcfs } from './pmxcfs-sharing.ts'
-import { compareDriftWithLab, indexCoManagedFiles } from './setting-drift.ts'
+import { compareDriftWithLab, indexCoManagedFiles, type SettingDifference } from './setting-drift.ts'
 
 /** Each key is absent if its list would be empty. */
 export interface DriftDetails {
-  readonly settings?: readonly { readonly host: string; readonly path: string; readonly what: string }[]
+  readonly settings?: readonly {
+    readonly host: string
+    readonly path: string
+    readonly what: string
+    /** Set for a disk that has grown, which no deployment can undo. */
+    readonly isPermanent?: true
+  }[]
   readonly disks?: readonly DiskDrift[]
   /** The guests of the lab that once existed, and that no node has. */
   readonly missingGuests?: readonly string[]
@@ -25,6 +32,7 @@ export function describeDrift(facts: ReadonlyMap<string, HostFacts>, lab: LabRen
       host,
       path,
       what: describeSettingDifference(lab, path, each),
+      ...(hasDiskGrown(each) && { isPermanent: true as const }),
     })),
   )
   const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
@@ -39,4 +47,8 @@ export function describeDrift(facts: ReadonlyMap<string, HostFacts>, lab: LabRen
     ...(pausedPruning.length > 0 && { pausedPruning }),
     ...(missingGuests.length > 0 && { missingGuests }),
   }
+}
+
+function hasDiskGrown({ entry, wanted, actual }: SettingDifference): boolean {
+  return findLargerDisks(`${entry}: ${wanted}\n`, `${entry}: ${actual}\n`).length > 0
 }

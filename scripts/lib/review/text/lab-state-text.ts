@@ -77,7 +77,9 @@ function adviseOnSettings(
   disks: NonNullable<LabDriftStatus['disks']>,
 ): readonly string[] {
   if (settings.length === 0) return []
-  const undoable = settings.filter(({ path }) => !disks.some((disk) => disk.needsDecision && disk.path === path))
+  const undoable = settings.filter(
+    ({ path, isPermanent }) => isPermanent !== true && !disks.some((disk) => disk.needsDecision && disk.path === path),
+  )
   const files = [...new Set(undoable.map(({ host, path }) => `--override ${host}:${path}`))]
   return [
     `to keep these settings, ${settings.some(({ path }) => isPullablePath(path)) ? 'run: quorate pull' : 'write them in the lab'}`,
@@ -85,6 +87,7 @@ function adviseOnSettings(
       ? []
       : ['a disk that is no longer attached then leaves the lab, and its data is not backed up']),
     ...(files.length === 0 ? [] : [`to undo them, run: quorate deploy --apply ${files.join(' ')}`]),
+    ...(settings.some(({ isPermanent }) => isPermanent) ? ['a disk that has grown cannot shrink again'] : []),
     ...(settings.some(({ path }) => path.endsWith('/user.cfg'))
       ? ['that leaves the users and permissions that were added by hand, which "quorate pull" lists']
       : []),
