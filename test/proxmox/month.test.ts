@@ -22,10 +22,14 @@ const container = (vmid: number, name: string, more: string) =>
 const vm = (vmid: number, name: string, more: string) => `qm create ${vmid} --name ${name} --memory 64 --net0 ${more}`
 const buildByHand = [
   'pvesm set local --content backup,images,iso,vztmpl; pvesm add dir safe --path /mnt/rehearsal --content backup --shared 1 --prune-backups keep-last=3',
-  'mkdir -p /srv/media /var/lib/vz/template/iso; truncate -s 1M /var/lib/vz/template/iso/drivers.iso',
+  'mkdir -p /srv/media "/srv/my books" /var/lib/vz/template/iso; echo read >"/srv/my books/a"; truncate -s 1M /var/lib/vz/template/iso/drivers.iso',
   container(100, 'dns', ' --onboot 1 --startup order=1,up=1 --tags "core;dns" --start 1'),
-  container(101, 'wiki.example.com', ',ip6=auto --description Notes --mp0 local-zfs:1,mp=/data,backup=1 --start 1'),
-  container(102, 'docs', ' --cores 1 --onboot 1 --start 1'),
+  container(
+    101,
+    'wiki.example.com',
+    ',ip6=auto --description "# Wiki\n\nOwner: me" --mp0 local-zfs:1,mp=/data,backup=1 --start 1',
+  ),
+  container(102, 'docs', ' --cores 1 --mp0 "/srv/my books/,mp=/my books" --onboot 1 --start 1'),
   container(103, 'media', ',firewall=1 --unprivileged 0 --mp0 /srv/media,mp=/media,ro=1 --swap 0'),
   container(104, 'vpn', ',hwaddr=02:00:00:00:00:04 --dev0 /dev/net/tun --protection 1'),
   vm(110, 'haos-16.3', 'virtio,bridge=vmbr0 --scsi0 local:1,discard=on,ssd=1 --start 1'),
@@ -83,10 +87,12 @@ test('fifteen guests are imported into a repository from init, and nothing chang
   await user.quorate('import pve1=192.0.2.11 --known-hosts lab/known_hosts --out ../found')
   user.shell('rm -r lab; mv ../found lab; [ "$(ls lab/guests | wc -l)" = 15 ]')
   assert.match(read('lab.yaml'), 'name: my-lab')
+  assert.match(read('guests/wiki.yaml'), 'description: |-\n      # Wiki\n\n      Owner: me\n')
+  assert.match(read('guests/docs.yaml'), '/my books:\n      source: /srv/my books\n')
   user.commit()
   assert.match((await user.deploy()).output, ' 0 steps confirmed')
   assert.is(await sh('grep ^vzdump /etc/pve/jobs.cfg'), 'vzdump: nightly')
-  assert.match((await user.quorate('pull')).output, 'nothing to pull')
+  assert.is((await user.quorate('pull')).output.trim(), 'nothing to pull')
   await assertRestarted()
 })
 
@@ -126,6 +132,38 @@ test('changes and a new guest that were made through the API are pulled into the
   await assertRestarted()
 })
 
+const readNotes = () => sh("sed -n 's/^#//p' /etc/pve/lxc/101.conf")
+
+test('notes, a new bind mount and disks that grew by 1.5 GiB are pulled, once the disks are rounded up as pull says', async () => {
+  await sh(`pvesh set /nodes/pve1/lxc/101/config --description "# Wiki\n\n  - 100% up\nOwner: you\n"
+    pct set 103 --mp1 "/srv/my books/,mp=/more books/"; pct resize 102 rootfs +1536M; qm disk resize 114 scsi1 +1536M`)
+  assert.match((await user.quorate('drift', 1)).output, /wiki: description has changed[^]*run: quorate pull/)
+  const { output } = await user.quorate('pull --apply')
+  assert.match(read('guests/wiki.yaml'), 'description: |-\n      # Wiki\n\n        - 100% up\n      Owner: you\n')
+  assert.match(read('guests/media.yaml'), '/more books: { source: /srv/my books }')
+  assert.match(read('guests/docs.yaml'), 'disk: 1GiB')
+  const commands = output.match(/(?<=only whole GiB.* on pve1, run: ).*/g) ?? []
+  assert.equal(commands, ['pct resize 102 rootfs 3G', 'qm disk resize 114 scsi1 4G'])
+  for (const command of commands) await sh(command)
+  await user.quorate('pull --apply')
+  assert.match(read('guests/docs.yaml') + read('guests/nas.yaml'), /disk: 3GiB[^]*disk: 4GiB/)
+  user.commit()
+  await user.deploy()
+  await assertIdle(user)
+  await assertRestarted()
+})
+
+test('notes that are changed in the lab reach the guest, and a revert brings the old ones back', async () => {
+  const [file, notes] = [read('guests/wiki.yaml'), await readNotes()]
+  user.commit({ 'guests/wiki.yaml': file.replace('Owner: you', 'Owner: Zoë\n      "Last" line') })
+  await user.deploy()
+  assert.is(await readNotes(), notes.replace('you', 'Zo%C3%AB\n"Last" line'))
+  user.commit({ 'guests/wiki.yaml': file })
+  await user.deploy()
+  assert.is(await readNotes(), notes)
+  await assertRestarted()
+})
+
 test('a snapshot is not drift', async () => {
   await sh('qm snapshot 117 before')
   await assertIdle(user)
@@ -161,7 +199,7 @@ test('upkeep installs an update without restarting guests, and there is no drift
   await assertRestarted()
   await nodes.twin.powerOff('pve1')
   await nodes.twin.powerOn('pve1')
-  await nodes.until('pve1', 'pct exec 102 -- cat /root/note', 120)
+  await nodes.until('pve1', 'pct exec 102 -- cat /root/note "/my books/a"', 120)
   await assertIdle(user)
 })
 
