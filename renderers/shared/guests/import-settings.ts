@@ -4,9 +4,9 @@ import type { GuestImportFact } from '../model/import-reader.ts'
 import { createGuestConfigReader, omitEmptyValues, type GuestConfigReader } from './config-reader.ts'
 import { hasCloudInitDrive } from './disks.ts'
 import { guestKeyKinds } from './keys.ts'
-import type { GuestType, LabGuest } from './kind.ts'
+import type { GuestLine, GuestType, LabGuest } from './kind.ts'
 import { isPassThroughOption } from './option-refusals.ts'
-import { formatOptionValue } from './options.ts'
+import { decodeDescription, formatOptionValue, viewDescription } from './options.ts'
 
 /** The keys that are not part of `create`, and those that Proxmox VE generates for each guest. */
 const ignoredKeys = /^(?:hostname|name|net\d+|ipconfig\d+|tags|description|digest|meta|parent|smbios1|vmgenid)$/
@@ -16,7 +16,7 @@ export function importGuestSettings(
   vmid: number,
   parsed: ParsedGuestConfig,
 ): Pick<GuestImportFact, 'create' | 'memoryMiB' | 'unmanaged' | 'pendingKeys' | 'whyNoCreate'> {
-  const { values, pendingKeys, snapshots } = parsed
+  const { values, comments, pendingKeys, snapshots } = parsed
   if (type === 'lxc' && !values.has('rootfs')) return { whyNoCreate: 'its root disk is not on a storage' }
   const config = createGuestConfigReader(type, vmid, parsed)
   config.takeAll(ignoredKeys)
@@ -24,15 +24,18 @@ export function importGuestSettings(
     only === type ? Object.entries(read?.(config) ?? {}) : [],
   )
   const { memoryMiB, ...own }: LabGuest = Object.fromEntries(keys.filter(([, value]) => value !== undefined))
-  const create = { ...own, ...omitEmptyValues({ options: importOptions(config) }) }
+  const create = { ...own, ...omitEmptyValues({ options: importOptions(config, viewDescription(comments)) }) }
   const unmanaged = [...config.unmanaged, ...[...snapshots.keys()].map((name) => `the snapshot "${name}"`)]
   return { create, ...omitEmptyValues({ memoryMiB, unmanaged, pendingKeys }) }
 }
 
 /** Takes all remaining keys, so it runs last. */
-function importOptions(config: GuestConfigReader): Readonly<Record<string, string | number>> {
-  const options = config.takeAll(/./).flatMap(([key, text]) => {
-    const value = String(Number(text)) === text && Number.isFinite(Number(text)) ? Number(text) : text
+function importOptions(
+  config: GuestConfigReader,
+  notes: readonly GuestLine[],
+): Readonly<Record<string, string | number>> {
+  const options = [...config.takeAll(/./), ...notes].flatMap(([key, text]) => {
+    const value = readOptionValue(key, text)
     if (isPassThroughOption(config.type, key, value) && formatOptionValue(key, value) === text)
       return [[key, value] as const]
     config.markUnmanaged(key.startsWith('unused') ? `${key} (an unused disk)` : key)
@@ -41,20 +44,24 @@ function importOptions(config: GuestConfigReader): Readonly<Record<string, strin
   return Object.fromEntries(options)
 }
 
+/** The inverse of `formatOptionValue`. */
+export function readOptionValue(key: string, text: string): string | number {
+  if (key === 'description') return decodeDescription(text)
+  return String(Number(text)) === text && Number.isFinite(Number(text)) ? Number(text) : text
+}
+
 /** The parts of lines that the other readers take, and that the lab does not say. */
-export function listOtherLeftovers(name: string, { values, comments }: ParsedGuestConfig): readonly string[] {
+export function listOtherLeftovers(name: string, { values }: ParsedGuestConfig): readonly string[] {
   const isContainer = values.has('rootfs')
   const isUnmanaged = (key: string, value: string) =>
     (['hostname', 'name'].includes(key) && value !== name) ||
     (key.startsWith('ipconfig') && !values.has(key.replace('ipconfig', 'net'))) ||
+    key === 'description' ||
     (key === 'smbios1' && !/^uuid=[^,]*$/.test(value)) ||
     (key === 'efidisk0' && (values.get('bios') !== 'ovmf' || !value.includes('efitype=4m'))) ||
     (isContainer && key === 'arch' && value !== 'amd64') ||
     (isContainer && key === 'ostype' && !['debian', 'ubuntu'].includes(value))
-  return [
-    ...[...values].flatMap(([key, value]) =>
-      hasCloudInitDrive(value) ? [`${key} (the cloud-init drive)`] : isUnmanaged(key, value) ? [key] : [],
-    ),
-    ...(comments.length > 0 || values.has('description') ? ['description'] : []),
-  ]
+  return [...values].flatMap(([key, value]) =>
+    hasCloudInitDrive(value) ? [`${key} (the cloud-init drive)`] : isUnmanaged(key, value) ? [key] : [],
+  )
 }

@@ -31,8 +31,9 @@ export function describeSettingDifference(
   const subject = describeSubject(lab, path, entry)
   if (field === null) return `${subject} was removed`
   const key = labKeysByField.get(field) ?? describeGuestKey(field)
-  if (/password|secret|client-key|^description$/.test(field) || path.includes('/priv/'))
-    return `${subject}: ${key} has changed`
+  const isSecret =
+    /password|secret|client-key|^description$/.test(field) || /(?:passw\w+|secret|token)[=:]/i.test(actual ?? '')
+  if (isSecret || path.includes('/priv/')) return `${subject}: ${key} has changed`
   const format = (value: string | undefined) => formatValue(key, parseGuestKey(field).kind.type, value)
   const found = `${subject}: ${key} is ${format(actual)}`
   if (!('inLab' in setting)) return `${found}, the lab says ${format(wanted)}`

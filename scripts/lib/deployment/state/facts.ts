@@ -170,6 +170,8 @@ export interface ManagedFileStatus {
    * differs. missing: removed.
    */
   readonly intact: 'yes' | 'pending' | 'edited' | 'mode' | 'missing'
+  /** Set for an intact co-managed file in which other entries have changed since quorate last wrote or recorded it. */
+  readonly hasOtherEdits?: true
 }
 
 /** `content` is the SHA-256 of the file. "other" means that the path is not a regular file. */

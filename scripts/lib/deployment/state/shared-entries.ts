@@ -208,7 +208,7 @@ export function formatManagedConfigEntries(file: CoManagedFileManifest): string 
 
 /**
  * Formats the named entries of `text`, and hides the value of any setting whose name contains "password", "secret",
- * "token" or "client-key".
+ * "token" or "client-key". It also hides a guest's notes, in which people keep passwords.
  */
 export function formatRedactedConfigEntries(
   ownership: EntryOwnership,
@@ -224,7 +224,7 @@ export function formatRedactedConfigEntries(
     return format.print(shown).replaceAll(/^(user(?::[^:\n]*){7}:)[^:\n]+/gm, '$1<not shown>')
   return format
     .print(shown)
-    .replaceAll(/^([\s#]*\S*(?:password|secret|token|client-key)\S*?:?[ \t]+)\S.*$/gim, '$1<not shown>')
+    .replaceAll(/^([\s#]*\S*(?:password|secret|token|client-key|^description:)\S*?:?[ \t]+)\S.*$/gim, '$1<not shown>')
 }
 
 export function sha256Hex(bytes: Buffer): string {
@@ -272,7 +272,11 @@ export async function recheckDriftInCoManagedFiles(session: Session, facts: Host
       entryVersions([file]),
     )
   }
-  return { ...facts, texts, managed: managed.map((item) => (isIntact(item) ? { ...item, intact: 'yes' } : item)) }
+  return {
+    ...facts,
+    texts,
+    managed: managed.map((item) => (isIntact(item) ? { ...item, intact: 'yes', hasOtherEdits: true } : item)),
+  }
 }
 
 function findSharedFiles(bundle: HostConfigBundle | null | undefined, path: string): readonly CoManagedFileManifest[] {

@@ -2,8 +2,6 @@
 import { parseSharedConfigFileEntries, type SharedConfigFileFormat } from '../../bundle/entries/format.ts'
 import { isSameFieldValue } from '../../bundle/entries/merge-entry.ts'
 import type { EntryOwnership } from '../../../../renderers/renderer.ts'
-import { parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
-import { nicKind } from '../../../../renderers/shared/guests/nics.ts'
 import { listSettingDifferences, type SettingDifference } from '../../deployment/state/setting-drift.ts'
 import type { CoManagedFileManifest } from '../../deployment/state/shared-entries.ts'
 import { selectSharedConfigFileFormat } from '../../bundle/entries/select-format.ts'
@@ -32,11 +30,7 @@ export function listChangedSettings(own: EntryOwnership, versions: FileVersions)
       })
     },
   )
-  // A VM without a cloud-init drive may have other addresses than its configuration says.
-  const all = [
-    ...added.filter(({ entry, wanted }) => wanted === undefined || parseGuestKey(entry).kind !== nicKind),
-    ...(deployed === undefined ? [] : listSettingDifferences(deployed, text)),
-  ]
+  const all = [...added, ...(deployed === undefined ? [] : listSettingDifferences(deployed, text))]
   return [...new Map(all.map((each) => [`${each.entry} ${each.field}`, each])).values()].filter(
     (each) => !hasUndeployedEdit(own, versions, each),
   )

@@ -1,6 +1,6 @@
 /** What a pull knows about the cluster. Pure. */
 import type { ImportReader } from '../../../../renderers/renderer.ts'
-import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { parseGuestConfig, type ParsedGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { normalizePendingGuestConfig } from '../../../../renderers/shared/guests/view.ts'
@@ -17,6 +17,7 @@ export const storageCfgPath = '/etc/pve/storage.cfg'
 
 export interface ClusterGuest {
   readonly fact: ImportFactOfKind<'guest'>
+  readonly config: ParsedGuestConfig
   /** With "*" for its node. */
   readonly path: string
   /** Why its present state must not become part of the lab, or null. */
@@ -31,6 +32,8 @@ export interface ClusterSnapshot {
   readonly deployed: ReadonlyMap<string, CoManagedFileManifest>
   /** The views of the guests, and user.cfg and storage.cfg if all nodes have the same. */
   readonly texts: ReadonlyMap<string, string>
+  /** The files that have not been edited since they were deployed. What the lab lacks of them is not new. */
+  readonly untouched: ReadonlySet<string>
 }
 
 export function takeClusterSnapshot(
@@ -45,7 +48,8 @@ export function takeClusterSnapshot(
     ...statuses.flatMap(({ vmid, recordedState }) => (recordedState === 'making' ? [vmid] : [])),
   ]
   const guests = filterImportFactsByKind(reader.facts?.(nodes) ?? [], 'guest').map((fact) => {
-    const lock = parseGuestConfig(read(fact.at.host, fact.at.path)).values.get('lock')
+    const config = parseGuestConfig(read(fact.at.host, fact.at.path))
+    const lock = config.values.get('lock')
     const reasons = [
       lock !== undefined && `it is locked (${lock})`,
       fact.tags?.some((tag) => tag.startsWith(restoreTestTagPrefix)) === true && 'it belongs to a restore test',
@@ -53,6 +57,7 @@ export function takeClusterSnapshot(
     ]
     return {
       fact,
+      config,
       path: wildcardNodeInGuestConfigPath(fact.at.path),
       whyTemporary: reasons.find((reason) => reason !== false) ?? null,
       isUnderHa: parsePveSectionsById(read(fact.at.host, '/etc/pve/ha/resources.cfg')).has(String(fact.vmid)),
@@ -68,8 +73,12 @@ export function takeClusterSnapshot(
   })
   // Of a cluster-wide file, the version that was deployed last counts.
   const byAge = [...facts.values()].toSorted((a, b) => ((a.deployed?.at ?? '') < (b.deployed?.at ?? '') ? -1 : 1))
+  const untouched = [...facts.values()]
+    .flatMap(({ managed }) => managed)
+    .filter(({ intact, hasOtherEdits }) => intact === 'yes' && hasOtherEdits !== true)
   return {
     guests,
+    untouched: new Set(untouched.map(({ path }) => wildcardNodeInGuestConfigPath(path))),
     deployed: indexCoManagedFiles(byAge.flatMap(({ manifest }) => manifest ?? [])),
     texts: new Map([
       ...shared,

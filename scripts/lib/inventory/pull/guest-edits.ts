@@ -1,25 +1,24 @@
-/** Lists the edits that give a guest's file the settings that the guest has. Pure. */
+/** Lists the edits that give a guest's file the settings that the guest has, and the changes that have none. Pure. */
 import { isDeepStrictEqual } from 'node:util'
 import type { GuestCreationPlan, Host, Lab } from '../../../../renderers/renderer.ts'
-import { locateGuestNic } from '../../../../renderers/shared/network/guest-networks.ts'
 import { defaultDiskGiB } from '../../../../renderers/shared/model/guest-create-options.ts'
 import { cdromKind } from '../../../../renderers/shared/guests/devices.ts'
 import { diskKind, firstDiskKind } from '../../../../renderers/shared/guests/disks.ts'
-import { parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
-import { listRepeatedNicKeys } from '../../../../renderers/shared/guests/nic-aliases.ts'
-import { formatNicId, macKind } from '../../../../renderers/shared/guests/nics.ts'
+import { parseGuestKey, parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
+import { listRepeatedNicKeys, resolveNicAliases } from '../../../../renderers/shared/guests/nic-aliases.ts'
+import { macKind, nicKind } from '../../../../renderers/shared/guests/nics.ts'
 import { machineKind, unpinnedMachineKey } from '../../../../renderers/shared/guests/settings.ts'
 import type { GuestDefaults } from '../../definition/guest-defaults/read-defaults.ts'
+import { valueAtPath } from '../../definition/value-at-path.ts'
 import type { SettingDifference } from '../../deployment/state/setting-drift.ts'
-import { mayContainSecret } from '../secrets/detect-secrets.ts'
-import { listChangedSettings, type FileVersions } from './changed-settings.ts'
-import { fitNicsToNetworks, serializeGuest, setGuestValue } from './guest-file.ts'
-import { listGuestValues, type KeyValue } from './guest-values.ts'
-import { getValue, type LabEdit } from './lab-edit.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
+import { listChangedSettings, type FileVersions } from './changed-settings.ts'
+import { fitNicsToNetworks, indexGuestFile, setGuestValues } from './guest-file.ts'
+import { describeGuestChange, findGuestObstacle, type PulledGuest } from './guest-obstacles.ts'
+import { listGuestValues } from './guest-values.ts'
+import type { LabEdit, PullObstacle } from './lab-edit.ts'
 
-export interface GuestVersions extends FileVersions {
-  readonly host: Host
+export interface GuestVersions extends FileVersions, Pick<PulledGuest, 'host' | 'node' | 'isQuiet'> {
   readonly plan: GuestCreationPlan
   /** As an import reads it. */
   readonly imported: Host
@@ -30,47 +29,59 @@ export function listGuestEdits(
   lab: Lab,
   defaults: GuestDefaults,
   reservedTags: ReadonlySet<string>,
-  guest: GuestVersions,
-): readonly LabEdit[] {
-  const { host, imported, plan, text } = guest
-  const nics = [imported, host].flatMap(({ addresses }) =>
-    Object.values(addresses).map((nic) => locateGuestNic(lab, nic)),
-  )
-  const versions = {
-    working: serializeGuest(lab, host),
-    imported: serializeGuest(lab, fitNicsToNetworks(lab, imported, text, host)),
-    networks: new Map(nics.map((nic) => [formatNicId(nic), nic.name])),
+  versions: GuestVersions,
+): readonly (LabEdit | PullObstacle)[] {
+  const { host, plan, text, imported } = versions
+  const lostTags = host.tags.filter((tag) => reservedTags.has(tag) && !imported.tags.includes(tag))
+  const found = { ...imported, tags: [...imported.tags, ...lostTags].toSorted() }
+  const guest: PulledGuest = {
+    ...versions,
+    defaults,
+    lostTags,
+    view: parseGuestLines(text),
+    changes: listChanges(versions),
+    working: indexGuestFile(lab, host),
+    imported: indexGuestFile(lab, fitNicsToNetworks(lab, found, text, host)),
   }
-  const tags = [...new Set([...host.tags.filter((tag) => reservedTags.has(tag)), ...imported.tags])].toSorted()
-  const values = listChangedSettings({ by: 'keys' }, guest)
-    .filter((change) => change.wanted !== undefined || !isDefaultOrDerived(guest, change))
-    .flatMap((change): readonly KeyValue[] => {
-      const all =
-        change.entry === 'tags'
-          ? [[['tags'], tags.length === 0 ? undefined : tags] as const]
-          : listGuestValues(versions, change)
+  const results = guest.changes.map((change) => {
+    const obstacle = findGuestObstacle(guest, change)
+    const values = (obstacle === null ? listGuestValues(guest, change) : []).filter(([path, value]) => {
+      const old = path.join() === 'create,storage' ? plan.storage : valueAtPath(guest.working.content, path)
       // What the lab does not name yet can only add something.
-      return all.filter(([, value]) => change.wanted !== undefined || value !== undefined)
+      return (change.wanted !== undefined || value !== undefined) && !isDeepStrictEqual(old, value)
     })
-    .filter(
-      ([path, value]) =>
-        !isDeepStrictEqual(path.join() === 'create,storage' ? plan.storage : getValue(versions.working, path), value),
-    )
-    .filter(([path, value]) => typeof value !== 'string' || !mayContainSecret(`${path.at(-1)}: ${value}`))
-  // The keys of the NICs, and those of the start order, are valid only together.
-  const groups = groupByKey(values, ([path]) =>
-    path[0] === 'addresses'
-      ? 'addresses'
-      : path
-          .slice(0, 3)
-          .join('.')
-          .replace(/startDelay|shutdownTimeout/, 'order'),
+    return { note: describeGuestChange(guest, change), obstacle, values }
+  })
+  const groups = groupByKey(
+    results.filter(({ values }) => values.length > 0),
+    ({ note }) => note.subject,
   )
-  return [...groups].map(([key, group]) => ({
-    subject: `${key} of ${host.name}`,
+  const edits = [...groups.values()].map((group) => ({
+    ...(group.find(({ note }) => note.isQuiet !== true) ?? group[0]!).note,
     file: `guests/${host.name}.yaml`,
-    update: (file) => group.reduce((value, each) => setGuestValue(defaults, value, each), file),
+    update: (file: unknown) =>
+      setGuestValues(
+        defaults,
+        guest.working,
+        file,
+        group.flatMap(({ values }) => values),
+      ),
   }))
+  return [...edits, ...results.flatMap(({ note, obstacle }) => (obstacle === null ? [] : [{ ...note, ...obstacle }]))]
+}
+
+/** A VLAN tag that was set by hand is pulled only if it causes drift, as it does for a NIC with options. */
+function listChanges(versions: GuestVersions): readonly SettingDifference[] {
+  const list = (each: GuestVersions) =>
+    listChangedSettings({ by: 'keys' }, each).filter(
+      (change) => change.wanted !== undefined || !isDefaultOrDerived(each, change),
+    )
+  const [changes, text] = [list(versions), resolveNicAliases(versions.text)]
+  const hasLostNic = changes.some(({ entry, wanted }) => {
+    const { owner } = parseGuestKey(entry)
+    return wanted !== undefined && owner?.kind === nicKind && !parseGuestLines(text).has(owner.key)
+  })
+  return hasLostNic ? list({ ...versions, text }) : changes
 }
 
 /** Whether the guest has this line without the lab naming it. */

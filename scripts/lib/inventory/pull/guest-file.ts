@@ -1,22 +1,44 @@
 /** Reads and changes the content of a guest's file, which may rely on defaults and on its networks. Pure. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Attachment, Host, Lab } from '../../../../renderers/renderer.ts'
+import { hasCloudInitDrive } from '../../../../renderers/shared/guests/disks.ts'
+import { findCreateKeyKind, listGuestItems } from '../../../../renderers/shared/guests/keys.ts'
+import { nicKind } from '../../../../renderers/shared/guests/nics.ts'
+import { locateGuestNic } from '../../../../renderers/shared/network/guest-networks.ts'
 import { applyGuestDefaults, toLongForm } from '../../definition/guest-defaults/apply-defaults.ts'
 import { asMap, type GuestDefaults } from '../../definition/guest-defaults/read-defaults.ts'
 import { isRecord } from '../../definition/is-record.ts'
+import { resolveGuestCreateOptions } from '../../definition/resolve/resolve-creation.ts'
+import { valueAtPath } from '../../definition/value-at-path.ts'
 import { serializeHost } from '../serialize-lab.ts'
-import type { KeyValue } from './guest-values.ts'
-import { getValue, setValue, updateList, type KeyPath } from './lab-edit.ts'
+import { setValue, updateList, type KeyPath } from './lab-edit.ts'
 
-/** With each NIC in its long form. */
-export function serializeGuest(lab: Lab, host: Host): unknown {
-  const file = asMap(serializeHost(lab, host, host))
-  return {
-    ...file,
-    addresses: Object.fromEntries(
-      Object.entries(asMap(file['addresses'])).map(([name, nic]) => [name, toLongForm(nic)]),
-    ),
-  }
+/** One version of a guest, with its defaults. */
+export interface GuestFile {
+  /** With each NIC in its long form, and each list of devices as a map by the keys of their lines. */
+  readonly content: unknown
+  /** By the key of each line. A disk, NIC, device or option has a `path` in `content`, but the first disk only has options. */
+  readonly lines: ReadonlyMap<string, Readonly<Record<'path' | 'optionsPath', KeyPath | undefined>>>
+}
+
+export function indexGuestFile(lab: Lab, host: Host): GuestFile {
+  const { guest, memoryMiB, tags, addresses } = host
+  const nics = Object.values(addresses).map((nic) => {
+    const { bridge, vlan } = locateGuestNic(lab, nic)
+    return { ...nic, bridge: bridge ?? '', ...(vlan !== undefined && { vlan }), at: [] }
+  })
+  const serialized = serializeHost(lab, host, host)
+  let content: unknown = serialized
+  // An import keeps Proxmox VE's spellings, such as capitals in a USB ID.
+  const create = resolveGuestCreateOptions(asMap(asMap(serialized)['create']))
+  const items = listGuestItems({ ...guest, ...create, memoryMiB, tags, nics }).map((item) => {
+    const path = item.path?.map((step) => (typeof step === 'number' ? item.key : step))
+    const value = item.path && valueAtPath(serialized, item.path)
+    if (path !== undefined)
+      content = setValue(content, path, item.kind === nicKind ? toLongForm(value) : value, mayBeEmpty)
+    return [item.key, { path, optionsPath: item.optionsPath }] as const
+  })
+  return { content, lines: new Map(items) }
 }
 
 /** Leaves out the gateways that the NICs get from their networks, and stops them from inheriting what they lack. */
@@ -33,21 +55,51 @@ export function fitNicsToNetworks({ networks }: Lab, found: Host, view: string, 
       nic.gateways.every((each) => networkGateways.includes(each))
     return isInherited ? { ...nic, gateways: [] } : nic
   }
-  return { ...found, addresses: Object.fromEntries(nics.map((nic) => [nic.network, omitInheritedSettings(nic)])) }
+  // Only the lab knows the addresses of a VM without cloud-init, and the address that a DHCP server reserves.
+  const keepLabAddresses = (nic: Attachment): Attachment => {
+    const { byDhcp, ...rest } = nic
+    const earlier = old?.addresses[nic.network]
+    if (earlier !== undefined && found.guest?.type === 'vm' && !hasCloudInitDrive(view)) {
+      const { bridge: _bridge, vlan: _vlan, mac: _mac, options: _options, ...own } = earlier
+      return { ...rest, ...own }
+    }
+    const reserved = byDhcp && earlier?.byDhcp ? earlier.addresses.filter(({ family }) => family === 4) : []
+    return { ...nic, addresses: [...reserved, ...nic.addresses] }
+  }
+  const fitted = nics.map((nic) => [nic.network, keepLabAddresses(omitInheritedSettings(nic))] as const)
+  return { ...found, addresses: Object.fromEntries(fitted) }
+}
+
+/** Undefined removes the key. */
+export type KeyValue = readonly [path: KeyPath, value: unknown]
+
+/** `values` are for one key of `working`. A list of devices is written whole, because it replaces an inherited one. */
+export function setGuestValues(
+  defaults: GuestDefaults,
+  working: GuestFile,
+  file: unknown,
+  values: readonly KeyValue[],
+): unknown {
+  const [section = '', key = ''] = values[0]?.[0] ?? []
+  if (section !== 'create' || findCreateKeyKind(key)?.type !== 'list')
+    return values.reduce((value, each) => setGuestValue(defaults, value, each), file)
+  const content = values.reduce((all, [path, value]) => setValue(all, path, value, mayBeEmpty), working.content)
+  const list = Object.values(asMap(valueAtPath(content, [section, key])))
+  return setGuestValue(defaults, file, [[section, key], list.length === 0 ? undefined : list])
 }
 
 /** Removes an inherited value with null. A NIC keeps its short form if it can. */
-export function setGuestValue(defaults: GuestDefaults, file: unknown, [path, value]: KeyValue): unknown {
+function setGuestValue(defaults: GuestDefaults, file: unknown, [path, value]: KeyValue): unknown {
   const nicPath = path.slice(0, 2)
-  const nic = getValue(file, nicPath)
+  const nic = valueAtPath(file, nicPath)
   const isShort = path[0] === 'addresses' && !isRecord(nic)
   const expanded = isShort && nic !== undefined ? setValue(file, nicPath, toLongForm(nic), mayBeEmpty) : file
-  const next = Array.isArray(value) ? (updateList(getValue(file, path), value) ?? []) : value
+  const next = Array.isArray(value) ? (updateList(valueAtPath(file, path), value) ?? []) : value
   const changed = setValue(expanded, path, next, mayBeEmpty)
   const isInherited =
-    value === undefined && getValue(applyGuestDefaults('', changed, defaults).value, path) !== undefined
+    value === undefined && valueAtPath(applyGuestDefaults('', changed, defaults).value, path) !== undefined
   const result = isInherited ? setValue(expanded, path, null, mayBeEmpty) : changed
-  return isShort ? setValue(result, nicPath, toShortForm(getValue(result, nicPath)), mayBeEmpty) : result
+  return isShort ? setValue(result, nicPath, toShortForm(valueAtPath(result, nicPath)), mayBeEmpty) : result
 }
 
 function mayBeEmpty(path: KeyPath): boolean {
@@ -65,10 +117,11 @@ export function omitDefaults(defaults: GuestDefaults, file: unknown): unknown {
     own === undefined
       ? [path]
       : Object.entries(asMap(merged)).flatMap(([key, inner]) =>
-          listInherited(inner, getValue(path[0] === 'addresses' && path.length === 2 ? toLongForm(own) : own, [key]), [
-            ...path,
-            key,
-          ]),
+          listInherited(
+            inner,
+            valueAtPath(path[0] === 'addresses' && path.length === 2 ? toLongForm(own) : own, [key]),
+            [...path, key],
+          ),
         )
   return listInherited(applyGuestDefaults('', file, defaults).value, file, [])
     .filter((path) => !['backup', 'after', 'timeoutFactor', 'create,restart'].includes(path.join()))

@@ -1,11 +1,21 @@
 /** Edits of the lab's files, as values. Pure. */
+import { findKeySpelling } from '../../../../renderers/shared/formats/normalize-path.ts'
 import { asMap } from '../../definition/guest-defaults/read-defaults.ts'
+import { valueAtPath } from '../../definition/value-at-path.ts'
 
 export type KeyPath = readonly string[]
 
-export interface LabEdit {
-  /** What the edit is about, for the message if it cannot be made. */
+/** What a note says about a change that is not pulled. */
+export interface PullSubject {
+  /** What the change is about. */
   readonly subject: string
+  /** What the user can do then. */
+  readonly next?: string
+  /** Set if it needs no note, because it is not drift and not new. */
+  readonly isQuiet?: boolean
+}
+
+export interface LabEdit extends PullSubject {
   /** Relative to the lab's folder. The file need not exist. */
   readonly file: string
   readonly update: (value: unknown) => unknown
@@ -13,9 +23,12 @@ export interface LabEdit {
   readonly grant?: string
 }
 
-export function getValue(value: unknown, path: KeyPath): unknown {
-  return path.reduce((inner, key) => (Object.hasOwn(asMap(inner), key) ? asMap(inner)[key] : undefined), value)
+/** A change for which there is no edit. */
+export interface PullObstacle extends PullSubject {
+  readonly reason: string
 }
+
+export const changeByHandAdvice = 'change it in Proxmox VE and pull again'
 
 /** Undefined removes the key, and also the maps that this leaves empty, unless `mayBeEmpty` accepts their path. */
 export function setValue(
@@ -26,8 +39,9 @@ export function setValue(
 ): unknown {
   const [key, parentPath] = [path.at(-1), path.slice(0, -1)]
   if (key === undefined) return value
-  if (getValue(root, path) === value) return root
-  const entries = Object.entries({ ...asMap(getValue(root, parentPath)), [key]: value }).filter(
+  if (valueAtPath(root, path) === value) return root
+  const parent = asMap(valueAtPath(root, parentPath))
+  const entries = Object.entries({ ...parent, [findKeySpelling(parent, key)]: value }).filter(
     ([, each]) => each !== undefined,
   )
   return setValue(

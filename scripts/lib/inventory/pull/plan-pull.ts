@@ -6,7 +6,7 @@ import { isConfigOfGuest, wildcardNodeInGuestConfigPath } from '../../../../rend
 import { getSchemaValidator } from '../../definition/schema/schema-validator.ts'
 import { describeDiskDrift } from '../../deployment/proxmox-guests/disks/disk-problems.ts'
 import { findDriftedFiles } from '../../deployment/state/assess.ts'
-import { describeSettingDifference, describeSubject } from '../../deployment/state/describe-setting.ts'
+import { describeSettingDifference, describeSubject, labKeysByField } from '../../deployment/state/describe-setting.ts'
 import type { HostFacts } from '../../deployment/state/facts.ts'
 import { dedupeFilesSharedByPmxcfs } from '../../deployment/state/pmxcfs-sharing.ts'
 import {
@@ -21,6 +21,7 @@ import { mayContainSecret } from '../secrets/detect-secrets.ts'
 import { findAccountEdit } from './account-edits.ts'
 import { hasUndeployedEdit, listChangedSettings } from './changed-settings.ts'
 import { storageCfgPath, takeClusterSnapshot, userCfgPath, type ClusterSnapshot } from './cluster-snapshot.ts'
+import { changeByHandAdvice, type LabEdit, type PullObstacle } from './lab-edit.ts'
 import { pullGuests } from './pull-guests.ts'
 import { createPullState, type PullState } from './pull-state.ts'
 import { findStorageEdit } from './storage-edits.ts'
@@ -109,11 +110,17 @@ function pullServiceFile(
       .exec(entry)
       ?.slice(1)
       .some((id) => !stableVmids.includes(id)) === true
-  const edits = listChangedSettings(own, versions).flatMap((change) => {
+  const edits = listChangedSettings(own, versions).flatMap((change): readonly (LabEdit | PullObstacle)[] => {
     const edit = isAboutAbsentGuest(change.entry) ? null : findEdit(lab, service, change)
-    return edit === null
-      ? []
-      : [{ ...edit, subject: describeSubject(rendering, path, change.entry), file: 'services/proxmox.yaml' }]
+    const { entry, field, wanted } = change
+    const key = field === null ? '' : `${labKeysByField.get(field) ?? field} of `
+    const note = {
+      subject: `${key}${describeSubject(rendering, path, entry)}`,
+      next: changeByHandAdvice,
+      isQuiet: wanted === undefined && state.cluster.untouched.has(path),
+    }
+    if (edit === 'unreadable') return [{ ...note, reason: 'the lab cannot express what Proxmox VE has' }]
+    return edit === null ? [] : [{ ...note, ...edit, file: 'services/proxmox.yaml' }]
   })
   state.apply(edits)
 }

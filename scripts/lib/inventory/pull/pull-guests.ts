@@ -1,5 +1,7 @@
 /** Brings the settings and nodes of the lab's guests, and the guests that were created by hand, into the lab. Pure. */
 import { listNodes, type Host, type ImportRemark } from '../../../../renderers/renderer.ts'
+import { bootDiskSlot } from '../../../../renderers/shared/guests/disks.ts'
+import { importGuestSettings } from '../../../../renderers/shared/guests/import-settings.ts'
 import {
   asMap,
   guestDefaultsFile,
@@ -13,7 +15,7 @@ import { serializeHost } from '../serialize-lab.ts'
 import type { ClusterGuest } from './cluster-snapshot.ts'
 import { listGuestEdits } from './guest-edits.ts'
 import { fitNicsToNetworks, omitDefaults } from './guest-file.ts'
-import type { LabEdit } from './lab-edit.ts'
+import type { LabEdit, PullObstacle } from './lab-edit.ts'
 import type { PullState } from './pull-state.ts'
 import type { WorkingTree } from './working-tree.ts'
 
@@ -37,7 +39,7 @@ export function pullGuests(state: PullState): void {
     working: indexCoManagedFiles(Object.values(rendering.hosts)),
   }
   const hosts = new Map(Object.values(lab.hosts).map((host) => [host.guest?.vmid, host]))
-  const edits: LabEdit[] = []
+  const edits: (LabEdit | PullObstacle)[] = []
   for (const guest of state.cluster.guests.filter(
     ({ fact }) => state.selectedVmids?.includes(fact.vmid) ?? fact.isTemplate !== true,
   )) {
@@ -68,7 +70,7 @@ function listReservedTags({ lab, sources }: WorkingTree, { byTag }: GuestDefault
 
 function readGuest(
   { state, reservedTags }: GuestContext,
-  { fact }: ClusterGuest,
+  fact: ClusterGuest['fact'],
   takenNames: readonly string[],
   remarks: ImportRemark[],
 ): Host | undefined {
@@ -82,22 +84,32 @@ function readGuest(
   })[0]
 }
 
-function listSettingEdits(context: GuestContext, guest: ClusterGuest, host: Host): readonly LabEdit[] {
+/** An import takes the first disk of a VM from the boot order, but the lab's one stays the first if that order changes. */
+function keepFirstDisk({ fact, config }: ClusterGuest, { guest }: Host): ClusterGuest['fact'] {
+  if (fact.type !== 'vm') return fact
+  const values = new Map(config.values).set('boot', `order=${bootDiskSlot(guest?.create ?? {})}`)
+  const { create } = importGuestSettings(fact.type, fact.vmid, { ...config, values })
+  return { ...fact, create: { ...create, options: fact.create?.options ?? {} } }
+}
+
+function listSettingEdits(context: GuestContext, guest: ClusterGuest, host: Host): readonly (LabEdit | PullObstacle)[] {
   const { state, defaults, reservedTags, working } = context
   const {
     fact: { tags = [], pendingKeys, feet },
     path,
   } = guest
   const [plan, deployed] = [state.tree.rendering.guests?.[host.name], state.cluster.deployed.get(path)]
-  const found = readGuest(context, guest, [], [])
+  const found = readGuest(context, keepFirstDisk(guest, host), [], [])
   if (plan === undefined || deployed === undefined || found?.guest?.create === undefined) return []
+  // An import or an earlier pull has reported what the lab lacks of such a guest.
+  const isQuiet = state.selectedVmids === null && state.cluster.untouched.has(path)
   // Proxmox VE may have written a tag of the lab in lower case.
   const asStored = (tag: string) => (tags.includes(tag) ? tag : tag.toLowerCase())
   const kept = host.tags.filter((tag) => tags.includes(asStored(tag)))
   const added = tags.filter((tag) => !kept.map(asStored).includes(tag))
-  for (const tag of added.filter((each) => !found.tags.includes(each)))
+  for (const tag of added.filter((each) => !isQuiet && !found.tags.includes(each)))
     state.notes.push(`the tag "${tag}" stays on ${host.name} only, because the lab would select hosts by it`)
-  if (feet.length > Object.keys(found.addresses).length)
+  if (!isQuiet && feet.length > Object.keys(found.addresses).length)
     state.notes.push(
       `a NIC of ${host.name} is not pulled, because it has no address or no network of its own in networks.yaml`,
     )
@@ -108,6 +120,8 @@ function listSettingEdits(context: GuestContext, guest: ClusterGuest, host: Host
   const versions = {
     host,
     plan,
+    node: guest.fact.node,
+    isQuiet,
     imported: { ...found, tags: [...kept, ...added.filter((tag) => found.tags.includes(tag))] },
     deployed,
     working: working.get(path),
@@ -151,7 +165,7 @@ function addGuest(context: GuestContext, guest: ClusterGuest): void {
   const fileNames = sources.flatMap(({ path }) => /^guests\/(.*)\.yaml$/.exec(path)?.[1] ?? [])
   const found = readGuest(
     context,
-    guest,
+    guest.fact,
     [...fileNames, ...context.reservedTags, ...Object.values(lab.hosts).flatMap(({ tags }) => tags)],
     remarks,
   )

@@ -1,7 +1,7 @@
 /** What a pull has collected so far. */
 import type { HostFacts } from '../../deployment/state/facts.ts'
 import type { ClusterSnapshot } from './cluster-snapshot.ts'
-import type { LabEdit } from './lab-edit.ts'
+import type { LabEdit, PullObstacle } from './lab-edit.ts'
 import { applyEdits, type EditingContext, type WorkingTree } from './working-tree.ts'
 
 export interface PullState {
@@ -14,7 +14,7 @@ export interface PullState {
   readonly conflicts: string[]
   readonly notes: string[]
   /** Makes those of the edits that the lab can take, and notes the others. */
-  apply(edits: readonly LabEdit[]): void
+  apply(changes: readonly (LabEdit | PullObstacle)[]): void
 }
 
 export function createPullState(
@@ -26,11 +26,17 @@ export function createPullState(
     permissions: [],
     conflicts: [],
     notes: [],
-    apply(edits) {
+    apply(changes) {
+      const edits = changes.filter((each) => 'update' in each)
       const { tree, applied, refused } = applyEdits(context, state.tree, edits)
       state.tree = tree
       state.permissions.push(...applied.flatMap(({ grant }) => grant ?? []))
-      state.notes.push(...[...refused].map(([{ subject }, reason]) => `${subject} is not pulled: ${reason}`))
+      for (const change of changes) {
+        const { subject, next, isQuiet } = change
+        const reason = 'reason' in change ? change.reason : refused.get(change)
+        if (reason !== undefined && isQuiet !== true)
+          state.notes.push(`${subject} is not pulled: ${reason}${next === undefined ? '' : `; ${next}`}`)
+      }
     },
   }
   return state

@@ -1,42 +1,45 @@
 /** Finds the edit of services/proxmox.yaml for a change in storage.cfg. Pure. */
 import type { Lab } from '../../../../renderers/renderer.ts'
+import { formatFlag } from '../../../../renderers/shared/guests/properties.ts'
 import { asMap } from '../../definition/guest-defaults/read-defaults.ts'
 import { isRecord } from '../../definition/is-record.ts'
+import { valueAtPath } from '../../definition/value-at-path.ts'
 import { labKeysByField } from '../../deployment/state/describe-setting.ts'
 import type { SettingDifference } from '../../deployment/state/setting-drift.ts'
-import { getValue, setValue, updateList, type KeyPath, type LabEdit } from './lab-edit.ts'
+import type { ServiceEdit } from './account-edits.ts'
+import { setValue, updateList, type KeyPath } from './lab-edit.ts'
 
 const commonKeys = ['content', 'nodes', 'shared', 'sparse', 'mountpoint']
 const installerStorages = ['local', 'local-btrfs', 'local-lvm', 'local-zfs']
 
-/** `found` is the service as an import reads it. Returns null if the lab does not take the change. */
+/** `found` is the service as an import reads it. */
 export function findStorageEdit(
   lab: Lab,
   found: unknown,
   { entry, field, wanted, actual }: SettingDifference,
-): Pick<LabEdit, 'update'> | null {
+): ServiceEdit {
   const base = ['storage', entry]
-  const old = getValue(lab.services['proxmox'], base)
-  const copy = (keys: KeyPath, fallback?: string) => ({
-    update(file: unknown) {
-      const path = [...base, ...keys]
-      const value = getValue(found, path) ?? fallback
-      return setValue(
+  const old = valueAtPath(lab.services['proxmox'], base)
+  const copy = (keys: KeyPath, fallback?: string): ServiceEdit => {
+    const path = [...base, ...keys]
+    const value = valueAtPath(found, path) ?? fallback
+    if (value === undefined && formatFlag(actual ?? 0) !== '0') return 'unreadable'
+    const update = (file: unknown) =>
+      setValue(
         file,
         path,
-        Array.isArray(value) ? updateList(getValue(file, path), value) : value,
+        Array.isArray(value) ? updateList(valueAtPath(file, path), value) : value,
         ({ length }) => length !== 1,
       )
-    },
-  })
+    return { update }
+  }
   if (field === null)
     return actual === undefined || (old === undefined && !installerStorages.includes(entry)) ? copy([]) : null
   if (field === ':type') return copy([])
   const key = labKeysByField.get(field) ?? field
   if (commonKeys.includes(key)) return copy([key])
   const [type = '', location] = Object.entries(asMap(old)).find(([name]) => !commonKeys.includes(name)) ?? []
+  if (wanted === undefined && valueAtPath(found, [...base, type, key]) === undefined) return null
   // An import leaves out the settings that belong to a password.
-  if (isRecord(location))
-    return copy([type, key], wanted === undefined || !Object.hasOwn(location, key) ? undefined : actual)
-  return wanted === undefined ? null : copy([type])
+  return isRecord(location) ? copy([type, key], Object.hasOwn(location, key) ? actual : undefined) : copy([type])
 }

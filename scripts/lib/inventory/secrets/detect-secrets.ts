@@ -55,6 +55,17 @@ export function mayContainSecret(text: string): boolean {
   return findFirstLineWithSecret(text) !== null
 }
 
+/** A guest's notes are Markdown, in which "#" starts no comment, and markup may separate a keyword from its value. */
+const notesPattern = new RegExp(
+  String.raw`(?<![a-z])(?:(?:${keywords})(?![a-z])|(?:pw|pin)\W*[:=])[\W_]*\w|\b(?:login|user)\W+\S+ / \S`,
+  'i',
+)
+
+/** `key` is one of a guest's `create.options`. */
+export function mayOptionContainSecret(key: string, value: string | number | boolean): boolean {
+  return mayContainSecret(`${key}: ${value}`) || (key === 'description' && notesPattern.test(String(value)))
+}
+
 /**
  * Why a file must not be imported; null if it is safe. A file that is not world-readable counts as sensitive even if no
  * pattern matches, unless `isPlain` says that its format cannot contain secrets.
