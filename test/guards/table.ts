@@ -496,6 +496,7 @@ const tested: GuardTable['tested'] = {
   ],
   'deployment/proxmox-guests/guest-sources': [
     ['createAndStartGuest: notInstalledError', 'a managed VM with an ISO is started'],
+    ['refuseLargeTemplate', 'a clone needs a template'],
     ['refuseExcludedVendorNodes', 'a VM with cloud-init data is created only once'],
     ['addUncreatedGuestsToHostSurvey: missingExistingGuestsError', 'a guest with existing: true is never created'],
   ],
@@ -505,10 +506,19 @@ const tested: GuardTable['tested'] = {
   ],
   'deployment/proxmox-guests/hardware-conflicts': [
     ['preflightChecks: «refuseGuestHardwareConflict(state)» → []', 'a deployment with a hardware conflict is refused before its first step'],
-    ['refuseGuestHardwareConflict', 'a slot or mount point that holds'],
+    ['refuseRejectedOptions', 'an option that Proxmox VE would reject stops the dry run'],
+    ['refuseGuestHardwareConflict: refuseRejectedOptions', 'an option that Proxmox VE would reject stops the dry run'],
+    ['refuseGuestHardwareConflict: createRunRefusedError', 'a slot or mount point that holds'],
   ],
   'deployment/proxmox-guests/migrate-guest': [
     ['migrateGuest', 'if an HA migration fails'],
+  ],
+  'deployment/proxmox-guests/missing-paths': [
+    ['refusePath', 'the dry run refuses a new container'],
+    ['planCreation: refuseNewGuestWithMissingPaths', 'a folder that the steps may provide is checked'],
+    ['refuseNewGuestWithMissingPaths', 'a folder that the steps may provide is checked'],
+    ['executePlan: refuseStepWithMissingPaths', 'a mount that is added to a running container'],
+    ['refuseStepWithMissingPaths', 'a mount that is added to a running container'],
   ],
   'deployment/proxmox-guests/new-guest': [
     ['waitForCreation: creationFailedError', 'a guest that takes the VMID just before the creation is left alone'],
@@ -921,7 +931,7 @@ const tested: GuardTable['tested'] = {
     ['refuseEndpointsWithoutPinnedKeys', 'a missing pin is reported before the first step'],
   ],
   'deployment/traffic/deploy': [
-    ['executePlan', 'a connection that appears during the run'],
+    ['executePlan: refuseStepClosingUsedPorts', 'a connection that appears during the run'],
     ['preflightChecks: refuseFirewallBlockingLabTraffic', 'closing a port in use is refused before anything changes'],
     ['refuseFirewallBlockingLabTraffic', 'closing a port in use is refused before anything changes'],
     ['refuseStepClosingUsedPorts', 'a connection that appears during the run'],
