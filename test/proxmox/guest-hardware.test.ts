@@ -3,7 +3,8 @@
  * /usr/share/pve-edk2-firmware. The VM's disk is empty, so it only runs its firmware.
  */
 import * as assert from 'uvu/assert'
-import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
+import { quoteShellWord } from '../../scripts/lib/quote-shell-word.ts'
+import { bootLab, lanLab, templateVolume, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { assertReimportChangesNothing } from './harness/reimport.ts'
 import { restartVmScript } from './harness/restart-vm.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
@@ -16,7 +17,7 @@ let nodes: ProxmoxNodes
 const sh = (script: string) => nodes.sh('pve1', script)
 const config = (vmid: number) => sh(`cat /etc/pve/nodes/pve1/*/${vmid}.conf`)
 /** It changes when the container restarts. */
-const initPid = () => sh('lxc-info --name 110 --pid')
+const initPid = (vmid = 110) => sh(`lxc-info --name ${vmid} --pid`)
 
 let media: object = {
   storage: 'local-zfs',
@@ -111,10 +112,10 @@ test('a bind mount is added at once, beside a hand-made device', async () => {
   assert.is(await initPid(), before)
 })
 
-test('a bind mount whose folder is missing is rolled back', async () => {
+test('a bind mount whose folder is missing is refused', async () => {
   const before = await config(110)
   changeContainer({ bindMounts: { '/media': { source: '/srv/missing' } }, devices: undefined })
-  await user.quorate('deploy --apply', 3)
+  assert.match((await user.quorate('deploy --apply', 4)).output, 'has no folder /srv/missing')
   assert.is(await config(110), before)
   assert.is(await sh('pct exec 110 -- cat /media/title'), 'film')
 })
@@ -126,10 +127,88 @@ test('changing a bind mount and removing devices restarts the container', async 
   assert.equal((await config(110)).match(/^(?:dev|mp|\[).*/gm), ['dev1: /dev/fuse', 'mp0: /srv/music,mp=/media'])
 })
 
-test('after both guests are imported into a new lab, a deployment changes nothing', async () => {
-  const { guests } = await assertReimportChangesNothing(nodes, ['desk', 'media'])
+const odd = String.raw`/Tom & Jerry's "$1*" (100%): a\n|b`
+const firstPaths = {
+  bindMounts: { '/my films/': { source: '/srv/my films/' } },
+  mounts: { '/my data/': { disk: '1GiB' } },
+}
+const laterPaths = (end: string) => ({
+  bindMounts: { [`/my films${end}`]: { source: `/srv/my films${end}` }, [odd + end]: { source: `/srv${odd}${end}` } },
+  mounts: { [`/my data${end}`]: { disk: '2GiB' }, [`/disk${odd}=${end}`]: { disk: '1GiB' } },
+})
+
+function changeLibrary(create: object) {
+  const guest = { type: 'lxc', vmid: 111, node: 'pve1', os: 'other', addresses: { lan: '192.0.2.111' } }
+  const source = { template: templateVolume, storage: 'local-zfs' }
+  user.commit({ 'guests/library.yaml': JSON.stringify({ ...guest, create: { ...source, ...create } }) })
+}
+
+const runInLibrary = (...words: readonly string[]) => sh(`pct exec 111 -- ${words.map(quoteShellWord).join(' ')}`)
+const readTitles = (...folders: readonly string[]) => runInLibrary('cat', ...folders.map((each) => `${each}/title`))
+const listMounts = async () => (await config(111)).match(/^(?:mp|unused|\[).*/gm) ?? []
+
+test('a container is created with paths that have a space and a trailing slash', async () => {
+  for (const folder of ['/srv/my films', `/srv${odd}`].map(quoteShellWord))
+    await sh(`mkdir -m 755 ${folder}; echo bound >${folder}/title`)
+  changeLibrary(firstPaths)
+  await user.deploy()
+  await runInLibrary('cp', '/my films/title', '/my data/title')
+  await assertConfig(111, /^mp0: .*,mp=\/my data,/m, /^mp1: \/srv\/my films,mp=\/my films$/m)
+})
+
+test('such paths are added and grown at once, and are mounted again after a restart', async () => {
+  const before = await initPid(111)
+  changeLibrary(laterPaths('/'))
+  await user.deploy()
+  assert.is(await initPid(111), before)
+  await assertConfig(111, /^mp0: .*size=2G/m)
+  await runInLibrary('cp', `${odd}/title`, `/disk${odd}=/title`)
+  await sh('pct reboot 111')
+  assert.is(await readTitles('/my films', '/my data', odd, `/disk${odd}=`), 'bound\nbound\nbound\nbound')
+  await runInLibrary('mountpoint', `/disk${odd}=`)
+})
+
+test('another spelling, by hand or in the lab, changes nothing', async () => {
+  await sh(`pct stop 111; pct set 111 --mp1 '/srv//my films/,mp=/my films/' --mp7 'local-zfs:1,mp=/by hand/'
+    pct set 111 --mp0 "$(pct config 111 | sed -n 's,^mp0: \\(.*/my data\\),\\1/,p')"; pct start 111`)
+  const before = [await listMounts(), await initPid(111)]
+  await assertConfig(111, /^mp0: .*,mp=\/my data\/,/m)
+  changeLibrary(laterPaths(''))
+  await user.quorate('drift')
+  assert.match((await user.quorate('deploy --apply')).output, ' 0 steps confirmed')
+  const { mounts, bindMounts } = laterPaths('')
+  changeLibrary({ bindMounts, mounts: { ...mounts, '/by hand': { disk: '1GiB', backup: false } } })
+  await user.deploy()
+  assert.equal([await listMounts(), await initPid(111)], before)
+})
+
+test('a revert removes the bind mount, and keeps the disks', async () => {
+  const before = await listMounts()
+  // A disk cannot shrink.
+  changeLibrary({ ...firstPaths, mounts: { '/my data/': { disk: '2GiB' } } })
+  await user.deploy()
+  assert.equal(
+    await listMounts(),
+    before.filter((line) => !line.includes(`/srv${odd}`)),
+  )
+  assert.is(await readTitles('/my films', '/my data', `/disk${odd}=`), 'bound\nbound\nbound')
+})
+
+test('pct garbles a path outside ASCII, which is why the lab refuses one', async () => {
+  const store = (locale: string) => `LC_ALL=${locale} pct set 111 --mp9 /srv/Bücher,mp=/books
+    grep -ac '^mp9: /srv/Bücher' /etc/pve/lxc/111.conf || :; pct set 111 --delete mp9`
+  assert.is(await sh(`mkdir /srv/Bücher; pct stop 111; ${store('C')}; ${store('C.UTF-8')}`), '0\n0')
+})
+
+test('after all guests are imported into a new lab, a deployment changes nothing', async () => {
+  const { guests } = await assertReimportChangesNothing(nodes, ['desk', 'media', 'library'])
   assert.equal([guests['desk']?.create?.['firmware'], guests['desk']?.create?.['tpm']], ['uefi', true])
   assert.equal(guests['media']?.create?.['bindMounts'], { '/media': { source: '/srv/music' } })
+  assert.equal(Object.keys(guests['library']?.create?.['mounts'] ?? {}).toSorted(), [
+    '/by hand',
+    `/disk${odd}=`,
+    '/my data',
+  ])
   assert.equal(guests['media']?.create?.['devices'], { '/dev/fuse': {} })
 })
 
