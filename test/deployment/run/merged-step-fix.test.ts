@@ -39,7 +39,7 @@ function judgeAfter(failing: LabRendering, next: readonly LabRendering[]) {
 }
 
 test('if the failure names the file of one guest, changing that guest is a fix, and changing another is not', async () => {
-  const invalid = { cores: 2, options: { bogus: 1 } }
+  const invalid = { cores: 2, restart: false, options: { bogus: 1 } }
   const next = [render({ cores: 1 }, { cores: 2 }), render(invalid, { cores: 3 })]
   assert.equal(await judgeAfter(render(invalid, { cores: 2 }), next), [['110.conf'], ['fix', 'other']])
 })

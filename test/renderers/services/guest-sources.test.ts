@@ -62,6 +62,14 @@ test('the demo and rehearsals get a plan that needs no download, template or ven
   }
 })
 
+test('the demo and rehearsals create every container from a template that they have', () => {
+  for (const template of ['local:vztmpl/own.tar.zst', 'ubuntu-22.04-standard'])
+    assert.is(
+      substituteGuestSources(render({ template }, { type: 'lxc' })).guests?.['wiki']?.template?.name,
+      'debian-13-standard',
+    )
+})
+
 test('cloud-init data with a secret is refused', () => {
   const secrets = [
     { password: 'hunter2' },
