@@ -61,7 +61,10 @@ function describeLargerDisks({ name: host, wanted: lab, actual }: GuestHardwareS
   const print = (lines: GuestLines) => [...lines].map((line) => `${line.join(': ')}\n`).join('')
   return findLargerDisks(print(lab), print(actual)).map(({ key, wanted, size }) => {
     const disk = describeGuestKeyWithoutArticle(key)
-    return `the ${disk} of ${host} stays at ${size}iB instead of ${wanted}iB, because a disk cannot shrink; write that size in guests/${host}.yaml`
+    const next = /^\d+[GT]$/.test(size)
+      ? `write that size in guests/${host}.yaml`
+      : 'run "quorate pull", which says how to round it up to whole GiB'
+    return `the ${disk} of ${host} stays at ${size}iB instead of ${wanted}iB, because a disk cannot shrink; ${next}`
   })
 }
 
