@@ -33,10 +33,8 @@ sub describe {
 print JSON->new->ascii->allow_unknown->allow_blessed->encode([map { describe($_) } PVE::QemuServer::json_config_properties({}), PVE::LXC::Config->json_config_properties({})])'`
 
 const nodes = await bootNodes(1)
-const [vm = {}, lxc = {}] = JSON.parse(await nodes.sh('pve1', script).finally(() => nodes.twin.close())) as Record<
-  string,
-  PveSchema
->[]
+const [vm = {}, lxc = {}] = JSON.parse(await nodes.sh('pve1', script)) as Record<string, PveSchema>[]
+test.after(() => nodes.twin.close())
 
 const hardware = {
   scsi: [vm['scsi0'], diskKind],
