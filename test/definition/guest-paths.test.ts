@@ -39,7 +39,7 @@ for (const [place, format] of Object.entries(places)) {
     const path = String.raw`/..a/ b:c/%3A 100%|@+~#;{x}[*?]/Tom & Jerry's ("$1")\n`
     const lines = [...formatGuestLines(load(format(path)).create ?? {})]
     assert.equal(lines.length, 1)
-    const [[key = '', value = ''] = []] = lines
+    const [key, value] = lines[0]!
     assert.match(key, /^[^ :|]+$/)
     assert.ok([parseGuestKey(key).name, value].some((each) => each.endsWith(path)))
   })
