@@ -23,7 +23,6 @@ const vm = (lines: string, nic = '') => ({
 test('notes of several lines become a block scalar, and the comments stay', () => {
   const block = '    description: |-\n      # Wiki: 1\n\n        - a\n'
   for (const [before, after] of [
-    ['create: {}\n', `create:\n  options:\n${block}`],
     [
       'create: { swap: 512MiB, options: { description: Wiki } } # why\n',
       `create: # why\n  swap: 512MiB\n  options:\n${block}`,
@@ -44,15 +43,23 @@ test('notes of several lines become a block scalar, and the comments stay', () =
     )
 })
 
-test('import takes notes, unless they may contain a secret', () => {
-  const importNotes = (notes: string) => {
-    const { sources, remarks } = importNodeWithGuests(container(notes))
-    return `${sources.find(({ path }) => path === file)?.text}${remarks.map(({ message }) => message).join()}`
-  }
-  assert.match(importNotes('#Wiki\n#\n#caf%C3%A9%3A 100%25\n'), 'description: |-\n      Wiki\n\n      café: 100%\n')
+test('notes that the lab does not set stay on the guest, without a word from pull', () => {
+  const onNode = container('#Wiki\n#\n#Password%3A hunter2\n')
+  const { sources, remarks } = importNodeWithGuests(onNode)
+  assert.not.match(sources.find(({ path }) => path === file)!.text, 'description')
+  assert.match(remarks.map(({ message }) => message).join(), 'description')
+  const { written, notes } = pull(loadContainer('create: { swap: 512MiB }\n'), container('#Token%3A a\nswap: 512\n'))
+  assert.equal([written, notes], [{}, []])
+})
+
+test('notes are pulled, unless they may contain a secret', () => {
+  const pullNotes = (notes: string) =>
+    pull(loadContainer('create:\n  options:\n    description: Wiki\n'), container(notes))
+  assert.match(pullNotes('#Wiki\n#\n#caf%C3%A9%3A 100%25\n').written[file]!, '|-\n      Wiki\n\n      café: 100%\n')
   for (const secret of ['%23 Password hunter2', '**Token**%3A hunter2', 'PW%3A hunter2', 'Login%3A admin / hunter2']) {
-    assert.not.match(importNotes(`#Wiki\n#${secret}\n`), 'hunter2')
-    assert.match(importNotes(`#Wiki\n#${secret}\n`), 'description (it may contain a secret)')
+    const { written, notes } = pullNotes(`#Wiki\n#${secret}\n`)
+    assert.equal(written, {})
+    assert.match(notes.join(), 'it may contain a secret')
   }
 })
 

@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert'
 import { parse, parseDocument, stringify } from 'yaml'
 import { guestKeyKinds, parseGuestKey, parseGuestLines } from '../../renderers/shared/guests/keys.ts'
 import type { GuestKeyKind, GuestType } from '../../renderers/shared/guests/kind.ts'
+import { decodeDescription, viewDescription } from '../../renderers/shared/guests/options.ts'
 import { normalizeGuestConfig } from '../../renderers/shared/guests/view.ts'
 import { guestConfigPath } from './guest-configs.ts'
 import { listDeployedChanges, listDrift, loadLab, pull, type LoadedLab } from './pull-bench.ts'
@@ -188,8 +189,11 @@ const emptyLab = loadLab({})
 function createLab(type: GuestType, config: Config, inherits: readonly boolean[], isFlow: boolean): LoadedLab {
   const { written, notes } = pull(emptyLab, formatConfig(type, config))
   assert.type(written[file], 'string', notes.join())
-  const { create, ...guest } = parse(written[file]!) as { create: object }
-  const keys = Object.entries(create)
+  const { create, ...guest } = parse(written[file]!) as { create: { options?: object } }
+  // Notes are pulled only if the lab sets them.
+  const [[, description = ''] = []] = viewDescription(config['#']!.split('\n'))
+  const options = { ...create.options, description: decodeDescription(description) }
+  const keys = Object.entries({ ...create, options })
   const shared = keys.filter(([key], index) => inherits[index] === true && !['existing', 'nodeDisks'].includes(key))
   const own = { ...guest, create: Object.fromEntries(keys.filter((each) => !shared.includes(each))) }
   const text = isFlow

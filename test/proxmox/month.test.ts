@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
+import { parseDocument } from 'yaml'
 import { sampleArchiveScript } from '../twin/machines/inside/sample-package.ts'
 import { assertIdle } from './harness/lost-lab.ts'
 import { bootNodes, templateVolume, type ProxmoxNodes } from './harness/nodes.ts'
@@ -87,7 +88,6 @@ test('fifteen guests are imported into a repository from init, and nothing chang
   await user.quorate('import pve1=192.0.2.11 --known-hosts lab/known_hosts --out ../found')
   user.shell('rm -r lab; mv ../found lab; [ "$(ls lab/guests | wc -l)" = 15 ]')
   assert.match(read('lab.yaml'), 'name: my-lab')
-  assert.match(read('guests/wiki.yaml'), 'description: |-\n      # Wiki\n\n      Owner: me\n')
   assert.match(read('guests/docs.yaml'), '/my books:\n      source: /srv/my books\n')
   user.commit()
   assert.match((await user.deploy()).output, ' 0 steps confirmed')
@@ -135,6 +135,10 @@ test('changes and a new guest that were made through the API are pulled into the
 const readNotes = () => sh("sed -n 's/^#//p' /etc/pve/lxc/101.conf")
 
 test('notes, a new bind mount and disks that grew by 1.5 GiB are pulled, once the disks are rounded up as pull says', async () => {
+  const wiki = parseDocument(read('guests/wiki.yaml'))
+  wiki.setIn(['create', 'options', 'description'], '# Wiki\n\nOwner: me')
+  user.commit({ 'guests/wiki.yaml': wiki.toString() })
+  await user.deploy()
   await sh(`pvesh set /nodes/pve1/lxc/101/config --description "# Wiki\n\n  - 100% up\nOwner: you\n"
     pct set 103 --mp1 "/srv/my books/,mp=/more books/"; pct resize 102 rootfs +1536M; qm disk resize 114 scsi1 +1536M`)
   assert.match((await user.quorate('drift', 1)).output, /wiki: description has changed[^]*run: quorate pull/)

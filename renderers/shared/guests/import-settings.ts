@@ -4,11 +4,14 @@ import type { GuestImportFact } from '../model/import-reader.ts'
 import { createGuestConfigReader, omitEmptyValues, type GuestConfigReader } from './config-reader.ts'
 import { hasCloudInitDrive } from './disks.ts'
 import { guestKeyKinds } from './keys.ts'
-import type { GuestLine, GuestType, LabGuest } from './kind.ts'
+import type { GuestType, LabGuest } from './kind.ts'
 import { isPassThroughOption } from './option-refusals.ts'
-import { decodeDescription, formatOptionValue, viewDescription } from './options.ts'
+import { decodeDescription, formatOptionValue } from './options.ts'
 
-/** The keys that are not part of `create`, and those that Proxmox VE generates for each guest. */
+/**
+ * The keys that are not part of `create`, and those that Proxmox VE generates for each guest. Notes stay on the guest,
+ * because people and scripts edit them there, which would be drift.
+ */
 const ignoredKeys = /^(?:hostname|name|net\d+|ipconfig\d+|tags|description|digest|meta|parent|smbios1|vmgenid)$/
 
 export function importGuestSettings(
@@ -16,7 +19,7 @@ export function importGuestSettings(
   vmid: number,
   parsed: ParsedGuestConfig,
 ): Pick<GuestImportFact, 'create' | 'memoryMiB' | 'unmanaged' | 'pendingKeys' | 'whyNoCreate'> {
-  const { values, comments, pendingKeys, snapshots } = parsed
+  const { values, pendingKeys, snapshots } = parsed
   if (type === 'lxc' && !values.has('rootfs')) return { whyNoCreate: 'its root disk is not on a storage' }
   const config = createGuestConfigReader(type, vmid, parsed)
   config.takeAll(ignoredKeys)
@@ -24,17 +27,14 @@ export function importGuestSettings(
     only === type ? Object.entries(read?.(config) ?? {}) : [],
   )
   const { memoryMiB, ...own }: LabGuest = Object.fromEntries(keys.filter(([, value]) => value !== undefined))
-  const create = { ...own, ...omitEmptyValues({ options: importOptions(config, viewDescription(comments)) }) }
+  const create = { ...own, ...omitEmptyValues({ options: importOptions(config) }) }
   const unmanaged = [...config.unmanaged, ...[...snapshots.keys()].map((name) => `the snapshot "${name}"`)]
   return { create, ...omitEmptyValues({ memoryMiB, unmanaged, pendingKeys }) }
 }
 
 /** Takes all remaining keys, so it runs last. */
-function importOptions(
-  config: GuestConfigReader,
-  notes: readonly GuestLine[],
-): Readonly<Record<string, string | number>> {
-  const options = [...config.takeAll(/./), ...notes].flatMap(([key, text]) => {
+function importOptions(config: GuestConfigReader): Readonly<Record<string, string | number>> {
+  const options = config.takeAll(/./).flatMap(([key, text]) => {
     const value = readOptionValue(key, text)
     if (isPassThroughOption(config.type, key, value) && formatOptionValue(key, value) === text)
       return [[key, value] as const]
@@ -51,17 +51,17 @@ export function readOptionValue(key: string, text: string): string | number {
 }
 
 /** The parts of lines that the other readers take, and that the lab does not say. */
-export function listOtherLeftovers(name: string, { values }: ParsedGuestConfig): readonly string[] {
+export function listOtherLeftovers(name: string, { values, comments }: ParsedGuestConfig): readonly string[] {
   const isContainer = values.has('rootfs')
   const isUnmanaged = (key: string, value: string) =>
     (['hostname', 'name'].includes(key) && value !== name) ||
     (key.startsWith('ipconfig') && !values.has(key.replace('ipconfig', 'net'))) ||
-    key === 'description' ||
     (key === 'smbios1' && !/^uuid=[^,]*$/.test(value)) ||
     (key === 'efidisk0' && (values.get('bios') !== 'ovmf' || !value.includes('efitype=4m'))) ||
     (isContainer && key === 'arch' && value !== 'amd64') ||
     (isContainer && key === 'ostype' && !['debian', 'ubuntu'].includes(value))
-  return [...values].flatMap(([key, value]) =>
+  const keys = [...values].flatMap(([key, value]) =>
     hasCloudInitDrive(value) ? [`${key} (the cloud-init drive)`] : isUnmanaged(key, value) ? [key] : [],
   )
+  return comments.length > 0 || values.has('description') ? [...keys, 'description'] : keys
 }

@@ -5,7 +5,7 @@ import type { ImportFactOfKind } from './filter-facts.ts'
 import { findNetworkOfNic, type ImportedGuestNic } from './networks/guest-networks.ts'
 import { parseCidrAddress } from './networks/parse-cidr-address.ts'
 import { withAddresses } from './prune-lab.ts'
-import { mayOptionContainSecret } from './secrets/detect-secrets.ts'
+import { mayContainSecret } from './secrets/detect-secrets.ts'
 
 type GuestFact = ImportFactOfKind<'guest'>
 
@@ -97,7 +97,7 @@ function detectOs({ distribution, debian }: RunningHost): Guest['os'] {
 
 function withoutSecretOptions({ create, unmanaged = [] }: GuestFact) {
   const { options = {}, ...rest } = create ?? {}
-  const secretKeys = Object.keys(options).filter((key) => mayOptionContainSecret(key, options[key]!))
+  const secretKeys = Object.keys(options).filter((key) => mayContainSecret(`${key}: ${options[key]}`))
   if (secretKeys.length === 0) return { create, unmanaged }
   const safe = Object.entries(options).filter(([key]) => !secretKeys.includes(key))
   return {

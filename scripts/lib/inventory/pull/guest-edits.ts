@@ -106,6 +106,7 @@ function isDefaultOrDerived(
     args.some((arg, index) => arg === `--${entry}` && args[index + 1] === actual) ||
     listRepeatedNicKeys(text, isManaged).includes(entry) ||
     kind === macKind ||
+    entry === 'description' ||
     /^(?:swap: 512|onboot: 1)$/.test(`${entry}: ${actual}`) ||
     (isCreated && isSetAtCreation)
   )
