@@ -1,8 +1,9 @@
 /** The guest changes listed in docs/guest-changes.md, on one real node. Those that need a cluster or a VM are in cluster.test.ts. */
+import { existsSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
 import { bootLab, lanLab, templateVolume, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
-import { sequentialSuite } from './harness/sequential-suite.ts'
+import { sequentialSuite, type SequentialSuite } from './harness/sequential-suite.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
 import { webServerService } from './harness/web-server.ts'
 
@@ -80,7 +81,14 @@ test('a new address is applied without a restart and before the service that bin
   await sh('grep -v ^net1: /etc/pve/lxc/110.conf >/tmp/110.conf; cat /tmp/110.conf >/etc/pve/lxc/110.conf')
 })
 
-test("a memory limit below the container's current use is refused", async () => {
+/** The nodes get the controllers of this machine's cgroup v2. Without this one, a container's memory use reads 0. */
+const hasMemoryController = ['', 'unified/']
+  .map((folder) => `/sys/fs/cgroup/${folder}cgroup.controllers`)
+  .some((path) => existsSync(path) && /\bmemory\b/.test(readFileSync(path, 'utf8')))
+const testWithMemoryUse: SequentialSuite['skip'] = (name, run) =>
+  hasMemoryController ? test(name, run) : test.skip(`${name} (cgroup v2 has no memory controller)`, run)
+
+testWithMemoryUse("a memory limit below the container's current use is refused", async () => {
   await sh(`pct exec 110 -- systemd-run --unit hog perl -e 'push @all, "x" x 2e8; sleep 600'`)
   await nodes.until('pve1', 'pct status 110 --verbose | grep -E "^mem: [0-9]{9}"', 60)
   await assertRefused({ memory: '128MiB' }, {}, /container 110 uses \d+ MiB, but its new memory limit would be 128 MiB/)
@@ -154,6 +162,28 @@ test("if creating fails, the run stops with Proxmox VE's error and says that the
   user.commit({ 'guests/blog.yaml': guest({ vmid: 132, addresses: { lan: '192.0.2.132' } }, { storage: 'absent' }) })
   const { output } = await user.quorate('deploy --apply --at HEAD', 4)
   assert.match(output.replaceAll(/\s+/g, ' '), /storage 'absent' does not exist.*container 132 does not exist/)
+})
+
+test('the dry run refuses a missing folder, a symbolic link and a clone that is too small, and its advice works', async () => {
+  await sh(`pvesm add dir disks --path /var/lib/disks --content rootdir
+    pct create 900 ${templateVolume} --rootfs disks:2 --unprivileged 1 --features nesting=1; pct template 900`)
+  const commitClone = (disk: string, source: string) => {
+    const create = { clone: 900, storage: 'disks', disk, bindMounts: { '/media': { source } } }
+    user.commit({ 'guests/blog.yaml': guest({ vmid: 133, addresses: { lan: '192.0.2.133' } }, create) })
+  }
+  const dryRun = async () => (await user.quorate('deploy', 4)).output.replaceAll(/\s+/g, ' ')
+  commitClone('1GiB', '/srv/my films')
+  const output = await dryRun()
+  assert.match(output, /template 900 has 2GiB.*write disk: 2GiB/)
+  const [mkdir = ''] = /mkdir -p '.*?'/.exec(output) ?? []
+  await sh(`! test -e '/srv/my films'; ${mkdir}; echo film >'/srv/my films/title'; ln -s /srv /pool`)
+  commitClone('2GiB', '/pool/my films')
+  assert.match(await dryRun(), /symbolic link.*write source: "\/srv\/my films"/)
+  commitClone('2GiB', '/srv/my films')
+  await user.deploy('--at HEAD')
+  assert.is(await sh('pct exec 133 -- cat /media/title'), 'film')
+  assert.match(await sh("pct set 133 --mp1 '/pool/my films,mp=/link' 2>&1 || true"), 'symlink encountered')
+  await sh('pct set 133 --revert mp1')
 })
 
 test('a guest that is removed from the lab keeps running with its services, and status lists it', async () => {

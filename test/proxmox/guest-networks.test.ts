@@ -1,5 +1,5 @@
 /**
- * Containers in networks in which their node has no address, on one real node. The test bed's kernel has no VLANs, so
+ * Guests in networks in which their node has no address, on one real node. The test bed's kernel has no VLANs, so
  * veth devices stand in for eno1.20 and eno1.30. Tagged traffic is tested in vm/vlans.test.ts.
  */
 import * as assert from 'uvu/assert'
@@ -8,6 +8,7 @@ import { archiveMountPoint } from './harness/extra-packages.ts'
 import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { assertReimportChangesNothing } from './harness/reimport.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
+import { politeBootCode, writeBootImageScript } from './harness/tiny-vm.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
 
 const test = sequentialSuite('guest networks')
@@ -67,7 +68,10 @@ test('changing the VLAN keeps the NIC and its MAC address', async () => {
 })
 
 test('after the tagged container is imported into a new lab, a deployment changes nothing', async () => {
+  // The container's own records would show that it belongs to another lab.
+  await sh('pct exec 110 -- mv /var/lib/quorate /root/records')
   const { guests } = await assertReimportChangesNothing(nodes, ['camera'])
+  await sh('pct exec 110 -- sh -c "rm -rf /var/lib/quorate; mv /root/records /var/lib/quorate"')
   assert.equal(guests['camera']?.addresses, { vlan30: { address: '10.20.0.5', gateway: '10.20.0.1' } })
 })
 
@@ -93,6 +97,43 @@ pct exec 110 -- mkdir -p /var/lib/dhcp`)
   await nodes.until('pve1', 'pct exec 110 -- ip address | grep 10.40.0.77/24', 60)
   await assertDeployed(54)
   await user.quorate('status', 0)
+})
+
+const routerNics = async () =>
+  (await sh('grep ^net /etc/pve/qemu-server/120.conf')).replaceAll(/ virtio=[^,]*,bridge=/g, '').split('\n')
+const routerPid = () => sh('cat /run/qemu-server/120.pid')
+
+/** Returns the plan, and whether the deployment has rebooted the VM. */
+async function changeRouter(addresses: object) {
+  const create = { iso: 'local:iso/router.iso', storage: 'disks', disk: '1GiB' }
+  const before = await routerPid().catch(() => '')
+  const router = { type: 'vm', vmid: 120, node: 'pve1', os: 'other', memory: '128MiB', addresses, create }
+  user.commit({ 'guests/router.yaml': JSON.stringify(router) })
+  const { output } = await user.quorate('plan --base HEAD~1')
+  await user.deploy()
+  return { plan: output.replaceAll(/\s+/g, ' '), isRebooted: (await routerPid()) !== before }
+}
+
+test('the NICs of a new VM have the numbers that the plan shows', async () => {
+  await sh(`pvesm add dir disks --path /var/lib/disks --content images
+    cd /tmp; ${writeBootImageScript('boot', politeBootCode)}; truncate -s 2K boot
+    genisoimage -quiet -o /var/lib/vz/template/iso/router.iso -b boot -no-emul-boot boot`)
+  const { plan } = await changeRouter({ tenant: '10.40.0.2', lan: '192.0.2.120', iot: '10.20.0.2' })
+  assert.match(plan, 'net0 is in iot, net1 is in lan, net2 is in tenant')
+  assert.equal(await routerNics(), ['net0:vmbr0,tag=30', 'net1:vmbr0', 'net2:tenant'])
+})
+
+test('a VM without a cloud-init drive reboots for a removed NIC but not for an address, as the plan says', async () => {
+  const addresses = { tenant: '10.40.0.2', lan: '192.0.2.121' }
+  const readdressed = await changeRouter({ ...addresses, iot: '10.20.0.2' })
+  assert.match(readdressed.plan, 'is not rebooted')
+  assert.equal([/reboots/i.test(readdressed.plan), readdressed.isRebooted], [false, false])
+  const { plan, isRebooted } = await changeRouter(addresses)
+  assert.match(plan, /router reboots.*router is disconnected from iot/)
+  assert.equal([plan.includes('not rebooted'), isRebooted], [false, true])
+  assert.equal(await routerNics(), ['net1:vmbr0', 'net2:tenant'])
+  await changeRouter({ ...addresses, iot: '10.20.0.2' })
+  assert.equal(await routerNics(), ['net0:vmbr0,tag=30', 'net1:vmbr0', 'net2:tenant'])
 })
 
 test.after(() => nodes.twin.close())
