@@ -46,6 +46,16 @@ sleep 2; pid=$(systemctl show -P MainPID dhcp)
 ip link add router type veth peer name eth0 netns $pid; ip link set router master tenant up
 nsenter -t $pid -n sh -c 'ip address add 10.40.0.1/24 dev eth0; ip link set eth0 up'`
 
+/** Unlike Proxmox's templates, the test bed's has no dhclient. BusyBox's client calls the same script with "bound". */
+const installDhcpClient = `cat >/tmp/dhclient <<'END'
+#!/bin/sh
+case $1 in
+bound) ip address add "$ip/$mask" dev "$interface" ;;
+-pf) busybox udhcpc -q -n -i eth0 -s /usr/sbin/dhclient ;;
+esac
+END
+pct push 110 /tmp/dhclient /usr/sbin/dhclient --perms 755`
+
 test('a tagged container is created, and gets its files although its node has no address in the VLAN', async () => {
   user = await createLabUser(null)
   writeLab(user.lab, { ...lanLab(1), 'networks.yaml': networks(20), 'services/proxmox.yaml': 'version: 9\n' })
@@ -87,9 +97,7 @@ test('a bridge that the lab does not manage must exist, and the container is rea
 })
 
 test('the container gets an address by DHCP, and is reached although the lab does not know it', async () => {
-  // Unlike Proxmox's templates, the test bed's has no DHCP client.
-  await sh(`for file in /usr/sbin/dhclient /usr/sbin/dhclient-script; do pct push 110 $file $file --perms 755; done
-pct exec 110 -- mkdir -p /var/lib/dhcp`)
+  await sh(installDhcpClient)
   const addresses = "tenant: { dhcp: true, mac: 'bc:24:11:00:00:05' }"
   user.commit({ 'guests/camera.yaml': camera(addresses), ...resolver(54) })
   await user.deploy()
