@@ -41,11 +41,18 @@ const iso = { iso: 'local:iso/firewall.iso' }
 const image = { image: 'local:import/system.qcow2' }
 const vm = (create: Keys, addresses: Keys, keys: Keys = {}) => ({ type: 'vm', addresses, create, ...keys })
 
-test('a removed NIC is named, and reboots the VM', () => {
-  const { text, isRebooted } = plan(vm(iso, { lan, dmz: '10.20.0.1' }), vm(iso, { lan }))
-  const expected =
-    'gate reboots to apply its new settings. gate is disconnected from dmz on vmbr0/20, and loses that NIC.'
-  assert.equal([text, isRebooted], [expected, true])
+test('a removed NIC is named, and reboots only a VM that has a cloud-init drive or cannot unplug it', () => {
+  const remove = (create: Keys) => plan(vm(create, { lan, dmz: '10.20.0.1' }), vm(create, { lan })).text
+  const [reboots, loses] = [
+    'gate reboots to apply its new settings.',
+    'gate is disconnected from dmz on vmbr0/20, and loses that NIC.',
+  ]
+  const own = 'Without a cloud-init drive it sets its own addresses'
+  assert.equal([image, iso, { ...iso, options: { hotplug: 'disk' } }].map(remove), [
+    `${reboots} ${loses}`,
+    `${loses} ${own}, and is not rebooted.`,
+    `${reboots} ${loses} ${own}.`,
+  ])
 })
 
 for (const [create, keys, reboots, ending] of [

@@ -131,15 +131,13 @@ test('the NICs of a new VM have the numbers that the plan shows', async () => {
   assert.equal(await routerNics(), ['net0:vmbr0,tag=30', 'net1:vmbr0', 'net2:tenant'])
 })
 
-test('a VM without a cloud-init drive reboots for a removed NIC but not for an address, as the plan says', async () => {
+test('a VM without a cloud-init drive is not rebooted for an address or a removed NIC, as the plan says', async () => {
   const addresses = { tenant: '10.40.0.2', lan: '192.0.2.121' }
-  const readdressed = await changeRouter({ ...addresses, iot: '10.20.0.2' })
-  assert.match(readdressed.plan, 'is not rebooted')
-  assert.equal([/reboots/i.test(readdressed.plan), readdressed.isRebooted], [false, false])
   const { plan, isRebooted } = await changeRouter(addresses)
-  assert.match(plan, /router reboots.*router is disconnected from iot/)
-  assert.equal([plan.includes('not rebooted'), isRebooted], [false, true])
+  assert.match(plan, /router is disconnected from iot.*is not rebooted/)
+  assert.equal([/reboots/i.test(plan), isRebooted], [false, false])
   assert.equal(await routerNics(), ['net1:vmbr0', 'net2:tenant'])
+  assert.not.match(await sh('cat /etc/pve/qemu-server/120.conf; ip link'), /PENDING|tap120i0/)
   await changeRouter({ ...addresses, iot: '10.20.0.2' })
   assert.equal(await routerNics(), ['net0:vmbr0,tag=30', 'net1:vmbr0', 'net2:tenant'])
 })

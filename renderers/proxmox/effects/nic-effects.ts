@@ -38,8 +38,7 @@ export function describeNicChanges(change: GuestChange): readonly LabEffect[] {
 function describeUnreadAddresses({ old, next }: GuestChange): string {
   const { lab, host, config } = next
   const hasDrive = host.guest.type === 'lxc' || getsCloudInitDrive(host, resolveGuestSource(lab, host))
-  if (hasDrive === true || !addedRemovedOrReaddressedNics(old.lines, next.lines).some((key) => next.lines.has(key)))
-    return ''
+  if (hasDrive === true || addedRemovedOrReaddressedNics(old.lines, next.lines).length === 0) return ''
   const { restarts } = observedChangeEffect(old.config, config, old.config.lines)
   const start = 'Without a cloud-init drive it sets its own addresses'
   if ((restarts !== undefined && restarts.byHand !== true) || isRebootedByRename(old.host, host)) return `${start}.`

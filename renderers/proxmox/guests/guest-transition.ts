@@ -6,7 +6,7 @@ import type { ProxmoxSettings } from '../settings.ts'
 import { parseGuestConfigPath, wildcardNodeInGuestConfigPath } from '../../shared/guests/config-path.ts'
 import { hasCloudInitDrive } from '../../shared/guests/disks.ts'
 import { describeGuestKeyWithoutArticle, isDiskKey, parseGuestKey, parseGuestLines } from '../../shared/guests/keys.ts'
-import type { GuestLines } from '../../shared/guests/kind.ts'
+import { canHotplug, type GuestLines } from '../../shared/guests/kind.ts'
 import { diffGuestIpAddresses, isNicMovedToOtherBridge } from '../../shared/guests/nic-changes.ts'
 import { nicKind } from '../../shared/guests/nics.ts'
 import { listRestartCandidates } from '../../shared/guests/restarts.ts'
@@ -52,8 +52,14 @@ export function observedChangeEffect(
   const [old, next] = [parseConfig(previous ?? current), parseConfig(current)]
   // A VM gets its addresses from its cloud-init drive.
   const readsAddresses = !isVm(current) || live.some(hasCloudInitDrive)
-  const lines = [...parseConfig({ lines: live })]
-    .filter(([key]) => old.has(key) || next.has(key))
+  const actual = parseConfig({ lines: live })
+  // Without that drive, nothing is pending once a NIC is unplugged (qemu-server 9.2.6, write_vm_config).
+  const unplugsNics =
+    !readsAddresses &&
+    !isNicMovedToOtherBridge(old, next) &&
+    canHotplug({ type: 'vm', lines: actual, options: [] }, 'network')
+  const lines = [...actual]
+    .filter(([key]) => next.has(key) || (old.has(key) && !(unplugsNics && parseGuestKey(key).kind === nicKind)))
     .map(
       ([key, value]) =>
         `${key}: ${parseGuestKey(key).kind === nicKind && !readsAddresses ? (next.get(key) ?? value) : value}`,
