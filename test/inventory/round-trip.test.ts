@@ -1,10 +1,11 @@
 /** Guests that are imported and created again on a simulated node get the configuration that they had. */
+import { mkdirSync } from 'node:fs'
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import { renderers } from '../../renderers/index.ts'
-import { readHostFile, startTestBench } from '../deployment/bench.ts'
+import { hostFilePath, readHostFile, startTestBench } from '../deployment/bench.ts'
 import { renderGuestLab } from '../deployment/labs/guest-lab.ts'
 import { useAndClose } from '../tools/closing.ts'
 import { expectSuccess } from '../tools/succeeded.ts'
@@ -100,6 +101,7 @@ test('a guest that is imported and created again differs only in generated IDs, 
   })
   const options = { proxmox: 'clustered', uncreatedGuests: guests.map(({ name }) => name) } as const
   await useAndClose(startTestBench(target, 50, renderers, options), async (bench) => {
+    mkdirSync(hostFilePath(bench, 'pve1', 'tank'))
     await expectSuccess(bench.deploy(target))
     for (const { name, path, text } of guests) {
       const isReported = remarks.some(({ message }) => message.includes(name) && message.includes('hookscript'))
