@@ -162,15 +162,19 @@ function suggestRouter(
 function formatFix({ network, ips }: VirtualIp, suggestion: NamedRouter | null, hasFile: boolean): string {
   if (suggestion === null)
     return `give the hosts that should hold it an address in the subnet of ${ips.join(' and ')} in "${network}", and add a router to services/keepalived.yaml`
-  const entry = `${suggestion[0]}: ${formatFlowMap(suggestion[1])}`
+  const entry = formatEntry(suggestion)
   return hasFile
     ? `add this under "routers" in services/keepalived.yaml:  ${entry}`
     : `create services/keepalived.yaml with  routers: { ${entry} }`
 }
 
-function formatFlowMap(map: object): string {
-  const entries = Object.entries(map).map(
-    ([key, value]) => `${key}: ${typeof value === 'object' ? formatFlowMap(value as object) : String(value)}`,
-  )
-  return `{ ${entries.join(', ')} }`
+function formatEntry([key, value]: readonly [string, unknown]): string {
+  const isMap = typeof value === 'object' && value !== null
+  const text = isMap ? `{ ${Object.entries(value).map(formatEntry).join(', ')} }` : formatScalar(value)
+  return `${formatScalar(key)}: ${text}`
+}
+
+/** Quotes the names that YAML would not read as text, such as "null" or "007". */
+function formatScalar(value: unknown): string {
+  return typeof value === 'string' && /^(?:\d|(?:true|false|null)$)/.test(value) ? `'${value}'` : String(value)
 }

@@ -52,6 +52,14 @@ test('several suggestions fit together, and beside the existing routers', () => 
   )
 })
 
+test('a name that YAML would not read as text is quoted', () => {
+  const names = `networks.yaml: { lan: { virtual: { 'true': 10.9.0.201, 'null': 10.9.0.202 } } }`
+  const existing =
+    'services/keepalived.yaml: { routers: { www: { network: lan, address: www, id: 20, priorities: { n1: 250 } } } }'
+  const entries = followHelp(names, existing).join('\n')
+  for (const name of ['true', 'null']) assert.match(entries, `'${name}': { network: lan, address: '${name}', id: 2`)
+})
+
 test('an address that is only reserved, or that something else holds, gets no warning', () => {
   assert.equal(listRules(), [])
   assert.equal(listRules(resolving.replace('10.9.0.200', '10.9.0.20')), [])
