@@ -41,7 +41,8 @@ export const bindMountKind: GuestKeyKind = {
         value: formatProperties(source, bindProperties, mount),
         options,
         storage: /^\/mnt\/pve\/([^/]+)/.exec(source)?.[1],
-        claim: { resource: 'folder', id: source, isExclusive: false },
+        // Proxmox VE mounts the file system on a source below /dev (LXC/Config.pm, classify_mountpoint).
+        claim: { resource: source.startsWith('/dev/') ? 'device' : 'folder', id: source, isExclusive: false },
         tie: shared === true ? undefined : { what: `the bind mount of ${source}`, help },
         summary: [
           'Bind mount',

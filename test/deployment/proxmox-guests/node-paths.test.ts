@@ -1,0 +1,41 @@
+/** What the check of a container's paths makes of a node's files, without a deployment. */
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { findPathProblems } from '../../../scripts/lib/deployment/proxmox-guests/passthrough/missing-paths.ts'
+import type { PveQueryRunner } from '../../../scripts/lib/deployment/proxmox/pvesh.ts'
+import { renderHardwareLab } from '../labs/guest-lab.ts'
+
+const test = suite('paths of a node')
+let root: string
+
+test.before.each(() => void (root = mkdtempSync(join(tmpdir(), 'quorate-paths-'))))
+test.after.each(() => rmSync(root, { recursive: true }))
+
+const node: PveQueryRunner = {
+  query(_node, [program, ...args]) {
+    const env = { QUORATE_ROOT: root, PATH: `${root}/bin:${process.env['PATH']}` }
+    const stdout = execFileSync(String(program), args.map(String), { env, encoding: 'utf8' })
+    return Promise.resolve({ exit: 0, stdout, stderr: '' })
+  },
+}
+
+async function listProblems(...sources: readonly string[]): Promise<readonly string[]> {
+  const bindMounts = Object.fromEntries(sources.map((source, index) => [`/m${index}`, { source }]))
+  const paths = renderHardwareLab({ wiki: { bindMounts } }).guests?.['wiki']?.nodePaths ?? []
+  return (await findPathProblems(node, 'pve1', paths)).map(({ what }) => what)
+}
+
+test('a source below /dev is a block device, which may be a symbolic link', async () => {
+  mkdirSync(join(root, 'dev/disk/by-label'), { recursive: true })
+  writeFileSync(join(root, 'dev/sdb1'), '')
+  symlinkSync('../../sdb1', join(root, 'dev/disk/by-label/films'))
+  assert.equal(await listProblems('/dev/sdb1', '/dev/disk/by-label/films', '/dev/sdc1'), [
+    'pve1 has no device /dev/sdc1',
+  ])
+})
+
+test.run()
