@@ -1,6 +1,9 @@
 /** A guest's notes, from the lab to Proxmox VE's comment lines and back. */
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -83,8 +86,30 @@ test('a note is created, is no drift, and is restored by a rollback', async () =
     await assertDeploys(render('a\nb', '9GiB'), 3, stored)
     rmSync(onNode('run/sim/fails-to-resize'))
     await assertDeploys(render('a\r\nb'), 0, '#a\n#b\n')
+    writeFileSync(onNode('run/sim/fails-to-set'), 'got timeout')
+    const failure = JSON.stringify(await bench.deploy(render('PIN 4711x\nPUK 4712x')))
+    assert.match(failure, 'does not have the new setting (--description)')
+    assert.not.match(failure + JSON.stringify(bench.events.filter(({ kind }) => kind !== 'planned')), /471\dx/)
   } finally {
     await bench.close()
+  }
+})
+
+test('a note that Proxmox VE garbles on its way to another node is reported as that', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-notes-'))
+  const script = `. "$1"; T=$2 G=$2 f_index=1 guest_at=x guest_tool=pct guest_id=110 own_node=pve1 guest_node=$3
+    mkdir -p "$G/new"; echo "description: $4" >"$G/new/1"; : >"$T/err"
+    print_guest_changes() { echo 'theirs: description|'; }
+    check_applied || cat "$T/err"`
+  const source = fileURLToPath(new URL('../../../scripts/lib/deployment/host-script/update-guest.sh', import.meta.url))
+  const explain = (node: string, note: string) =>
+    execFileSync('sh', ['-c', script, 'sh', source, folder, node, format(note)], { encoding: 'utf8' })
+  try {
+    assert.match(explain('pve2', 'Café'), 'forwards only ASCII to pve2: migrate it back to pve1')
+    assert.match(explain('pve2', 'a: 100%C3'), 'reported success')
+    assert.match(explain('pve1', 'Café'), 'reported success')
+  } finally {
+    rmSync(folder, { recursive: true })
   }
 })
 

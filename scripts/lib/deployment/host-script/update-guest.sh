@@ -278,8 +278,14 @@ check_applied() {
   guest_args=$(print_guest_changes "$G/old/$f_index" "$G/new/$f_index") || return 1
   [ "$guest_args" != 'theirs:|' ] || return 0
   applied_output=$(tail -n 2 "$T/err")
+  # pvesh forwards a call in the C locale (pve-common, run_command).
+  if [ "$guest_args" = 'theirs: description|' ] && [ "$guest_node" != "$own_node" ] && grep -q '^description: .*%[89A-F]' "$G/new/$f_index"; then
+    echo "the notes of guest $guest_id are garbled, because Proxmox VE forwards only ASCII to $guest_node: migrate it back to $own_node, or set its node to $guest_node in the lab" >"$T/err"
+    return 1
+  fi
+  # People keep passwords in notes.
   printf '%s reported success, but guest %s does not have the new setting (%s): %s\n' "$guest_tool" "$guest_id" \
-    "$(printf '%s' "${guest_args#theirs:}" | tr '|\n' '  ' | sed 's/^ *//;s/ *$//')" "${applied_output:-it printed no error}" >"$T/err"
+    "$(printf '%s' "${guest_args#theirs:}" | sed 's/^--description=.*/--description/' | tr '|\n' '  ' | sed 's/^ *//;s/ *$//')" "${applied_output:-it printed no error}" >"$T/err"
   return 1
 }
 
