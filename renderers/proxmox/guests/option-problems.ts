@@ -1,8 +1,13 @@
 /** Reports the keys and values of `create.options` that a guest cannot have, and what the table of options rules out. */
 import { errorFinding, hostLabPath, keyErrorFinding, warningFinding, type Finding, type Lab } from '../../renderer.ts'
+import { nameCharacter } from '../../shared/formats/name-character.ts'
 import { parseGuestKey } from '../../shared/guests/keys.ts'
 import { findBalloonFault, findLineOption, findOptionFault } from '../../shared/guests/option-faults.ts'
-import { findOptionKeyRefusal, isValidOptionValue } from '../../shared/guests/option-refusals.ts'
+import {
+  findForbiddenCharacter,
+  findOptionKeyRefusal,
+  isValidOptionValue,
+} from '../../shared/guests/option-refusals.ts'
 import { formatOptionValue, type GuestOptionValue } from '../../shared/guests/options.ts'
 import { resolveGuestHardwareSpec } from './guest-spec.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
@@ -39,14 +44,12 @@ export function findOptionProblems(lab: Lab, host: VmOrContainerHost): readonly 
         value: formatOptionValue(key, value),
         path: ['create', 'options', key],
       })
-    return [
-      errorFinding(
-        'option-value',
-        at,
-        `Proxmox VE cannot store this value of "${key}"`,
-        'write one line of ASCII text',
-      ),
-    ]
+    const character = findForbiddenCharacter(key, value)
+    const [cause, help] =
+      character === undefined
+        ? ['it is blank', `write a value, or remove "${key}"`]
+        : [`it contains ${nameCharacter(character)}`, 'write one line of ASCII text']
+    return [errorFinding('option-value', at, `Proxmox VE cannot store this value of "${key}", because ${cause}`, help)]
   })
 }
 

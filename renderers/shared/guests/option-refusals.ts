@@ -90,9 +90,13 @@ function findKeyForValue(key: string, value: string): string | null {
 }
 
 /** A value is one line of ASCII text. A description can have more, because Proxmox VE encodes it. */
+export function findForbiddenCharacter(key: string, value: GuestOptionValue): string | undefined {
+  const forbidden = key === 'description' ? /(?![\t\n\r])[\p{Cc}\p{Co}\p{Cs}\u2028\u2029]/u : /[^ -~]/u
+  return forbidden.exec(String(value))?.[0]
+}
+
 export function isValidOptionValue(key: string, value: GuestOptionValue): boolean {
-  const forbidden = key === 'description' ? /(?![\t\n\r])[\p{Cc}\p{Co}\p{Cs}\u2028\u2029]/u : /[^ -~]/
-  return !forbidden.test(String(value)) && String(value).trim() !== ''
+  return findForbiddenCharacter(key, value) === undefined && String(value).trim() !== ''
 }
 
 /** Whether `check` accepts the key under `create.options`, and the value if one is given. */

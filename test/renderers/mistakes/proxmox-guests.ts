@@ -302,7 +302,8 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
   ['warning option-risky', [...officeVm, desk('diskOptions: { cache: unsafe }')], /corrupt/],
   removeKey('warning option-risky', vm, diskOptions, 'cache: unsafe', 'remove "cache"'),
   ['error option-set-twice', [...officeVm, desk('options: { vga: none }')], /already sets "vga"/],
-  ['error option-value', [office, files('options: { timezone: Zürich }')], /cannot store/],
+  ['error option-value', [office, files('options: { timezone: Zürich }')], /cannot store .* "ü" \(U\+00FC\)/],
+  ['error option-value', [office, files('options: { timezone: " " }')], /cannot store .* it is blank/],
   removeKey('error option-value', [create('')], nicOptions, 'ip6: static', 'remove it'),
   ['error pcie-without-q35', [...officeVm, desk('pci: [{ mapping: gpu, pcie: true }]')], /requires q35/],
   [

@@ -1,6 +1,6 @@
 /** Finds the character or the limit for which a text fails a schema's pattern. Pure. */
+import { nameCharacter } from '../../../../renderers/shared/formats/name-character.ts'
 import { formatUntrustedValueForMessage } from '../display-value.ts'
-import { formatCodePoint } from '../yaml/yaml-typo.ts'
 
 /** One part of a pattern: syntax, or (captured) something that matches one character. */
 const patternPart = /\(\?<?[:=!]|\{[\d,]+\}|[()|^$*+?]|(\[(?:\\.|[^\]\\])*\]|\\[pP]\{\w+\}|\\u\w{4}|\\x\w\w|\\?.)/gu
@@ -10,15 +10,6 @@ const ordinaryCharacters = ['a', '0', '1', 'A']
 
 /** Trying each position takes quadratic time. */
 const maxSearchedLength = 512
-
-const characterNames: Readonly<Record<string, string>> = {
-  ' ': 'a space',
-  '\t': 'a tab',
-  '\n': 'a line break',
-  '\r': 'a carriage return',
-  '\u00A0': 'a non-breaking space (U+00A0)',
-  '"': 'a double quote',
-}
 
 /** Returns a clause such as 'it contains a space', or null if the structure of the text is at fault. */
 export function explainPatternMismatch(text: string, pattern: string): string | null {
@@ -105,13 +96,4 @@ function findMisplacedCharacter(text: string, pattern: string): string | null {
   const name = nameCharacter(characters[index]!)
   if (index === 0) return `it starts with ${name}`
   return index === characters.length - 1 ? `it ends with ${name}` : `it has ${name} at position ${index + 1}`
-}
-
-function nameCharacter(character: string): string {
-  if (Object.hasOwn(characterNames, character)) return characterNames[character]!
-  if (/[!-~]/.test(character)) return `"${character}"`
-  const codePoint = formatCodePoint(character)
-  return /[\p{C}\p{M}\p{Z}]/u.test(character)
-    ? `an invisible character (${codePoint})`
-    : `"${character}" (${codePoint})`
 }

@@ -1,4 +1,4 @@
-import { formatCodePoint } from '../yaml/yaml-typo.ts'
+import { formatCodePoint } from '../../../../renderers/shared/formats/name-character.ts'
 
 /** Characters that are hard to see, each with the replacement that is usually meant. */
 const oddCharacters = [

@@ -1,4 +1,5 @@
 /** Detects common YAML typos, such as characters that only look like a colon or a space. */
+import { formatCodePoint } from '../../../../renderers/shared/formats/name-character.ts'
 import type { TextSpan } from './text-span.ts'
 
 export interface YamlTypo {
@@ -67,9 +68,4 @@ export function findOverIndentedYamlLine(text: string, offset: number): YamlTypo
 
 function indentWidth(line: string): number {
   return line.length - line.trimStart().length
-}
-
-/** For example "U+00A0". */
-export function formatCodePoint(character: string): string {
-  return `U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`
 }
