@@ -109,6 +109,11 @@ function findValueFault(option: KnownOption, text: string): OptionFault | null {
     }
   }
   if (minimum === undefined || maximum === undefined) return null
+  const [, size, unit] = /^(\d+(?:\.\d+)?) ?([MGT])(?:i?B)?$/i.exec(value) ?? []
+  if (name === 'balloon' && unit !== undefined) {
+    const mebibytes = Math.round(Number(size) * 1024 ** 'MGT'.indexOf(unit.toUpperCase()))
+    return reject('type', ` balloon: ${mebibytes}  as a whole number of MiB`)
+  }
   const limits =
     maximum < Infinity ? ` from ${minimum} to ${maximum}` : minimum > -Infinity ? `, at least ${minimum}` : ''
   const valid = `a ${kind === 'integer' ? 'whole ' : ''}number${name === 'balloon' ? ' of MiB' : ''}${limits}`

@@ -3,12 +3,14 @@ import type { ErrorObject } from 'ajv/dist/2020.js'
 import { stringify } from 'yaml'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
-import { formatUntrustedValueForMessage } from '../display-value.ts'
+import { listOptionsNamed } from '../../../../renderers/shared/guests/option-table.ts'
+import { formatUntrustedValueForMessage, sanitizeForDisplay } from '../display-value.ts'
 import { findYamlTypoInLine } from '../yaml/yaml-typo.ts'
 import { joinWithOr } from './describe-type.ts'
 import { findExampleValue, valuesUnderKey } from './example-value.ts'
 import { explainPatternMismatch } from './explain-pattern-mismatch.ts'
 import { findExplainTopic } from './explain-topics.ts'
+import { allowsText } from './schema-forms.ts'
 import { resolveSchemaRef, type JsonSchemaNode, type JsonSchemaDefinitions } from './schema-keys.ts'
 import { suggestSizeSpelling } from './suggest-spelling.ts'
 import { findOddCharacter } from './find-odd-character.ts'
@@ -130,7 +132,12 @@ function unknownKey({ schema, params, where }: ErrorContext): ErrorText {
     known.length === 0
       ? `remove it. ${schema.description ?? ''}`.trim()
       : `use one of these keys: ${known.toSorted().join(', ')}`
-  const help = suggestion === null ? choices : `did you mean "${suggestion}"?`
+  const isGuestOption = where === '"create"' && listOptionsNamed('guest', key).length > 0
+  const help = isGuestOption
+    ? "move it under create.options, which takes Proxmox VE's own keys"
+    : suggestion === null
+      ? choices
+      : `did you mean "${suggestion}"?`
   return { rule: 'unknown-key', message: `unknown key ${formatUntrustedValueForMessage(key)} in ${where}`, help }
 }
 
@@ -182,8 +189,17 @@ function wrongType(context: ErrorContext): ErrorText {
     message: isEmpty
       ? `${where} is empty, but must be ${wanted}`
       : `${typeof value === 'number' ? 'the number ' : ''}${formatUntrustedValueForMessage(value)} is not ${wanted}`,
-    help: `${quotes}${schemaHelp(context)}`,
+    help: suggestMap(context) ?? `${quotes}${schemaHelp(context)}`,
   }
+}
+
+/** For text in place of a map that needs only one key, if that key takes the text. */
+function suggestMap({ schema: { required = [], properties = {} }, value, key, defs }: ErrorContext): string | null {
+  const [only, ...others] = required
+  if (only === undefined || others.length > 0 || key === undefined || typeof value !== 'string') return null
+  const property = resolveSchemaRef(properties[only] ?? {}, defs)
+  const isAccepted = property.type === 'string' && allowsText(property, value) && value.length <= maxExampleLength
+  return isAccepted ? `write ${sanitizeForDisplay(formatExample({ [only]: value }))}` : null
 }
 
 /** Whether the string would have the expected type without its quotes. */

@@ -13,18 +13,22 @@ const rule = 'key-without-value'
 export function reviewSplitEntry(entry: SplitEntry, map: SchemaPlace): TypingMistake | null {
   const { path, key, text, kept, bareKeys } = entry
   const value = correctValue(entry, map)
-  const isKeyOfMap = (name: string) => listKeys(map.listForms()).includes(name)
+  const keys = listKeys(map.listForms())
+  // Where no spelling of the whole value is valid, an option or a misspelled key is the likelier reading.
+  const isMeantAsKey = (name: string) =>
+    keys.includes(name) ||
+    (value === null && (map.listForms(name).length > 0 || closestNameByEditDistance(name, keys) !== null))
   // In "{ agent: 1, numa }", the value of numa is missing.
-  if (
-    kept !== null &&
-    (value === null || /^(?:\d+|true|false), +[a-z]/.test(text) || bareKeys.slice(0, 20).some(isKeyOfMap))
-  )
+  if (kept !== null && (/^(?:\d+|true|false), +[a-z]/.test(text) || bareKeys.slice(0, 20).some(isMeantAsKey)))
     return null
   const message =
     kept === null
       ? `YAML reads ${show(bareKeys[0])} as one key without a value, so ${show(key)} is not set here`
       : `YAML ends the value of ${show(key)} at the comma, so it is ${show(kept)} instead of ${show(text)}`
-  const help = `write  ${formatEntry([key], value ?? text)}`
+  const help =
+    kept !== null && value === null
+      ? `write a value without a comma, or  ${formatEntry([key], kept)}  to keep what the host gets`
+      : `write  ${formatEntry([key], value ?? text)}`
   return { rule, path: [...path, bareKeys[0]!], message, help, explainsError: true }
 }
 

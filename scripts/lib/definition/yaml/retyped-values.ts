@@ -32,9 +32,10 @@ export function reviewScalar(scalar: TypedScalar, place: SchemaPlace): TypingMis
       `YAML reads ${text} as the number ${value}`,
       `write  ${formatEntry(path, quoteText(text))}`,
     ]
-    // The schema's own error suggests quotes only if the number would be valid text.
-    const needsHint = canBeText && !forms.some((form) => allowsText(form, String(value)))
-    return needsHint ? { rule: 'value-retyped', path, message, help, explainsError: true } : null
+    // The schema's own error knows only the number, but names the other forms of a value that may be a map.
+    const isExplained =
+      forms.some((form) => allowsType(form, 'object')) && forms.some((form) => allowsText(form, String(value)))
+    return canBeText && !isExplained ? { rule: 'value-retyped', path, message, help, explainsError: true } : null
   }
   const isRounded = hasLostDigits(text, value) && (kind !== 'quantity' || isInteger(text))
   if (canBeText && (kind === 'identifier' || (isRounded && kind !== 'label'))) return 'use-text'

@@ -63,7 +63,10 @@ export function reportTypingMistakes(
 ): { readonly findings: readonly Finding[]; readonly warnings: readonly Finding[] } {
   const unreported = new Set(mistakes.values())
   const findings = errors.flatMap((error) => {
-    const mistake = mistakes.get(formatPath(error.at.path))
+    const { path } = error.at
+    // The schema sees a single value as the first item of a list.
+    const mistake =
+      mistakes.get(formatPath(path)) ?? (path.at(-1) === '0' ? mistakes.get(formatPath(path.slice(0, -1))) : undefined)
     const isFirst = mistake !== undefined && unreported.delete(mistake)
     if (mistake?.explainsError !== true) return [error]
     return isFirst ? [{ ...error, message: mistake.message, help: mistake.help }] : []
