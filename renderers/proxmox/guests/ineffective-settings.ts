@@ -106,11 +106,7 @@ function findIgnoredByHa(host: VmOrContainerHost): readonly Finding[] {
   ]
   return (lossMinutes === undefined ? [] : keys).map((key) => {
     const message = `"${key}" has no effect, because HA decides when ${host.name} starts`
-    return warningFinding(
-      'no-effect',
-      hostLabPath(host, 'create', key),
-      message,
-      `remove "${key}" or "survives"; if it is a default, write  ${key}: null  under "create" in guests/${host.name}.yaml`,
-    )
+    const help = `remove "${key}" or "survives"`
+    return { ...warningFinding('no-effect', hostLabPath(host, 'create', key), message, help), canBeUnset: true }
   })
 }

@@ -29,4 +29,6 @@ export interface Finding {
   readonly onKey?: boolean
   /** What the lab can accept this warning for, besides its location. For a warning whose location may change. */
   readonly subject?: string
+  /** Set if a guest can do without the value. If it comes from guest-defaults.yaml, the help then says how. */
+  readonly canBeUnset?: true
 }

@@ -14,10 +14,16 @@ export function traceInheritedFindings(findings: readonly Finding[], { byPath }:
   const traced = findings.map((finding): readonly [unknown, Finding] => {
     const at = byPath.get(finding.at.file)?.findOrigin?.(finding.at.path)
     return at?.file === guestDefaultsFile
-      ? [JSON.stringify([at.path, finding.message]), { ...finding, at }]
+      ? [JSON.stringify([at.path, finding.message]), { ...finding, at, help: extendHelp(finding) }]
       : [finding, finding]
   })
   return [...new Map(traced).values()]
+}
+
+/** A list is inherited as a whole, so null cannot remove a part of it. */
+function extendHelp({ help, canBeUnset, at: { file, path } }: Finding): string {
+  if (canBeUnset !== true || path.some((step) => typeof step === 'number')) return help
+  return `${help}; if other guests need this default, write  ${path.at(-1)}: null  under ${path.slice(0, -1).join('.')} in ${file}`
 }
 
 /** The defaults for a tag that no guest has, or for a network that does not exist. */
