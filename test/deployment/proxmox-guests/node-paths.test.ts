@@ -38,4 +38,14 @@ test('a source below /dev is a block device, which may be a symbolic link', asyn
   ])
 })
 
+test('a mount that hangs is named, and the paths after it are not waited for', async () => {
+  mkdirSync(join(root, 'bin'))
+  const timeout = '#!/bin/sh\ncase $* in */nas/*) exit 124 ;; esac\nshift 3\nexec "$@"\n'
+  writeFileSync(join(root, 'bin/timeout'), timeout, { mode: 0o755 })
+  assert.equal(await listProblems('/bin', '/tank', '/nas/films', '/nas/music'), [
+    'pve1 has no folder /tank',
+    '/nas/films on pve1 gives no answer within 60 s',
+  ])
+})
+
 test.run()

@@ -11,10 +11,19 @@ import type { PassthroughProblem } from './passthrough-problems.ts'
 
 export type PathProblem = PassthroughProblem & GuestNodePath
 
-/** Prints a line for each path: "missing", "file", or "folder" and the path without symbolic links. */
+/** Long enough for an automount, or for disks to spin up. */
+const answerSeconds = 60
+
+/**
+ * Prints a line for each path: "missing", "file", or "folder" and the path without symbolic links. It ends at a path that
+ * "hangs", as on an NFS mount whose server is down, because each further one could take as long.
+ */
 const script = `R=$(realpath "\${QUORATE_ROOT-}/") && R=\${R%/} || exit
 for path; do
-  real=$(realpath -e "$R$path" 2>/dev/null) || { echo missing; continue; }
+  real=$(timeout -k 2 ${answerSeconds} realpath -e "$R$path" 2>/dev/null) || case $? in
+  124 | 137) echo hangs; break ;;
+  *) echo missing; continue ;;
+  esac
   if [ -d "$real" ]; then printf 'folder%s\\n' "\${real#"$R"}"; else echo file; fi
 done`
 
@@ -26,7 +35,8 @@ export async function findPathProblems(
   const query = async () => {
     const result = await commands.query(node, ['sh', '-c', script, 'sh', ...paths.map(({ path }) => path)])
     const lines = requireCommandSuccess(node, 'looking for folders and devices', result).split('\n')
-    return paths.flatMap((path, index) => {
+    const asked = lines.includes('hangs') ? paths.slice(0, lines.indexOf('hangs') + 1) : paths
+    return asked.flatMap((path, index) => {
       const problem = describeProblem(node, path, lines[index] ?? '')
       return problem === null ? [] : [{ ...path, ...problem }]
     })
@@ -39,6 +49,10 @@ export async function findPathProblems(
 }
 
 function describeProblem(node: string, { resource, path }: GuestNodePath, found: string): PassthroughProblem | null {
+  if (found === 'hangs') {
+    const what = `${path} on ${node} gives no answer within ${answerSeconds} s`
+    return { what, next: `check its file system on ${node}, and the server if it is a network mount` }
+  }
   if (resource === 'device') {
     if (found === 'file') return null
     const next = `connect the device and load its driver, or use a path that "ls -lR /dev" lists on ${node}`
