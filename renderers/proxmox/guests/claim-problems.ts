@@ -91,7 +91,7 @@ function findConflict(claim: Claim, other: Claim, isLater: boolean): readonly Fi
   const separate =
     guest.nodes.length > 1 || other.guest.nodes.length > 1
       ? 'give the two VMs different nodes, with a placement that has  only: true  in services/proxmox.yaml'
-      : 'write  boot: false  under "create" for one of the VMs, and run only one at a time'
+      : 'write  boot: false  under "create" for one of the VMs, and run only one at a time; a new VM starts once even then, so add it in a commit of its own, and shut the other one down before you deploy that'
   return [warningFinding('device-shared', at, message, `${separate}${advice}`)]
 }
 

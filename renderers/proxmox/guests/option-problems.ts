@@ -65,25 +65,25 @@ export function findTypeProblems(lab: Lab, host: VmOrContainerHost, option: Decl
     findOptionFault({ name: host.name, type }, key, value) ??
     (key === 'balloon' ? findLargeBalloon(lab, host, value) : null)
   if (fault === null) return findRetypedSwitch(lab, host, option)
-  const { name, owner } = parseGuestKey(key)
-  const { kind, message } = fault
-  const help =
-    kind === 'misplaced'
-      ? `${fault.help}; if it is a default that other guests need, write  ${name}: null  under ${path.slice(0, -1).join('.')} in ${at.file}`
-      : fault.help
+  const { kind, message, help } = fault
+  const unset = kind === 'misplaced' ? { canBeUnset: true as const } : {}
   if (kind === 'unknown') return [warningFinding('option-unknown', at, message, help)]
-  if (kind === 'range' || (create?.existing === true && owner === undefined))
-    return [warningFinding('option-rejected', at, message, help)]
+  if (kind === 'range' || (create?.existing === true && parseGuestKey(key).owner === undefined))
+    return [{ ...warningFinding('option-rejected', at, message, help), ...unset }]
   return [
     kind === 'type'
       ? errorFinding('option-value', at, message, help)
-      : keyErrorFinding('option-refused', at, message, help),
+      : { ...keyErrorFinding('option-refused', at, message, help), ...unset },
   ]
 }
 
 function findLargeBalloon(lab: Lab, host: VmOrContainerHost, balloon: string) {
   const memory = String(findMemoryMiB(lab, host))
-  return findBalloonFault(host.name, new Map(Object.entries({ balloon, memory })))
+  const fault = findBalloonFault(host.name, new Map(Object.entries({ balloon, memory })))
+  // Only "qm create" accepts it.
+  const change =
+    host.guest.create?.clone === undefined ? 'changes either value' : 'creates the clone, or changes either value'
+  return fault && { ...fault, message: `${fault.message}, so a deployment stops before it ${change}` }
 }
 
 /** A clone has its template's memory, and an existing guest its own. */
