@@ -3,6 +3,7 @@ import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffec
 import type { ProxmoxService } from '../schema.ts'
 import { describeAccessChanges } from './access-effects.ts'
 import { describeBackupStorageChanges } from './backup-storage-effects.ts'
+import { describeDeviceHandovers } from './device-handovers.ts'
 import { describeGuestChangeImpact } from './guest-effects.ts'
 import { matchOldAndNewGuests } from './guest-pairs.ts'
 import { describePoolChanges } from './pool-effects.ts'
@@ -23,6 +24,7 @@ export function describeProxmoxChangeImpact(before: Lab, after: Lab): readonly L
   const changed = pairs.filter((pair) => !hasSameDefaults || JSON.stringify(pair.old) !== JSON.stringify(pair.next))
   return [
     ...changed.flatMap((pair) => describeGuestChangeImpact(before, after, pair)),
+    ...describeDeviceHandovers(changed),
     ...changed.flatMap((pair) => describePoolChanges(before, after, pair)),
     ...describeBackupStorageChanges(before, after, pairs),
     ...describeBackupAndHaChanges(before, after, pairs),
