@@ -165,7 +165,7 @@ function listMentions({ key, kind, name, owner, next }: ChangedLine): readonly s
   if (owner !== undefined) return [next === undefined ? owner.name || 'root disk' : `${name}=${next}`]
   if (key.startsWith('card/') && next !== undefined) return [`(${next.replaceAll(/[,=]/g, ' ')})`]
   if (kind.holdsData === true) return [name || describeGuestKeyWithoutArticle(key), 'tpmstate0']
-  const words: Keys = { cores: 'core', features: 'feature', startup: 'order: ', onboot: 'boot' }
+  const words: Keys = { cores: 'core', features: 'feature', startup: 'order: ', onboot: 'boot', tags: 'the tag' }
   const label =
     name === ''
       ? (words[key] as string | undefined)

@@ -19,7 +19,7 @@ import { isPermanentSubOption } from '../../shared/guests/sub-options.ts'
 import { resolveGuestHardwareSpec } from '../guests/guest-spec.ts'
 import { formatVendorData } from '../guests/vendor-data.ts'
 import type { GuestChange } from './guest-pairs.ts'
-import { plainKinds } from './setting-effects.ts'
+import { isPlainLine } from './setting-effects.ts'
 
 export const ignored = defineEffect('edit-ignored', 'notice', 'Ignores a change to', 'guest')
 
@@ -70,7 +70,7 @@ function listStorageEdits(change: GuestChange): Sentences {
 }
 
 const { memoryKind, coresKind, swapKind, featuresKind, startupKind, onbootKind } = settings
-const keptKinds = [memoryKind, coresKind, swapKind, firstDiskKind, featuresKind, mountKind, startupKind, onbootKind]
+const keptKinds = [memoryKind, coresKind, swapKind, firstDiskKind, featuresKind, mountKind, startupKind]
 
 function listKeptLines(change: GuestChange): Sentences {
   const { name, lines, next } = change
@@ -88,12 +88,16 @@ function listKeptLines(change: GuestChange): Sentences {
   )
   const unmanaged = [...select(...keptKinds), ...ofRemainingNics].map(({ key }) => describeGuestKeyWithoutArticle(key))
   const disks = select(diskKind, tpmKind).map((line) => line.name || tpmSlot)
-  const deletable = [...select(...plainKinds).map(({ kind, key }) => kind.proxmoxKeys[0] ?? key), ...disks]
+  const deletable = [...removed.filter(isPlainLine).map(({ kind, key }) => kind.proxmoxKeys[0] ?? key), ...disks]
   const { tool, vmid } = locateGuest(change)
   const remove = `${tool} set ${vmid} --delete ${deletable.join(',')}`
   return [
     unmanaged.length > 0 &&
       `${name} keeps its ${unmanaged.join(', ')}. quorate no longer manages that, so change it in Proxmox VE if you have not yet.`,
+    ...select(onbootKind).map(
+      ({ old }) =>
+        `${name} still ${old === '1' ? 'starts' : 'does not start'} with its node. To change that, write "boot: ${old !== '1'}".`,
+    ),
     deletable.length > 0 &&
       `${name} keeps its ${deletable.join(', ')}. To remove that, run: ${disks.length === 0 ? remove : allowDespiteProtection(change, remove)}`,
   ]

@@ -21,7 +21,10 @@ export function describeNicChanges(change: GuestChange): readonly LabEffect[] {
       .filter((nic) => changed.some((line) => line.name === formatNicId(nic) && line[side] === undefined))
       .map((nic) => `${nic.network} on ${formatNicId(nic)}`)
   const [coming, going] = [listMissing('old'), listMissing('next')]
-  const networks = nics.map(({ network, at }) => `${network} (${at.join(' ').replaceAll('=', ' ')})`).join(', ')
+  const networks = nics
+    .filter((nic) => changed.some((line) => line.name === formatNicId(nic)))
+    .map(({ network, at }) => `${network} (${at.join(' ').replaceAll('=', ' ')})`)
+    .join(', ')
   const which = going.length === 1 ? 'that NIC' : 'those NICs'
   const fate = coming.length === 0 ? `loses ${which}` : `reuses ${which} for ${coming.join(', ')}`
   const sentences = [

@@ -1,7 +1,8 @@
 /** Describes the changed lines of a guest that a step applies, except for its NICs. The step says whether it reboots. */
 import { defineEffect, setDifference, type GuestCreateOptions, type Lab, type LabEffect } from '../../renderer.ts'
+import { parsePvePropertyString } from '../../shared/formats/parse-property-string.ts'
 import { listChangedLines, type ChangedLine } from '../../shared/guests/changed-lines.ts'
-import { diskKind, firstDiskKind, mountKind, tpmKind } from '../../shared/guests/disks.ts'
+import { diskKind, firstDiskKind, mountKind, parseDiskSize, storageKind, tpmKind } from '../../shared/guests/disks.ts'
 import {
   describeGuestKey,
   deviceKinds,
@@ -10,7 +11,8 @@ import {
   listGuestItems,
 } from '../../shared/guests/keys.ts'
 import type { GuestKeyKind } from '../../shared/guests/kind.ts'
-import { optionKind } from '../../shared/guests/options.ts'
+import { macKind, nicKind } from '../../shared/guests/nics.ts'
+import { formatFlag } from '../../shared/guests/properties.ts'
 import * as settings from '../../shared/guests/settings.ts'
 import { describeSubOptionRisk, isPermanentSubOption, subOptionKind } from '../../shared/guests/sub-options.ts'
 import { findBackupInterval } from '../../shared/model/backup-interval.ts'
@@ -32,8 +34,22 @@ const sizeUnits = new Map([
   [settings.coresKind, 'CPU core(s)'],
   [settings.swapKind, 'MiB of swap'],
 ])
-/** The kinds that a sentence names as Proxmox VE does. */
-export const plainKinds = [settings.cpuKind, settings.machineKind, optionKind]
+const kindsWithSentence = new Set([
+  ...sizeUnits.keys(),
+  ...deviceKinds,
+  firstDiskKind,
+  diskKind,
+  mountKind,
+  tpmKind,
+  storageKind,
+  nicKind,
+  macKind,
+  subOptionKind,
+  settings.featuresKind,
+  settings.onbootKind,
+  settings.startupKind,
+  settings.tagsKind,
+])
 const startKeys = ['order', 'startDelay', 'shutdownTimeout'] as const
 const featureRights: ReadonlyMap<string, string> = new Map([
   ['force_rw_sys', 'write to /sys'],
@@ -42,6 +58,11 @@ const featureRights: ReadonlyMap<string, string> = new Map([
 ])
 
 type Lines = readonly ChangedLine[]
+
+/** Whether the line has no sentence of its own, so that a plan gives its label and value. */
+export function isPlainLine({ kind }: ChangedLine): boolean {
+  return !kindsWithSentence.has(kind)
+}
 
 /** The lines of these kinds that are added or get another value. */
 function selectSet(lines: Lines, ...kinds: readonly GuestKeyKind[]) {
@@ -58,10 +79,13 @@ function say(effect: typeof resized, name: string, verb: string, parts: readonly
 export function describeSizeChanges({ name, old, lines }: GuestChange): readonly LabEffect[] {
   const sizes = selectSet(lines, ...sizeUnits.keys()).map(({ kind, next }) => `${next} ${sizeUnits.get(kind)}`)
   const disks = listGrownDisks(lines, mountKind, 'at')
-  const oldSize = old.host.guest.create.diskGiB
-  for (const size of selectSet(lines, firstDiskKind).map(({ next }) => toGiB(next)))
-    if (size > (oldSize ?? defaultDiskGiB)) disks.unshift(`a disk of ${size} GiB`)
-    else if (oldSize === undefined) sizes.push(`a disk of at least ${size} GiB`)
+  const { diskGiB, clone, existing } = old.host.guest.create
+  const oldSize = diskGiB ?? (clone === undefined && existing !== true ? defaultDiskGiB : undefined)
+  for (const size of selectSet(lines, firstDiskKind).map(({ next }) => parseDiskSize(next))) {
+    const text = `${oldSize === undefined || size <= oldSize ? `at least ${size} GiB` : `${size} GiB instead of ${oldSize} GiB`} on its first disk`
+    if (size > (diskGiB ?? defaultDiskGiB)) disks.unshift(text)
+    else if (diskGiB === undefined) sizes.push(text)
+  }
   return [
     ...say(resized, name, 'gets', sizes, ' and '),
     ...say(diskGrown, name, 'gets', disks, ' and ', ' Disks cannot be shrunk later.'),
@@ -93,6 +117,11 @@ export function describeSettingChanges(change: GuestChange): readonly LabEffect[
   ]
   return [
     ...say(reconfigured, name, 'gets', listSettingsAndDevices(lines)),
+    ...selectSet(lines, ...deviceKinds).flatMap(({ key, kind, old: from, next: to }) =>
+      from === undefined
+        ? []
+        : reconfigured(name, `In ${name}, ${describeGuestKey(key)} ${describeDeviceChange(kind, from, to)}.`),
+    ),
     ...say(
       detached,
       name,
@@ -111,15 +140,31 @@ export function describeSettingChanges(change: GuestChange): readonly LabEffect[
       lostFeatures.map((feature) => `the feature ${feature}`),
     ),
     ...say(reconfigured, name, "returns to Proxmox VE's default for", resets),
-    ...lines.flatMap(({ kind, next: tags }) =>
-      kind === settings.tagsKind
-        ? retagged(
-            name,
-            tags === undefined ? `${name} loses its tags.` : `${name} gets the tags ${tags.replaceAll(';', ', ')}.`,
-          )
-        : [],
-    ),
+    ...lines.flatMap((line) => (line.kind === settings.tagsKind ? describeTagChanges(name, line) : [])),
   ]
+}
+
+/** Completes a sentence that starts with the device's label. A line is the source, followed by properties. */
+function describeDeviceChange({ properties = {} }: GuestKeyKind, old: string, next: string): string {
+  const [oldSource, source] = [old.split(',')[0], next.split(',')[0]]
+  const changes = Object.entries(properties).flatMap(([property, { labKey, default: fallback = '' }]) => {
+    const [from, to] = [old, next].map((line) => {
+      const value = parsePvePropertyString(line.replace(/^[^,]*,?/, '')).get(property) ?? formatFlag(fallback)
+      return typeof fallback === 'boolean' ? String(value === '1') : value || 'none'
+    })
+    if (from === to) return []
+    if (labKey === 'readOnly') return to === 'true' ? 'becomes read-only' : 'becomes writable'
+    return `changes ${labKey} from ${from} to ${to}`
+  })
+  return [...(oldSource === source ? [] : [`changes from ${oldSource} to ${source}`]), ...changes].join(', and ')
+}
+
+function describeTagChanges(name: string, line: ChangedLine): readonly LabEffect[] {
+  const [old = [], next = []] = [line.old?.split(';'), line.next?.split(';')]
+  const changes = Object.entries({ gets: setDifference(next, old), loses: setDifference(old, next) }).flatMap(
+    ([verb, tags]) => (tags.length === 0 ? [] : `${verb} the tag${tags.length === 1 ? '' : 's'} ${tags.join(', ')}`),
+  )
+  return changes.length === 0 ? [] : [retagged(name, `${name} ${changes.join(', and ')}.`)]
 }
 
 /** Without `changed`, all the guest's options and features count as new. */
@@ -154,25 +199,25 @@ export function listNewHardware(create: GuestCreateOptions): readonly string[] {
 
 function listSettingsAndDevices(lines: Lines): readonly string[] {
   return [
-    ...selectSet(lines, ...plainKinds).map(({ kind, key, next }) =>
-      key === 'description' ? 'a new description' : `${kind.proxmoxKeys[0] ?? key}: ${next}`,
-    ),
-    ...selectSet(lines, ...deviceKinds).map(({ kind, key, next }) => {
-      const properties = next.split(',').slice(kind.isNamedAfterSource === true ? 1 : 0)
-      return `${describeGuestKey(key)}${properties.length === 0 ? '' : ` (${properties.join(' ')})`}`
-    }),
+    ...lines
+      .filter((line) => isPlainLine(line) && line.next !== undefined)
+      .map(({ kind, key, name, next }) =>
+        key === 'description' ? 'a new description' : `${kind.label?.(name) ?? key}: ${next}`,
+      ),
+    ...selectSet(lines, ...deviceKinds)
+      .filter(({ old }) => old === undefined)
+      .map(({ kind, key, next }) => {
+        const properties = next.split(',').slice(kind.isNamedAfterSource === true ? 1 : 0)
+        return `${describeGuestKey(key)}${properties.length === 0 ? '' : ` (${properties.join(' ')})`}`
+      }),
   ]
 }
 
-/** `line` starts with a size, such as "8G" or "2T". */
-function toGiB(line = '0G'): number {
-  return Number.parseInt(line) * (/^\d+T/.test(line) ? 1024 : 1)
-}
-
 function listGrownDisks(lines: Lines, kind: GuestKeyKind, preposition: string): string[] {
-  return selectSet(lines, kind).flatMap(({ name, old, next }) =>
-    toGiB(next) > toGiB(old) ? [`${toGiB(next)} GiB ${preposition} ${name}`] : [],
-  )
+  return selectSet(lines, kind).flatMap(({ name, old, next }) => {
+    const [from, to] = [parseDiskSize(old), parseDiskSize(next)]
+    return to > from ? [`${to} GiB ${old === undefined ? '' : `instead of ${from} GiB `}${preposition} ${name}`] : []
+  })
 }
 
 function listAddedDisks(lines: Lines): readonly string[] {

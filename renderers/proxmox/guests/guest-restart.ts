@@ -16,7 +16,11 @@ const bootSeconds = { lxc: 30, vm: 120 } as const
  * Returns the restart that applies these keys, or `noEffect` if none is needed. The restart is only reported, and not
  * performed, if the guest has `restart: false` or if only the backup flag of a disk changes.
  */
-export function planGuestRestartForChanges(guest: ManagedPveGuestConfig, keys: readonly string[]): HostEffect {
+export function planGuestRestartForChanges(
+  guest: ManagedPveGuestConfig,
+  keys: readonly string[],
+  listReasons = (pending: readonly string[]) => pending.map(describeRestartReason),
+): HostEffect {
   const { type, vmid } = parseGuestConfigPath(guest.path)!
   const lines = parseGuestLines(guest.lines.join('\n'))
   const pendingKeys = keys.filter((key) => canKeyNeedRestart(key, { type, lines, options: guest.options ?? [] }))
@@ -30,7 +34,7 @@ export function planGuestRestartForChanges(guest: ManagedPveGuestConfig, keys: r
     maxSeconds: timeout + bootSeconds[type],
     restarts: {
       guest: guest.made ?? '',
-      brings: pendingKeys.map(describeRestartReason).join(', '),
+      brings: listReasons(pendingKeys).join(', '),
       command: `${tool} reboot ${vmid}`,
       ...(isManual ? { byHand: true } : {}),
     },

@@ -1,16 +1,18 @@
 /** Declares what a rollback can and cannot undo after a change to a guest's settings. */
 import type { PartActivation, RollbackScope } from '../../renderer.ts'
 import { parseGuestConfigPath } from '../../shared/guests/config-path.ts'
-import { firstDiskKind } from '../../shared/guests/disks.ts'
+import { firstDiskKind, parseDiskSize } from '../../shared/guests/disks.ts'
 import {
   describeGuestKeyWithoutArticle,
   deviceKinds,
+  isFirstDiskKey,
   parseGuestKey,
   parseGuestLines,
 } from '../../shared/guests/keys.ts'
 import type { GuestLines } from '../../shared/guests/kind.ts'
 import { listNicKeys } from '../../shared/guests/nic-changes.ts'
 import { listReplicaNodes } from '../../shared/guests/settings.ts'
+import { defaultDiskGiB } from '../../shared/model/guest-create-options.ts'
 import type { ProxmoxSettings } from '../settings.ts'
 
 export function guestConfigRollbackScope({ files, before, after }: PartActivation<ProxmoxSettings>): RollbackScope {
@@ -28,11 +30,13 @@ export function guestConfigRollbackScope({ files, before, after }: PartActivatio
  */
 function irreversibleChanges(guest: string, old: GuestLines, next: GuestLines): readonly string[] {
   const keys = [...next.keys()].map(parseGuestKey)
+  const firstDisk = [...old].find(([key]) => isFirstDiskKey(key))?.[1] ?? `${defaultDiskGiB}G`
   const disks = keys.flatMap(({ key, kind }) => {
-    const [previous, disk] = [old.get(key), `${describeGuestKeyWithoutArticle(key)} of ${guest}`]
     if (kind.holdsData !== true) return []
-    if (previous === undefined) return kind === firstDiskKind ? [] : [`the new ${disk}`]
-    return diskSize(previous) === diskSize(next.get(key) ?? '') ? [] : [`the larger ${disk}`]
+    const previous = kind === firstDiskKind ? firstDisk : old.get(key)
+    const disk = `${describeGuestKeyWithoutArticle(key)} of ${guest}`
+    if (previous === undefined) return [`the new ${disk}`]
+    return parseDiskSize(next.get(key)) > parseDiskSize(previous) ? [`the larger ${disk}`] : []
   })
   // A running container gets these at once, but loses them only at its next start.
   const devices = keys
@@ -59,9 +63,4 @@ function guestConfig(settings: ProxmoxSettings | null, vmid: number): GuestLines
   linesByVmid.set(settings, index)
   const lines = index.get(vmid)
   return lines === undefined ? null : parseGuestLines(lines.join('\n'))
-}
-
-/** "8G,backup=1" → "8G". */
-function diskSize(disk: string): string {
-  return disk.replace(/,.*/, '')
 }

@@ -9,7 +9,7 @@ import { describeGuestKeyWithoutArticle, isDiskKey, parseGuestKey, parseGuestLin
 import { canHotplug, type GuestLines } from '../../shared/guests/kind.ts'
 import { diffGuestIpAddresses, isNicMovedToOtherBridge } from '../../shared/guests/nic-changes.ts'
 import { nicKind } from '../../shared/guests/nics.ts'
-import { listRestartCandidates } from '../../shared/guests/restarts.ts'
+import { describeRestartReasonOfChange, listRestartCandidates } from '../../shared/guests/restarts.ts'
 
 export function guestConfigRolloutStrategy(
   before: PerHost<ProxmoxSettings>,
@@ -71,7 +71,9 @@ export function observedChangeEffect(
 
 function changeEffect(previous: GuestEntry, current: GuestEntry): HostEffect {
   const [old, next] = [parseConfig(previous), parseConfig(current)]
-  const { restarts, ...effect } = planGuestRestartForChanges(current, listRestartCandidates(old, next))
+  const { restarts, ...effect } = planGuestRestartForChanges(current, listRestartCandidates(old, next), (keys) => [
+    ...new Set(keys.map((key) => describeRestartReasonOfChange(key, old, next))),
+  ])
   const readdresses = diffGuestIpAddresses(current.made ?? '', old, next)
   // A VM's NIC moves to the other bridge immediately, but keeps its old address until the next boot.
   const required = isVm(current) && isNicMovedToOtherBridge(old, next) ? { isRequired: true as const } : {}

@@ -35,6 +35,11 @@ export function bootDiskSlot({ bootDisk = defaultBootDisk }: LabGuest): string {
   return bootDisk
 }
 
+/** In GiB. The line of a disk starts with a size, such as "8G" or "2T". */
+export function parseDiskSize(line = '0G'): number {
+  return Number.parseInt(line) * (/^\d+T/.test(line) ? 1024 : 1)
+}
+
 /** The size of the first disk. Unlike the line of another disk, it never creates one. */
 export const firstDiskKind: GuestKeyKind = {
   labKeys: ['create.disk', 'create.diskOptions'],

@@ -1,8 +1,8 @@
 /** Applies each kind's `restart` to the changes of a guest's lines. */
-import { describeGuestKey, deviceKinds, parseGuestKey, type GuestKey } from './keys.ts'
+import { describeGuestKey, deviceKinds, formatGuestKey, parseGuestKey, type GuestKey } from './keys.ts'
 import type { GuestLines, RunningGuest } from './kind.ts'
 import { addedRemovedOrReaddressedNics, changedDhcpNics } from './nic-changes.ts'
-import { nicKind } from './nics.ts'
+import { dhcpKind, macKind, nicKind } from './nics.ts'
 import { isPermanentSubOption } from './sub-options.ts'
 
 /** Whether some change of this key only takes effect after a restart. */
@@ -44,4 +44,11 @@ export function isRestartOptional(key: string): boolean {
 export function describeRestartReason(key: string): string {
   const { kind, name } = parseGuestKey(key)
   return kind.restart?.label?.(name) ?? describeGuestKey(key)
+}
+
+/** Unlike a manifest, a plan knows the old lines, and so whether a whole NIC comes or goes. */
+export function describeRestartReasonOfChange(key: string, old: GuestLines, next: GuestLines): string {
+  const { kind, name } = parseGuestKey(key)
+  const nic = [nicKind, macKind, dhcpKind].includes(kind) ? formatGuestKey(nicKind, name) : ''
+  return old.has(nic) === next.has(nic) ? describeRestartReason(key) : describeGuestKey(nic)
 }

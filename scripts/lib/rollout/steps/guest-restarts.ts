@@ -2,6 +2,7 @@
 import type { HostEffect, Id, GuestRestart } from '../../../../renderers/renderer.ts'
 import { findRestartBlocker, findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
+import { joinWithAnd } from '../../definition/resolve/draft.ts'
 import type { RolloutPlanRefusal } from '../rollout.ts'
 import type { ServicePartChangeOnHost } from './host-changes.ts'
 import type { RolloutPlannerModel } from '../planner-model.ts'
@@ -75,11 +76,13 @@ export function groupMemberIdsOnGuests(
 
 export function explainGuestRestart({ guest, brings, command, byHand, dependants, heldBy }: GuestRestart): string {
   const names = dependants?.toReversed().join(', ')
+  const settings = brings.split(', ')
+  const [change, s] = settings.length === 1 ? [`change to ${brings}`, 's'] : [`changes to ${joinWithAnd(settings)}`, '']
   if (byHand !== true) {
-    const reboot = `${guest} will reboot, because the change to ${brings} needs a restart`
+    const reboot = `${guest} will reboot, because the ${change} need${s} a restart`
     return names === undefined ? reboot : `${reboot}; the guests that need its storage are down meanwhile: ${names}`
   }
   const reason = heldBy === undefined ? '' : ` because ${heldBy} needs its storage and has "restart: false"`
-  const pending = `${guest} keeps running${reason}, and the change to ${brings} takes effect at its next reboot (${command})`
+  const pending = `${guest} keeps running${reason}, and the ${change} take${s} effect at its next reboot (${command})`
   return names === undefined ? pending : `${pending}; before that, shut down ${names}`
 }
