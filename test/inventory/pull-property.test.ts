@@ -191,7 +191,7 @@ function createLab(type: GuestType, config: Config, inherits: readonly boolean[]
   assert.type(written[file], 'string', notes.join())
   const { create, ...guest } = parse(written[file]!) as { create: { options?: object } }
   // Notes are pulled only if the lab sets them.
-  const [[, description = ''] = []] = viewDescription(config['#']!.split('\n'))
+  const [, description] = viewDescription(config['#']!.split('\n'))[0]!
   const options = { ...create.options, description: decodeDescription(description) }
   const keys = Object.entries({ ...create, options })
   const shared = keys.filter(([key], index) => inherits[index] === true && !['existing', 'nodeDisks'].includes(key))

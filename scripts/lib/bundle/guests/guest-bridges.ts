@@ -1,8 +1,6 @@
 /** Lists the bridges that guests need on their node, although the node has no address on them. */
-import type { Host, Lab, PerHost, Renderer } from '../../../../renderers/renderer.ts'
+import type { Host, Lab, Renderer } from '../../../../renderers/renderer.ts'
 import { isOnUnmanagedBridge } from '../../../../renderers/shared/network/guest-networks.ts'
-import { hasBridgeInOptions } from '../../../../renderers/shared/network/option-bridges.ts'
-import type { HostConfigBundle } from '../rendering.ts'
 
 export interface GuestBridge {
   readonly node: string
@@ -33,25 +31,6 @@ export function listGuestBridges(lab: Lab, renderers: readonly Pick<Renderer, 'f
       [...failoverBridges, ...homeBridges].map((bridge) => [`${bridge.name}@${bridge.node}`, bridge]),
     ).values(),
   ]
-}
-
-/** Whether the node's files create the bridge for one of the node's own networks. */
-export function isBridgeGenerated(bundles: PerHost<HostConfigBundle>, { node, name }: GuestBridge): boolean {
-  const members = bundles[node]?.groups.flatMap((group) => group.members) ?? []
-  return members.some(({ provides }) => provides.includes(`bridge:${name}@${node}`))
-}
-
-export function isBridgeDefined(bundles: PerHost<HostConfigBundle>, bridge: GuestBridge): boolean {
-  return isBridgeGenerated(bundles, bridge) || hasBridgeInOptions(bundles[bridge.node]?.services ?? {}, bridge.name)
-}
-
-/** Whether the rollout from `before` to `after` creates the bridge. */
-export function isBridgeAdded(
-  before: PerHost<HostConfigBundle>,
-  after: PerHost<HostConfigBundle>,
-  bridge: GuestBridge,
-): boolean {
-  return isBridgeDefined(after, bridge) && !isBridgeDefined(before, bridge)
 }
 
 function listBridgesOnNode(lab: Lab, guest: Host | undefined, nodeName: string): readonly GuestBridge[] {

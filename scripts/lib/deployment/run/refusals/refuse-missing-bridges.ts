@@ -1,5 +1,5 @@
 /** Checks the bridges that guests need, but in whose network their node has no address. */
-import { isBridgeAdded, isBridgeDefined, isBridgeGenerated } from '../../../bundle/guests/guest-bridges.ts'
+import { isBridgeAdded, isBridgeDefined, isBridgeGenerated } from '../../../bundle/guests/defined-bridges.ts'
 import { createRunRefusedError } from '../../../failure.ts'
 import { runBatchedHostCommands } from '../../host/probe.ts'
 import type { Session } from '../../host/session.ts'
