@@ -28,6 +28,13 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where: /:\/etc\/pve\/quorate\/volumes\/\d+$/,
       lines: /^\+|^-\(absent\)$/,
     },
+    { reason: 'A run writes those records.', where: /: calls to \w+$/, lines: /^\+ +volumes \| \d+ \| / },
+    {
+      reason: 'import keeps a guest whose address the lab cannot hold.',
+      where: /^histories\/.*: (?:import|imported guests\/\w+\.yaml)$/,
+      lines:
+        /^-\(absent\)$|^\+(?:mode 644|# yaml-language-server.*|(?:type|vmid|node): \w+|os: other|addresses: \{\}|The values that Proxmox VE generates.*)?$|\.conf {2}the (?:guest|address of|"create" section) |(?:a lab of|warning in) \d+ files/,
+    },
     {
       reason: "The shutdown program finds a storage's users in the guests' configurations.",
       where: /: out\/[^/]+\/etc\/quorate\/power\/(?:guests|shutdown)\.py$/,
@@ -67,7 +74,11 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where: /^help: deploy --help/,
       lines: /storage@ID|key@ID|settings@NODE|its users and keys/,
     },
-    { reason: 'The host script has another checksum.', where: /: calls to \w+$/, lines: /^[-+] +sum \| host\.sh \| / },
+    {
+      reason: 'The host script has another checksum.',
+      where: /: calls to \w+$/,
+      lines: /^[-+] +(?:sum \| host\.sh|script) \| /,
+    },
     {
       reason: 'The record of a failed step has no time limits, and the advice does not mention --at.',
       where: /^histories\/.*: run \d+: (?:outcome|calls to \w+)$/,
@@ -78,6 +89,17 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where:
         /^histories\/.*failing probe and a revert: (?:run 2: (?:outcome|calls to pve1)|status(?: --json)?|pve1:\/var\/lib\/quorate\/(?:failed|(?:copy\/)?deployed))$/,
       lines: /^/,
+    },
+    {
+      reason: 'So does a run that goes back to the deployed settings after a failed call.',
+      where:
+        /^histories\/a call keeps failing.*: (?:run 2: (?:outcome|calls to pve1)|status(?: --json)?|\w+:\/var\/lib\/quorate\/(?:failed|fence|(?:copy\/)?deployed))$/,
+      lines: /^/,
+    },
+    {
+      reason: 'status prints its note about a guest that has left the lab on a line of its own.',
+      where: /^histories\/.*one guest replaces another: status$/,
+      lines: /is no longer in the lab but keeps running|^\+pve1 .* no drift$/,
     },
     {
       reason: 'render --json has the new key "guestVmids".',
@@ -128,6 +150,11 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       reason: 'The outcome says which guests were rebooted, and whose change is held back.',
       where: /^(?:histories|takeover)\/.*: outcome$/,
       lines: /^\+ +"(?:rebooted|heldBack)": true|^\+ +"detail": .*(?:rebooted by step|is held back|started again for)/,
+    },
+    {
+      reason: 'That replaces the earlier detail.',
+      where: /^histories\/(?:the backup before a restart|an administrator edits).*: outcome$/,
+      lines: /^- +"detail": "(?:(?:not )?up to date|step \d confirmed)|^[-+] +"outcome": "unchanged",?$/,
     },
     {
       reason: 'With --json, a failure is also logged as text.',

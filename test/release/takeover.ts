@@ -57,10 +57,14 @@ export async function assertTakeover(old: Harness, now: Harness, { kill, reactio
   ])
 }
 
+/** The first run may write the records of guests that the old version lacks. */
 async function assertNothingToDo(now: Harness, bench: Parameters<Harness['runDeployer']>[0]): Promise<void> {
-  const { outcome, calls, printed } = await now.runDeployer(bench, {}, null)
-  const sent = calls.map(({ host, verb }) => `${host} ${verb}`).join(', ')
-  assert.ok(outcome?.exit === 0 && sent === '', `this version has something to do: ${sent}\n${printed}`)
+  for (const allowed of ['guestfiles', null]) {
+    const { outcome, calls, printed } = await now.runDeployer(bench, {}, null)
+    const sent = calls.flatMap(({ host, verb }) => (verb === allowed ? [] : `${host} ${verb}`)).join(', ')
+    assert.ok(outcome?.exit === 0 && sent === '', `this version has something to do: ${sent}\n${printed}`)
+    if (calls.length === 0) return
+  }
 }
 
 /** Unlike the lab of the histories, this one has secrets, VPNs and groups. Its hosts were set up by hand. */
