@@ -101,7 +101,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'corosync/qdevice-change.ts': ['pvecm qdevice remove', 'pvecm qdevice setup'],
   'corosync/transition.ts': ['pvecm', 'pvecm qdevice remove.'],
   'corosync/qdevice-part.ts': ['pvecm qdevice setup'],
-  'effects/hardware-effects.ts': ['pct restore'],
+  'effects/ignored-edits.ts': ['pct restore'],
   'guests/sub-options.ts': ['pvesm set'],
   'ha/backup-problems.ts': ['proxmox-backup-client key'],
   'accounts/review-accounts.ts': ['pveum passwd', 'pveum user'],
