@@ -15,6 +15,10 @@ export const newLabKeys: readonly RegExp[] = [/(?<="keep": \{\n) *"all": \w+,\n/
 /** The release's own harness runs its histories, and lacks these commands. */
 export const newHistoryCommands: readonly string[] = ['editDiskByHand']
 
+/** Lines that belong to any finding, such as its excerpt, and the totals. Its rule and message must be listed. */
+const findingFrame =
+  /^[-+](?:$| +\d+ │| +\^+$|\d+ (?:error|warning)s?\b|lab \w+: .*; no (?:problems|errors)$|To accept a warning|acceptWarnings:| +(?:- rule|subject|reason): | +"(?:problems|severity|file|line|column|length|excerpt)": | +[{}\]],?$)/
+
 /** By the first eight digits of the commit that this checkout is compared with. */
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
@@ -41,11 +45,22 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       lines: /^/,
     },
     {
-      reason: 'That program has other digests, and so has a plan that installs it.',
-      where:
-        /^labs\/docs\/examples\/home: (?:(?:plan|diff) --json: stdout|plan: stdout|out\/\w+\/manifest\.json)$|^(?:labs\/docs\/examples\/home|settings\/(?:lab\.format|ups|power)\b.*): render --json: stdout$/,
+      reason: "The UPS driver's unit gives it access to its device.",
+      where: /^(?:labs|mistakes\/power|settings)\//,
+      lines: /Applies NUT's udev rules|udevadm trigger|Network UPS Tools - driver|nut-driver@ups\.service`? +new, /,
+    },
+    {
+      reason: 'That unit and that program have other digests. Their text is compared beside them.',
+      where: /: (?:render --json: stdout|out\/\w+\/manifest\.json)$/,
       lines:
-        /^[-+] +"(?:content|renderHash|after|contentAfter|digest)": "\w{64}",?$|^[-+] +"\w{64}": \[$|^[-+] +\],$|"added": |^[-+]rollout \w{8}|The cluster's guests, and the order|A node's part in the shutdown/,
+        /^[-+] +"(?:content|renderHash)": "\w{64}",?$|^[-+] +"\w{64}": \[$|^[-+] +\],?$|The cluster's guests, and the order|A node's part in the shutdown/,
+    },
+    {
+      reason: 'So has a plan that installs them.',
+      where:
+        /^(?:labs\/(?:docs\/examples\/home|test\/labs\/(?:battery|powered))|settings\/(?:ups|power|nodes\.addresses)\b.*): (?:plan|diff)\b.*: stdout$/,
+      lines:
+        /^[-+] +"(?:before|after|contentBefore|contentAfter|digest)": "\w{64}",?$|"(?:added|removed)": |^[-+]rollout \w{8}|^\+@@ |The cluster's guests, and the order|A node's part in the shutdown/,
     },
     {
       reason: 'A new backup job is written with its pruning paused, and resumes at the end of the run.',
@@ -209,6 +224,74 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where: /^settings\/.*(?:k3s|timeoutFactor).*: plan --json --base HEAD: stdout/,
       lines:
         /^- +(?:"action": "Changes the"|"kind": "policy-changed"|"noun": "setting"|"severity": "info"|"undoable": true|[{}]),?$/,
+    },
+    {
+      // The columns of a table and the line breaks move with them. In these cases, plan --json compares the steps.
+      reason: "Plans leave out quorate's own programs, and have longer headlines.",
+      where:
+        /^(?:labs\/test\/.*: plan|(?:settings\/(?:lab\.notify|networks\.NAME\.(?:carrier|router|virtual)|nodes\.addresses) .*|mistakes\/refusals\/10\/.*): plan --base HEAD): stdout$/,
+      lines: /^/,
+    },
+    {
+      reason: "The diff for a node that leaves does not have the text of quorate's own programs.",
+      where: /^settings\/nodes\.addresses taken out, as a change: diff --base HEAD: stdout$/,
+      lines: /^-(?: {2}-|$)/,
+    },
+    {
+      reason: 'render --json has the new keys "nodePaths" and "lacksCloudInit".',
+      where: /: render --json: stdout$/,
+      lines: /^\+ +(?:"(?:nodePaths|lacksCloudInit|key|path|resource|sharedWith)": .*|"n\d",?|[{}],?)$/,
+    },
+    {
+      reason: 'A plan describes every changed line of a guest, and lists the reasons for its reboot in words.',
+      where: /^settings\/(?:guests\.|networks\.NAME\.vlan ).*: plan --json --base HEAD: stdout$/,
+      lines:
+        /^[-+] +(?:"(?:action|detail|digest|effects|irreversible|kind|noun|severity|subject|undoable)": |"\w+ will reboot, because|"the larger disk|[{}\]],?$)/,
+    },
+    {
+      reason: 'The same as text.',
+      where: /^settings\/(?:guests\.|networks\.NAME\.vlan ).*: plan --base HEAD: stdout$/,
+      lines:
+        /^[-+](?:$| +[-!] | {2}\S| {4}\S|\w+ will reboot, because|rollout \w{8}|Ignores a change|Stops managing|Reboots sensor)/,
+    },
+    {
+      reason: 'The schema accepts more paths, tags and names, and says so.',
+      where: /^help: lab\.schema\.json/,
+      lines: /^[-+] +"(?:description|pattern|examples|maxLength|minProperties)": /,
+    },
+    {
+      reason: 'A refusal names the character or limit at fault, or the line to write.',
+      where: /^(?:errors|mistakes)\/.*: (?:check|failures|render).*: std(?:out|err)$/,
+      lines:
+        /is not valid here|cannot store this value|write one line of ASCII|write a value, or remove|A tag also names|Put a tag such as|the number 1\.1|put it in quotes|title: '1\.10'|works only for SCSI|remove \\?"order\\?" or/,
+    },
+    {
+      reason: 'The help never tells a router to use itself as its gateway.',
+      where: /^(?:errors\/gateway-is-self|mistakes\/proxmox-guests\/nic-conflict): /,
+      lines: /write the router's address|gateway: [\d.]+ \}|with the address of the router/,
+    },
+    {
+      reason: 'These labs show a finding that is new or corrected, so all their findings may differ.',
+      where:
+        /^(?:errors\/(?:keys-without-value|retyped-values|virtual-address-\w+)|mistakes\/(?:interfaces\/(?:mtu-too-large|no-effect|no-route|port-not-made|port-taken|unknown-bridge|vlan-not-on-bridge|vlan-port)|keepalived\/(?:two-routers-2|unknown-virtual|virtual-address-unheld)|dnsmasq\/range-holds|proxmox\/keep-all|proxmox-guests\/(?:backup-into|device-shared|option-rejected|option-unknown|start-order|value-retyped)).*|labs\/test\/labs\/(?:powered|visited)): (?:check(?: --json)?: stdout|.*: stderr)$/,
+      lines: /^/,
+    },
+    {
+      reason: 'The release refuses the fix for some of them.',
+      where:
+        /^mistakes\/(?:interfaces\/(?:port-not-made-4\/fix-2|unknown-bridge-4\/fix-1)|proxmox\/keep-all-or-counts\/fix-1): /,
+      lines: /^/,
+    },
+    {
+      reason: 'Other labs have those findings too: a bridge or a virtual IP that nobody provides, and a start order.',
+      where: /^(?:labs|errors|mistakes|settings)\//,
+      lines:
+        /unknown-bridge|does not define the bridge|these lines give it no ports|^\+ +defines it$|bridge-ports eno2|replace eno2|virtual-address-unheld|no host holds|^\+ +k3s$|services\/keepalived\.yaml|routers: \{ \w+: \{ network|serve the address with a service|start-order|does not start wiki|write {2}boot: true/,
+    },
+    {
+      reason: 'The lines around those findings.',
+      where: /: (?:(?:check|diff --json).*: stdout|.*: stderr)$/,
+      lines: findingFrame,
     },
     {
       reason: 'comment has options for the separate rehearsal workflow.',
