@@ -37,7 +37,10 @@ test('pauses double up to their maximum', async () => {
 
 test('a wait appears in the list of current waits during every pause, and not after it ends', async () => {
   const listed: string[] = []
-  await listPollTimes({ beforePause: () => void listed.push(...listCurrentWaits()) })
+  // A deployer that an earlier test file has killed in this process waits for ever.
+  const earlier = listCurrentWaits()
+  const listNewWaits = () => listCurrentWaits().filter((wait) => !earlier.includes(wait))
+  await listPollTimes({ beforePause: () => void listed.push(...listNewWaits()) })
   assert.equal(listed, Array(3).fill('the test'))
   assert.not.ok(listCurrentWaits().includes('the test'))
 })
