@@ -17,7 +17,7 @@ export const newHistoryCommands: readonly string[] = ['editDiskByHand']
 
 /** Lines that belong to any finding, such as its excerpt, and the totals. Its rule and message must be listed. */
 const findingFrame =
-  /^[-+](?:$| +\d+ │| +\^+$|\d+ (?:error|warning)s?\b|lab \w+: .*; no (?:problems|errors)$|To accept a warning|acceptWarnings:| +(?:- rule|subject|reason): | +"(?:problems|severity|file|line|column|length|excerpt)": | +[{}\]],?$)/
+  /^[-+](?:$| +\d+ │| +\^+$|\d+ (?:error|warning)s?\b|lab \w+: .*; no (?:problems|errors)$|To accept a warning|acceptWarnings:| +(?:- rule|subject|reason): | +"(?:baseWarnings|problems|severity|file|line|column|length|excerpt)": | +[{}\]],?$)/
 
 /** By the first eight digits of the commit that this checkout is compared with. */
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
@@ -47,7 +47,8 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
     {
       reason: "The UPS driver's unit gives it access to its device.",
       where: /^(?:labs|mistakes\/power|settings)\//,
-      lines: /Applies NUT's udev rules|udevadm trigger|Network UPS Tools - driver|nut-driver@ups\.service`? +new, /,
+      lines:
+        /Applies NUT's udev rules|udevadm trigger|Network UPS Tools - driver|\[ups\]\\n {2}driver = nutdrv_qx|nut-driver@ups\.service`? +new, /,
     },
     {
       reason: 'That unit and that program have other digests. Their text is compared beside them.',
@@ -73,6 +74,13 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       lines:
         /^\+$|^\+.*(?:New backups are stored in|no longer lists them|still need their key|proxmox\.storage\.\w+\.key)/,
     },
+    {
+      reason: 'The same effects as JSON, and those about the owner and the key of backups.',
+      where: /^settings\/proxmox\.storage\.NAME\.pbs\b.*: plan(?: --json)? --base HEAD: stdout$/,
+      lines:
+        /^- +"effects": \[\],$|^\+ +(?:"(?:effects|detail|kind|severity|undoable)": |[{}\]],?$)|are owned by|new backups of those|Stops managing the backup key|stay encrypted/,
+    },
+    { reason: 'The release refuses backups.keep.all.', where: /^settings\/proxmox\.backups\.keep\.all /, lines: /^/ },
     {
       reason: 'The refusal of a shorter retention is reworded.',
       where: /^histories\/.*: outcome$/,
@@ -229,13 +237,34 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       // The columns of a table and the line breaks move with them. In these cases, plan --json compares the steps.
       reason: "Plans leave out quorate's own programs, and have longer headlines.",
       where:
-        /^(?:labs\/test\/.*: plan|(?:settings\/(?:lab\.notify|networks\.NAME\.(?:carrier|router|virtual)|nodes\.addresses) .*|mistakes\/refusals\/10\/.*): plan --base HEAD): stdout$/,
+        /^(?:labs\/test\/.*: plan|(?:settings\/(?:lab\.notify|keepalived\.(?:additions|routers\.NAME\.address)|networks\.NAME\.(?:carrier|router|virtual)|nodes\.addresses) .*|mistakes\/refusals\/10\/.*): plan --base HEAD): stdout$/,
       lines: /^/,
     },
     {
-      reason: "The diff for a node that leaves does not have the text of quorate's own programs.",
-      where: /^settings\/nodes\.addresses taken out, as a change: diff --base HEAD: stdout$/,
-      lines: /^-(?: {2}-|$)/,
+      reason: 'The same for services with such programs.',
+      where: /^settings\/(?:ups\.(?:host|port|server\.user|feeds)|power\.switchOn|acme\.).*: plan --base HEAD: stdout$/,
+      lines: /^/,
+    },
+    {
+      reason: "A step's count of further files leaves those programs out.",
+      where: /^settings\/wireguard\..*: plan --base HEAD: stdout$/,
+      lines: /^[-+] +and \d+ more/,
+    },
+    {
+      reason: 'A longer headline wraps elsewhere.',
+      where: /^settings\/.*: plan --base HEAD: stdout$/,
+      lines:
+        /Interrupts(?: \d+ services| [a-z\d.-]+(?:,| \(up)|(?: \S+)?$)|\(up to \d+(?: s\)\.)?$|^[-+] +(?:to \d+ )?s\)\.$|^-Affects the next boot/,
+    },
+    {
+      reason: "The UPS driver's unit and user depend on its port.",
+      where: /^settings\/ups\.(?:port|host set).*: (?:plan|diff) --json --base HEAD: stdout$/,
+      lines: /^\+|driver = nutdrv_qx/,
+    },
+    {
+      reason: "The diff for a removal does not have the text of quorate's own programs.",
+      where: /^settings\/(?:nodes\.addresses|acme\..*) taken out, as a change: diff --base HEAD: stdout$/,
+      lines: /^- {2}-|^[-+]$/,
     },
     {
       reason: 'render --json has the new keys "nodePaths" and "lacksCloudInit".',
@@ -286,7 +315,7 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       reason: 'Other labs have those findings too: a bridge or a virtual IP that nobody provides, and a start order.',
       where: /^(?:labs|errors|mistakes|settings)\//,
       lines:
-        /unknown-bridge|does not define the bridge|these lines give it no ports|^\+ +defines it$|bridge-ports eno2|replace eno2|virtual-address-unheld|no host holds|^\+ +k3s$|services\/keepalived\.yaml|routers: \{ \w+: \{ network|serve the address with a service|start-order|does not start wiki|write {2}boot: true/,
+        /unknown-bridge|does not define the bridge|these lines give it no ports|^\+ +defines it$|bridge-ports eno2|replace eno2|virtual-address-unheld|no host holds|no router manages|^\+ +(?:k3s|service \w+)$|outside the lab holds it|services\/keepalived\.yaml|\{ network: \w+, .*priorities: |serve the address with a service|start-order|does not start wiki|write {2}boot: true/,
     },
     {
       reason: 'The lines around those findings.',
