@@ -122,7 +122,7 @@ test('a device on another node, a mediated one, and one that stays in its VM nee
   assert.is(countWarnings([card('01:00')], [card('01:00.1')]), 0)
 })
 
-test('two new VMs with one device are told to use a commit each', () => {
+test('the warning for two new VMs with one device advises separate commits', () => {
   const sources = Object.entries(toLab([card('01:00'), card('01:00')])).map(([path, value]) => ({
     path,
     text: JSON.stringify(value),

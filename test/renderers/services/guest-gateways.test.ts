@@ -1,4 +1,4 @@
-/** A guest that is a network's router is never told to use itself as its gateway. */
+/** The help never suggests a router's own address as its gateway. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { buildRehearsalNetworkTopology } from '../../../scripts/lib/twin/machines/topology.ts'
@@ -21,7 +21,7 @@ const listGateways = (...patches: readonly string[]) =>
 const listHelp = (...patches: readonly string[]) =>
   listLabProblems(buildSmallLab(created, ...patches)).map(({ help }) => help)
 
-test('a router that inherits its own address keeps it, and is told to name its upstream router', () => {
+test('a router that inherits its own address keeps it, and the help asks for its upstream router', () => {
   const router = [lanGateway('10.9.0.20'), ...wan('gateway: 192.0.2.1')]
   assert.equal(listGateways(...router), ['gw=10.9.0.20'])
   assert.match(listHelp(...router).join(), /^web is the router of "lan", so give its NIC in "wan" the upstream router/)
@@ -30,7 +30,7 @@ test('a router that inherits its own address keeps it, and is told to name its u
   assert.equal(listHelp(lanGateway('10.9.0.254'), ...wan('gateway: 192.0.2.1')), [])
 })
 
-test('a router without a default route is told to name its upstream router', () => {
+test('the help for a router without a default route asks for its upstream router', () => {
   const upstream =
     'web is the router of "lan", so give its NIC in "wan" the upstream router as "gateway:", or "dhcp: true"'
   assert.equal(listHelp(nodeGateway('10.9.0.20'), ...wan()), [upstream])
