@@ -1,5 +1,5 @@
 /** A freshly installed Debian server in a VM, with its serial console, its power switch and an SSH key that logs in as root. */
-import { readFile } from 'node:fs/promises'
+import { readFile, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { runProcess } from '../../scripts/lib/twin/run-process.ts'
 import { createDisk, type DiskContents } from './harness/disk.ts'
@@ -21,7 +21,7 @@ iface ${nics.connected} inet static
   gateway ${gatewayAddress}
 `
 
-export type Preinstalled = Pick<DiskContents, 'files' | 'folders' | 'units'>
+export type Preinstalled = Pick<DiskContents, 'system' | 'files' | 'folders' | 'units'>
 
 export class Server {
   readonly network: Network
@@ -30,6 +30,7 @@ export class Server {
   readonly bootLog: string
   readonly #folder: string
   readonly #disk: string
+  readonly #spareDisks: string[] = []
   #machine: Machine | null = null
 
   /** `folder` stores the server's disk, keys and log. */
@@ -65,9 +66,18 @@ export class Server {
     })
   }
 
+  /** Adds an empty disk, which the next boot finds. */
+  async addDisk(mebibytes: number): Promise<void> {
+    const path = join(this.#folder, `spare${this.#spareDisks.length}.img`)
+    await writeFile(path, '')
+    await truncate(path, mebibytes * 2 ** 20)
+    this.#spareDisks.push(path)
+  }
+
   /** Resolves when systemd has finished the boot, with or without failed units. */
   async boot(hardware: Pick<Hardware, 'nicSlot'> = {}): Promise<void> {
-    this.#machine = await startMachine({ ...hardware, disk: this.#disk, network: this.network, bootLog: this.bootLog })
+    const disks = { disk: this.#disk, spareDisks: this.#spareDisks }
+    this.#machine = await startMachine({ ...hardware, ...disks, network: this.network, bootLog: this.bootLog })
     await this.console('until systemctl is-system-running | grep -qxE "running|degraded"; do sleep 3; done', 600)
   }
 
@@ -107,7 +117,7 @@ export class Server {
   }
 
   /** Runs a command through a new SSH connection. */
-  async ssh(command: string): Promise<string> {
+  async ssh(command: string, input = ''): Promise<string> {
     const options = [
       'BatchMode=yes',
       'IdentitiesOnly=yes',
@@ -117,6 +127,6 @@ export class Server {
       `UserKnownHostsFile=${join(this.#folder, 'known_hosts')}`,
     ].map((option) => `-o${option}`)
     const ssh = ['ssh', '-F', 'none', '-i', this.identity, ...options, `root@${serverAddress}`, command]
-    return (await execute(this.network.inside(ssh))).trim()
+    return (await execute(this.network.inside(ssh), input)).trim()
   }
 }

@@ -3,9 +3,11 @@ import { mkdir, open, readFile, rename, rm, truncate, writeFile } from 'node:fs/
 import { dirname, join } from 'node:path'
 import { execute } from './execute.ts'
 import { consoleShellFiles } from './serial-console.ts'
-import { debianSystem } from './system.ts'
+import { debianSystem, type SystemKind } from './system.ts'
 
 export interface DiskContents {
+  /** Default: plain. */
+  readonly system?: SystemKind
   /** Written on top of Debian's files, by absolute path. Scripts are executable, and files named `…_key` are private. */
   readonly files: Readonly<Record<string, string>>
   /** Folders to copy from this machine, keyed by their path on the disk. */
@@ -35,10 +37,11 @@ const maskedGenerators = Object.fromEntries(
 )
 
 /** Writes a raw image of Debian 13 with GRUB to `path`. */
-export async function createDisk(path: string, { files, folders = {}, units, dataMount }: DiskContents): Promise<void> {
+export async function createDisk(path: string, contents: DiskContents): Promise<void> {
+  const { system = 'plain', files, folders = {}, units, dataMount } = contents
   const [root, data] = [`${path}.root`, `${path}.data`]
   try {
-    await execute(['cp', '--archive', '--reflink=auto', await debianSystem(), root])
+    await execute(['cp', '--archive', '--reflink=auto', await debianSystem(system), root])
     await writeFiles(root, { ...bootFiles(dataMount), ...maskedGenerators, ...consoleShellFiles, ...files })
     for (const [to, from] of Object.entries(folders)) await execute(['cp', '--archive', from, join(root, to)])
     await execute(['chroot', root, 'systemctl', 'enable', 'console-shell.service', ...units])

@@ -15,6 +15,8 @@ export interface Machine {
 export interface Hardware {
   /** A raw image. */
   readonly disk: string
+  /** Further raw images. The VM has them as /dev/disk/by-id/virtio-spare0 and so on, in PCI slots 16 and up. */
+  readonly spareDisks: readonly string[]
   readonly network: Network
   /** The kernel's and systemd's console messages are appended to this file. */
   readonly bootLog: string
@@ -60,12 +62,18 @@ function raisePriority(pid: number): void {
   if (existsSync(`/proc/${pid}/autogroup`)) writeFileSync(`/proc/${pid}/autogroup`, String(niceness))
 }
 
-function qemuCommand({ disk, network, bootLog, nicSlot = 3 }: Hardware): readonly string[] {
+function qemuCommand({ disk, spareDisks, network, bootLog, nicSlot = 3 }: Hardware): readonly string[] {
   return [
     ['qemu-system-x86_64', '-nodefaults', '-display', 'none', '-accel', 'tcg', '-smp', '1', '-m', '1024'],
     // "unsafe" skips fsync on this machine. A killed QEMU has still handed every completed write to the kernel.
     ['-drive', `file=${disk},format=raw,if=none,id=disk,cache=unsafe`],
     ['-device', 'virtio-blk-pci,drive=disk,addr=5,bootindex=0'],
+    spareDisks.flatMap((file, index) => [
+      '-drive',
+      `file=${file},format=raw,if=none,id=spare${index},cache=unsafe`,
+      '-device',
+      `virtio-blk-pci,drive=spare${index},serial=spare${index},addr=${(16 + index).toString(16)}`,
+    ]),
     ['-netdev', `tap,id=connected,ifname=${network.tap},script=no,downscript=no`],
     ['-device', `virtio-net-pci,netdev=connected,addr=${nicSlot},romfile=`],
     ['-netdev', 'socket,id=unplugged,listen=127.0.0.1:0'],

@@ -15,7 +15,7 @@ const packages = [
   ['ca-certificates', 'conntrack', 'wireguard-tools'],
 ].flat()
 
-const recipe = [
+const plainRecipe = [
   '--variant=minbase',
   '--architectures=amd64',
   `--include=${packages.join(',')}`,
@@ -31,8 +31,21 @@ const recipe = [
   '--customize-hook=rm -f "$1"/etc/ssh/ssh_host_* "$1"/etc/resolv.conf',
 ]
 
+/** zfs-dkms builds its module while it is installed, which takes about a quarter of an hour. */
+const storageRecipe = [
+  '--include=linux-headers-amd64,zfs-dkms,zfsutils-linux,lvm2,thin-provisioning-tools,acl,python3',
+  String.raw`--setup-hook=find "$1"/etc/apt -type f -exec sed -i -E '/^(deb |Components:)/s/ main\b/& contrib/' {} +`,
+  // The packages try to load the module, which would succeed on a machine that runs the same kernel.
+  String.raw`--setup-hook=mkdir -p "$1"/etc/modprobe.d && printf 'install %s /bin/false\n' spl zfs >"$1"/etc/modprobe.d/no-zfs.conf`,
+  '--customize-hook=rm -rf "$1"/etc/modprobe.d/no-zfs.conf "$1"/usr/src "$1"/usr/lib/gcc "$1"/usr/libexec/gcc',
+]
+
+/** `storage` has OpenZFS and LVM as well. */
+export type SystemKind = 'plain' | 'storage'
+
 /** Returns the folder of the system, which must not be changed. The first call installs it, in a few minutes. */
-export async function debianSystem(): Promise<string> {
+export async function debianSystem(kind: SystemKind): Promise<string> {
+  const recipe = kind === 'storage' ? [...plainRecipe, ...storageRecipe] : plainRecipe
   const { suite, sources } = await resolveRehearsalImageAptSources(13)
   const system = join(cache, sha256(canonicalJson({ suite, recipe })).slice(0, 16))
   if (existsSync(system)) return system

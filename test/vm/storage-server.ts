@@ -1,0 +1,34 @@
+/** A Debian server with OpenZFS, LVM and empty disks, but without Proxmox VE. */
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createNetwork } from './harness/network.ts'
+import { gatewayAddress, Server, type Preinstalled } from './server.ts'
+
+export interface StorageServer {
+  readonly server: Server
+  close(): Promise<void>
+}
+
+/** The paths of the empty disks in the VM. Each has 512 MiB. */
+export const spareDisks = [0, 1, 2, 3].map((index) => `/dev/disk/by-id/virtio-spare${index}`)
+
+export async function startStorageServer(preinstalled: Preinstalled): Promise<StorageServer> {
+  const folder = await mkdtemp(join(tmpdir(), 'quorate-vm-'))
+  const server = new Server(folder, await createNetwork(`${gatewayAddress}/24`))
+  const close = async () => {
+    await server.cutPower()
+    server.network.close()
+    await rm(folder, { recursive: true, force: true })
+  }
+  try {
+    const files = { '/etc/modules-load.d/storage.conf': 'zfs\ndm-thin-pool\n', ...preinstalled.files }
+    await server.install('/srv', { ...preinstalled, system: 'storage', files })
+    for (let count = 0; count < spareDisks.length; count += 1) await server.addDisk(512)
+    await server.boot()
+    return { server, close }
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
