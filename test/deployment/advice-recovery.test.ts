@@ -36,6 +36,8 @@ test('the restore that replace suggests leaves out a guest without a backup', ()
   const report = formatNodeReplacementReport(buildNodeReplacementJsonOutput('small', plan, 0))
   assert.match(report, 'next, run: quorate restore wiki --apply\n')
   assert.match(report, 'no backup was found; to see your options, run: quorate restore shop (')
+  const offline = buildNodeReplacementJsonOutput('small', { ...plan, queryErrors: ['"nas" is disabled'] }, 0)
+  assert.match(offline.guests[1]?.next ?? '', 'its disks are lost, and its backups are unknown')
 })
 
 test('if an OSD stays down and noout cannot be unset, the advice states the risk and how to clear the flag', () =>

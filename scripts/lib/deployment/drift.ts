@@ -35,19 +35,23 @@ import { queryPartTasks } from './task-status.ts'
 import { wallClock } from './wall-clock.ts'
 import { createHostCommandRunner } from './host/command-runner.ts'
 import { queryOtherGuestStatus, type OtherGuestStatus } from './proxmox-guests/other-guest-status.ts'
-import {
-  queryRebuildReadiness,
-  type RebuildReadiness,
-  type SecretsReader,
-} from './proxmox-recovery/rebuild-readiness.ts'
+import type { RebuildReadiness, SecretsReader } from './proxmox-recovery/rebuild-readiness.ts'
 import { mergeOldAndNewSshRoutes } from './ssh/routes.ts'
 import { findStuckRollbackProblem } from './state/stuck-rollback.ts'
 import { describeDrift, type DriftDetails } from './state/drift-details.ts'
-import { queryGuestOverview, type GuestOverview } from './proxmox-guests/guest-overview.ts'
+import { queryGuestsAndBackups, type GuestOverview } from './proxmox-guests/guest-overview.ts'
 import { listPendingChanges, toStoppedGuestsKey, type StoppedGuestStatus } from './proxmox-guests/pending-changes.ts'
 import { findStoppedGuests, type InspectionWithStoppedGuests } from './proxmox-guests/stopped-guests.ts'
 import { inspectLabHosts } from './state/inspect-lab.ts'
 import { cacheQueries } from './proxmox/pvesh.ts'
+import { queryStorageProblems } from './proxmox-guests/storage-problems.ts'
+import { mapConcurrently } from './map-concurrently.ts'
+import {
+  describeHealthCheck,
+  reconcileFindings,
+  type HealthCheckStatus,
+  type LiveGuest,
+} from './state/health-findings.ts'
 import { findMaintenance, listHostsDownForMaintenance } from './state/find-maintenance.ts'
 
 export interface HostDriftStatus {
@@ -74,6 +78,8 @@ export interface HostDriftStatus {
    * update. Absent if there are none.
    */
   readonly troubles?: readonly string[]
+  /** Its findings are in `troubles` too. Absent if the host neither has the check nor runs Proxmox VE. */
+  readonly healthCheck?: HealthCheckStatus
   /** What an unfinished rollback cannot restore. Absent if no rollback is stuck. */
   readonly stuckRollback?: string
   /** The files and units whose change the host has not booted with yet. Absent if there are none. */
@@ -155,12 +161,6 @@ export async function queryLabDriftStatus(
     const tasks = await queryPartTasks(session, manifests)
     const commands = createHostCommandRunner(session, wallClock, () => Promise.resolve())
     const removed = await queryRemovedGuests(commands, inspected.facts, rendering)
-    const states = hosts.map((host) => {
-      const problems = tasks.flatMap((task) => (task.host === host ? (task.problem ?? []) : []))
-      const state = toHostStatus(host, inspected, drifted.get(host) ?? [], rendering, problems, hold, removed.get(host))
-      const commit = outdatedHosts?.get(host)
-      return [host, commit === undefined ? state : { ...state, behind: commit }] as const
-    })
     const unreachable = new Set(inspected.unreachable.keys())
     const groups = probesGroups ? await queryGuestGroupStatus(session, rendering, unreachable) : {}
     const nodes = hosts.filter((host) => rendering.hosts[host]?.kind === 'node')
@@ -168,10 +168,24 @@ export async function queryLabDriftStatus(
     const ceph = probesGroups ? await queryCephStatus(session, candidates) : null
     const pveNodes = nodes.flatMap((host) => inspected.facts.get(host) ?? []).filter(({ pve }) => pve !== null)
     const queries = cacheQueries(commands)
-    const guests = probesGroups ? await queryGuestOverview(queries, rendering, pveNodes) : []
-    const rebuild = probesGroups
-      ? await queryRebuildReadiness(queries, rendering, pveNodes, wallClock.now(), readSecrets)
-      : null
+    const [{ guests, rebuild, live }, storageProblems] = await Promise.all([
+      probesGroups
+        ? queryGuestsAndBackups(queries, rendering, inspected, pveNodes, wallClock.now(), readSecrets)
+        : { guests: [], rebuild: null, live: [] },
+      mapConcurrently(probesGroups ? pveNodes : [], (fact) => queryStorageProblems(queries, fact)),
+    ])
+    const states = hosts.map((host) => {
+      const problems = [...tasks, ...storageProblems.flat()].flatMap((each) =>
+        each.host === host ? (each.problem ?? []) : [],
+      )
+      const state = addHealthCheck(
+        toHostStatus(host, inspected, drifted.get(host) ?? [], rendering, problems, hold, removed.get(host)),
+        inspected.facts.get(host),
+        live,
+      )
+      const commit = outdatedHosts?.get(host)
+      return [host, commit === undefined ? state : { ...state, behind: commit }] as const
+    })
     const status = {
       format: 1,
       lab: rendering.lab,
@@ -185,7 +199,7 @@ export async function queryLabDriftStatus(
       ...describeDrift(inspected.facts, rendering),
     } as const
     if (others.length === 0) return status
-    return { ...status, otherGuests: await queryOtherGuestStatus(commands, rendering, others) }
+    return { ...status, otherGuests: await queryOtherGuestStatus(commands, rendering, others, guests) }
   } finally {
     session.close()
   }
@@ -266,7 +280,7 @@ function toHostStatus(
   { facts, unreachable, stopped, remedies }: InspectionWithStoppedGuests,
   drift: HostDriftStatus['drift'],
   rendering: LabRendering,
-  taskProblems: readonly string[],
+  queriedProblems: readonly string[],
   hold: HaFileHold,
   removedGuests: readonly string[] = [],
 ): HostDriftStatus {
@@ -289,7 +303,7 @@ function toHostStatus(
     ...foreign,
     ...(fact.troubles ?? []),
     ...unitProblems.map(describeUnitBootProblem),
-    ...taskProblems,
+    ...queriedProblems,
     ...describeLeftoverMaintenance(fact, facts),
     ...describeUbuntuMismatch(fact, bundle),
   ]
@@ -317,6 +331,18 @@ function toHostStatus(
     ...(other === null ? {} : { otherRelease: other }),
     generations: fact.generations.map(({ name }) => name),
   }
+}
+
+function addHealthCheck(
+  status: HostDriftStatus,
+  fact: HostFacts | undefined,
+  guests: readonly LiveGuest[],
+): HostDriftStatus {
+  if (fact === undefined || (fact.healthCheck === undefined && fact.pve === null)) return status
+  const stored = fact.healthCheck ?? { state: 'none', ageSeconds: null, findings: [] }
+  const healthCheck = { ...stored, findings: reconcileFindings(stored.findings, fact.host, guests) }
+  const troubles = [...(status.troubles ?? []), ...describeHealthCheck(healthCheck)]
+  return { ...status, healthCheck, ...(troubles.length > 0 && { troubles }) }
 }
 
 function describePendingFiles({ host, managed }: HostFacts): readonly string[] {

@@ -5,7 +5,7 @@
 import type { Host } from '../../../renderers/renderer.ts'
 import type { HostDriftStatus, LabDriftStatus } from '../deployment/drift.ts'
 import { describeUnitDrift } from '../deployment/state/boot-units/unit-drift.ts'
-import { driftKindLabels, formatOtherGuestStatus } from '../review/text/lab-state-text.ts'
+import { driftKindLabels, formatOtherGuestStatus, formatTroubles } from '../review/text/lab-state-text.ts'
 import { htmlLinkToDetailPage } from './links.ts'
 import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
 import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable } from './table.ts'
@@ -43,6 +43,7 @@ export function liveHostStatusHtmlSummary({ state }: LiveLabState): Markup {
   const issues = [
     [unreachable, `${pluralize(unreachable, 'host')} unreachable`],
     [count(({ drift, units }) => drift.length > 0 || units !== undefined), 'drift on'],
+    [count(({ troubles }) => troubles !== undefined), 'problems on'],
     [count(({ pending }) => pending.length > 0), 'unfinished deployment on'],
     [count(({ reachable, deployedAt }) => reachable && deployedAt === null), 'nothing deployed yet on'],
   ] as const
@@ -81,8 +82,8 @@ export function liveHostStatusHtmlSection({ at, state }: LiveLabState, { name }:
     ])}`
 }
 
-function isHealthy({ reachable, drift, units, pending }: HostDriftStatus): boolean {
-  return reachable && drift.length === 0 && units === undefined && pending.length === 0
+function isHealthy({ reachable, drift, units, pending, troubles }: HostDriftStatus): boolean {
+  return reachable && drift.length === 0 && units === undefined && pending.length === 0 && troubles === undefined
 }
 
 function reachableCell({ reachable, why }: HostDriftStatus): Markup {
@@ -104,9 +105,11 @@ function driftCell({ reachable, drift, units }: HostDriftStatus): Markup {
   return html`<span class="bad">${pluralize(drift.length, 'file')}</span>`
 }
 
-/** Lists unfinished deployment work, the lease holder, and whether HA would reset the node. */
-function extraStatus({ pending, lease, ha }: HostDriftStatus): readonly HtmlTemplateValue[] {
+/** Lists problems, unfinished deployment work, the lease holder, and whether HA would reset the node. */
+function extraStatus(host: HostDriftStatus): readonly HtmlTemplateValue[] {
+  const { pending, lease, ha } = host
   return [
+    ...formatTroubles(host).map((text) => html`<span class="bad">${text}</span>`),
     ...pending.map((text) => html`<span class="doubtful">${text}</span>`),
     ...(lease === null ? [] : [`${lease.owner} is deploying`]),
     ...(ha !== null && ['armed', 'disarming', 'disarmed'].includes(ha) ? [`HA ${ha}`] : []),

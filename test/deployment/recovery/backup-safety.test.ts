@@ -1,5 +1,6 @@
 /** A deployment never loses a backup or a backup job silently. Runs on simulated hosts. */
 import type { LabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
+import { formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
 import { runStatusCommand } from '../../../scripts/status.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { test } from 'uvu'
@@ -105,6 +106,33 @@ test('a backup job for all guests is refused if it would prune backups, unless a
     )
     const daily = /quorate-daily\n(?:\t.*\n)*/.exec(bench.read('pve1', 'etc/pve/jobs.cfg'))?.[0]
     assert.equal(daily?.match(/\t(?:all|exclude|vmid) .*/g), ['\tall 1', '\texclude 120,900'])
+  }))
+
+test('status agrees with itself about a stored finding, a guest outside the lab and an offline storage', () =>
+  withBackedUpLab(async (bench) => {
+    const query = async () => {
+      const { document } = await bench.run<StatusCommandOptions, LabDriftStatus>(runStatusCommand, { host: [] })
+      assertContract('status', document)
+      return formatLabStatus(document, Date.now())
+    }
+    const failingDisk = '/dev/sdb says that it is failing'
+    bench.write('pve1', 'etc/quorate/promises.json', '{}')
+    bench.write('pve1', 'run/quorate-health', `wiki has no backup: vzdump 110 --storage safe\n${failingDisk}\n`)
+    bench.sh('pve1', 'touch -d "4 minutes ago" run/quorate-health')
+    bench.write('pve1', 'etc/pve/nodes/pve1/lxc/500.conf', 'hostname: scratch\n')
+    const online = await query()
+    assert.equal(online.match(/(?<=! ).*?(?=;|$)/gm), [
+      `${failingDisk} (checked 4 min ago)`,
+      'not in the lab, and no recent backup: 500 scratch',
+    ])
+    assert.match(online, /^pve2 .* no health check$/m)
+    assert.not.match(online, 'every guest')
+    for (const path of ['run/sim/offline-safe', 'run/sim/offline-fast']) bench.write('pve1', path, '')
+    bench.sh('pve1', 'touch -d "1 hour ago" run/quorate-health')
+    const offline = await query()
+    assert.match(offline, /! the storage "fast" is offline.*\n.*not been checked recently.*quorate-health\.timer/)
+    assert.match(offline, /wiki .* backups unknown\n[^]*rebuild: unknown.*\n.*: shop, wiki, 500 scratch;/)
+    assert.not.match(offline, /no (?:recent )?backup|could be lost/)
   }))
 
 test('status says what a rebuild would lose, and a backup folder on the root file system gets a warning', () =>

@@ -155,13 +155,9 @@ show_health() {
   [ ! -f "$S/upkeep/noout" ] || record upkeep-noout "$(base64 -w0 <"$S/upkeep/noout" | grep . || echo -)"
   [ ! -f "$S/upkeep/pinned" ] || show_kernel_pin
   [ -f "$R/etc/quorate/promises.json" ] || return 0
-  troubles_file=$(find "$R/run/quorate-health" -mmin -20 2>/dev/null)
-  [ -n "$troubles_file" ] || record troubles-unknown
-  troubles=$({
-    [ ! -f "$R/run/quorate-notify/status" ] || show_notify_status
-    [ -z "$troubles_file" ] || head -c 65536 "$troubles_file"
-  } | base64 -w0)
-  [ -z "$troubles" ] || record troubles "$troubles"
+  [ ! -f "$R/run/quorate-notify/status" ] || record troubles "$(show_notify_status | base64 -w0 | grep . || echo -)"
+  record health "$(date -r "$R/run/quorate-health" +%s 2>/dev/null || echo -)" "$(date +%s)" \
+    "$(head -c 65536 "$R/run/quorate-health" 2>/dev/null | base64 -w0 | grep . || echo -)"
 }
 
 # The sender rewrites its status after every run.

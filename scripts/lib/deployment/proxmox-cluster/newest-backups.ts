@@ -1,6 +1,6 @@
 /** Queries the online nodes for the newest backup of each guest, and for the guests that are running. */
 import type { Session } from '../host/session.ts'
-import { listBackups } from '../proxmox/backups.ts'
+import { findUnlistedStorages, listBackups } from '../proxmox/backups.ts'
 import { listClusterGuests } from '../proxmox/guests.ts'
 import { createPveQueryRunner } from '../proxmox/pvesh.ts'
 
@@ -25,16 +25,16 @@ export async function findNewestGuestBackups(
   vmids: readonly string[],
 ): Promise<NewestGuestBackups> {
   if (vmids.length === 0) return { newest: new Map(), queryErrors: [] }
-  const { backups, unreadable } = await listBackups(createPveQueryRunner(session), onlineNodes, vmids.map(Number))
+  const commands = createPveQueryRunner(session)
+  const catalog = await listBackups(commands, onlineNodes, vmids.map(Number))
+  const { backups } = catalog
   return {
     newest: new Map(
       backups
         .toReversed()
         .map(({ vmid, id, isShared, node }) => [String(vmid), { volume: id, node: isShared ? null : node }]),
     ),
-    queryErrors: unreadable.map(
-      ({ node, storage, why }) => `${storage === null ? node : `${node}, ${storage}`}: ${why}`,
-    ),
+    queryErrors: (await findUnlistedStorages(commands, catalog, onlineNodes)).map(({ why }) => why),
   }
 }
 

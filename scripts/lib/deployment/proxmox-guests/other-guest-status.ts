@@ -15,16 +15,23 @@ export interface OtherGuestStatus {
   readonly runState?: string
 }
 
+export interface GuestState extends Omit<OtherGuestStatus, 'state'> {
+  readonly name: string
+  readonly isInLab: boolean
+  readonly state: OtherGuestStatus['state'] | 'template'
+}
+
 export function toGuestState({ isRunning, hasUnknownStatus, runState }: GuestPower): Omit<OtherGuestStatus, 'node'> {
   const state = hasUnknownStatus === true ? 'unknown' : isRunning ? 'running' : 'stopped'
   return { state, ...(runState !== undefined && { runState }) }
 }
 
-/** Asks each guest's own node first, because the nodes may not form a cluster. */
+/** Asks about those that are not in `table`, and each guest's own node first, because the nodes may not form a cluster. */
 export async function queryOtherGuestStatus(
   commands: HostCommandRunner,
   { hosts }: LabRendering,
   names: readonly string[],
+  table: readonly GuestState[],
 ): Promise<PerHost<OtherGuestStatus>> {
   const replies = new Map<string, Promise<readonly PveClusterGuestSummary[] | null>>()
   const queryNode = (node: string) => {
@@ -34,6 +41,11 @@ export async function queryOtherGuestStatus(
     return reply
   }
   const query = async (name: string): Promise<OtherGuestStatus> => {
+    const row = table.find((each) => each.isInLab && each.name === name)
+    if (row !== undefined) {
+      const { node, state, runState } = row
+      return { node, state: state === 'template' ? 'stopped' : state, ...(runState !== undefined && { runState }) }
+    }
     const [labNode = '', ...others] = hosts[name]?.way.via ?? []
     const find = async (node: string) => (await queryNode(node))?.find(({ vmid }) => vmid === hosts[name]?.vmid)
     const found = await find(labNode)

@@ -7,6 +7,8 @@ import { requireCommandSuccess } from '../host/command-runner.ts'
 import { truncateOutput } from '../host/truncate-output.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { PveQueryRunner } from './pvesh.ts'
+import { readStorageConfig } from './read-files.ts'
+import { isStorageOnRootFileSystem } from './storage-folders.ts'
 import { listNodeStorages, listStorageVolumes, type PveStorageVolume } from './storages.ts'
 
 export interface BackupStorageLocation {
@@ -27,6 +29,12 @@ export interface BackupCatalog {
   readonly unreadable: readonly { readonly node: string; readonly storage: string | null; readonly why: string }[]
 }
 
+export interface UnlistedStorage {
+  /** Null if it may be any storage. */
+  readonly storage: string | null
+  readonly why: string
+}
+
 /** A shared storage is read on the first of the nodes that has it. Without `vmids`, lists all backups. */
 export async function listBackups(
   commands: PveQueryRunner,
@@ -42,7 +50,8 @@ export async function listBackups(
       return []
     })
   const found = await mapConcurrently(nodes, async (node) =>
-    (await orNone(node, null, listNodeStorages(commands, node, 'backup'))).map(({ id, type, isShared }) => ({
+    (await orNone(node, null, listNodeStorages(commands, node, 'backup'))).map(({ id, type, isShared, isActive }) => ({
+      isActive,
       node,
       storage: id,
       isShared,
@@ -53,7 +62,7 @@ export async function listBackups(
     .flat()
     .filter(({ storage }) => /^[A-Za-z][\w.-]*$/.test(storage))
     .filter((each, _, all) => !each.isShared || each === all.find(({ storage }) => storage === each.storage))
-  const backups = await mapConcurrently(storages, async (location) => {
+  const backups = await mapConcurrently(storages, async ({ isActive, ...location }) => {
     const { node, storage } = location
     const volumes: PveStorageVolume[] = []
     for (const filter of vmids?.map((vmid) => ({ vmid })) ?? [{}]) {
@@ -64,10 +73,43 @@ export async function listBackups(
       )
       volumes.push(...listed.map((volume) => ({ ...volume, ...filter })))
     }
+    // Listing fails if a storage cannot be activated, but a stale mount lists as empty (pve-storage 9.1.7, volume_list).
+    if (!isActive && volumes.length === 0 && !unreadable.some((each) => each.node === node && each.storage === storage))
+      unreadable.push({ node, storage, why: `"${storage}" is offline` })
     // Accepts only safe characters, because the volume ID ends up in shell commands for the user.
     return volumes.filter(({ id }) => /^\w[\w.:/@+=-]+$/.test(id)).map((volume) => ({ ...volume, ...location }))
   })
   return { backups: backups.flat().toSorted((a, b) => b.createdAt - a.createdAt), storages, unreadable }
+}
+
+/**
+ * Returns the storages that may have backups which the catalog lacks. A guest has "no backup" only if there are none.
+ * `nodes` are those that the catalog was listed on, and `absentNodes` those that do not answer.
+ */
+export async function findUnlistedStorages(
+  commands: PveQueryRunner,
+  { backups, unreadable }: BackupCatalog,
+  nodes: readonly string[],
+  absentNodes: readonly string[] = [],
+): Promise<readonly UnlistedStorage[]> {
+  const unlisted = unreadable.map(({ node, storage, why }) => ({ storage, why: `${node}: ${why}` }))
+  const node = nodes.find((name) => !unreadable.some((each) => each.node === name && each.storage === null))
+  if (node === undefined) return unlisted
+  const findReason = async (storage: PveConfigFileSection) => {
+    const hasStorage = (name: string) => isStorageOnNode(storage, name)
+    const absent = absentNodes.filter(hasStorage)
+    if (storage.isSet('disable')) return 'is disabled'
+    if (!nodes.some(hasStorage)) return `is only on ${storage.list('nodes').join(', ')}`
+    if (!isSharedStorageSection(storage)) return absent.length === 0 ? null : `cannot be listed on ${absent.join(', ')}`
+    if (backups.some((each) => each.storage === storage.id)) return null
+    return (await isStorageOnRootFileSystem(commands, node, storage)) ? `does not seem to be mounted on ${node}` : null
+  }
+  for (const storage of (await readStorageConfig(commands, node)).values()) {
+    const hasBackups = storage.type === 'pbs' || storage.list('content').includes('backup')
+    const reason = hasBackups ? await findReason(storage) : null
+    if (reason !== null) unlisted.push({ storage: storage.id, why: `"${storage.id}" ${reason}` })
+  }
+  return unlisted
 }
 
 /** Lists a storage's backups on all of the `nodes` that have it. Returns the reason if that is not possible. */

@@ -8,6 +8,7 @@ import type { HostStatusReply } from '../host/client/inspection.ts'
 import type { UnitGraph } from './boot-units/unit-graph.ts'
 import type { StartedRelocation } from '../host/client/proxmox-guests.ts'
 import type { GuestCreationStatus } from './guest-facts.ts'
+import type { HealthCheckStatus } from './health-findings.ts'
 import type { MaintenanceRecord } from './maintenance-record.ts'
 import type { PveNodeClusterFacts } from './pve-facts.ts'
 import type { RecoveryRecord } from '../host/client/recovery.ts'
@@ -61,6 +62,8 @@ export interface HostFacts {
   readonly nextBoot?: readonly string[]
   /** Problems that need an administrator, one sentence each. */
   readonly troubles?: readonly string[]
+  /** Absent if the health check is not installed. */
+  readonly healthCheck?: HealthCheckStatus
   /** The user's essential files that did not exist before quorate wrote them. Absent if none is recorded. */
   readonly createdFiles?: readonly string[]
   /** A long-running command that is not part of a step is in progress. */

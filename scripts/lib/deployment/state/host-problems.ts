@@ -1,7 +1,7 @@
 import { describeLeftoverFile } from '../../bundle/leftover-files.ts'
 import type { HostStatusReply } from '../host/client/inspection.ts'
 
-/** The problems on a host that need an administrator, one sentence each. */
+/** The problems on a host that need an administrator, one sentence each, except those that its health check finds. */
 export function describeHostProblems(status: HostStatusReply): readonly string[] {
   const describe = (kind: keyof typeof sentences) => (status[kind] === undefined ? [] : [sentences[kind]])
   const pin = status['kernel-pin']
@@ -19,7 +19,6 @@ export function describeHostProblems(status: HostStatusReply): readonly string[]
         ]),
     ...(pin === undefined ? [] : [describeKernelPin(pin.pinned, pin.failed)]),
     ...(status.troubles?.lines.split('\n').filter((line) => line !== '') ?? []),
-    ...describe('troubles-unknown'),
     ...status.leftover
       .filter(({ path }) => !status.managed.some((file) => file.path === path))
       .map(({ path }) => describeLeftoverFile(path)),
@@ -32,8 +31,6 @@ const sentences = {
   'task-running': 'an update, migration or backup is running; see /var/lib/quorate/task/log',
   'upkeep-open': 'its update is unfinished; run "quorate upkeep --apply" to resume it',
   'shutting-down': 'a shutdown of the lab is running or has stopped halfway; "quorate startup --apply" undoes it',
-  'troubles-unknown':
-    'replication, backups and disks have not been checked recently; run "systemctl start quorate-health.service"',
 }
 
 function describeKernelPin(pinned: string | null, failed: string | null): string {

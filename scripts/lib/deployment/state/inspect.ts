@@ -17,6 +17,7 @@ import { parseMaintenanceRecord } from './maintenance-record.ts'
 import { toPveNodeClusterFacts } from './pve-facts.ts'
 import { toGuestRecovery } from './recovery-records.ts'
 import { parseHostManifest, parseHostStateJsonFile } from './state-files.ts'
+import { parseHealthCheck } from './health-findings.ts'
 import { describeHostProblems } from './host-problems.ts'
 import { timeoutAdvice } from '../ssh/too-slow.ts'
 
@@ -74,6 +75,7 @@ export async function inspectHost(
     canDisarm: status.disarms !== undefined,
     pve: pve === undefined ? null : toPveNodeClusterFacts(pve),
     troubles: describeHostProblems(status),
+    ...(status.health !== undefined && { healthCheck: parseHealthCheck(status.health) }),
     isBusy: status['task-running'] !== undefined,
     pendingGuestChanges: status.waits,
     ...toFileFacts(host, status),

@@ -8,6 +8,7 @@ import { adviseOnUnitDrift, describeUnitDrift } from '../../deployment/state/boo
 import { pluralize } from '../../plural.ts'
 import { isPullablePath } from '../../deployment/state/setting-drift.ts'
 import type { GuestOverview } from '../../deployment/proxmox-guests/guest-overview.ts'
+import type { BackupState } from '../../deployment/proxmox-recovery/rate-backups.ts'
 import { abbreviateFingerprint } from '../../deployment/proxmox/backup-keys.ts'
 import { describePausedPruning, type PausedJob } from '../../deployment/state/paused-jobs.ts'
 import { formatUtcMinute } from './maintenance-text.ts'
@@ -41,9 +42,7 @@ export function formatDriftReport({
       ...state.pending.map((text) => sanitizeForDisplay(text)),
     ]
   })
-  const missingGuestLines = missingGuests.map(
-    (name) => `${name}  no longer exists; run "quorate restore ${name}", or delete guests/${name}.yaml`,
-  )
+  const missingGuestLines = missingGuests.map(describeMissingGuest)
   const checked = Object.entries(hosts).flatMap(([host, state]) => (Object.hasOwn(stoppedGuests, host) ? [] : [state]))
   const stopped = Object.keys(stoppedGuests).length
   // A restore also brings back the guest's pool, jobs and HA, and nothing can be deployed before that.
@@ -58,6 +57,10 @@ export function formatDriftReport({
     ...adviseOnStuckRollbacks(hosts),
     '',
   ].join('\n')
+}
+
+function describeMissingGuest(name: string): string {
+  return `${name}  no longer exists; run "quorate restore ${name}", or delete guests/${name}.yaml`
 }
 
 function formatPausedJob(job: PausedJob): string {
@@ -129,6 +132,8 @@ export function formatLabStatus(
     ceph,
     rebuild,
     guests = [],
+    disks = [],
+    missingGuests = [],
     maintenance,
     pausedPruning = [],
     stoppedGuests = {},
@@ -136,12 +141,14 @@ export function formatLabStatus(
   now: number,
 ): string {
   const width = Math.max(0, ...Object.keys({ ...hosts, ...otherGuests }).map((host) => host.length))
+  const countDisks = (host: string, { drift }: HostDriftStatus) =>
+    disks.filter((disk) => disk.host === host && !drift.some(({ path }) => path === disk.path)).length
   const lines = Object.entries(hosts).flatMap(([host, state]) => [
-    `${host.padEnd(width)}  ${!state.reachable && maintenance?.hosts.includes(host) === true ? 'down for maintenance' : formatHostStatus(state, now, Object.hasOwn(stoppedGuests, host))}`,
+    `${host.padEnd(width)}  ${!state.reachable && maintenance?.hosts.includes(host) === true ? 'down for maintenance' : formatHostStatus(state, now, Object.hasOwn(stoppedGuests, host), countDisks(host, state))}`,
     ...(state.nextBoot ?? []).map(
       (subject) => `${' '.repeat(width)}  ! has not booted with the change to ${sanitizeForDisplay(subject)} yet`,
     ),
-    ...(state.troubles ?? []).map((text) => `${' '.repeat(width)}  ! ${sanitizeForDisplay(text)}`),
+    ...formatTroubles(state).map((text) => `${' '.repeat(width)}  ! ${sanitizeForDisplay(text)}`),
     ...state.pending.filter(isLongNote).map((text) => `${' '.repeat(width)}  ${sanitizeForDisplay(text)}`),
   ])
   const others = Object.entries(otherGuests)
@@ -151,8 +158,10 @@ export function formatLabStatus(
     ...lines,
     ...others,
     ...formatPendingChanges(stoppedGuests),
-    ...(maintenance === undefined ? [] : formatMaintenance(maintenance, now)),
+    ...(maintenance === undefined ? [] : formatMaintenance(maintenance, guests, now)),
     ...formatGuests(guests, otherGuests, now),
+    ...missingGuests.map((name) => `! ${describeMissingGuest(name)}`),
+    ...disks.map(({ what, next }) => sanitizeForDisplay(`! ${what}; ${next}`)),
     ...Object.entries(groups).flatMap(formatGroupStatus),
     ...(ceph === undefined ? [] : formatCephStatus(ceph)),
     ...pausedPruning.map(formatPausedJob),
@@ -162,8 +171,15 @@ export function formatLabStatus(
   ].join('\n')
 }
 
+/** Adds their age to the findings that the host has stored. */
+export function formatTroubles({ troubles = [], healthCheck }: HostDriftStatus): readonly string[] {
+  const age = formatAge((healthCheck?.ageSeconds ?? 0) * 1000)
+  return troubles.map((text) => (healthCheck?.findings.includes(text) === true ? `${text} (checked ${age} ago)` : text))
+}
+
 function formatMaintenance(
   { node, state, since, alertsHeldUntil, hosts }: MaintenanceStatus,
+  guests: readonly GuestOverview[],
   now: number,
 ): readonly string[] {
   const [start, end] = [`"quorate maintenance start ${node} --apply"`, `"quorate maintenance end ${node} --apply"`]
@@ -172,9 +188,13 @@ function formatMaintenance(
     ...(hosts.length === 1 ? [] : [`down with it: ${hosts.slice(1).join(', ')}`]),
     `alerts ${now < Date.parse(alertsHeldUntil) ? 'are' : 'were'} held back until ${formatUtcMinute(alertsHeldUntil)}`,
   ]
+  const running = guests.filter((guest) => guest.node === node && guest.state === 'running').map(({ vmid }) => vmid)
   const advice = {
     starting: `! not yet safe to power off; ${start} finishes the start, and ${end} undoes it`,
-    active: `safe to power off; ${end} brings it back`,
+    active:
+      running.length === 0
+        ? `safe to power off; ${end} brings it back`
+        : `! not safe to power off until you have shut down or migrated these guests: ${running.join(', ')}`,
     ending: `! not safe to power off; run ${end} to finish the end`,
   }
   return [`maintenance: ${facts.join(' · ')}`, `  ${advice[state]}`]
@@ -183,11 +203,12 @@ function formatMaintenance(
 function formatGuests(guests: readonly GuestOverview[], otherGuests: object, now: number): readonly string[] {
   const width = Math.max(0, ...guests.map(({ name }) => name.length))
   const lines = guests.map((guest) => {
-    const { name, vmid, node, state, lastBackup, pending, isInLab } = guest
+    const { name, vmid, node, state, pending, isInLab } = guest
     const facts = [
       state === 'template' ? `template on ${node}` : formatOtherGuestStatus({ ...guest, state }),
+      ...(guest.hasHaError === true ? ['HA error'] : []),
       ...(isInLab && Object.hasOwn(otherGuests, name) ? ['no login (os: other)'] : []),
-      lastBackup === null ? 'no backup found' : `backed up ${formatAge(now - Date.parse(lastBackup))} ago`,
+      formatLastBackup(guest, now),
       ...(pending.length === 0 ? [] : [`pending: ${pending.join(', ')}`]),
       ...(isInLab ? [] : ['not in the lab']),
     ]
@@ -196,10 +217,19 @@ function formatGuests(guests: readonly GuestOverview[], otherGuests: object, now
   return lines.length === 0 ? [] : ['guests:', ...lines]
 }
 
+function formatLastBackup({ lastBackup, isLastBackupDamaged, backupState }: GuestOverview, now: number): string {
+  if (lastBackup === null) return backupState === 'unknown' ? 'backups unknown' : 'no backup found'
+  return [
+    `backed up ${formatAge(now - Date.parse(lastBackup))} ago`,
+    ...(isLastBackupDamaged === true ? ['verification failed'] : []),
+    ...(backupState === 'unknown' ? ['other backups unknown'] : []),
+  ].join(', ')
+}
+
 function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']>): readonly string[] {
   const line = (items: readonly string[], problem: string, help: string) =>
     items.length === 0 ? [] : [sanitizeForDisplay(`  ! ${problem}: ${items.join(', ')}; ${help}`)]
-  const { missingKeys = [] } = readiness
+  const { missingKeys = [], withUnknownBackups = [], notInLab = [], unreadable } = readiness
   const installHelp = `write  encrypted: true  for it, and check its secret as "Use an existing key" in quorate's docs/backups.md shows`
   const keyHelp = ({ storage }: (typeof missingKeys)[number]) =>
     readiness.keysOnlyOnNodes.includes(storage)
@@ -215,11 +245,28 @@ function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']
     ...missingKeys.flatMap((key) => line(key.guests, `the newest backup needs ${describeKey(key)}`, keyHelp(key))),
     ...line(readiness.backedUpOnlyInLab, 'backups only inside the lab', 'keep a copy elsewhere'),
     ...line(readiness.keysOnlyOnNodes, 'backup key not enabled in the lab or not in the repository', installHelp),
-    ...line(readiness.unreadable, 'backups unknown', 'bring the storage online'),
   ]
+  const selectOthers = (...states: readonly BackupState[]) =>
+    notInLab.filter(({ backupState }) => states.includes(backupState)).map(({ vmid, name }) => `${vmid} ${name}`.trim())
+  const othersHelp = 'back them up to a storage outside the lab, with a job in the web interface'
+  const findVerdict = () => {
+    if (problems.length > 0) return 'data could be lost with the nodes'
+    if (withUnknownBackups.length > 0) return 'unknown, because not all backups can be listed'
+    return notInLab.length > 0
+      ? "only the lab's own guests are known to have a recent backup outside the lab"
+      : 'every guest has a recent backup outside the lab'
+  }
   return [
-    `rebuild: ${problems.length === 0 ? 'every guest has a recent backup outside the lab' : 'data could be lost with the nodes'}`,
+    `rebuild: ${findVerdict()}`,
     ...problems,
+    ...line(selectOthers('none', 'not-recent'), 'not in the lab, and no recent backup', othersHelp),
+    ...line(selectOthers('only-in-lab'), 'not in the lab, and backups only inside it', othersHelp),
+    ...line(
+      [...withUnknownBackups, ...selectOthers('unknown')],
+      'backups unknown',
+      'deploy or enable each storage below, or bring it and its node online',
+    ),
+    ...unreadable.map((why) => sanitizeForDisplay(`  ! not listed: ${why}`)),
     ...missingKeys
       .filter(({ guests }) => guests.length === 0)
       .map((key) => sanitizeForDisplay(`  older backups need ${describeKey(key)}`)),
@@ -260,24 +307,33 @@ function formatCephStatus({ health, why, checks, monitors, osds }: CephStatus): 
 /** Such a note gets a line of its own. */
 const isLongNote = (text: string): boolean => text.length > 120
 
-function formatHostStatus(state: HostDriftStatus, now: number, isStopped: boolean): string {
+function formatHostStatus(state: HostDriftStatus, now: number, isStopped: boolean, driftedDisks: number): string {
   if (!state.reachable) return `${isStopped ? '' : 'unknown: '}${sanitizeForDisplay(state.why ?? '')}`
   if (state.behind !== undefined && state.stuckRollback === undefined) return formatBehind(state)
   const deployed =
     state.deployedAt === null
       ? 'nothing deployed yet'
       : `${state.commit?.slice(0, 7) ?? 'no commit'}, ${formatAge(now - Date.parse(state.deployedAt))} ago`
-  const drifted = state.drift.length + (state.units?.length ?? 0)
+  const drifted = state.drift.length + (state.units?.length ?? 0) + driftedDisks
   const drift = drifted === 0 ? 'no drift' : `${drifted} drifted`
   const lease =
     state.lease === null
       ? []
       : [`locked by ${state.lease.owner} (${state.lease.run}), ${state.lease.leftSeconds} s left`]
   const ha = ['armed', 'disarming', 'disarmed'].includes(state.ha ?? '') ? [`HA ${state.ha}`] : []
+  const health = state.healthCheck?.state === 'none' && state.deployedAt !== null ? ['no health check'] : []
   const other = state.otherRelease
   const release = other === undefined ? [] : [`runs Debian ${other.runs}, but the lab specifies ${other.lab}`]
   return sanitizeForDisplay(
-    [deployed, drift, ...release, ...state.pending.filter((text) => !isLongNote(text)), ...lease, ...ha].join(' · '),
+    [
+      deployed,
+      drift,
+      ...release,
+      ...state.pending.filter((text) => !isLongNote(text)),
+      ...lease,
+      ...ha,
+      ...health,
+    ].join(' · '),
   )
 }
 

@@ -33,7 +33,7 @@ export function buildNodeReplacementJsonOutput(
       disks: guest.recoverability.kind,
       definition: `/etc/pve/${deployment === null ? guest.from : guest.to}`,
       backup: guest.backup?.volume ?? null,
-      next: recoveryInstructions(guest, node, labGuests.get(guest.id)),
+      next: recoveryInstructions(guest, node, labGuests.get(guest.id), queryErrors.length > 0),
     })),
     silent: queryErrors,
     ...(estimate !== undefined && { estimate }),
@@ -86,6 +86,7 @@ function recoveryInstructions(
   { id, kind, recoverability, backup, to }: StrandedGuestConfigMove,
   node: string,
   labName: string | undefined,
+  mayHaveBackups: boolean,
 ): string {
   const program = kind === 'lxc' ? 'pct' : 'qm'
   if (recoverability.kind === 'whole')
@@ -102,7 +103,7 @@ function recoveryInstructions(
   }
   if (backup === null) {
     const options = labName === undefined ? '' : `; to see your options, run: quorate restore ${labName}`
-    return `its disks are lost, and no backup was found${options}`
+    return `its disks are lost, and ${mayHaveBackups ? 'its backups are unknown' : 'no backup was found'}${options}`
   }
   if (labName !== undefined)
     return `its disks are lost; to restore it from ${backup.volume}, run: quorate restore ${labName} --apply`

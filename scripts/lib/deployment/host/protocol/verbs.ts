@@ -188,7 +188,7 @@ const hostStatus = {
   maintenance: optionalRecord({ json: base64TextField }),
   'kernel-pin': optionalRecord({ pinned: nullableField(nonEmptyField), failed: nullableField(nonEmptyField) }),
   troubles: optionalRecord({ lines: base64TextField }),
-  'troubles-unknown': flag,
+  health: optionalRecord({ writtenAt: nullableField(integerField), now: integerField, lines: base64TextField }),
   unavailable: repeatedRecord({ name: nonEmptyField }),
   serial: repeatedRecord({ path: nonEmptyField, number: integerField }),
   key: keyPairs,
