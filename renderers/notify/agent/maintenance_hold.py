@@ -17,6 +17,9 @@ def is_held_for_maintenance(node: Node, key: str, problem: dict[str, Any], now: 
             return False
         if problem["kind"] == "ceph":
             return bool(record["cephDaemons"]) and key.partition(" ")[2] in CEPH_CHECKS
+        lost = [f"the storage {name}" for guest in record.get("dependants", []) for name in guest["storages"]]
+        if problem.get("event") in lost:
+            return True
         return problem["needs"] in (record["node"], *record["down"]) or problem.get("target") == record["node"]
     except (ValueError, KeyError, TypeError):
         return False

@@ -70,7 +70,7 @@ def is_in_maintenance(node):
 
 
 def find_grace(problem, boot, now):
-    is_affected = problem["kind"] in (*VOTE_KINDS, "copy-old", "unknown") or (problem["kind"] == "ceph" and problem["grace"] > 0)
+    is_affected = problem["kind"] in (*VOTE_KINDS, "copy-old", "unknown") or problem.get("isSharedStorage") or (problem["kind"] == "ceph" and problem["grace"] > 0)
     return max(problem["grace"], MAINTENANCE_GRACE) if is_affected and now - boot["maintenance"] < 2 * MINUTE else problem["grace"]
 
 

@@ -10,7 +10,10 @@ from node import HOUR, MINUTE
 
 # The check of health.py that finds each kind of a guest's trouble.
 GUEST_CHECKS = {"ha-error": "guests", "copy-old": "copies", "tied-to-node": "guests' disks", "backup-missing": "backups"}
-DISK_CHECKS = ("SMART", "ZFS", "LVM", "RAID")
+DISK_CHECKS = ("SMART", "ZFS", "ZFS space", "LVM", "RAID")
+# An alert must also end after a revert to an agent that knows only the scopes of DISK_CHECKS.
+SCOPES = {"storages": "ZFS"}
+PROGRAMS = {"SMART": "smartctl", "ZFS": "zpool", "LVM": "lvs"}
 # A backup that has missed its last run is this close to being late.
 MISSED_RUN_HOURS = 10
 
@@ -22,7 +25,7 @@ def check_health(node, findings):
     failed = {subject for kind, subject in troubles if kind == "unknown"}
     # A guest that migrated during the check may not have been checked.
     guests = guests_before & list_local_guests(node)
-    mark_checked(node, findings, troubles, failed, guests)
+    mark_checked(node, findings, failed, guests)
     for (kind, subject), text in troubles.items():
         if kind == "unknown":
             add_unknown(node, findings, subject, text)
@@ -32,11 +35,9 @@ def check_health(node, findings):
             guest = subject.split()[0]
             findings.add(kind, subject, f"{GUEST_CHECKS[kind]} {guest}", text, needs=guest)
         else:
-            scope = f"{find_disk_check(kind, subject)} {node.name}"
-            grace = 30 * MINUTE if kind == "held" else 0
-            findings.add(kind, f"{subject} on {node.name}", scope, f"on {node.name}, {text}", needs=node.name, grace=grace)
+            add_disk_problem(node, findings, kind, subject, text, health)
     date_backups(node, findings, health)
-    uncheck_unread_disks(node, findings, health.get("unread", ()))
+    keep_unread_alerts_open(node, findings, health, failed)
     add_ceph_problems(node, findings, health)
 
 
@@ -49,24 +50,33 @@ def list_local_guests(node):
     }
 
 
-def mark_checked(node, findings, troubles, failed, guests):
+def mark_checked(node, findings, failed, guests):
     # Without the list of guests, none of their checks has run.
-    skipped = set(GUEST_CHECKS.values()) if "guests" in failed else set()
-    for check in {*GUEST_CHECKS.values(), *DISK_CHECKS} - failed - skipped:
+    for check in set(GUEST_CHECKS.values()) - failed if "guests" not in failed else ():
+        for host in node.name, *guests:
+            findings.mark_checked(f"{check} {host}")
+    for check in DISK_CHECKS:
         findings.mark_checked(f"{check} {node.name}")
-        for guest in guests if check not in DISK_CHECKS else ():
-            findings.mark_checked(f"{check} {guest}")
-    # health.py does not report how full a degraded pool is.
-    if "ZFS" not in failed and not any(kind == "degraded" and find_disk_check(kind, name) == "ZFS" for kind, name in troubles):
-        findings.mark_checked(f"ZFS space {node.name}")
 
 
 def find_disk_check(kind, subject):
-    if kind == "disk-failing":
+    if kind in ("disk-failing", "unknown"):
         return "SMART"
-    if kind == "filling-up":
-        return "LVM" if "/" in subject else "ZFS space"
+    if subject.startswith("the storage "):
+        return "storages"
+    if kind in ("degraded", "filling-up") and ("/" in subject or subject.startswith("the volume group ")):
+        return "LVM"
     return "RAID" if kind == "degraded" and re.fullmatch(r"md(\d+|_\S+)", subject) else "ZFS"
+
+
+def add_disk_problem(node, findings, kind, subject, text, health):
+    check = find_disk_check(kind, subject)
+    details = {"grace": 30 * MINUTE if kind == "held" else 0}
+    # All nodes lose a shared storage together, and its server may only be rebooting.
+    if check == "storages" and subject in health["complete"] and kind == "degraded":
+        details = {"grace": 4 * MINUTE, "event": subject, "isSharedStorage": True}
+    scope = f"{SCOPES.get(check, check)} {node.name}"
+    findings.add(kind, f"{subject} on {node.name}", scope, f"on {node.name}, {text}", needs=node.name, **details)
 
 
 def add_unknown(node, findings, subject, text):
@@ -74,7 +84,7 @@ def add_unknown(node, findings, subject, text):
     check = "guests" if subject == "missing guests" else subject.partition(" /")[0]
     is_shared = check in GUEST_CHECKS.values()
     details = {"grace": 14 * MINUTE, "needs": node.name, "event": subject if is_shared else "", "needsCluster": is_shared}
-    findings.add("unknown", f"{subject} on {node.name}", f"{check} {node.name}", f"on {node.name}, {text}", **details)
+    findings.add("unknown", f"{subject} on {node.name}", f"{SCOPES.get(check, check)} {node.name}", f"on {node.name}, {text}", **details)
 
 
 def add_late_replica(findings, subject, text, health):
@@ -107,9 +117,25 @@ def read_sample(samples, series):
     return next((int(line.split()[-1]) for line in samples if line.startswith(f"quorate_{series} ")), None)
 
 
-def uncheck_unread_disks(node, findings, unread):
-    """A failing disk that sleeps or does not answer, and a full pool that is inactive, would appear to have recovered."""
+def keep_unread_alerts_open(node, findings, health, failed):
+    """A disk or pool that sleeps, does not answer or has disappeared would otherwise appear to have recovered."""
+    degraded = {subject for kind, subject in health["troubles"] if kind == "degraded"}
+    # An earlier health.py, which may run during a deployment, does not report how full a degraded pool is.
+    unread = {*health.get("unread", ()), *(() if "complete" in health else degraded)}
+    unread_checks = failed | unread | {check for check, program in PROGRAMS.items() if not shutil.which(program)}
+    # A disk that is gone may have been replaced only if no pool lacks one.
+    may_lack_disk = degraded - health.get("complete", set()) or failed & {"ZFS", "LVM", "RAID"}
     for key in ledger.list_open_problems(ledger.load(node)) - findings.problems.keys():
-        match = re.fullmatch(rf"(disk-failing|unknown SMART|filling-up) (.+) on {re.escape(node.name)}", key)
-        if match and (match[2] in unread or (match[1] == "disk-failing" and not shutil.which("smartctl"))):
-            findings.checked.pop(f"{'LVM' if match[1] == 'filling-up' else 'SMART'} {node.name}", None)
+        pattern = rf"(disk-failing|unknown(?= SMART /)|degraded|filling-up|rescued|held) (?:SMART )?(.+) on {re.escape(node.name)}"
+        match = re.fullmatch(pattern, key)
+        if not match:
+            continue
+        kind, subject = match.groups()
+        check = find_disk_check(kind, subject)
+        if check == "SMART":
+            is_unread = subject in unread or (may_lack_disk and subject not in health.get("listed_disks", [subject]))
+        else:
+            is_unread = any(f"{subject} ".startswith((f"{name} ", f"{name}/")) for name in unread)
+        # Removing smartmontools ends the alerts about disks that it cannot read.
+        if is_unread or check in (failed if kind == "unknown" else unread_checks):
+            findings.add(kind, key.partition(" ")[2], "", "it cannot be checked", needs=node.name, early=True)

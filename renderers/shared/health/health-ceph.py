@@ -15,7 +15,7 @@ def ceph():
             "osds": len(osds),
             "osds_up": sum(osd["up"] for osd in osds),
         }
-    except (OSError, ValueError, LookupError, TypeError, AttributeError, subprocess.SubprocessError):
+    except ERRORS:
         sample("ceph_answers", 0)
         return None
     sample("ceph_answers", 1)

@@ -5,6 +5,7 @@ import { hostPart, plainFile, unitFile } from '../units/script-part.ts'
 import { stopAndDisableUnitActions } from '../units/stop-and-disable.ts'
 import cephHealth from './health-ceph.py'
 import health from './health.py'
+import storageHealth from './storage-health.py'
 
 /** The targets that health.py checks the node against. */
 export type BackupAndReplicationTargets = {
@@ -48,7 +49,7 @@ export function renderHealthCheckPart(
     { unit: timer, do: 'restart' },
   ]
   const files = [
-    plainFile(origin, '/etc/quorate/health.py', healthScript(targets)),
+    plainFile(origin, '/etc/quorate/health.py', storageHealth.text + healthScript(targets)),
     plainFile(origin, '/etc/quorate/promises.json', `${JSON.stringify({ node, ...targets }, null, 2)}\n`),
     unitFile(origin, 'quorate-health.service', healthService, []),
     unitFile(origin, timer, healthTimer, acts),

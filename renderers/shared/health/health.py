@@ -1,48 +1,16 @@
-# Written by quorate: edit the lab, not this file.
-"""What would keep this node's guests from living on: for `quorate status` in /run/quorate-health, and for Prometheus."""
-import json
-import os
-import re
-import shutil
-import subprocess
+# What would keep this node's guests from living on: for `quorate status` in /run/quorate-health, and for Prometheus.
+# This continues storage-health.py.
+import shlex
 import time
 
-ROOT = os.environ.get("QUORATE_ROOT", "")
 with open(ROOT + "/etc/quorate/promises.json", encoding="utf-8") as source:
     PROMISED = json.load(source)
 NODE = PROMISED["node"]
-troubles = {}
-samples = []
-# Disks and pools that exist but gave no reading. Their alerts must stay open.
-unread = set()
+listed_disks = set()
 failing_replicas = set()
 # Proxmox VE makes the third attempt 15 minutes after the first.
 MAX_REPLICATION_FAILURES = 3
-
-
-def trouble(kind, subject, text):
-    troubles[kind, subject] = " ".join(text.split())
-
-
-def sample(name, value, **labels):
-    pairs = ",".join(f"{key}={json.dumps(re.sub('[^ -~]', '?', text))}" for key, text in labels.items())
-    samples.append(f"quorate_{name}{{{pairs}}} {value}")
-
-
-def run(*words, check=True):
-    return subprocess.run(words, capture_output=True, text=True, timeout=30, check=check).stdout
-
-
-def api(path, *words):
-    return json.loads(run("pvesh", "get", path, *words, "--output-format", "json"))
-
-
-def look(subject, check, *given):
-    """What cannot be looked at is not healthy, and keeps nothing else from being looked at."""
-    try:
-        check(*given)
-    except (OSError, ValueError, LookupError, TypeError, AttributeError, subprocess.SubprocessError) as error:
-        trouble("unknown", subject, f"{subject} could not be looked at: {error}")
+BACKUP_CACHE = "/var/cache/quorate-health-backups.json"
 
 
 def guests():
@@ -115,16 +83,35 @@ def tie(guest, key, value, stores):
     if store.get("type") != "zfspool":
         return f"is not on ZFS: {tool} {move} {guest['vmid']} {key} STORAGE"
     if "replicate=0" in options:
-        return f"is not copied: {change} --{key} {value.replace(',replicate=0', '')}"
+        return f"is not copied: {change} --{key} {shlex.quote(value.replace(',replicate=0', ''))}"
     return None
 
 
+def find_backup_times(meant):
+    """A backup server may be off at times. What it listed last counts until one of those backups is overdue."""
+    keys = {guest["vmid"]: f"{PROMISED['backups']} {guest['vmid']}" for guest in meant}
+    try:
+        found = api(f"/nodes/{NODE}/storage/{PROMISED['backups']}/content", "--content", "backup")
+        # A stale mount is listed as empty.
+        if not found and any(each["storage"] == PROMISED["backups"] and not each["active"] for each in api(f"/nodes/{NODE}/storage")):
+            raise OSError(f"the storage {PROMISED['backups']} is offline")
+    except (OSError, subprocess.SubprocessError):
+        with contextlib.suppress(*ERRORS), open(ROOT + BACKUP_CACHE, encoding="utf-8") as file:
+            cache = json.load(file)
+            if all(time.time() - cache[keys[guest["vmid"]]][0] <= guest["backupHours"] * 3600 for guest in meant):
+                return {vmid: cache[key] for vmid, key in keys.items()}
+        raise
+    good = [each for each in found if each.get("verification", {}).get("state") != "failed"]
+    newest = {vmid: sorted(each["ctime"] for each in good if int(each.get("vmid", 0)) == vmid)[-1:] for vmid in keys}
+    with contextlib.suppress(OSError):
+        write(BACKUP_CACHE, [json.dumps({key: newest[vmid] for vmid, key in keys.items()})])
+    return newest
+
+
 def backups(meant):
-    found = api(f"/nodes/{NODE}/storage/{PROMISED['backups']}/content", "--content", "backup")
+    newest = find_backup_times(meant)
     for guest in meant:
-        name = guest["name"]
-        own = [each for each in found if int(each.get("vmid", 0)) == guest["vmid"]]
-        times = [each["ctime"] for each in own if each.get("verification", {}).get("state") != "failed"]
+        name, times = guest["name"], newest[guest["vmid"]]
         age = int(time.time() - max(times, default=0))
         if times:
             sample("backup_age_seconds", age, guest=name)
@@ -135,6 +122,7 @@ def backups(meant):
 
 def smart():
     disks = list_disks()
+    listed_disks.update(disks)
     for disk in disks:
         unread.add(disk)
         look(f"SMART {disk}", check_disk, disk, any("megaraid," in each for each in disks))
@@ -185,39 +173,52 @@ def check_disk(disk, has_megaraid_disks):
         trouble("unknown", f"SMART {disk}", f"the health of {disk} is unknown: {reason or 'it reports no SMART status'}. See smartctl --all {disk}. {advice}")
 
 
-def pools():
-    for line in run("zpool", "list", "-H", "-o", "name,health,capacity").splitlines():
-        name, health, used = line.split("\t")
-        if health != "ONLINE":
-            trouble("degraded", name, f"the pool {name} is {health}: zpool status {name}")
-        else:
-            filling(name, "data", used.rstrip("%"), f"zfs list -o space -r {name}")
-    for line in run("zfs", "list", "-H", "-o", "name,quorate:boot,userrefs", "-t", "snapshot").splitlines():
+def has_left(disk):
+    vmid = re.search(r"/(?:vm|subvol)-(\d+)-[^/]*$", disk)
+    local = ROOT + "/etc/pve/local"
+    return bool(vmid) and os.path.isdir(local) and not glob.glob(f"{local}/*/{vmid[1]}.conf")
+
+
+def unsaved_disks():
+    """Reports the records of rescue.sh, which are named DATASET@BOOT.STATE, with + for /."""
+    for path in sorted(glob.glob(ROOT + "/var/lib/quorate-rescue/*@*")):
+        disk, file = os.path.basename(path).split("@")[0].replace("+", "/"), path[len(ROOT):]
+        if path.endswith(".overwritten"):
+            text = f"replication reached {disk} before it could be held, so anything that its guest wrote between the last replication and this node's failure is lost"
+            trouble("overwritten", disk, f"{text}: check the guest's data, then rm {file}")
+        elif path.endswith(".unheld") and has_left(disk):
+            text = f"{disk} could not be held, so replication can overwrite what its guest wrote just before this node failed"
+            trouble("unheld", disk, f"{text}: repair the pool or free space in it, and the node tries again (journalctl -u quorate-hold -u quorate-rescue); to give the data up, rm {file}")
+
+
+def saved_disks():
+    rescued = {}
+    for line in run("zfs", "list", "-H", "-o", "name,quorate:boot,userrefs", "-t", "snapshot", "-r", *readable_pools).splitlines():
         snapshot, booted, holds = line.split("\t")
         disk = snapshot.split("@")[0]
+        release = [f"zfs release quorate {snapshot}"] if booted != "-" and holds != "0" else []
         if "/quorate-rescued-" in disk:
-            trouble("rescued", disk, f"{disk} is a guest's disk as it was when this node died or the guest was lost: take what you need, then zfs destroy -r {disk}")
-        elif booted != "-" and holds != "0":
+            rescued.setdefault(disk, []).extend(release)
+        # Every boot holds the disks of the node's own guests for a minute or two.
+        elif release and (has_left(disk) or not booted.isdigit() or abs(time.time() - int(booted)) > 900):
             text = f"{disk} is held as it was at boot, and takes no copies until it is saved aside: journalctl -u quorate-rescue"
-            trouble("held", disk, f"{text}; to give it up, zfs release quorate {snapshot}")
+            trouble("held", disk, f"{text}; to give it up, {release[0]}")
+    for disk, releases in rescued.items():
+        destroy = " && ".join([*releases, f"zfs destroy -r {disk}"])
+        trouble("rescued", disk, f"{disk} is a guest's disk as it was when this node died or the guest was lost: {explain_access(disk)}; take what you need, then {destroy}")
 
 
-def thin_pools():
-    said = run("lvs", "--noheadings", "--separator", ":", "--select", "segtype=thin-pool", "-o", "lv_full_name,data_percent,metadata_percent")
-    for line in said.split():
-        name, data, metadata = line.split(":")
-        # One that is not active says nothing.
-        if data:
-            filling(name, "data", data, f"lvextend --size +10G {name}")
-            filling(name, "metadata", metadata, f"lvextend --poolmetadatasize +1G {name}")
-        else:
-            unread.update((f"{name} data", f"{name} metadata"))
-
-
-def filling(pool, part, percent, remedy):
-    sample("pool_used_percent", float(percent), pool=pool, part=part)
-    if float(percent) >= 80:
-        trouble("filling-up", f"{pool} {part}", f"the pool {pool} has used {float(percent):.0f} % of its room for {part}: {remedy}")
+def explain_access(disk):
+    said = run("zfs", "get", "-H", "-o", "property,value", "mounted,mountpoint,acltype,keystatus,encryptionroot", disk, check=False)
+    has = dict(re.findall(r"^(\w+)\t(.*)$", said, re.M))
+    steps = [f"zfs load-key {has['encryptionroot']}"] if has.get("keystatus") == "unavailable" else []
+    place = f"/dev/zvol/{disk}"
+    if re.search(r"/quorate-rescued-\d+-(subvol|basevol)-", disk):
+        place = has.get("mountpoint", f"/{disk}")
+        # Earlier versions copied a disk without these properties.
+        steps += [f"zfs set readonly=on acltype=posixacl xattr=sa {disk}"] if has.get("acltype") == "off" else []
+        steps += [f"zfs mount {disk}"] if has.get("mounted") != "yes" else []
+    return f"run {' && '.join(steps)}, and find its data in {place}" if steps else f"its data is in {place}"
 
 
 def raids():
@@ -239,9 +240,12 @@ def write(path, lines):
 
 if PROMISED["guests"]:
     look("guests", guests)
-for program, what, how in ("smartctl", "SMART", smart), ("zpool", "ZFS", pools), ("lvs", "LVM", thin_pools):
-    if shutil.which(program):
-        look(what, how)
+if shutil.which("smartctl"):
+    look("SMART", smart)
+look("ZFS", unsaved_disks)
+check_storages(NODE, with_status=True)
+if readable_pools:
+    look("ZFS", saved_disks)
 if os.path.exists(ROOT + "/proc/mdstat"):
     look("RAID", raids)
 for about in troubles:

@@ -135,7 +135,7 @@ function addUpkeep(add: RegisterHostCliCommand): void {
     .option('--without <host...>', 'treat these hosts as down, and update the others if that is safe', [])
     .option(
       '--accept-outage <group...>',
-      'allow these groups to fall below their minimum; with ceph, continue although Ceph is unhealthy or does not answer',
+      "allow these groups to fall below their minimum; with ceph, continue although Ceph is unhealthy or does not answer; with a node's name, continue although its pools are unhealthy",
       [],
     )
     .option('--accept-ceph-check <name...>', 'continue despite these Ceph health checks, such as OSD_NEARFULL', [])

@@ -13,7 +13,7 @@ export function registerMaintenanceCliCommands(add: RegisterHostCliCommand): voi
     .option('--hold-alerts <hours>', "hold back the node's alerts for this long, instead of 24 hours")
   addAction(add, 'end', 'bring back a node and its guests').option(
     '--accept-outage <group...>',
-    "do not wait for these groups to be healthy; the node's name stands for its own services",
+    "do not wait for these groups to be healthy; the node's name stands for its own services and pools",
     [],
   )
 }

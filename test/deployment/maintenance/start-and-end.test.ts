@@ -212,8 +212,8 @@ test('ending a maintenance starts nothing while HA is disarmed or the node is un
   await cluster.run('start')
   cluster.setup.ha = 'disarmed'
   assertFailure((await cluster.run('end')).failure, 'maintenance-blocked', ['disarmed'])
-  Object.assign(cluster.setup, { ha: 'armed', busy: 'busy a ZFS pool is not online' })
-  assertFailure((await cluster.run('end')).failure, 'upkeep-timeout', ['ZFS'])
+  Object.assign(cluster.setup, { ha: 'armed', busy: 'busy storage: the pool tank is resilvering' })
+  assertFailure((await cluster.run('end')).failure, 'upkeep-timeout', ['resilvering'])
   assert.equal(cluster.describe(), inMaintenance)
   cluster.state.routers.delete('pve3')
   assertFailure((await cluster.run('end', { acceptOutage: ['pve1'] })).failure, 'group-unhealthy', ['keepalived'])

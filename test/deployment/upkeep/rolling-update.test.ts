@@ -41,6 +41,20 @@ test('a dry run lists the pending updates, security first, and writes nothing', 
   )
 })
 
+test('an unhealthy pool stops the update of its node, and the suggested option continues it', async () => {
+  const { run, hosts, state } = createFakeUpkeepHosts(everything)
+  hosts['pve3']!.says['look'] = 'busy storage: the pool tank has damaged data'
+  assertFailure((await run()).failure, 'upkeep-blocked', ['tank has damaged data', 'add --accept-outage pve3'])
+  assert.equal(state.done, [])
+  assert.is((await run({ acceptOutage: ['pve3'] })).failure, null)
+})
+
+test("accepting a node's pools does not skip the wait for its boot", async () => {
+  const { run, hosts } = createFakeUpkeepHosts(everything)
+  hosts['pve3']!.says['look'] = 'busy the host is still booting'
+  assertFailure((await run({ acceptOutage: ['pve3'] })).failure, 'upkeep-blocked', ['still booting'])
+})
+
 test("plan and upkeep agree on what an interruption of a node's VPNs affects", async () => {
   const { rendering } = await renderVariant({ 'networks.yaml': [[/mtu: 1400/g, 'mtu: 1380']] })
   const planned = planRollout(

@@ -1,5 +1,6 @@
 """Runs in the folder of a node's rendered files; see agent.test.ts."""
 import json
+import os
 import unittest
 from unittest import mock
 
@@ -119,6 +120,76 @@ class Disks(AgentCase):
         self.outputs["lvs"] = "pve/data::"
         self.node.write("/proc/mdstat", "md0 : inactive\n 9 blocks\nmd9 : inactive\n 9 blocks super external:imsm\n")
         self.expect()
+
+
+class Pools(AgentCase):
+    def setUp(self):
+        super().setUp()
+        self.programs = {"zpool", "zfs", "lvs", "pvesh", "smartctl"}
+        self.enterContext(mock.patch("shutil.which", lambda program: program in self.programs))
+        self.node.write("/etc/pve/storage.cfg", "zfspool: vms\n\tpool tank/vms\n")
+        self.outputs.update({"zpool list": "tank\tONLINE", "zpool status": "", "used,": "tank\t1\t9", "snapshot": ""})
+
+    def test_alerts_outlast_their_pool_until_the_storage_is_disabled(self):
+        self.outputs.update({"used,": "tank\t9\t1", "snapshot": "tank/vms/quorate-rescued-1-vm-1-disk-0@a\t-\t0"})
+        self.expect("on pve1, tank/vms/quorate-rescued", "on pve1, the pool tank (storage vms) has used 90 %")
+        self.outputs["zpool list"] = ""
+        self.expect("on pve1, the pool tank (storage vms) is missing", checks=2)
+        self.node.write("/etc/pve/storage.cfg", "zfspool: vms\n\tpool tank/vms\n\tdisable\n")
+        self.expect("Resolved", "Resolved", "Resolved")
+
+    def test_nothing_is_resolved_while_a_program_fails_or_is_gone(self):
+        self.outputs.update({"zpool list": "tank\tONLINE\nusb\tDEGRADED", "lvs": "pve/data:::failed:0"})
+        self.expect("on pve1, the pool pve/data has failed", "on pve1, the pool usb is DEGRADED")
+        self.outputs.update({"zpool list": "garbage", "lvs": "pve/data:a:b"})
+        self.expect()
+        self.node.write("/etc/pve/storage.cfg", "")
+        self.programs -= {"zpool", "lvs"}
+        self.expect()
+        self.programs |= {"zpool", "lvs"}
+        self.outputs.update({"zpool list": "tank\tONLINE", "lvs": ""})
+        self.expect("Resolved", "Resolved")
+
+    def test_missing_pool_is_not_resolved_while_the_storages_are_unknown(self):
+        self.outputs["zpool list"] = ""
+        self.expect("on pve1, the pool tank")
+        os.remove(self.node.path("/etc/pve/storage.cfg"))
+        self.outputs["pvesh"] = "ipcc_send_rec[1] failed"
+        self.expect("on pve1, storages could not be looked at", checks=4)
+
+    def test_shared_storage_may_reboot_and_stays_open_while_pvesh_fails(self):
+        nas = {"storage": "nas", "type": "nfs", "content": "images", "shared": 1, "active": 0}
+        self.outputs["pvesh"] = [nas]
+        self.expect()
+        self.expect("on pve1, the storage nas is not active")
+        self.outputs["pvesh"] = "garbage"
+        self.expect()
+        self.outputs["pvesh"] = [{**nas, "active": 1}]
+        self.expect("Resolved")
+
+    def test_maintenance_holds_the_alert_about_a_storage_that_it_stops(self):
+        record = {"node": "pve2", "down": [], "dependants": [{"storages": ["nas"]}], "alertsHeldUntil": 1e15}
+        self.node.write("/var/lib/quorate/maintenance", json.dumps(record))
+        self.outputs["pvesh"] = [{"storage": name, "type": "nfs", "shared": 1, "active": 0} for name in ("nas", "far")]
+        self.expect("on pve1, the storage far", checks=3)
+
+    def test_failing_disk_that_disappears_is_expected_until_its_pool_is_complete(self):
+        self.outputs.update({"--scan": {"devices": [{"name": "/dev/sda"}]}, "sda": FAILED})
+        self.expect("on pve1, /dev/sda")
+        self.outputs.update({"--scan": {}, "zpool list": "tank\tDEGRADED"})
+        self.expect("on pve1, the pool tank")
+        self.outputs["zpool list"] = "tank\tONLINE"
+        self.expect("Resolved", "Resolved")
+
+    def test_alert_from_the_last_release_stays_open_and_ends(self):
+        found = main.Findings(self.now)
+        found.add("filling-up", "tank data on pve1", "ZFS space pve1", "on pve1, the pool is full")
+        self.node.save("checks", vars(found))
+        main.send(self.node)
+        self.outputs.update({"zpool list": "tank\tDEGRADED", "used,": "tank\t9\t1"})
+        self.expect("on pve1, the pool tank (storage vms) is DEGRADED")
+        self.outputs["used,"] = "tank\t1\t9"
+        self.expect("Resolved: on pve1, the pool is full")
 
 
 class Cluster(AgentCase):

@@ -1,4 +1,6 @@
 /** Tests the findings of a node's health check, with test doubles. */
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderHealthCheckAndRescueUnits } from '../../../renderers/proxmox/health-and-rescue.ts'
@@ -35,13 +37,28 @@ testWithFakeCluster(
     cluster.set({ synced: { 'pve2 110': Date.now() / 1000 - 16 * 60 }, backups: {}, status: { 110: 'error' } })
     cluster.write(
       conf,
-      'rootfs: local-lvm:vm-110-disk-0\nmp0: /srv\nmp1: tank:x,replicate=0\nide2: local:iso/a.iso,media=cdrom\nusb0: spice\ndev0: /dev/net/tun\n',
+      'rootfs: local-lvm:vm-110-disk-0\nmp0: /srv\nmp1: tank:x,mp=/my files,mountoptions=noatime;nodev,replicate=0\nide2: local:iso/a.iso,media=cdrom\nusb0: spice\ndev0: /dev/net/tun\n',
     )
     const tied = ['ide2', 'mp0', 'mp1', 'rootfs'].map((key) => `tied-to-node wiki ${key}`)
     assert.equal(troubles(cluster), ['backup-missing wiki', 'copy-old wiki on pve2', 'ha-error wiki', ...tied])
     assert.match(cluster.read('run/quorate-health'), 'is not on ZFS: pct move-volume 110 rootfs STORAGE')
+    assert.match(cluster.read('run/quorate-health'), "--mp1 'tank:x,mp=/my files,mountoptions=noatime;nodev'\n")
   },
 )
+
+testWithFakeCluster('a backup server may be off until a backup is overdue', (cluster) => {
+  cluster.write('var/cache/other', '')
+  healthy(cluster)
+  cluster.write('online/pvesh', cluster.read('bin/pvesh'))
+  rmSync(join(cluster.root, 'bin/pvesh'))
+  cluster.write(
+    'bin/pvesh',
+    '#!/bin/sh\ncase $2 in */content) exit 255 ;; esac\nexec "$QUORATE_ROOT/online/pvesh" "$@"\n',
+  )
+  assert.equal(troubles(cluster), [])
+  cluster.write('etc/quorate/promises.json', cluster.read('etc/quorate/promises.json').replace('36', '1e-9'))
+  assert.equal(troubles(cluster), ['unknown backups'])
+})
 
 testWithFakeCluster("Ceph's checks become metrics unless they are muted or accepted", (cluster) => {
   healthy(cluster)
@@ -72,8 +89,11 @@ testWithFakeCluster('the health check reports failing and full disks, even if th
   healthy(cluster)
   const says = (name: string, text: string) => cluster.write(`bin/${name}`, `#!/bin/sh\necho '${text}'\n`)
   says('smartctl', '{"devices":[{"name":"/dev/sda","type":"sat"}],"smart_status":{"passed":false}}')
-  says('zpool', 'rpool\tDEGRADED\t10%\nwell\tONLINE\t79%')
-  says('zfs', 'well/quorate-rescued-1-vm-110-disk-0@quorate-boot-1\t-\t0')
+  says('zpool', 'rpool\tDEGRADED\ntank\tONLINE')
+  cluster.write(
+    'bin/zfs',
+    `#!/bin/sh\ncase $* in *snapshot*) echo 'tank/quorate-rescued-1-vm-110-disk-0@quorate-boot-1\t-\t0' ;; *) echo 'tank\t79\t21' ;; esac\n`,
+  )
   says('lvs', '  pve/data:12.50:91.00\n  pve/off::')
   cluster.write(
     'proc/mdstat',
@@ -85,7 +105,7 @@ testWithFakeCluster('the health check reports failing and full disks, even if th
     'degraded rpool',
     'disk-failing /dev/sda',
     'filling-up pve/data metadata',
-    'rescued well/quorate-rescued-1-vm-110-disk-0',
+    'rescued tank/quorate-rescued-1-vm-110-disk-0',
     'unknown guests',
   ])
 })

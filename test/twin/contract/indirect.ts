@@ -83,7 +83,8 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
   'haproxy/listen-problems.ts': { pveproxy: none },
   'program/guests.py': { 'pvesh get /nodes/': none },
   'program/tasks.py': { qmrestore: none },
-  'health/health.py': { 'pvesh get *': none, 'pct move-volume': none, 'qm disk move': none },
+  'health/health.py': { 'pct move-volume': none, 'qm disk move': none },
+  'health/storage-health.py': { 'pvesh get *': none, pvesh: none },
 }
 
 /**
@@ -115,6 +116,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'host-script/update-guest.sh': ['qm resize'],
   'host-script/high-availability.sh': ['ha-manager failed'],
   'health/health.py': ['ha-manager set', 'pvesr status'],
+  'health/storage-health.py': ['pvesm status'],
   'proxmox-firewall/check-pve-firewall.ts': ['pve-firewall compile'],
   'proxmox-firewall/dropped-flow-findings.ts': ['pve-firewall @*'],
   'proxmox-restore-test/find-backup.ts': ['pvesm status'],

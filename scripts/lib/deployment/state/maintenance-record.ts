@@ -14,7 +14,7 @@ export interface MaintenanceRecord {
   /** It is safe to power the node off only in the state "active". */
   readonly state: (typeof maintenanceStates)[number]
   readonly since: number
-  /** renderers/notify/agent/maintenance_hold.py reads this, with `node`, `down` and `cephDaemons`. */
+  /** renderers/notify/agent/maintenance_hold.py reads this, with `node`, `down`, `dependants` and `cephDaemons`. */
   readonly alertsHeldUntil: number
   /** The guests that are down with the node, by their name in the lab or else by VMID. */
   readonly down: readonly string[]

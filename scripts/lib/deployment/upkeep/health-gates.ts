@@ -9,7 +9,7 @@ import { requireCommandSuccess } from '../host/command-runner.ts'
 import type { Session } from '../host/session.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { waitUntilGroupsStayHealthy } from '../step/soak.ts'
-import { queryUpdateAndKernelStatus } from './host-status.ts'
+import { queryUpdateAndKernelStatus, type HostUpdateAndKernelStatus } from './host-status.ts'
 import { describeUnacceptedGroupOutages } from './plan-updates.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import { hostRunsProxmox, queryCurrentNodeOfEachGuest } from './survey-updates.ts'
@@ -79,7 +79,19 @@ export function rollingUpdateAbortedError(code: FailureCode, what: string, next 
   return new FailureError({ code, what, where: 'upkeep', now: 'the run stopped at this point', next }, 4)
 }
 
-/** Waits until the host has booted, its ZFS pools are online and /etc/pve is writable. */
+/** Some pools cannot be repaired soon, or only with an update, so --accept-outage HOST skips them. */
+export function listReasonsToWait(
+  { acceptOutage, command }: HostDowntimeRequest,
+  host: string,
+  { busy, poolProblems }: HostUpdateAndKernelStatus,
+): readonly string[] {
+  if (poolProblems.length === 0 || acceptOutage.includes(host)) return busy
+  // "maintenance end" names the option itself, because there it skips more than the pools.
+  const option = command === undefined ? [`to continue anyway, add --accept-outage ${host}`] : []
+  return [...busy, ...poolProblems, ...option]
+}
+
+/** Waits until the host has booted, its pools are healthy and /etc/pve is writable. */
 export async function waitUntilHostIsReady(request: HostDowntimeRequest, host: string, what: string): Promise<void> {
   const writeTestCommand = [
     'sh',
@@ -89,7 +101,7 @@ export async function waitUntilHostIsReady(request: HostDowntimeRequest, host: s
   await pollUpdateConditionOrThrow(request, what, bootTimeoutSeconds, async () => {
     if (hostRunsProxmox(request, host))
       requireCommandSuccess(host, 'writing to /etc/pve', await request.commands.run(host, writeTestCommand))
-    return (await queryUpdateAndKernelStatus(request, host)).busy[0] ?? null
+    return listReasonsToWait(request, host, await queryUpdateAndKernelStatus(request, host)).join('; ') || null
   })
 }
 

@@ -43,6 +43,8 @@ export interface HostUpdateAndKernelStatus {
   readonly refusals: readonly string[]
   readonly busy: readonly string[]
   readonly failed: readonly string[]
+  /** The pools that are missing, degraded, resilvering, damaged or unreadable, each with a next step. */
+  readonly poolProblems: readonly string[]
   /** The Ceph daemons whose program was replaced after they started, such as "osd.3". */
   readonly outdatedCephDaemons: readonly string[]
   /** Empty unless a daemon is outdated. */
@@ -103,7 +105,8 @@ export async function queryUpdateAndKernelStatus(
         : []),
     ],
     refusals: valuesOfKind('refusal'),
-    busy: valuesOfKind('busy'),
+    busy: valuesOfKind('busy').filter((reason) => !reason.startsWith('storage: ')),
+    poolProblems: valuesOfKind('busy storage:'),
     failed: valuesOfKind('failed'),
     outdatedCephDaemons: valuesOfKind('ceph-outdated').flatMap((line) => /^\w+\.[\w.-]+(?= )/.exec(line)?.[0] ?? []),
     installedCephVersion: /ceph version (\S+)/.exec(valuesOfKind('ceph-outdated')[0] ?? '')?.[1] ?? '',

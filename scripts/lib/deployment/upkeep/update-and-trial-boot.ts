@@ -20,6 +20,7 @@ import {
 } from './host-status.ts'
 import {
   bootTimeoutSeconds,
+  listReasonsToWait,
   pollUpdateConditionOrThrow,
   requireHostAndGroupsHealthy,
   requireHostCanGoDown,
@@ -71,7 +72,9 @@ export async function beginHostUpdate(
     ? await listGuestsToDrain(request, host, reboots)
     : { guests: [], managed: [] }
   await requireHostAndGroupsHealthy(request, host, `it is not safe to start updating ${host}`)
-  const { progress, boot, failed, busy } = await queryUpdateAndKernelStatus(request, host)
+  const status = await queryUpdateAndKernelStatus(request, host)
+  const { progress, boot, failed } = status
+  const busy = listReasonsToWait(request, host, status)
   if (busy.length > 0)
     throw rollingUpdateAbortedError('upkeep-blocked', `it is not safe to start updating ${host}: ${busy.join('; ')}`)
   // Check the disk space before guests are migrated, and while a deployment can still free some.

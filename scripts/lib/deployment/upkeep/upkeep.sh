@@ -51,6 +51,12 @@ list_outdated_programs() {
   done | sort -u | head -n 5 | tr '\n' ' '
 }
 
+# upkeep-script.ts sets $storage_health to the part of the health check that judges pools, because the host may not have that check.
+report_pools() {
+  [ -e "$R/etc/pve/.version" ] && { has_program zpool || has_program lvs; } || return 0
+  { python3 -I -c "${storage_health:?}TIMEOUT *= ${timeout_factor:-1}; print_blockers()" </dev/null || echo 'python3 could not check the pools'; } | sed 's/^/busy storage: /'
+}
+
 report_condition() {
   # A container may show its node's boot ID, so the start time of its init process is added.
   report boot "$(cat "$R/proc/sys/kernel/random/boot_id")-$(cut -d ' ' -f 22 /proc/1/stat)"
@@ -65,7 +71,7 @@ report_condition() {
   [ -z "$old" ] || report restart "old libraries are in use by ${old% }"
   systemctl list-units --state=failed,auto-restart --plain --no-legend 2>/dev/null | while read -r unit _; do report failed "$unit"; done
   case $(systemctl is-system-running 2>/dev/null) in initializing | starting | stopping) report busy 'the host is still booting or shutting down' ;; esac
-  if [ -e "$R/etc/pve/.version" ] && has_program zpool && zpool list -H -o health | grep -qv ONLINE; then report busy 'a ZFS pool is not online (see zpool status)'; fi
+  report_pools
   ! reboots_unattended ||
     report refusal 'unattended-upgrades may reboot the host at any time: turn Automatic-Reboot off in /etc/apt/apt.conf.d'
   report_ceph
