@@ -13,6 +13,21 @@ export interface StorageServer {
 /** The paths of the empty disks in the VM. Each has 512 MiB. */
 export const spareDisks = [0, 1, 2, 3].map((index) => `/dev/disk/by-id/virtio-spare${index}`)
 
+/** These units only make the boot longer. An empty file masks a unit. */
+const maskedUnits = [
+  ['blk-availability', 'e2scrub_reap', 'grub-common', 'getty@', 'serial-getty@', 'zfs-share'].map(
+    (name) => `${name}.service`,
+  ),
+  ['apt-daily', 'apt-daily-upgrade', 'dpkg-db-backup', 'e2scrub_all', 'fstrim'].map((name) => `${name}.timer`),
+].flat()
+
+const storageFiles = {
+  ...Object.fromEntries(maskedUnits.map((unit) => [`/etc/systemd/system/${unit}`, ''])),
+  // No test of storage needs a late mount.
+  '/usr/local/sbin/wait-for-other-jobs': '#!/bin/sh\n',
+  '/etc/modules-load.d/storage.conf': 'zfs\ndm-thin-pool\n',
+}
+
 export async function startStorageServer(preinstalled: Preinstalled): Promise<StorageServer> {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-vm-'))
   const server = new Server(folder, await createNetwork(`${gatewayAddress}/24`))
@@ -22,7 +37,7 @@ export async function startStorageServer(preinstalled: Preinstalled): Promise<St
     await rm(folder, { recursive: true, force: true })
   }
   try {
-    const files = { '/etc/modules-load.d/storage.conf': 'zfs\ndm-thin-pool\n', ...preinstalled.files }
+    const files = { ...storageFiles, ...preinstalled.files }
     await server.install('/srv', { ...preinstalled, system: 'storage', files })
     for (let count = 0; count < spareDisks.length; count += 1) await server.addDisk(512)
     await server.boot()
