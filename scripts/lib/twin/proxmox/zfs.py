@@ -3,14 +3,14 @@
 
 It supports the calls that Proxmox VE makes for containers on a zfspool storage, and those of quorate's own scripts.
 Every other call exits with 2. It starts with the datasets in /var/lib/zfs-double/datasets.
-It needs rsync and GNU tar.
+It needs rsync and GNU tar. The contract rows in test/proxmox/contract/rows/zfs.ts compare it with OpenZFS.
 
 A dataset is the directory of its name. A snapshot is a copy that shares unchanged files with the previous snapshot.
 Unlike in ZFS:
-- There are no zvols or clones, quotas are not enforced, and datasets are always mounted.
+- There are no zvols, clones or encryption, and neither quotas nor readonly are enforced.
+- A pool is always imported, healthy and empty.
 - A snapshot is not atomic, and misses a write that keeps both the size and the modification time of a file.
 - Streams have a format of their own.
-- Error messages and the handling of holds follow OpenZFS, but were not compared with a real pool.
 """
 import fcntl
 import json
@@ -21,11 +21,14 @@ from contextlib import contextmanager
 from functools import cache
 
 POOL_BYTES = 100 * 2**30
-HOME = "/var/lib/zfs-double"
+EMPTY_BYTES = 96 * 2**10
+ROOT = os.environ.get("QUORATE_ROOT", "")
+HOME = f"{ROOT}/var/lib/zfs-double"
 STATE = f"{HOME}/state.json"
 STREAM_MAGIC = b"zfs test double stream\n"
 TAR = ["tar", "--numeric-owner", "--xattrs", "--xattrs-include=*", "--acls"]
-NATIVE_DEFAULTS = {"refquota": "0", "acltype": "off", "xattr": "on"}
+NATIVE_DEFAULTS = {"refquota": "0", "acltype": "off", "xattr": "on", "readonly": "off"}
+ACL_ALIASES = {"posixacl": "posix", "noacl": "off"}
 
 
 class ZfsError(Exception):
@@ -72,19 +75,25 @@ def wait_for(process, accepted=(0,)):
         raise ZfsError(f"zfs test double: {process.args[0]} exited with {process.returncode}")
 
 
-def run(*command):
-    wait_for(spawn(command))
+def run(*command, accepted=(0,)):
+    reader, writer = os.pipe()
+    process = spawn(command, stdout=writer)
+    os.close(writer)
+    with open(reader) as output:
+        text = output.read()
+    wait_for(process, accepted)
+    return text
 
 
 def mirror(source, target, *options):
     os.makedirs(target, exist_ok=True)
     command = ["rsync", "-aHAXS", "--numeric-ids", "--delete", "--modify-window=-1", *options, f"{source}/", f"{target}/"]
     # 24 means that a running container removed a file meanwhile.
-    wait_for(spawn(command), (0, 24))
+    return run(*command, accepted=(0, 24))
 
 
-def remove_tree(path):
-    run("rm", "-rf", "--one-file-system", "--", path)
+def remove_tree(*paths):
+    run("rm", "-rf", "--one-file-system", "--", *paths)
 
 
 # State: datasets by name, each with its properties and its snapshots from oldest to newest.
@@ -94,8 +103,9 @@ def new_guid():
     return str(int.from_bytes(os.urandom(8), "big"))
 
 
-def new_dataset(properties):
-    return {"properties": properties, "snapshots": []}
+def new_dataset(properties, tree=None):
+    """`tree` names the directory that has the files while the dataset is not mounted."""
+    return {"properties": properties, "snapshots": [], "tree": tree}
 
 
 def read_state():
@@ -110,7 +120,7 @@ def initial_state():
     with open(f"{HOME}/datasets") as file:
         paths = [name.split("/") for name in file.read().split()]
     for path in paths:
-        os.makedirs("/".join(["", *path]), exist_ok=True)
+        os.makedirs("/".join([ROOT, *path]), exist_ok=True)
     return {"/".join(path[:end]): new_dataset({}) for path in paths for end in range(1, len(path) + 1)}
 
 
@@ -121,7 +131,7 @@ def pool_names(state):
 @contextmanager
 def edit_state():
     """Saves after a failure too, because files may have been removed by then. Readers take no lock."""
-    os.makedirs(HOME, exist_ok=True)
+    os.makedirs(f"{HOME}/trees", exist_ok=True)
     with open(f"{HOME}/lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         state = read_state()
@@ -164,21 +174,32 @@ def descendants(state, name):
     return [each for each in sorted(state) if each.startswith(f"{name}/")]
 
 
-def check_new_name(state, name):
+def check_new_name(state, name, action="create"):
     if name in state:
-        raise ZfsError(f"cannot create '{name}': dataset already exists")
+        raise ZfsError(f"cannot {action} '{name}': dataset already exists")
     if os.path.dirname(name) not in state:
         raise ZfsError(f"cannot create '{name}': parent does not exist")
     if os.path.basename(name) in ("", ".", "..") or "@" in name:
         raise ZfsError(f"cannot create '{name}': invalid dataset name")
 
 
-def tree_path(snapshot):
-    return f"{HOME}/snapshots/{snapshot['tree']}"
+def tree_path(item):
+    return f"{HOME}/trees/{item['tree']}"
+
+
+def files_path(state, name):
+    dataset, snapshot = find(state, name)
+    return tree_path(snapshot or dataset) if snapshot or dataset["tree"] else f"{ROOT}/{name}"
+
+
+def set_mounted(state, name, is_mounted):
+    source = files_path(state, name)
+    state[name]["tree"] = None if is_mounted else new_guid()
+    run("mv", "-T", source, files_path(state, name))
+    os.makedirs(f"{ROOT}/{name}", exist_ok=True)
 
 
 def new_snapshot(name, guid, creation, properties):
-    os.makedirs(f"{HOME}/snapshots", exist_ok=True)
     return {"name": name, "guid": guid, "creation": creation, "properties": properties, "holds": [], "tree": new_guid()}
 
 
@@ -205,6 +226,8 @@ def parse_properties(assignments):
     for key in properties:
         if ":" not in key and key not in NATIVE_DEFAULTS:
             raise Unsupported(f"property {key}")
+    if properties.get("acltype") in ACL_ALIASES:
+        properties["acltype"] = ACL_ALIASES[properties["acltype"]]
     if "refquota" in properties:
         size = properties["refquota"].lower().replace("none", "0")
         properties["refquota"] = str(int(size.rstrip("kmgt")) * 1024 ** ("kmgt".find(size[-1]) + 1))
@@ -215,14 +238,19 @@ def parse_properties(assignments):
 def disk_usage(path):
     if not path.startswith(HOME) and not os.path.basename(path).startswith(("subvol-", "basevol-", "quorate-")):
         # pvestatd asks for a pool every ten seconds, and du of all its guests would keep a processor busy.
-        disk = os.statvfs(path)
-        return (disk.f_blocks - disk.f_bfree) * disk.f_frsize
-    reader, writer = os.pipe()
+        return EMPTY_BYTES
     # du exits with 1 if a file is removed meanwhile.
-    wait_for(spawn(["du", "-sB1", path], stdout=writer), (0, 1))
-    os.close(writer)
-    with open(reader) as output:
-        return int(output.read().split()[0])
+    return int(run("du", "-sB1", path, accepted=(0, 1)).split()[0])
+
+
+def written_bytes(state, name):
+    """Since the previous snapshot. Every changed or removed file costs a block."""
+    dataset, snapshot = find(state, name)
+    older = dataset["snapshots"][: dataset["snapshots"].index(snapshot) if snapshot else None]
+    if not older:
+        return disk_usage(files_path(state, name))
+    changes = mirror(files_path(state, name), tree_path(older[-1]), "--dry-run", "--out-format=%i %l")
+    return sum(max(int(line.split()[-1]), 4096) for line in changes.splitlines())
 
 
 def format_size(size):
@@ -234,20 +262,22 @@ def read_property(state, name, key, is_exact):
     dataset, snapshot = find(state, name)
     properties = {**NATIVE_DEFAULTS, **dataset["properties"], **(snapshot["properties"] if snapshot else {})}
     size = str if is_exact else format_size
-    if ":" in key or key in ("acltype", "xattr"):
+    if ":" in key or key in ("acltype", "xattr", "readonly"):
         return properties.get(key, "-")
     if key in ("used", "usedbydataset", "referenced", "refer"):
-        return size(disk_usage(tree_path(snapshot) if snapshot else f"/{name}"))
-    if key in ("available", "avail"):
-        return "-" if snapshot else size(POOL_BYTES - disk_usage("/" + name.split("/")[0]))
+        return size(disk_usage(files_path(state, name)))
+    if key == "written":
+        return size(written_bytes(state, name))
     quota = int(properties["refquota"])
-    values = {"name": name, "origin": "-", "volsize": "-", "encryption": "off"}
+    if key in ("available", "avail"):
+        return "-" if snapshot else size(max((quota or POOL_BYTES) - disk_usage(files_path(state, name)), 0))
+    values = {"name": name, "origin": "-", "volsize": "-", "encryption": "off", "encryptionroot": "-", "keystatus": "-"}
     if snapshot:
         values |= {"type": "snapshot", "mounted": "-", "mountpoint": "-", "refquota": "-"}
         values |= {"guid": snapshot["guid"], "creation": str(snapshot["creation"]), "userrefs": str(len(snapshot["holds"]))}
     else:
-        values |= {"type": "filesystem", "mounted": "yes", "mountpoint": f"/{name}", "userrefs": "-"}
-        values |= {"refquota": size(quota) if quota or is_exact else "none"}
+        values |= {"type": "filesystem", "mounted": "no" if dataset["tree"] else "yes", "mountpoint": f"{ROOT}/{name}", "userrefs": "-"}
+        values |= {"refquota": size(quota) if quota or is_exact else "none", "refreservation": "0" if is_exact else "none"}
     if key not in values:
         raise Unsupported(f"property {key}")
     return values[key]
@@ -259,10 +289,12 @@ def print_table(options, columns, rows):
 
 
 def zfs_get(args):
-    options, (keys, name) = parse_options(args, "Hpo:")
+    options, (keys, *names) = parse_options(args, "Hpo:")
     columns, state, rows = comma_list(options, "o", "name,property,value,source"), read_state(), []
+    if len(names) != 1 or names[0].startswith("/") or ("source" in columns and keys != "name"):
+        raise Unsupported("this query")
     for key in keys.split(","):
-        fields = {"name": name, "property": key, "value": read_property(state, name, key, "p" in options), "source": "-"}
+        fields = {"name": names[0], "property": key, "value": read_property(state, names[0], key, "p" in options), "source": "-"}
         rows.append([fields[column] for column in columns])
     print_table(options, columns, rows)
 
@@ -296,7 +328,7 @@ def zfs_list(args):
     default_depth = sys.maxsize if "r" in options or not roots else 1 if types == {"snapshot"} else 0
     depth = int(options.get("d", [default_depth])[0])
     columns, state = comma_list(options, "o", "name,used,avail,refer,mountpoint"), read_state()
-    names = [name for root in roots or pool_names(state) for name in list_names(state, root, types, depth)]
+    names = [name for root in sorted(roots or pool_names(state)) for name in list_names(state, root, types, depth)]
     print_table(options, columns, [[read_property(state, name, key, "p" in options) for key in columns] for name in names])
 
 
@@ -308,8 +340,8 @@ def zfs_create(args):
     with edit_state() as state:
         check_new_name(state, name)
         state[name] = new_dataset(parse_properties(options.get("o", [])))
-        os.makedirs(f"/{name}", exist_ok=True)
-        os.chmod(f"/{name}", 0o755)
+        os.makedirs(f"{ROOT}/{name}", exist_ok=True)
+        os.chmod(f"{ROOT}/{name}", 0o755)
 
 
 def zfs_destroy(args):
@@ -327,7 +359,7 @@ def zfs_destroy(args):
             raise ZfsError(f"cannot destroy '{name}': filesystem has children")
         for path in [*reversed(children), name]:
             remove_snapshots(path, state[path], state[path]["snapshots"])
-            remove_tree(f"/{path}")
+            remove_tree(files_path(state, path), f"{ROOT}/{path}")
             del state[path]
 
 
@@ -336,16 +368,33 @@ def zfs_rename(args):
     with edit_state() as state:
         if find(state, name)[1] or descendants(state, name):
             raise Unsupported("renaming a snapshot or a parent")
-        check_new_name(state, new_name)
-        os.rename(f"/{name}", f"/{new_name}")
+        check_new_name(state, new_name, "rename")
+        if not state[name]["tree"]:
+            os.rename(f"{ROOT}/{name}", f"{ROOT}/{new_name}")
         state[new_name] = state.pop(name)
 
 
 def zfs_mount(args):
-    """Also unmount. Both only check the name, because datasets are always mounted."""
-    state = read_state()
-    for name in parse_options(args, "a")[1]:
-        find(state, name)
+    options, names = parse_options(args, "a")
+    if not options and not names:
+        raise Unsupported("a list of mounts")
+    # pvestatd calls this with -a every ten seconds, and must not wait for the lock during a receive.
+    for name in names or [name for name, dataset in read_state().items() if dataset["tree"]]:
+        with edit_state() as state:
+            if find(state, name)[0]["tree"]:
+                set_mounted(state, name, True)
+            elif names:
+                raise ZfsError(f"cannot mount '{name}': filesystem already mounted")
+
+
+def zfs_unmount(args):
+    _, (name,) = parse_options(args, "")
+    with edit_state() as state:
+        if find(state, name)[0]["tree"]:
+            raise ZfsError(f"cannot unmount '{name}': not currently mounted")
+        if descendants(state, name):
+            raise Unsupported("unmounting a parent")
+        set_mounted(state, name, False)
 
 
 def zfs_snapshot(args):
@@ -358,7 +407,7 @@ def zfs_snapshot(args):
         if descendants(state, path):
             raise Unsupported("a snapshot of a parent")
         snapshot = new_snapshot(short_name, new_guid(), int(time.time()), parse_properties(options.get("o", [])))
-        mirror(f"/{path}", tree_path(snapshot), *[f"--link-dest={tree_path(each)}" for each in snapshots[-1:]])
+        mirror(files_path(state, path), tree_path(snapshot), *[f"--link-dest={tree_path(each)}" for each in snapshots[-1:]])
         snapshots.append(snapshot)
 
 
@@ -370,7 +419,7 @@ def zfs_rollback(args):
         if newer and "r" not in options:
             raise ZfsError(f"cannot rollback to '{name}': more recent snapshots or bookmarks exist")
         remove_snapshots(dataset_name(name), dataset, newer)
-        mirror(tree_path(snapshot), f"/{dataset_name(name)}")
+        mirror(tree_path(snapshot), files_path(state, dataset_name(name)))
 
 
 def zfs_hold(args):
@@ -443,7 +492,7 @@ def send_snapshot(snapshot, previous, with_properties):
 
 
 def zfs_send(args):
-    options, (name,) = parse_options(args, "RpvUi:I:")
+    options, (name,) = parse_options(args, "RpvULcni:I:")
     state = read_state()
     dataset, last = find_snapshot(state, name)
     history = dataset["snapshots"][: dataset["snapshots"].index(last) + 1]
@@ -453,6 +502,8 @@ def zfs_send(args):
         if base not in history[:-1]:
             raise ZfsError(f"cannot send '{name}': not an earlier snapshot from the same fs")
         snapshots = history[history.index(base) + 1 :] if "I" in options else [last]
+    if "n" in options:
+        return
     with_properties = "R" in options or "p" in options
     header = {
         "base": base and base["guid"],
@@ -540,12 +591,14 @@ def zfs_receive(args):
             previous = received[-1]
         with edit_state() as state:
             base = find_receive_base(state, name, header, "F" in options)
-            dataset = state.setdefault(name, new_dataset({}))
+            dataset = state.setdefault(name, new_dataset({}, new_guid()))
             remove_snapshots(name, dataset, newer_snapshots(dataset, base) if base else [])
-            mirror(tree_path(previous), f"/{name}")
+            mirror(tree_path(previous), files_path(state, name))
             dataset["properties"].update(header["properties"] or {})
             dataset["snapshots"] += received
             received = []
+            if dataset["tree"] and "u" not in options:
+                set_mounted(state, name, True)
     finally:
         for snapshot in received:
             remove_tree(tree_path(snapshot))
@@ -554,20 +607,30 @@ def zfs_receive(args):
 # The other two programs
 
 
-def zpool_list(args):
-    options, pools = parse_options(args, "Ho:")
-    existing = pool_names(read_state())
+def select_pools(pools):
+    existing = sorted(pool_names(read_state()))
     for pool in pools:
         if pool not in existing:
             raise ZfsError(f"cannot open '{pool}': no such pool")
+    return pools or existing
+
+
+def zpool_list(args):
+    options, pools = parse_options(args, "Ho:")
     columns = comma_list(options, "o", "name,size,capacity,health")
-    print_table(options, columns, [[pool_property(pool, column) for column in columns] for pool in pools or existing])
+    print_table(options, columns, [[pool_property(pool, column) for column in columns] for pool in select_pools(pools)])
+
+
+def zpool_status(args):
+    options, pools = parse_options(args, "P")
+    for pool in select_pools(pools):
+        rows = [f"{name} ONLINE 0 0 0" for name in (pool, f"  {HOME}" if options else "  zfs-double")]
+        table = "\n\t".join(["", "NAME STATE READ WRITE CKSUM", *rows])
+        print(f"  pool: {pool}\n state: ONLINE\nconfig:\n{table}\n\nerrors: No known data errors")
 
 
 def pool_property(pool, column):
-    if column == "capacity":
-        return f"{100 * disk_usage(f'/{pool}') // POOL_BYTES}%"
-    values = {"name": pool, "health": "ONLINE", "size": format_size(POOL_BYTES)}
+    values = {"name": pool, "health": "ONLINE", "size": format_size(POOL_BYTES), "capacity": "0%"}
     if column not in values:
         raise Unsupported(f"the column {column}")
     return values[column]
@@ -600,9 +663,10 @@ COMMANDS = {
     "zfs send": zfs_send,
     "zfs set": zfs_set,
     "zfs snapshot": zfs_snapshot,
-    "zfs unmount": zfs_mount,
+    "zfs unmount": zfs_unmount,
     "zpool import": zpool_import,
     "zpool list": zpool_list,
+    "zpool status": zpool_status,
 }
 
 
@@ -625,7 +689,7 @@ def main(program, args):
         # Python would try to flush the rest of the stream again.
         os._exit(1)
     except Unsupported as error:
-        print(f"zfs test double: {error} is not supported: {program} {' '.join(args)}", file=sys.stderr)
+        print(f"{error} is not implemented by this test double: {program} {' '.join(args)}", file=sys.stderr)
         return 2
     return 0
 
