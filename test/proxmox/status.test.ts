@@ -61,10 +61,10 @@ test('the backups on a disabled storage are unknown', async () => {
 })
 
 test('after a reboot without the share, backups are unknown and offline storages are listed', async () => {
-  await sh('pvesm add dir media --path /mnt/media --is_mountpoint 1 --content images')
+  await sh('pvesm add dir media --path /mnt/media --content images; pvesm set media --is_mountpoint 1')
   await nodes.twin.powerOff('pve1')
   await nodes.twin.powerOn('pve1')
-  await nodes.until('pve1', 'pct exec 110 -- pgrep sshd || pct exec 110 -- systemctl is-active ssh', 180)
+  await nodes.until('pve1', 'pct exec 110 -- true', 180)
   const text = await status()
   assert.match(text, /! .*\bmedia\b/)
   assert.match(text, /wiki .* backups unknown\n[^]*rebuild: unknown[^]*not listed: .*safe/)

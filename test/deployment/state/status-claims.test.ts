@@ -2,12 +2,15 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { LabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
+import type { HostCommandRunner } from '../../../scripts/lib/deployment/host/command-runner.ts'
+import { chooseBackup } from '../../../scripts/lib/deployment/proxmox-recovery/choose-backup.ts'
 import { queryGuestsAndBackups } from '../../../scripts/lib/deployment/proxmox-guests/guest-overview.ts'
 import type { PveQueryRunner } from '../../../scripts/lib/deployment/proxmox/pvesh.ts'
 import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
 import { buildStatusJsonOutput } from '../../../scripts/status.ts'
 import { assertContract } from '../../contracts/contract.ts'
+import { assertRefused } from '../../tools/assert-refused.ts'
 import { renderBackupLab } from '../labs/backup-lab.ts'
 
 const test = suite('the claims of status')
@@ -91,6 +94,13 @@ for (const [why, cluster] of Object.entries(unlisted))
     assert.match(text, new RegExp(`· backups unknown\nrebuild: unknown.*\n.*unknown: wiki;.*\n.*not listed: .*${why}`))
     assert.equal([rebuild?.withoutRecentBackup, rebuild?.withUnknownBackups], [[], ['wiki']])
   })
+
+test('a restore that finds no backup names the storage that it could not list', () => {
+  const commands = createCommands({ storageCfg: `${pbs}\tdisable\n`, content: {} }) as HostCommandRunner
+  const search = { commands, nodes: ['pve1'], target: rendering, listEarlierNames: () => [] }
+  const { backup: _, ...guest } = rendering.guestOrder![0]!
+  return assertRefused(chooseBackup(search, guest, []), 'backup-not-found', ['"safe" is disabled'])
+})
 
 test('backups are unknown if no node answers', async () => {
   const { text } = await queryStatus({ answering: [], unreachable: ['pve1', 'pve2'] })

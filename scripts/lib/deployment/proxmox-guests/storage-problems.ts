@@ -13,7 +13,7 @@ export async function queryStorageProblems(
   if (storages === null) return [{ host, problem: 'its storages cannot be listed; see "pvesm status"' }]
   const isReported = (id: string) =>
     healthCheck?.findings.some(
-      (text) => text.split(/[\s",:;()]+/).includes(id) && /missing|offline|inactive/.test(text),
+      (text) => text.split(/[\s",:;()]+/).includes(id) && /is missing|is not active/.test(text),
     )
   return storages
     .filter(({ isActive, content }) => !isActive && (content.includes('images') || content.includes('rootdir')))

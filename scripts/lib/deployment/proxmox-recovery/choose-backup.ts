@@ -5,7 +5,13 @@ import { createRunRefusedError, FailureError } from '../../failure.ts'
 import { formatGibibytes } from '../../format-bytes.ts'
 import { isNamedAs } from '../proxmox-guests/missing-guests.ts'
 import { createMissingKeyError, markBackupsWithoutKey } from '../proxmox/backup-keys.ts'
-import { listBackups, readBackupConfig, type BackupCatalog, type StoredBackup } from '../proxmox/backups.ts'
+import {
+  findUnlistedStorages,
+  listBackups,
+  readBackupConfig,
+  type BackupCatalog,
+  type StoredBackup,
+} from '../proxmox/backups.ts'
 import type { RestoreContext } from './restore-context.ts'
 
 export interface ChosenBackup extends StoredBackup {
@@ -21,7 +27,8 @@ export async function chooseBackup(
   offline: readonly string[],
 ): Promise<ChosenBackup> {
   const { commands, nodes, backup: wanted, beforeMs = Infinity } = search
-  const catalog = await listBackups(commands, [...new Set([guest.node, ...nodes])], [guest.vmid])
+  const asked = [...new Set([guest.node, ...nodes])]
+  const catalog = await listBackups(commands, asked, [guest.vmid])
   const type = guest.tool === 'pct' ? /:backup\/(?:ct\/|vzdump-lxc-)/ : /:backup\/(?:vm\/|vzdump-qemu-)/
   const matching = catalog.backups.filter(({ id, createdAt }) => type.test(id) && createdAt * 1000 < beforeMs)
   const candidates = await markBackupsWithoutKey(commands, matching[0]?.node ?? guest.node, matching)
@@ -46,6 +53,7 @@ export async function chooseBackup(
     guest,
     catalog.backups.filter(({ id }) => type.test(id)),
     catalog.storages.some(({ isBackupServer }) => isBackupServer),
+    (await findUnlistedStorages(commands, catalog, asked)).map(({ why }) => why),
   )
 }
 
@@ -115,16 +123,18 @@ function backupNotFoundError(
   { name, vmid }: OrderedGuest,
   [other]: readonly StoredBackup[],
   hasBackupServer: boolean,
+  unlisted: readonly string[],
 ): FailureError {
   const time = beforeMs === undefined ? '' : ` from before ${new Date(beforeMs).toISOString()}`
   const what =
     backup === undefined
       ? `no backup${time} has the VMID, type and name of ${name}`
       : `${backup} is not a backup of VMID ${vmid}`
+  const doubt = unlisted.length === 0 ? '' : `, as far as backups can be listed: ${unlisted.join('; ')}`
   const plan = target.guests?.[name]
   const remedies = [
     other === undefined
-      ? 'make sure that the storage with its backups is defined and mounted, and run again'
+      ? 'make sure that the storage with its backups is defined, enabled and mounted, and run again'
       : `to use the newest backup with its VMID, ${adviseOnOtherBackup(name, other)}`,
     ...(other === undefined && hasBackupServer
       ? [
@@ -135,7 +145,7 @@ function backupNotFoundError(
       ? `to give it up, create it again by hand or delete guests/${name}.yaml`
       : `to start again without the data, add --create-empty ${name} to "quorate rebuild" or "quorate deploy"`,
   ]
-  return createRunRefusedError('backup-not-found', what, name, remedies.join('; '))
+  return createRunRefusedError('backup-not-found', what + doubt, name, remedies.join('; '))
 }
 
 function adviseOnOtherBackup(name: string, { id }: StoredBackup): string {
