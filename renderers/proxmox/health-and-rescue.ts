@@ -48,10 +48,14 @@ export function renderHealthCheckAndRescueUnits(node: string, targets: BackupAnd
   return [renderHealthCheckPart('proxmox.health', node, targets, origin), ...(hasReplicas ? [rescuePart] : [])]
 }
 
-/** corosync starts after this unit but does not require it, so the node joins its cluster even if the unit fails. */
+/**
+ * corosync starts after this unit but does not require it, so the node joins its cluster even if the unit fails. It
+ * waits a minute at most: systemd spends TimeoutStopSec up to four times on a process that cannot be killed. The unit is
+ * not ordered after zfs.target, which waits without a limit for units that a suspended pool blocks.
+ */
 const holdService = `[Unit]
 Description=Hold guests' disks as they are, before the cluster can overwrite them
-After=zfs.target pve-cluster.service
+After=zfs-mount.service pve-cluster.service
 Before=corosync.service quorate-rescue.service
 Wants=quorate-rescue.service
 
@@ -59,7 +63,8 @@ Wants=quorate-rescue.service
 Type=oneshot
 ExecStart=/bin/sh /etc/quorate/rescue.sh hold
 RemainAfterExit=yes
-TimeoutStartSec=60
+TimeoutStartSec=55
+TimeoutStopSec=1
 `
 
 const rescueService = `[Unit]
@@ -70,7 +75,7 @@ StartLimitIntervalSec=0
 [Service]
 ExecStart=/bin/sh /etc/quorate/rescue.sh settle
 Restart=on-failure
-RestartSec=15
+RestartSec=5
 `
 
 const rescuePart = hostPart(
