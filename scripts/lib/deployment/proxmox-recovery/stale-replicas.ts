@@ -42,8 +42,13 @@ export async function planRenamingReplicas(
       done: `kept its old replicas as ${names}`,
       duration: typicalTime('hostCommands'),
       async run() {
-        for (const { node, from, to } of renames)
+        for (const { node, from, to } of renames) {
           requireCommandSuccess(node, `renaming ${from}`, await commands.run(node, ['zfs', 'rename', from, to]))
+          if (!/\/(vm|base)-[^/]+$/.test(from)) continue
+          // A thick zvol would keep the space reserved that its new replica needs.
+          const result = await commands.run(node, ['zfs', 'set', 'refreservation=none', to])
+          requireCommandSuccess(node, `removing the reservation of ${to}`, result)
+        }
       },
     },
   ]
