@@ -55,7 +55,7 @@ export function isGuestVolumeKey(key: string): boolean {
 export function parseGuestVolume(value: string): GuestConfigVolume {
   const properties = parsePvePropertyString(value, 'volume')
   const source = properties.get('volume') ?? properties.get('file') ?? ''
-  const [, amount, unit = ''] = /^([\d.]+)([KMGT]?)$/.exec(properties.get('size') ?? '') ?? []
+  const [, amount, unit = ''] = /^([\d.]+)(?:([KMGT])(?:iB)?)?$/.exec(properties.get('size') ?? '') ?? []
   return {
     source,
     storage: /^([A-Za-z][\w.-]*):/.exec(source)?.[1],

@@ -7,6 +7,7 @@ import {
 } from '../../../renderers/shared/model/backup-interval.ts'
 import { defaultDiskGiB } from '../../../renderers/shared/model/guest-create-options.ts'
 import { deviceKinds, listGuestItems } from '../../../renderers/shared/guests/keys.ts'
+import { formatFlag } from '../../../renderers/shared/guests/properties.ts'
 import type { GuestFailover } from '../analysis/guest-failover.ts'
 import { joinWithAnd } from '../definition/resolve/draft.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
@@ -114,7 +115,7 @@ function diskSection(create: GuestCreateOptions, plannedStorage: string | undefi
     hasBackups && backup ? 'yes' : 'no',
   ]
   const rows = [
-    row('first disk', firstGiB, firstStorage, ![false, 0, '0'].includes(create.diskOptions?.['backup'] ?? true)),
+    row('first disk', firstGiB, firstStorage, formatFlag(create.diskOptions?.['backup'] ?? true) !== '0'),
     ...Object.entries({ ...create.disks, ...create.mounts }).map(([name, { diskGiB, storage, backup }]) =>
       row(html`<code>${name}</code>`, diskGiB, storage, backup),
     ),

@@ -98,6 +98,13 @@ testWithFakeCluster(
   },
 )
 
+testWithFakeCluster("an excluded mount point needs no room, and ZFS's cache counts as free memory", async (cluster) => {
+  await backedUp(cluster, 'lxc', `${originals.lxc.replace('512', '12000')}mp1: bulk:subvol-101-disk-0,mp=/a,size=2T\n`)
+  cluster.write('proc/spl/kstat/zfs/arcstats', `c_min    4    ${2 ** 29}\nsize     4    ${2 ** 31}\n`)
+  assert.is((await runTest(cluster)).failure, null)
+  assert.match(cluster.state()['started']?.['900000000'] ?? '', /^rootfs: tank:\S+,size=8G$/m)
+})
+
 testWithFakeCluster(
   "a restore test destroys neither a guest that takes its VMID meanwhile, nor an earlier run's restored guest",
   async (cluster) => {

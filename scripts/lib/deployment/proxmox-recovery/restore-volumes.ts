@@ -10,18 +10,15 @@ import { formatGibibytes } from '../../format-bytes.ts'
 import type { RecoveryRecord } from '../host/client/recovery.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
+import { listDisks, listRestoreNeeds, type GuestDisk, type StorageNeed } from '../proxmox/backup-volumes.ts'
 import { isBackupVolume } from '../proxmox/backups.ts'
 import type { PveQueryRunner } from '../proxmox/pvesh.ts'
 import { pmxcfsGuestPath, readPmxcfsFiles } from '../proxmox/read-files.ts'
 import { listNodeStorages, listStorageVolumes } from '../proxmox/storages.ts'
 import type { ChosenBackup } from './choose-backup.ts'
-import { listDisks, sumVolumesByStorage } from './restore-command.ts'
 import type { RestoreContext } from './restore-context.ts'
 
-export interface RestoreSpace {
-  readonly storage: string
-  /** The full size of the volumes. A thin storage needs less. */
-  readonly neededBytes: number
+export interface RestoreSpace extends StorageNeed {
   readonly freeBytes: number
 }
 
@@ -37,7 +34,8 @@ export async function checkRestoreStorages(
 ): Promise<readonly RestoreSpace[]> {
   const storages = await listNodeStorages(commands, node)
   const otherStorageAdvice = `or choose another storage: quorate restore ${name} --storage STORAGE --apply`
-  const space = [...sumVolumesByStorage(backup.config, vmid, chosen)].map(([storage, neededBytes]) => {
+  const needs = listRestoreNeeds(backup.config, vmid, chosen)
+  const space = needs.map(({ storage, neededBytes }) => {
     const found = storages.find(
       ({ id, content }) => id === storage && content.includes(tool === 'pct' ? 'rootdir' : 'images'),
     )
@@ -50,7 +48,7 @@ export async function checkRestoreStorages(
       `${adviseOnStorage(found?.type)}, and run again; ${otherStorageAdvice}`,
     )
   })
-  const freeBytes = space.reduce((sum, each) => sum + each.freeBytes, 0)
+  const freeBytes = space.reduce((sum, each, index) => sum + (needs[index]!.getsData ? each.freeBytes : 0), 0)
   // Proxmox Backup Server reports the full size of a VM's disks, and not that of its data.
   if (space.length === 0 || backup.sizeBytes <= freeBytes || backup.id.includes(':backup/vm/')) return space
   const what = `the backup of ${name} has ${formatGibibytes(backup.sizeBytes)}, but only ${formatGibibytes(freeBytes)} are free on ${node}`
@@ -95,7 +93,7 @@ export async function listSurvivingSharedDisks(
   { node, vmid }: OrderedGuest,
   config: readonly GuestConfigSetting[],
   { isRebuild }: RecoveryRecord,
-): Promise<ReturnType<typeof listDisks>> {
+): Promise<readonly GuestDisk[]> {
   const found = await mapConcurrently(isRebuild === true ? [] : listDisks(config), async (disk) => {
     const [owner, { storage = '' }] = [findOtherOwner(disk, vmid), disk]
     if (owner === undefined || (await readPmxcfsFiles(commands, node, [`quorate/recovery/${owner}`])).size > 0)

@@ -6,18 +6,18 @@ import type { GuestConfigSetting } from '../../../../renderers/shared/formats/pa
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createMissingKeyError, markBackupsWithoutKey } from '../proxmox/backup-keys.ts'
+import { findRestoreTestNeed, listDisks } from '../proxmox/backup-volumes.ts'
 import { readBackupConfig } from '../proxmox/backups.ts'
-import { querySpareMemoryBytes } from '../proxmox/limits.ts'
 import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { querySpareMemoryBytes } from '../proxmox/spare-memory.ts'
 import { listNodeStorages, listStorageVolumes, type PveStorageVolume } from '../proxmox/storages.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
-import { resourcesNeededToRestoreGuest } from './guest-config.ts'
 
 export interface RestorableBackup {
   /** The volume ID, for example "safe:backup/ct/110/2026-01-04T02:30:00Z". */
   readonly volume: string
   readonly config: readonly GuestConfigSetting[]
-  /** The storage to restore to. `diskGiB` is the total size of the guest's disks. */
+  /** The storage to restore to. `diskGiB` is the total size of the disks in the backup. */
   readonly storage: string
   readonly diskGiB: number
   /** The backup storages that were offline and could not be searched. */
@@ -51,13 +51,14 @@ export async function findRestorableBackup(
   if (volume === '')
     throw refusal('backup-not-found', `guest ${vmid} has no backup`, `create one: vzdump ${vmid} --storage STORAGE`)
   const config = await readBackupConfig(commands, node, volume)
-  const { diskBytes, memoryBytes, storage } = resourcesNeededToRestoreGuest(config)
+  const { neededBytes, storage } = findRestoreTestNeed(config)
+  const diskBytes = neededBytes || Number.NaN
+  const [problem, fix] = listDisks(config).some(({ isInBackup }) => isInBackup)
+    ? ['does not record the size of its disks', 'give each disk a size']
+    : ['has no disk', 'include the boot disk in backups']
   if (Number.isNaN(diskBytes))
-    throw refusal(
-      'backup-unusable',
-      `${volume} does not record the size of its disks`,
-      'give each disk a size and create a new backup',
-    )
+    throw refusal('backup-unusable', `${volume} ${problem}`, `${fix} and create a new backup`)
+  const memoryBytes = Number(/\d+/.exec(config.find(({ key }) => key === 'memory')?.value ?? '512')?.[0]) * 2 ** 20
   const { freeBytes = Number.NaN, totalBytes = 0 } = storages.find(({ id }) => id === storage) ?? {}
   const resources = [
     ['of memory', memoryBytes, await querySpareMemoryBytes(commands, node)],

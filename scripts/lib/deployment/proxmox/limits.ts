@@ -1,14 +1,5 @@
-/** Queries how much memory and bandwidth a migration, backup or restore may use. */
+/** Queries how much bandwidth a migration, backup or restore may use. */
 import { queryPveObject, type PveQueryRunner } from './pvesh.ts'
-
-/**
- * Returns the memory that a node can give to another guest while keeping 1 GiB free. NaN if the node does not report
- * its memory.
- */
-export async function querySpareMemoryBytes(commands: PveQueryRunner, node: string): Promise<number> {
-  const { number } = (await queryPveObject(commands, node, `/nodes/${node}/status`)).object('memory')
-  return number('total') - number('used') - 2 ** 30
-}
 
 /**
  * Returns the --bwlimit option that keeps a migration, backup or restore from saturating the link that corosync uses.

@@ -7,7 +7,7 @@ import { listMigrationDependants } from './drain-dependants.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import { describeOlderTarget } from './node-releases.ts'
 import { hostRunsProxmox } from './survey-updates.ts'
-import { querySpareMemoryBytes } from '../proxmox/limits.ts'
+import type { MemoryLedger } from '../proxmox/spare-memory.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { pmxcfsGuestPath } from '../proxmox/read-files.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
@@ -36,6 +36,7 @@ export function isAvailableNode(request: HostDowntimeRequest, node: string): boo
 export async function findMigrationTarget(
   request: HostDowntimeRequest,
   guest: PveClusterGuestSummary,
+  memory: MemoryLedger,
   earlier: readonly Move[] = [],
 ): Promise<string | null> {
   const replicaNodes = (await listReplicationJobs(request.commands, guest.node))
@@ -43,9 +44,9 @@ export async function findMigrationTarget(
     .map(({ target }) => target)
     .filter((node) => isAvailableNode(request, node))
   const isServer = listMigrationDependants(request, guest).length > 0
-  const check = await createCheck(request, guest.node, [guest], earlier)
+  const check = await createCheck(request, guest.node, [guest], earlier, memory)
   const needsNoCopy = hasOnlySharedDisks(check, guest) && !(await willLoseStorage(request, guest, earlier))
-  const sharingNodes = needsNoCopy ? await listNodesBySpareMemory(request, guest.node) : []
+  const sharingNodes = needsNoCopy ? await memory.rankNodes(listOtherNodes(request, guest.node)) : []
   const isHaServer = isServer && parsePveSectionsById(check.files.get('ha/resources.cfg') ?? '').has(String(guest.vmid))
   for (const to of isHaServer
     ? await listBestHaTargets(request, check, guest)
@@ -103,9 +104,15 @@ function createCheck(
   node: string,
   guests: readonly PveClusterGuestSummary[],
   earlier: readonly Move[] = [],
+  memory?: MemoryLedger,
 ) {
   const destinations = new Map(earlier.map(({ guest, to }) => [guest.vmid, to]))
-  return createMigrationCheck(commands, node, guests, { antiAffinity: target.antiAffinity, earlier, destinations })
+  return createMigrationCheck(commands, node, guests, {
+    antiAffinity: target.antiAffinity,
+    earlier,
+    destinations,
+    memory,
+  })
 }
 
 async function findObstacle(
@@ -158,13 +165,6 @@ async function willLoseStorage(
   )
   const names = users.filter((user) => staying.some((each) => each.vmid === user.vmid)).map(({ name }) => name)
   return findStorageDependants(target, [node, ...names]).some((each) => each.vmid === vmid)
-}
-
-async function listNodesBySpareMemory(request: HostDowntimeRequest, node: string): Promise<readonly string[]> {
-  const candidates: { readonly to: string; readonly spareBytes: number }[] = []
-  for (const to of listOtherNodes(request, node))
-    candidates.push({ to, spareBytes: await querySpareMemoryBytes(request.commands, to) })
-  return candidates.toSorted((a, b) => b.spareBytes - a.spareBytes).map(({ to }) => to)
 }
 
 /** HA would move the guest on from a node with a lower priority. */

@@ -2,10 +2,11 @@
 import { parseGuestConfig, listConfiguredVolumes } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
 import { isSharedStorageSection } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { requireCommandSuccess } from '../../host/command-runner.ts'
-import { querySpareMemoryBytes, hasHaMigrationLimit } from '../../proxmox/limits.ts'
+import { hasHaMigrationLimit } from '../../proxmox/limits.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { readPmxcfsFiles, pmxcfsGuestPath } from '../../proxmox/read-files.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
+import { createMemoryLedger, type MemoryLedger } from '../../proxmox/spare-memory.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import { readGuestStorageUses } from '../../proxmox/storage-users.ts'
 import { cacheQueries, type PveQueryRunner } from '../../proxmox/pvesh.ts'
@@ -21,6 +22,8 @@ export interface MigrationCheckOptions {
   readonly antiAffinity?: Readonly<Record<string, readonly number[]>> | undefined
   /** The guests that migrate before this one. They count as arrived, and the running ones need memory. */
   readonly earlier?: readonly Pick<GuestMigration, 'guest' | 'to'>[]
+  /** Replaces `earlier` in the check of the memory. */
+  readonly memory?: MemoryLedger | undefined
   /** The new node of every guest that the run migrates, by VMID. */
   readonly destinations?: ReadonlyMap<number, string>
 }
@@ -42,6 +45,7 @@ export async function createMigrationCheck(
 ): Promise<GuestMigrationCheck> {
   const files = await readPmxcfsFiles(commands, node, [...clusterFiles, ...guests.map(pmxcfsGuestPath)])
   const cached = cacheQueries(commands)
+  const { memory = createMemoryLedger(cached, options.earlier) } = options
   return {
     files,
     async findObstacles(guest, to) {
@@ -52,8 +56,6 @@ export async function createMigrationCheck(
         (each) => listConfiguredVolumes(each).length > 0,
       )
       const needsSameProcessor = guest.isRunning && usesHostProcessor(config.current)
-      const arriving = (options.earlier ?? []).filter((each) => each.to === to && each.guest.isRunning)
-      const reservedBytes = arriving.reduce((sum, each) => sum + each.guest.memoryBytes, 0)
       const obstacles = findMigrationObstacles({
         guest,
         config,
@@ -66,7 +68,7 @@ export async function createMigrationCheck(
           name: to,
           storages: hasVolumes ? await listNodeStorages(commands, to) : [],
           bridges: await listExistingBridges(commands, to, listConfiguredBridges(config)),
-          spareMemoryBytes: (await querySpareMemoryBytes(commands, to)) - reservedBytes,
+          spareMemoryBytes: guest.isRunning ? await memory.querySpareBytes(to) : 0,
         },
       })
       return [...obstacles, ...(await queryLentVolumes(cached, guest))]
