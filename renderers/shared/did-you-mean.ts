@@ -1,4 +1,5 @@
 /** Suggests corrections for misspelled names. */
+import { joinWithOr } from './join-words.ts'
 
 /** Returns the closest candidate within `limit` edits, or null. Ties go to the first candidate in code-unit order. */
 export function closestNameByEditDistance(
@@ -15,7 +16,7 @@ export function closestNameByEditDistance(
  */
 export function formatDidYouMeanHelp(word: string, candidates: readonly string[], kind: string): string {
   const matches = closestMatches(word, candidates)
-  if (matches.length > 0 && matches.length <= 3) return `did you mean ${formatAlternatives(matches)}?`
+  if (matches.length > 0 && matches.length <= 3) return `did you mean ${joinWithOr(matches.map((name) => `"${name}"`))}?`
   if (candidates.length === 0) return `there is no ${kind} yet: add it, or remove "${truncate(word)}" here`
   const listed = [...new Set(candidates)].toSorted()
   if (listed.length === 1) return `the only valid value is "${listed.join('')}"`
@@ -24,11 +25,6 @@ export function formatDidYouMeanHelp(word: string, candidates: readonly string[]
 
 function truncate(word: string): string {
   return word.length > 60 ? `${word.slice(0, 59)}…` : word
-}
-
-function formatAlternatives(names: readonly string[]): string {
-  const quoted = names.map((name) => `"${name}"`)
-  return quoted.length === 1 ? quoted.join('') : `${quoted.slice(0, -1).join(', ')} or ${quoted.at(-1)!}`
 }
 
 /** The result is sorted and has no duplicates. */

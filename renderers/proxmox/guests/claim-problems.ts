@@ -1,4 +1,5 @@
 /** Reports the PCI devices, USB devices and disks of a node that are claimed twice, by one VM or by two. */
+import { joinWithOr } from '../../shared/join-words.ts'
 import { errorFinding, serviceDefinition, warningFinding, type Finding, type Lab } from '../../renderer.ts'
 import { parseGuestLines } from '../../shared/guests/keys.ts'
 import { doClaimsOverlap, listGuestClaims, type GuestClaim } from '../../shared/guests/node-ties.ts'
@@ -61,7 +62,7 @@ function findNameProblems({ guest }: GuestWithCreateOptions, { kind, resource, a
   const { identifiers } = kind
   const item = guest.create[resource === 'pci' ? 'pci' : 'usb']?.[Number(at.path.at(-1))] ?? {}
   if (identifiers === undefined || identifiers.filter((key) => Object.hasOwn(item, key)).length === 1) return []
-  const help = `set one of ${identifiers.slice(0, -1).join(', ')} or ${identifiers.at(-1)}`
+  const help = `set one of ${joinWithOr(identifiers)}`
   return [errorFinding('device-not-named', at, 'a device needs exactly one name', help)]
 }
 

@@ -1,4 +1,5 @@
 /** Compares the line of a passed-through option with option-table.ts, for `check` and for the dry run. */
+import { joinWithAnd, joinWithOr } from '../join-words.ts'
 import { closestNameByEditDistance } from '../did-you-mean.ts'
 import { parsePvePropertyString } from '../formats/parse-property-string.ts'
 import { pciKind } from './devices.ts'
@@ -70,7 +71,7 @@ export function findOptionFault(
   )
   if (others.length > 0) {
     const place = owner === undefined ? guest : `${describeGuestKey(owner.key)} of ${guest}`
-    const message = `"${name}" works only for ${joinWords(others, 'and')}, and not for ${place}`
+    const message = `"${name}" works only for ${joinWithAnd(others)}, and not for ${place}`
     return { kind: 'misplaced', message, help: 'remove it' }
   }
   const names = knownOptions.flatMap((each) => (each.scope === scope ? each.name.replace('#', '0') : []))
@@ -97,14 +98,14 @@ function findValueFault(option: KnownOption, text: string): OptionFault | null {
   }
   if (kind === 'enum' && !values.includes(value)) {
     if (/^[01]$/.test(value))
-      return { ...reject('type', joinWords(values, 'or')), message: `"${name}" cannot be switched on or off` }
+      return { ...reject('type', joinWithOr(values)), message: `"${name}" cannot be switched on or off` }
     const similar = closestNameByEditDistance(value.toLowerCase(), values)
     return {
       kind: 'unknown',
       message: `quorate does not know ${value} as a value of "${name}", and passes it to Proxmox VE as it is`,
       help:
         similar === null
-          ? `write ${joinWords(values, 'or')}, unless your version has more`
+          ? `write ${joinWithOr(values)}, unless your version has more`
           : `did you mean "${similar}"?`,
     }
   }
@@ -133,8 +134,4 @@ export function findBalloonFault(guest: string, lines: GuestLines): OptionFault 
     message: `"balloon" is the minimum memory, but ${balloon} MiB is more than the ${memory} MiB of ${guest}`,
     help: `write  balloon: ${memory}  or less under create.options, or  memory: ${balloon}MiB`,
   }
-}
-
-function joinWords(words: readonly string[], conjunction: string): string {
-  return words.join(', ').replace(/, (?!.*,)/, ` ${conjunction} `)
 }

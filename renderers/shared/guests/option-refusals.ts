@@ -2,6 +2,7 @@
  * Decides which keys and values `create.options` accepts. A key that is not listed here is passed on, and Proxmox VE
  * validates it. Based on qemu-server 9.2.6 and pve-container 6.1.10.
  */
+import { joinWithAnd } from '../join-words.ts'
 import { driveKeyPattern } from './disks.ts'
 import { guestKeyKinds } from './keys.ts'
 import type { GuestType } from './kind.ts'
@@ -24,7 +25,7 @@ const labKeys = new Map([
   ['name', 'the name of the file'],
 ])
 for (const kind of guestKeyKinds) {
-  const text = kind.labKeys.join(', ').replace(/, (?!.*,)/, ' and ')
+  const text = joinWithAnd(kind.labKeys)
   for (const key of text === '' ? [] : kind.proxmoxKeys)
     labKeys.set(key, labKeys.has(key) ? `${labKeys.get(key)} or ${text}` : text)
 }

@@ -1,6 +1,6 @@
 /** The front page: an overview of the lab, whether it meets its requirements, and its machines. */
+import { joinWithAnd } from '../../../renderers/shared/join-words.ts'
 import { listNodes } from '../../../renderers/renderer.ts'
-import { joinWithAnd } from '../definition/resolve/draft.ts'
 import { formatMandatoryRequirementsMet, type AvailabilityRequirementReport } from '../review/text/requirements-text.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
 import type { DocsSiteInputData } from './site-data.ts'

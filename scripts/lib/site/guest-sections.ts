@@ -1,4 +1,5 @@
 /** The sections that only a guest's page has: HA, backups, disks and devices. */
+import { joinWithAnd } from '../../../renderers/shared/join-words.ts'
 import type { FailoverGuest, Guest, GuestCreateOptions, Host } from '../../../renderers/renderer.ts'
 import {
   findBackupSchedule,
@@ -9,7 +10,6 @@ import { defaultDiskGiB } from '../../../renderers/shared/model/guest-create-opt
 import { deviceKinds, listGuestItems } from '../../../renderers/shared/guests/keys.ts'
 import { formatFlag } from '../../../renderers/shared/guests/properties.ts'
 import type { GuestFailover } from '../analysis/guest-failover.ts'
-import { joinWithAnd } from '../definition/resolve/draft.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
 import { htmlLinkToDetailPage, htmlLinksToDetailPages } from './links.ts'
 import { html, type HtmlTemplateValue, type Markup } from './markup.ts'

@@ -72,8 +72,3 @@ export function isDeclaredNetwork(draft: Pick<PartiallyResolvedLab, 'lab' | 'unr
 export function isUnresolvedNetwork(unresolved: UnresolvedLabItemNames, name: string): boolean {
   return unresolved.networks === null || unresolved.networks.has(name)
 }
-
-/** Joins words as in "a, b and c". */
-export function joinWithAnd(words: readonly string[]): string {
-  return words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} and ${words.at(-1)!}`
-}

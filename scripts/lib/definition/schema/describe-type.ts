@@ -1,3 +1,4 @@
+import { joinWithOr } from '../../../../renderers/shared/join-words.ts'
 import { resolveSchemaRef, type JsonSchemaDefinitions, type JsonSchemaNode } from './schema-keys.ts'
 
 /** Briefly describes the values that a schema allows: "text", "1–65535", "http or tcp", "list", "map by name". */
@@ -27,10 +28,4 @@ const describersByType: Readonly<Record<string, (schema: JsonSchemaNode, defs: J
 function describeNumber({ minimum, maximum }: JsonSchemaNode): string {
   if (minimum !== undefined && maximum !== undefined) return `${minimum}–${maximum}`
   return minimum === undefined ? 'number' : `number from ${minimum}`
-}
-
-/** For example "a, b or c". */
-export function joinWithOr(all: readonly string[]): string {
-  const unique = [...new Set(all)]
-  return unique.length < 2 ? unique.join('') : `${unique.slice(0, -1).join(', ')} or ${unique.at(-1)!}`
 }

@@ -1,4 +1,5 @@
 /** Turns ajv errors into readable findings. */
+import { joinWithOr } from '../../../../renderers/shared/join-words.ts'
 import type { ErrorObject } from 'ajv/dist/2020.js'
 import { stringify } from 'yaml'
 import type { Finding } from '../../../../renderers/renderer.ts'
@@ -6,7 +7,6 @@ import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-
 import { listOptionsNamed } from '../../../../renderers/shared/guests/option-table.ts'
 import { formatUntrustedValueForMessage, sanitizeForDisplay } from '../display-value.ts'
 import { findYamlTypoInLine } from '../yaml/yaml-typo.ts'
-import { joinWithOr } from './describe-type.ts'
 import { findExampleValue, valuesUnderKey } from './example-value.ts'
 import { explainPatternMismatch } from './explain-pattern-mismatch.ts'
 import { findExplainTopic } from './explain-topics.ts'

@@ -18,7 +18,12 @@ export interface GuestFile {
   /** With each NIC in its long form, and each list of devices as a map by the keys of their lines. */
   readonly content: unknown
   /** By the key of each line. A disk, NIC, device or option has a `path` in `content`, but the first disk only has options. */
-  readonly lines: ReadonlyMap<string, Readonly<Record<'path' | 'optionsPath', KeyPath | undefined>>>
+  readonly lines: ReadonlyMap<string, LinePlace>
+}
+
+interface LinePlace extends Readonly<Record<'path' | 'optionsPath', KeyPath | undefined>> {
+  /** The sub-options whose lines the item writes itself. */
+  readonly ownOptions: readonly string[]
 }
 
 export function indexGuestFile(lab: Lab, host: Host): GuestFile {
@@ -36,7 +41,7 @@ export function indexGuestFile(lab: Lab, host: Host): GuestFile {
     const value = item.path && valueAtPath(serialized, item.path)
     if (path !== undefined)
       content = setValue(content, path, item.kind === nicKind ? toLongForm(value) : value, mayBeEmpty)
-    return [item.key, { path, optionsPath: item.optionsPath }] as const
+    return [item.key, { path, optionsPath: item.optionsPath, ownOptions: Object.keys(item.optionLines ?? {}) }] as const
   })
   return { content, lines: new Map(items) }
 }

@@ -1,6 +1,5 @@
 /** Finds the keys of a guest's file, and their new values, for a changed line of its view that has no obstacle. Pure. */
 import { isDeepStrictEqual } from 'node:util'
-import { nodeDiskKind } from '../../../../renderers/shared/guests/devices.ts'
 import { formatDiskKey, firstDiskKind, storageKind } from '../../../../renderers/shared/guests/disks.ts'
 import { readOptionValue } from '../../../../renderers/shared/guests/import-settings.ts'
 import { formatGuestKey, parseGuestKey, type GuestKey } from '../../../../renderers/shared/guests/keys.ts'
@@ -35,7 +34,7 @@ export function listGuestValues(
   if (kind === firstDiskKind) return places.length === 0 ? [] : [copy(['create', 'disk'])]
   if (!hasItems(kind) && kind.labKeys.length > 0) return kind.labKeys.map((each) => copy(each.split('.')))
   // A NIC has two places if it has moved to another network.
-  return places.flatMap(({ path, optionsPath = [...(path ?? []), 'options'] }) => {
+  return places.flatMap(({ path, ownOptions, optionsPath = [...(path ?? []), 'options'] }) => {
     const option = line.owner === undefined ? null : [...optionsPath, line.name]
     // The first disk has no key of its own.
     if (path === undefined) return option === null ? [copy(['create', 'storage'])] : setting(option)
@@ -45,8 +44,8 @@ export function listGuestValues(
     if (option === null) return setting([...path, line.kind === macKind ? 'mac' : 'storage'])
     const property = kind.properties?.[line.name]
     if (property === undefined) return setting(option)
-    // The hardware's own line has its properties, unless that line is only its source.
-    return kind === nodeDiskKind ? [copy([...path, property.labKey])] : []
+    // The hardware's own line has its properties, except for those that it writes as sub-options.
+    return ownOptions.includes(line.name) ? [copy([...path, property.labKey])] : []
   })
 }
 

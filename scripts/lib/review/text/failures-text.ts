@@ -1,6 +1,6 @@
 /** Formats the failure analysis for a terminal. */
+import { joinWithOr } from '../../../../renderers/shared/join-words.ts'
 import type { Problem } from '../../definition/problem.ts'
-import { joinWithOr } from '../../definition/schema/describe-type.ts'
 import { failureScenarioDisplayName } from '../../analysis/failure-scenario.ts'
 import type { FaultToleranceSuggestions } from '../../analysis/failure-fixes.ts'
 import { doesGroupRecoverAfterFailover, type GroupCapacityAfterFailure } from '../../analysis/group-capacity.ts'

@@ -1,8 +1,8 @@
 /** Handles the guests that a step restarts: what that interrupts, and which restarts are left to the administrator. */
+import { joinWithAnd } from '../../../../renderers/shared/join-words.ts'
 import type { HostEffect, Id, GuestRestart } from '../../../../renderers/renderer.ts'
 import { findRestartBlocker, findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { joinWithAnd } from '../../definition/resolve/draft.ts'
 import type { RolloutPlanRefusal } from '../rollout.ts'
 import type { ServicePartChangeOnHost } from './host-changes.ts'
 import type { RolloutPlannerModel } from '../planner-model.ts'
