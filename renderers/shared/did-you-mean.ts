@@ -16,7 +16,8 @@ export function closestNameByEditDistance(
  */
 export function formatDidYouMeanHelp(word: string, candidates: readonly string[], kind: string): string {
   const matches = closestMatches(word, candidates)
-  if (matches.length > 0 && matches.length <= 3) return `did you mean ${joinWithOr(matches.map((name) => `"${name}"`))}?`
+  if (matches.length > 0 && matches.length <= 3)
+    return `did you mean ${joinWithOr(matches.map((name) => `"${name}"`))}?`
   if (candidates.length === 0) return `there is no ${kind} yet: add it, or remove "${truncate(word)}" here`
   const listed = [...new Set(candidates)].toSorted()
   if (listed.length === 1) return `the only valid value is "${listed.join('')}"`

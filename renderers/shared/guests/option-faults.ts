@@ -104,9 +104,7 @@ function findValueFault(option: KnownOption, text: string): OptionFault | null {
       kind: 'unknown',
       message: `quorate does not know ${value} as a value of "${name}", and passes it to Proxmox VE as it is`,
       help:
-        similar === null
-          ? `write ${joinWithOr(values)}, unless your version has more`
-          : `did you mean "${similar}"?`,
+        similar === null ? `write ${joinWithOr(values)}, unless your version has more` : `did you mean "${similar}"?`,
     }
   }
   if (minimum === undefined || maximum === undefined) return null

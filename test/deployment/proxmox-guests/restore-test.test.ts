@@ -196,6 +196,12 @@ testWithFakeCluster('an offline storage is named if no backup is found', async (
   assertFailure(failure, 'backup-not-found', ['101', 'safe', 'offline'])
 })
 
+testWithFakeCluster('a disabled storage is named if no backup is found', async (cluster) => {
+  cluster.write('etc/pve/nodes/pve3/lxc/101.conf', originals.lxc)
+  cluster.write('etc/pve/storage.cfg', 'dir: attic\n\tpath /mnt/attic\n\tcontent backup\n\tdisable\n')
+  assertFailure((await runTest(cluster)).failure, 'backup-not-found', ['101', 'attic', 'disabled'])
+})
+
 testWithFakeCluster('a restored guest that could not be isolated is never started', async (cluster) => {
   await backedUp(cluster)
   cluster.write('bin/mv', '#!/bin/sh\nrm "$1"\n')

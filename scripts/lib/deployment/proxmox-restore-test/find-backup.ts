@@ -7,7 +7,7 @@ import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createMissingKeyError, markBackupsWithoutKey } from '../proxmox/backup-keys.ts'
 import { findRestoreTestNeed, listDisks } from '../proxmox/backup-volumes.ts'
-import { readBackupConfig } from '../proxmox/backups.ts'
+import { findUnlistedStorages, readBackupConfig } from '../proxmox/backups.ts'
 import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { querySpareMemoryBytes } from '../proxmox/spare-memory.ts'
 import { listNodeStorages, listStorageVolumes, type PveStorageVolume } from '../proxmox/storages.ts'
@@ -42,10 +42,13 @@ export async function findRestorableBackup(
   const [newest] = await markBackupsWithoutKey(commands, node, found)
   if (newest?.lacksKey === true) throw createMissingKeyError(newest, node)
   const volume = newest?.id ?? ''
-  if (volume === '' && offline.length > 0)
+  const unreadable = offline.map((id) => ({ node, storage: id, why: `"${id}" is offline` }))
+  const catalog = { backups: [], storages: [], unreadable }
+  const unlisted = volume === '' ? await findUnlistedStorages(commands, catalog, [node]) : []
+  if (unlisted.length > 0)
     throw refusal(
       'backup-not-found',
-      `no backup of guest ${vmid} was found, and ${offline.join(', ')} is offline`,
+      `the backups of guest ${vmid} are unknown: ${unlisted.map(({ why }) => why).join('; ')}`,
       `check "pvesm status" on ${node}`,
     )
   if (volume === '')
