@@ -567,7 +567,7 @@ const tested: GuardTable['tested'] = {
     ['requireRestoredGuestKeepsRunning', 'is only started, and no command'],
     ['isolateAndStartTestGuest', 'a restored guest that could not be isolated is never started'],
     ['readTaggedConfig', 'a restore test destroys neither a guest that takes its VMID meanwhile'],
-    ['findRestorableBackup: offline.length > 0', 'an offline storage is named if no backup is found'],
+    ['findRestorableBackup: unlisted.length > 0', 'an offline storage is named if no backup is found'],
     ['findRestorableBackup: restore-no-capacity', 'nothing is restored without --apply'],
     ['probeRestoredGuest', 'the newest backup is started with only its own disk'],
     ['findOriginalGuest: restore-unsafe', 'a restore test destroys neither a guest that takes its VMID meanwhile'],
