@@ -2,8 +2,9 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { nics } from './harness/machine.ts'
 import { createNetwork } from './harness/network.ts'
-import { gatewayAddress, Server, type Preinstalled } from './server.ts'
+import { gatewayAddress, Server, serverAddress, type Preinstalled } from './server.ts'
 
 export interface StorageServer {
   readonly server: Server
@@ -25,6 +26,12 @@ const storageFiles = {
   ...Object.fromEntries(maskedUnits.map((unit) => [`/etc/systemd/system/${unit}`, ''])),
   // No test of storage needs a late mount.
   '/usr/local/sbin/wait-for-other-jobs': '#!/bin/sh\n',
+  // ifupdown2 needs 18 seconds of the emulated processor.
+  '/etc/systemd/system/networking.service.d/plain.conf': `[Service]
+ExecStart=
+ExecStart=/bin/sh -c 'until ip address add ${serverAddress}/24 dev ${nics.connected}; do sleep 3; done; ip link set ${nics.connected} up'
+ExecStop=
+`,
   '/etc/modules-load.d/storage.conf': 'zfs\ndm-thin-pool\n',
 }
 
