@@ -418,6 +418,8 @@ def zfs_rollback(args):
         newer = newer_snapshots(dataset, snapshot)
         if newer and "r" not in options:
             raise ZfsError(f"cannot rollback to '{name}': more recent snapshots or bookmarks exist")
+        for each in (each for each in newer if each["holds"]):
+            raise ZfsError(f"cannot destroy '{dataset_name(name)}@{each['name']}': dataset is busy")
         remove_snapshots(dataset_name(name), dataset, newer)
         mirror(tree_path(snapshot), files_path(state, dataset_name(name)))
 
