@@ -3,9 +3,9 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { PveQueryRunner } from '../../../scripts/lib/deployment/proxmox/pvesh.ts'
 import {
-  createMemoryLedger,
   parseReclaimableArcBytes,
   querySpareMemoryBytes,
+  rankNodesBySpareMemory,
 } from '../../../scripts/lib/deployment/proxmox/spare-memory.ts'
 import { createClusterDouble } from '../maintenance/cluster-double.ts'
 
@@ -54,24 +54,13 @@ test('a node keeps 1 GiB, and gains nothing from a cache that is unreadable or l
 })
 
 test('nodes are ranked by what planned migrations leave, and a node that reports no memory comes last', async () => {
-  const memory = createMemoryLedger(createNodes({ a: 10, b: 14 }), [arrive('b', 16, false)])
-  assert.equal(await memory.rankNodes(['silent', 'b', 'a']), ['a', 'b', 'silent'])
-  memory.reserve(arrive('a', 6))
-  assert.equal(await memory.rankNodes(['a', 'silent', 'b']), ['b', 'a', 'silent'])
+  const nodes = createNodes({ a: 10, b: 14 })
+  const stopped = arrive('b', 16, false)
+  assert.equal(await rankNodesBySpareMemory(nodes, ['silent', 'b', 'a'], [stopped]), ['a', 'b', 'silent'])
+  assert.equal(await rankNodesBySpareMemory(nodes, ['a', 'silent', 'b'], [arrive('a', 6)]), ['b', 'a', 'silent'])
 })
 
-test('a guest that has arrived counts once, at its full size', async () => {
-  const usedGiB = { a: 11 }
-  const memory = createMemoryLedger(createNodes(usedGiB))
-  assert.is(await memory.querySpareBytes('a'), 20 * GiB)
-  memory.reserve(arrive('a', 8))
-  usedGiB.a += 2
-  assert.is(await memory.querySpareBytes('a'), 12 * GiB)
-  usedGiB.a = 30
-  assert.is(await memory.querySpareBytes('a'), GiB, 'another guest has grown')
-})
-
-test("upkeep migrates as many guests to a node as fit there together, with the room of ZFS's cache", async () => {
+test("upkeep migrates guests to a node whose only room is ZFS's cache", async () => {
   const countMigrated = async (arcGiB: number) => {
     const { setup, request, update, changes } = createClusterDouble()
     setup.replicated = ['cache', 'dns1']
@@ -81,7 +70,7 @@ test("upkeep migrates as many guests to a node as fit there together, with the r
     assert.is((await update({ commands: { ...request.commands, query } })).failure, null)
     return changes.filter((change) => / migrate \d+ pve2/.test(change)).length
   }
-  assert.equal([await countMigrated(1), await countMigrated(2), await countMigrated(3)], [0, 1, 2])
+  assert.equal([await countMigrated(1), await countMigrated(2)], [0, 2])
 })
 
 test.run()

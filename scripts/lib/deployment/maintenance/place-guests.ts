@@ -3,7 +3,7 @@ import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guest
 import { formatHaResourceId } from '../proxmox/ha-states.ts'
 import { cacheQueries } from '../proxmox/pvesh.ts'
 import { readPmxcfsFiles } from '../proxmox/read-files.ts'
-import { createMemoryLedger, type MemoryLedger } from '../proxmox/spare-memory.ts'
+import { querySpareMemoryBytes, rankNodesBySpareMemory } from '../proxmox/spare-memory.ts'
 import type { MaintenanceRecord } from '../state/maintenance-record.ts'
 import { listGuestsToDrain, listMigrationCandidates } from '../upkeep/drain-node.ts'
 import { findMigrationTarget, listHaTargetsByGuest } from '../upkeep/migration-targets.ts'
@@ -40,15 +40,12 @@ export async function placeGuests(request: MaintenanceRequest, earlier?: Mainten
   const unmovable = new Set([...(earlier?.unmovable ?? []), ...(found.unmovable ?? [])])
   const isMovable = (vmid: number) => ![...unmovable].some((id) => id.endsWith(`:${vmid}`))
   const haGuests = running.filter(({ vmid }) => found.managed.includes(vmid) && isMovable(vmid))
-  const memory = createMemoryLedger(cacheQueries(commands))
-  const moves = [...(await placeHaGuests(request, haGuests, memory))]
+  const moves = [...(await placeHaGuests(request, haGuests))]
   for (const each of haGuests) if (!moves.some(({ guest }) => guest === each)) unmovable.add(formatHaResourceId(each))
   const others = running.filter(({ vmid }) => found.guests.includes(vmid))
   for (const guest of listMigrationCandidates(request, others, [...unmovable])) {
-    const to = await findMigrationTarget(request, guest, memory, moves)
-    if (to === null) continue
-    memory.reserve({ guest, to })
-    moves.push({ guest, to })
+    const to = await findMigrationTarget(request, guest, moves)
+    if (to !== null) moves.push({ guest, to })
   }
   const managed = [...new Set([...(earlier?.managed ?? []), ...found.managed])].filter(
     (vmid) => !found.guests.includes(vmid),
@@ -73,18 +70,17 @@ export function nameGuest({ lab }: Pick<MaintenanceRequest, 'lab'>, vmid: number
 async function placeHaGuests(
   request: MaintenanceRequest,
   guests: readonly PveClusterGuestSummary[],
-  memory: MemoryLedger,
 ): Promise<readonly PlannedMove[]> {
   if (guests.length === 0) return []
   const targets = await listHaTargetsByGuest(request, request.node, guests)
+  const cached = cacheQueries(request.commands)
   const moves: PlannedMove[] = []
   const tooLarge: string[] = []
   for (const guest of guests.toSorted((a, b) => b.memoryBytes - a.memoryBytes)) {
-    const [to] = await memory.rankNodes(targets.get(guest.vmid) ?? [])
-    if (to !== undefined && guest.memoryBytes <= (await memory.querySpareBytes(to))) {
-      memory.reserve({ guest, to })
+    const [to] = await rankNodesBySpareMemory(cached, targets.get(guest.vmid) ?? [], moves)
+    if (to !== undefined && guest.memoryBytes <= (await querySpareMemoryBytes(cached, to, moves)))
       moves.push({ guest, to })
-    } else tooLarge.push(nameGuest(request, guest.vmid))
+    else tooLarge.push(nameGuest(request, guest.vmid))
   }
   refuseLackOfMemory(
     request,

@@ -7,7 +7,6 @@ import type { Checks } from '../operations/checks.ts'
 import type { Dependant } from '../proxmox-guests/dependants.ts'
 import { isPaused, isStopped } from '../proxmox/guest-power.ts'
 import { listClusterGuests } from '../proxmox/guests.ts'
-import { createMemoryLedger } from '../proxmox/spare-memory.ts'
 import type { MaintenanceRecord } from '../state/maintenance-record.ts'
 import {
   findCephObstaclesToUpdate,
@@ -209,13 +208,12 @@ function planGuestOperations(
   const paused = running.filter((guest) => isPaused(guest) && vmidsToShutDown.has(guest.vmid)).map(({ vmid }) => vmid)
   const wakeUp = paused.length === 0 ? '' : `; quorate resumes ${joinNames(paused)} first`
   const haGuests = running.map(({ vmid }) => vmid).filter((vmid) => targets.has(vmid) && managed.includes(vmid))
-  const memory = createMemoryLedger(request.commands)
   const migrations = migrating
     .filter(({ vmid }) => !managed.includes(vmid))
     .map((guest) =>
       addDependantsToMigration(request, guest, {
         // HA has released the guest by then.
-        ...migrateAway({ ...guest, ha: '' }, memory, (hasMoved) => hasMoved || vmidsToShutDown.add(guest.vmid)),
+        ...migrateAway({ ...guest, ha: '' }, (hasMoved) => hasMoved || vmidsToShutDown.add(guest.vmid)),
         subject: nameGuest(request, guest.vmid),
         title: `migrate to ${targets.get(guest.vmid)}${guest.type === 'lxc' ? ', with a restart' : ''}`,
       }),

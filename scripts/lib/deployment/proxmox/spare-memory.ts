@@ -3,36 +3,33 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import type { PveClusterGuestSummary } from './guests.ts'
 import { queryPveObject, type PveQueryRunner } from './pvesh.ts'
 
+/** A migration that is planned, but has not run. Afterwards the target's own figure includes the guest. */
 interface Arrival {
   readonly guest: Pick<PveClusterGuestSummary, 'isRunning' | 'memoryBytes'>
   readonly to: string
-}
-
-/** Keeps guests that go to the same node from being given the same memory. */
-export interface MemoryLedger {
-  querySpareBytes(node: string): Promise<number>
-  /** The node with the most to spare comes first. */
-  rankNodes(nodes: readonly string[]): Promise<readonly string[]>
-  /** Records a planned or finished migration, after the query for its target. */
-  reserve(arrival: Arrival): void
 }
 
 const reserveBytes = 2 ** 30
 const printArcStats = ['sh', '-c', 'cat "${QUORATE_ROOT-}/proc/spl/kstat/zfs/arcstats"']
 
 /**
- * Returns the memory that a node can give to another guest while keeping 1 GiB free, or -Infinity if the node does not
- * report its memory.
+ * Returns the memory that a node can give to another guest after the `planned` ones while keeping 1 GiB free, or
+ * -Infinity if the node does not report its memory.
  *
  * Proxmox VE 8 and 9 count ZFS's cache as used, because Linux does, and the status of a node does not have its size
  * (pve-common, read_meminfo; pve-manager, API2/Nodes.pm).
  */
-export async function querySpareMemoryBytes(commands: PveQueryRunner, node: string): Promise<number> {
+export async function querySpareMemoryBytes(
+  commands: PveQueryRunner,
+  node: string,
+  planned: readonly Arrival[] = [],
+): Promise<number> {
   const { number } = (await queryPveObject(commands, node, `/nodes/${node}/status`)).object('memory')
   const { exit, stdout } = await commands.query(node, printArcStats)
   const arcBytes = exit === 0 ? parseReclaimableArcBytes(stdout) : 0
   const usedBytes = number('used') - (arcBytes <= number('used') ? arcBytes : 0)
-  const spareBytes = number('total') - usedBytes - reserveBytes
+  let spareBytes = number('total') - usedBytes - reserveBytes
+  for (const { guest, to } of planned) if (to === node && guest.isRunning) spareBytes -= guest.memoryBytes
   return Number.isNaN(spareBytes) ? -Infinity : spareBytes
 }
 
@@ -45,27 +42,12 @@ export function parseReclaimableArcBytes(arcstats: string): number {
   return Math.max(0, read('size') - read('c_min')) || 0
 }
 
-/**
- * A guest that has just arrived uses only some of its memory, so the node's own figure would give the rest away again.
- * Its full size is therefore taken from the figure of before the first arrival, which does not count it twice.
- */
-export function createMemoryLedger(commands: PveQueryRunner, planned: readonly Arrival[] = []): MemoryLedger {
-  const arrivals = [...planned]
-  const bytesBefore = new Map<string, number>()
-  async function querySpareBytes(node: string): Promise<number> {
-    const bytesNow = await querySpareMemoryBytes(commands, node)
-    const reservedBytes = arrivals
-      .filter(({ guest, to }) => to === node && guest.isRunning)
-      .reduce((sum, { guest }) => sum + guest.memoryBytes, 0)
-    if (reservedBytes === 0 || !bytesBefore.has(node)) bytesBefore.set(node, bytesNow)
-    return Math.min(bytesNow, bytesBefore.get(node)! - reservedBytes)
-  }
-  return {
-    querySpareBytes,
-    reserve: (arrival) => void arrivals.push(arrival),
-    async rankNodes(nodes) {
-      const spareBytes = await mapConcurrently(nodes, querySpareBytes)
-      return nodes.toSorted((a, b) => spareBytes[nodes.indexOf(b)]! - spareBytes[nodes.indexOf(a)]!)
-    },
-  }
+/** The node with the most to spare comes first. */
+export async function rankNodesBySpareMemory(
+  commands: PveQueryRunner,
+  nodes: readonly string[],
+  planned: readonly Arrival[],
+): Promise<readonly string[]> {
+  const spareBytes = await mapConcurrently(nodes, (node) => querySpareMemoryBytes(commands, node, planned))
+  return nodes.toSorted((a, b) => spareBytes[nodes.indexOf(b)]! - spareBytes[nodes.indexOf(a)]!)
 }

@@ -8,7 +8,6 @@ import { listClusterGuests, listGuestsOnNode, type PveClusterGuestSummary } from
 import { describeHaError, doesHaKeepStopped, doesHaLetRun, formatHaResourceId } from '../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
 import { lockedByReplication, migrationTimeoutSeconds, watchMigrationTasks } from '../proxmox/migrate-guest.ts'
-import { createMemoryLedger, type MemoryLedger } from '../proxmox/spare-memory.ts'
 import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
 import { listMigrationDependants, planDependantShutdown, type DependantsRecord } from './drain-dependants.ts'
 import { refuseStuckVms, waitForKnownGuestStatus } from './guest-status.ts'
@@ -174,9 +173,8 @@ export async function drainNode(
   refuseStuckVms(running)
   const stayingVmids = new Set(running.map(({ vmid }) => vmid))
   const movable = listMigrationCandidates(request, running, unmovable)
-  const memory = createMemoryLedger(request.commands)
   await runGuestOperations(request, [
-    ...movable.map((guest) => migrateAway(guest, memory, (hasMoved) => hasMoved && stayingVmids.delete(guest.vmid))),
+    ...movable.map((guest) => migrateAway(guest, (hasMoved) => hasMoved && stayingVmids.delete(guest.vmid))),
     planDependantShutdown(node, () => [...stayingVmids], { recorded: dependants, save: saveDependants }),
     shutDownGuests(node, stayingVmids),
   ])
@@ -204,12 +202,7 @@ export function listMigrationCandidates(
     .toSorted((a, b) => position(a) - position(b))
 }
 
-/** The migrations from one node share `memory`. */
-export function migrateAway(
-  guest: PveClusterGuestSummary,
-  memory: MemoryLedger,
-  onEnded: (hasMoved: boolean) => unknown,
-): GuestOperation {
+export function migrateAway(guest: PveClusterGuestSummary, onEnded: (hasMoved: boolean) => unknown): GuestOperation {
   return {
     kind: 'drain-guest',
     subject: String(guest.vmid),
@@ -218,11 +211,8 @@ export function migrateAway(
     when: 'before-rollout',
     duration: estimateMigration(String(guest.vmid), guest.type === 'lxc'),
     async run(request) {
-      const to = await findMigrationTarget(request, guest, memory)
-      if (to !== null) {
-        await migrateDrainedGuest(request, guest.node, guest, to)
-        memory.reserve({ guest, to })
-      }
+      const to = await findMigrationTarget(request, guest)
+      if (to !== null) await migrateDrainedGuest(request, guest.node, guest, to)
       onEnded(to !== null)
       return to === null ? 'nothing-to-do' : { done: `migrated to ${to}` }
     },

@@ -7,7 +7,7 @@ import { listMigrationDependants } from './drain-dependants.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import { describeOlderTarget } from './node-releases.ts'
 import { hostRunsProxmox } from './survey-updates.ts'
-import type { MemoryLedger } from '../proxmox/spare-memory.ts'
+import { rankNodesBySpareMemory } from '../proxmox/spare-memory.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { pmxcfsGuestPath } from '../proxmox/read-files.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
@@ -36,7 +36,6 @@ export function isAvailableNode(request: HostDowntimeRequest, node: string): boo
 export async function findMigrationTarget(
   request: HostDowntimeRequest,
   guest: PveClusterGuestSummary,
-  memory: MemoryLedger,
   earlier: readonly Move[] = [],
 ): Promise<string | null> {
   const replicaNodes = (await listReplicationJobs(request.commands, guest.node))
@@ -44,9 +43,11 @@ export async function findMigrationTarget(
     .map(({ target }) => target)
     .filter((node) => isAvailableNode(request, node))
   const isServer = listMigrationDependants(request, guest).length > 0
-  const check = await createCheck(request, guest.node, [guest], earlier, memory)
+  const check = await createCheck(request, guest.node, [guest], earlier)
   const needsNoCopy = hasOnlySharedDisks(check, guest) && !(await willLoseStorage(request, guest, earlier))
-  const sharingNodes = needsNoCopy ? await memory.rankNodes(listOtherNodes(request, guest.node)) : []
+  const sharingNodes = needsNoCopy
+    ? await rankNodesBySpareMemory(request.commands, listOtherNodes(request, guest.node), earlier)
+    : []
   const isHaServer = isServer && parsePveSectionsById(check.files.get('ha/resources.cfg') ?? '').has(String(guest.vmid))
   for (const to of isHaServer
     ? await listBestHaTargets(request, check, guest)
@@ -104,15 +105,9 @@ function createCheck(
   node: string,
   guests: readonly PveClusterGuestSummary[],
   earlier: readonly Move[] = [],
-  memory?: MemoryLedger,
 ) {
   const destinations = new Map(earlier.map(({ guest, to }) => [guest.vmid, to]))
-  return createMigrationCheck(commands, node, guests, {
-    antiAffinity: target.antiAffinity,
-    earlier,
-    destinations,
-    memory,
-  })
+  return createMigrationCheck(commands, node, guests, { antiAffinity: target.antiAffinity, earlier, destinations })
 }
 
 async function findObstacle(

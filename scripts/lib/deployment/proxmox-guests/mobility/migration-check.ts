@@ -6,7 +6,7 @@ import { hasHaMigrationLimit } from '../../proxmox/limits.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { readPmxcfsFiles, pmxcfsGuestPath } from '../../proxmox/read-files.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
-import { createMemoryLedger, type MemoryLedger } from '../../proxmox/spare-memory.ts'
+import { querySpareMemoryBytes } from '../../proxmox/spare-memory.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import { readGuestStorageUses } from '../../proxmox/storage-users.ts'
 import { cacheQueries, type PveQueryRunner } from '../../proxmox/pvesh.ts'
@@ -22,8 +22,6 @@ export interface MigrationCheckOptions {
   readonly antiAffinity?: Readonly<Record<string, readonly number[]>> | undefined
   /** The guests that migrate before this one. They count as arrived, and the running ones need memory. */
   readonly earlier?: readonly Pick<GuestMigration, 'guest' | 'to'>[]
-  /** Replaces `earlier` in the check of the memory. */
-  readonly memory?: MemoryLedger | undefined
   /** The new node of every guest that the run migrates, by VMID. */
   readonly destinations?: ReadonlyMap<number, string>
 }
@@ -45,7 +43,6 @@ export async function createMigrationCheck(
 ): Promise<GuestMigrationCheck> {
   const files = await readPmxcfsFiles(commands, node, [...clusterFiles, ...guests.map(pmxcfsGuestPath)])
   const cached = cacheQueries(commands)
-  const { memory = createMemoryLedger(cached, options.earlier) } = options
   return {
     files,
     async findObstacles(guest, to) {
@@ -68,7 +65,7 @@ export async function createMigrationCheck(
           name: to,
           storages: hasVolumes ? await listNodeStorages(commands, to) : [],
           bridges: await listExistingBridges(commands, to, listConfiguredBridges(config)),
-          spareMemoryBytes: guest.isRunning ? await memory.querySpareBytes(to) : 0,
+          spareMemoryBytes: guest.isRunning ? await querySpareMemoryBytes(cached, to, options.earlier) : 0,
         },
       })
       return [...obstacles, ...(await queryLentVolumes(cached, guest))]
