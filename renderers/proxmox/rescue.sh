@@ -55,10 +55,11 @@ configured_disks() {
   done
 }
 
-# Sets $usable to the pools that are imported, and $missing to the storages' other pools. A suspended pool blocks every caller.
+# Sets $usable to the pools that can be read, and $missing to the storages' other pools. A suspended pool blocks every caller.
+# A pool with a space in its name holds no guests, and would break the lists.
 find_pools() {
   imported=$(zpool list -H -o name,health)
-  usable=$(echo "$imported" | awk -F '\t' 'NF > 1 && $2 != "SUSPENDED" { print $1 }')
+  usable=$(echo "$imported" | awk -F '\t' '$1 !~ / / && $2 ~ /^(ONLINE|DEGRADED)$/ { print $1 }')
   missing=$(storages | sed 's/.* //; s,/.*,,' | sort -u | grep -vxF "$usable")
 }
 # $1 lines, $2 a line.
@@ -249,8 +250,8 @@ settle)
   find_pools
   pools=$usable
   list || exit 1
-  # A missing pool may have the holds of an earlier boot.
-  [ -n "$(held)$(records unheld)$(records reserved)$missing" ] || exit 0
+  # A missing pool alone is no reason to go on, because a storage for all nodes may exist only on others.
+  [ -n "$(held)$(records unheld)$(records reserved)" ] || exit 0
   # pmxcfs takes a write only once it has a quorum, and what the others wrote meanwhile.
   mark=$pve/local/quorate-rescue
   mkdir "$mark" 2>/dev/null
@@ -263,7 +264,7 @@ settle)
     # A guest that lacks its pool may still be moved by hand.
     ! is_here "${each%@*}" || has_line "$missing" "${each%%/*}" || forget unheld "$each"
   done
-  unfinished=$(records unheld)$missing
+  unfinished=$(records unheld)
   saved=
   list || exit 1
   for each in $(held); do settle "$each" || unfinished=yes; done

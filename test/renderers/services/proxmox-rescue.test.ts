@@ -122,6 +122,12 @@ mv * dead+$disk@1.unheld; cd /mnt; rescue settle 0 && records`,
     'rescue hold; appear; rescue settle 0 && records; copies; zfs list -H -o name -t snapshot | grep -v __replicate_',
     ['records:', 'copies:'],
   ],
+  [
+    'a pool that exists only on other nodes, or has a space in its name, does not keep the rescue from finishing',
+    `printf '\\nzfspool: theirs\\n\\tpool theirs\\n' >>etc/pve/storage.cfg; truncate -s 100M usb.img; zpool create -m none 'my usb' /mnt/usb.img
+appear; rescue hold; leave; rescue settle 0 && rescue settle 0 && copies`,
+    ['copies: only here'],
+  ],
 ]
 for (const [name, story, lines] of lateStories)
   testUnlessSkipped(why, test)(name, () => {
