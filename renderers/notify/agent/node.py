@@ -82,7 +82,9 @@ class Findings:
 
 
 def one_line(text, limit=600):
-    return " ".join("".join(char if char.isprintable() else " " for char in text).split())[:limit]
+    line = " ".join("".join(char if char.isprintable() else " " for char in text).split())
+    # Half a name could turn "zfs destroy -r DATASET" into a command for its parent.
+    return line if len(line) <= limit else line[: limit + 1].rpartition(" ")[0] or line[:limit]
 
 
 def run(*command, seconds=10, stdin=""):

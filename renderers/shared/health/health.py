@@ -89,7 +89,7 @@ def tie(guest, key, value, stores):
 
 def find_backup_times(meant):
     """A backup server may be off at times. What it listed last counts until one of those backups is overdue."""
-    keys = {guest["vmid"]: f"{PROMISED['backups']} {guest['vmid']}" for guest in meant}
+    keys = {guest["vmid"]: f"{PROMISED['backups']} {guest['vmid']}" for guest in PROMISED["guests"]}
     try:
         found = api(f"/nodes/{NODE}/storage/{PROMISED['backups']}/content", "--content", "backup")
         # A stale mount is listed as empty.
@@ -99,7 +99,7 @@ def find_backup_times(meant):
         with contextlib.suppress(*ERRORS), open(ROOT + BACKUP_CACHE, encoding="utf-8") as file:
             cache = json.load(file)
             if all(time.time() - cache[keys[guest["vmid"]]][0] <= guest["backupHours"] * 3600 for guest in meant):
-                return {vmid: cache[key] for vmid, key in keys.items()}
+                return {guest["vmid"]: cache[keys[guest["vmid"]]] for guest in meant}
         raise
     good = [each for each in found if each.get("verification", {}).get("state") != "failed"]
     newest = {vmid: sorted(each["ctime"] for each in good if int(each.get("vmid", 0)) == vmid)[-1:] for vmid in keys}
@@ -184,9 +184,9 @@ def unsaved_disks():
     for path in sorted(glob.glob(ROOT + "/var/lib/quorate-rescue/*@*")):
         disk, file = os.path.basename(path).split("@")[0].replace("+", "/"), path[len(ROOT):]
         if path.endswith(".overwritten"):
-            text = f"replication reached {disk} before it could be held, so anything that its guest wrote between the last replication and this node's failure is lost"
+            text = f"{disk} has nothing newer than its last replication, which may have reached it before it could be held; anything that its guest wrote just before this node failed is then lost"
             trouble("overwritten", disk, f"{text}: check the guest's data, then rm {file}")
-        elif path.endswith(".unheld") and has_left(disk):
+        elif path.endswith(".unheld") and (has_left(disk) or not os.path.isdir(ROOT + "/etc/pve/local")):
             text = f"{disk} could not be held, so replication can overwrite what its guest wrote just before this node failed"
             trouble("unheld", disk, f"{text}: repair the pool or free space in it, and the node tries again (journalctl -u quorate-hold -u quorate-rescue); to give the data up, rm {file}")
 
@@ -201,7 +201,7 @@ def saved_disks():
             rescued.setdefault(disk, []).extend(release)
         # Every boot holds the disks of the node's own guests for a minute or two.
         elif release and (has_left(disk) or not booted.isdigit() or abs(time.time() - int(booted)) > 900):
-            text = f"{disk} is held as it was at boot, and takes no copies until it is saved aside: journalctl -u quorate-rescue"
+            text = f"{disk} is held as it was at boot, and takes no copies until it is saved aside: systemctl start quorate-rescue, and see journalctl -u quorate-rescue"
             trouble("held", disk, f"{text}; to give it up, {release[0]}")
     for disk, releases in rescued.items():
         destroy = " && ".join([*releases, f"zfs destroy -r {disk}"])

@@ -20,6 +20,7 @@ from typing import Any
 Storages = dict[str, dict[str, Any]]
 
 ROOT = os.environ.get("QUORATE_ROOT", "")
+STORAGE_CONFIG = "/etc/pve/storage.cfg"
 TIMEOUT = 30
 FULL_PERCENT = 80
 ERRORS = (OSError, ValueError, LookupError, TypeError, AttributeError, subprocess.SubprocessError)
@@ -44,7 +45,10 @@ def block(subject: str, text: str) -> None:
 
 def sample(name: str, value: float, **labels: str) -> None:
     pairs = ",".join(f"{key}={json.dumps(re.sub('[^ -~]', '?', text))}" for key, text in labels.items())
-    samples.append(f"quorate_{name}{{{pairs}}} {value}")
+    series = f"quorate_{name}{{{pairs}}} "
+    # Two storages may name the same dataset, and node exporter rejects a repeated series.
+    if not any(line.startswith(series) for line in samples):
+        samples.append(f"{series}{value}")
 
 
 def run(*words: str, check: bool = True) -> str:
@@ -114,7 +118,7 @@ def find_storages(node: str, with_status: bool, storages: Storages) -> None:
     """Adds the node's enabled storages for guests. The file still names their pools if the query hangs."""
     unread.update(("ZFS", "LVM"))
     with contextlib.suppress(FileNotFoundError):
-        with open(ROOT + "/etc/pve/storage.cfg", encoding="utf-8", errors="replace") as file:
+        with open(ROOT + STORAGE_CONFIG, encoding="utf-8", errors="replace") as file:
             storages.update(parse_pool_storages(file.read(), node))
         unread.difference_update(("ZFS", "LVM"))
         if not with_status:
@@ -172,7 +176,7 @@ def check_status(node: str, name: str, storage: dict[str, Any]) -> None:
             trouble("degraded", subject, f"{subject} is not active: {advice}")
         if storage.get("shared"):
             complete.add(subject)
-    elif storage.get("type") == "zfspool" and (dataset := storage.get("pool", name)) != pool:
+    elif storage.get("type") == "zfspool" and (dataset := storage.get("pool", name)) not in readable_pools:
         # A quota can make a dataset full while its pool has room.
         percent = find_percent(storage.get("used", 0), storage["avail"])
         sample("pool_used_percent", percent, pool=dataset, part="data")
@@ -205,7 +209,8 @@ def check_zfs_pools(node: str, storages: Storages) -> None:
     states = {name: state for name, state, *_ in (line.split("\t") for line in listed.splitlines())}
     for name, storage in storages.items():
         pool = find_pool(name, storage)
-        if storage.get("type") == "zfspool" and pool not in states and not storage.get("active"):
+        # Without storage.cfg, the pool's name is only a guess.
+        if storage.get("type") == "zfspool" and pool not in states and ("pool" in storage or not storage["active"]):
             unread.add(pool)
             advice = f"check its disks, and run zpool import {pool}. {advise_to_disable(node)}"
             block(pool, f"{describe_pool(pool, storages)} is missing: {advice}")
@@ -215,7 +220,8 @@ def check_zfs_pools(node: str, storages: Storages) -> None:
         else:
             unread.add(pool)
         if state != "ONLINE":
-            repair = f"; reconnect its disks, and run zpool clear {pool}" if state == "SUSPENDED" else ""
+            clear = f"zpool clear {pool} && {format_scrub(pool)}"
+            repair = f"; reconnect its disks, and run {clear}" if state == "SUSPENDED" else ""
             block(pool, f"{describe_pool(pool, storages)} is {state}: zpool status {pool}{repair}")
     if not readable_pools:
         return
@@ -223,6 +229,11 @@ def check_zfs_pools(node: str, storages: Storages) -> None:
     for section in re.split(r"(?m)^ *pool: ", run("zpool", "status", *readable_pools))[1:]:
         pool, _, status = section.partition("\n")
         check_zfs_status(pool, states[pool], status, describe_pool(pool, storages))
+
+
+def format_scrub(pool: str) -> str:
+    """ZFS lists the errors of the last two scrubs."""
+    return f"zpool scrub -w {pool} && zpool scrub -w {pool}"
 
 
 def check_zfs_space(storages: Storages) -> None:
@@ -244,8 +255,7 @@ def check_zfs_status(pool: str, state: str, status: str, title: str) -> None:
     facts += ["has damaged data"] if is_damaged else []
     advice = f"zpool status {pool}"
     if is_damaged:
-        scrub = f"zpool scrub -w {pool}"
-        advice = f"restore or delete what zpool status -v {pool} lists, and run {scrub}; {scrub}"
+        advice = f"restore or delete what zpool status -v {pool} lists, and run {format_scrub(pool)}"
     if facts:
         block(pool, f"{title} {' and '.join(facts)}: {advice}")
     elif lost:
@@ -288,11 +298,13 @@ def report_lost_volume(group: str) -> None:
 
 
 def check_thin_pool(pool: str, data: str, metadata: str, health: str, storages: Storages) -> None:
+    has_storage = any(find_pool(*each) == pool for each in storages.items())
     if data and metadata:
         extend = f"delete disks or snapshots, or run lvextend --extents +50%FREE {pool}"
         check_fullness(pool, storages, "data", 100.0 if health == "out_of_data" else float(data), extend)
         check_fullness(pool, storages, "metadata", float(metadata), f"lvextend --poolmetadatasize +1G {pool}")
-    else:
+    # A pool whose storage is disabled may be inactive for good.
+    elif health or has_storage or not os.path.exists(ROOT + STORAGE_CONFIG):
         unread.add(pool)
     if health not in ("", "partial", "out_of_data"):
         state = {"failed": "has failed", "metadata_read_only": "is read-only"}.get(health, f'reports "{health}"')

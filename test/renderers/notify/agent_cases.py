@@ -7,6 +7,7 @@ from unittest import mock
 import alerts
 import heartbeat
 import main
+import node
 import targets
 from agent_harness import MAIL, AgentCase
 
@@ -39,6 +40,9 @@ class Delivery(AgentCase):
         self.answer = lambda _request: 200
         self.expect("on pve1, the RAID md0", seconds=3600)
         self.assertEqual(self.status(), "")
+
+    def test_long_text_never_ends_in_half_a_name(self):
+        self.assertEqual(node.one_line("zfs destroy -r tank/vms/copy", 23), "zfs destroy -r")
 
     def test_rejection_does_not_end_the_run(self):
         self.answer = lambda _request: 400
@@ -137,6 +141,15 @@ class Pools(AgentCase):
         self.expect("on pve1, the pool tank (storage vms) is missing", checks=2)
         self.node.write("/etc/pve/storage.cfg", "zfspool: vms\n\tpool tank/vms\n\tdisable\n")
         self.expect("Resolved", "Resolved", "Resolved")
+
+    def test_full_thin_pool_may_stay_inactive_once_its_storage_is_gone(self):
+        self.node.write("/etc/pve/storage.cfg", "lvmthin: thin\n\tvgname pve\n\tthinpool data\n")
+        self.outputs["lvs"] = "pve/data:90:1::0"
+        self.expect("on pve1, the pool pve/data")
+        self.outputs["lvs"] = "pve/data::::0"
+        self.expect("on pve1, the pool pve/data (storage thin) is not active")
+        self.node.write("/etc/pve/storage.cfg", "")
+        self.expect("Resolved", "Resolved")
 
     def test_nothing_is_resolved_while_a_program_fails_or_is_gone(self):
         self.outputs.update({"zpool list": "tank\tONLINE\nusb\tDEGRADED", "lvs": "pve/data:::failed:0"})

@@ -117,6 +117,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'host-script/high-availability.sh': ['ha-manager failed'],
   'health/health.py': ['ha-manager set', 'pvesr status'],
   'health/storage-health.py': ['pvesm status'],
+  'proxmox-guests/storage-problems.ts': ['pvesm status'],
   'proxmox-firewall/check-pve-firewall.ts': ['pve-firewall compile'],
   'proxmox-firewall/dropped-flow-findings.ts': ['pve-firewall @*'],
   'proxmox-restore-test/find-backup.ts': ['pvesm status'],
