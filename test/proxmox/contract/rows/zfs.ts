@@ -213,7 +213,7 @@ const snapshots = section('snapshots', [
   {
     title: 'zfs set gives a snapshot a user property',
     call: `zfs set pve-storage:refquota=104857600 ${origin}@one`,
-    effect: [`${get('pve-storage:refquota', `${origin}@one`)}`, /^104857600\n$/],
+    effect: [get('pve-storage:refquota', `${origin}@one`), /^104857600\n$/],
   },
   {
     title: 'zfs snapshot -o sets a user property, and zfs hold counts in userrefs',
