@@ -159,7 +159,8 @@ async function reachData(message: string | undefined): Promise<string> {
 
 /** The command that ends a problem. */
 const lastCommand = (message: string | undefined) => /.*(?:, then|give it up,|data up,) (.*)$/.exec(message!)![1]!
-const read = (path: string) => sh(`await '[ -e ${path} ]'; head -c 15 ${path}`)
+// udev can miss a zvol that appears during an import.
+const read = (path: string) => sh(`await '[ -e ${path} ] || ! udevadm trigger --sysname-match=zd*'; head -c 15 ${path}`)
 
 test('after a power cut, the disks are held before corosync starts, also on a pool that is not imported', async () => {
   const guests = [{ name: 'wiki', vmid: 110, copies: [serverName], lossMinutes: null, backupHours: null }]

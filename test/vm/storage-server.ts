@@ -24,6 +24,8 @@ const maskedUnits = [
 
 const storageFiles = {
   ...Object.fromEntries(maskedUnits.map((unit) => [`/etc/systemd/system/${unit}`, ''])),
+  // udev can fail to open a zvol while a pool is being imported ("Unknown error 512"), and the unit then waits ten minutes for its link.
+  '/etc/systemd/system/zfs-volume-wait.service': '',
   // No test of storage needs a late mount.
   '/usr/local/sbin/wait-for-other-jobs': '#!/bin/sh\n',
   // ifupdown2 needs 18 seconds of the emulated processor.
