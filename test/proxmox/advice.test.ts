@@ -66,6 +66,24 @@ test('the suggested command lets an interrupted container creation start over', 
   await sh('pct exec 110 -- sh -c "echo a >/root/note; echo b >/srv/note; echo c >/data/note"')
 })
 
+test('the health check reports a storage for guests that is not active, until it is disabled', async () => {
+  user.commit({ 'services/proxmox.yaml': 'version: 9\nwatch: true\n' })
+  await user.quorate('deploy --apply')
+  const check = async () => (await sh('systemctl start quorate-health.service; cat /run/quorate-health')).trim()
+  assert.is(await check(), '')
+  const unmounted = '--is_mountpoint 1 --disable 1'
+  await sh(`pvesm add dir usb --path /mnt/usb --content rootdir ${unmounted}; pvesm set usb --disable 0
+    pvesm add dir offsite --path /mnt/offsite --content backup ${unmounted}; pvesm set offsite --disable 0
+    printf '\\nzfspool: fast\\n\\tpool ssd/guests\\n' >>/etc/pve/storage.cfg`)
+  const findings = await check()
+  assert.match(findings, /^the pool ssd \(storage fast\) is missing: .*\nthe storage usb is not active: .*$/)
+  assert.match(await sh(`${/pvesm status --storage usb/.exec(findings)?.[0]} 2>&1`), 'is not mounted')
+  assert.match((await user.quorate('status', null)).output, 'the pool ssd (storage fast) is missing')
+  await sh('pvesm set usb --disable 1; pvesm set fast --disable 1')
+  assert.is(await check(), '')
+  await sh('for id in usb offsite fast; do pvesm remove $id; done')
+})
+
 test('the suggested commands change the disks and the firmware of a VM, which stays protected', async () => {
   await sh('qm create 111 --protection 1 --scsi0 files:0.01 --scsi1 files:0.01')
   const volume = /^scsi0: ([^,]*)/m.exec(await config(111))?.[1] ?? ''
