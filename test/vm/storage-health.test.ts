@@ -161,7 +161,7 @@ test('degraded, damaged and absent pools give alerts, and a full pool that disap
 test('the alerts end after the printed repair or with the storage, but not during a resilver', async () => {
   assert.match(await follow(/zpool status -v single/), '/single/data')
   await sh('rm /single/data')
-  await follow(/zpool scrub .*/)
+  await follow(/zpool scrub [^(]*/)
   assert.match(await sh('pvs 2>&1'), '[unknown]')
   await follow(/zpool import thick/)
   await sh(`zfs destroy thick/vm-100-disk-0; sed -i '/pool gone/a\\\\tdisable' /etc/pve/storage.cfg
@@ -194,7 +194,7 @@ TIMEOUT = 2; look('it', run, 'dd', 'if=/dev/mapper/stuck', 'iflag=direct'); prin
 
 test('the suspended pool recovers with the printed command, and the thin pool with a reboot', async () => {
   await sh(loadTable('dying', 'linear $(losetup -nO NAME -j /var/dying) 0'))
-  await follow(/zpool clear .*/)
+  await follow(/zpool clear [^(]*/)
   await expectState(['degraded broken/data'], ['the pool broken/data (storage broken) has failed'])
   // The other pools are in files, which no boot finds.
   await sh(

@@ -1,6 +1,5 @@
 # What would keep this node's guests from living on: for `quorate status` in /run/quorate-health, and for Prometheus.
 # This continues storage-health.py.
-import shlex
 import time
 
 with open(ROOT + "/etc/quorate/promises.json", encoding="utf-8") as source:
@@ -201,8 +200,8 @@ def saved_disks():
             rescued.setdefault(disk, []).extend(release)
         # Every boot holds the disks of the node's own guests for a minute or two.
         elif release and (has_left(disk) or not booted.isdigit() or abs(time.time() - int(booted)) > 900):
-            text = f"{disk} is held as it was at boot, and takes no copies until it is saved aside: systemctl start quorate-rescue, and see journalctl -u quorate-rescue"
-            trouble("held", disk, f"{text}; to give it up, {release[0]}")
+            text = f"{disk} is held as it was at boot, and takes no copies until it is saved aside: free space in its pool or load its key, and run systemctl start quorate-rescue (see journalctl -u quorate-rescue)"
+            trouble("held", disk, f"{text}; its unreplicated data is lost if you release it; to give it up, {release[0]}")
     for disk, releases in rescued.items():
         destroy = " && ".join([*releases, f"zfs destroy -r {disk}"])
         trouble("rescued", disk, f"{disk} is a guest's disk as it was when this node died or the guest was lost: {explain_access(disk)}; take what you need, then {destroy}")

@@ -10,6 +10,7 @@ import glob
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import threading
@@ -94,7 +95,16 @@ def look(subject: str, check: Callable[..., None], *given: Any) -> None:
     try:
         check(*given)
     except ERRORS as error:
-        trouble("unknown", subject, f"{subject} could not be looked at: {error}")
+        trouble("unknown", subject, f"{subject} could not be looked at: {describe_error(error)}")
+
+
+def describe_error(error: Exception) -> str:
+    if isinstance(error, subprocess.TimeoutExpired):
+        return f"{shlex.join(error.cmd)} timed out"
+    if isinstance(error, subprocess.CalledProcessError):
+        last_line = (error.stderr or "").strip().rpartition("\n")[2]
+        return f"{shlex.join(error.cmd)} failed: {last_line or f'exit status {error.returncode}'}"
+    return str(error)
 
 
 def check_storages(node: str, with_status: bool) -> None:
@@ -163,7 +173,7 @@ def describe_pool(pool: str, storages: Storages) -> str:
 
 
 def advise_to_disable(node: str) -> str:
-    return f'If {node} does not need the storage, disable it or limit its "nodes"'
+    return f'If no guest on {node} uses the storage, limit its "nodes" or disable it'
 
 
 def check_status(node: str, name: str, storage: dict[str, Any]) -> None:
@@ -232,8 +242,7 @@ def check_zfs_pools(node: str, storages: Storages) -> None:
 
 
 def format_scrub(pool: str) -> str:
-    """ZFS lists the errors of the last two scrubs."""
-    return f"zpool scrub -w {pool} && zpool scrub -w {pool}"
+    return f"zpool scrub -w {pool} && zpool scrub -w {pool} (twice, as ZFS lists the errors of two scrubs)"
 
 
 def check_zfs_space(storages: Storages) -> None:
@@ -260,7 +269,7 @@ def check_zfs_status(pool: str, state: str, status: str, title: str) -> None:
         block(pool, f"{title} {' and '.join(facts)}: {advice}")
     elif lost:
         # A pool stays ONLINE without a spare or a cache disk, and no data is at risk.
-        trouble("degraded", pool, f"{title} has lost {', '.join(lost)}: {advice}")
+        trouble("degraded", pool, f"{title} has lost the spare or cache disk {', '.join(lost)}: {advice}")
 
 
 def list_lvm(program: str, columns: str, *words: str) -> list[list[str]]:
@@ -299,19 +308,21 @@ def report_lost_volume(group: str) -> None:
 
 def check_thin_pool(pool: str, data: str, metadata: str, health: str, storages: Storages) -> None:
     has_storage = any(find_pool(*each) == pool for each in storages.items())
+    repair = f"reboot. If the pool is then inactive, run lvconvert --repair {pool}"
+    is_out_of_metadata = health == "metadata_read_only" and bool(data) and float(metadata or 0) >= FULL_PERCENT
     if data and metadata:
         extend = f"delete disks or snapshots, or run lvextend --extents +50%FREE {pool}"
         check_fullness(pool, storages, "data", 100.0 if health == "out_of_data" else float(data), extend)
-        check_fullness(pool, storages, "metadata", float(metadata), f"lvextend --poolmetadatasize +1G {pool}")
+        extend = f"lvextend --poolmetadatasize +1G {pool}"
+        if is_out_of_metadata:
+            extend = f"it is read-only, so run {extend}, and {repair}"
+        check_fullness(pool, storages, "metadata", float(metadata), extend)
     # A pool whose storage is disabled may be inactive for good.
     elif health or has_storage or not os.path.exists(ROOT + STORAGE_CONFIG):
         unread.add(pool)
-    if health not in ("", "partial", "out_of_data"):
+    if health not in ("", "partial", "out_of_data") and not is_out_of_metadata:
         state = {"failed": "has failed", "metadata_read_only": "is read-only"}.get(health, f'reports "{health}"')
-        repair = f"If the pool is then inactive, run lvconvert --repair {pool}"
-        block(pool, f"{describe_pool(pool, storages)} {state}: fix what journalctl -k reports, and reboot. {repair}")
-        if ("filling-up", f"{pool} metadata") in troubles and health == "metadata_read_only":
-            blockers.remove(("degraded", pool))
+        block(pool, f"{describe_pool(pool, storages)} {state}: fix what journalctl -k reports, and {repair}")
 
 
 def print_blockers() -> None:

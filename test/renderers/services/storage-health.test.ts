@@ -121,6 +121,12 @@ const cases: readonly (readonly [string, Outputs, problem: string, upkeep: 'wait
   ['a failing zpool', { 'zpool-list': null }, 'unknown ZFS', 'waits'],
   ['a failing pvesh', { pvesh: null }, 'unknown storages', 'continues'],
   ['a full thin pool', { lvs: '  pve/data:100.00:10.94:out_of_data:0\n' }, 'filling-up pve/data data', 'continues'],
+  [
+    'full metadata',
+    { lvs: '  pve/data:1.00:99.90:metadata_read_only:0\n' },
+    'filling-up pve/data metadata',
+    'continues',
+  ],
   ['a failed thin pool', { lvs: '  pve/data:::failed:0\n' }, 'degraded pve/data', 'waits'],
   ['a read-only thin pool', { lvs: '  pve/data:1.00:10.84:metadata_read_only:0\n' }, 'degraded pve/data', 'waits'],
   ['an inactive thin pool', { lvs: '  pve/data::::0\n  pve/unused::::0\n' }, 'degraded pve/data', 'waits'],
@@ -144,6 +150,16 @@ for (const [state, outputs, problem, upkeep] of cases)
       assert.equal(reasons, upkeep === 'waits' ? [`busy storage: ${cluster.read('run/quorate-health')}`] : null)
     },
   )
+
+testWithFakeCluster('a failed command is named with the last line of its error', (cluster) => {
+  install(cluster, {})
+  cluster.write('doubles/zpool', '#!/bin/sh\necho first >&2; echo no module >&2; exit 1\n')
+  run(cluster, 'python3', '/etc/quorate/health.py')
+  assert.is(
+    cluster.read('run/quorate-health'),
+    'ZFS could not be looked at: zpool list -H -o name,health failed: no module\n',
+  )
+})
 
 testWithFakeCluster('a command that cannot be killed is abandoned, and is not repeated', (cluster) => {
   install(cluster, {})
