@@ -76,33 +76,35 @@ export async function loadHostMaintenanceContext(
       // Unreachable hosts need no ownership check, because they cannot be changed either.
       const hosts = hostsToInspect(target).filter((host) => !without.includes(host))
       const inspect = (names: readonly string[]) => inspectHostsConcurrently(session, { ...target, hosts: {} }, names)
-      const found = await inspectLabHosts(session, target, hosts, inspect)
-      const members = listUninspectedGroupMembers(target, found, without)
-      const { facts, stopped } = await findStoppedGuests(session, target, found, members)
       const warn = (event: DeployEvent) =>
         terminal.note('detail' in event ? `${sanitizeForDisplay(event.detail)}\n` : '')
-      const ownership = {
-        target,
-        apply,
-        report: warn,
-        ...(await createGitAncestryCheck(folder, terminal)),
+      const ownership = { target, apply, report: warn, ...(await createGitAncestryCheck(folder, terminal)) }
+      const inspectOwnHosts = async () => {
+        const found = await inspectLabHosts(session, target, hosts, inspect)
+        await refuseIfPreflightCheckFails('ownership', {
+          request: ownership,
+          facts: found.facts,
+          allowsShutdown,
+          pullAdvice: 'run "git pull" and try again',
+        })
+        return found
       }
-      await refuseIfPreflightCheckFails('ownership', {
-        request: ownership,
-        facts,
-        allowsShutdown,
-        pullAdvice: 'run "git pull" and try again',
-      })
-      if (apply)
-        return await withDeploymentLock(
-          { session, clock, target, holder, report: warn, interruption: options.interruption },
-          (context) => work(context, session, facts, stopped),
-        )
-      return await work(
-        { commands: createHostCommandRunner(session, clock, () => Promise.resolve()), clock },
-        session,
-        facts,
-        stopped,
+      const inspectAndWork = async (context: DeploymentLockContext) => {
+        const found = await inspectOwnHosts()
+        const members = listUninspectedGroupMembers(target, found, without)
+        const { facts, stopped } = await findStoppedGuests(session, target, found, members)
+        return await work(context, session, facts, stopped)
+      }
+      if (!apply)
+        return await inspectAndWork({
+          commands: createHostCommandRunner(session, clock, () => Promise.resolve()),
+          clock,
+        })
+      // This keeps the lock off another lab's hosts. The work gets new facts, because another run may come in between.
+      await inspectOwnHosts()
+      return await withDeploymentLock(
+        { session, clock, target, holder, report: warn, interruption: options.interruption },
+        inspectAndWork,
       )
     } finally {
       session.close()

@@ -42,14 +42,18 @@ export async function runPowerCommand(
   let survey: PowerSurvey | undefined
   let estimate: DurationEstimate | undefined
   let result: PowerResult = { nodes: [], failure: null }
+  const planOrRefuse = (found: PowerSurvey) => {
+    const plan = command.plan(found)
+    runner.setPlan(plan.operations)
+    const [refusal, ...others] = plan.refusals
+    for (const { failure } of others) terminal.note(`also refused: ${sanitizeForDisplay(failure.what)}\n`)
+    if (refusal !== undefined) throw refusal
+    return plan
+  }
   const run = onHosts(
     async ({ clock }, session) => {
       survey = await surveyNodePower(session, lab, options.without)
-      const plan = command.plan(survey)
-      runner.setPlan(plan.operations)
-      const [refusal, ...others] = plan.refusals
-      for (const { failure } of others) terminal.note(`also refused: ${sanitizeForDisplay(failure.what)}\n`)
-      if (refusal !== undefined) throw refusal
+      const plan = planOrRefuse(survey)
       const description = command.describe(survey, plan)
       print(description ?? 'nothing to do\n')
       if (description === null) return
@@ -58,7 +62,13 @@ export async function runPowerCommand(
       if (!options.apply) return print(`\nThis was a dry run. To do it, add ${command.applyOptions}.\n`)
       // The lock is held only meanwhile, because it could not be released on nodes that are off.
       if (plan.operations.length > 0)
-        await onHosts(({ commands }) => runner.run(plan.operations, commands), { ...scope, apply: true })
+        await onHosts(
+          async ({ commands }, locked) => {
+            survey = await surveyNodePower(locked, lab, options.without)
+            await runner.run(planOrRefuse(survey).operations, commands)
+          },
+          { ...scope, apply: true },
+        )
       result = command.evaluate(await followNodes({ session, clock, reportProgress }, survey))
       print(`\n${formatPowerResults(result.nodes)}`)
       if (result.failure !== null) throw new FailureError(result.failure, 4)
@@ -67,7 +77,7 @@ export async function runPowerCommand(
   )
   const error = await run.catch((thrown: unknown) => {
     if (!(thrown instanceof FailureError)) throw thrown
-    const hasStarted = result.failure === null && runner.listRecords().some(({ status }) => status !== 'not-started')
+    const hasStarted = result.failure === null && runner.listRecords().some((operation) => runner.hasStarted(operation))
     return hasStarted ? new FailureError({ ...thrown.failure, now: command.afterFailedRequest }, thrown.exit) : thrown
   })
   if (options.json) {

@@ -583,6 +583,9 @@ const tested: GuardTable['tested'] = {
     ['prepareEmptyGuest', 'an empty guest is not created while'],
     ['refuseUnreadableBackups', 'from a fresh clone'],
   ],
+  'deployment/recovery/other-commands': [
+    ['prepareNodes: refuseForeignGuests', 'a rebuild stops if a guest has appeared'],
+  ],
   'deployment/recovery/rebuild': [
     ['chooseBackup: refuseUnreadableStorage', 'rebuild restores every guest in order'],
     ['refuseUnreadableStorage', 'rebuild restores every guest in order'],
@@ -625,9 +628,9 @@ const tested: GuardTable['tested'] = {
     ['joinProxmoxCluster: cluster-join-failed', 'a join that pvecm does not confirm'],
     ['setUpRootLogin', 'a node does not join if root'],
     ['refuseIfReplacedNodeStillRuns', 'a node is not replaced while the'],
-    ['planNodeReplacement: refuseIfPreflightCheckFails', 'not replaced from a clone that is behind'],
+    ['inspectReplacement: refuseIfPreflightCheckFails', 'not replaced from a clone that is behind'],
     ['planNodeReplacement: refuseUnreachable', 'a node is not replaced if the'],
-    ['planNodeReplacement: notConfirmedOffError', 'a node is not replaced without --off-for-good'],
+    ['inspectReplacement: notConfirmedOffError', 'a node is not replaced without --off-for-good'],
     ['prepareNodeReplacement', 'a replacement stops if the remaining nodes'],
     ['inspectReplacement: refuseIfReplacedNodeStillRuns', 'a node is not replaced while the'],
     ['refuseUnreachable: cannot be inspected', 'a node is not replaced if the'],

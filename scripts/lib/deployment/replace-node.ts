@@ -51,16 +51,14 @@ export interface NodeReplacementPlan extends DeadNodeGuestRescuePlan {
  * FailureError if the node may not be replaced.
  */
 export async function planNodeReplacement(request: NodeReplacementRequest): Promise<NodeReplacementPlan> {
-  const { node, apply, isOldServerOff } = request
+  const { node } = request
   const run = openReplacementRun(request, request.without)
   const { session } = run
   try {
     await refuseUnreachable(session, node)
     const without = [...new Set([...request.without, ...(await findUnreachableGuests(session, request))])]
     const facts = await inspectHostsBeforeLocking({ ...run, without })
-    await refuseIfPreflightCheckFails('ownership', { request, facts, pullAdvice: 'run "git pull" and try again' })
     const found = await inspectReplacement(session, node, facts, request)
-    if (apply && found.membership.state === 'taken' && !isOldServerOff) throw notConfirmedOffError(node)
     const labGuests = new Map(request.target.guestOrder?.map(({ vmid, name }) => [String(vmid), name]))
     const stoppedGuests = [...(run.progress.stoppedGuests?.keys() ?? [])]
     return { ...found, without, stoppedGuests, labGuests, replacedKeyIds: findChangedKeyPairs(node, run, facts) }
@@ -116,8 +114,10 @@ async function inspectReplacement(
   session: Session,
   node: string,
   facts: ReadonlyMap<string, HostFacts>,
-  { target }: Pick<NodeReplacementRequest, 'target'>,
+  request: NodeReplacementRequest,
 ) {
+  const { target, apply, isOldServerOff } = request
+  await refuseIfPreflightCheckFails('ownership', { request, facts, pullAdvice: 'run "git pull" and try again' })
   const nodes = [...facts.values()].filter(({ pve }) => pve !== null).map(({ host }) => host)
   const texts = await Promise.all(
     nodes.map(async (host) => [host, await readPmxcfsMembersFile(session, host)] as const),
@@ -133,7 +133,9 @@ async function inspectReplacement(
     await refuseIfReplacedNodeStillRuns(session, membership, target.hosts[node]?.way.addresses ?? [])
   if (membership.state !== 'joined')
     await refuseRemovingNodesWithCephDaemons(session, [...facts.values()], [node], 'be replaced')
-  return { membership, ...(await planDeadNodeGuestRescue(session, membership, replacedEntries)) }
+  const rescue = await planDeadNodeGuestRescue(session, membership, replacedEntries)
+  if (apply && membership.state === 'taken' && !isOldServerOff) throw notConfirmedOffError(node)
+  return { membership, ...rescue }
 }
 
 /** Lists /etc/pve/replaced. */

@@ -12,6 +12,7 @@ import { assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
 import { buildGitLabFiles, plainDeployOptions, startGitLab, type GitLab } from '../labs/git-lab.ts'
+import { overtake } from '../overtake.ts'
 
 const banner = 'banner: { title: A banner, hosts: [nodes], layer: monitoring, files: [/etc/motd.d/banner] }\n'
 const labWithBanner = (text: string, nodes = ['n1', 'n2', 'n3']) =>
@@ -108,6 +109,14 @@ test('the only node of a lab can go into maintenance, and a deployment then chan
     assert.match(note, 'n2 was skipped')
     await maintain(lab, 'end')
     assert.match(await maintain(lab, 'end'), 'nothing to do')
+  }))
+
+test('a maintenance is refused if another one starts just before it takes the lease', () =>
+  useAndClose(startGitLab(labWithBanner('one')), async (lab) => {
+    await lab.commit(labWithBanner('one'))
+    const reach = overtake(lab.reach, () => maintain(lab, 'start', { positionals: ['n3'] }))
+    await assertRefused(maintain({ ...lab, reach }, 'start'), 'node-in-maintenance', ['n3'])
+    assert.match(lab.read('n2', 'var/lib/quorate/maintenance')!, '"node":"n3"')
   }))
 
 test.run()

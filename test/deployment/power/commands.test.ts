@@ -14,6 +14,7 @@ import { assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
 import { buildGitLabFiles, plainDeployOptions, startGitLab, type GitLab } from '../labs/git-lab.ts'
+import { overtake } from '../overtake.ts'
 import double from './program-double.sh'
 
 const nodes = ['n1', 'n2', 'n3']
@@ -175,5 +176,12 @@ test('losing contact early in a shutdown is a failure, unless the shutdown is kn
     failure: null,
   })
 })
+
+test('a shutdown asks the nodes again once it holds the lease', () =>
+  withLab(async (lab) => {
+    const reach = overtake(lab.reach, () => report(lab, 'n2', { phase: 'starting', isRunning: true }))
+    await assertRefused(() => shutDown({ ...lab, reach }), 'power-blocked', ['startup is still running on n2'])
+    assert.equal(listRequests(lab), ['', '', ''])
+  }))
 
 test.run()

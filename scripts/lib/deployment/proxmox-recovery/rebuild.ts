@@ -55,12 +55,14 @@ function hasBegun({ guests }: GuestSurvey): boolean {
 /** Returns what was restored from the nodes' backups, or would be. */
 async function prepareNodes(
   context: RestoreContext,
-  { guests }: GuestSurvey,
+  survey: GuestSurvey,
   { archives }: RebuildRequest,
 ): Promise<readonly string[]> {
+  // A guest that has appeared since the first survey would be recorded as lost.
+  refuseForeignGuests(survey)
   const runner = createOperationRunner(({ title, subject }) => refuseIfStopped(context, `${title} (${subject})`))
   const operations = [
-    ...guests.filter(({ record }) => record === undefined).map(recordAsLost),
+    ...survey.guests.filter(({ record }) => record === undefined).map(recordAsLost),
     ...planNodeFiles(context.target, archives),
   ]
   runner.setPlan(operations)
