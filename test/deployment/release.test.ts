@@ -1,5 +1,5 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
@@ -16,6 +16,8 @@ import { assertContract } from '../contracts/contract.ts'
 import { startTestBench, type TestBench } from './bench.ts'
 import { differingPaths, fullInventory, type FileInventory } from './host-inventory.ts'
 import { renderSmallLab, webRenderer } from './labs/small-lab.ts'
+import { maintenanceRecord } from './maintenance/record.ts'
+import { runBeforeLease } from './overtake.ts'
 import { expectFailure, assertFailure } from '../tools/assert-refused.ts'
 import { expectSuccess } from '../tools/succeeded.ts'
 import { useAndClose } from '../tools/closing.ts'
@@ -121,6 +123,28 @@ test('no host is released while another run holds the lease or a step is unfinis
   assert.equal([error.failure.where, error.failure.now], ['n2', 'nothing was changed on any host'])
   assert.is(error.exit, 5)
   assert.ok(stateLeft(bench, 'n1').length > 0)
+})
+
+test('a host is not released while another command needs its records', async ({ bench }) => {
+  const path = (host: string, name: string) => join(bench.lab.folder(host), 'var/lib/quorate', name)
+  for (const [name, text, command] of [
+    ['upkeep/noout', 'osd.4\n', 'quorate upkeep --apply'],
+    ['stopped-guests', '[{"name":"app","vmid":130,"storages":[],"isHa":false}]', 'quorate deploy --apply'],
+  ] as const) {
+    mkdirSync(dirname(path('n1', name)), { recursive: true })
+    writeFileSync(path('n1', name), text)
+    const error = await expectFailure(released(bench, ['n1'], { apply: false }))
+    assertFailure(error.failure, 'step-pending', ['n1'])
+    assert.match(error.failure.next, command)
+    rmSync(path('n1', name))
+  }
+  const record = JSON.stringify({ ...maintenanceRecord, node: 'n3' })
+  const connect = runBeforeLease(bench.connect, () => {
+    for (const host of hosts) writeFileSync(path(host, 'maintenance'), record)
+  })
+  assertFailure((await released(bench, ['n3'], { connect })).failure, 'node-in-maintenance', ['n3'])
+  assert.is(readFileSync(path('n3', 'maintenance'), 'utf8'), record)
+  assertFailure((await expectFailure(released(bench, ['n1']))).failure, 'node-in-maintenance', ['n3'])
 })
 
 test('the release report gives the result for each host, and the files that are kept there', () => {

@@ -707,7 +707,7 @@ const tested: GuardTable['tested'] = {
     ['refuseReinstalledClusterNode', 'a plan is refused if a reinstalled'],
     ['deployWithLease', 'a deployment is refused if a newer'],
     ['limitTargetToSelectedHosts', '--only is refused for a host that is not in the lab'],
-    ['releaseHostsFromManagement: refuseUnreachable', 'a host that does not answer is'],
+    ['planRelease: refuseUnreachable', 'a host that does not answer is'],
     ['releaseUnderLease: unfinishedStepError', 'a host is not released while a'],
     ['refuseUnreachable: host-unreachable', 'a host that does not answer is'],
     ['decidePreparedGeneration', 'a prepared step is neither confirmed nor'],
@@ -764,9 +764,12 @@ const tested: GuardTable['tested'] = {
     ['installUpdates', 'an interrupted update does not continue if'],
   ],
   'deployment/release': [
+    ['planRelease: refuseLossOfRecords', 'a host is not released while another command needs its records'],
+    ['refuseLossOfRecords: refuseDuringMaintenance', 'a host is not released while another command needs its records'],
+    ['refuseLossOfRecords: step-pending', 'a host is not released while another command needs its records'],
     ['releaseUnderLease: refuseIfStopped', 'an interrupted release leaves'],
-    ['releaseHostsFromManagement: refuseUnfinished', 'no host is released while another run holds the lease or a step is unfinished'],
-    ['releaseHostsFromManagement: refuseFenceLoss', 'releasing two of three nodes is refused'],
+    ['planRelease: refuseUnfinished', 'no host is released while another run holds the lease or a step is unfinished'],
+    ['planRelease: refuseFenceLoss', 'releasing two of three nodes is refused'],
     ['refuseUnfinished: unfinishedStepError', 'no host is released while another run holds the lease or a step is unfinished'],
     ['refuseUnfinished: lease-held', 'no host is released while another run holds the lease or a step is unfinished'],
     ['refuseFenceLoss', 'releasing two of three nodes is refused'],
@@ -969,7 +972,7 @@ const tested: GuardTable['tested'] = {
     ['throwIfRefused', 'unlimited migrations, a release upgrade'],
   ],
   'deployment/upkeep/with-deployments': [
-    ['releaseHostsFromManagement: refuseIfPreflightCheckFails', 'are neither updated nor released'],
+    ['planRelease: refuseIfPreflightCheckFails', 'are neither updated nor released'],
     ['preflightChecks: refuseStaleGitCheckout', 'are neither updated nor released'],
   ],
   'renderers/daemons/daemons': [

@@ -4,7 +4,7 @@
 import { type HostOwnershipCheckRequest, refuseIfPreflightCheckFails } from './run/preflight.ts'
 import { findHostsAheadOfCheckout } from './run/refusals/refuse-stale-checkout.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import { FailureError, type Failure, type ExitCode, nothingChangedMessage } from '../failure.ts'
+import { createRunRefusedError, FailureError, type Failure, type ExitCode, nothingChangedMessage } from '../failure.ts'
 import { mapConcurrently } from './map-concurrently.ts'
 import type { HostFacts } from './state/facts.ts'
 import {
@@ -21,6 +21,7 @@ import { openMultiHostSshSession, type Session } from './host/session.ts'
 import { findStuckRollbackProblem } from './state/stuck-rollback.ts'
 import { inspectHostsConcurrently } from './state/survey.ts'
 import { adviseToStart, findStoppedGuests, type InspectionWithStoppedGuests } from './proxmox-guests/stopped-guests.ts'
+import { refuseDuringMaintenance } from './upkeep/refuse-maintenance.ts'
 import { wallClock } from './wall-clock.ts'
 import { previewHostStateRemoval, removeQuorateStateFromHost } from './host/client/host-state.ts'
 import { refuseOtherGuestNames } from '../bundle/unknown-hosts.ts'
@@ -73,7 +74,8 @@ const leaseSeconds = 60
 /**
  * Releases the hosts one at a time. Throws a FailureError before writing anything:
  * - exit 5 if another run is active, or a killed run is unfinished
- * - exit 4 if a host is unreachable, or too few nodes would still know the latest fencing number
+ * - exit 4 if a host is unreachable or has a record that another command needs, or too few nodes would still know the
+ *   latest fencing number
  */
 export async function releaseHostsFromManagement(request: UnmanageHostsRequest): Promise<UnmanageHostsOutcome> {
   const { rendering, apply, connect } = request
@@ -81,63 +83,73 @@ export async function releaseHostsFromManagement(request: UnmanageHostsRequest):
   const routes = mergeOldAndNewSshRoutes(rendering, {})
   const session = openMultiHostSshSession(connect, routes, request.token, wallClock)
   try {
-    const nodes = nodeNames(rendering)
-    const hosts = [...new Set(request.hosts)].toSorted((a, b) => Number(nodes.includes(a)) - Number(nodes.includes(b)))
-    const found = await inspectHostsConcurrently(session, { ...rendering, hosts: {} }, [
-      ...new Set([...hosts, ...nodes]),
-    ])
-    const { facts, ...down } = await findStoppedGuests(session, rendering, found)
-    refuseUnreachable(hosts, down)
-    refuseUnfinished([...facts.values()])
-    // A host at a commit of this repository does not count as belonging to another lab. That allows a renamed lab to
-    // release its hosts and adopt them again.
-    const released = [...facts.values()].filter(({ host }) => hosts.includes(host))
-    const commits = released.map((fact) => ({ host: fact.host, commit: fact.deployed?.commit ?? null, fact }))
-    const notInHistory = await findHostsAheadOfCheckout(commits, request.isInHistory ?? (() => Promise.resolve(true)))
-    const ownership = { ...request, target: rendering, report: () => {} }
-    await refuseIfPreflightCheckFails('ownership', {
-      request: ownership,
-      facts: new Map(notInHistory.map(({ host, fact }) => [host, fact])),
-      pullAdvice: 'run "git pull" and try again',
-    })
-    const previews = new Map(
-      await mapConcurrently(hosts, async (host) => [host, await previewHostRelease(session, host, facts)] as const),
-    )
-    const statelessNodes = nodes.filter((node) => facts.get(node)?.fence === 0)
-    refuseFenceLoss(nodes, statelessNodes, hosts)
-    const managedHosts = hosts.filter((host) => previews.get(host)?.outcome === 'held')
-    if (!apply || managedHosts.length === 0) return { hosts: Object.fromEntries(previews), failure: null, exit: 0 }
-    return await releaseUnderLease(session, request, { nodes, statelessNodes, managedHosts, previews })
+    const plan = await planRelease(session, request)
+    if (!apply || plan.managedHosts.length === 0)
+      return { hosts: Object.fromEntries(plan.previews), failure: null, exit: 0 }
+    return await releaseUnderLease(session, request, plan)
   } finally {
     session.close()
   }
 }
 
 interface ReleasePlan {
-  readonly nodes: readonly string[]
   /** Nodes that have no quorate state and must have none afterwards. */
   readonly statelessNodes: readonly string[]
   readonly managedHosts: readonly string[]
   readonly previews: ReadonlyMap<string, UnmanagedHostResult>
 }
 
-async function releaseUnderLease(
+/** `unleased` is the plan from before the lease, if this run holds the lease now. */
+async function planRelease(
   session: Session,
   request: UnmanageHostsRequest,
-  { nodes, statelessNodes, managedHosts, previews }: ReleasePlan,
-) {
+  unleased?: ReleasePlan,
+): Promise<ReleasePlan> {
+  const { rendering } = request
+  const nodes = nodeNames(rendering)
+  const hosts = [...new Set(request.hosts)].toSorted((a, b) => Number(nodes.includes(a)) - Number(nodes.includes(b)))
+  const found = await inspectHostsConcurrently(session, { ...rendering, hosts: {} }, [...new Set([...hosts, ...nodes])])
+  const { facts, ...down } = await findStoppedGuests(session, rendering, found)
+  refuseUnreachable(hosts, down)
+  refuseUnfinished([...facts.values()].map((fact) => (unleased === undefined ? fact : { ...fact, lease: null })))
+  const released = [...facts.values()].filter(({ host }) => hosts.includes(host))
+  // A host at a commit of this repository does not count as belonging to another lab. That allows a renamed lab to
+  // release its hosts and adopt them again.
+  const commits = released.map((fact) => ({ host: fact.host, commit: fact.deployed?.commit ?? null, fact }))
+  const notInHistory = await findHostsAheadOfCheckout(commits, request.isInHistory ?? (() => Promise.resolve(true)))
+  const ownership = { ...request, target: rendering, report: () => {} }
+  await refuseIfPreflightCheckFails('ownership', {
+    request: ownership,
+    facts: new Map(notInHistory.map(({ host, fact }) => [host, fact])),
+    pullAdvice: 'run "git pull" and try again',
+  })
+  for (const fact of released) refuseLossOfRecords(fact, facts, rendering)
+  const statelessNodes = nodes.filter((node) => facts.get(node)?.fence === 0)
+  const preview = async (host: string) => {
+    // This run's own lease does not count as state.
+    const earlier = statelessNodes.includes(host) ? unleased?.previews.get(host) : undefined
+    return [host, earlier ?? (await previewHostRelease(session, host, facts))] as const
+  }
+  const previews = new Map(await mapConcurrently(hosts, preview))
+  refuseFenceLoss(nodes, statelessNodes, hosts)
+  return { statelessNodes, managedHosts: hosts.filter((host) => previews.get(host)?.outcome === 'held'), previews }
+}
+
+async function releaseUnderLease(session: Session, request: UnmanageHostsRequest, unleased: ReleasePlan) {
   const { owner, run, token } = request
   const holder: DeployLeaseHolder = { owner, run, token, seconds: leaseSeconds * timeoutFactor(session) }
-  const lease = await takeDeployLeaseOnMajority(session, nodes, holder)
+  const lease = await takeDeployLeaseOnMajority(session, nodeNames(request.rendering), holder)
   if (lease.kind === 'wait')
     throw unfinishedStepError(
       `the rollback timer on ${lease.host} may still roll back a step in ${lease.seconds} s`,
       lease.host,
     )
   session.setFence(lease.fence)
-  const results = new Map(previews)
+  let results = new Map(unleased.previews)
   let leased = lease.hosts
   try {
+    const { statelessNodes, managedHosts, previews } = await planRelease(session, request, unleased)
+    results = new Map(previews)
     // Taking the lease created a state folder on nodes that had none.
     const touched = statelessNodes.filter((node) => !managedHosts.includes(node) && lease.hosts.includes(node))
     for (const host of [...managedHosts, ...touched]) {
@@ -220,6 +232,25 @@ function refuseUnfinished(facts: readonly HostFacts[]): void {
     },
     5,
   )
+}
+
+/** The host script refuses an unfinished update itself. The records in /etc/pve survive a release. */
+function refuseLossOfRecords(fact: HostFacts, facts: ReadonlyMap<string, HostFacts>, rendering: LabRendering): void {
+  const { host, guests = [] } = fact
+  // The other nodes' copies are the only record while the node is off.
+  if (fact.maintenance !== undefined) refuseDuringMaintenance(facts, rendering)
+  const unfinishedGuest = rendering.guestOrder?.find(({ vmid }) =>
+    guests.some((each) => each.vmid === vmid && each.node === host && each.recordedState === 'making'),
+  )
+  const records = [
+    [fact.hasUpkeepNoout, 'the OSDs on which an update has set noout', 'upkeep'],
+    [fact.hasStoppedGuests, 'the guests that were shut down for the restart of a storage server', 'deploy'],
+    [unfinishedGuest !== undefined, `the unfinished creation of ${unfinishedGuest?.name}`, 'deploy'],
+  ] as const
+  const [, subject, command] = records.find(([exists]) => exists === true) ?? []
+  if (command === undefined) return
+  const next = `run "quorate ${command} --apply" to finish that work, then run again`
+  throw createRunRefusedError('step-pending', `${host} has the only record of ${subject}`, host, next)
 }
 
 function unfinishedStepError(what: string, where: string, isStuck = false): FailureError {

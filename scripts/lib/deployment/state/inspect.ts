@@ -106,6 +106,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     }),
     ...(status['next-boot'].length > 0 && { nextBoot: status['next-boot'].map(({ subject }) => subject).toSorted() }),
     ...(status['upkeep-open'] !== undefined && { isUpkeepOpen: true }),
+    ...(status['upkeep-noout']?.osds.includes('osd.') === true && { hasUpkeepNoout: true }),
     ...(status['shutting-down'] !== undefined && { isShuttingDown: true }),
     ...(status['half-installed'] !== undefined && { halfInstalled: true }),
     ...(status['install-failed'] !== undefined && { hasFailedInstallation: true }),
