@@ -7,6 +7,7 @@ import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from '
 import { sanitizeForDisplay } from './lib/definition/display-value.ts'
 import { runRestoreTest, type RestoreTestResult } from './lib/deployment/proxmox-restore-test/restore-test.ts'
 import { findStopReason, type StopReason } from './lib/deployment/run/stop.ts'
+import { findMaintenance } from './lib/deployment/state/find-maintenance.ts'
 import { refuseUnknownHostNames } from './lib/bundle/unknown-hosts.ts'
 import { FailureError, type ExitCode, type Failure } from './lib/failure.ts'
 import { sshConnectorAndClock } from './cli/host-transport.ts'
@@ -39,12 +40,11 @@ export async function runBackupRestoreTestCommand(
     )
   }
   const guests: RestoreTestResult[] = []
-  await onHosts(async (context) => {
+  await onHosts(async (context, _session, facts) => {
+    const request = { ...context, ...work, apply, nodeInMaintenance: findMaintenance(facts, lab.hosts)?.node }
     for (const host of hosts) {
       const stop = findStopReason(limit)
-      guests.push(
-        stop === null ? await runRestoreTest({ ...context, ...work, apply }, host) : untestedResult(host.name, stop),
-      )
+      guests.push(stop === null ? await runRestoreTest(request, host) : untestedResult(host.name, stop))
     }
   })
   const estimate = apply ? undefined : estimateTests(guests.filter(({ failure }) => failure === null))

@@ -51,8 +51,8 @@ export async function runPowerCommand(
     return plan
   }
   const run = onHosts(
-    async ({ clock }, session) => {
-      survey = await surveyNodePower(session, lab, options.without)
+    async ({ clock }, session, facts) => {
+      survey = await surveyNodePower(session, lab, options.without, facts)
       const plan = planOrRefuse(survey)
       const description = command.describe(survey, plan)
       print(description ?? 'nothing to do\n')
@@ -63,8 +63,8 @@ export async function runPowerCommand(
       // The lock is held only meanwhile, because it could not be released on nodes that are off.
       if (plan.operations.length > 0)
         await onHosts(
-          async ({ commands }, locked) => {
-            survey = await surveyNodePower(locked, lab, options.without)
+          async ({ commands }, locked, current) => {
+            survey = await surveyNodePower(locked, lab, options.without, current)
             await runner.run(planOrRefuse(survey).operations, commands)
           },
           { ...scope, apply: true },

@@ -14,6 +14,7 @@ import {
 } from '../lib/deployment/proxmox-recovery/recovery.ts'
 import type { RestoreChoices } from '../lib/deployment/proxmox-recovery/restore-context.ts'
 import { surveyGuests } from '../lib/deployment/proxmox-recovery/survey-guests.ts'
+import { findMaintenance } from '../lib/deployment/state/find-maintenance.ts'
 import { createCliUsageError, type ExitCode } from '../lib/failure.ts'
 import { formatRecoveryOutcome } from '../lib/review/text/recovery-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
@@ -60,8 +61,9 @@ export async function loadRecoveryTools(
   const guests = (target.guestOrder ?? []).map(({ name }) => name)
   const onNodes: RecoveryTools['onNodes'] = (work, { apply } = options) =>
     onHosts(
-      async (lock, session) => {
-        const context = { ...choices, ...lock, session, target, apply, reportProgress }
+      async (lock, session, facts) => {
+        const nodeInMaintenance = findMaintenance(facts, target.hosts)?.node
+        const context = { ...choices, ...lock, session, target, apply, reportProgress, nodeInMaintenance }
         const survey = await surveyGuests(context, without, command)
         return await work(
           { ...context, nodes: survey.nodes, listEarlierNames: (guest) => listEarlierGuestNames(patches, guest) },

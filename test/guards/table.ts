@@ -584,6 +584,10 @@ const tested: GuardTable['tested'] = {
     ['refuseUnreadableBackups', 'from a fresh clone'],
   ],
   'deployment/recovery/other-commands': [
+    ['refuseStartInMaintenance', 'no backup is restored or started on a node in maintenance'],
+    ['planGuestRestore: refuseStartInMaintenance', 'no backup is restored or started on a node in maintenance'],
+    ['planFromBackup: refuseStartInMaintenance', 'no backup is restored or started on a node in maintenance'],
+    ['runRestoreTest: refuseStartInMaintenance', 'no backup is restored or started on a node in maintenance'],
     ['prepareNodes: refuseForeignGuests', 'a rebuild stops if a guest has appeared'],
   ],
   'deployment/recovery/rebuild': [

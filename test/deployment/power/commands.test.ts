@@ -14,6 +14,7 @@ import { assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
 import { buildGitLabFiles, plainDeployOptions, startGitLab, type GitLab } from '../labs/git-lab.ts'
+import { maintenanceRecord } from '../maintenance/record.ts'
 import { overtake } from '../overtake.ts'
 import double from './program-double.sh'
 
@@ -182,6 +183,18 @@ test('a shutdown asks the nodes again once it holds the lease', () =>
     const reach = overtake(lab.reach, () => report(lab, 'n2', { phase: 'starting', isRunning: true }))
     await assertRefused(() => shutDown({ ...lab, reach }), 'power-blocked', ['startup is still running on n2'])
     assert.equal(listRequests(lab), ['', '', ''])
+  }))
+
+test('startup starts no guest on a node in maintenance, but finishes the other nodes', () =>
+  withLab(async (lab) => {
+    const state = join(lab.hosts.folder('n2'), 'var/lib/quorate')
+    mkdirSync(state, { recursive: true })
+    writeFileSync(join(state, 'maintenance'), JSON.stringify({ ...maintenanceRecord, node: 'n2' }))
+    report(lab, 'n2', { problems: { 'guest 120': 'db did not start' } })
+    await assertRefused(() => startUp(lab), 'node-in-maintenance', ['n2'])
+    report(lab, 'n3', { phase: 'failed' })
+    await assertRefused(() => startUp(lab), 'startup-unfinished', ['on n2'])
+    assert.equal(listRequests(lab), ['', '', 'request-startup'])
   }))
 
 test.run()

@@ -126,4 +126,13 @@ test('a guest whose storage stays offline is reported, and the others start', as
   assert.equal([guests[130].runs, guests[110].runs, guests[110].hastate], [false, true, 'started'])
 })
 
+test('a dependant on a node in maintenance stays stopped, and the others start', async () => {
+  const { tools, guests, list } = createNodes()
+  const dependants = await list()
+  await stopDependants(tools, 'pve1', dependants)
+  const failure = await failureOf(startDependants({ ...tools, nodeInMaintenance: 'pve3' }, 'pve1', dependants))
+  assert.match(failure.what, 'quorate maintenance end pve3 --apply')
+  assert.equal([guests[110].runs, guests[110].hastate, guests[120].runs], [false, 'ignored', true])
+})
+
 test.run()

@@ -36,15 +36,32 @@ export function planStartup(survey: PowerSurvey): PowerPlan {
   const hasWork = ({ phase, problems }: NodePowerPlan) => phase !== null || Object.keys(problems).length > 0
   const unfinished = listNodesWhere(survey, hasWork)
   const rearming = listNodesWhere(survey, ({ isDisarmedByQuorate }) => isDisarmedByQuorate).slice(0, 1)
-  const operations = (unfinished.length > 0 ? unfinished : rearming).map((node) => ({
-    ...createRequest(node, 'startup', survey.without),
-    title: 'start the guests that were running, and restore HA',
-    done: 'started its startup',
-  }))
+  const held = findNodeHeldByMaintenance(survey)
+  const operations = (unfinished.length > 0 ? unfinished : rearming)
+    .filter((node) => node !== held)
+    .map((node) => ({
+      ...createRequest(node, 'startup', survey.without),
+      title: 'start the guests that were running, and restore HA',
+      done: 'started its startup',
+    }))
   const busy = listNodesWhere(survey, (plan) => isShuttingDown(plan) && plan.phase !== 'joined').join(', ')
   const next = 'wait until the lab is off, and switch it on; "quorate shutdown --apply" follows the progress'
   const refusals = busy === '' ? [] : [createRunRefusedError('power-blocked', `${busy} is shutting down`, busy, next)]
+  // The other nodes go ahead, because the end of the maintenance may have to wait for their startup.
+  if (held !== undefined && operations.length === 0) {
+    const what = `the remaining guests would start on ${held}, which is in maintenance`
+    refusals.push(
+      createRunRefusedError('node-in-maintenance', what, held, `run "quorate maintenance end ${held} --apply" first`),
+    )
+  }
   return { operations, refusals: [...refusals, ...findCommonRefusals(survey)] }
+}
+
+/** A repeated startup would start the guests that the last one has left stopped there. */
+function findNodeHeldByMaintenance(survey: PowerSurvey): string | undefined {
+  const hasGuestsLeft = ({ phase, problems }: NodePowerPlan) =>
+    phase === null && Object.keys(problems).some((key) => key.startsWith('guest '))
+  return listNodesWhere(survey, hasGuestsLeft).find((node) => node === survey.nodeInMaintenance)
 }
 
 function createRequest(node: string, action: 'shutdown' | 'startup', nodes: readonly string[]) {

@@ -3,17 +3,25 @@ import type { Lab } from '../../../../renderers/renderer.ts'
 import { createRunRefusedError, type FailureError } from '../../failure.ts'
 import type { Session } from '../host/session.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { findMaintenance } from '../state/find-maintenance.ts'
 import { queryPowerPlan, type NodePowerPlan, type NodeWithoutReport } from './node-program.ts'
 
 export interface PowerSurvey {
   readonly lab: Lab
   /** The nodes that the user has named as off. */
   readonly without: readonly string[]
+  readonly nodeInMaintenance: string | undefined
   readonly plans: ReadonlyMap<string, NodePowerPlan>
   readonly nodesWithoutReport: ReadonlyMap<string, NodeWithoutReport>
 }
 
-export async function surveyNodePower(session: Session, lab: Lab, without: readonly string[]): Promise<PowerSurvey> {
+export async function surveyNodePower(
+  session: Session,
+  lab: Lab,
+  without: readonly string[],
+  facts: ReadonlyMap<string, HostFacts>,
+): Promise<PowerSurvey> {
   const nodes = Object.values(lab.hosts).flatMap(({ name, kind }) =>
     kind === 'node' && !without.includes(name) ? [name] : [],
   )
@@ -25,7 +33,7 @@ export async function surveyNodePower(session: Session, lab: Lab, without: reado
   for (const [node, report] of reports)
     if ('cause' in report) nodesWithoutReport.set(node, report)
     else plans.set(node, report)
-  return { lab, without, plans, nodesWithoutReport }
+  return { lab, without, nodeInMaintenance: findMaintenance(facts, lab.hosts)?.node, plans, nodesWithoutReport }
 }
 
 export function listNodesWhere({ plans }: PowerSurvey, matches: (plan: NodePowerPlan) => boolean): readonly string[] {

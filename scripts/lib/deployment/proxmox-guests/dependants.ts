@@ -36,6 +36,8 @@ export interface DependantTools {
   readonly commands: HostCommandRunner
   readonly clock: Clock
   readonly reportProgress: (host: string, detail: string) => void
+  /** No guest is started there. */
+  readonly nodeInMaintenance?: string | undefined
 }
 
 interface StartOptions {
@@ -182,6 +184,8 @@ async function startDependant(
 ): Promise<string | null> {
   const guest = await findClusterGuestByVmid(tools.commands, node, vmid)
   if (guest === undefined) return null
+  if (guest.node === tools.nodeInMaintenance)
+    return `${guest.node} is in maintenance until "quorate maintenance end ${guest.node} --apply"`
   if (!(await queryGuestPower(tools.commands, guest)).isRunning) {
     const blocker = await wait(tools, storageSeconds, `the storage of ${name}`, async () => {
       const found = await listNodeStorages(tools.commands, guest.node)

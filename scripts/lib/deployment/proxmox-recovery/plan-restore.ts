@@ -3,6 +3,7 @@ import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-gu
 import { createRunRefusedError, FailureError } from '../../failure.ts'
 import type { RecoveryRecord } from '../host/client/recovery.ts'
 import { readBackupConfig } from '../proxmox/backups.ts'
+import { refuseStartInMaintenance } from '../state/find-maintenance.ts'
 import { chooseBackup, type ChosenBackup } from './choose-backup.ts'
 import {
   discardEarlierAttempt,
@@ -61,6 +62,7 @@ export async function planGuestRestore(
   }
   const isRestoring = record.state === 'restoring'
   if (isRestoring && isPartialConfig(current)) return await planFromBackup(context, found, offline)
+  refuseStartInMaintenance(context.nodeInMaintenance, guest.name, guest.node)
   const config =
     record.backup === undefined ? current : await readBackupConfig(context.commands, guest.node, record.backup)
   const operations = [
@@ -95,6 +97,7 @@ async function planFromBackup(
   })
   // Only the backup's node may be able to read it. The deployment then migrates the guest.
   const guest = { ...lost, node: backup.node }
+  refuseStartInMaintenance(context.nodeInMaintenance, guest.name, guest.node)
   // The storages must be online before the survivors are listed, or those would later count as partial volumes.
   const space = await checkRestoreStorages(context, guest, backup)
   const leftovers = await listLeftovers(guest)

@@ -26,6 +26,7 @@ export interface RestoreContext extends RestoreChoices, StopConditions {
   readonly clock: Clock
   /** The nodes that have answered. */
   readonly nodes: readonly string[]
+  readonly nodeInMaintenance?: string | undefined
   /** The names that a guest had in earlier commits. */
   readonly listEarlierNames: (guest: { readonly name: string; readonly vmid: number }) => readonly string[]
   readonly reportProgress: (host: string, detail: string) => void

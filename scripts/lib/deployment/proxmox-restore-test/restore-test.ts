@@ -4,6 +4,7 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { FailureError, type Failure } from '../../failure.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import type { DeploymentLockContext } from '../run/lease/with-lock.ts'
+import { refuseStartInMaintenance } from '../state/find-maintenance.ts'
 import {
   restoreTestTagPrefix,
   destroyRestoreTestGuest,
@@ -20,6 +21,7 @@ export interface RestoreTestRequest extends DeploymentLockContext {
   readonly apply: boolean
   /** A random value that is unique to this run. */
   readonly token: string
+  readonly nodeInMaintenance?: string | undefined
   reportProgress(host: string, detail: string): void
 }
 
@@ -45,6 +47,7 @@ export async function runRestoreTest(request: RestoreTestRequest, host: Host): P
   try {
     const clusterGuests = await listClusterGuests(commands, host.guest?.node ?? '')
     const guest = findOriginalGuest(host, clusterGuests, target)
+    refuseStartInMaintenance(request.nodeInMaintenance, `the restored ${host.name}`, guest.node)
     const backup = await findRestorableBackup(commands, guest)
     result = { ...result, backup: backup.volume }
     if (backup.offline.length > 0)

@@ -126,5 +126,10 @@ export async function withDependantsStopped(
 }
 
 function toTools({ run, commands }: DependantsContext): DependantTools {
-  return { commands, clock: run.clock, reportProgress: (host, detail) => run.report({ kind: 'guest', host, detail }) }
+  return {
+    commands,
+    clock: run.clock,
+    nodeInMaintenance: run.progress?.maintenance?.node,
+    reportProgress: (host, detail) => run.report({ kind: 'guest', host, detail }),
+  }
 }

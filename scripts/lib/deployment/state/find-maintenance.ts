@@ -1,5 +1,6 @@
 /** Finds in the hosts' facts which node is in maintenance, and which hosts are down with it. Pure. */
 import type { LabRendering } from '../../bundle/rendering.ts'
+import { createRunRefusedError } from '../../failure.ts'
 import type { HostFacts } from './facts.ts'
 import type { MaintenanceRecord } from './maintenance-record.ts'
 
@@ -36,4 +37,16 @@ export function listHostsDownForMaintenance(
     (name) => (currentNodes.get(guests[name]!.vmid) ?? guests[name]!.node) === node,
   )
   return [...new Set([node, ...down, ...guestsOnNode])].filter((host) => Object.hasOwn(hosts, host))
+}
+
+/** The node may be powered off at any moment. */
+export function refuseStartInMaintenance(nodeInMaintenance: string | undefined, guest: string, node: string): void {
+  if (node !== nodeInMaintenance) return
+  const next = `run "quorate maintenance end ${node} --apply" first`
+  throw createRunRefusedError(
+    'node-in-maintenance',
+    `${guest} would start on ${node}, which is in maintenance`,
+    node,
+    next,
+  )
 }
