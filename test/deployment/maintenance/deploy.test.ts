@@ -1,5 +1,5 @@
 /** Deployments to a Proxmox VE cluster while a node is in maintenance, on simulated hosts. */
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
@@ -64,7 +64,7 @@ test('a deployment skips the guests of a node in maintenance, and refuses to cha
     },
   ))
 
-test('the HA state of a guest that a maintenance has stopped is not drift, and a deployment keeps it', () =>
+test('the HA state of a guest that quorate has stopped is not drift, and a deployment keeps it', () =>
   useAndClose(
     startTestBench(renderLab(), 20, renderers, { proxmox: 'clustered', uncreatedGuests: ['wiki', 'web'] }),
     async (bench) => {
@@ -90,6 +90,21 @@ test('the HA state of a guest that a maintenance has stopped is not drift, and a
       setState('started')
       for (const file of records) rmSync(file)
       await expectSuccess(bench.deploy(withHa(3)))
+      setState('ignored')
+      assert.equal(await listDrift(), ['/etc/pve/ha/resources.cfg'])
+      const state = hostFilePath(bench, 'pve3', 'var/lib/quorate')
+      writeFileSync(`${state}/stopped-guests`, JSON.stringify([{ name: 'wiki', vmid: 110, storages: [], isHa: true }]))
+      assert.equal(await listDrift(), [])
+      rmSync(`${state}/stopped-guests`)
+      mkdirSync(`${state}/upkeep`)
+      writeFileSync(`${state}/upkeep/note`, JSON.stringify({ turn: { unmovable: ['ct:110'] } }))
+      assert.equal(await listDrift(), [])
+      assert.is((await bench.deployOnce(withHa(4), { only: ['pve3'] })).failure, null)
+      for (const line of ['state ignored', 'max_restart 4']) assert.match(readFileSync(path, 'utf8'), line)
+
+      setState('started')
+      rmSync(`${state}/upkeep/note`)
+      await expectSuccess(bench.deploy(withHa(4)))
     },
   ))
 

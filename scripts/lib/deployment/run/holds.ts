@@ -16,8 +16,8 @@ export async function applyHolds(
 ): Promise<{ readonly run: DeploymentRun; readonly facts: Facts }> {
   const run = await applyGuestHolds(unrestricted, inspected)
   const absent = Object.keys(run.target.hosts).filter((host) => !inspected.has(host))
-  // With the lab's state, HA would start a guest that the maintenance has shut down.
-  const ignored = listIgnoredHaGuests(findMaintenance(inspected, run.target.hosts))
+  // With the lab's state, HA would start a guest that quorate has shut down.
+  const ignored = listIgnoredHaGuests(inspected, findMaintenance(inspected, run.target.hosts))
   const { target, facts, reasons } = holdHaFiles(withholdHaStates(run.target, ignored), inspected, absent)
   const upgrading = [...facts.values()].filter(({ hasNewerRepository }) => hasNewerRepository === true)
   reportDeploymentWarningsOnce(run, [

@@ -70,6 +70,8 @@ export interface HostFacts {
   readonly isBusy?: boolean
   /** An update was started on the host and is not finished. */
   readonly isUpkeepOpen?: true
+  /** The VMIDs that HA may ignore until this host's update is finished, or its stopped guests are started. */
+  readonly ignoredHaGuests?: readonly number[]
   /** An update has set noout on OSDs, and has not removed the flag. */
   readonly hasUpkeepNoout?: true
   /** A shutdown of the lab has begun since the node booted, and has not been undone. */

@@ -12,6 +12,7 @@ import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
 import type { Session } from '../host/session.ts'
 import type { DeployedCommitRecord, HostFacts, HostConfigGeneration, InspectedPathState } from './facts.ts'
 import { toGuestCreationStatus } from './guest-facts.ts'
+import { readIgnoredHaGuests } from './ignored-ha-guests.ts'
 import { parseHostKeyPairRecords } from './key-pairs.ts'
 import { parseMaintenanceRecord } from './maintenance-record.ts'
 import { toPveNodeClusterFacts } from './pve-facts.ts'
@@ -89,7 +90,9 @@ export async function inspectHost(
 
 function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
   const { failed, rearm, unavailable, held, guest, 'other-repository': repositoryFiles } = status
+  const ignoredHaGuests = readIgnoredHaGuests(status)
   return {
+    ...(ignoredHaGuests.length > 0 && { ignoredHaGuests }),
     ...(failed !== undefined && { failedRunRecord: failed.json }),
     ...(status.created.length > 0 && { createdFiles: status.created.map(({ path }) => path) }),
     ...(rearm !== undefined && { rearm }),

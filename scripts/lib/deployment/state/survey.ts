@@ -73,10 +73,7 @@ export async function inspectHostsConcurrently(
         try {
           const inspected = applyHaGroupConversionToFacts(await inspectHost(host, session, buildQuery(host)))
           const fact = releaseDepartedGuests(inspected, target)
-          facts.set(
-            host,
-            applyRecoveriesToFacts(excuseIgnoredHaGuests(await recheckDriftInCoManagedFiles(session, fact))),
-          )
+          facts.set(host, await recheckDriftInCoManagedFiles(session, fact))
         } catch (error) {
           if (!(error instanceof FailureError) || error.exit === 5) throw error
           unreachable.set(host, error.failure.what)
@@ -85,7 +82,9 @@ export async function inspectHostsConcurrently(
       }),
     ),
   )
-  const inOrder = [...facts].toSorted(([a], [b]) => (a < b ? -1 : 1))
+  const inOrder = [...facts]
+    .toSorted(([a], [b]) => (a < b ? -1 : 1))
+    .map(([host, fact]) => [host, applyRecoveriesToFacts(excuseIgnoredHaGuests(fact, facts))] as const)
   return { facts: applyGuestRenamesToFacts(new Map(inOrder), target), unreachable, reachableErrors }
 }
 
