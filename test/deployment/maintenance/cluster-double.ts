@@ -148,8 +148,13 @@ export function createClusterDouble() {
     if (args[0] === 'resume') return void (byId(args[1]).status = 'running')
     if (args[0] === 'start') return setPower(byId(args[1]), 'running')
     if (host === 'pve1') setup.listedAs = {}
-    for (const vmid of args.at(-1)!.split(','))
-      setPower(byId(vmid), args[1]!.endsWith('stopall') ? 'stopped' : 'running')
+    const stops = args[1]!.endsWith('stopall')
+    for (const guest of args.at(-1)!.split(',').map(byId)) {
+      if (guest?.node !== host) continue
+      // Proxmox VE passes the request on to HA, which keeps it.
+      if (!['', 'ignored'].includes(guest.hastate)) guest.hastate = stops ? 'stopped' : 'started'
+      setPower(guest, stops ? 'stopped' : 'running')
+    }
   }
   const readFile = (path: string) => {
     if (path === 'corosync.conf') return nodes.map((node) => `name: ${node}`).join('\n')
@@ -209,6 +214,12 @@ export function createClusterDouble() {
       changes.push(`${host} ${(args[0] === 'sh' ? args.slice(4, 5) : args).join(' ')}`)
       if (args[1] === 'migrate' && setup.stuck.has(byId(args[2]).name))
         return Promise.resolve({ exit: 255, stdout: 'migration aborted', stderr: '' })
+      if (args[0] === 'ha-manager' && args[1] === 'set' && (byId(args[2])?.hastate ?? '') === '')
+        return Promise.resolve({
+          exit: 255,
+          stdout: `update resources config failed: no such resource '${args[2]}'`,
+          stderr: '',
+        })
       change(host, args)
       return Promise.resolve({ exit: 0, stdout: '', stderr: '' })
     },
@@ -278,5 +289,5 @@ export function createClusterDouble() {
     ...Object.entries(state).map(([name, items]) => `${name}: ${[...items.keys()].toSorted().join(', ')}`),
   ]
   const readLiveTarget = () => addLiveStorageUsers(commands, target, () => true)
-  return { run, readLiveTarget, update, killAfter, request, describe, reboot, byName, state, setup, changes }
+  return { run, readLiveTarget, update, killAfter, request, describe, reboot, guests, byName, state, setup, changes }
 }

@@ -16,9 +16,9 @@ interface Attempt {
 }
 
 /** The guest has a failed migration in its task log from before. */
-function createNodes(attempts: readonly Attempt[], { ha = 'started', replicating = 0 } = {}) {
+function createNodes(attempts: readonly Attempt[], { ha = 'started', replicating = 0, found = '' } = {}) {
   const [clock, calls] = [instantClock(2000), [] as string[]]
-  let [task, states] = [{ upid: 'old', status: 'an old error' }, [] as string[]]
+  let [task, states] = [{ upid: 'old', status: 'an old error' }, [found || `pve1 ${ha}`]]
   const reply = (path = '') => {
     if (path.endsWith('/replication')) return [{ id: '110-0', guest: 110, ...((replicating -= 1) >= 0 && { pid: 7 }) }]
     if (path.endsWith('/tasks')) return [task]
@@ -78,6 +78,19 @@ test("a migration that fails on a replication job's lock is retried once", async
   await createNodes([locked, arrives]).migrate()
   await createNodes([{ ...locked, exit: 255 }, { states: ['pve2'] }], { ha: '' }).migrate()
   await assertRefused(createNodes([locked, locked]).migrate(), 'guest-migration-failed', ["can't lock file"])
+})
+
+test('a migration goes by where the guest is, and whether HA manages it, after the wait', async () => {
+  const arrived = createNodes([], { found: 'pve2' })
+  await arrived.migrate()
+  const moved = createNodes([], { found: 'pve3' })
+  await assertRefused(moved.migrate(), 'guest-migration-failed', ['no longer on pve1'])
+  assert.equal([...arrived.calls, ...moved.calls], [])
+  const joined = createNodes([{ states: ['pve1 started'], task: 'migration aborted' }], {
+    ha: '',
+    found: 'pve1 started',
+  })
+  await assertRefused(joined.migrate(), 'guest-migration-failed', ['migration aborted'])
 })
 
 test.run()

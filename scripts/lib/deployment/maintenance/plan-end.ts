@@ -3,6 +3,7 @@ import { typicalTime } from '../../rollout/typical-times.ts'
 import type { Checks } from '../operations/checks.ts'
 import { isStopped } from '../proxmox/guest-power.ts'
 import { listClusterGuests } from '../proxmox/guests.ts'
+import { doesHaKeepStopped } from '../proxmox/ha-states.ts'
 import type { MaintenanceRecord } from '../state/maintenance-record.ts'
 import { requireCephDaemonsUp, waitForCephDaemons } from '../upkeep/ceph-waits.ts'
 import { listMigrationDependants, planDependantStart } from '../upkeep/drain-dependants.ts'
@@ -51,14 +52,20 @@ export async function planMaintenanceEnd(request: MaintenanceRequest, checks: Ch
     const stopped = returning.flatMap((guest) => listMigrationDependants(request, guest))
     refuseOwnInterruption(request, stopped, stopped)
   })
-  const guestOperations = planGuestReturn(request, node, record, guests, record.managed).map((operation) =>
-    /^\d+$/.test(operation.subject)
-      ? { ...operation, subject: nameGuest(request, Number(operation.subject)) }
-      : operation,
+  // After a run that failed, a guest may be stopped because of its migration.
+  const leftStopped = guests
+    .filter((guest) => record.state === 'active' && guest.node !== node && isStopped(guest) && guest.ha === '')
+    .map(({ vmid }) => vmid)
+    .filter((vmid) => !record.down.includes(nameGuest(request, vmid)))
+  const guestOperations = planGuestReturn(request, node, { ...record, leftStopped }, guests, record.managed).map(
+    (operation) =>
+      /^\d+$/.test(operation.subject)
+        ? { ...operation, subject: nameGuest(request, Number(operation.subject)) }
+        : operation,
   )
-  const drained = [...record.guests, ...record.managed]
+  const drained = [...record.guests, ...record.managed].filter((vmid) => !leftStopped.includes(vmid))
   const untouched = guests
-    .filter((guest) => isStopped(guest) && !drained.includes(guest.vmid))
+    .filter((guest) => isStopped(guest) && (!drained.includes(guest.vmid) || doesHaKeepStopped(guest)))
     .map(({ vmid }) => nameGuest(request, vmid))
   const operations = [
     createNodeOperation(

@@ -7,6 +7,7 @@ import type { Checks } from '../operations/checks.ts'
 import type { Dependant } from '../proxmox-guests/dependants.ts'
 import { isPaused, isStopped } from '../proxmox/guest-power.ts'
 import { listClusterGuests } from '../proxmox/guests.ts'
+import { setHaState } from '../proxmox/set-ha-state.ts'
 import type { MaintenanceRecord } from '../state/maintenance-record.ts'
 import {
   findCephObstaclesToUpdate,
@@ -17,7 +18,7 @@ import {
 } from '../upkeep/ceph-waits.ts'
 import { listDependantsToStop, listMigrationDependants, planDependantShutdown } from '../upkeep/drain-dependants.ts'
 import { migrateAway, planHaMaintenance, shutDownGuests } from '../upkeep/drain-node.ts'
-import { runOnNode, waitUntilNoGuestMatches, type GuestOperation } from '../upkeep/guest-operations.ts'
+import { waitUntilNoGuestMatches, type GuestOperation } from '../upkeep/guest-operations.ts'
 import { requireHostCanGoDown } from '../upkeep/health-gates.ts'
 import { addDependantsToMigration } from '../upkeep/migrate-drained-guest.ts'
 import { hostRunsProxmox, queryCurrentNodeOfEachGuest } from '../upkeep/survey-updates.ts'
@@ -276,7 +277,7 @@ function planReturnToHa(
     const stopped = record.current.dependants.map(({ vmid }) => vmid)
     for (const guest of await listClusterGuests(commands, node))
       if (vmids.includes(guest.vmid) && guest.node !== node && !stopped.includes(guest.vmid))
-        await runOnNode(request, node, 'ha-manager', 'set', `ct:${guest.vmid}`, '--state', 'started')
+        await setHaState(commands, node, guest.vmid, 'started')
   })
   return vmids.length === 0 ? [] : [operation]
 }

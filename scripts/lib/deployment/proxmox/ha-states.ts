@@ -35,3 +35,8 @@ export function describeHaError({ ha, node }: HaGuest & { readonly node: string 
 export function formatHaResourceId({ type, vmid }: { readonly type: 'lxc' | 'qemu'; readonly vmid: number }): string {
   return `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`
 }
+
+/** Returns 120 for "vm:120". */
+export function parseHaResourceVmid(id: string): number {
+  return Number(id.split(':')[1])
+}

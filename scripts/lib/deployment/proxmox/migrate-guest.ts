@@ -6,6 +6,7 @@ import type { Clock } from '../clock.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
 import { truncateOutput } from '../host/truncate-output.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
+import { isStopped } from './guest-power.ts'
 import { findClusterGuestByVmid, queryNewestGuestTask, type PveClusterGuestSummary } from './guests.ts'
 import { describeHaError, isMovedByHa } from './ha-states.ts'
 import { listReplicationJobs } from './jobs.ts'
@@ -57,8 +58,13 @@ export function formatMigrateCommand(
 /** Returns why the migration failed, or null once the guest has arrived. */
 async function tryMigration(tools: MigrationTools, migration: GuestMigration): Promise<string | null> {
   const { commands } = tools
-  const { guest, name, to } = migration
+  const { guest: planned, name, to } = migration
   await waitForRunningReplication(tools, migration)
+  const found = await findClusterGuestByVmid(commands, planned.node, planned.vmid)
+  if (found?.node === to) return null
+  // The checks for obstacles hold only for the planned node.
+  if (found?.node !== planned.node) return `it is no longer on ${planned.node}`
+  const guest = { ...planned, ha: found.ha, isRunning: planned.isRunning && !isStopped(found) }
   const findHaFailure = guest.ha === '' ? null : await watchHaMigration(tools, guest)
   const args = [...formatMigrateCommand(guest, to), ...(await queryPveBwlimitArgs(commands, guest.node))]
   const result = await commands.run(guest.node, args)

@@ -5,9 +5,16 @@ import { estimateMigration } from '../operations/durations.ts'
 import { hasHaMigrationLimit } from '../proxmox/limits.ts'
 import { isStopped, wakeIfPaused } from '../proxmox/guest-power.ts'
 import { listClusterGuests, listGuestsOnNode, type PveClusterGuestSummary } from '../proxmox/guests.ts'
-import { describeHaError, doesHaKeepStopped, doesHaLetRun, formatHaResourceId } from '../proxmox/ha-states.ts'
+import {
+  describeHaError,
+  doesHaKeepStopped,
+  doesHaLetRun,
+  formatHaResourceId,
+  parseHaResourceVmid,
+} from '../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
 import { lockedByReplication, migrationTimeoutSeconds, watchMigrationTasks } from '../proxmox/migrate-guest.ts'
+import { setHaState } from '../proxmox/set-ha-state.ts'
 import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
 import { listMigrationDependants, planDependantShutdown, type DependantsRecord } from './drain-dependants.ts'
 import { refuseStuckVms, waitForKnownGuestStatus } from './guest-status.ts'
@@ -108,8 +115,9 @@ export function planHaMaintenance(node: string, drained: DrainedGuests): readonl
 }
 
 export function releaseFromHa(node: string, ids: readonly string[]): GuestOperation {
-  const isStillManaged = ({ vmid, ha }: PveClusterGuestSummary) =>
-    ha !== '' && ids.some((id) => id.endsWith(`:${vmid}`))
+  const vmids = ids.map(parseHaResourceVmid)
+  const isStillManaged = (guest: PveClusterGuestSummary) =>
+    vmids.includes(guest.vmid) && guest.ha !== '' && !doesHaKeepStopped(guest)
   return {
     kind: 'release-from-ha',
     subject: node,
@@ -118,7 +126,7 @@ export function releaseFromHa(node: string, ids: readonly string[]): GuestOperat
     when: 'before-rollout',
     duration: typicalTime('haRequest'),
     async run(request) {
-      for (const id of ids) await runOnNode(request, node, 'ha-manager', 'set', id, '--state', 'ignored')
+      for (const vmid of vmids) await setHaState(request.commands, node, vmid, 'ignored')
     },
     verify: (request) =>
       waitUntilNoGuestMatches(request, node, 'HA has not released guests that cannot migrate', 120, isStillManaged),
@@ -127,11 +135,12 @@ export function releaseFromHa(node: string, ids: readonly string[]): GuestOperat
 
 function evacuateHaGuests(node: string, vmids: readonly number[]): GuestOperation {
   const problem = `HA has not migrated all guests off ${node} (run "ha-manager set ID --state stopped" for a guest that cannot run on another node)`
-  // HA ignores a guest that an earlier run has stopped on its new node.
+  // HA does not move a guest that has left it, or that it ignores because an earlier run has stopped it.
   const isStillOnNode = (guest: PveClusterGuestSummary) =>
     vmids.includes(guest.vmid) &&
+    guest.ha !== '' &&
     !doesHaKeepStopped(guest) &&
-    (guest.node === node || (guest.ha !== '' && !isSettled(guest)))
+    (guest.node === node || !isSettled(guest))
   const taskWatchers = new Map<number, () => Promise<string | null>>()
   const findFailure = async (guest: PveClusterGuestSummary) => {
     const error = guest.node === node ? await taskWatchers.get(guest.vmid)?.() : null
@@ -211,9 +220,11 @@ export function migrateAway(guest: PveClusterGuestSummary, onEnded: (hasMoved: b
     when: 'before-rollout',
     duration: estimateMigration(String(guest.vmid), guest.type === 'lxc'),
     async run(request) {
-      const to = await findMigrationTarget(request, guest)
+      // The migrations before this one may have taken hours.
+      const now = (await listGuestsOnNode(request.commands, guest.node)).find(({ vmid }) => vmid === guest.vmid)
+      const to = now === undefined || isStopped(now) ? null : await findMigrationTarget(request, guest)
       if (to !== null) await migrateDrainedGuest(request, guest.node, guest, to)
-      onEnded(to !== null)
+      onEnded(now === undefined || to !== null)
       return to === null ? 'nothing-to-do' : { done: `migrated to ${to}` }
     },
   }
@@ -229,11 +240,15 @@ export function shutDownGuests(node: string, vmids: ReadonlySet<number>): GuestO
     when: 'before-rollout',
     duration: typicalTime('stopGuests'),
     async run(request) {
-      const all = [...vmids]
+      if (vmids.size === 0) return 'nothing-to-do'
+      // If a guest has joined HA meanwhile, stopall would tell HA to keep it stopped.
+      const guests = (await listGuestsOnNode(request.commands, node)).filter(
+        ({ vmid, ha }) => vmids.has(vmid) && ha === '',
+      )
+      const all = [...vmids].filter((vmid) => guests.some((guest) => guest.vmid === vmid))
       if (all.length === 0) return 'nothing-to-do'
       request.reportProgress(node, `shutting down ${all.join(', ')}`)
-      for (const guest of await listGuestsOnNode(request.commands, node))
-        if (vmids.has(guest.vmid)) await wakeIfPaused(request, guest)
+      for (const guest of guests) await wakeIfPaused(request, guest)
       const options = ['--force-stop', '0', '--vms', all.join(',')]
       return await runOnNode(request, node, 'pvesh', 'create', `/nodes/${node}/stopall`, ...options)
     },

@@ -6,6 +6,7 @@ import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { addDurations, typicalTime } from '../../rollout/typical-times.ts'
 import type { Dependant } from '../proxmox-guests/dependants.ts'
 import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
+import { doesHaKeepStopped } from '../proxmox/ha-states.ts'
 import { migrateGuest } from '../proxmox/migrate-guest.ts'
 import type { DeployEvent } from '../event.ts'
 import { readStoppedDependants } from '../proxmox-guests/dependants-record.ts'
@@ -76,10 +77,9 @@ function waitUntilListedAsRunning(
   started: readonly Dependant[],
 ): Promise<void> {
   const isLate = (guest: PveClusterGuestSummary) =>
-    started.some(
-      ({ vmid, isHa, node: other }) =>
-        other === undefined && vmid === guest.vmid && (!isSettled(guest) || (isHa && guest.ha === '')),
-    )
+    started.some(({ vmid, node: other }) => other === undefined && vmid === guest.vmid) &&
+    !isSettled(guest) &&
+    !doesHaKeepStopped(guest)
   return waitUntilNoGuestMatches(request, node, 'guests are not running again', 120, isLate)
 }
 

@@ -4,11 +4,12 @@ import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { addDurations, typicalTime, variableTime } from '../../rollout/typical-times.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { estimateMigration } from '../operations/durations.ts'
-import { isStuck } from '../proxmox/guest-power.ts'
+import { isStopped, isStuck } from '../proxmox/guest-power.ts'
 import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
-import { describeHaError, doesHaKeepStopped } from '../proxmox/ha-states.ts'
+import { describeHaError, doesHaKeepStopped, formatHaResourceId, parseHaResourceVmid } from '../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../proxmox/jobs.ts'
 import { migrationTimeoutSeconds } from '../proxmox/migrate-guest.ts'
+import { setHaState } from '../proxmox/set-ha-state.ts'
 import {
   isSettled,
   needsHaMaintenance,
@@ -47,22 +48,45 @@ export function planGuestReturn(
   all: readonly PveClusterGuestSummary[],
   returning: readonly number[],
 ): readonly GuestOperation[] {
-  const { guests, unmovable = [], dependants = [] } = drained
-  const recordedGuests = all.filter(({ vmid }) => guests.includes(vmid))
-  const stopped = recordedGuests
-    .filter((guest) => guest.node === node && !guest.isRunning && !dependants.some(({ vmid }) => vmid === guest.vmid))
-    .map(({ vmid }) => vmid)
+  const { guests, managed, unmovable = [], dependants = [], leftStopped = [] } = drained
+  const isDependant = (guest: PveClusterGuestSummary) => dependants.some(({ vmid }) => vmid === guest.vmid)
+  const isReleased = (guest: PveClusterGuestSummary) => unmovable.includes(formatHaResourceId(guest))
+  // A guest may have joined or left HA since the drain. HA gets a dependant back when that starts.
+  const belongsToHa = (guest: PveClusterGuestSummary) =>
+    guest.ha === ''
+      ? managed.includes(guest.vmid) && isDependant(guest)
+      : !isReleased(guest) || doesHaKeepStopped(guest)
+  const recordedGuests = all.filter(
+    (guest) => guests.includes(guest.vmid) || (managed.includes(guest.vmid) && !belongsToHa(guest)),
+  )
   const isOnOtherNode = (guest: PveClusterGuestSummary) => guest.node !== node && isAvailableNode(request, guest.node)
-  const haGuests = all.filter((guest) => returning.includes(guest.vmid) && isOnOtherNode(guest))
-  const onOtherNodes = recordedGuests.filter(isOnOtherNode)
-  const servers = unmovable.filter((id) => onOtherNodes.some(({ vmid, ha }) => ha !== '' && id.endsWith(`:${vmid}`)))
+  const stopped = recordedGuests.filter(
+    (guest) =>
+      (guest.node === node ? !guest.isRunning : isOnOtherNode(guest) && isStopped(guest) && guest.ha === '') &&
+      !(isDependant(guest) || doesHaKeepStopped(guest) || leftStopped.includes(guest.vmid)),
+  )
+  const haGuests = all.filter(
+    (guest) => [...returning, ...guests].includes(guest.vmid) && belongsToHa(guest) && isOnOtherNode(guest),
+  )
+  const onOtherNodes = recordedGuests.filter((guest) => isOnOtherNode(guest) && !belongsToHa(guest))
+  const servers = onOtherNodes.filter(({ ha }) => ha !== '').map(formatHaResourceId)
   return [
-    ...(stopped.length === 0 ? [] : [startGuests(node, stopped)]),
+    ...stopped.filter(isOnOtherNode).map((guest) => migrateBack(node, guest)),
+    ...(stopped.length === 0
+      ? []
+      : [
+          startGuests(
+            node,
+            stopped.map(({ vmid }) => vmid),
+          ),
+        ]),
     ...(dependants.length === 0 ? [] : [planDependantStart(node, dependants)]),
     ...(servers.length === 0 ? [] : [releaseFromHa(node, servers)]),
-    ...onOtherNodes.map((guest) => addDependantsToMigration(request, guest, migrateBack(node, guest))),
+    ...onOtherNodes
+      .filter((guest) => !stopped.includes(guest))
+      .map((guest) => addDependantsToMigration(request, guest, migrateBack(node, guest))),
     ...(needsHaMaintenance(drained) ? [leaveHaMaintenance(node, unmovable)] : []),
-    ...haGuests.map((guest) => returnHaGuest(node, guest)),
+    ...haGuests.map((guest) => addDependantsToMigration(request, guest, returnHaGuest(node, guest))),
     {
       kind: 'wait-for-guests',
       subject: node,
@@ -75,7 +99,7 @@ export function planGuestReturn(
   ]
 }
 
-/** At boot, Proxmox VE starts only the guests with "onboot". */
+/** At boot, Proxmox VE starts only the guests with "onboot". A guest that could not return starts where it is. */
 function startGuests(node: string, vmids: readonly number[]): GuestOperation {
   return {
     kind: 'start-guests',
@@ -84,8 +108,15 @@ function startGuests(node: string, vmids: readonly number[]): GuestOperation {
     done: `started ${vmids.join(', ')}`,
     when: 'after-rollout',
     duration: typicalTime('startGuests'),
-    run: (request) =>
-      runOnNode(request, node, 'pvesh', 'create', `/nodes/${node}/startall`, '--force', '1', '--vms', vmids.join(',')),
+    async run(request) {
+      const guests = (await listClusterGuests(request.commands, node)).filter(
+        (guest) => vmids.includes(guest.vmid) && !doesHaKeepStopped(guest),
+      )
+      for (const host of new Set(guests.map((guest) => guest.node))) {
+        const list = guests.flatMap((guest) => (guest.node === host ? guest.vmid : [])).join(',')
+        await runOnNode(request, host, 'pvesh', 'create', `/nodes/${host}/startall`, '--force', '1', '--vms', list)
+      }
+    },
   }
 }
 
@@ -153,7 +184,7 @@ function leaveHaMaintenance(node: string, unmovable: readonly string[]): GuestOp
       // The command is only queued, and the HA managers run every ten seconds.
       await request.clock.sleep(30_000)
       // HA would move these guests away if the node were still in maintenance mode.
-      for (const id of unmovable) await runOnNode(request, node, 'ha-manager', 'set', id, '--state', 'started')
+      for (const id of unmovable) await setHaState(request.commands, node, parseHaResourceVmid(id), 'started')
     },
   }
 }
@@ -161,11 +192,11 @@ function leaveHaMaintenance(node: string, unmovable: readonly string[]): GuestOp
 async function waitUntilGuestsAreBack(
   request: HostDowntimeRequest,
   node: string,
-  { guests, managed, isCleared }: DrainedGuests,
+  { guests, managed, isCleared, leftStopped = [] }: DrainedGuests,
 ): Promise<void> {
   // Only after a reboot can the update be the reason why QEMU has halted a VM.
   const isExcused = (guest: PveClusterGuestSummary) =>
-    doesHaKeepStopped(guest) || (isStuck(guest) && isCleared !== true)
+    doesHaKeepStopped(guest) || leftStopped.includes(guest.vmid) || (isStuck(guest) && isCleared !== true)
   const isNotRunningYet = (guest: PveClusterGuestSummary) =>
     [...guests, ...managed].includes(guest.vmid) && !isExcused(guest) && !isSettled(guest)
   await waitUntilNoGuestMatches(

@@ -61,6 +61,8 @@ export interface DrainedGuests extends Pick<
 > {
   /** Set if the node goes into HA's maintenance mode even if it has no HA guests. */
   readonly usesHaMaintenance?: boolean
+  /** The VMIDs of the guests that an administrator has shut down on another node. They return, but are not started. */
+  readonly leftStopped?: readonly number[]
 }
 
 export function parseHostUpdateProgressRecord(host: string, text: string): HostUpdateProgressRecord {
