@@ -18,6 +18,7 @@ import {
 import { waitUntilNodeAnswers } from './lib/deployment/maintenance/wait-for-node.ts'
 import { detectCephForUpdate } from './lib/deployment/upkeep/ceph-access.ts'
 import { addLiveStorageUsers } from './lib/deployment/proxmox/storage-users.ts'
+import { inspectHaState } from './lib/deployment/state/inspect.ts'
 import { createGroupHealthCheck } from './lib/deployment/upkeep/health-gates.ts'
 import { listDebianReleases } from './lib/deployment/upkeep/node-releases.ts'
 import { createCliUsageError, FailureError, type ExitCode } from './lib/failure.ts'
@@ -91,6 +92,7 @@ export async function runMaintenanceCommand(
         ...(await detectCephForUpdate(session, target, facts, options.acceptCephCheck)),
         target: liveTarget,
         facts,
+        queryHaState: async () => (await inspectHaState(node, session)).ha,
         without: [...without, ...stopped.keys()],
         command: `maintenance ${action} ${node}`,
         unattended: false,

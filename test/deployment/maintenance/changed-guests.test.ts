@@ -1,4 +1,4 @@
-/** `maintenance` and `upkeep` when an administrator changes guests between two runs, or during one. */
+/** `maintenance` and `upkeep` when an administrator changes guests or HA between two runs, or during one. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertFailure } from '../../tools/assert-refused.ts'
@@ -81,6 +81,27 @@ test('a guest that joins HA during a drain is not shut down, which HA would make
   ])
   assert.equal([(await cluster.run('start')).failure, (await cluster.run('end')).failure], [null, null])
   assert.is(describeGuest(cluster, 'dns1'), 'dns1 running on pve1 started')
+})
+
+test('the end of a maintenance goes by the state that HA has once the node has booted', async () => {
+  const cluster = createClusterDouble()
+  await cluster.run('start')
+  const endWhile = (before: 'armed' | 'disarmed', after: 'armed' | 'disarmed') => {
+    cluster.setup.ha = before
+    return cluster.run(
+      'end',
+      actAfter(cluster, 'mkdir -p quorate-upkeep', () => (cluster.setup.ha = after)),
+    )
+  }
+  assertFailure((await endWhile('armed', 'disarmed')).failure, 'maintenance-blocked', ['disarmed'])
+  assert.is((await endWhile('disarmed', 'armed')).failure, null)
+})
+
+test('a maintenance does not start if HA was disarmed during its checks', async () => {
+  const cluster = createClusterDouble()
+  const reportProgress = () => void (cluster.setup.ha = 'disarmed')
+  assertFailure((await cluster.run('start', { reportProgress })).failure, 'maintenance-blocked', ['disarmed'])
+  assert.equal(cluster.changes, [])
 })
 
 test.run()

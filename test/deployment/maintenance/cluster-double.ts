@@ -250,6 +250,7 @@ export function createClusterDouble() {
     target,
     commands,
     checkGroupHealth,
+    queryHaState: () => Promise.resolve(setup.ha),
     clock: instantClock(20_000),
     reportProgress: () => {},
     apply: true,

@@ -38,8 +38,9 @@ export async function planMaintenanceEnd(request: MaintenanceRequest, checks: Ch
   if (!isOwnCopy) return { ...plan, operations: [planRecordRemoval(request)] }
   if (request.apply && !request.acceptOutage.includes(node))
     await waitUntilHostIsReady(request, node, `${node} is not ready (to continue anyway, add --accept-outage ${node})`)
-  if (needsHaMaintenance(record)) await checks.attempt(() => refuseDisarmedHa(request))
   if (runsProxmox) await waitForKnownGuestStatus(request, node)
+  // After a shutdown of the lab, HA is armed only while the nodes boot.
+  if (needsHaMaintenance(record)) await checks.attempt(async () => refuseDisarmedHa(node, await request.queryHaState()))
   const guests = runsProxmox ? await listClusterGuests(request.commands, node) : []
   await checks.attempt(() => {
     refuseReturnToOlderVersion(

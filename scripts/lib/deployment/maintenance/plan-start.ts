@@ -18,7 +18,7 @@ import {
 } from '../upkeep/ceph-waits.ts'
 import { listDependantsToStop, listMigrationDependants, planDependantShutdown } from '../upkeep/drain-dependants.ts'
 import { migrateAway, planHaMaintenance, shutDownGuests } from '../upkeep/drain-node.ts'
-import { waitUntilNoGuestMatches, type GuestOperation } from '../upkeep/guest-operations.ts'
+import { needsHaMaintenance, waitUntilNoGuestMatches, type GuestOperation } from '../upkeep/guest-operations.ts'
 import { requireHostCanGoDown } from '../upkeep/health-gates.ts'
 import { addDependantsToMigration } from '../upkeep/migrate-drained-guest.ts'
 import { hostRunsProxmox, queryCurrentNodeOfEachGuest } from '../upkeep/survey-updates.ts'
@@ -49,9 +49,9 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
   const earlier = own?.node === node ? own : undefined
   const runsProxmox = hostRunsProxmox(request, node)
   await checks.attempt(() => refuseUnfinishedUpdate(request))
-  await checks.attempt(() => refuseDisarmedHa(request))
-  const guestNodes = await queryCurrentNodeOfEachGuest(request)
+  await checks.attempt(() => refuseDisarmedHa(node, facts.get(node)?.ha))
   const placed = runsProxmox ? await checks.attempt(() => placeGuests(request, earlier)) : emptyGuestPlacement
+  const guestNodes = await queryCurrentNodeOfEachGuest(request)
   const placement = placed ?? emptyGuestPlacement
   const vmidsToShutDown = new Set(
     placement.running.map(({ vmid }) => vmid).filter((vmid) => !placement.targets.has(vmid)),
@@ -87,6 +87,9 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
   })
   await checks.attempt(() => requireHostCanGoDown(request, node))
   await checks.attempt(() => refuseCephOutage(request, reading))
+  // The waits for locks, replication and health may have taken many minutes.
+  if (request.apply && needsHaMaintenance(placement))
+    await checks.attempt(async () => refuseDisarmedHa(node, await request.queryHaState()))
   // A plan without the guests would claim that none is affected.
   if (placed === undefined) return { operations: [], readRecord: () => earlier, listDown: () => earlier?.down ?? [] }
   const operations = [

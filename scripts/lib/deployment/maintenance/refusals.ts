@@ -2,6 +2,7 @@
 import { createRunRefusedError } from '../../failure.ts'
 import { isStopped } from '../proxmox/guest-power.ts'
 import type { PveClusterGuestSummary } from '../proxmox/guests.ts'
+import type { HostFacts } from '../state/facts.ts'
 import { describeOlderTarget } from '../upkeep/node-releases.ts'
 import type { MaintenanceRequest } from './request.ts'
 
@@ -13,8 +14,7 @@ export function refuseUnfinishedUpdate({ facts }: MaintenanceRequest): void {
 }
 
 /** A disarmed HA ignores the request for maintenance mode, and moves no guest (pve-ha-manager 5.2.0, Manager.pm). */
-export function refuseDisarmedHa({ facts, node }: MaintenanceRequest): void {
-  const state = facts.get(node)?.ha
+export function refuseDisarmedHa(node: string, state: HostFacts['ha'] | undefined): void {
   if (state === 'unknown')
     throw createRunRefusedError(
       'maintenance-blocked',
