@@ -335,6 +335,11 @@ const tested: GuardTable['tested'] = {
   'deployment/host/wait-for-job': [
     ['waitForAptJob', 'apt: waiting for a job that never ends fails after 12 hours'],
   ],
+  'deployment/maintenance/changed-guests': [
+    ['drainNode: refuseStuckVms', 'a VM that halts after the guests were listed'],
+    ['clearHostForReboot', 'a node is not rebooted while a guest keeps starting'],
+    ['planMaintenanceStart: guests-still-running', 'a node is not called safe to power off if a guest starts'],
+  ],
   'deployment/maintenance/deploy': [
     ['preflightChecks: refuseClusterChangesInMaintenance', 'a deployment skips the guests of a node in maintenance'],
     ['inspectAndCheckHosts: refuseNewMaintenance', 'a deployment skips the guests of a node in maintenance'],
@@ -346,7 +351,7 @@ const tested: GuardTable['tested'] = {
     ['runMaintenance: refuseIfStopped', 'an interrupted start or end stops only where'],
     ['placeHaGuests', 'an HA guest that fits on no other node blocks a start unless its outage is accepted'],
     ['planMaintenanceEnd: refuseReturnToOlderVersion', 'no guest migrates to an older'],
-    ['planMaintenanceStart', 'if it would stop quorate'],
+    ['planMaintenanceStart: refuseOwnInterruption', 'if it would stop quorate'],
     ['refuseCephOutage', 'noout is set on the node'],
     ['refuseUnfinishedUpdate', 'while HA is disarmed or unknown'],
     ['refuseDisarmedHa: is unknown on', 'while HA is disarmed or unknown'],
@@ -391,7 +396,6 @@ const tested: GuardTable['tested'] = {
   'deployment/maintenance/guest-states': [
     ['refuseStuckVms', 'a VM in any other state keeps its node from going down'],
     ['listGuestsToDrain: refuseStuckVms', 'a VM in any other state keeps its node from going down'],
-    ['drainNode: refuseStuckVms', 'a VM that halts while the packages are installed'],
   ],
   'deployment/proxmox-cluster/backup-keys': [
     ['chooseBackup: refuseMissingKey(guest, requested', 'a restore names the key'],

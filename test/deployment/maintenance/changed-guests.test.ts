@@ -104,4 +104,75 @@ test('a maintenance does not start if HA was disarmed during its checks', async 
   assert.equal(cluster.changes, [])
 })
 
+/** The double throws if a node reboots under a guest. A reboot does not start idle. */
+for (const [name, what, change, expected] of [
+  ['idle', 'was started', { status: 'running' }, 'idle running on pve1'],
+  ['idle', 'was started by HA', { status: 'running', hastate: 'started' }, 'idle running on pve1 started'],
+  ['web', 'has left HA and was migrated to it', { node: 'pve1', hastate: '' }, 'web running on pve1'],
+] as const) {
+  test(`a resumed update drains the node again if ${name} ${what}`, async () => {
+    const cluster = createClusterDouble()
+    cluster.setup.stuck.add('cache')
+    assert.ok((await cluster.update()).failure)
+    cluster.setup.stuck.clear()
+    changeGuest(cluster, name, change)
+    assert.equal([(await cluster.update()).failure, describeGuest(cluster, name)], [null, expected])
+    assert.equal([cluster.changes.includes('pve1 restart'), cluster.state.haMaintenance.size], [true, 0])
+  })
+
+  test(`an update drains the node again if ${name} ${what} just before the reboot`, async () => {
+    for (const moment of ['enable pve1', '"kernel"']) {
+      const cluster = createClusterDouble()
+      const { failure } = await cluster.update(actAfter(cluster, moment, () => changeGuest(cluster, name, change)))
+      assert.equal(
+        [failure, describeGuest(cluster, name), cluster.changes.includes('pve1 restart')],
+        [null, expected, true],
+        moment,
+      )
+    }
+  })
+}
+
+test("a node leaves HA's maintenance mode although its last HA guest has left HA", async () => {
+  const cluster = createClusterDouble()
+  for (const name of ['gpu', 'shop']) changeGuest(cluster, name, { hastate: '' })
+  const leave = () => changeGuest(cluster, 'web', { node: 'pve1', hastate: '' })
+  assert.is((await cluster.update(actAfter(cluster, 'enable pve1', leave))).failure, null)
+  assert.equal([describeGuest(cluster, 'web'), cluster.state.haMaintenance.size], ['web running on pve1', 0])
+})
+
+test('a node is not rebooted while a guest keeps starting, even if the cluster lists it as stopped', async () => {
+  const cluster = createClusterDouble()
+  const { commands } = cluster.request
+  const query: typeof commands.query = (host, args) =>
+    args.join(' ') === 'pct status 112'
+      ? Promise.resolve({ exit: 0, stdout: 'status: running', stderr: '' })
+      : commands.query(host, args)
+  const { failure } = await cluster.update({ commands: { ...commands, query } })
+  assertFailure(failure, 'guests-still-running', ['keep starting: 112'])
+  assert.not.match(cluster.changes.join(), 'pve1 restart')
+})
+
+test('a node is not called safe to power off if a guest starts during the last checks', async () => {
+  const cluster = createClusterDouble()
+  const checkGroupHealth: Cluster['request']['checkGroupHealth'] = (groups) => {
+    // Only the last check of the node itself comes after the handover of its router.
+    if (groups[0]?.id === 'pve1' && !cluster.state.routers.has('pve1'))
+      changeGuest(cluster, 'idle', { status: 'running' })
+    return Promise.resolve(null)
+  }
+  const { failure, state } = await cluster.run('start', { checkGroupHealth })
+  assertFailure(failure, 'guests-still-running', ['112'])
+  assert.is(state, 'starting')
+})
+
+test('a VM that halts after the guests were listed prevents the reboot', async () => {
+  const cluster = createClusterDouble()
+  const halt = () => changeGuest(cluster, 'cache', { type: 'qemu', status: 'io-error' })
+  assertFailure((await cluster.update(actAfter(cluster, 'isCleared', halt))).failure, 'guests-still-running', [
+    'io-error',
+  ])
+  assert.not.match(cluster.changes.join(), /stopall|restart/)
+})
+
 test.run()

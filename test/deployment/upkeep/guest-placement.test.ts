@@ -59,7 +59,8 @@ function createCluster({
       )
     if (args[0] === 'ip') return { ...reply(''), exit: Number(args.at(-1) === 'vmbr9' && host === 'pve2') }
     const line = args.join(' ')
-    if (/^(?:qm|ha-manager)|stopall.*101/.test(line)) seen.calls.push(line.replace(/ --(?:online|force).*/, ''))
+    if (/^(?:qm (?!status)|ha-manager)|stopall.*101/.test(line))
+      seen.calls.push(line.replace(/ --(?:online|force).*/, ''))
     if (migrationError !== undefined && seen.calls.at(-1) === maintenance('enable')) {
       if (args[1] === 'crm-command') return reply('')
       if (line.includes('/tasks')) {

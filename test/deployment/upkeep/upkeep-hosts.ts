@@ -94,6 +94,7 @@ export function createFakeUpkeepHosts(archive: Versions) {
   }
   const respond = (host: string, args: readonly string[]) => {
     if (args.includes('storage.cfg')) return `\n==> ${args.slice(4).join('\n\n==> ')}\n`
+    if (args[1] === 'status') return `status: ${guests.find(({ vmid }) => String(vmid) === args[2])?.status}`
     if (args[0] !== 'program') return args[0] === 'sh' ? script(host, args.slice(4)) : JSON.stringify(proxmox(args))
     if (args[1] !== undefined) state.done.push(`${host} program ${(hosts[host]!.has['program'] = args[1])}`)
     return hosts[host]!.has['program'] ?? '1'

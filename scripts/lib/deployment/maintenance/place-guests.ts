@@ -5,7 +5,7 @@ import { cacheQueries } from '../proxmox/pvesh.ts'
 import { readPmxcfsFiles } from '../proxmox/read-files.ts'
 import { querySpareMemoryBytes, rankNodesBySpareMemory } from '../proxmox/spare-memory.ts'
 import type { MaintenanceRecord } from '../state/maintenance-record.ts'
-import { listGuestsToDrain, listMigrationCandidates } from '../upkeep/drain-node.ts'
+import { listGuestsToDrain, listMigrationCandidates, mergeDrainedGuests } from '../upkeep/drain-node.ts'
 import { findMigrationTarget, listHaTargetsByGuest } from '../upkeep/migration-targets.ts'
 import { refuseLackOfMemory } from './refusals.ts'
 import type { MaintenanceRequest } from './request.ts'
@@ -47,13 +47,8 @@ export async function placeGuests(request: MaintenanceRequest, earlier?: Mainten
     const to = await findMigrationTarget(request, guest, moves)
     if (to !== null) moves.push({ guest, to })
   }
-  const managed = [...new Set([...(earlier?.managed ?? []), ...found.managed])].filter(
-    (vmid) => !found.guests.includes(vmid),
-  )
   return {
-    managed: managed.filter(isMovable),
-    guests: [...new Set([...(earlier?.guests ?? []), ...found.guests, ...managed.filter((vmid) => !isMovable(vmid))])],
-    unmovable: [...unmovable],
+    ...mergeDrainedGuests(earlier, { ...found, unmovable: [...unmovable] }),
     usesHaMaintenance:
       earlier?.usesHaMaintenance === true || (all.some(({ ha }) => ha !== '') && !(await isInHaMaintenance(request))),
     running,

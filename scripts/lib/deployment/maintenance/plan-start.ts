@@ -19,7 +19,8 @@ import {
 import { listDependantsToStop, listMigrationDependants, planDependantShutdown } from '../upkeep/drain-dependants.ts'
 import { migrateAway, planHaMaintenance, shutDownGuests } from '../upkeep/drain-node.ts'
 import { needsHaMaintenance, waitUntilNoGuestMatches, type GuestOperation } from '../upkeep/guest-operations.ts'
-import { requireHostCanGoDown } from '../upkeep/health-gates.ts'
+import { listRunningVmids } from '../upkeep/guest-status.ts'
+import { adviseToRunAgain, requireHostCanGoDown, rollingUpdateAbortedError } from '../upkeep/health-gates.ts'
 import { addDependantsToMigration } from '../upkeep/migrate-drained-guest.ts'
 import { hostRunsProxmox, queryCurrentNodeOfEachGuest } from '../upkeep/survey-updates.ts'
 import {
@@ -111,16 +112,19 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
       ['check', 'checked', 'that it is empty, and that all groups work without it'],
       typicalTime('healthCheck'),
       async () => {
+        const problem = `guests are still running on ${node}`
         if (runsProxmox)
-          await waitUntilNoGuestMatches(
-            request,
-            node,
-            `guests are still running on ${node}`,
-            60,
-            (guest) => guest.node === node && !isStopped(guest),
-          )
+          await waitUntilNoGuestMatches(request, node, problem, 60, (guest) => guest.node === node && !isStopped(guest))
         await requireHostCanGoDown(request, node)
         await waitUntilCephCanSpareNode(request, node, { isRepair: true })
+        // A guest may have been started during these waits.
+        const running = runsProxmox ? await listRunningVmids(request, node) : []
+        if (running.length > 0)
+          throw rollingUpdateAbortedError(
+            'guests-still-running',
+            `${problem}: ${running.join(', ')}`,
+            adviseToRunAgain(request),
+          )
         await record.save({ state: 'active', down: listDown(record.current.dependants) })
       },
     ),

@@ -74,6 +74,22 @@ export async function listGuestsToDrain(
 }
 
 /**
+ * Adds the guests that are running on the node now to those of an earlier list, which may have been moved or stopped
+ * already. A guest that has joined or left HA changes its list.
+ */
+export function mergeDrainedGuests(
+  earlier: DrainedGuests | undefined,
+  found: DrainedGuests,
+): Required<Pick<DrainedGuests, 'managed' | 'guests' | 'unmovable'>> {
+  const unmovable = [...new Set([...(earlier?.unmovable ?? []), ...(found.unmovable ?? [])])]
+  const notManaged = [...found.guests, ...unmovable.map(parseHaResourceVmid)]
+  const haGuests = [...new Set([...(earlier?.managed ?? []), ...found.managed])]
+  const managed = haGuests.filter((vmid) => !notManaged.includes(vmid))
+  const all = new Set([...(earlier?.guests ?? []), ...found.guests, ...haGuests])
+  return { managed, guests: [...all].filter((vmid) => !managed.includes(vmid)), unmovable }
+}
+
+/**
  * HA migrates a guest regardless of the state of its replicas. Without a healthy replica, the migration copies all
  * disks or fails.
  */
@@ -176,7 +192,7 @@ export async function drainNode(
   saveDependants: DependantsRecord['save'] = () => Promise.resolve(),
 ): Promise<void> {
   const isStillRunningHere = (guest: PveClusterGuestSummary) =>
-    guest.node === node && !isStopped(guest) && guests.includes(guest.vmid)
+    guest.node === node && !isStopped(guest) && guest.ha === '' && guests.includes(guest.vmid)
   await waitForKnownGuestStatus(request, node)
   const running = (await listGuestsOnNode(request.commands, node)).filter(isStillRunningHere)
   refuseStuckVms(running)

@@ -1,6 +1,6 @@
 /** Waits until the status of a node's guests is known, and explains why a guest did not start, stop or migrate. */
 import { FailureError } from '../../failure.ts'
-import { adviseOnHaltedVm, isStuck } from '../proxmox/guest-power.ts'
+import { adviseOnHaltedVm, isStopped, isStuck, queryGuestPower } from '../proxmox/guest-power.ts'
 import { listClusterGuests, queryNewestGuestTask, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { truncateOutput } from '../host/truncate-output.ts'
 import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
@@ -21,6 +21,19 @@ export function waitForKnownGuestStatus(request: HostDowntimeRequest, node: stri
     },
     'guest-status-unknown',
   )
+}
+
+/**
+ * Returns the VMIDs of the guests that are not stopped. Asks the node about each one, because the cluster's list can be
+ * ten seconds old. That takes a second per guest, so it reads the list again afterwards.
+ */
+export async function listRunningVmids({ commands }: HostDowntimeRequest, node: string): Promise<readonly number[]> {
+  const running = new Set<number>()
+  for (const guest of await listClusterGuests(commands, node))
+    if (guest.node === node && !isStopped(await queryGuestPower(commands, guest))) running.add(guest.vmid)
+  for (const guest of await listClusterGuests(commands, node))
+    if (guest.node === node && !isStopped(guest)) running.add(guest.vmid)
+  return [...running]
 }
 
 /** The node would stop such a VM by force, and what it has not yet written would be lost. */

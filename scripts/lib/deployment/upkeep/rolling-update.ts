@@ -34,7 +34,7 @@ import {
   queryUnpackagedProgramVersions,
   type HostPendingUpdatesReport,
 } from './survey-updates.ts'
-import { KernelBootFailedError, completeHostUpdate, beginHostUpdate } from './update-and-trial-boot.ts'
+import { KernelBootFailedError, completeHostUpdate, beginHostUpdate, recordNewGuests } from './update-and-trial-boot.ts'
 
 /** The document that --json prints. */
 export interface RollingUpdateOutcome {
@@ -124,6 +124,7 @@ async function resumeUnfinishedUpdates(request: RollingUpdateRequest, plans: Hos
     }
     const current = await refreshStorageUsers(request)
     await runGuestOperations(current, await planLeftDependantStart(current, host))
+    await recordNewGuests(current, host)
     await requireHostCanGoDown(current, host)
     await completeAndRecordUpdate(current, plans, plan)
   }

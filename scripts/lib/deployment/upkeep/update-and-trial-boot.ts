@@ -3,10 +3,12 @@
  * healthy. An update cannot be rolled back, so every step is idempotent, and a run that finds an unfinished update
  * repeats it.
  */
+import { isDeepStrictEqual } from 'node:util'
 import { findBackupInterval } from '../../../../renderers/shared/model/backup-interval.ts'
 import { FailureError, type Failure } from '../../failure.ts'
 import { backUpGuest } from '../proxmox-guests/back-up-guest.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
+import { listGuestsOnNode } from '../proxmox/guests.ts'
 import { removeNooutFromNode, setNooutOnNode } from './ceph-noout.ts'
 import { findCephPackageRisks } from './ceph-releases.ts'
 import { mustRebootWaitForCephRestarts } from './ceph-restarts.ts'
@@ -27,12 +29,18 @@ import {
   rollingUpdateAbortedError,
   waitUntilHostIsReady,
 } from './health-gates.ts'
-import { planDependantShutdown, planDependantStart, type DependantsRecord } from './drain-dependants.ts'
-import { drainNode, enterHaMaintenance, listGuestsToDrain } from './drain-node.ts'
-import { runGuestOperations } from './guest-operations.ts'
+import {
+  listDependantsToStop,
+  planDependantShutdown,
+  planDependantStart,
+  type DependantsRecord,
+} from './drain-dependants.ts'
+import { drainNode, enterHaMaintenance, listGuestsToDrain, mergeDrainedGuests } from './drain-node.ts'
+import { needsHaMaintenance, runGuestOperations } from './guest-operations.ts'
+import { listRunningVmids } from './guest-status.ts'
 import { returnGuestsToNode } from './return-guests.ts'
 import { pinNicNames } from './nic-names.ts'
-import type { HostUpdateProgressRecord, UnfinishedHostUpdate } from './update-progress-record.ts'
+import type { DrainedGuests, HostUpdateProgressRecord, UnfinishedHostUpdate } from './update-progress-record.ts'
 import {
   includesKernelUpdate,
   updatesMayRenameNics,
@@ -51,6 +59,8 @@ import {
 import { isInMaintenanceWindow } from './maintenance-window.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { listGuestsDownWithHost } from './affected-guests.ts'
+
+const maxDrainAttempts = 3
 
 /**
  * Checks the preconditions and marks the update as started. Changes nothing on the host except its record of the
@@ -86,6 +96,19 @@ export async function beginHostUpdate(
   })
 }
 
+/** Adds the guests that were started on the node, or migrated to it, since the run that began its update. */
+export async function recordNewGuests(request: RollingUpdateRequest, host: string): Promise<void> {
+  if (!hostRunsProxmox(request, host)) return
+  const { progress, boot } = await queryUpdateAndKernelStatus(request, host)
+  if (progress.turn === undefined || hasRebootedForUpdate(progress.turn, boot)) return
+  const turn = addGuestsToUpdate(progress.turn, await listGuestsToDrain(request, host, false))
+  if (!isDeepStrictEqual(turn, progress.turn)) await saveHostUpdateProgress(request, host, { ...progress, turn })
+}
+
+function hasRebootedForUpdate(turn: UnfinishedHostUpdate, boot: string): boolean {
+  return turn.kernel !== undefined && boot !== turn.boot
+}
+
 /**
  * Returns the host's status after the update. Throws a FailureError if the host is not healthy; the update then stays
  * marked as unfinished.
@@ -99,7 +122,7 @@ export async function completeHostUpdate(
     throw rollingUpdateAbortedError('upkeep-state-lost', `/var/lib/quorate/upkeep/note is missing on ${host}`)
   // Any reboot since the update began has stopped the host's guests.
   const turn = boot === progress.turn.boot ? progress.turn : { ...progress.turn, isCleared: true }
-  const hasRestarted = turn.kernel !== undefined && boot !== turn.boot
+  const hasRestarted = hasRebootedForUpdate(turn, boot)
   if (!hasRestarted) await enterHaMaintenance(request, host, turn)
   await installUpdates(request, host, progress, turn)
   const drained = (hasRestarted ? undefined : await rebootWithTrialKernel(request, host, turn)) ?? turn
@@ -168,23 +191,7 @@ async function rebootWithTrialKernel(
   }
   await waitUntilCephCanSpareNode(request, host, { isRepair: true })
   if (status.newKernel !== null) await pinNicNames(request, host)
-  let cleared = { ...before, isCleared: true }
-  const save = () => saveHostUpdateProgress(request, host, { ...status.progress, turn: cleared })
-  const record: DependantsRecord = {
-    recorded: before.dependants ?? [],
-    save(dependants) {
-      cleared = { ...cleared, dependants }
-      return save()
-    },
-  }
-  if (hostRunsProxmox(request, host)) {
-    await save()
-    await drainNode(request, host, cleared, (dependants) => record.save(dependants))
-  } else await runGuestOperations(request, [planDependantShutdown(host, () => [], record)])
-  const turn = { ...cleared, boot: status.boot, kernel: status.newKernel ?? status.runningKernel }
-  await requireHostCanGoDown(request, host)
-  await setNooutOnNode(request, host, await waitUntilCephCanSpareNode(request, host, { isRepair: true }))
-  await saveHostUpdateProgress(request, host, { ...status.progress, turn })
+  const turn = await clearHostForReboot(request, host, status, before)
   request.reportProgress(host, `rebooting: ${status.restart.join('; ')}`)
   await runUpdateScriptActionOnHost(request, host, 'restart', turn.kernel)
   request.reportProgress(
@@ -203,6 +210,76 @@ async function rebootWithTrialKernel(
   )
   await requireHealthyAfterChange(request, host, turn, 'after its reboot')
   return turn
+}
+
+/**
+ * Moves or stops every guest that the reboot would harm, and records the reboot. Guests may start or arrive during any
+ * of the waits, so it begins again until its last look finds none.
+ */
+async function clearHostForReboot(
+  request: RollingUpdateRequest,
+  host: string,
+  { progress, boot, newKernel, runningKernel }: HostUpdateAndKernelStatus,
+  before: UnfinishedHostUpdate,
+): Promise<UnfinishedHostUpdate & { readonly kernel: string }> {
+  const isProxmoxNode = hostRunsProxmox(request, host)
+  let cleared: UnfinishedHostUpdate = { ...before, isCleared: true }
+  const save = (turn: UnfinishedHostUpdate) => saveHostUpdateProgress(request, host, { ...progress, turn })
+  const saveDependants: DependantsRecord['save'] = (dependants) => save((cleared = { ...cleared, dependants }))
+  for (let attempt = 1; ; attempt += 1) {
+    if (isProxmoxNode) {
+      const found = await listGuestsToDrain(request, host)
+      const known = [...cleared.guests, ...cleared.managed]
+      if ([...found.guests, ...found.managed].some((vmid) => !known.includes(vmid)))
+        await requireHostCanGoDown(request, host)
+      await save((cleared = addGuestsToUpdate(cleared, found)))
+      if (needsHaMaintenance(found)) await enterHaMaintenance(request, host, cleared)
+      await drainNode(request, host, cleared, saveDependants)
+    } else {
+      const record = { recorded: cleared.dependants ?? [], save: saveDependants }
+      await runGuestOperations(request, [planDependantShutdown(host, () => [], record)])
+    }
+    await requireHostCanGoDown(request, host)
+    await setNooutOnNode(request, host, await waitUntilCephCanSpareNode(request, host, { isRepair: true }))
+    const turn = { ...cleared, boot, kernel: newKernel ?? runningKernel }
+    await save(turn)
+    const running = await listGuestsHarmedByReboot(request, host, cleared)
+    if (running.length > 0 && attempt < maxDrainAttempts) {
+      request.reportProgress(host, `started meanwhile: ${running.join(', ')}`)
+      // The cluster's list needs ten seconds to show them.
+      await request.clock.sleep(15_000)
+      continue
+    }
+    if (running.length > 0)
+      throw rollingUpdateAbortedError(
+        'guests-still-running',
+        `${host} was not rebooted, because guests keep starting: ${running.join(', ')}`,
+        'find out what starts them, stop that, and run "quorate upkeep --apply" again',
+      )
+    return turn
+  }
+}
+
+/** The VMIDs of the running guests that are on the host, or would lose a storage with it. */
+async function listGuestsHarmedByReboot(
+  request: RollingUpdateRequest,
+  host: string,
+  { guests }: DrainedGuests,
+): Promise<readonly number[]> {
+  if (!hostRunsProxmox(request, host))
+    return (await listDependantsToStop(request, host, [], [])).map(({ vmid }) => vmid)
+  const staying = (await listGuestsOnNode(request.commands, host))
+    .map(({ vmid }) => vmid)
+    .filter((vmid) => guests.includes(vmid))
+  const dependants = await listDependantsToStop(request, host, staying, [])
+  return [...new Set([...dependants.map(({ vmid }) => vmid), ...(await listRunningVmids(request, host))])]
+}
+
+function addGuestsToUpdate(turn: UnfinishedHostUpdate, found: DrainedGuests): UnfinishedHostUpdate {
+  const { unmovable, ...lists } = mergeDrainedGuests(turn, found)
+  const merged = { ...turn, ...lists, ...(unmovable.length > 0 && { unmovable }) }
+  // The node must leave HA's maintenance mode even if its last HA guest has left HA.
+  return needsHaMaintenance(turn) && !needsHaMaintenance(merged) ? { ...merged, usesHaMaintenance: true } : merged
 }
 
 /**

@@ -42,6 +42,8 @@ export interface UnfinishedHostUpdate {
    * listed in `guests`. Absent if there are none.
    */
   readonly unmovable?: readonly string[]
+  /** Set if the node goes into HA's maintenance mode even if it has no HA guests. */
+  readonly usesHaMaintenance?: boolean
   /** The guests that are stopped because they would lose a storage. Absent if there are none. */
   readonly dependants?: readonly Dependant[]
   /** By name, the planned versions of programs that are not installed from a package. */
@@ -57,10 +59,8 @@ export interface UnfinishedHostUpdate {
 /** The guests that a drain moves or stops. */
 export interface DrainedGuests extends Pick<
   UnfinishedHostUpdate,
-  'guests' | 'managed' | 'unmovable' | 'dependants' | 'isCleared'
+  'guests' | 'managed' | 'unmovable' | 'usesHaMaintenance' | 'dependants' | 'isCleared'
 > {
-  /** Set if the node goes into HA's maintenance mode even if it has no HA guests. */
-  readonly usesHaMaintenance?: boolean
   /** The VMIDs of the guests that an administrator has shut down on another node. They return, but are not started. */
   readonly leftStopped?: readonly number[]
 }
