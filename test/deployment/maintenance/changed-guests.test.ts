@@ -38,6 +38,8 @@ for (const [name, what, change, expected] of [
   ['web', 'has left HA and was shut down', { hastate: '', status: 'stopped' }, 'web stopped on pve1'],
   ['cache', 'has joined HA', { hastate: 'started' }, 'cache running on pve1 started'],
   ['cache', 'was destroyed', 'destroyed', undefined],
+  ['shop', 'has left HA', { hastate: '' }, 'shop running on pve1'],
+  ['shop', 'is kept stopped by HA', { hastate: 'stopped' }, 'shop stopped on pve1 stopped'],
 ] as const)
   test(`a maintenance ends although ${name} ${what}`, async () => {
     const cluster = createClusterDouble()
@@ -173,6 +175,14 @@ test('a VM that halts after the guests were listed prevents the reboot', async (
     'io-error',
   ])
   assert.not.match(cluster.changes.join(), /stopall|restart/)
+})
+
+test('a guest that joins HA before it is shut down for its storage runs again afterwards', async () => {
+  const cluster = createClusterDouble()
+  const join = () => changeGuest(cluster, 'app', { hastate: 'started' })
+  assertFailure((await cluster.run('start', actAfter(cluster, '--vms 131', join))).failure, 'dependant-not-stopped')
+  assert.equal([(await cluster.run('start')).failure, (await cluster.run('end')).failure], [null, null])
+  assert.is(describeGuest(cluster, 'app'), 'app running on pve3 started')
 })
 
 test.run()

@@ -16,7 +16,8 @@ import {
   queryNewestGuestTask,
   type PveClusterGuestSummary,
 } from '../proxmox/guests.ts'
-import { describeHaError, doesHaKeepStopped, doesHaLetRun, formatHaResourceId } from '../proxmox/ha-states.ts'
+import { describeHaError, doesHaKeepStopped, doesHaLetRun } from '../proxmox/ha-states.ts'
+import { setHaState } from '../proxmox/set-ha-state.ts'
 import { listNodeStorages } from '../proxmox/storages.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 
@@ -93,8 +94,10 @@ export function mergeDependants(
 ): readonly Dependant[] {
   const order = listStorageUsers(lab)
   const position = (guest: Dependant) => order.findIndex(({ vmid }) => vmid === guest.vmid)
-  const added = running.filter(({ vmid, node }) => !recorded.some((each) => each.vmid === vmid && each.node === node))
-  return [...recorded, ...added].toSorted((a, b) => position(a) - position(b))
+  const isSame = (a: Dependant, b: Dependant) => a.vmid === b.vmid && a.node === b.node
+  const kept = recorded.map((guest) => running.find((each) => isSame(each, guest) && each.isHa) ?? guest)
+  const added = running.filter((guest) => !recorded.some((each) => isSame(each, guest)))
+  return [...kept, ...added].toSorted((a, b) => position(a) - position(b))
 }
 
 /** Stops them in reverse order, never by force. HA ignores them meanwhile, because it kills a VM that is slow to stop. */
@@ -158,15 +161,17 @@ async function stopDependant(tools: DependantTools, node: string, dependant: Dep
   let guest = await findClusterGuestByVmid(commands, node, vmid)
   if (guest === undefined) return null
   if (isHa) {
-    await runCommand(tools, node, ['ha-manager', 'set', formatHaResourceId(guest), '--state', 'ignored'])
+    await setHaState(commands, node, vmid, 'ignored')
     const blocker = await wait(tools, waitSeconds.ha, `HA to release ${name}`, async () => {
-      guest = (await findClusterGuestByVmid(commands, node, vmid)) ?? guest
-      return guest?.ha === '' ? null : 'HA has not released it'
+      guest = await findClusterGuestByVmid(commands, node, vmid)
+      return guest === undefined || guest.ha === '' || doesHaKeepStopped(guest) ? null : 'HA has not released it'
     })
-    if (blocker !== null) return blocker
+    if (blocker !== null || guest === undefined) return blocker
   }
   const power = await queryGuestPower(commands, guest)
   if (isStopped(power)) return null
+  // stopall would tell HA to keep it stopped. The next run records that HA manages it.
+  if (guest.ha !== '') return 'it has meanwhile joined HA'
   tools.reportProgress(name, 'shutting down, because its storage is about to be unavailable')
   await wakeIfPaused(tools, { ...power, node: guest.node, type: guest.type, vmid })
   // stopall uses the guest's own shutdown timeout, and exits with 0 even if the guest keeps running.
@@ -182,22 +187,28 @@ async function startDependant(
   { name, vmid, storages, isHa }: Dependant,
   storageSeconds: number,
 ): Promise<string | null> {
-  const guest = await findClusterGuestByVmid(tools.commands, node, vmid)
+  const findGuest = async () => {
+    const found = await findClusterGuestByVmid(tools.commands, node, vmid)
+    return found === undefined || doesHaKeepStopped(found) ? undefined : found
+  }
+  let guest = await findGuest()
   if (guest === undefined) return null
   if (guest.node === tools.nodeInMaintenance)
     return `${guest.node} is in maintenance until "quorate maintenance end ${guest.node} --apply"`
   if (!(await queryGuestPower(tools.commands, guest)).isRunning) {
     const blocker = await wait(tools, storageSeconds, `the storage of ${name}`, async () => {
+      guest = await findGuest()
+      if (guest === undefined) return null
       const found = await listNodeStorages(tools.commands, guest.node)
       const offline = found.find(({ id, isActive }) => storages.includes(id) && !isActive)
       return offline === undefined ? null : `the storage "${offline.id}" is not active on ${guest.node}`
     })
-    if (blocker !== null) return blocker
+    if (blocker !== null || guest === undefined) return blocker
     tools.reportProgress(name, `starting on ${guest.node}`)
     const tool = guest.type === 'lxc' ? 'pct' : 'qm'
     await runCommand(tools, guest.node, [tool, 'start', String(vmid)])
   }
-  if (isHa) await runCommand(tools, node, ['ha-manager', 'set', formatHaResourceId(guest), '--state', 'started'])
+  if (isHa) await setHaState(tools.commands, node, vmid, 'started')
   return null
 }
 
