@@ -19,7 +19,6 @@ import type { HostFacts } from '../state/facts.ts'
 import { readLiveGuestSettings } from '../state/live-guest-settings.ts'
 import { findPartsAwaitingPackages, listFailedParts, listUnfinishedGuests } from '../state/retried-work.ts'
 import { findUnmanagedRunningServiceParts } from '../state/running-parts.ts'
-import { pmxcfsInstanceIdsByHost } from '../state/pmxcfs-sharing.ts'
 import { fileSerialNumbersByPath } from '../state/survey.ts'
 import type { RolloutState } from '../step/rollout-state.ts'
 import {
@@ -28,7 +27,7 @@ import {
   type TargetVsHostsComparison,
 } from './compare-with-hosts.ts'
 import { planHostCommits } from './host-commits.ts'
-import { planSafeRolloutOrThrow, type RolloutPlannerInput } from './plan-or-refuse.ts'
+import { observeHosts, planSafeRolloutOrThrow, type RolloutPlannerInput } from './plan-or-refuse.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
 import type { DeploymentRun } from './run.ts'
 
@@ -130,8 +129,7 @@ function toPlannerInput(
     observed: {
       completedManualServices,
       liveGuestSettings: readLiveGuestSettings(facts, target, assessment.changes),
-      pmxcfsByHost: pmxcfsInstanceIdsByHost(facts),
-      stoppedGuests: [...(run.progress.stoppedGuests?.keys() ?? [])],
+      ...observeHosts(run, facts),
       existingHosts: [...inspected, ...listExistingGuests(facts, target)],
       failedParts: listFailedParts(run, facts, assessment.changes),
       unfinishedGuests: listUnfinishedGuests(facts, target),

@@ -7,6 +7,8 @@ import type { RolloutPlannerOptions } from '../../rollout/planner-options.ts'
 import { acceptAllOutagesHint } from '../../rollout/refusals.ts'
 import type { RolloutPlanRefusal } from '../../rollout/rollout.ts'
 import { adviseToStart } from '../proxmox-guests/stopped-guests.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { pmxcfsInstanceIdsByHost } from '../state/pmxcfs-sharing.ts'
 import type { DeploymentRun } from './run.ts'
 
 export interface RolloutPlannerInput {
@@ -15,37 +17,44 @@ export interface RolloutPlannerInput {
   readonly after: LabRendering
   readonly changes: readonly FileChange[]
   /** What the planner can only learn from the hosts. */
-  readonly observed: Pick<
-    RolloutPlannerOptions,
-    | 'completedManualServices'
-    | 'pmxcfsByHost'
-    | 'existingHosts'
-    | 'liveGuestSettings'
-    | 'failedParts'
-    | 'unfinishedGuests'
-    | 'partsAwaitingPackages'
-    | 'stoppedGuests'
-  >
+  readonly observed: Required<Pick<RolloutPlannerOptions, 'pmxcfsByHost' | 'stoppedGuests'>> &
+    Pick<
+      RolloutPlannerOptions,
+      | 'completedManualServices'
+      | 'existingHosts'
+      | 'liveGuestSettings'
+      | 'failedParts'
+      | 'unfinishedGuests'
+      | 'partsAwaitingPackages'
+      | 'undoneSteps'
+    >
+}
+
+type PlanningRun = Pick<DeploymentRun, 'renderers' | 'without' | 'acceptOutage' | 'postponeRestarts' | 'deployLast'>
+
+/** The observations without which a rollout, or its rollback, would write to the wrong nodes or start a guest. */
+export function observeHosts(
+  { progress }: Pick<DeploymentRun, 'progress'>,
+  facts: ReadonlyMap<string, HostFacts>,
+): RolloutPlannerInput['observed'] {
+  return { pmxcfsByHost: pmxcfsInstanceIdsByHost(facts), stoppedGuests: [...(progress.stoppedGuests?.keys() ?? [])] }
+}
+
+export function planRolloutOnHosts(
+  { renderers, deployLast: last, acceptOutage, without: lost, postponeRestarts = false }: PlanningRun,
+  { before, after, changes, observed }: RolloutPlannerInput,
+): RolloutPlannerResult {
+  return planRollout(before, after, changes, renderers, { last, acceptOutage, lost, postponeRestarts, ...observed })
 }
 
 /** Runs the planner. Throws a FailureError if no safe order exists. */
 export function planSafeRolloutOrThrow(
-  request: Pick<
-    DeploymentRun,
-    'progress' | 'renderers' | 'without' | 'acceptOutage' | 'postponeRestarts' | 'deployLast'
-  >,
-  { before, after, changes, observed }: RolloutPlannerInput,
+  request: PlanningRun & Pick<DeploymentRun, 'progress'>,
+  input: RolloutPlannerInput,
 ): Extract<RolloutPlannerResult, { readonly kind: 'rollout' }> {
-  const { renderers, deployLast, acceptOutage, without: lost, postponeRestarts = false } = request
-  const result = planRollout(before, after, changes, renderers, {
-    last: deployLast,
-    acceptOutage,
-    lost,
-    postponeRestarts,
-    ...observed,
-  })
+  const result = planRolloutOnHosts(request, input)
   if (result.kind === 'rollout') return result
-  const members = listRenderedAvailabilityGroups(before)
+  const members = listRenderedAvailabilityGroups(input.before)
     .filter(({ id }) => result.refusals.some(({ group }) => group === id))
     .flatMap((group) => group.members.map(({ host }) => host))
   const starts = [...(request.progress.stoppedGuests ?? [])].flatMap(([name, guest]) =>

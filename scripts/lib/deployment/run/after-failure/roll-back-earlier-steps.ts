@@ -6,7 +6,6 @@ import { isSshdPath } from '../../../../../renderers/shared/access-paths.ts'
 import type { FileChange } from '../../../bundle/file-change.ts'
 import { listRenderedFileChanges } from '../../../bundle/compare.ts'
 import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
-import { planRollout } from '../../../rollout/plan.ts'
 import { mergeSameHostStepsInWave } from '../../../rollout/steps/merge-steps.ts'
 import { listIrreversibleChanges } from '../../../rollout/steps/rollback.ts'
 import type { Rollout, Step } from '../../../rollout/rollout.ts'
@@ -19,6 +18,7 @@ import {
   type RolloutFailure,
 } from '../exit-code.ts'
 import { retryStuckGuestRollbacks, isRollbackBlockedByGuestIpChange } from './readdressed-guests.ts'
+import { observeHosts, planRolloutOnHosts } from '../plan-or-refuse.ts'
 import type { StepWrapper } from '../restart-storage-server.ts'
 import { findStopReason, isStop } from '../stop.ts'
 import { executeRollout } from '../waves.ts'
@@ -206,14 +206,9 @@ async function planRollback(
   const lost = [...state.lost]
   const withAssumedState = (rendering: LabRendering) =>
     addAssumedServiceParts(rendering, state.target, state.running, lost)
-  const { renderers, deployLast, acceptOutage, postponeRestarts = false } = run
-  const result = planRollout(withAssumedState(current), withAssumedState(before), changes, renderers, {
-    last: deployLast,
-    acceptOutage,
-    lost,
-    postponeRestarts,
-    undoneSteps: confirmed,
-  })
+  const observed = { ...observeHosts(run, state.facts), undoneSteps: confirmed }
+  const input = { before: withAssumedState(current), after: withAssumedState(before), changes, observed }
+  const result = planRolloutOnHosts({ ...run, without: lost }, input)
   if (result.kind === 'refused')
     return `there is no safe order for a rollback (${result.refusals.map(({ why: reason }) => reason).join('; ')})`
   const { facts } = await inspectHostsConcurrently(run.session, { ...state.target, hosts: current.hosts }, [

@@ -20,12 +20,13 @@ export function refuseUnreviewedRollout(
   // The reviewed plan was made without contacting the nodes, so it could not know whether they share /etc/pve, which
   // guests exist, or what settings they have.
   const { pmxcfsByHost, existingHosts, completedManualServices } = input.observed
+  const unobserved = { completedManualServices, pmxcfsByHost: {}, stoppedGuests: [] }
   const variants = [
     input.observed,
-    { completedManualServices, existingHosts, pmxcfsByHost },
-    { completedManualServices, existingHosts },
-    { completedManualServices, pmxcfsByHost },
-    { completedManualServices },
+    { ...unobserved, existingHosts, pmxcfsByHost },
+    { ...unobserved, existingHosts },
+    { ...unobserved, pmxcfsByHost },
+    unobserved,
   ] as RolloutPlannerInput['observed'][]
   if (
     variants.some(
