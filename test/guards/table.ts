@@ -553,6 +553,7 @@ const tested: GuardTable['tested'] = {
   ],
   'deployment/proxmox-guests/relocation': [
     ['waitOrThrow', 'leaves the guest where it was'],
+    ['requireLogin', 'a renamed guest that refuses the login'],
     ['waitOrFail', 'a VM that does not start again'],
     ['planGuestMigrationsAndRenames: refusal.why', 'does not rename a member of etcd'],
     ['planGuestMigrationsAndRenames: node-excluded', 'a guest does not migrate to a node that is excluded from the run'],

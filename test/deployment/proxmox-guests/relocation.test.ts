@@ -24,6 +24,7 @@ import { docker, everydayLab, planEdit, wiki } from '../../review/everyday-lab.t
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
+import { createSshLoginError } from '../../../scripts/lib/deployment/ssh/connect-errors.ts'
 import { hostFilePath, startTestBench } from '../bench.ts'
 import { renderGuestLab } from '../labs/guest-lab.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
@@ -173,6 +174,20 @@ test('a VM that does not start again after its rename is a failure', () => {
     migrateOrRenameGuest(runFor(target), { query: answer, run: answer }, facts, relocation),
     'guest-relocation-timeout',
     ['docs has not started again'],
+  )
+})
+
+test('a renamed guest that refuses the login is a failure, with the advice of the refusal', () => {
+  const facts = factsOf(oldVm, renamedVm)
+  const hosts = { ...renamedVm.hosts, docs: { ...renamedVm.hosts['docs']!, os: 'other' as const } }
+  const refusal = createSshLoginError('docs', '192.0.2.7', 'root', { level: 'client-authentication' })
+  const session = { ...fakeSession(() => Promise.reject(refusal)), reconnect() {} }
+  const answer = () => Promise.resolve({ exit: 0, stdout: '', stderr: '' })
+  const relocation = { ...findRenamedOrMovedGuests(facts, renamedVm)[0]!, live, restarts: false }
+  const run = runFor({ ...renamedVm, hosts }, { session })
+  return migrateOrRenameGuest(run, { query: answer, run: answer }, facts, relocation).then(
+    () => assert.unreachable('it succeeded'),
+    (error: Error) => assert.match(error.message, /docs is unreachable: .*authorized_keys on docs/),
   )
 })
 

@@ -164,7 +164,9 @@ test('a restored guest that refuses the login is not backed up, and the next run
   withBackedUpLab(async (bench) => {
     await bench.loseWiki()
     bench.sh('wiki', 'mv root/.ssh/authorized_keys keys; touch root/.ssh/authorized_keys')
-    assert.equal([(await bench.restore()).results, bench.listJobVmids()], [['wiki guest-unreachable'], '120'])
+    const { results, guests } = await bench.restore()
+    assert.equal([results, bench.listJobVmids()], [['wiki guest-unreachable'], '120'])
+    assert.match(guests[0]?.failure?.next ?? '', /^add the public key to ~root\/.ssh\/authorized_keys on wiki.*--identity/)
     bench.sh('wiki', 'mv keys root/.ssh/authorized_keys')
     assertRecovered(await bench.restore(), ['wiki restored'])
   }))

@@ -4,7 +4,6 @@ import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Clock } from '../clock.ts'
 import type { DeployEventListener } from '../event.ts'
-import { runBatchedHostCommands } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 import { disableHostKeyRegeneration } from './vm-host-keys.ts'
 import { listCreationChecks, type NewGuestBackupPolicy } from './creation-checks.ts'
@@ -21,8 +20,9 @@ import {
 } from '../host/client/proxmox-guests.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
-import { doublingPauses, pollUntil } from '../host/poll-until.ts'
+import { doublingPauses } from '../host/poll-until.ts'
 import { waitForHostJob } from '../host/wait-for-job.ts'
+import { waitForLogin } from '../host/wait-for-login.ts'
 
 export interface GuestCreationContext {
   readonly session: Session
@@ -37,7 +37,7 @@ const startOverAdvice =
 /** Allows for downloading a template of several hundred MiB over a slow link. */
 const creationTimeoutMs = 1_800_000
 /** The time to wait for a new guest's sshd, which generates its keys at the first boot. */
-const bootTimeoutMs = 180_000
+const bootSeconds = 180
 /** A container takes some seconds, so it is polled more often than a download or a VM's first boot. */
 const creationPauseMs = (count: number): number => doublingPauses(100, count < 40 ? 500 : 2000)(count)
 
@@ -153,41 +153,17 @@ function describeGuestState(guest: GuestCreationPlan, fact: GuestCreationRecord 
   return `${formatGuestLabel(guest)} exists on ${fact.node}${lock}`
 }
 
-/** Retries, because the guest's sshd generates its keys at the first boot. */
-async function waitForSsh(
-  { session, clock, keepLease }: GuestCreationContext,
-  host: string,
-  guest: GuestCreationPlan,
-): Promise<void> {
-  const logIn = async (): Promise<FailureError | null> => {
-    session.reconnect(host)
-    try {
-      await runBatchedHostCommands(host, session, [['true']])
-      return null
-    } catch (error) {
-      if (!(error instanceof FailureError)) throw error
-      return error
-    }
-  }
-  const error = await pollUntil(clock, {
-    awaited: `the new guest ${host} to accept SSH connections`,
-    poll: logIn,
-    isDone: (found) => found === null,
-    deadline: clock.now() + bootTimeoutMs * timeoutFactor(session, host),
-    pauseMs: doublingPauses(200, 1000),
-    beforePause: keepLease,
-  })
-  if (error === null) return
+async function waitForSsh(tools: GuestCreationContext, host: string, guest: GuestCreationPlan): Promise<void> {
+  const problem = await waitForLogin(tools, host, { seconds: bootSeconds, awaitsKeys: guest.tool === 'qm' })
+  if (problem === null) return
   const now = `${formatGuestLabel(guest)} is running on ${guest.node}`
   const pin = guest.tool === 'qm' ? `; if its host key is not known, pin it: quorate trust ${host}=SHA256:…` : ''
-  const next = `correct the network settings in guests/${host}.yaml, or open the guest's console on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again; ${startOverAdvice}; ${ifOnlyTooSlow}`
-  throw guestError(
-    'guest-unreachable',
-    host,
-    `${host} was created but is unreachable: ${error.failure.what}`,
-    now,
-    next,
-  )
+  const openConsole = `open the guest's console on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}`
+  const next =
+    problem.next === null
+      ? `correct the network settings in guests/${host}.yaml, or ${openConsole}${pin}; then deploy again; ${startOverAdvice}; ${ifOnlyTooSlow}`
+      : `${problem.next}; then deploy again; to ${openConsole}; ${startOverAdvice}`
+  throw guestError('guest-unreachable', host, `${host} was created but is unreachable: ${problem.what}`, now, next)
 }
 
 function guestError(code: FailureCode, host: string, what: string, now: string, next: string): FailureError {

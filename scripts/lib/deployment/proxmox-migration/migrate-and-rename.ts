@@ -12,6 +12,7 @@ import { migrateGuest, formatMigrateCommand } from '../proxmox/migrate-guest.ts'
 import { isRunningUnderOldName } from './unfinished-renames.ts'
 import { disableHostKeyRegeneration } from '../proxmox-guests/vm-host-keys.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
+import { waitForLogin } from '../host/wait-for-login.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import type { LockedDeploymentRun, DeploymentRun } from '../run/run.ts'
 import type { GuestRenameOrMove } from '../state/guest-edits.ts'
@@ -99,7 +100,7 @@ export async function migrateOrRenameGuest(
   await (restarts ? withDependantsStopped({ run, commands }, node, host, relocate) : relocate())
   const destination = needsMove ? guest.node : node
   run.session.reconnect(host)
-  if (facts.has(host) && isServing) await waitForLogin(run, commands, host)
+  if (facts.has(host) && isServing) await requireLogin(run, host)
   await waitForHealth(`the services of ${host} are not healthy on ${destination}`, 180)
 }
 
@@ -127,17 +128,10 @@ async function renameAndMigrate(
   if (needsMove) await migrateGuest(tools, { guest: live, name: host, to: guest.node })
 }
 
-async function waitForLogin(run: RelocatingRun, commands: HostCommandRunner, host: string): Promise<void> {
-  await waitOrFail('guest-unreachable', run, host, `${host} is unreachable`, 300, () =>
-    commands.query(host, ['true']).then(
-      () => null,
-      (error: unknown) => {
-        if (!(error instanceof FailureError)) throw error
-        run.session.reconnect(host)
-        return error.failure.what
-      },
-    ),
-  )
+async function requireLogin(run: RelocatingRun, host: string): Promise<void> {
+  const problem = await waitForLogin(run, host, { seconds: 300 })
+  if (problem === null) return
+  throw stoppedError('guest-unreachable', host, `${host} is unreachable: ${problem.what}`, problem.next)
 }
 
 async function waitOrFail(
@@ -157,10 +151,10 @@ async function waitOrFail(
     },
     { problem: what },
   )
-  if (reason === null) return
-  const now = `the run stopped at ${host}`
-  throw new FailureError(
-    { code, what: `${what}: ${reason}`, where: host, now, next: `fix the problem and deploy again; ${ifOnlyTooSlow}` },
-    4,
-  )
+  if (reason !== null) throw stoppedError(code, host, `${what}: ${reason}`, null)
+}
+
+function stoppedError(code: FailureCode, host: string, what: string, advice: string | null): FailureError {
+  const next = advice === null ? `fix the problem and deploy again; ${ifOnlyTooSlow}` : `${advice}; then deploy again`
+  return new FailureError({ code, what, where: host, now: `the run stopped at ${host}`, next }, 4)
 }

@@ -12,7 +12,7 @@ import { typicalTime } from '../../rollout/typical-times.ts'
 import { markGuestsAsCreated, writeVendorFiles } from '../host/client/proxmox-guests.ts'
 import { configureRestoredGuest, writeRecoveryRecords, type RecoveryRecord } from '../host/client/recovery.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
-import { runBatchedHostCommands } from '../host/probe.ts'
+import { waitForLogin } from '../host/wait-for-login.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
 import { isLabBackupJob, listJobsCoveringGuest } from '../proxmox-cluster/config/backup-coverage.ts'
 import { readPveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
@@ -180,22 +180,21 @@ async function waitUntilUsable(
   { session, commands, clock, target }: RestoreContext,
   { name, node, serves = [] }: OrderedGuest,
 ): Promise<void> {
-  const wait = (awaited: string, findBlocker: () => Promise<string | null>) =>
-    pollUntilNoBlockerRemains(clock, bootSeconds * timeoutFactor(session, name), findBlocker, awaited)
-  const logIn = async () => {
-    session.reconnect(name)
-    await runBatchedHostCommands(name, session, [['true']])
-    return null
-  }
-  const problem = target.hosts[name]?.parts.length === 0 ? null : await wait(`${name} to accept SSH connections`, logIn)
+  const hasFiles = target.hosts[name]?.parts.length !== 0
+  const problem = hasFiles ? await waitForLogin({ session, clock }, name, { seconds: bootSeconds }) : null
   if (problem !== null) {
-    const next = `check its console on ${node}; if its host key is not known, pin it with "quorate trust ${name}"; then run again; ${ifOnlyTooSlow}`
-    throw createRunRefusedError('guest-unreachable', `${name} is running, but unreachable: ${problem}`, name, next)
+    const next =
+      problem.next === null
+        ? `check its console on ${node}; if its host key is not known, pin it with "quorate trust ${name}"; then run again; ${ifOnlyTooSlow}`
+        : `${problem.next}; then run again`
+    throw createRunRefusedError('guest-unreachable', `${name} is running, but unreachable: ${problem.what}`, name, next)
   }
   if (serves.length === 0) return
-  await wait(
-    `the storages that ${name} serves`,
+  await pollUntilNoBlockerRemains(
+    clock,
+    bootSeconds * timeoutFactor(session, name),
     async () =>
       (await listNodeStorages(commands, node)).find(({ id, isActive }) => serves.includes(id) && !isActive)?.id ?? null,
+    `the storages that ${name} serves`,
   )
 }
