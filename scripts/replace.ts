@@ -117,5 +117,7 @@ function toDeployOptions(
 ): DeployCommandOptions {
   const { positionals: _node, offForGood: _isOff, ...shared } = options
   const wholeLab = { only: [], cells: [], keep: false, artifacts: [], json: false }
-  return { ...shared, ...wholeLab, without, acceptKey: replacedKeyIds, outerCommand: 'replace' }
+  const unreachable = without.filter((host) => !options.without.includes(host))
+  const skipReasons = Object.fromEntries(unreachable.map((host) => [host, 'unreachable']))
+  return { ...shared, ...wholeLab, without, skipReasons, acceptKey: replacedKeyIds, outerCommand: 'replace' }
 }

@@ -33,7 +33,7 @@ import { loadDeploySecrets } from './deploy-secrets.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 
 export interface DeployCommandOptions
-  extends HostCommandOptions, TimeLimitOptions, Pick<DeployRequest, 'outerCommand'> {
+  extends HostCommandOptions, TimeLimitOptions, Pick<DeployRequest, 'outerCommand' | 'skipReasons'> {
   readonly apply: boolean
   /** Deploy this revision instead of the working tree. */
   readonly at?: string
@@ -61,6 +61,8 @@ export interface DeployCommandOptions
   readonly artifacts: readonly string[]
   /** For a command that adds the duration of this dry run to its own. */
   readonly onEstimate?: (estimate: DurationEstimate) => void
+  /** For a command that prints the failure itself, once it knows its own exit code. */
+  readonly deferFailure?: (print: (exit: ExitCode) => void) => void
 }
 
 /**

@@ -4,6 +4,7 @@ import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import type { DeployEvent } from '../lib/deployment/event.ts'
 import type { DeployOutcome } from '../lib/deployment/outcome.ts'
 import type { DeploymentGitRefs } from '../lib/deployment/run/git-refs.ts'
+import type { ExitCode } from '../lib/failure.ts'
 import { createDeployProgressFormatter, formatDeploymentOutcome } from '../lib/review/text/deployment-text.ts'
 import { formatRolloutPlan } from '../lib/review/text/rollout-text.ts'
 import { readableColumns } from '../lib/wrap-lines.ts'
@@ -18,6 +19,7 @@ interface OutputOptions {
   readonly json: boolean
   readonly apply: boolean
   readonly onEstimate?: (estimate: DurationEstimate) => void
+  readonly deferFailure?: (print: (exit: ExitCode) => void) => void
 }
 
 export interface DeployProgressPrinter {
@@ -61,10 +63,17 @@ export async function createDeployProgressPrinter(
   }
 }
 
-function printDeployOutcome(outcome: DeployOutcome, { json, apply }: OutputOptions, terminal: TerminalOutput): void {
+function printDeployOutcome(outcome: DeployOutcome, options: OutputOptions, terminal: TerminalOutput): void {
+  const { json, apply, deferFailure = (print) => print(outcome.exit) } = options
   if (json) terminal.out(`${JSON.stringify(sortKeysDeep(outcome), null, 2)}\n`)
   else if (outcome.failure === null) terminal.out(formatDeploymentOutcome(outcome, apply))
-  if (outcome.failure !== null) terminal.note(formatDeploymentOutcome(outcome, apply))
+  const { failure } = outcome
+  if (failure === null) return
+  deferFailure((exit) => {
+    // The command has changed more than its deployment knows of.
+    const now = exit === outcome.exit ? failure.now : `in the deployment, ${failure.now}`
+    terminal.note(formatDeploymentOutcome({ ...outcome, exit, failure: { ...failure, now } }, apply))
+  })
 }
 
 /**

@@ -15,7 +15,7 @@ import {
 import type { RestoreChoices } from '../lib/deployment/proxmox-recovery/restore-context.ts'
 import { surveyGuests } from '../lib/deployment/proxmox-recovery/survey-guests.ts'
 import { findMaintenance } from '../lib/deployment/state/find-maintenance.ts'
-import { createCliUsageError, type ExitCode } from '../lib/failure.ts'
+import { createCliUsageError, FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatRecoveryOutcome } from '../lib/review/text/recovery-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 import type { HostConnectorAndClock } from './host-transport.ts'
@@ -59,6 +59,8 @@ export async function loadRecoveryTools(
   const patches =
     git === null || commit === null ? [] : await git.addedAndDeletedFiles(`${revisionRequest.labPath || '.'}/guests`)
   const guests = (target.guestOrder ?? []).map(({ name }) => name)
+  // The error of a deployment is printed last, with the exit code of the whole command.
+  let printFailure: ((exit: ExitCode) => void) | null = null
   const onNodes: RecoveryTools['onNodes'] = (work, { apply } = options) =>
     onHosts(
       async (lock, session, facts) => {
@@ -71,7 +73,10 @@ export async function loadRecoveryTools(
         )
       },
       { apply, without: [...without, ...guests] },
-    )
+    ).catch((error: unknown) => {
+      if (error instanceof FailureError) printFailure?.(error.exit)
+      throw error
+    })
   let deployments = 0
   const estimates: DurationEstimate[] = []
   return {
@@ -80,7 +85,9 @@ export async function loadRecoveryTools(
     survey: () => onNodes((_context, survey) => Promise.resolve(survey), { apply: false }),
     async deploy(unrestored, createEmpty) {
       const skipped = [...without, ...unrestored.map(({ name }) => name)]
-      const exit = await deployLab(
+      const lost = unrestored.filter(({ name }) => !without.includes(name))
+      printFailure = null
+      return await deployLab(
         {
           ...wholeLab,
           ...options,
@@ -90,20 +97,26 @@ export async function loadRecoveryTools(
           override: deployments++ === 0 ? (options.override ?? []) : [],
           adopt: command === 'rebuild',
           without: skipped,
+          skipReasons: Object.fromEntries(lost.map(({ name }) => [name, 'not restored yet'])),
           unrestoredVmids: command === 'rebuild' ? unrestored.map(({ vmid }) => vmid) : [],
           createEmpty,
           outerCommand: command,
           onEstimate: (estimate) => void estimates.push(estimate),
+          deferFailure(print) {
+            printFailure = (exit) => {
+              print(exit)
+              terminal.note(describeHowToResume(command, skipped))
+            }
+          },
           json: false,
         },
         { ...terminal, out: (text) => terminal.note(text) },
         transport,
       )
-      if (exit !== 0) terminal.note(describeHowToResume(command, skipped))
-      return exit
     },
     finish(result) {
       const exit = toRecoveryExitCode(result)
+      printFailure?.(exit)
       const isPlan = !options.apply && exit === 0
       const outcome = isPlan ? { ...result, estimate: estimateRecovery(target.lab, result.guests, estimates) } : result
       const document = sortKeysDeep({ format: 1, lab: target.lab, exit, ...outcome })

@@ -72,6 +72,8 @@ export interface DeployRequest extends StopConditions {
   readonly replacementNode?: string
   /** The command that runs this deployment, if it is not `deploy`. Advice omits the options that it lacks. */
   readonly outerCommand?: 'restore' | 'rebuild' | 'replace'
+  /** Why that command has added hosts to `without`. The others there were named by the user. */
+  readonly skipReasons?: PerHost<string>
   /** The digest of the reviewed rollout. Any other rollout is refused. Null if there was no review. */
   readonly reviewed: string | null
   /** The hosts' SSH routes before this deployment. Needed if an address is about to change. */

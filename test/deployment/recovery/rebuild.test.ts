@@ -33,6 +33,28 @@ test('rebuild restores every guest in order, also after a first attempt with the
     assertRecovered(await bench.rebuild(), ['wiki already-restored', 'shop already-restored'])
   }))
 
+test('a resumed rebuild whose deployment fails restores the other guests, and ends with that one error', () =>
+  withNewNodes(async (bench) => {
+    bench.write('pve2', 'run/sim/fails-to-restore', 'no space left on device')
+    assert.equal((await bench.rebuild()).results, ['wiki restored', 'shop command-failed'])
+    bench.sh('pve2', 'rm run/sim/fails-to-restore')
+    const probe = [{ title: 'It works', run: ['false'] }]
+    await bench.commit({
+      'services/custom.yaml': JSON.stringify({
+        motd: { title: 'A motd', hosts: ['wiki'], layer: 'monitoring', files: ['/etc/late'], probe },
+      }),
+      'files/wiki/etc/late': 'late\n',
+    })
+    const { exit, deployment, results, printed } = await bench.rebuild()
+    assert.equal([exit, deployment, results], [4, 3, ['wiki already-restored', 'shop restored']], printed)
+    assert.equal(
+      printed.match(/1\/1 failed|\(exit \d\)$|^to resume/gm),
+      ['1/1 failed', '(exit 4)', 'to resume'],
+      printed,
+    )
+    assert.match(printed, /shop +unknown +skipped \(not restored yet\)/)
+  }))
+
 test('nodes that have guests are not rebuilt', () =>
   withBackedUpLab((bench) => assertRefused(bench.rebuild(), 'node-has-guests', ['110 on pve1'])))
 

@@ -37,9 +37,9 @@ export async function rebuildLab(tools: RecoveryTools, request: RebuildRequest):
   }
   const deployment = await tools.deploy(listUnrestored(first), [])
   // Once the cluster is up, a problem in one restored guest must not keep the others down.
-  if (deployment !== 0 && !hasBegun(first)) return { guests: [], deployment }
+  if (deployment === 5 || (deployment !== 0 && !hasBegun(first))) return { guests: [], deployment }
   const nodeFiles = await tools.onNodes((context, survey) => prepareNodes(context, survey, request))
-  const result = await restoreInRounds(tools, request, first)
+  const result = await restoreInRounds(tools, request, first, deployment !== 0)
   return {
     ...result,
     deployment: result.deployment ?? deployment,
@@ -94,6 +94,7 @@ async function restoreInRounds(
   tools: RecoveryTools,
   { apply, createEmpty }: RebuildRequest,
   first: GuestSurvey,
+  hasFailedDeployment: boolean,
 ): Promise<RecoveryOutcome> {
   const describe = (found: GuestWhereabouts) =>
     createEmpty.includes(found.guest.name) ? 'empty' : needsRestore(found) ? 'unchecked' : 'already-restored'
@@ -105,7 +106,7 @@ async function restoreInRounds(
     outcome === 'unchecked' || failure?.code === 'guest-dependency-missing'
   // A dry run assumes that the empty guests will be there.
   const isAwaited = ({ guest }: GuestWhereabouts) => apply || !createEmpty.includes(guest.name)
-  for (;;) {
+  for (let wouldRepeatFailure = hasFailedDeployment; ; wouldRepeatFailure = false) {
     const names = [...outcomes.values()].filter(isWaiting).map(({ guest }) => guest)
     const results =
       names.length === 0
@@ -118,7 +119,9 @@ async function restoreInRounds(
     const creatable = unrestored.filter(
       ({ name, after = [] }) => createEmpty.includes(name) && !after.some(isToRestore),
     )
-    if (creatable.length === 0 && results.every(({ outcome }) => outcome !== 'restored')) return finish(null)
+    const hasRestored = results.some(({ outcome }) => outcome === 'restored')
+    // Only a deployment can create an empty guest, and the failed step may have needed that guest.
+    if (creatable.length === 0 && (wouldRepeatFailure || !hasRestored)) return finish(null)
     const deployment = await tools.deploy(
       unrestored.filter((guest) => !creatable.includes(guest)),
       creatable.map(({ name }) => name),

@@ -202,7 +202,7 @@ function findOutdatedHosts(run: DeploymentOutcomeInput): ReadonlyMap<string, str
 }
 
 function uninspectedHostOutcome(
-  { target, without, progress }: DeploymentOutcomeInput,
+  { target, without, skipReasons = {}, progress }: DeploymentOutcomeInput,
   host: string,
 ): HostDeployOutcome {
   if (progress.maintenance?.skipped.includes(host) === true)
@@ -211,7 +211,8 @@ function uninspectedHostOutcome(
   if (pending === 0) return { outcome: 'unchanged', detail: 'stopped; nothing is pending' }
   if (pending !== undefined)
     return { outcome: 'unchanged', detail: `stopped; ${pluralize(pending, 'change')} pending`, behind: true }
-  if (without.includes(host)) return { outcome: 'unknown', detail: 'skipped (--without)' }
+  const reason = Object.hasOwn(skipReasons, host) ? skipReasons[host] : '--without'
+  if (without.includes(host)) return { outcome: 'unknown', detail: `skipped (${reason})` }
   if (target.hosts[host]?.os === 'other') return { outcome: 'unchanged', detail: 'no login (os: other)' }
   if (target.hosts[host]?.parts.length === 0 && target.hosts[host]?.kind === 'guest') {
     return { outcome: 'unchanged', detail: 'no managed files' }

@@ -38,7 +38,7 @@ export interface LockedDeploymentRun extends DeploymentRun {
 /** The parts of a run that its outcome depends on. */
 export type DeploymentOutcomeInput = Pick<
   DeploymentRun,
-  'target' | 'commit' | 'apply' | 'only' | 'without' | 'progress'
+  'target' | 'commit' | 'apply' | 'only' | 'without' | 'skipReasons' | 'progress'
 >
 
 export interface DeploymentRunProgress {
