@@ -10,7 +10,7 @@ import { mergeOldAndNewSshRoutes } from './lib/deployment/ssh/routes.ts'
 import type { ExitCode } from './lib/failure.ts'
 import { createDeployProgressFormatter } from './lib/review/text/deployment-text.ts'
 import { buildNodeReplacementJsonOutput, formatNodeReplacementReport } from './lib/review/text/replacement-text.ts'
-import { createGitAncestryCheck } from './cli/git-history.ts'
+import { createGitAncestryCheck, openGuestNameHistory } from './cli/git-history.ts'
 import { sshConnectorAndClock, type HostConnectorAndClock } from './cli/host-transport.ts'
 import type { TerminalOutput } from './cli/terminal.ts'
 import { planReplacementOperations } from './lib/deployment/operation-kinds/node-replacement.ts'
@@ -62,6 +62,7 @@ export async function runReplaceNodeCommand(
     target,
     renderers,
     ...(options.at === undefined ? await createGitAncestryCheck(lab, terminal) : {}),
+    ...openGuestNameHistory(lab),
     connect: await transport.connect(mergeOldAndNewSshRoutes(target, {}), { ...options, lab }),
     clock: transport.clock,
     report: (event: Parameters<typeof lines.lines>[0]) => note(lines.lines(event)),

@@ -2,7 +2,10 @@
  * `quorate restore-test`: restores each guest's latest backup next to the original, tests the restored guest and
  * removes it.
  */
+import { resolve } from 'node:path'
+import { runsProxmox } from '../renderers/renderer.ts'
 import { findBackupInterval } from '../renderers/shared/model/backup-interval.ts'
+import { openGuestNameHistory } from './cli/git-history.ts'
 import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from './cli/maintenance-context.ts'
 import { sanitizeForDisplay } from './lib/definition/display-value.ts'
 import { runRestoreTest, type RestoreTestResult } from './lib/deployment/proxmox-restore-test/restore-test.ts'
@@ -41,7 +44,15 @@ export async function runBackupRestoreTestCommand(
   }
   const guests: RestoreTestResult[] = []
   await onHosts(async (context, _session, facts) => {
-    const request = { ...context, ...work, apply, nodeInMaintenance: findMaintenance(facts, lab.hosts)?.node }
+    const nodes = [...facts.keys()].filter((name) => runsProxmox(work.target.hosts[name]))
+    const search = { nodes, ...openGuestNameHistory(resolve(options.lab)) }
+    const request = {
+      ...context,
+      ...work,
+      ...search,
+      apply,
+      nodeInMaintenance: findMaintenance(facts, lab.hosts)?.node,
+    }
     for (const host of hosts) {
       const stop = findStopReason(limit)
       guests.push(stop === null ? await runRestoreTest(request, host) : untestedResult(host.name, stop))

@@ -2,6 +2,7 @@
 import { relative, sep } from 'node:path'
 import type { Renderer } from '../../renderers/renderer.ts'
 import { renderLabOrThrow } from '../lib/bundle/load-lab.ts'
+import { listEarlierGuestNames, type GuestNameHistory } from '../lib/bundle/revisions/earlier-guest-names.ts'
 import { tryRenderLabAtGitRevision } from '../lib/bundle/revisions/render-revision.ts'
 import type { DeployedCommitHistory } from '../lib/deployment/outdated-hosts.ts'
 import { quoratePackageRoot, findRepoRoot } from '../lib/roots.ts'
@@ -35,6 +36,16 @@ function createShallowCloneWarning(git: GitRepository, terminal: Pick<TerminalOu
   return () => (result ??= warn())
 }
 
+/** `folder` is the lab. git runs only once a name is asked for. */
+export function openGuestNameHistory(folder: string): Required<GuestNameHistory> {
+  const readPatches = async () => {
+    const git = await openGitRepository(folder)
+    return git === null || (await git.head()) === null ? [] : await git.addedAndDeletedFiles('guests')
+  }
+  let patches: Promise<readonly string[]> | undefined
+  return { listEarlierNames: async (guest) => listEarlierGuestNames(await (patches ??= readPatches()), guest) }
+}
+
 /** Returns undefined outside a git repository. */
 export async function openGitHistory(
   folder: string,
@@ -48,6 +59,7 @@ export async function openGitHistory(
   const render = (lab: string) => renderLabOrThrow(lab, findRepoRoot(lab), renderers, { note: () => {}, colour: false })
   const warnIfShallow = createShallowCloneWarning(git, terminal, 'whether a host is behind')
   return {
+    ...openGuestNameHistory(folder),
     deployed: await git.deployedCommit(),
     isAncestor: (commit, descendant) => git.isInHistory(commit, descendant),
     async render(revision) {

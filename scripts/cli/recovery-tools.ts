@@ -4,7 +4,6 @@ import { formatDidYouMeanHelp } from '../../renderers/shared/did-you-mean.ts'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
-import { listEarlierGuestNames } from '../lib/bundle/revisions/earlier-guest-names.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
 import { estimateRecovery } from '../lib/deployment/proxmox-recovery/estimate-recovery.ts'
 import {
@@ -18,6 +17,7 @@ import { findMaintenance } from '../lib/deployment/state/find-maintenance.ts'
 import { createCliUsageError, FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatRecoveryOutcome } from '../lib/review/text/recovery-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
+import { openGuestNameHistory } from './git-history.ts'
 import type { HostConnectorAndClock } from './host-transport.ts'
 import { loadHostMaintenanceContext } from './maintenance-context.ts'
 import type { HostCommandOptions } from './options.ts'
@@ -49,15 +49,11 @@ export async function loadRecoveryTools(
 ): Promise<CommandRecoveryTools> {
   const { without = [], before } = options
   const choices = { ...options, ...(before !== undefined && { beforeMs: parseTime(before) }) }
-  const { git, commit, revisionRequest } = await loadRevisionToDeploy(
-    { ...options, lab: resolve(options.lab) },
-    terminal,
-  )
+  const { commit } = await loadRevisionToDeploy({ ...options, lab: resolve(options.lab) }, terminal)
   const { target, onHosts, reportProgress } = await loadHostMaintenanceContext(options, terminal, transport)
   refuseUnknownHostNames(target, without, '--without')
   refuseUnknownGuests(target, [...options.beside, ...options.acceptIncomplete], `quorate ${command}`)
-  const patches =
-    git === null || commit === null ? [] : await git.addedAndDeletedFiles(`${revisionRequest.labPath || '.'}/guests`)
+  const history = openGuestNameHistory(resolve(options.lab))
   const guests = (target.guestOrder ?? []).map(({ name }) => name)
   // The error of a deployment is printed last, with the exit code of the whole command.
   let printFailure: ((exit: ExitCode) => void) | null = null
@@ -67,10 +63,7 @@ export async function loadRecoveryTools(
         const nodeInMaintenance = findMaintenance(facts, target.hosts)?.node
         const context = { ...choices, ...lock, session, target, apply, reportProgress, nodeInMaintenance }
         const survey = await surveyGuests(context, without, command)
-        return await work(
-          { ...context, nodes: survey.nodes, listEarlierNames: (guest) => listEarlierGuestNames(patches, guest) },
-          survey,
-        )
+        return await work({ ...context, nodes: survey.nodes, ...history }, survey)
       },
       { apply, without: [...without, ...guests] },
     ).catch((error: unknown) => {

@@ -170,7 +170,7 @@ export async function queryLabDriftStatus(
     const queries = cacheQueries(commands)
     const [{ guests, rebuild, live }, storageProblems] = await Promise.all([
       probesGroups
-        ? queryGuestsAndBackups(queries, rendering, inspected, pveNodes, wallClock.now(), readSecrets)
+        ? queryGuestsAndBackups(queries, rendering, inspected, pveNodes, wallClock.now(), readSecrets, history)
         : { guests: [], rebuild: null, live: [] },
       mapConcurrently(probesGroups ? pveNodes : [], (fact) => queryStorageProblems(queries, fact)),
     ])

@@ -2,11 +2,12 @@
  * Finds hosts that lack the last deployment because they were reinstalled, restored from a backup or skipped. Their own
  * records show no drift.
  */
+import type { GuestNameHistory } from '../bundle/revisions/earlier-guest-names.ts'
 import { listRenderedFileChanges } from '../bundle/compare.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import type { HostFacts } from './state/facts.ts'
 
-export interface DeployedCommitHistory {
+export interface DeployedCommitHistory extends GuestNameHistory {
   /** The commit that was last deployed to all hosts, as far as this clone knows. */
   readonly deployed: string | null
   isAncestor(commit: string, descendant: string): Promise<boolean>

@@ -11,6 +11,7 @@ import { createDeploymentRun, type DeploymentRun } from './run/run.ts'
 import { inspectHostsBeforeLocking, lockHostsAndStartDeployment } from './run/start.ts'
 import { inspectHostsConcurrently } from './state/survey.ts'
 import { readPmxcfsMembersFile } from './proxmox-cluster/members-file.ts'
+import type { GuestNameHistory } from '../bundle/revisions/earlier-guest-names.ts'
 import { planDeadNodeGuestRescue, type DeadNodeGuestRescuePlan } from './proxmox-cluster/rescue-guests.ts'
 import { refuseIfReplacedNodeStillRuns } from './proxmox-cluster/old-server-check.ts'
 import { checkNodeCanBeReplaced, type ReplacedNodeMembership } from './proxmox-cluster/check-node-replacement.ts'
@@ -24,10 +25,8 @@ import { createLockedContext, resumeEarlierRuns, toRunFailure } from './run/exec
 type SharedRequestKeys =
   'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
 
-export interface NodeReplacementRequest extends Pick<
-  DeployRequest,
-  SharedRequestKeys | 'isInHistory' | 'interruption'
-> {
+export interface NodeReplacementRequest
+  extends Pick<DeployRequest, SharedRequestKeys | 'isInHistory' | 'interruption'>, GuestNameHistory {
   readonly node: string
   /** The administrator confirms that the old server is off and will never boot from its old disks again. */
   readonly isOldServerOff: boolean
@@ -133,7 +132,7 @@ async function inspectReplacement(
     await refuseIfReplacedNodeStillRuns(session, membership, target.hosts[node]?.way.addresses ?? [])
   if (membership.state !== 'joined')
     await refuseRemovingNodesWithCephDaemons(session, [...facts.values()], [node], 'be replaced')
-  const rescue = await planDeadNodeGuestRescue(session, membership, replacedEntries)
+  const rescue = await planDeadNodeGuestRescue(session, membership, replacedEntries, request)
   if (apply && membership.state === 'taken' && !isOldServerOff) throw notConfirmedOffError(node)
   return { membership, ...rescue }
 }

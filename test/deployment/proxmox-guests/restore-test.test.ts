@@ -15,8 +15,8 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 const { lab, rendering } = await renderVariant()
 const common = 'memory: 512\nonboot: 1\nprotection: 1\nhookscript: local:snippets/hook\nnovel: 1\n'
 const originals = {
-  lxc: `${common}rootfs: tank:subvol-101-disk-0,size=8G\nmp0: /srv/live,mp=/srv\ndev0: /dev/dri\nlxc.mount.entry: /srv srv none bind\nnet0: name=eth0,bridge=vmbr1,ip=10.0.1.53/24\n`,
-  'qemu-server': `${common}scsi0: tank:vm-101-disk-0,size=8G\nscsi1: /dev/sdb,backup=0\nscsi2: tank:vm-200-disk-0,backup=0\nargs: -netdev tap\nhostpci0: 01:00\nserial0: /dev/ttyS0\nnet3: virtio,bridge=vmbr1\nipconfig3: ip=10.0.1.53/24\n`,
+  lxc: `hostname: dns1\n${common}rootfs: tank:subvol-101-disk-0,size=8G\nmp0: /srv/live,mp=/srv\ndev0: /dev/dri\nlxc.mount.entry: /srv srv none bind\nnet0: name=eth0,bridge=vmbr1,ip=10.0.1.53/24\n`,
+  'qemu-server': `name: dns1\n${common}scsi0: tank:vm-101-disk-0,size=8G\nscsi1: /dev/sdb,backup=0\nscsi2: tank:vm-200-disk-0,backup=0\nargs: -netdev tap\nhostpci0: 01:00\nserial0: /dev/ttyS0\nnet3: virtio,bridge=vmbr1\nipconfig3: ip=10.0.1.53/24\n`,
 }
 const guestsIn = ({ root }: FakeProxmoxCluster, folder = 'lxc') => readdirSync(`${root}/etc/pve/nodes/pve3/${folder}`)
 
@@ -46,14 +46,14 @@ for (const [folder, original] of Object.entries(originals)) {
       const result = await runTest(cluster)
       assert.equal(result, {
         guest: 'dns1',
-        backup: 'safe:backup/101-1',
+        backup: `safe:backup/vzdump-${folder.replace('-server', '')}-101-1`,
         passed: ['it boots', 'it serves'],
         failure: null,
       })
       assertContract('restore-test', { format: 1, lab: lab.name, guests: [result] })
       assert.match(
         cluster.state()['started']?.['900000000'] ?? '',
-        /^memory: 512\nonboot: 0\nprotection: 0\n\w+: tank:\w+-900000000-disk-0,size=8G\ntags: \S+\n$/,
+        /^\w+: dns1\nmemory: 512\nonboot: 0\nprotection: 0\n\w+: tank:\w+-900000000-disk-0,size=8G\ntags: \S+\n$/,
       )
       assert.match(
         (await runTest(cluster, {}, 'false')).failure?.what ?? '',
@@ -187,7 +187,7 @@ testWithFakeCluster('an unrelated storage that is offline is named, and does not
 })
 
 testWithFakeCluster('an offline storage is named if no backup is found', async (cluster) => {
-  await backedUp(cluster)
+  cluster.write('etc/pve/nodes/pve3/lxc/101.conf', originals.lxc)
   const ask: FakeProxmoxCluster['commands']['query'] = (host, words) =>
     words[2]?.endsWith('/storage') === true
       ? Promise.resolve({ exit: 0, stdout: '[{ "storage": "safe", "content": "backup", "active": 0 }]', stderr: '' })

@@ -4,6 +4,8 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { formatDurationEstimate } from '../../../scripts/lib/review/text/duration-text.ts'
+import type { RestoreTestResult } from '../../../scripts/lib/deployment/proxmox-restore-test/restore-test.ts'
+import { runBackupRestoreTestCommand } from '../../../scripts/restore-test.ts'
 import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
 import { assertRecovered, shopFile, wikiConfig, wikiFile, withBackedUpLab } from './recovery-bench.ts'
 
@@ -97,6 +99,33 @@ test('a backup of another guest is skipped, and one that is damaged or much smal
     assert.is(await choose(), 'backup-storage-unreadable')
   }))
 
+test('restore-test takes the backup that restore would take, also under an earlier name or on another node', () =>
+  withBackedUpLab(async (bench) => {
+    const choose = async (guest: string) => {
+      const { document } = await bench.run<
+        Parameters<typeof runBackupRestoreTestCommand>[0],
+        { guests: RestoreTestResult[] }
+      >(runBackupRestoreTestCommand, { positionals: [guest], apply: false })
+      return document.guests[0]?.failure?.code ?? document.guests[0]?.backup
+    }
+    const name = 'vzdump-lxc-110-moved.tar.zst'
+    bench.sh(
+      'pve1',
+      `cp run/backups/* ../pve2/run/backups/local.${name}; touch -d 2020-01-01 ../pve2/run/backups/local.*`,
+    )
+    bench.sh('pve1', "sed -i 's/^hostname: wiki/hostname: mail/' run/backups/*")
+    assert.is(await choose('wiki'), `local:backup/${name}`)
+    symlinkSync('wiki', join(bench.folders.hosts, 'docs'))
+    await bench.commit({
+      'guests/wiki.yaml': null,
+      'guests/docs.yaml': wikiFile(),
+      'guests/shop.yaml': shopFile({ after: ['docs'] }),
+    })
+    assert.is(await choose('docs'), `local:backup/${name}`)
+    bench.sh('pve2', 'rm run/backups/local.*')
+    assert.is(await choose('docs'), 'backup-not-found')
+  }))
+
 test('surviving volumes block a restore, and are kept through a failed and an interrupted restore with --beside', () =>
   withBackedUpLab(async (bench) => {
     const volumes = bench.readVolumes()
@@ -166,7 +195,10 @@ test('a restored guest that refuses the login is not backed up, and the next run
     bench.sh('wiki', 'mv root/.ssh/authorized_keys keys; touch root/.ssh/authorized_keys')
     const { results, guests } = await bench.restore()
     assert.equal([results, bench.listJobVmids()], [['wiki guest-unreachable'], '120'])
-    assert.match(guests[0]?.failure?.next ?? '', /^add the public key to ~root\/.ssh\/authorized_keys on wiki.*--identity/)
+    assert.match(
+      guests[0]?.failure?.next ?? '',
+      /^add the public key to ~root\/.ssh\/authorized_keys on wiki.*--identity/,
+    )
     bench.sh('wiki', 'mv keys root/.ssh/authorized_keys')
     assertRecovered(await bench.restore(), ['wiki restored'])
   }))

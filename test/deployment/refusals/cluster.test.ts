@@ -164,7 +164,7 @@ test('a timeout of pvesh is not taken for a cluster without running guests or ba
     'exit 124',
     'timed out',
   ])
-  assert.equal((await findNewestGuestBackups(session, ['n1'], ['110'])).queryErrors, [
+  assert.equal((await findNewestGuestBackups(session, ['n1'], [{ vmid: 110, tool: 'pct', name: null }])).queryErrors, [
     'n1: pvesh get /nodes/n1/storage failed (exit 124): timed out after 300 s (too slow; for more time, raise timeoutFactor in lab.yaml)',
   ])
 })
@@ -172,7 +172,11 @@ test('a timeout of pvesh is not taken for a cluster without running guests or ba
 test('a node that does not respond is not taken for one without backups', () => {
   const down = new FailureError({ code: 'host-unreachable', what: 'timed out', where: 'n1', now: '-', next: '-' }, 4)
   const session = fakeSession(() => Promise.reject(down))
-  return assertRefused(findNewestGuestBackups(session, ['n1'], ['110']), 'host-unreachable', ['timed out'])
+  return assertRefused(
+    findNewestGuestBackups(session, ['n1'], [{ vmid: 110, tool: 'pct', name: null }]),
+    'host-unreachable',
+    ['timed out'],
+  )
 })
 
 test('a list of guests that is cut off is not taken for an empty one', () =>

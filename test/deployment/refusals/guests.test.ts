@@ -141,9 +141,12 @@ test('a restore test fails for a guest without a backup', async () => {
 })
 
 test('a backup whose disks have no size is not restored', async () => {
-  const backup = { '--content': [{ volid: 'local:backup/101' }], extractconfig: 'rootfs: local:vm-101-disk-0\n' }
+  const backup = {
+    '--content': [{ volid: 'local:backup/ct/101' }],
+    extractconfig: 'hostname: dns1\nrootfs: local:vm-101-disk-0\n',
+  }
   const failure = await whyNotRestored({ '/cluster/resources': [dns1], ...backup })
-  assertFailure(failure, 'backup-unusable', ['local:backup/101'])
+  assertFailure(failure, 'backup-unusable', ['local:backup/ct/101'])
 })
 
 test.run()

@@ -38,6 +38,7 @@ interface Cluster {
 function createCommands({ guests = [wiki], storageCfg = pbs, content = { safe: [] } }: Cluster): PveQueryRunner {
   const answer = ([program, , path = '', ...rest]: readonly string[]): unknown => {
     if (program === 'pct') return 'status: running\n'
+    if (program === 'pvesm') return `hostname: ${path.endsWith('-other') ? 'other' : 'wiki'}\n`
     if (rest.includes('storage.cfg')) return `\n==> storage.cfg\n${storageCfg}`
     if (program !== 'pvesh') return '\n==> nodes/pve1/qemu-server/900.conf\nname: base\ntemplate: 1\n'
     if (path === '/cluster/resources') return guests
@@ -100,6 +101,12 @@ test('a restore that finds no backup names the storage that it could not list', 
   const search = { commands, nodes: ['pve1'], target: rendering, listEarlierNames: () => [] }
   const { backup: _, ...guest } = rendering.guestOrder![0]!
   return assertRefused(chooseBackup(search, guest, []), 'backup-not-found', ['"safe" is disabled'])
+})
+
+test('the backups of another guest with the same VMID do not count', async () => {
+  const other = backup('safe', 3, { volid: 'safe:backup/ct/110/of-other' })
+  assert.is((await queryStatus({ content: { safe: [other] } })).state, 'none')
+  assert.match((await queryStatus({ content: { safe: [other, backup('safe', 5)] } })).text, 'backed up 5 h ago')
 })
 
 test('backups are unknown if no node answers', async () => {

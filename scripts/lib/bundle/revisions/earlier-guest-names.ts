@@ -1,5 +1,13 @@
 /** Finds the names that a guest had in earlier commits. Pure. */
 
+export interface GuestNameHistory {
+  /** The names that a guest had in earlier commits. */
+  readonly listEarlierNames?: (guest: {
+    readonly name: string
+    readonly vmid: number
+  }) => readonly string[] | Promise<readonly string[]>
+}
+
 /**
  * `patches` add and delete the guests' files, newest first. As in a deployment, a rename is a commit that deletes one
  * file and adds another with the same VMID. A guest that had the VMID before this one was added does not count.

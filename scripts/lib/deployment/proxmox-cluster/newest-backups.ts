@@ -1,6 +1,8 @@
 /** Queries the online nodes for the newest backup of each guest, and for the guests that are running. */
+import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
 import type { Session } from '../host/session.ts'
 import { findUnlistedStorages, listBackups } from '../proxmox/backups.ts'
+import { findGuestBackups, type BackupOwner } from '../proxmox/guest-backups.ts'
 import { listClusterGuests } from '../proxmox/guests.ts'
 import { createPveQueryRunner } from '../proxmox/pvesh.ts'
 
@@ -22,20 +24,23 @@ export interface NewestGuestBackups {
 export async function findNewestGuestBackups(
   session: Session,
   onlineNodes: readonly string[],
-  vmids: readonly string[],
+  guests: readonly BackupOwner[],
+  history?: GuestNameHistory,
 ): Promise<NewestGuestBackups> {
-  if (vmids.length === 0) return { newest: new Map(), queryErrors: [] }
+  if (guests.length === 0) return { newest: new Map(), queryErrors: [] }
   const commands = createPveQueryRunner(session)
-  const catalog = await listBackups(commands, onlineNodes, vmids.map(Number))
-  const { backups } = catalog
-  return {
-    newest: new Map(
-      backups
-        .toReversed()
-        .map(({ vmid, id, isShared, node }) => [String(vmid), { volume: id, node: isShared ? null : node }]),
-    ),
-    queryErrors: (await findUnlistedStorages(commands, catalog, onlineNodes)).map(({ why }) => why),
+  const catalog = await listBackups(
+    commands,
+    onlineNodes,
+    guests.map(({ vmid }) => vmid),
+  )
+  const newest = new Map<string, GuestBackupLocation>()
+  for (const guest of guests) {
+    const [backup] = await findGuestBackups(commands, guest, catalog.backups, history)
+    if (backup !== undefined)
+      newest.set(String(guest.vmid), { volume: backup.id, node: backup.isShared ? null : backup.node })
   }
+  return { newest, queryErrors: (await findUnlistedStorages(commands, catalog, onlineNodes)).map(({ why }) => why) }
 }
 
 /** Lists the VMIDs of the running guests on all nodes of the cluster. Throws a FailureError if the query fails. */

@@ -1,4 +1,6 @@
 /** Finds the guests of a dead node, and moves their configuration files to where they can be used. */
+import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
 import { inspectFilesOnHost } from '../state/inspect.ts'
 import type { Session } from '../host/session.ts'
 import { findNewestGuestBackups, listRunningVmids, type GuestBackupLocation } from './newest-backups.ts'
@@ -36,6 +38,7 @@ export async function planDeadNodeGuestRescue(
   session: Session,
   { node, onlineNodes, state }: ReplacedNodeMembership,
   archivedPaths: readonly string[],
+  lab: GuestNameHistory & { readonly target: LabRendering },
 ): Promise<DeadNodeGuestRescuePlan> {
   const peer = onlineNodes[0] ?? ''
   const read = async (paths: readonly string[]) => {
@@ -74,8 +77,14 @@ export async function planDeadNodeGuestRescue(
   })
   const others = recorded.filter(({ id }) => !found.some((guest) => guest.id === id))
   const guests = [...found, ...others].toSorted((a, b) => Number(a.id) - Number(b.id))
-  const lost = guests.filter(({ recoverability }) => recoverability.kind === 'lost').map(({ id }) => id)
-  const { newest, queryErrors } = await findNewestGuestBackups(session, onlineNodes, lost)
+  const lost = guests
+    .filter(({ recoverability }) => recoverability.kind === 'lost')
+    .map(({ id, kind }) => ({
+      vmid: Number(id),
+      tool: kind === 'lxc' ? ('pct' as const) : ('qm' as const),
+      name: lab.target.guestOrder?.find(({ vmid }) => vmid === Number(id))?.name ?? null,
+    }))
+  const { newest, queryErrors } = await findNewestGuestBackups(session, onlineNodes, lost, lab)
   return { guests: guests.map((guest) => ({ ...guest, backup: newest.get(guest.id) ?? null })), queryErrors }
 }
 

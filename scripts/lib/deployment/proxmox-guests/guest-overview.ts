@@ -2,6 +2,7 @@
 import { runsProxmox } from '../../../../renderers/renderer.ts'
 import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { rateBackups, type BackupRating, type BackupState } from '../proxmox-recovery/rate-backups.ts'
@@ -11,6 +12,7 @@ import {
   type RebuildReadiness,
   type SecretsReader,
 } from '../proxmox-recovery/rebuild-readiness.ts'
+import { findGuestBackups, selectBackupsByVmid } from '../proxmox/guest-backups.ts'
 import { queryGuestPower } from '../proxmox/guest-power.ts'
 import { listClusterGuests } from '../proxmox/guests.ts'
 import { describeHaError } from '../proxmox/ha-states.ts'
@@ -59,12 +61,19 @@ export async function queryGuestsAndBackups(
   nodes: readonly HostFacts[],
   now: number,
   readSecrets?: SecretsReader,
+  history?: GuestNameHistory,
 ): Promise<GuestsAndBackups> {
   const found = await findGuests(commands, target, inspection, nodes)
   if (found.length === 0) return { guests: [], rebuild: null, live: [] }
   const absentNodes = [...inspection.unreachable.keys()].filter((host) => runsProxmox(target.hosts[host]))
   const evidence = await queryRebuildEvidence(commands, target, nodes, absentNodes, readSecrets)
-  const rated = found.map((guest) => ({ ...guest, ...guest.row, rating: rateBackups(guest, evidence, now) }))
+  const rated = await mapConcurrently(found, async (guest) => {
+    const owner = { ...guest, name: guest.row.isInLab ? guest.row.name : null }
+    // A node that stops answering now must not end the whole report.
+    const own = await findGuestBackups(commands, owner, evidence.backups, history).catch(nullForFailure)
+    const rating = rateBackups(guest, own ?? selectBackupsByVmid(guest, evidence.backups), evidence, now)
+    return { ...guest, ...guest.row, rating }
+  })
   const labGuests = rated.filter(({ isInLab }) => isInLab)
   return {
     guests: rated.map(({ row, rating }) => addBackups(row, rating)),

@@ -3,7 +3,6 @@ import type { GuestConfigSetting } from '../../../../renderers/shared/formats/pa
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import { createRunRefusedError, FailureError } from '../../failure.ts'
 import { formatGibibytes } from '../../format-bytes.ts'
-import { isNamedAs } from '../proxmox-guests/missing-guests.ts'
 import { createMissingKeyError, markBackupsWithoutKey } from '../proxmox/backup-keys.ts'
 import {
   findUnlistedStorages,
@@ -12,6 +11,7 @@ import {
   type BackupCatalog,
   type StoredBackup,
 } from '../proxmox/backups.ts'
+import { findGuestBackups, selectBackupsByVmid } from '../proxmox/guest-backups.ts'
 import type { RestoreContext } from './restore-context.ts'
 
 export interface ChosenBackup extends StoredBackup {
@@ -29,8 +29,8 @@ export async function chooseBackup(
   const { commands, nodes, backup: wanted, beforeMs = Infinity } = search
   const asked = [...new Set([guest.node, ...nodes])]
   const catalog = await listBackups(commands, asked, [guest.vmid])
-  const type = guest.tool === 'pct' ? /:backup\/(?:ct\/|vzdump-lxc-)/ : /:backup\/(?:vm\/|vzdump-qemu-)/
-  const matching = catalog.backups.filter(({ id, createdAt }) => type.test(id) && createdAt * 1000 < beforeMs)
+  const withVmid = selectBackupsByVmid(guest, catalog.backups)
+  const matching = withVmid.filter(({ createdAt }) => createdAt * 1000 < beforeMs)
   const candidates = await markBackupsWithoutKey(commands, matching[0]?.node ?? guest.node, matching)
   const requested = candidates.find(({ id }) => id === wanted)
   if (requested !== undefined) {
@@ -38,20 +38,17 @@ export async function chooseBackup(
     return { ...requested, config: await readBackupConfig(commands, requested.node, requested.id) }
   }
   refuseUnreadableStorage(catalog, guest, candidates.length === 0 ? [] : offline)
-  const names = [guest.name, ...search.listEarlierNames(guest)]
-  for (const [index, backup] of wanted === undefined ? candidates.entries() : []) {
+  const [backup, ...older] = wanted === undefined ? await findGuestBackups(commands, guest, candidates, search) : []
+  if (backup !== undefined) {
     refuseMissingKey(guest, backup, candidates)
-    const older = candidates.slice(index + 1)
     const config = await readConfigIfIntact(search, guest, backup, older)
-    const name = config.find(({ key }) => key === 'hostname' || key === 'name')?.value
-    if (!names.some((each) => isNamedAs(name, guest.vmid, each))) continue
     refuseShrunkenBackup(guest, backup, older)
     return { ...backup, config }
   }
   throw backupNotFoundError(
     search,
     guest,
-    catalog.backups.filter(({ id }) => type.test(id)),
+    withVmid,
     catalog.storages.some(({ isBackupServer }) => isBackupServer),
     (await findUnlistedStorages(commands, catalog, asked)).map(({ why }) => why),
   )

@@ -30,15 +30,13 @@ export interface BackupRating extends Pick<LiveGuest, 'overdueOn' | 'mayHaveOthe
 /** Allows for a weekly job that the lab does not manage. */
 const defaultMaxAgeHours = 180
 
-/** `now` is in milliseconds. */
+/** `own` is the result of `findGuestBackups`. `now` is in milliseconds. */
 export function rateBackups(
-  { vmid, tool, backup: job }: Pick<OrderedGuest, 'vmid' | 'tool' | 'backup'>,
-  { backups, unlisted, locations, hasKey }: BackupEvidence,
+  { backup: job }: Pick<OrderedGuest, 'backup'>,
+  own: readonly StoredBackup[],
+  { unlisted, locations, hasKey }: BackupEvidence,
   now: number,
 ): BackupRating {
-  // An earlier guest with the same VMID may have left backups.
-  const otherType = tool === 'pct' ? /:backup\/(?:vm\/|vzdump-qemu-)/ : /:backup\/(?:ct\/|vzdump-lxc-)/
-  const own = backups.filter((each) => each.vmid === vmid && each.isUnfinished !== true && !otherType.test(each.id))
   const since = now / 1000 - (job?.maxAgeHours ?? defaultMaxAgeHours) * 3600
   const recent = own.filter((each) => each.createdAt >= since && !each.hasFailedVerification)
   const usable = recent.filter(hasKey)

@@ -3,6 +3,7 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Clock } from '../clock.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
 import type { Session } from '../host/session.ts'
+import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
 import type { StopConditions } from '../run/stop.ts'
 
 export interface RestoreChoices {
@@ -18,7 +19,7 @@ export interface RestoreChoices {
   readonly acceptIncomplete: readonly string[]
 }
 
-export interface RestoreContext extends RestoreChoices, StopConditions {
+export interface RestoreContext extends RestoreChoices, Required<GuestNameHistory>, StopConditions {
   readonly target: LabRendering
   readonly apply: boolean
   readonly session: Session
@@ -27,7 +28,5 @@ export interface RestoreContext extends RestoreChoices, StopConditions {
   /** The nodes that have answered. */
   readonly nodes: readonly string[]
   readonly nodeInMaintenance?: string | undefined
-  /** The names that a guest had in earlier commits. */
-  readonly listEarlierNames: (guest: { readonly name: string; readonly vmid: number }) => readonly string[]
   readonly reportProgress: (host: string, detail: string) => void
 }

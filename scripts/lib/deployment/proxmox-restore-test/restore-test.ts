@@ -12,11 +12,11 @@ import {
   isolateAndStartTestGuest,
   guestCliToolName,
 } from './test-guest.ts'
-import { findRestorableBackup } from './find-backup.ts'
+import { findRestorableBackup, type RestoreTestSearch } from './find-backup.ts'
 import { probeRestoredGuest } from './probe-test-guest.ts'
 import { requireRestoredGuestKeepsRunning } from './watch-other-guest.ts'
 
-export interface RestoreTestRequest extends DeploymentLockContext {
+export interface RestoreTestRequest extends DeploymentLockContext, RestoreTestSearch {
   readonly target: LabRendering
   readonly apply: boolean
   /** A random value that is unique to this run. */
@@ -47,14 +47,19 @@ export async function runRestoreTest(request: RestoreTestRequest, host: Host): P
   try {
     const clusterGuests = await listClusterGuests(commands, host.guest?.node ?? '')
     const guest = findOriginalGuest(host, clusterGuests, target)
-    refuseStartInMaintenance(request.nodeInMaintenance, `the restored ${host.name}`, guest.node)
-    const backup = await findRestorableBackup(commands, guest)
+    const backup = await findRestorableBackup(commands, { ...guest, name: host.name }, request)
+    refuseStartInMaintenance(request.nodeInMaintenance, `the restored ${host.name}`, backup.node)
     result = { ...result, backup: backup.volume }
     if (backup.offline.length > 0)
       reportProgress(host.name, `${backup.offline.join(', ')} is offline and may have a newer backup`)
     if (!request.apply) return result
     const usedVmids = new Set(clusterGuests.map(({ vmid }) => vmid))
-    const testGuest = { ...guest, vmid: firstTestVmid, tag: `${restoreTestTagPrefix}${request.token}` }
+    const testGuest = {
+      ...guest,
+      node: backup.node,
+      vmid: firstTestVmid,
+      tag: `${restoreTestTagPrefix}${request.token}`,
+    }
     while (usedVmids.has(testGuest.vmid)) testGuest.vmid += 1
     reportProgress(host.name, `restoring ${backup.volume} as guest ${testGuest.vmid} on ${testGuest.node}`)
     try {

@@ -180,7 +180,8 @@ match [os.path.basename(sys.argv[0]), *words]:
     case ["vzdump", number, *_]:
         if node_of(number) == HERE:
             need_storage(options["storage"])
-            name = f"{options['storage']}:backup/{number}-{len(state['backups'])}"
+            kind = "lxc" if "/lxc/" in str(guests()[number]) else "qemu"
+            name = f"{options['storage']}:backup/vzdump-{kind}-{number}-{len(state['backups'])}"
             state["backups"][name] = {"volid": name, "vmid": int(number), "ctime": time.time(), "config": read(guests()[number])}
             print(f"INFO: Finished Backup of VM {number} (00:00:01)")
     case ["pvesm", "extractconfig", name]:
