@@ -19,10 +19,10 @@ import { waitUntilNodeAnswers } from './lib/deployment/maintenance/wait-for-node
 import { detectCephForUpdate } from './lib/deployment/upkeep/ceph-access.ts'
 import { addLiveStorageUsers } from './lib/deployment/proxmox/storage-users.ts'
 import { inspectHaState } from './lib/deployment/state/inspect.ts'
-import { createGroupHealthCheck } from './lib/deployment/upkeep/health-gates.ts'
 import { listDebianReleases } from './lib/deployment/upkeep/node-releases.ts'
 import { createCliUsageError, FailureError, type ExitCode } from './lib/failure.ts'
 import { formatMaintenanceReport, type MaintenanceReport } from './lib/review/text/maintenance-text.ts'
+import { createGroupHealthCheck } from './lib/deployment/step/group-health-check.ts'
 
 export interface MaintenanceCommandOptions extends HostMaintenanceCommandOptions {
   /** Positional argument: the node. */

@@ -16,7 +16,7 @@ import {
 } from '../lib/deployment/proxmox-guests/stopped-guests.ts'
 import { inspectLabHosts } from '../lib/deployment/state/inspect-lab.ts'
 import type { HostFacts } from '../lib/deployment/state/facts.ts'
-import { hostsToInspect, inspectHostsConcurrently } from '../lib/deployment/state/survey.ts'
+import { inspectHostsConcurrently } from '../lib/deployment/state/survey.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/deployment/ssh/routes.ts'
 import type { SshAccessOptions } from '../lib/deployment/trust/access.ts'
 import { findRepoRoot } from '../lib/roots.ts'
@@ -26,6 +26,7 @@ import type { InterruptibleOptions } from './options.ts'
 import type { TerminalOutput } from './terminal.ts'
 import { refuseIfPreflightCheckFails } from '../lib/deployment/run/preflight.ts'
 import { timeoutFactor } from '../lib/bundle/timeout-factors.ts'
+import { hostsToInspect } from '../lib/bundle/select-hosts.ts'
 
 export interface HostMaintenanceCommandOptions extends SshAccessOptions, InterruptibleOptions {
   readonly apply: boolean

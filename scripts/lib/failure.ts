@@ -66,3 +66,8 @@ export function createCliUsageError(
   const options = cause === undefined ? undefined : { cause }
   return new FailureError({ code, what, where, now: 'no host was contacted', next }, 2, options)
 }
+
+export function nullForFailure(error: unknown): null {
+  if (error instanceof FailureError) return null
+  throw error
+}

@@ -25,3 +25,20 @@ function pick<T>(map: Readonly<Record<string, T>>, keys: readonly string[]): Rea
   const entries = Object.entries(map).filter(([key]) => wanted.has(key))
   return Object.fromEntries(entries.toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)))
 }
+
+/**
+ * Returns these hosts, sorted, except guests with `os: other`:
+ * - the hosts that get files
+ * - the hosts in `previouslyManaged`, which may still have files
+ * - all nodes, because they store the deployment lock
+ */
+export function hostsToInspect(target: LabRendering, previouslyManaged: readonly string[] = []): readonly string[] {
+  const previous = new Set(previouslyManaged)
+  return Object.values(target.hosts)
+    .filter(({ host, kind, parts, way }) => {
+      const isRelevant = kind === 'node' || parts.length > 0 || previous.has(host)
+      return way.noLogin !== true && way.addresses.length > 0 && isRelevant
+    })
+    .map(({ host }) => host)
+    .toSorted()
+}

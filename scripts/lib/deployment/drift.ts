@@ -17,7 +17,6 @@ import { describeUnitBootProblem, findUnitBootProblems, type UnitDrift } from '.
 import { findBundleFileByPath } from './state/bundle-lookup.ts'
 import type { HostFacts } from './state/facts.ts'
 import type { MaintenanceRecord } from './state/maintenance-record.ts'
-import { describeKilledRunLeftovers } from './run/after-failure/finish-killed-run.ts'
 import {
   describeUbuntuMismatch,
   findDebianReleaseMismatch,
@@ -25,12 +24,7 @@ import {
 } from './run/debian-release-mismatch.ts'
 import type { SshHostConnector } from './ssh/remote.ts'
 import { openMultiHostSshSession, type Session } from './host/session.ts'
-import {
-  buildUnitInspectionQuery,
-  hostsToInspect,
-  inspectHostsConcurrently,
-  type HostInspectionResults,
-} from './state/survey.ts'
+import { buildUnitInspectionQuery, inspectHostsConcurrently, type HostInspectionResults } from './state/survey.ts'
 import { queryPartTasks } from './task-status.ts'
 import { wallClock } from './wall-clock.ts'
 import { createHostCommandRunner } from './host/command-runner.ts'
@@ -53,6 +47,8 @@ import {
   type LiveGuest,
 } from './state/health-findings.ts'
 import { findMaintenance, listHostsDownForMaintenance } from './state/find-maintenance.ts'
+import { hostsToInspect } from '../bundle/select-hosts.ts'
+import { describeKilledRunLeftovers } from './state/killed-run-leftovers.ts'
 
 export interface HostDriftStatus {
   readonly reachable: boolean

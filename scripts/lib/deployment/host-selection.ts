@@ -1,9 +1,15 @@
 /** Implements --only, which limits a run to some hosts and leaves all others unchanged. */
 import type { LabRendering } from '../bundle/rendering.ts'
 import { refuseUnknownHostNames } from '../bundle/unknown-hosts.ts'
-import type { DeployRequest } from './request.ts'
 
-export function isHostSelectedByOnlyOption({ only }: Pick<DeployRequest, 'only'>, host: string): boolean {
+export interface HostSelection {
+  /** The desired state of the hosts. */
+  readonly target: LabRendering
+  /** Limits the run to these hosts. Empty means all hosts. */
+  readonly only: readonly string[]
+}
+
+export function isHostSelectedByOnlyOption({ only }: Pick<HostSelection, 'only'>, host: string): boolean {
   return only.length === 0 || only.includes(host)
 }
 
@@ -12,7 +18,7 @@ export function isHostSelectedByOnlyOption({ only }: Pick<DeployRequest, 'only'>
  * name that is not in the lab.
  */
 export function limitTargetToSelectedHosts(
-  { only, target }: Pick<DeployRequest, 'target' | 'only'>,
+  { only, target }: HostSelection,
   before: LabRendering,
   hosts: Iterable<string>,
 ): LabRendering {

@@ -15,7 +15,6 @@ import {
 } from './run/lease/lease.ts'
 import { refuseIfStopped, type StopConditions } from './run/stop.ts'
 import type { DeployLeaseHolder } from './host/client/lease.ts'
-import { describeKilledRunLeftovers } from './run/after-failure/finish-killed-run.ts'
 import type { SshHostConnector } from './ssh/remote.ts'
 import { openMultiHostSshSession, type Session } from './host/session.ts'
 import { findStuckRollbackProblem } from './state/stuck-rollback.ts'
@@ -27,6 +26,7 @@ import { previewHostStateRemoval, removeQuorateStateFromHost } from './host/clie
 import { refuseOtherGuestNames } from '../bundle/unknown-hosts.ts'
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import { mergeOldAndNewSshRoutes } from './ssh/routes.ts'
+import { describeKilledRunLeftovers } from './state/killed-run-leftovers.ts'
 
 export interface UnmanageHostsRequest
   extends Pick<HostOwnershipCheckRequest, 'isInHistory'>, Pick<StopConditions, 'interruption'> {

@@ -7,11 +7,10 @@ import type { DeployEventListener } from './event.ts'
 import type { UnfinishedDeployment } from './outcome.ts'
 import type { StopConditions } from './run/stop.ts'
 import type { SshHostConnector } from './ssh/remote.ts'
+import type { HostSelection } from './host-selection.ts'
 
 /** Once the run has to stop, no step starts, not even to roll back earlier steps. */
-export interface DeployRequest extends StopConditions {
-  /** The desired state of the hosts. */
-  readonly target: LabRendering
+export interface DeployRequest extends HostSelection, StopConditions {
   readonly renderers: readonly Renderer[]
   /** Null if the secrets cannot be read, which is allowed only in a dry run. */
   readonly secrets: SecretValueProvider | null
@@ -19,8 +18,6 @@ export interface DeployRequest extends StopConditions {
   readonly commit: string | null
   /** If false, this is a dry run that writes nothing on any host. */
   readonly apply: boolean
-  /** Limits the run to these hosts. Empty means all hosts. */
-  readonly only: readonly string[]
   /** Hosts to treat as lost. */
   readonly without: readonly string[]
   /** Allows overwriting files that existed before quorate managed them. */

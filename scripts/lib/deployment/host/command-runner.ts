@@ -28,6 +28,10 @@ export interface HostCommandRunner {
   run(host: string, argv: TabSeparatedFields, whileRunning?: () => Promise<void>): Promise<CommandResult>
 }
 
+export function createQueryRunner(session: Session): Pick<HostCommandRunner, 'query'> {
+  return { query: (node, argv) => runReadOnlyHostCommand(session, node, argv) }
+}
+
 /** `onPoll` is called repeatedly while a command runs. */
 export function createHostCommandRunner(
   session: Session,

@@ -2,13 +2,13 @@
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { formatHaResourceId } from '../proxmox/ha-states.ts'
 import { cacheQueries } from '../proxmox/pvesh.ts'
-import { readPmxcfsFiles } from '../proxmox/read-files.ts'
 import { querySpareMemoryBytes, rankNodesBySpareMemory } from '../proxmox/spare-memory.ts'
 import type { MaintenanceRecord } from '../state/maintenance-record.ts'
 import { listGuestsToDrain, listMigrationCandidates, mergeDrainedGuests } from '../upkeep/drain-node.ts'
 import { findMigrationTarget, listHaTargetsByGuest } from '../upkeep/migration-targets.ts'
 import { refuseLackOfMemory } from './refusals.ts'
 import type { MaintenanceRequest } from './request.ts'
+import { readPmxcfsFiles } from '../host/read-pmxcfs.ts'
 
 export interface GuestPlacement extends Pick<
   MaintenanceRecord,

@@ -1,9 +1,10 @@
 /** Finishes or rolls back the steps and cluster joins that a killed run left behind. */
 import { variableTime } from '../../rollout/typical-times.ts'
 import { recoverInterruptedClusterJoins } from '../proxmox-cluster/recover-cluster-jobs.ts'
-import { describeKilledRunLeftovers, recoverFromKilledDeployment } from '../run/after-failure/finish-killed-run.ts'
+import { recoverFromKilledDeployment } from '../run/after-failure/finish-killed-run.ts'
 import type { OperationKind } from '../run/operation-kind.ts'
 import { reportDeploymentWarningsOnce } from '../run/report-warnings.ts'
+import { describeKilledRunLeftovers } from '../state/killed-run-leftovers.ts'
 
 export const killedRun: OperationKind = {
   resume({ facts }) {

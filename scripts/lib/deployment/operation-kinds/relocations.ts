@@ -16,7 +16,6 @@ import {
 } from '../proxmox-migration/migrate-and-rename.ts'
 import { planGuestMigrationsAndRenames } from '../proxmox-migration/plan-relocations.ts'
 import { refuseObstacles } from '../proxmox-migration/refuse-obstacles.ts'
-import { createPveQueryRunner } from '../proxmox/pvesh.ts'
 import { addLiveStorageUsers } from '../proxmox/storage-users.ts'
 import type { DeployContext, DeployOperation, OperationKind } from '../run/operation-kind.ts'
 import type { DeploymentRun } from '../run/run.ts'
@@ -24,6 +23,7 @@ import { refuseUnstoppableDependants } from '../run/stopped-dependants.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { collectGuestRenames, collectStartedRelocations, findRenamedOrMovedGuests } from '../state/guest-edits.ts'
 import { planRelocationRecords } from './relocation-records.ts'
+import { createQueryRunner } from '../host/command-runner.ts'
 
 type Facts = ReadonlyMap<string, HostFacts>
 
@@ -61,7 +61,7 @@ async function addUsersOfRelocatedGuests({ session, target }: DeploymentRun, fac
     collectStartedRelocations(facts).size
   if (count === 0) return target
   const isAvailable = (node: string) => facts.get(node)?.pve?.isMounted === true
-  return await addLiveStorageUsers(createPveQueryRunner(session), target, isAvailable)
+  return await addLiveStorageUsers(createQueryRunner(session), target, isAvailable)
 }
 
 async function requireLoginForRename({ session, progress }: DeploymentRun, host: string): Promise<void> {

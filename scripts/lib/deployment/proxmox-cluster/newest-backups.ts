@@ -4,7 +4,7 @@ import type { Session } from '../host/session.ts'
 import { findUnlistedStorages, listBackups } from '../proxmox/backups.ts'
 import { findGuestBackups, type BackupOwner } from '../proxmox/guest-backups.ts'
 import { listClusterGuests } from '../proxmox/guests.ts'
-import { createPveQueryRunner } from '../proxmox/pvesh.ts'
+import { createQueryRunner } from '../host/command-runner.ts'
 
 export interface GuestBackupLocation {
   /** The volume ID, for example "pbs1:backup/ct/110/2026-12-01T02:30:00Z". */
@@ -28,7 +28,7 @@ export async function findNewestGuestBackups(
   history?: GuestNameHistory,
 ): Promise<NewestGuestBackups> {
   if (guests.length === 0) return { newest: new Map(), queryErrors: [] }
-  const commands = createPveQueryRunner(session)
+  const commands = createQueryRunner(session)
   const catalog = await listBackups(
     commands,
     onlineNodes,
@@ -45,6 +45,6 @@ export async function findNewestGuestBackups(
 
 /** Lists the VMIDs of the running guests on all nodes of the cluster. Throws a FailureError if the query fails. */
 export async function listRunningVmids(session: Session, node: string): Promise<ReadonlySet<string>> {
-  const guests = await listClusterGuests(createPveQueryRunner(session), node)
+  const guests = await listClusterGuests(createQueryRunner(session), node)
   return new Set(guests.flatMap(({ vmid, isRunning }) => (isRunning ? [String(vmid)] : [])))
 }

@@ -22,15 +22,6 @@ export async function recoverInterruptedClusterJoins(
   return interrupted.length > 0
 }
 
-/** Describes each "pvecm create" or "pvecm add" that a killed run left unfinished. Used by read-only runs. */
-export function describeInterruptedClusterJoins(facts: readonly HostFacts[]): readonly string[] {
-  return facts.flatMap(({ host, pve }) =>
-    pve === null || pve.pvecmStatus === 'none'
-      ? []
-      : [`${host}: an earlier run was creating or joining a cluster (${pve.pvecmStatus})`],
-  )
-}
-
 async function recoverNode(
   tools: ClusterJoinContext & { readonly report: DeployEventListener },
   host: string,

@@ -1,7 +1,8 @@
 /** Handles a new or reinstalled server that has the name of a node that the cluster still lists. */
 import { createRunRefusedError } from '../../failure.ts'
 import type { HostFacts } from '../state/facts.ts'
-import type { DeployRequest } from '../request.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import type { Renderer } from '../../../../renderers/renderer.ts'
 
 /**
  * Throws a FailureError if a new or reinstalled server has the name of a node that the cluster still lists. Must run
@@ -10,7 +11,7 @@ import type { DeployRequest } from '../request.ts'
  */
 export function refuseReinstalledClusterNode(
   facts: ReadonlyMap<string, HostFacts>,
-  { target, renderers }: Pick<DeployRequest, 'target' | 'renderers'>,
+  { target, renderers }: { readonly target: LabRendering; readonly renderers: readonly Renderer[] },
 ): void {
   const clustered = [...facts.values()].filter(({ pve }) => pve !== null && pve.cluster !== null)
   const members = new Set(clustered.flatMap(({ pve }) => pve?.nodes ?? []))

@@ -8,11 +8,12 @@ import { createRunRefusedError } from '../../failure.ts'
 import { isBackupVolume } from '../proxmox/backups.ts'
 import { listClusterGuests } from '../proxmox/guests.ts'
 import type { PveQueryRunner } from '../proxmox/pvesh.ts'
-import { pmxcfsGuestPath, readPmxcfsFiles } from '../proxmox/read-files.ts'
+import { pmxcfsGuestPath } from '../proxmox/read-files.ts'
 import { listNodeStorages, queryImageSizeBytes } from '../proxmox/storages.ts'
 import type { GuestCreationQueries } from './creation-queries.ts'
 import { adviseOnLostGuests } from './recovery-advice.ts'
 import { listVmidVolumes } from './volumes.ts'
+import { readPmxcfsFiles } from '../host/read-pmxcfs.ts'
 
 export interface GuestCreationCheck {
   /** Throws a FailureError to refuse. */

@@ -3,7 +3,8 @@ import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import type { Clock } from '../clock.ts'
 import type { Session } from '../host/session.ts'
 import { prefetchStorages, type StoragePrefetch } from '../proxmox/prefetch-storages.ts'
-import { cacheQueries, createPveQueryRunner, type PveQueryRunner } from '../proxmox/pvesh.ts'
+import { cacheQueries, type PveQueryRunner } from '../proxmox/pvesh.ts'
+import { createQueryRunner } from '../host/command-runner.ts'
 
 export interface GuestCreationQueries {
   /** Runs each query once. */
@@ -29,7 +30,7 @@ export function startCreationQueries(
     const images = new Set([...(nodes.get(node)?.images ?? []), ...(image === undefined ? [] : [image.volume])])
     nodes.set(node, { volumesOf: listsAllVmids ? 'all' : vmid, images: [...images] })
   }
-  const commands = cacheQueries(prefetchStorages(createPveQueryRunner(session), nodes))
+  const commands = cacheQueries(prefetchStorages(createQueryRunner(session), nodes))
   return { commands, listsAllVmids, startedAt: clock.now() }
 }
 

@@ -17,12 +17,14 @@ import { queryGuestPower } from '../proxmox/guest-power.ts'
 import { listClusterGuests } from '../proxmox/guests.ts'
 import { describeHaError } from '../proxmox/ha-states.ts'
 import type { PveQueryRunner } from '../proxmox/pvesh.ts'
-import { pmxcfsGuestPath, readPmxcfsFiles } from '../proxmox/read-files.ts'
+import { pmxcfsGuestPath } from '../proxmox/read-files.ts'
 import type { HostFacts } from '../state/facts.ts'
 import type { LiveGuest } from '../state/health-findings.ts'
 import { pmxcfsInstanceId } from '../state/pmxcfs-sharing.ts'
-import { nullForFailure, toGuestState, type GuestState, type OtherGuestStatus } from './other-guest-status.ts'
+import { toGuestState, type GuestState, type OtherGuestStatus } from './other-guest-status.ts'
 import type { InspectionWithStoppedGuests } from './stopped-guests.ts'
+import { nullForFailure } from '../../failure.ts'
+import { readPmxcfsFiles } from '../host/read-pmxcfs.ts'
 
 export interface GuestOverview extends GuestState {
   readonly vmid: number

@@ -1,7 +1,7 @@
 /** Reads the state of guests with `os: other` from Proxmox VE, because the guests themselves are never contacted. */
 import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { nullForFailure } from '../../failure.ts'
 import type { HostCommandRunner } from '../host/command-runner.ts'
 import type { GuestPower } from '../proxmox/guest-power.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
@@ -59,9 +59,4 @@ export async function queryOtherGuestStatus(
     return { node: labNode, state: 'unknown' }
   }
   return Object.fromEntries(await Promise.all(names.map(async (name) => [name, await query(name)] as const)))
-}
-
-export function nullForFailure(error: unknown): null {
-  if (error instanceof FailureError) return null
-  throw error
 }

@@ -6,8 +6,8 @@ import type { PveQueryRunner } from '../proxmox/pvesh.ts'
 import { readGuestStorageUses, type ConfiguredGuest } from '../proxmox/storage-users.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { describeLentVolume, listLentVolumes } from './disks/lent-volumes.ts'
-import { nullForFailure } from './other-guest-status.ts'
 import { formatGuestLabel, isNamedAs } from './missing-guests.ts'
+import { nullForFailure } from '../../failure.ts'
 
 /** Returns the notes by node. Asks only the nodes that have such a guest. */
 export async function queryRemovedGuests(

@@ -13,8 +13,7 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import { adviseOnHaltedVm, isStopped, queryGuestPower } from '../proxmox/guest-power.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../proxmox/guests.ts'
 import { describeHaError, formatHaResourceId } from '../proxmox/ha-states.ts'
-import { cacheQueries, createPveQueryRunner, type PveQueryRunner } from '../proxmox/pvesh.ts'
-import { readPmxcfsFiles } from '../proxmox/read-files.ts'
+import { cacheQueries, type PveQueryRunner } from '../proxmox/pvesh.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { findMaintenance } from '../state/find-maintenance.ts'
 import { findNodeWithGuestConfig, listGuestVmids } from '../state/guest-files.ts'
@@ -22,6 +21,8 @@ import { listVmidsInState, unfinishedStates } from '../state/recovery-records.ts
 import type { HostInspectionResults } from '../state/survey.ts'
 import { readStoppedDependants } from './dependants-record.ts'
 import { isCreationUnfinished } from './missing-guests.ts'
+import { readPmxcfsFiles } from '../host/read-pmxcfs.ts'
+import { createQueryRunner } from '../host/command-runner.ts'
 
 export interface StoppedGuest {
   readonly node: string
@@ -58,7 +59,7 @@ export async function findStoppedGuests(
 ): Promise<InspectionWithStoppedGuests> {
   const { facts, reachableErrors } = inspection
   const [unreachable, remedies] = [new Map(inspection.unreachable), new Map<string, string>()]
-  const commands = cacheQueries(createPveQueryRunner(session))
+  const commands = cacheQueries(createQueryRunner(session))
   const [limit, vmids] = [pLimit(maxConcurrentQueries), listGuestVmids(target)]
   // If something answers at a guest's address, the lab may have the wrong VMID.
   const names = [...new Set([...unreachable.keys(), ...uninspected])].filter((name) => !reachableErrors.has(name))

@@ -2,7 +2,7 @@
 import type { PveQueryRunner } from '../proxmox/pvesh.ts'
 import { listNodeStorages } from '../proxmox/storages.ts'
 import type { HostFacts } from '../state/facts.ts'
-import { nullForFailure } from './other-guest-status.ts'
+import { nullForFailure } from '../../failure.ts'
 
 /** Leaves out a storage that a finding of the health check names, because that says more. */
 export async function queryStorageProblems(

@@ -19,9 +19,9 @@ import type { GuestRenameOrMove } from '../state/guest-edits.ts'
 import { rebuildDeployedStateFromManifests } from '../state/deployed-rendering.ts'
 import { withDependantsStopped } from '../run/stopped-dependants.ts'
 import type { HostFacts } from '../state/facts.ts'
-import { createGroupHealthCheck } from '../upkeep/health-gates.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
+import { createGroupHealthCheck } from '../step/group-health-check.ts'
 
 export interface GuestMigrationOrRename extends GuestRenameOrMove {
   readonly live: PveClusterGuestSummary

@@ -6,8 +6,9 @@ import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-gue
 import type { DeployRequest } from '../request.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { collectStartedRelocations, collectGuestRenames, type GuestRenameOrMove } from '../state/guest-edits.ts'
-import { readPmxcfsFiles, pmxcfsGuestPath } from '../proxmox/read-files.ts'
+import { pmxcfsGuestPath } from '../proxmox/read-files.ts'
 import type { PveQueryRunner } from '../proxmox/pvesh.ts'
+import { readPmxcfsFiles } from '../host/read-pmxcfs.ts'
 
 /** Returns `edits`, with a rename for each such VM. Renaming a VM again changes nothing but reboots it. */
 export async function addUnfinishedRenames(

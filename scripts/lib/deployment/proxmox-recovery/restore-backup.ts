@@ -10,12 +10,12 @@ import { requireCommandSuccess } from '../host/command-runner.ts'
 import { truncateOutput } from '../host/truncate-output.ts'
 import type { Operation } from '../operations/operation.ts'
 import { queryPveBwlimitArgs } from '../proxmox/limits.ts'
-import { readPmxcfsFiles } from '../proxmox/read-files.ts'
 import { listNodeStorages } from '../proxmox/storages.ts'
 import type { ChosenBackup } from './choose-backup.ts'
 import { formatRestoreCommand } from './restore-command.ts'
 import type { RestoreContext } from './restore-context.ts'
 import { removePartialRestore, type RestoreSpace } from './restore-volumes.ts'
+import { readPmxcfsFiles } from '../host/read-pmxcfs.ts'
 
 export type RestoreOperation = Omit<Operation<RestoreContext>, 'subject' | 'hosts' | 'when'>
 

@@ -13,10 +13,11 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import { listDisks, listRestoreNeeds, type GuestDisk, type StorageNeed } from '../proxmox/backup-volumes.ts'
 import { isBackupVolume } from '../proxmox/backups.ts'
 import type { PveQueryRunner } from '../proxmox/pvesh.ts'
-import { pmxcfsGuestPath, readPmxcfsFiles } from '../proxmox/read-files.ts'
+import { pmxcfsGuestPath } from '../proxmox/read-files.ts'
 import { listNodeStorages, listStorageVolumes } from '../proxmox/storages.ts'
 import type { ChosenBackup } from './choose-backup.ts'
 import type { RestoreContext } from './restore-context.ts'
+import { readPmxcfsFiles } from '../host/read-pmxcfs.ts'
 
 export interface RestoreSpace extends StorageNeed {
   readonly freeBytes: number

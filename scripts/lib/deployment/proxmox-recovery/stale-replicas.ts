@@ -7,11 +7,11 @@ import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-gu
 import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
-import { readPmxcfsFiles } from '../proxmox/read-files.ts'
 import { indexCoManagedFiles } from '../state/setting-drift.ts'
 import type { RestoreOperation } from './restore-backup.ts'
 import type { RestoreContext } from './restore-context.ts'
 import type { LeftoverVolume } from './restore-volumes.ts'
+import { readPmxcfsFiles } from '../host/read-pmxcfs.ts'
 
 export async function planRenamingReplicas(
   { commands, clock, target }: Pick<RestoreContext, 'commands' | 'clock' | 'target'>,

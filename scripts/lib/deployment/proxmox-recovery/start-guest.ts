@@ -19,7 +19,6 @@ import { readPveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
 import { isNamedAs } from '../proxmox-guests/missing-guests.ts'
 import { listBindMounts } from '../proxmox/backup-volumes.ts'
 import { queryGuestPower } from '../proxmox/guest-power.ts'
-import { readPmxcfsFiles } from '../proxmox/read-files.ts'
 import { listNodeStorages } from '../proxmox/storages.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 import { setHaState, type RestoreOperation } from './restore-backup.ts'
@@ -28,6 +27,7 @@ import type { RestoreContext } from './restore-context.ts'
 import { listSurvivingSharedDisks } from './restore-volumes.ts'
 import { refuseUnavailableDevices } from '../run/refusals/refuse-unsafe-passthrough.ts'
 import { queryNodeDevices } from '../proxmox-guests/passthrough/node-devices.ts'
+import { readPmxcfsFiles } from '../host/read-pmxcfs.ts'
 
 type Config = readonly GuestConfigSetting[]
 

@@ -1,8 +1,6 @@
 /** Queries the Proxmox VE API by running pvesh(1) on a node. The other files of this folder decode its replies. */
-import { runReadOnlyHostCommand } from '../host/client/commands.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
 import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
-import type { Session } from '../host/session.ts'
 
 /** Every query throws a FailureError if the command fails or its reply is malformed. */
 export type PveQueryRunner = Pick<HostCommandRunner, 'query'>
@@ -16,10 +14,6 @@ export interface PveApiFields {
   readonly number: (key: string) => number
   readonly isSet: (key: string) => boolean
   readonly object: (key: string) => PveApiFields
-}
-
-export function createPveQueryRunner(session: Session): PveQueryRunner {
-  return { query: (node, argv) => runReadOnlyHostCommand(session, node, argv) }
 }
 
 /** Runs each query once, for checks that ask the same about many guests while nothing changes. */

@@ -3,7 +3,7 @@ import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-gu
 import { backupJobsPath, withholdGuests } from '../../bundle/guests/withhold-guests.ts'
 import { createRunRefusedError } from '../../failure.ts'
 import { listBackups } from '../proxmox/backups.ts'
-import { cacheQueries, createPveQueryRunner, type PveQueryRunner } from '../proxmox/pvesh.ts'
+import { cacheQueries, type PveQueryRunner } from '../proxmox/pvesh.ts'
 import { readStorageConfig } from '../proxmox/read-files.ts'
 import { isStorageOnRootFileSystem } from '../proxmox/storage-folders.ts'
 import { findBundleFileByPath } from '../state/bundle-lookup.ts'
@@ -13,6 +13,7 @@ import { collectRecoveries, listVmidsInState, unfinishedStates } from '../state/
 import type { HostInspectionResults } from '../state/survey.ts'
 import { reportDeploymentWarningsOnce } from './report-warnings.ts'
 import type { DeploymentRun } from './run.ts'
+import { createQueryRunner } from '../host/command-runner.ts'
 
 type Facts = ReadonlyMap<string, HostFacts>
 type HoldingRun = Pick<
@@ -28,7 +29,7 @@ export async function applyGuestHolds<Run extends HoldingRun>(run: Run, facts: F
     (vmid) => !recreated.includes(vmid),
   )
   const empty = [...recreated, ...listVmidsInState(facts, ['empty'])]
-  const commands = cacheQueries(createPveQueryRunner(run.session))
+  const commands = cacheQueries(createQueryRunner(run.session))
   const withoutBackups: number[] = []
   for (const guest of target.guestOrder ?? []) {
     const { name, vmid } = guest

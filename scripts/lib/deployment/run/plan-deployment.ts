@@ -7,7 +7,6 @@ import { FailureError } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import { keepServicesAtOldRevision } from '../../rollout/steps/withhold-services.ts'
 import { listExistingGuests } from '../proxmox-guests/missing-guests.ts'
-import { createPveQueryRunner } from '../proxmox/pvesh.ts'
 import { addLiveStorageUsers } from '../proxmox/storage-users.ts'
 import { emptySecretSource } from '../state/assess.ts'
 import {
@@ -30,6 +29,7 @@ import { planHostCommits } from './host-commits.ts'
 import { observeHosts, planSafeRolloutOrThrow, type RolloutPlannerInput } from './plan-or-refuse.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
 import type { DeploymentRun } from './run.ts'
+import { createQueryRunner } from '../host/command-runner.ts'
 
 /**
  * Collects the refusals of the preflight checks in the run's progress, so the result is safe only if there are none.
@@ -77,7 +77,7 @@ async function addUsersOfChangingGuests(
   const vmids = assessment.changes.flatMap(({ path }) => parseGuestConfigPath(path)?.vmid ?? [])
   if (vmids.length === 0) return target
   const isAvailable = (node: string) => facts.get(node)?.pve?.isMounted === true
-  return await addLiveStorageUsers(createPveQueryRunner(session), target, isAvailable, vmids)
+  return await addLiveStorageUsers(createQueryRunner(session), target, isAvailable, vmids)
 }
 
 type PlanningRun = Parameters<typeof planSafeRolloutOrThrow>[0]

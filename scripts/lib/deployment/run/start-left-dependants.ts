@@ -1,7 +1,6 @@
 /** A run needs to log in to the guests that it manages, so it first starts those that an earlier run left shut down. */
 import { createRunRefusedError, FailureError } from '../../failure.ts'
 import { readStoppedDependants } from '../proxmox-guests/dependants-record.ts'
-import { createPveQueryRunner } from '../proxmox/pvesh.ts'
 import type { HostFacts } from '../state/facts.ts'
 import { inspectAfterKilledRun } from './after-failure/wait-for-killed-run.ts'
 import { createLockedContext, resumeEarlierRuns } from './execute-run.ts'
@@ -9,6 +8,7 @@ import type { OperationKind } from './operation-kind.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
 import type { DeploymentRun } from './run.ts'
 import { inspectHostsBeforeLocking, listSkippedHosts, lockHostsAndStartDeployment } from './start.ts'
+import { createQueryRunner } from '../host/command-runner.ts'
 
 /** Like `inspectHostsBeforeLocking`. If recorded guests do not answer, it finishes the earlier run under a lease. */
 export function inspectHostsAfterStartingDependants(
@@ -55,7 +55,7 @@ async function listStoppedGuests({ session, progress: { facts }, without }: Depl
   const names: string[] = []
   for (const { host, hasStoppedGuests } of facts.values())
     if (hasStoppedGuests === true)
-      names.push(...(await readStoppedDependants(createPveQueryRunner(session), host)).map(({ name }) => name))
+      names.push(...(await readStoppedDependants(createQueryRunner(session), host)).map(({ name }) => name))
   return names.filter((name) => !facts.has(name) && !without.includes(name))
 }
 

@@ -14,7 +14,6 @@ import type { HostFacts } from '../state/facts.ts'
 import { keepDeployLeaseAlive } from './lease/keep-lease.ts'
 import { fenceOutOlderDeployRuns } from './lease/lease.ts'
 import type { DeployLeaseHolder } from '../host/client/lease.ts'
-import { describeKilledRunLeftovers } from './after-failure/finish-killed-run.ts'
 import {
   takeLeaseAfterKilledRun,
   waitForRollbacksOfKilledRun,
@@ -25,7 +24,6 @@ import { findSelectedUnitBootProblems } from '../state/boot-units/unit-drift.ts'
 import type { LockedDeploymentRun, DeploymentRun } from './run.ts'
 import {
   maxConcurrentHosts,
-  hostsToInspect,
   hostReadinessChecks,
   refuseUnreachableHosts,
   inspectHostsConcurrently,
@@ -37,6 +35,8 @@ import { skipStoppedGuests } from './stopped-guests.ts'
 import { listGuestsWithRecordedFiles } from '../state/guest-files.ts'
 import { inspectLabHosts } from '../state/inspect-lab.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { hostsToInspect } from '../../bundle/select-hosts.ts'
+import { describeKilledRunLeftovers } from '../state/killed-run-leftovers.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
 export async function inspectHostsBeforeLocking(

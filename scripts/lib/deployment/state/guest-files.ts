@@ -4,10 +4,10 @@ import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
 import { computeShortDigest, type GuestFiles, type GuestFilesHeader } from '../host/client/guest-files.ts'
 import type { Session } from '../host/session.ts'
-import { nullForFailure } from '../proxmox-guests/other-guest-status.ts'
-import { createPveQueryRunner } from '../proxmox/pvesh.ts'
-import { readPmxcfsFiles } from '../proxmox/read-files.ts'
 import type { HostFacts } from './facts.ts'
+import { nullForFailure } from '../../failure.ts'
+import { readPmxcfsFiles } from '../host/read-pmxcfs.ts'
+import { createQueryRunner } from '../host/command-runner.ts'
 
 type Facts = ReadonlyMap<string, HostFacts>
 
@@ -75,7 +75,7 @@ export async function readGuestFiles(
   for (const node of new Set(wanted.map((each) => each.node))) {
     const onNode = wanted.filter((each) => each.node === node)
     const paths = onNode.map(({ path }) => path)
-    const texts = await readPmxcfsFiles(createPveQueryRunner(session), node, paths).catch(nullForFailure)
+    const texts = await readPmxcfsFiles(createQueryRunner(session), node, paths).catch(nullForFailure)
     for (const { name, path, digest } of onNode) {
       const files = parseGuestFiles(texts?.get(path)?.split('\n')[1] ?? '', digest)
       if (files !== null) found.set(name, files)

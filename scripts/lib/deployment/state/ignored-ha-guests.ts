@@ -1,29 +1,8 @@
 /** Keeps the HA state "ignored", which quorate gives the guests that it stops, from counting as drift. Pure. */
 import { haResourcesPath } from '../../bundle/guests/withhold-guests.ts'
-import type { HostStatusReply } from '../host/client/inspection.ts'
 import type { HostFacts } from './facts.ts'
-import type { MaintenanceRecord } from './maintenance-record.ts'
+import { listHaVmids, type MaintenanceRecord } from './maintenance-record.ts'
 import { listDriftedSettings } from './setting-drift.ts'
-
-type StoppedGuests = Partial<Pick<MaintenanceRecord, 'unmovable' | 'dependants'>>
-
-function listHaVmids({ unmovable = [], dependants = [] }: StoppedGuests = {}): readonly number[] {
-  return [
-    ...unmovable.map((id) => Number(id.split(':')[1])),
-    ...dependants.flatMap(({ vmid, isHa }) => (isHa ? vmid : [])),
-  ]
-}
-
-/** A damaged record excuses nothing. The command that resumes its work reports the damage. */
-export function readIgnoredHaGuests(status: HostStatusReply): readonly number[] {
-  try {
-    const { turn } = JSON.parse(status['upkeep-open']?.json ?? '{}') as { readonly turn?: StoppedGuests }
-    const dependants = JSON.parse(status['stopped-guests']?.json ?? '[]') as MaintenanceRecord['dependants']
-    return [...listHaVmids(turn), ...listHaVmids({ dependants })]
-  } catch {
-    return []
-  }
-}
 
 /** Returns the VMIDs of the guests that HA may ignore until the unfinished work on any of the hosts has ended. */
 export function listIgnoredHaGuests(

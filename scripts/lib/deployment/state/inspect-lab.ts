@@ -5,7 +5,8 @@ import type { Session } from '../host/session.ts'
 import type { HostFacts } from './facts.ts'
 import { applyGuestRenamesToFacts } from './guest-edits.ts'
 import { collectGuestFilesHeaders, listGuestsWithRecordedFiles, listGuestVmids, readGuestFiles } from './guest-files.ts'
-import { hostsToInspect, type HostInspectionResults } from './survey.ts'
+import type { HostInspectionResults } from './survey.ts'
+import { hostsToInspect } from '../../bundle/select-hosts.ts'
 
 /**
  * Calls `inspect` for `hosts`. Calls it again for the guests that have lost their last file in the lab but still have

@@ -3,6 +3,7 @@
  * while that node is off, without quorum and without Proxmox VE. Pure.
  */
 import { createMalformedHostReplyError } from '../host/malformed-reply.ts'
+import type { HostStatusReply } from '../host/client/inspection.ts'
 
 export const maintenanceRecordPath = '/var/lib/quorate/maintenance'
 
@@ -56,5 +57,25 @@ export function parseMaintenanceRecord(host: string, text: string): MaintenanceR
   } catch (error) {
     const next = `replace the file on ${host} with its copy from another node, or remove it if no node is in maintenance`
     throw createMalformedHostReplyError(host, `${maintenanceRecordPath} is damaged`, error, next)
+  }
+}
+
+type StoppedGuests = Partial<Pick<MaintenanceRecord, 'unmovable' | 'dependants'>>
+
+export function listHaVmids({ unmovable = [], dependants = [] }: StoppedGuests = {}): readonly number[] {
+  return [
+    ...unmovable.map((id) => Number(id.split(':')[1])),
+    ...dependants.flatMap(({ vmid, isHa }) => (isHa ? vmid : [])),
+  ]
+}
+
+/** A damaged record excuses nothing. The command that resumes its work reports the damage. */
+export function readIgnoredHaGuests(status: HostStatusReply): readonly number[] {
+  try {
+    const { turn } = JSON.parse(status['upkeep-open']?.json ?? '{}') as { readonly turn?: StoppedGuests }
+    const dependants = JSON.parse(status['stopped-guests']?.json ?? '[]') as MaintenanceRecord['dependants']
+    return [...listHaVmids(turn), ...listHaVmids({ dependants })]
+  } catch {
+    return []
   }
 }

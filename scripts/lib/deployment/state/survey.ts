@@ -40,23 +40,6 @@ export const maxConcurrentHosts = 32
 /** With less free space, a generation (one deployed version of the host's files) might not fit. */
 const minFreeKib = 16 * 1024
 
-/**
- * Returns these hosts, sorted, except guests with `os: other`:
- * - the hosts that get files
- * - the hosts in `previouslyManaged`, which may still have files
- * - all nodes, because they store the deployment lock
- */
-export function hostsToInspect(target: LabRendering, previouslyManaged: readonly string[] = []): readonly string[] {
-  const previous = new Set(previouslyManaged)
-  return Object.values(target.hosts)
-    .filter(({ host, kind, parts, way }) => {
-      const isRelevant = kind === 'node' || parts.length > 0 || previous.has(host)
-      return way.noLogin !== true && way.addresses.length > 0 && isRelevant
-    })
-    .map(({ host }) => host)
-    .toSorted()
-}
-
 export async function inspectHostsConcurrently(
   session: Session,
   target: LabRendering,

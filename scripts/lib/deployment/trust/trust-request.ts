@@ -11,7 +11,7 @@ import {
 } from './fingerprints.ts'
 import type { KnownHosts } from '../ssh/known-hosts.ts'
 import { refuseOtherGuestNames, refuseUnknownHostNames } from '../../bundle/unknown-hosts.ts'
-import { hostsToInspect } from '../state/survey.ts'
+import { hostsToInspect } from '../../bundle/select-hosts.ts'
 
 export interface TrustCommandArguments {
   /** Each is HOST or HOST=FINGERPRINT. Empty means all hosts that are deployed to. */

@@ -4,11 +4,8 @@ import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
-import type { Clock } from '../clock.ts'
 import { requireCommandSuccess } from '../host/command-runner.ts'
-import type { Session } from '../host/session.ts'
 import { pollUntilNoBlockerRemains } from '../host/wait-until-clear.ts'
-import { waitUntilGroupsStayHealthy } from '../step/soak.ts'
 import { queryUpdateAndKernelStatus, type HostUpdateAndKernelStatus } from './host-status.ts'
 import { describeUnacceptedGroupOutages } from './plan-updates.ts'
 import type { HostDowntimeRequest } from './request.ts'
@@ -22,33 +19,6 @@ export const bootTimeoutSeconds = 900
 
 export function adviseToRunAgain({ command = 'upkeep' }: Pick<HostDowntimeRequest, 'command'> = {}): string {
   return `fix the problem and run "quorate ${command} --apply" again`
-}
-
-/**
- * Returns the same health check that follows a deployment step. The check uses new SSH connections, and waits to see
- * that the groups stay healthy.
- */
-export function createGroupHealthCheck(session: Session, clock: Clock): HostDowntimeRequest['checkGroupHealth'] {
-  return async (groups, lost, onFinalFailure) => {
-    for (const host of new Set(
-      groups.flatMap(({ members }) => members.map(({ host: name, endpoint }) => endpoint?.nodes[0] ?? name)),
-    ))
-      session.reconnect(host)
-    const specs = groups.map((group) => {
-      // A member that is not probed may be the active one.
-      const allMembersPresent = group.members.every(({ host }) => !lost.includes(host))
-      return {
-        group: { ...group, agree: group.agree.filter(({ across }) => allMembersPresent || across === 'same') },
-        members: group.members,
-      }
-    })
-    const healthProblem = await waitUntilGroupsStayHealthy(
-      { session, clock },
-      { groups: specs, lost: new Set(lost), until: clock.now() + 300_000 * timeoutFactor(session) },
-    )
-    if (healthProblem?.isFinal === true) onFinalFailure?.()
-    return healthProblem?.why ?? null
-  }
 }
 
 /**

@@ -1,9 +1,10 @@
 /** The options and dependencies of an upkeep run. */
-import type { Group, Id, Lab, PerHost, UpgradableProgram } from '../../../../renderers/renderer.ts'
+import type { Id, Lab, PerHost, UpgradableProgram } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { DeploymentLockContext } from '../run/lease/with-lock.ts'
 import type { StopConditions } from '../run/stop.ts'
 import type { CephUpdateAccess } from './ceph-access.ts'
+import type { GroupHealthCheck } from '../step/group-health-check.ts'
 
 /** What it takes to drain a host and to bring it back, for an update or for maintenance. */
 export interface HostDowntimeRequest extends DeploymentLockContext, StopConditions {
@@ -23,15 +24,7 @@ export interface HostDowntimeRequest extends DeploymentLockContext, StopConditio
   readonly releases?: PerHost<number>
   /** The hosts that this run itself is running on. */
   readonly deployerHosts: readonly string[]
-  /**
-   * Returns why the groups are unhealthy, ignoring the `lost` hosts, or why they do not stay healthy for their soak
-   * time. Null if they are healthy. Calls `onFinalFailure` if more time would not help.
-   */
-  checkGroupHealth(
-    groups: readonly Group[],
-    lost: readonly string[],
-    onFinalFailure?: () => void,
-  ): Promise<string | null>
+  readonly checkGroupHealth: GroupHealthCheck
   reportProgress(host: string, detail: string): void
 }
 

@@ -1,7 +1,6 @@
 /** Updates and reboots the hosts one at a time. The run stops at the first host that fails. */
 import { FailureError, type ExitCode, type Failure } from '../../failure.ts'
 import { refuseIfStopped } from '../run/stop.ts'
-import { hostsToInspect } from '../state/survey.ts'
 import { addCephFindingsToSurveys, addCephNotesToPlan } from './ceph-findings.ts'
 import { removeLeftoverNoout, removeNooutAfterFailure, removeNooutFromNode } from './ceph-noout.ts'
 import { listCephPackageUpdates } from './ceph-releases.ts'
@@ -35,6 +34,7 @@ import {
   type HostPendingUpdatesReport,
 } from './survey-updates.ts'
 import { KernelBootFailedError, completeHostUpdate, beginHostUpdate, recordNewGuests } from './update-and-trial-boot.ts'
+import { hostsToInspect } from '../../bundle/select-hosts.ts'
 
 /** The document that --json prints. */
 export interface RollingUpdateOutcome {

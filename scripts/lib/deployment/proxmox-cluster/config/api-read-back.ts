@@ -1,8 +1,9 @@
 /** Verifies through the API that Proxmox VE accepts the files that a step has written, before the step is confirmed. */
 import { listConfigEntries, listDatacenterOptions, type PveListedEntry } from '../../proxmox/config-entries.ts'
-import { createPveQueryRunner, type PveQueryRunner } from '../../proxmox/pvesh.ts'
+import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import type { Session } from '../../host/session.ts'
 import type { PveConfigFileName } from './config-files.ts'
+import { createQueryRunner } from '../../host/command-runner.ts'
 
 /** The checks to run after a file has been written. */
 export interface PveConfigReadBackCheck {
@@ -33,7 +34,7 @@ export async function verifyConfigThroughPveApi(
   { file, names }: PveConfigReadBackCheck,
 ): Promise<readonly string[]> {
   if (names.length === 0) return []
-  return findIgnoredEntries(file, names, await listEntries(createPveQueryRunner(session), node, file, names))
+  return findIgnoredEntries(file, names, await listEntries(createQueryRunner(session), node, file, names))
 }
 
 function findIgnoredEntries(

@@ -11,7 +11,6 @@ import type { StepChangesOnHost } from '../../../rollout/rollout.ts'
 import { replaceJobsFile } from '../../host/client/backup-jobs.ts'
 import type { Session } from '../../host/session.ts'
 import { listBackupsOnStorage } from '../../proxmox/backups.ts'
-import { createPveQueryRunner } from '../../proxmox/pvesh.ts'
 import {
   findBackupsLostToRetention,
   listPruningJobs,
@@ -21,6 +20,7 @@ import {
   type PruningJob,
 } from './backup-loss.ts'
 import { readPveConfigFiles, type PveConfigProblem } from './config-files.ts'
+import { createQueryRunner } from '../../host/command-runner.ts'
 
 /** What a run still has to do about pruning in one cluster. */
 export interface PruningPlan {
@@ -62,7 +62,7 @@ export async function listUnprotectedBackups(
   nodes: readonly string[],
   storage: PveConfigFileSection,
 ): Promise<readonly ExistingBackup[] | string> {
-  const volumes = await listBackupsOnStorage(createPveQueryRunner(session), nodes, storage)
+  const volumes = await listBackupsOnStorage(createQueryRunner(session), nodes, storage)
   if (typeof volumes === 'string') return volumes
   return volumes
     .filter(({ isProtected }) => !isProtected)

@@ -9,9 +9,9 @@ import {
   storageDataLocationKey,
 } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import type { Session } from '../../host/session.ts'
-import { createPveQueryRunner } from '../../proxmox/pvesh.ts'
 import { readGuestStorageUses } from '../../proxmox/storage-users.ts'
 import { formatTruncatedList, type PveConfigChange, type PveConfigProblem } from './config-files.ts'
+import { createQueryRunner } from '../../host/command-runner.ts'
 
 /** A volume or a folder that a guest's configuration, or one of its snapshots, refers to. */
 export interface GuestVolume {
@@ -26,7 +26,7 @@ export interface GuestVolume {
 
 /** Lists the volumes of all guests in the node's cluster, including guests outside the lab. */
 export async function listGuestVolumes(session: Session, node: string): Promise<readonly GuestVolume[]> {
-  const { guests } = await readGuestStorageUses(createPveQueryRunner(session), node)
+  const { guests } = await readGuestStorageUses(createQueryRunner(session), node)
   return guests.flatMap(({ node: home, vmid, tool, uses }) =>
     uses.map(({ storage, source }) => {
       const content = /^\/|:iso\//.test(source) ? null : tool === 'pct' ? 'rootdir' : 'images'

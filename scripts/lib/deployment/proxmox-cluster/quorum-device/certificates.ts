@@ -14,12 +14,20 @@ import {
 import { HostRefusedCallError } from '../../host/host-refusal.ts'
 import { runBatchedHostCommands } from '../../host/probe.ts'
 import { openMultiHostSshSession, type Session } from '../../host/session.ts'
-import type { DeployRequest } from '../../request.ts'
 import { formatQnetdInstallCommand, listCertificateSigningCommands } from './manual-commands.ts'
 import type { QuorumDeviceSetup } from './plan-setup.ts'
 import { addTimeoutFactor } from '../../ssh/routes.ts'
+import type { LabRendering } from '../../../bundle/rendering.ts'
+import type { SshHostConnector } from '../../ssh/remote.ts'
+import type { Clock } from '../../clock.ts'
+import type { DeployEventListener } from '../../event.ts'
 
-export interface QuorumDeviceContext extends Pick<DeployRequest, 'target' | 'connect' | 'token' | 'clock' | 'report'> {
+export interface QuorumDeviceContext {
+  readonly target: LabRendering
+  readonly connect: SshHostConnector
+  readonly token: string
+  readonly clock: Clock
+  readonly report: DeployEventListener
   readonly session: Session
 }
 

@@ -1,7 +1,6 @@
 /** Decides from the nodes' facts what a run must do to set up the quorum device. Pure. */
 import type { QuorumDevice } from '../../../../../renderers/renderer.ts'
-import { isHostSelectedByOnlyOption } from '../../host-selection.ts'
-import type { DeployRequest } from '../../request.ts'
+import { type HostSelection, isHostSelectedByOnlyOption } from '../../host-selection.ts'
 import type { HostFacts } from '../../state/facts.ts'
 
 export interface QuorumDeviceSetup {
@@ -19,7 +18,7 @@ const isCertificate = (path: string) => path.startsWith('/etc/corosync/qdevice/n
 /** Returns null if there is nothing to do, or if the run does not include every node of the cluster. */
 export function planQuorumDeviceSetup(
   facts: ReadonlyMap<string, HostFacts>,
-  request: Pick<DeployRequest, 'target' | 'only'>,
+  request: HostSelection,
 ): QuorumDeviceSetup | null {
   const device = request.target.quorumDevice
   if (device === undefined) return null
@@ -39,7 +38,7 @@ export function planQuorumDeviceSetup(
 /** Returns the facts as they will be after the setup, so that missing certificates do not stop the run. */
 export function assumeQuorumDeviceSetUp(
   facts: ReadonlyMap<string, HostFacts>,
-  request: Pick<DeployRequest, 'target' | 'only'>,
+  request: HostSelection,
 ): ReadonlyMap<string, HostFacts> {
   if (planQuorumDeviceSetup(facts, request) === null) return facts
   return new Map(

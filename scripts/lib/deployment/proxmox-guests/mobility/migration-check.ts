@@ -4,7 +4,7 @@ import { isSharedStorageSection } from '../../../../../renderers/shared/formats/
 import { requireCommandSuccess } from '../../host/command-runner.ts'
 import { hasHaMigrationLimit } from '../../proxmox/limits.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
-import { readPmxcfsFiles, pmxcfsGuestPath } from '../../proxmox/read-files.ts'
+import { pmxcfsGuestPath } from '../../proxmox/read-files.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { querySpareMemoryBytes } from '../../proxmox/spare-memory.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
@@ -16,6 +16,7 @@ import { parseAntiAffinityRules, findViolatedAntiAffinityRules } from './anti-af
 import { usesHostProcessor, queryProcessorDifference } from './processors.ts'
 import { findMigrationObstacles, listConfiguredBridges } from './migration-obstacles.ts'
 import type { MigrationObstacle } from './migration-precheck.ts'
+import { readPmxcfsFiles } from '../../host/read-pmxcfs.ts'
 
 export interface MigrationCheckOptions {
   /** The lab's anti-affinity rules, as VMIDs by rule name. */

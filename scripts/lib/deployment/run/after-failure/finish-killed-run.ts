@@ -1,7 +1,6 @@
 /** Finishes or rolls back what a killed run left on the hosts. Requires the lease and a raised fencing number. */
 import { FailureError } from '../../../failure.ts'
 import { rearmHaAfterKilledRun } from '../../step/proxmox-ha/rearm.ts'
-import { describeInterruptedClusterJoins } from '../../proxmox-cluster/recover-cluster-jobs.ts'
 import type { HostFacts, HostConfigGeneration, ConfigGenerationState } from '../../state/facts.ts'
 import { describeActionFailure, describeIncompleteRollback } from '../../step/roll-back-step.ts'
 import type { RolloutStepContext } from '../../step/context.ts'
@@ -76,25 +75,6 @@ function decidePreparedGeneration(
     },
     4,
   )
-}
-
-/** Describes what a killed run left behind, for a dry run to report. */
-export function describeKilledRunLeftovers(facts: readonly HostFacts[]): readonly string[] {
-  const steps = facts.flatMap(({ host, generations, rearm }) => [
-    ...(rearm === undefined ? [] : [`${host}: HA is disarmed, and this node will rearm it in ${rearm.leftSeconds} s`]),
-    ...generations
-      .filter(({ state }) => state !== 'done' && state !== 'reverted')
-      .map(
-        ({ name, state, rollbackFailure }) =>
-          `${host}: generation ${name} is ${state}${formatRollbackProblem(rollbackFailure)}`,
-      ),
-  ])
-  return [...steps, ...describeInterruptedClusterJoins(facts)]
-}
-
-function formatRollbackProblem(rollbackFailure: HostConfigGeneration['rollbackFailure']): string {
-  if (rollbackFailure === undefined) return ''
-  return `, but the rollback is stuck: ${rollbackFailure.what}${rollbackFailure.willRetry ? '' : '; it will not be retried automatically'}`
 }
 
 async function recoverGeneration(

@@ -4,11 +4,11 @@ import { FailureError } from '../../../failure.ts'
 import type { Clock } from '../../clock.ts'
 import { createHostCommandRunner, waitForHostTask, type HostCommandRunner } from '../../host/command-runner.ts'
 import { inspectHost } from '../../state/inspect.ts'
-import { describeKilledRunLeftovers } from '../after-failure/finish-killed-run.ts'
 import { keepDeployLeaseAlive } from './keep-lease.ts'
 import { fenceOutOlderDeployRuns } from './lease.ts'
 import { takeDeployLeaseOnceExpired, type WaitingRun } from './wait-for-lease.ts'
 import type { DeployLeaseHolder } from '../../host/client/lease.ts'
+import { describeKilledRunLeftovers } from '../../state/killed-run-leftovers.ts'
 
 export interface DeploymentLockContext {
   readonly commands: HostCommandRunner

@@ -8,12 +8,13 @@ import {
 import type { PveConfigChange, PveConfigProblem } from '../../proxmox-cluster/config/config-files.ts'
 import { abbreviateFingerprint, fingerprintLabKey, queryBackupKeys, readsBackup } from '../../proxmox/backup-keys.ts'
 import { listBackupsOnStorage } from '../../proxmox/backups.ts'
-import { createPveQueryRunner, type PveQueryRunner } from '../../proxmox/pvesh.ts'
+import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import { findBundleFileByPath } from '../../state/bundle-lookup.ts'
 import { pluralize } from '../../../plural.ts'
 import type { PlannedPveConfigChange } from '../config-changes.ts'
 import { reportDeploymentWarningsOnce } from '../report-warnings.ts'
 import type { DeploymentRun } from '../run.ts'
+import { createQueryRunner } from '../../host/command-runner.ts'
 
 /** Fingerprints by storage ID. */
 type Keys = ReadonlyMap<string, string>
@@ -29,7 +30,7 @@ export async function checkBackupKeys(
   })
   const servers = [...parsePveStorageCfg(after['storage.cfg']).values()].filter(({ type }) => type === 'pbs')
   if (written.length === 0 && (servers.length === 0 || before['storage.cfg'] === after['storage.cfg'])) return []
-  const commands = createPveQueryRunner(run.session)
+  const commands = createQueryRunner(run.session)
   const keys = await queryBackupKeys(commands, node)
   const unknown = written.flatMap(([id, key]) => (key === null ? [`"${id}"`] : []))
   const isInLab = (id: string) =>

@@ -29,12 +29,12 @@ import {
 import { formatBackupRetention } from '../../proxmox-cluster/config/retention.ts'
 import { adviseOnLostGuests } from '../../proxmox-guests/recovery-advice.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
-import { createPveQueryRunner } from '../../proxmox/pvesh.ts'
 import { isStorageOnRootFileSystem } from '../../proxmox/storage-folders.ts'
 import { listVmidsInState } from '../../state/recovery-records.ts'
 import type { PlannedPveConfigChange } from '../config-changes.ts'
 import { reportDeploymentWarningsOnce } from '../report-warnings.ts'
 import type { DeploymentRun } from '../run.ts'
+import { createQueryRunner } from '../../host/command-runner.ts'
 
 type CheckingRun = Pick<DeploymentRun, 'target' | 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>
 
@@ -75,7 +75,7 @@ async function locateGuests(
   const needsCluster = parseBackupJobs(`${before['jobs.cfg']}\n\n${after['jobs.cfg']}`).some(
     ({ id, get }) => get('node') !== undefined || (get('vmid') === undefined && jobs.some((job) => job.id === id)),
   )
-  const live = needsCluster ? await listClusterGuests(createPveQueryRunner(session), node) : []
+  const live = needsCluster ? await listClusterGuests(createQueryRunner(session), node) : []
   return new Map([...(target.guestOrder ?? []), ...live].map((guest) => [String(guest.vmid), guest.node]))
 }
 
@@ -196,7 +196,7 @@ export async function warnAboutUnmountedFolders(
   { after, managedEntries, nodes }: PlannedPveConfigChange,
 ): Promise<void> {
   if (run.target.isRehearsal === true) return
-  const commands = createPveQueryRunner(run.session)
+  const commands = createQueryRunner(run.session)
   for (const [id, storage] of parsePveStorageCfg(after['storage.cfg'])) {
     const mustOutliveNode = storage.isSet('shared') || storage.list('content').includes('backup')
     if (!mustOutliveNode || managedEntries['storage.cfg']?.includes(id) !== true) continue

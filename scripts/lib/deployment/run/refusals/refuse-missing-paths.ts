@@ -10,10 +10,10 @@ import { isHostSelectedByOnlyOption } from '../../host-selection.ts'
 import { listGuestHardwareStates } from '../../proxmox-guests/disks/guest-state.ts'
 import { findPathProblems, type PathProblem } from '../../proxmox-guests/passthrough/missing-paths.ts'
 import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
-import { createPveQueryRunner } from '../../proxmox/pvesh.ts'
 import type { RolloutState } from '../../step/rollout-state.ts'
 import { reportDeploymentWarningsOnce } from '../report-warnings.ts'
 import type { DeploymentRun } from '../run.ts'
+import { createQueryRunner } from '../../host/command-runner.ts'
 
 type Run = Pick<DeploymentRun, 'session' | 'progress' | 'report'>
 type GuestStep = Pick<Step, 'writes' | 'restarts'>
@@ -71,7 +71,7 @@ async function findBlockingProblems(
   const guest = listGuestHardwareStates(facts, target, Object.values(before)).find((each) => each.vmid === vmid)
   const node = guest?.node ?? home
   if (!facts.has(node)) return []
-  const commands = createPveQueryRunner(run.session)
+  const commands = createQueryRunner(run.session)
   const isStarted = step === undefined || step.restarts?.includes(name) === true
   const needed = paths.filter(({ key }) => isStarted || guest?.actual.get(key) !== guest?.wanted.get(key))
   const warn = (problems: readonly PathProblem[], when: string) =>

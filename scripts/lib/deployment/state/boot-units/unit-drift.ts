@@ -1,6 +1,5 @@
 /** Finds the lab's units that would not start at the next boot, and how to repair them. Pure. */
-import { isHostSelectedByOnlyOption } from '../../host-selection.ts'
-import type { DeployRequest } from '../../request.ts'
+import { type HostSelection, isHostSelectedByOnlyOption } from '../../host-selection.ts'
 import type { HostConfigBundle } from '../../../bundle/rendering.ts'
 import type { UnitRepair } from '../../host/client/units.ts'
 import type { HostFacts } from '../facts.ts'
@@ -106,10 +105,7 @@ export function describeUnitBootProblem(problem: UnitBootProblem): string {
 }
 
 /** Empty for a host that --only excludes. */
-export function findSelectedUnitBootProblems(
-  request: Pick<DeployRequest, 'target' | 'only'>,
-  facts: HostFacts,
-): readonly UnitBootProblem[] {
+export function findSelectedUnitBootProblems(request: HostSelection, facts: HostFacts): readonly UnitBootProblem[] {
   const { host } = facts
   return isHostSelectedByOnlyOption(request, host) ? findUnitBootProblems(facts, request.target.hosts[host]) : []
 }

@@ -1,0 +1,21 @@
+import { requireCommandSuccess, type HostCommandRunner } from './command-runner.ts'
+
+/** Prints each file below /etc/pve that exists, after a line with its name. */
+const printFilesScript =
+  'cd "${QUORATE_ROOT-}/etc/pve" && for file; do [ ! -e "$file" ] || { printf "\\n==> %s\\n" "$file"; cat "$file"; } || exit; done'
+
+/** Reads files below /etc/pve in one call. The result lacks the files that do not exist. */
+export async function readPmxcfsFiles(
+  commands: Pick<HostCommandRunner, 'query'>,
+  node: string,
+  paths: readonly string[],
+): Promise<ReadonlyMap<string, string>> {
+  const result = await commands.query(node, ['sh', '-c', printFilesScript, 'sh', ...paths])
+  const files = requireCommandSuccess(node, 'reading the configuration in /etc/pve', result).split('\n==> ')
+  return new Map(
+    paths.flatMap((path) => {
+      const text = files.find((each) => each.startsWith(`${path}\n`))
+      return text === undefined ? [] : [[path, text.slice(path.length + 1)] as const]
+    }),
+  )
+}
