@@ -2,7 +2,7 @@
 import { createCliRunner, type CliProcessEnvironment } from './cli/command-line.ts'
 import { listenForSignals } from './cli/interruption.ts'
 import { createRedactingTerminal, type RedactingTerminal } from './cli/redacting-terminal.ts'
-import { findSecretLeak, readFilesToScanForSecrets } from './lib/deployment/secrets/leaks.ts'
+import { findSecretLeak, readFilesToScanForSecrets } from './lib/secrets/leaks.ts'
 import { FailureError, type ExitCode } from './lib/failure.ts'
 import { createTerminalOutput, type TerminalOutput } from './cli/terminal.ts'
 import { startRecordingProcessOutput } from './cli/output-recorder.ts'

@@ -5,25 +5,30 @@
 import { relative, resolve, sep } from 'node:path'
 
 /** Each layer includes the earlier ones. */
-const layers = ['scripts/quorate.ts', 'scripts/check.ts', 'scripts/plan.ts', 'scripts/deploy.ts']
+const layers = [
+  'scripts/quorate.ts',
+  'scripts/commands/check.ts',
+  'scripts/commands/plan.ts',
+  'scripts/commands/deploy.ts',
+]
 
 /** The last layer of each command that does not need all of them. @type {Readonly<Record<string, string>>} */
 const lastLayers = {
-  'scripts/completion.ts': 'scripts/quorate.ts',
-  'scripts/check.ts': 'scripts/check.ts',
-  'scripts/explain.ts': 'scripts/check.ts',
-  'scripts/next.ts': 'scripts/check.ts',
-  'scripts/render.ts': 'scripts/check.ts',
-  'scripts/diff.ts': 'scripts/plan.ts',
-  'scripts/plan.ts': 'scripts/plan.ts',
-  'scripts/failures.ts': 'scripts/plan.ts',
-  'scripts/site.ts': 'scripts/plan.ts',
-  'scripts/comment.ts': 'scripts/plan.ts',
-  'scripts/announce.ts': 'scripts/plan.ts',
-  'scripts/init.ts': 'scripts/plan.ts',
-  'scripts/upgrade.ts': 'scripts/plan.ts',
+  'scripts/commands/completion.ts': 'scripts/quorate.ts',
+  'scripts/commands/check.ts': 'scripts/commands/check.ts',
+  'scripts/commands/explain.ts': 'scripts/commands/check.ts',
+  'scripts/commands/next.ts': 'scripts/commands/check.ts',
+  'scripts/commands/render.ts': 'scripts/commands/check.ts',
+  'scripts/commands/diff.ts': 'scripts/commands/plan.ts',
+  'scripts/commands/plan.ts': 'scripts/commands/plan.ts',
+  'scripts/commands/failures.ts': 'scripts/commands/plan.ts',
+  'scripts/commands/site.ts': 'scripts/commands/plan.ts',
+  'scripts/commands/comment.ts': 'scripts/commands/plan.ts',
+  'scripts/commands/announce.ts': 'scripts/commands/plan.ts',
+  'scripts/commands/init.ts': 'scripts/commands/plan.ts',
+  'scripts/commands/upgrade.ts': 'scripts/commands/plan.ts',
   // `site --live` loads this later. It uses so much of the last layer that it would otherwise split its chunks.
-  'scripts/cli/query-status.ts': 'scripts/deploy.ts',
+  'scripts/cli/query-status.ts': 'scripts/commands/deploy.ts',
 }
 
 /**
@@ -53,5 +58,5 @@ export function shareChunks(root, entryPoints) {
 /** A module that a command loads later finds the lab already loaded. @param {string} name @param {string} importer */
 function findLastLayer(name, importer) {
   const isCommand = importer.startsWith('scripts/cli/command')
-  return lastLayers[name] ?? (isCommand ? layers.at(-1) : 'scripts/check.ts')
+  return lastLayers[name] ?? (isCommand ? layers.at(-1) : 'scripts/commands/check.ts')
 }

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Command, CommanderError } from 'commander'
-import type { OutputToScanForSecrets } from '../lib/deployment/secrets/leaks.ts'
+import type { OutputToScanForSecrets } from '../lib/secrets/leaks.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { quoratePackageRoot } from '../lib/roots.ts'
 import { findCommandHint } from './command-hints.ts'

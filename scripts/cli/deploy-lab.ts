@@ -4,10 +4,10 @@ import { createRedactingTerminal } from './redacting-terminal.ts'
 import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { refuseUncreatableGuests } from '../lib/bundle/unknown-hosts.ts'
-import { checkAllHostsReachedCommit } from '../lib/deployment/run/deployment-coverage.ts'
-import { runDeployment as rollOut } from '../lib/deployment/deploy.ts'
-import type { DeployRequest } from '../lib/deployment/request.ts'
-import { mergeOldAndNewSshRoutes } from '../lib/deployment/ssh/routes.ts'
+import { checkAllHostsReachedCommit } from '../lib/deploy/deployment-coverage.ts'
+import { runDeployment as rollOut } from '../lib/deploy/deploy.ts'
+import type { DeployRequest } from '../lib/engine/request.ts'
+import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { formatDeploymentCommitRange } from '../lib/review/text/deployed-commit-text.ts'
 import { listJumpHosts } from '../lib/rollout/planner-options.ts'
@@ -26,9 +26,9 @@ import {
   createDeploymentGitRefUpdater,
   createGitHistoryCallbacks,
   isRollbackToEarlierCommit,
-} from '../lib/deployment/run/git-refs.ts'
+} from '../lib/deploy/git-refs.ts'
 import { createDeployProgressPrinter } from './deploy-output.ts'
-import { selectHostsToDeploy } from '../lib/deployment/run/select-hosts.ts'
+import { selectHostsToDeploy } from '../lib/deploy/select-hosts.ts'
 import { loadDeploySecrets } from './deploy-secrets.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 

@@ -1,9 +1,9 @@
 /** Prints a deployment's progress, its plan and its outcome. */
 import type { LabEffect, Lab } from '../../renderers/renderer.ts'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
-import type { DeployEvent } from '../lib/deployment/event.ts'
-import type { DeployOutcome } from '../lib/deployment/outcome.ts'
-import type { DeploymentGitRefs } from '../lib/deployment/run/git-refs.ts'
+import type { DeployEvent } from '../lib/hosts/event.ts'
+import type { DeployOutcome } from '../lib/engine/outcome.ts'
+import type { DeploymentGitRefs } from '../lib/deploy/git-refs.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { createDeployProgressFormatter, formatDeploymentOutcome } from '../lib/review/text/deployment-text.ts'
 import { formatRolloutPlan } from '../lib/review/text/rollout-text.ts'

@@ -4,10 +4,10 @@ import type { Renderer } from '../../renderers/renderer.ts'
 import { renderLabOrThrow } from '../lib/bundle/load-lab.ts'
 import { listEarlierGuestNames, type GuestNameHistory } from '../lib/bundle/revisions/earlier-guest-names.ts'
 import { tryRenderLabAtGitRevision } from '../lib/bundle/revisions/render-revision.ts'
-import type { DeployedCommitHistory } from '../lib/deployment/outdated-hosts.ts'
+import type { DeployedCommitHistory } from '../lib/hosts/outdated-hosts.ts'
 import { quoratePackageRoot, findRepoRoot } from '../lib/roots.ts'
 import { openGitRepository, unshallowAdvice, type GitRepository } from '../lib/bundle/revisions/git.ts'
-import type { DeployRequest } from '../lib/deployment/request.ts'
+import type { DeployRequest } from '../lib/engine/request.ts'
 import type { TerminalOutput } from './terminal.ts'
 
 /**

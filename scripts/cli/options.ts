@@ -1,5 +1,5 @@
 /** Options shared by several commands. */
-import type { StopConditions } from '../lib/deployment/run/stop.ts'
+import type { StopConditions } from '../lib/hosts/stop.ts'
 
 export interface LabCommandOptions {
   /** The lab's folder. */

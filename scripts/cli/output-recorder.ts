@@ -1,5 +1,5 @@
 /** Records everything that any code in the process writes to its output streams. */
-import type { OutputToScanForSecrets } from '../lib/deployment/secrets/leaks.ts'
+import type { OutputToScanForSecrets } from '../lib/secrets/leaks.ts'
 
 /** The subset of process.stdout that the recorder needs. */
 export interface RecordableOutputStream {

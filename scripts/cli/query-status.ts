@@ -2,11 +2,11 @@
 import { resolve } from 'node:path'
 import { renderLabOrThrow } from '../lib/bundle/load-lab.ts'
 import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
-import { queryLabDriftStatus, type LabDriftStatus } from '../lib/deployment/drift.ts'
+import { queryLabDriftStatus, type LabDriftStatus } from '../lib/procedures/status/drift.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
-import { mergeOldAndNewSshRoutes } from '../lib/deployment/ssh/routes.ts'
+import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
-import type { SecretsReader } from '../lib/deployment/proxmox-recovery/rebuild-readiness.ts'
+import type { SecretsReader } from '../lib/procedures/restore/rebuild-readiness.ts'
 import { FailureError } from '../lib/failure.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import { openGitHistory } from './git-history.ts'
@@ -47,7 +47,7 @@ export async function queryHostsDeploymentStatus(
 
 /** `status` needs no age key, but uses one to identify a backup key that is not deployed yet. */
 async function tryReadSecrets(lab: string, { secrets }: LabRendering): ReturnType<SecretsReader> {
-  const { loadSopsSecrets } = await import('../lib/deployment/secrets/sources.ts')
+  const { loadSopsSecrets } = await import('../lib/secrets/sources.ts')
   return await loadSopsSecrets(lab, secrets).catch((error: unknown) => {
     if (!(error instanceof FailureError)) throw error
     return null

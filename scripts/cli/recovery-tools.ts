@@ -5,15 +5,11 @@ import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
-import { estimateRecovery } from '../lib/deployment/proxmox-recovery/estimate-recovery.ts'
-import {
-  toRecoveryExitCode,
-  type RecoveryOutcome,
-  type RecoveryTools,
-} from '../lib/deployment/proxmox-recovery/recovery.ts'
-import type { RestoreChoices } from '../lib/deployment/proxmox-recovery/restore-context.ts'
-import { surveyGuests } from '../lib/deployment/proxmox-recovery/survey-guests.ts'
-import { findMaintenance } from '../lib/deployment/state/find-maintenance.ts'
+import { estimateRecovery } from '../lib/procedures/restore/estimate-recovery.ts'
+import { toRecoveryExitCode, type RecoveryOutcome, type RecoveryTools } from '../lib/procedures/restore/recovery.ts'
+import type { RestoreChoices } from '../lib/procedures/restore/restore-context.ts'
+import { surveyGuests } from '../lib/procedures/restore/survey-guests.ts'
+import { findMaintenance } from '../lib/hosts/state/find-maintenance.ts'
 import { createCliUsageError, FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatRecoveryOutcome } from '../lib/review/text/recovery-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'

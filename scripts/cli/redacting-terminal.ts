@@ -1,5 +1,5 @@
 /** A terminal that masks registered secrets in its output. */
-import { createSecretMasker, type SecretValueToMask } from '../lib/deployment/secrets/mask.ts'
+import { createSecretMasker, type SecretValueToMask } from '../lib/secrets/mask.ts'
 import type { TerminalOutput } from './terminal.ts'
 
 export interface RedactingTerminal extends TerminalOutput {

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { dirname, relative } from 'node:path'
 import { createTerminalPrompter, type PromptInputStream } from './prompts.ts'
 import type { TerminalOutput } from './terminal.ts'
-import { findAgeIdentities } from '../lib/deployment/secrets/identities.ts'
+import { findAgeIdentities } from '../lib/secrets/identities.ts'
 import { FailureError } from '../lib/failure.ts'
 import { findAgeIdentitySources } from '../lib/secrets/age-identities.ts'
 import {

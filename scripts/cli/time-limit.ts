@@ -1,5 +1,5 @@
 /** Reads --time-limit. */
-import type { Clock } from '../lib/deployment/clock.ts'
+import type { Clock } from '../lib/clock.ts'
 import { createCliUsageError } from '../lib/failure.ts'
 
 export interface TimeLimitOptions {

@@ -2,10 +2,10 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { runCheckCommand } from '../check.ts'
-import { runDiffCommand } from '../diff.ts'
+import { runCheckCommand } from '../commands/check.ts'
+import { runDiffCommand } from '../commands/diff.ts'
 import { readPullRequestReviewJsonFiles } from '../lib/review/github/review-folder.ts'
-import { runPlanCommand } from '../plan.ts'
+import { runPlanCommand } from '../commands/plan.ts'
 import type { TerminalOutput } from './terminal.ts'
 
 type CommandRun = (terminal: TerminalOutput) => Promise<unknown>

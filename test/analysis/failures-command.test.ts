@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { runFailureAnalysisCommand } from '../../scripts/failures.ts'
+import { runFailureAnalysisCommand } from '../../scripts/commands/failures.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { assertContract } from '../contracts/contract.ts'
 

@@ -4,11 +4,8 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { importPveHaConfig } from '../../renderers/proxmox/read/read-ha.ts'
 import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-failures.ts'
-import {
-  pveConfigFileNames,
-  type PveConfigFiles,
-} from '../../scripts/lib/deployment/proxmox-cluster/config/config-files.ts'
-import { findPveConfigConflicts } from '../../scripts/lib/deployment/proxmox-cluster/config/conflicts.ts'
+import { pveConfigFileNames, type PveConfigFiles } from '../../scripts/lib/proxmox/cluster/config/config-files.ts'
+import { findPveConfigConflicts } from '../../scripts/lib/proxmox/cluster/config/conflicts.ts'
 import { editEveryMember, renderGuestGroupLab, withFailover } from '../deployment/labs/guest-group-lab.ts'
 import type { LabValues } from '../settings/lab-files.ts'
 

@@ -11,7 +11,7 @@ import {
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import type { PartiallyResolvedLab } from '../../scripts/lib/definition/resolve/draft.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
-import { runNextFreeValueCommand } from '../../scripts/next.ts'
+import { runNextFreeValueCommand } from '../../scripts/commands/next.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { brokenLabSources } from '../definition/broken-lab.ts'
 import { type VariantEdits, renderVariant } from './variant.ts'

@@ -14,7 +14,7 @@ import {
   findConflictingUnmanagedEntries,
   haveSameConfigFileEntries,
   isCoManagedFile,
-} from '../../scripts/lib/deployment/state/shared-entries.ts'
+} from '../../scripts/lib/hosts/state/shared-entries.ts'
 import { buildSettingCase, locateAllSettings } from '../settings/setting-cases.ts'
 import type { LabValues } from '../settings/lab-files.ts'
 import { renderLabValues } from '../settings/state.ts'

@@ -31,7 +31,7 @@ const unrelated = /^\s*(?:\/?\*|\/\/)|secretFile\(|pve\\\/priv/
 const hasOwnParser = (line: string) => !unrelated.test(line) && ownParsers.some((each) => each.test(line))
 
 /** The parser of Proxmox VE's file format is below the description, and the test doubles must not depend on it. */
-const exempt = /^renderers\/shared\/(?:guests\/|formats\/parse-guest-config\.ts)|^scripts\/lib\/twin\/simulated\//
+const exempt = /^renderers\/shared\/(?:guests\/|formats\/parse-guest-config\.ts)|^scripts\/lib\/simulator\//
 
 test('only the description takes guest keys apart', () => {
   const faults = [

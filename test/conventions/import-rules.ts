@@ -1,5 +1,5 @@
 /**
- * Checks the direction of imports: scripts/*.ts → scripts/lib → renderers, and within lib from later stages of the
+ * Checks the direction of imports: scripts/commands → scripts/lib → renderers, and within lib from later stages of the
  * pipeline to earlier ones.
  */
 import { posix } from 'node:path'
@@ -12,9 +12,16 @@ const stages = [
   'rollout',
   'analysis',
   'secrets',
-  'deployment',
+  'ssh',
+  'host-script',
+  'hosts',
+  'proxmox',
+  'engine',
+  'deploy',
+  'procedures',
   'inventory',
-  'twin',
+  'simulator',
+  'rehearsal',
   'bench',
   'repository',
 ]
@@ -31,8 +38,8 @@ const externalImporters: Readonly<Record<string, readonly RegExp[]>> = {
   esbuild: [/^scripts\/build\/(build|shared-chunks|text-files)\.js$/, /^scripts\/lib\/definition\/load-renderers\.ts$/],
   nunjucks: [/^renderers\/shared\/templates\/template\.ts$/],
   'simple-git': [/^scripts\/lib\/bundle\/revisions\/git\.ts$/],
-  'ssh2-sftp-client': [/^scripts\/lib\/deployment\/ssh\/[a-z-]+\.ts$/],
-  ssh2: [/^scripts\/lib\/deployment\/ssh\/[a-z0-9-]+\.ts$/, /^scripts\/lib\/twin\/simulated\/[a-z-]+\.ts$/],
+  'ssh2-sftp-client': [/^scripts\/lib\/ssh\/[a-z-]+\.ts$/],
+  ssh2: [/^scripts\/lib\/ssh\/[a-z0-9-]+\.ts$/, /^scripts\/lib\/simulator\/[a-z-]+\.ts$/],
   yaml: [/^scripts\/lib\/definition\//],
 }
 
@@ -87,7 +94,7 @@ function commandProblem(from: string, to: string): string | null {
 }
 
 function isCommand(path: string): boolean {
-  return /^scripts\/[^/]+\.ts$/.test(path)
+  return path.startsWith('scripts/commands/')
 }
 
 function rendererProblem(from: string, to: string): string | null {

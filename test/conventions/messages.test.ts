@@ -17,7 +17,7 @@ test('every command, option, lab file and lab key that a message names exists', 
   const names = ['scripts', 'renderers']
     .flatMap((folder) => readSourceTree(folder, /\.(?:ts|sh|py)$/))
     // The test doubles print the messages of other programs.
-    .filter(({ path }) => !path.includes('/simulated/bin/'))
+    .filter(({ path }) => !path.includes('/simulator/bin/'))
     .flatMap(findNames)
   const unknown = names
     .filter(({ exists }) => !exists)

@@ -41,7 +41,7 @@ test('code in scripts/lib never branches on the name of a service', () => {
   const comparisons = new RegExp(`[!=]==? '(${services.join('|')})'|'(${services.join('|')})' [!=]==?`)
   assert.ok(comparisons.test(`if (service === 'corosync')`), 'the rule finds what it is for')
   const named = readSourceTree('scripts/lib', /\.ts$/).filter(
-    ({ path, text }) => !path.includes('/twin/') && comparisons.test(text),
+    ({ path, text }) => !/\/(?:rehearsal|simulator)\//.test(path) && comparisons.test(text),
   )
   assert.equal(
     named.map(({ path }) => path),

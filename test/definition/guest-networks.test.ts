@@ -6,9 +6,9 @@ import { listHaGuests } from '../../renderers/proxmox/ha/replication-jobs-and-ha
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { formatSshEndpoints, listSshRouteEndpoints } from '../../scripts/lib/bundle/ssh-endpoint.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
-import { hostUnreachableError, sshEndpointUnreachableError } from '../../scripts/lib/deployment/ssh/connect-errors.ts'
-import { mergeOldAndNewSshRoutes } from '../../scripts/lib/deployment/ssh/routes.ts'
-import { buildRehearsalNetworkTopology } from '../../scripts/lib/twin/machines/topology.ts'
+import { hostUnreachableError, sshEndpointUnreachableError } from '../../scripts/lib/ssh/connect-errors.ts'
+import { mergeOldAndNewSshRoutes } from '../../scripts/lib/ssh/routes.ts'
+import { buildRehearsalNetworkTopology } from '../../scripts/lib/rehearsal/machines/topology.ts'
 
 type Files = Readonly<Record<string, string>>
 

@@ -7,14 +7,11 @@ import { listLabChangeEffects } from '../../scripts/lib/analysis/effects.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
-import {
-  describeUbuntuMismatch,
-  findDebianReleaseMismatch,
-} from '../../scripts/lib/deployment/run/debian-release-mismatch.ts'
-import type { HostFacts } from '../../scripts/lib/deployment/state/facts.ts'
-import { findPackageUpgradeRisks, parsePendingAptUpdates } from '../../scripts/lib/deployment/upkeep/pending-updates.ts'
+import { describeUbuntuMismatch, findDebianReleaseMismatch } from '../../scripts/lib/deploy/debian-release-mismatch.ts'
+import type { HostFacts } from '../../scripts/lib/hosts/state/facts.ts'
+import { findPackageUpgradeRisks, parsePendingAptUpdates } from '../../scripts/lib/procedures/upkeep/pending-updates.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
-import { omitWhatNeedsOtherSystems } from '../../scripts/lib/twin/machines/omit-other-systems.ts'
+import { omitWhatNeedsOtherSystems } from '../../scripts/lib/rehearsal/machines/omit-other-systems.ts'
 
 type Files = Readonly<Record<string, string>>
 

@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { createBriefProgress } from '../../scripts/cli/demo/brief-progress.ts'
-import type { DeployEvent, RolloutStepPhase } from '../../scripts/lib/deployment/event.ts'
+import type { DeployEvent, RolloutStepPhase } from '../../scripts/lib/hosts/event.ts'
 import { createDeployProgressFormatter } from '../../scripts/lib/review/text/deployment-text.ts'
 
 const steps = 200

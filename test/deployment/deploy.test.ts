@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
-import type { DeployEvent } from '../../scripts/lib/deployment/event.ts'
+import type { DeployEvent } from '../../scripts/lib/hosts/event.ts'
 import { formatDeploymentOutcome } from '../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../contracts/contract.ts'
 import {

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import type { SimulatedLab } from '../../scripts/lib/twin/simulated/lab.ts'
+import type { SimulatedLab } from '../../scripts/lib/simulator/lab.ts'
 
 /** The type and content of each file, by path relative to the host's folder. */
 export type FileInventory = ReadonlyMap<string, string>

@@ -1,5 +1,5 @@
 /** Intercepts each message between a deployer and the hosts. */
-import type { SshHostConnector, RemoteHostConnection } from '../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector, RemoteHostConnection } from '../../scripts/lib/ssh/remote.ts'
 
 /** A call of the host script, or an upload. */
 export interface HostMessage {

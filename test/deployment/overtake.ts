@@ -1,5 +1,5 @@
 import type { HostConnectorAndClock } from '../../scripts/cli/host-transport.ts'
-import type { SshHostConnector } from '../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector } from '../../scripts/lib/ssh/remote.ts'
 import { parseHostCall } from './host/changing-calls.ts'
 
 /** Runs `other` once: after a command has inspected the hosts, and before it takes the lease. */

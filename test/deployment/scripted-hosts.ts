@@ -1,8 +1,8 @@
 /** Hosts whose replies the test supplies, for refusals that working hosts never cause. No host script runs. */
-import type { TabSeparatedFields } from '../../scripts/lib/deployment/host/script-call.ts'
-import type { CommandResult } from '../../scripts/lib/deployment/host/probe-failure.ts'
-import { openMultiHostSshSession } from '../../scripts/lib/deployment/host/session.ts'
-import type { SshHostConnector } from '../../scripts/lib/deployment/ssh/remote.ts'
+import type { TabSeparatedFields } from '../../scripts/lib/hosts/script-call.ts'
+import type { CommandResult } from '../../scripts/lib/hosts/probe-failure.ts'
+import { openMultiHostSshSession } from '../../scripts/lib/hosts/session.ts'
+import type { SshHostConnector } from '../../scripts/lib/ssh/remote.ts'
 import { instantClock } from './labs/fake-cluster.ts'
 import { completeReply } from './raw-calls.ts'
 

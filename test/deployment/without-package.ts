@@ -1,4 +1,4 @@
-/** Removes a package from a simulated host, for the test doubles of apt and dpkg (scripts/lib/twin/simulated/bin/packages.sh). */
+/** Removes a package from a simulated host, for the test doubles of apt and dpkg (scripts/lib/simulator/bin/packages.sh). */
 import { appendFileSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 

@@ -10,13 +10,13 @@ import * as assert from 'uvu/assert'
 import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { loadServiceRenderers } from '../../scripts/lib/definition/load-renderers.ts'
-import { parseKnownHosts } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
-import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/twin/simulated/lab.ts'
+import { parseKnownHosts } from '../../scripts/lib/ssh/known-hosts.ts'
+import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/simulator/lab.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { removeHostFolders } from '../deployment/remove-hosts.ts'
 import { enter, quorate, startAgent, stepsOf, withKeys } from './typing.ts'
-import { createSshConnector } from '../../scripts/lib/deployment/ssh/connector.ts'
+import { createSshConnector } from '../../scripts/lib/ssh/connector.ts'
 
 const steps = stepsOf(readFileSync(join(repositoryRoot, 'docs/quorum-lost.md'), 'utf8'))
 const who = { GIT_AUTHOR_NAME: 'you', GIT_AUTHOR_EMAIL: 'you@localhost' }

@@ -1019,12 +1019,13 @@ const exemptFolders = [
   'bundle',
   'definition',
   'inventory',
+  'rehearsal',
   'repository',
   'review',
   'rollout',
   'secrets',
+  'simulator',
   'site',
-  'twin',
 ]
 
 export const table: GuardTable = { tested, untested, exemptFolders }

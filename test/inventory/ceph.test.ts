@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { deriveCephService, formatCephServiceFile } from '../../scripts/lib/deployment/ceph/lab-file.ts'
+import { deriveCephService, formatCephServiceFile } from '../../scripts/lib/proxmox/ceph/lab-file.ts'
 import { readCephForImport } from '../../scripts/lib/inventory/import-ceph.ts'
 import { buildLabFromScannedHosts } from '../../scripts/lib/inventory/inventory.ts'
 import { loadImportReaders } from '../../scripts/lib/inventory/readers.ts'

@@ -6,13 +6,13 @@ import { isGuestConfigPath } from '../../renderers/shared/guests/config-path.ts'
 import { normalizePendingGuestConfig } from '../../renderers/shared/guests/view.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
-import type { HostFacts } from '../../scripts/lib/deployment/state/facts.ts'
-import { listDriftedSettings } from '../../scripts/lib/deployment/state/setting-drift.ts'
+import type { HostFacts } from '../../scripts/lib/hosts/state/facts.ts'
+import { listDriftedSettings } from '../../scripts/lib/hosts/state/setting-drift.ts'
 import {
   currentCoManagedFileOnHost,
   isCoManagedFile,
   mergeEntriesIntoCoManagedFile,
-} from '../../scripts/lib/deployment/state/shared-entries.ts'
+} from '../../scripts/lib/hosts/state/shared-entries.ts'
 import { planPull } from '../../scripts/lib/inventory/pull/plan-pull.ts'
 import type { ScannedHost } from '../../scripts/lib/inventory/scan-host.ts'
 import { rootOwnedFile } from './import-from-files.ts'

@@ -15,7 +15,7 @@ const sources: Readonly<Record<string, string>> = {
   'lab.schema.json': '{}',
   'scripts/quorate.ts': `export async function main(): Promise<void> { (await import('./verb.ts')).verb(); process.exitCode = 0 }`,
   'scripts/verb.ts': `import file from '../renderers/motd.njk'\nexport const verb = (): void => void process.stdout.write(file.name + ': ' + file.text)`,
-  'scripts/check.ts': '',
+  'scripts/commands/check.ts': '',
   'renderers/motd.njk': 'one\n',
   'renderers/renderer.ts': 'export const quiet = 0',
   'renderers/index.ts': 'export const renderers = []',

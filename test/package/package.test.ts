@@ -22,7 +22,7 @@ import { dirname, join, relative, posix } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { generateSingleServiceBenchmarkLab } from '../../scripts/lib/bench/synthetic-labs.ts'
-import { generateSshKeyPair } from '../../scripts/lib/twin/simulated/ssh-server.ts'
+import { generateSshKeyPair } from '../../scripts/lib/simulator/ssh-server.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 
 interface RelativeLink {
@@ -405,7 +405,7 @@ test('a valid lab is checked by the precompiled validators, without loading the 
 
 test('the package holds what it needs at run time, and no sources or tests', () => {
   const installed = join(repository, 'node_modules/quorate')
-  assert.ok((statSync(join(installed, 'scripts/lib/twin/simulated/bin/systemctl')).mode & 0o111) !== 0)
+  assert.ok((statSync(join(installed, 'scripts/lib/simulator/bin/systemctl')).mode & 0o111) !== 0)
   for (const name of ['lab.schema.json', 'lab/lab.yaml']) assert.ok(existsSync(join(installed, name)), name)
   for (const name of ['test', 'renderers', 'scripts/quorate.ts']) assert.not.ok(existsSync(join(installed, name)), name)
 })

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { runProcess } from '../../scripts/lib/twin/run-process.ts'
+import { runProcess } from '../../scripts/lib/rehearsal/run-process.ts'
 import { samplePackageScript } from '../twin/machines/inside/sample-package.ts'
 import { bootLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { installerSourcesScript } from './harness/package-servers.ts'

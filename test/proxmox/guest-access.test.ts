@@ -1,6 +1,6 @@
 /** SSH access to new guests, on one real node. */
 import * as assert from 'uvu/assert'
-import tunnelScript from '../../scripts/lib/deployment/ssh/guest-tunnel.sh'
+import tunnelScript from '../../scripts/lib/ssh/guest-tunnel.sh'
 import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'

@@ -1,8 +1,8 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { generateFakeCertificate } from '../../scripts/lib/deployment/secrets/fake-certificate.ts'
-import { createFakeSecrets } from '../../scripts/lib/deployment/secrets/sources.ts'
+import { generateFakeCertificate } from '../../scripts/lib/secrets/fake-certificate.ts'
+import { createFakeSecrets } from '../../scripts/lib/secrets/sources.ts'
 import {
   fillSecretAndSerialPlaceholders,
   type SecretValueProvider,

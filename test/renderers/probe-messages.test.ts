@@ -5,7 +5,7 @@ import { renderers } from '../../renderers/index.ts'
 import type { Probe } from '../../renderers/renderer.ts'
 import { corosyncRuntimeConfigProbe } from '../../renderers/corosync/running-config-probe.ts'
 import { corosyncSettingsByHost } from '../../renderers/corosync/settings.ts'
-import { describeProbeFailure } from '../../scripts/lib/deployment/host/probe-failure.ts'
+import { describeProbeFailure } from '../../scripts/lib/hosts/probe-failure.ts'
 import { labFolders, loadTestLab } from './lab-folder.ts'
 
 async function probesOf(name: keyof typeof labFolders): Promise<readonly Probe[]> {

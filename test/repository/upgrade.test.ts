@@ -13,7 +13,7 @@ import { checksumsPath, formatChecksums } from '../../scripts/lib/repository/gen
 import { generateNewLabRepositoryFiles } from '../../scripts/lib/repository/repository-files.ts'
 import { upgradeLabRepoToInstalledVersion } from '../../scripts/lib/repository/upgrade-repository.ts'
 import { writeNewLabRepository } from '../../scripts/lib/repository/write-repository.ts'
-import { runRepositoryUpgradeCommand, formatRepositoryUpgradeResult } from '../../scripts/upgrade.ts'
+import { runRepositoryUpgradeCommand, formatRepositoryUpgradeResult } from '../../scripts/commands/upgrade.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
 

@@ -6,7 +6,7 @@ import { unifiedDiff, type FileDiff } from '../../scripts/lib/bundle/diff.ts'
 import { formatFileDiffsAsMarkdown } from '../../scripts/lib/review/markdown/changes-markdown.ts'
 import { formatFileDiffs } from '../../scripts/lib/review/text/changes-text.ts'
 import { escapeInvisibleChars } from '../../scripts/lib/review/escape-invisible.ts'
-import type { ManualFileEditDiff } from '../../scripts/lib/deployment/state/manual-edits.ts'
+import type { ManualFileEditDiff } from '../../scripts/lib/hosts/state/manual-edits.ts'
 import { formatManualFileEditDiff } from '../../scripts/lib/review/text/manual-edit-text.ts'
 
 function diff(over: Partial<FileDiff> = {}): FileDiff {

@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
+import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
 import { maxGitHubCommentChars } from '../../scripts/lib/review/markdown/review-comment.ts'
 import {
   deploymentIssueClosingComment,

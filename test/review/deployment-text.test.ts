@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { DeployEvent } from '../../scripts/lib/deployment/event.ts'
-import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
+import type { DeployEvent } from '../../scripts/lib/hosts/event.ts'
+import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
 import {
   createDeployProgressFormatter,
   formatDeploymentOutcome,

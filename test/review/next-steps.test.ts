@@ -1,7 +1,7 @@
 /** The steps that the issue of a failed or refused deployment offers. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
+import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
 import type { FailureCode } from '../../scripts/lib/failure-codes.ts'
 import type { Failure } from '../../scripts/lib/failure.ts'
 import {

@@ -5,7 +5,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { createTerminalOutput } from '../../scripts/cli/terminal.ts'
-import { runPlanCommand } from '../../scripts/plan.ts'
+import { runPlanCommand } from '../../scripts/commands/plan.ts'
 import { createTemporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
 
 const demoLab = fileURLToPath(new URL('../../docs/examples/demo', import.meta.url))

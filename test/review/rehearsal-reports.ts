@@ -1,5 +1,5 @@
 /** Two sample rehearsal reports, one without violations and one with. */
-import type { RehearsalReport } from '../../scripts/lib/twin/report.ts'
+import type { RehearsalReport } from '../../scripts/lib/rehearsal/report.ts'
 
 export const passedRehearsal: RehearsalReport = {
   format: 1,

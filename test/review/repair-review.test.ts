@@ -5,7 +5,7 @@ import { compareLabForReview } from '../../scripts/cli/review-comparison.ts'
 import { buildWorkingTreeReview } from '../../scripts/cli/working-tree-review.ts'
 import { reviewCommentBody } from '../../scripts/lib/review/markdown/review-comment.ts'
 import { formatReviewVerdict } from '../../scripts/lib/review/verdict.ts'
-import { runPlanCommand } from '../../scripts/plan.ts'
+import { runPlanCommand } from '../../scripts/commands/plan.ts'
 import { suiteWithRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
 

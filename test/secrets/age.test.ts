@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { generateIdentity, generateHybridIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { decryptSecretsFile } from '../../scripts/lib/deployment/secrets/decrypt.ts'
+import { decryptSecretsFile } from '../../scripts/lib/secrets/decrypt.ts'
 import { ageLines, writeSopsText } from './sops-writer.ts'
 import { expectFailureMessage } from '../tools/assert-refused.ts'
 

@@ -1,6 +1,6 @@
 /** Sets, changes and removes settings on simulated hosts. */
 import { isDeepStrictEqual } from 'node:util'
-import type { DeployRequest } from '../../scripts/lib/deployment/request.ts'
+import type { DeployRequest } from '../../scripts/lib/engine/request.ts'
 import { followRefusalAdvice } from './follow-refusal-advice.ts'
 import type { SettingBatch } from './batch.ts'
 import { locateAllSettings, type SettingsLabName, type LocatedSetting } from './setting-cases.ts'

@@ -1,5 +1,5 @@
 /** Follows the instructions in a deployment's refusal on the hosts, as an administrator would. */
-import type { DeployRequest } from '../../scripts/lib/deployment/request.ts'
+import type { DeployRequest } from '../../scripts/lib/engine/request.ts'
 import type { Failure } from '../../scripts/lib/failure.ts'
 import { followCorosyncAdvice, labNodeNames } from './corosync-by-hand.ts'
 import type { LabValues } from './lab-files.ts'

@@ -9,12 +9,12 @@ import type { HostConfigBundle, ServicePartManifest, LabRendering } from '../../
 import {
   listHostsWithManagedFiles,
   addEmptyBundlesForRemovedNodes,
-} from '../../scripts/lib/deployment/state/removed-nodes.ts'
-import { releaseHostsFromManagement, type UnmanageHostsOutcome } from '../../scripts/lib/deployment/release.ts'
-import { parseKnownHosts } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
-import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
-import type { DeployRequest } from '../../scripts/lib/deployment/request.ts'
-import { mergeOldAndNewSshRoutes } from '../../scripts/lib/deployment/ssh/routes.ts'
+} from '../../scripts/lib/hosts/state/removed-nodes.ts'
+import { releaseHostsFromManagement, type UnmanageHostsOutcome } from '../../scripts/lib/procedures/release.ts'
+import { parseKnownHosts } from '../../scripts/lib/ssh/known-hosts.ts'
+import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
+import type { DeployRequest } from '../../scripts/lib/engine/request.ts'
+import { mergeOldAndNewSshRoutes } from '../../scripts/lib/ssh/routes.ts'
 import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
 import { startTestBench, type TestBench } from '../deployment/bench.ts'
 import { stripChecksDemoCannotSimulate } from '../../scripts/cli/demo/unsimulated-services.ts'
@@ -22,7 +22,7 @@ import { simulateHa, type SimulatedHa } from '../deployment/labs/ha-lab.ts'
 import { runShellAsRoot } from '../deployment/run-shell-as-root.ts'
 import { getLabValue, type LabValues } from './lab-files.ts'
 import { renderLabValues } from './state.ts'
-import { createSshConnector } from '../../scripts/lib/deployment/ssh/connector.ts'
+import { createSshConnector } from '../../scripts/lib/ssh/connector.ts'
 
 export interface SettingsTestLab {
   readonly bench: TestBench

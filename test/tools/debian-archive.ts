@@ -4,8 +4,8 @@ import { chmod, mkdir, mkdtemp, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { DebianRelease } from '../../renderers/shared/model/lab.ts'
 import { canonicalJson, sha256 } from '../../scripts/lib/bundle/canonical.ts'
-import { resolveRehearsalImageAptSources } from '../../scripts/lib/twin/machines/apt-sources.ts'
-import { runProcessOrThrow } from '../../scripts/lib/twin/run-process.ts'
+import { resolveRehearsalImageAptSources } from '../../scripts/lib/rehearsal/machines/apt-sources.ts'
+import { runProcessOrThrow } from '../../scripts/lib/rehearsal/run-process.ts'
 
 const cacheFolder = '/var/cache/quorate/archives'
 

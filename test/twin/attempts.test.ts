@@ -1,9 +1,9 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
-import type { RehearsalFault } from '../../scripts/lib/twin/faults/fault.ts'
-import { rehearseRolloutOncePerFault } from '../../scripts/lib/twin/attempts.ts'
-import type { RehearsalContext } from '../../scripts/lib/twin/rehearsal-context.ts'
+import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
+import type { RehearsalFault } from '../../scripts/lib/rehearsal/faults/fault.ts'
+import { rehearseRolloutOncePerFault } from '../../scripts/lib/rehearsal/attempts.ts'
+import type { RehearsalContext } from '../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { stubRehearsalContext } from './stub-context.ts'
 
 /** This fault never triggers, because the deployer reports no step. */

@@ -1,12 +1,12 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import * as fc from 'fast-check'
-import { parsePingSamples } from '../../scripts/lib/twin/sampling/ping.ts'
+import { parsePingSamples } from '../../scripts/lib/rehearsal/sampling/ping.ts'
 import {
   findAvailabilityGaps,
   longestAvailabilityGapSeconds,
   countFailedAvailabilityChecks,
-} from '../../scripts/lib/twin/sampling/series.ts'
+} from '../../scripts/lib/rehearsal/sampling/series.ts'
 
 const every = 100
 /** One character per 100 ms: "1" is a successful probe, "0" a failed probe, and " " no probe. */

@@ -7,8 +7,8 @@ import {
   saveRehearsalBaselineToCache,
   rehearsalBaselineCachePath,
   type RehearsalBaselineKeysAndSecrets,
-} from '../../scripts/lib/twin/base-cache.ts'
-import type { RehearsalRequest } from '../../scripts/lib/twin/request.ts'
+} from '../../scripts/lib/rehearsal/base-cache.ts'
+import type { RehearsalRequest } from '../../scripts/lib/rehearsal/request.ts'
 import { renderEdited } from './edited-lab.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 import { testUnlessSkipped } from '../tools/unless.ts'

@@ -1,11 +1,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
-import type { RehearsalFault } from '../../scripts/lib/twin/faults/fault.ts'
-import { buildRehearsalReport, type RehearsalObservations } from '../../scripts/lib/twin/build-report.ts'
-import type { RehearsalRequest } from '../../scripts/lib/twin/request.ts'
-import type { RehearsalAvailabilitySamples } from '../../scripts/lib/twin/sampling/start-sampling.ts'
-import type { HostStateAfterInjectedFault } from '../../scripts/lib/twin/rollout-with-fault.ts'
+import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
+import type { RehearsalFault } from '../../scripts/lib/rehearsal/faults/fault.ts'
+import { buildRehearsalReport, type RehearsalObservations } from '../../scripts/lib/rehearsal/build-report.ts'
+import type { RehearsalRequest } from '../../scripts/lib/rehearsal/request.ts'
+import type { RehearsalAvailabilitySamples } from '../../scripts/lib/rehearsal/sampling/start-sampling.ts'
+import type { HostStateAfterInjectedFault } from '../../scripts/lib/rehearsal/rollout-with-fault.ts'
 
 const rendering = { lab: 'x', hosts: {} }
 const topology = { nodes: [], guests: [], testClients: [], segments: [] }

@@ -6,12 +6,12 @@ import { generateKeyPairSync } from 'node:crypto'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { buildDesiredFile } from '../../scripts/lib/deployment/state/desired-file.ts'
+import { buildDesiredFile } from '../../scripts/lib/hosts/state/desired-file.ts'
 import {
   classifyHostFilesAsOldOrNew,
   type RenderedLabWithSecrets,
-} from '../../scripts/lib/twin/machines/file-states.ts'
-import { generateRehearsalSecrets } from '../../scripts/lib/twin/throwaway-secrets.ts'
+} from '../../scripts/lib/rehearsal/machines/file-states.ts'
+import { generateRehearsalSecrets } from '../../scripts/lib/rehearsal/throwaway-secrets.ts'
 import { renderMeshLab } from '../deployment/labs/small-lab.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 

@@ -4,8 +4,8 @@ import {
   addCpuOverloadCaveatToFindings,
   longestCorosyncSchedulingStall,
   startCpuLoadMonitor,
-} from '../../scripts/lib/twin/sampling/cpu-load.ts'
-import type { RehearsalMachine } from '../../scripts/lib/twin/machines/machine.ts'
+} from '../../scripts/lib/rehearsal/sampling/cpu-load.ts'
+import type { RehearsalMachine } from '../../scripts/lib/rehearsal/machines/machine.ts'
 
 // The log line of corosync 3.1.9.
 const skip = (ms: string) =>

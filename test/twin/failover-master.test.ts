@@ -1,8 +1,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Group } from '../../renderers/renderer.ts'
-import { findFailoverMasterNode } from '../../scripts/lib/twin/faults/inject.ts'
-import type { RehearsalMachine } from '../../scripts/lib/twin/machines/machine.ts'
+import { findFailoverMasterNode } from '../../scripts/lib/rehearsal/faults/inject.ts'
+import type { RehearsalMachine } from '../../scripts/lib/rehearsal/machines/machine.ts'
 
 const member = (host: string) => ({ id: `router@${host}`, host, votes: 1, needs: [], provides: [], up: [] })
 const group = (...hosts: readonly string[]): Pick<Group, 'agree' | 'members'> => ({

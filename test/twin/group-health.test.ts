@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Group } from '../../renderers/renderer.ts'
-import { waitForHealthyRehearsalGroups } from '../../scripts/lib/twin/sampling/group-health.ts'
+import { waitForHealthyRehearsalGroups } from '../../scripts/lib/rehearsal/sampling/group-health.ts'
 
 const groups = ['slow', 'other'].map((id): Group => {
   const up = [{ title: `${id} runs`, run: [id], exit: [0], withinSeconds: 0 }]

@@ -6,7 +6,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { ensureRootfsImageWithPackages, ensureRootfsImageForEachHost } from '../../scripts/lib/twin/machines/image.ts'
+import {
+  ensureRootfsImageWithPackages,
+  ensureRootfsImageForEachHost,
+} from '../../scripts/lib/rehearsal/machines/image.ts'
 import { renderEdited } from './edited-lab.ts'
 
 const path = process.env['PATH'] ?? ''

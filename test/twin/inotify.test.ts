@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { raiseInotifyLimit } from '../../scripts/lib/twin/machines/inotify.ts'
+import { raiseInotifyLimit } from '../../scripts/lib/rehearsal/machines/inotify.ts'
 
 test('the default inotify limit is raised with a notice, and a high enough limit is left alone', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-inotify-'))

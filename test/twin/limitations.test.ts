@@ -8,13 +8,13 @@ import { formatTextWithPlaceholderNames } from '../../scripts/lib/bundle/text.ts
 import {
   manuallyInstalledServices,
   omitServicesFromRenderedLab,
-} from '../../scripts/lib/twin/machines/manual-services.ts'
-import { listWhatRehearsalDidNotTest } from '../../scripts/lib/twin/limitations.ts'
+} from '../../scripts/lib/rehearsal/machines/manual-services.ts'
+import { listWhatRehearsalDidNotTest } from '../../scripts/lib/rehearsal/limitations.ts'
 import {
   hostsWithNetworkBonds,
   simplifyNetworkConfigForRehearsal,
-} from '../../scripts/lib/twin/machines/simplify-interfaces.ts'
-import type { RehearsalRequest } from '../../scripts/lib/twin/request.ts'
+} from '../../scripts/lib/rehearsal/machines/simplify-interfaces.ts'
+import type { RehearsalRequest } from '../../scripts/lib/rehearsal/request.ts'
 import { withLabValue } from '../renderers/with-lab-value.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
 

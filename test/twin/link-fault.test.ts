@@ -4,18 +4,18 @@
 import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { injectNetworkLinkFault } from '../../scripts/lib/twin/faults/link-fault.ts'
+import { injectNetworkLinkFault } from '../../scripts/lib/rehearsal/faults/link-fault.ts'
 import {
   cutOrRestoreNodeLinkCommands,
   nodeNetnsSetupIpCommands,
   simulatedWanNetnsName,
   simulatedWanSetupIpCommands,
   type RehearsalNodeLinkState,
-} from '../../scripts/lib/twin/machines/network-commands.ts'
+} from '../../scripts/lib/rehearsal/machines/network-commands.ts'
 import {
   buildRehearsalNetworkTopology,
   type RehearsalNodeNetworkLayout,
-} from '../../scripts/lib/twin/machines/topology.ts'
+} from '../../scripts/lib/rehearsal/machines/topology.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
 
 /** Runs sh in temporary mount, network and PID namespaces. */

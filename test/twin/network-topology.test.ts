@@ -8,8 +8,8 @@ import {
   nodeNetnsSetupIpCommands,
   nodeNetnsTeardownIpCommands,
   simulatedWanSetupIpCommands,
-} from '../../scripts/lib/twin/machines/network-commands.ts'
-import { buildRehearsalNetworkTopology } from '../../scripts/lib/twin/machines/topology.ts'
+} from '../../scripts/lib/rehearsal/machines/network-commands.ts'
+import { buildRehearsalNetworkTopology } from '../../scripts/lib/rehearsal/machines/topology.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
 
 test("servers in different subnets each get a segment with their provider's gateways", async () => {

@@ -10,8 +10,8 @@ import {
   simulatedWanNetnsName,
   testClientNetnsName,
   createNetnsCommands,
-} from '../../scripts/lib/twin/machines/network-commands.ts'
-import { buildRehearsalNetworkTopology } from '../../scripts/lib/twin/machines/topology.ts'
+} from '../../scripts/lib/rehearsal/machines/network-commands.ts'
+import { buildRehearsalNetworkTopology } from '../../scripts/lib/rehearsal/machines/topology.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
 
 /** Runs sh in temporary mount, network and PID namespaces. */

@@ -1,12 +1,18 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { generateSshKeyPair } from '../../scripts/lib/twin/simulated/ssh-server.ts'
+import { generateSshKeyPair } from '../../scripts/lib/simulator/ssh-server.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { freshlyInstalledGuestFiles, freshlyInstalledNodeFiles } from '../../scripts/lib/twin/machines/initial-files.ts'
-import { describeRehearsalFault, parseFaultInjectionCliOption } from '../../scripts/lib/twin/faults/fault.ts'
-import { parseHostHealthSamplerOutput, planHostHealthSampling } from '../../scripts/lib/twin/sampling/host-sampler.ts'
-import { rehearsalImageAptPackages } from '../../scripts/lib/twin/machines/image.ts'
-import { buildRehearsalNetworkTopology } from '../../scripts/lib/twin/machines/topology.ts'
+import {
+  freshlyInstalledGuestFiles,
+  freshlyInstalledNodeFiles,
+} from '../../scripts/lib/rehearsal/machines/initial-files.ts'
+import { describeRehearsalFault, parseFaultInjectionCliOption } from '../../scripts/lib/rehearsal/faults/fault.ts'
+import {
+  parseHostHealthSamplerOutput,
+  planHostHealthSampling,
+} from '../../scripts/lib/rehearsal/sampling/host-sampler.ts'
+import { rehearsalImageAptPackages } from '../../scripts/lib/rehearsal/machines/image.ts'
+import { buildRehearsalNetworkTopology } from '../../scripts/lib/rehearsal/machines/topology.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { renderers } from '../../renderers/index.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'

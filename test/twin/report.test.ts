@@ -8,8 +8,8 @@ import {
   measureGroupAvailability,
   measureStepOutages,
   type RolloutStepTimeWindow,
-} from '../../scripts/lib/twin/report.ts'
-import type { AvailabilityTimeSeries } from '../../scripts/lib/twin/sampling/series.ts'
+} from '../../scripts/lib/rehearsal/report.ts'
+import type { AvailabilityTimeSeries } from '../../scripts/lib/rehearsal/sampling/series.ts'
 
 const step = (id: number, interrupts: readonly string[], maxSeconds: number): Step => ({
   id,

@@ -1,10 +1,10 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { DeployEvent } from '../../scripts/lib/deployment/event.ts'
-import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
-import type { RehearsalFault } from '../../scripts/lib/twin/faults/fault.ts'
-import { rollOutOnRehearsalHosts } from '../../scripts/lib/twin/rollout-with-fault.ts'
-import type { RehearsalContext } from '../../scripts/lib/twin/rehearsal-context.ts'
+import type { DeployEvent } from '../../scripts/lib/hosts/event.ts'
+import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
+import type { RehearsalFault } from '../../scripts/lib/rehearsal/faults/fault.ts'
+import { rollOutOnRehearsalHosts } from '../../scripts/lib/rehearsal/rollout-with-fault.ts'
+import type { RehearsalContext } from '../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { stubRehearsalContext } from './stub-context.ts'
 
 const phase: DeployEvent = {

@@ -1,10 +1,10 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Clock } from '../../scripts/lib/deployment/clock.ts'
-import type { DeployEvent, RolloutStepPhase } from '../../scripts/lib/deployment/event.ts'
+import type { Clock } from '../../scripts/lib/clock.ts'
+import type { DeployEvent, RolloutStepPhase } from '../../scripts/lib/hosts/event.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
-import { waitOutShortenedSoakPeriods } from '../../scripts/lib/twin/rollout-with-fault.ts'
-import { createRehearsalSoakTimeShortener } from '../../scripts/lib/twin/shorten-soaks.ts'
+import { waitOutShortenedSoakPeriods } from '../../scripts/lib/rehearsal/rollout-with-fault.ts'
+import { createRehearsalSoakTimeShortener } from '../../scripts/lib/rehearsal/shorten-soaks.ts'
 
 /** A fake clock that advances on each call to sleep. */
 function wallClock(): Clock {

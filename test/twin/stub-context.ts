@@ -1,5 +1,5 @@
 /** Returns a rehearsal context that is empty except for `overrides`. */
-import type { RehearsalContext } from '../../scripts/lib/twin/rehearsal-context.ts'
+import type { RehearsalContext } from '../../scripts/lib/rehearsal/rehearsal-context.ts'
 
 export function stubRehearsalContext(overrides: Partial<Record<keyof RehearsalContext, unknown>>): RehearsalContext {
   const defaults = { nodes: [], guests: [], groups: [], reportStage: () => {}, reportEvent: () => {} }

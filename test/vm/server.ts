@@ -1,7 +1,7 @@
 /** A freshly installed Debian server in a VM, with its serial console, its power switch and an SSH key that logs in as root. */
 import { readFile, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { runProcess } from '../../scripts/lib/twin/run-process.ts'
+import { runProcess } from '../../scripts/lib/rehearsal/run-process.ts'
 import { createDisk, type DiskContents } from './harness/disk.ts'
 import { execute } from './harness/execute.ts'
 import { lateMount } from './harness/late-mount.ts'

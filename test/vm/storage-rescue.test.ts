@@ -5,9 +5,9 @@
  */
 import * as assert from 'uvu/assert'
 import { renderHealthCheckAndRescueUnits } from '../../renderers/proxmox/health-and-rescue.ts'
-import type { HostCommandRunner } from '../../scripts/lib/deployment/host/command-runner.ts'
-import type { RestoreContext } from '../../scripts/lib/deployment/proxmox-recovery/restore-context.ts'
-import { planRenamingReplicas } from '../../scripts/lib/deployment/proxmox-recovery/stale-replicas.ts'
+import type { HostCommandRunner } from '../../scripts/lib/hosts/command-runner.ts'
+import type { RestoreContext } from '../../scripts/lib/procedures/restore/restore-context.ts'
+import { planRenamingReplicas } from '../../scripts/lib/procedures/restore/stale-replicas.ts'
 import { quoteShellWord } from '../../scripts/lib/quote-shell-word.ts'
 import { sequentialSuite } from '../proxmox/harness/sequential-suite.ts'
 import { serverName } from './server.ts'

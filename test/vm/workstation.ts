@@ -4,7 +4,7 @@
  */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { runProcess } from '../../scripts/lib/twin/run-process.ts'
+import { runProcess } from '../../scripts/lib/rehearsal/run-process.ts'
 import { execute } from './harness/execute.ts'
 import type { Network } from './harness/network.ts'
 

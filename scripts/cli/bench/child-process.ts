@@ -11,11 +11,11 @@ import { adaptRenderingToTestDoubles } from '../../lib/bench/adapt-to-test-doubl
 import type { BenchmarkSshPortsAndKeys } from '../../lib/bench/environment.ts'
 import { createLoopbackConnector } from '../../lib/bench/loopback-connector.ts'
 import type { SshRoute } from '../../lib/bundle/rendering.ts'
-import { parseKnownHosts } from '../../lib/deployment/ssh/known-hosts.ts'
-import { wallClock } from '../../lib/deployment/wall-clock.ts'
+import { parseKnownHosts } from '../../lib/ssh/known-hosts.ts'
+import { wallClock } from '../../lib/wall-clock.ts'
 import type { ExitCode } from '../../lib/failure.ts'
 import type { TerminalOutput } from '../terminal.ts'
-import { createSshConnector } from '../../lib/deployment/ssh/connector.ts'
+import { createSshConnector } from '../../lib/ssh/connector.ts'
 import { deployLab } from '../deploy-lab.ts'
 
 /**

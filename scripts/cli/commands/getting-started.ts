@@ -2,7 +2,12 @@ import { type RegisterCliCommand, addLabFolderCliOption } from './add-command.ts
 
 /** Registers the commands for trying quorate and for creating or upgrading a lab's repository. */
 export function registerGettingStartedCliCommands(add: RegisterCliCommand): void {
-  add('demo', 'try quorate on simulated hosts', 'demo', async () => (await import('../../demo.ts')).runDemoCommand)
+  add(
+    'demo',
+    'try quorate on simulated hosts',
+    'demo',
+    async () => (await import('../../commands/demo.ts')).runDemoCommand,
+  )
     .option('--folder <dir>', 'output folder for the rendered files, the plan and the report (default: quorate-demo)')
     .option(
       '--lab <dir>',
@@ -11,12 +16,12 @@ export function registerGettingStartedCliCommands(add: RegisterCliCommand): void
     .option('--verbose', 'also show the diffs, the plan and every phase of every step', false)
 
   addInit(add)
-  const loadUpgrade = async () => (await import('../../upgrade.ts')).runRepositoryUpgradeCommand
+  const loadUpgrade = async () => (await import('../../commands/upgrade.ts')).runRepositoryUpgradeCommand
   addLabFolderCliOption(
     add('upgrade', 'update the workflows and lab format to this quorate version', 'upgrade', loadUpgrade),
   )
 
-  const loadBench = async () => (await import('../../bench.ts')).runBenchCommand
+  const loadBench = async () => (await import('../../commands/bench.ts')).runBenchCommand
   add('bench', "measure quorate's performance against plain ssh and sftp", 'bench --hosts 3', loadBench)
     .option('--hosts <number>', 'number of OpenSSH servers to start on loopback', '3')
     .option('--runs <number>', 'minimum number of runs per measurement; the median is reported', '5')
@@ -26,7 +31,12 @@ export function registerGettingStartedCliCommands(add: RegisterCliCommand): void
 
 function addInit(add: RegisterCliCommand): void {
   const example = 'init my-lab --node pve1=198.51.100.11/24 --node pve2=203.0.113.12/24 --node pve3=192.0.2.13/24'
-  add('init', 'create the repository of a new lab', example, async () => (await import('../../init.ts')).runInitCommand)
+  add(
+    'init',
+    'create the repository of a new lab',
+    example,
+    async () => (await import('../../commands/init.ts')).runInitCommand,
+  )
     .argument('<dir>', 'a new or empty folder')
     .option(
       '--node <name=address...>',

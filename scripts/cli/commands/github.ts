@@ -8,7 +8,7 @@ export function registerGitHubCliCommands(add: RegisterCliCommand): void {
     'comment',
     'post or update the pull request comment',
     'comment --dry-run',
-    async () => (await import('../../comment.ts')).runPullRequestCommentCommand,
+    async () => (await import('../../commands/comment.ts')).runPullRequestCommentCommand,
   )
     .option(
       '--review <dir>',
@@ -31,7 +31,7 @@ export function registerGitHubCliCommands(add: RegisterCliCommand): void {
     'announce',
     'report the result of deploy, drift or upkeep on GitHub',
     'announce --outcome outcome.json --dry-run',
-    async () => (await import('../../announce.ts')).runAnnounceCommand,
+    async () => (await import('../../commands/announce.ts')).runAnnounceCommand,
   )
     .option(
       '--outcome <file>',

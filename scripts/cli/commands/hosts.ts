@@ -1,5 +1,5 @@
 import { Option } from 'commander'
-import type { TrustHostKeysCommandOptions } from '../../trust.ts'
+import type { TrustHostKeysCommandOptions } from '../../commands/trust.ts'
 import {
   type CliCommandHandler,
   type RegisterCliCommand,
@@ -14,7 +14,7 @@ import { registerRecoveryCliCommands } from './recovery.ts'
 /** Registers the commands that connect to hosts. */
 export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
   const add = withAdviceNotes(addCommand)
-  const loadDeploy = async () => (await import('../../deploy.ts')).runDeployCommand
+  const loadDeploy = async () => (await import('../../commands/deploy.ts')).runDeployCommand
   addSshAccessCliOptions(
     add('deploy', 'deploy the lab to its hosts (a dry run without --apply)', 'deploy --apply', loadDeploy),
   )
@@ -57,17 +57,17 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
       [],
     )
 
-  const loadDrift = async () => (await import('../../drift.ts')).runDriftCommand
+  const loadDrift = async () => (await import('../../commands/drift.ts')).runDriftCommand
   addSshAccessCliOptions(
     add('drift', 'find changes made on the hosts since the last deployment', 'drift', loadDrift),
   ).option('--host <name...>', 'limit to these hosts', [])
 
-  const loadPull = async () => (await import('../../pull.ts')).runPullCommand
+  const loadPull = async () => (await import('../../commands/pull.ts')).runPullCommand
   addSshAccessCliOptions(add('pull', 'copy changes from the web interface into the lab', 'pull --apply', loadPull))
     .argument('[guest...]', 'limit to these guests, by name or VMID')
     .option('--apply', "write the lab's files, instead of only showing the diff", false)
 
-  const loadImport = async () => (await import('../../import.ts')).runImportCommand
+  const loadImport = async () => (await import('../../commands/import.ts')).runImportCommand
   addCommand('import', 'create a lab from the configuration of existing hosts', importExample, loadImport)
     .argument('<host...>', 'the nodes and guests to import, each as NAME=ADDRESS or a resolvable name')
     .option('--out <dir>', 'a new or empty folder for the lab', 'lab')
@@ -76,7 +76,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
     .option('--identity <file>', 'SSH private key (default: the keys that ssh uses)')
     .option('--known-hosts <file>', "pinned SSH host keys (default: known_hosts in the new lab's folder)")
 
-  const loadStatus = async () => (await import('../../status.ts')).runStatusCommand
+  const loadStatus = async () => (await import('../../commands/status.ts')).runStatusCommand
   addSshAccessCliOptions(add('status', 'show what is deployed on each host', 'status', loadStatus)).option(
     '--host <name...>',
     'limit to these hosts',
@@ -84,7 +84,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
   )
 
   const loadTrust = async (): Promise<CliCommandHandler<TrustHostKeysCommandOptions>> => {
-    const { runTrustHostKeysCommand } = await import('../../trust.ts')
+    const { runTrustHostKeysCommand } = await import('../../commands/trust.ts')
     // It reads host keys with a scanner of its own, instead of the transport.
     return (options, terminal) => runTrustHostKeysCommand(options, terminal)
   }
@@ -100,7 +100,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
     .option('--from <file>', "copy the hosts' keys from this file, such as ~/.ssh/known_hosts")
     .option('--replace <host...>', 'remove pinned keys that these hosts no longer have', [])
 
-  const loadRelease = async () => (await import('../../release.ts')).runReleaseHostsCommand
+  const loadRelease = async () => (await import('../../commands/release.ts')).runReleaseHostsCommand
   addSshAccessCliOptions(add('release', 'stop managing hosts (a dry run without --apply)', 'release pve3', loadRelease))
     .argument('<host...>', 'the hosts to release; their files and units are left in place')
     .option('--apply', 'make the changes', false)
@@ -114,7 +114,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
   addNotify(add)
   addPeer(add)
 
-  const loadKeep = async () => (await import('../../keep.ts')).runNodeBackupCommand
+  const loadKeep = async () => (await import('../../commands/keep.ts')).runNodeBackupCommand
   const keepSummary = 'save encrypted node backups on a machine outside the lab'
   addSshAccessCliOptions(add('keep', keepSummary, 'keep --to /srv/kept', loadKeep))
     .requiredOption('--to <dir>', 'backup folder, on a machine that is not part of the lab')
@@ -127,7 +127,7 @@ function timeLimitOption(description: string): Option {
 }
 
 function addUpkeep(add: RegisterHostCliCommand): void {
-  const load = async () => (await import('../../upkeep.ts')).runHostUpdatesCommand
+  const load = async () => (await import('../../commands/upkeep.ts')).runHostUpdatesCommand
   const summary = 'update and reboot hosts in turn (a dry run without --apply)'
   addSshAccessCliOptions(add('upkeep', summary, 'upkeep --apply', load))
     .option('--apply', 'install the updates, which cannot be rolled back', false)
@@ -153,7 +153,7 @@ function addUpkeep(add: RegisterHostCliCommand): void {
 }
 
 function addPeer(add: RegisterHostCliCommand): void {
-  const load = async () => (await import('../../peer.ts')).runPeerProfilesCommand
+  const load = async () => (await import('../../commands/peer.ts')).runPeerProfilesCommand
   addSshAccessCliOptions(add('peer', "print a device's WireGuard profiles, one per node", 'peer laptop', load))
     .argument('<name>', 'a name under "peers" in services/wireguard.yaml')
     .option('--host <node...>', 'limit to these nodes', [])
@@ -162,14 +162,14 @@ function addPeer(add: RegisterHostCliCommand): void {
 }
 
 function addNotify(add: RegisterHostCliCommand): void {
-  const load = async () => (await import('../../notify.ts')).runNotifyCommand
+  const load = async () => (await import('../../commands/notify.ts')).runNotifyCommand
   addSshAccessCliOptions(add('notify', 'send a test alert (a dry run without --apply)', 'notify --apply', load))
     .option('--apply', 'send a test message from each node to each target', false)
     .option('--host <name...>', 'limit to these nodes', [])
 }
 
 function addRestoreTest(add: RegisterHostCliCommand): void {
-  const load = async () => (await import('../../restore-test.ts')).runBackupRestoreTestCommand
+  const load = async () => (await import('../../commands/restore-test.ts')).runBackupRestoreTestCommand
   const summary = 'test guest backups (a dry run without --apply)'
   addSshAccessCliOptions(add('restore-test', summary, 'restore-test wiki --apply', load))
     .argument('[guest...]', 'the guests to test (default: all that have "backup" in their file)')
@@ -182,7 +182,7 @@ function addRestoreTest(add: RegisterHostCliCommand): void {
 }
 
 function addReplace(add: RegisterHostCliCommand): void {
-  const load = async () => (await import('../../replace.ts')).runReplaceNodeCommand
+  const load = async () => (await import('../../commands/replace.ts')).runReplaceNodeCommand
   const summary = 'replace a dead node (a dry run without --apply)'
   addSshAccessCliOptions(add('replace', summary, 'replace pve2 --off-for-good --apply', load))
     .argument('<node>', "the node to replace; its file in the lab must have the new server's address")

@@ -1,12 +1,12 @@
 /** Registers the commands that serve quorate itself: shell completion and hidden child processes. */
 import { Argument, type Command } from 'commander'
-import type { ShellCompletionCommandOptions } from '../../completion.ts'
+import type { ShellCompletionCommandOptions } from '../../commands/completion.ts'
 import type { RegisterCliCommand, CliCommandHandler } from './add-command.ts'
 
 /** Takes `program` because completion has to list all other commands. */
 export function registerShellCompletionCommand(add: RegisterCliCommand, program: Command): void {
   const load = async (): Promise<CliCommandHandler<ShellCompletionCommandOptions>> => {
-    const { runShellCompletionCommand } = await import('../../completion.ts')
+    const { runShellCompletionCommand } = await import('../../commands/completion.ts')
     return async (options, terminal) => await runShellCompletionCommand(program, options, terminal)
   }
   add('completion', 'print a shell completion script', 'completion bash', load).addArgument(

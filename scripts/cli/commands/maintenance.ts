@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import type { MaintenanceAction } from '../../lib/deployment/maintenance/run-maintenance.ts'
+import type { MaintenanceAction } from '../../lib/procedures/maintenance/run-maintenance.ts'
 import { type RegisterHostCliCommand, addSshAccessCliOptions } from './add-command.ts'
 
 export function registerMaintenanceCliCommands(add: RegisterHostCliCommand): void {
@@ -19,7 +19,7 @@ export function registerMaintenanceCliCommands(add: RegisterHostCliCommand): voi
 }
 
 function addAction(add: RegisterHostCliCommand, action: MaintenanceAction, summary: string): Command {
-  const load = async () => (await import('../../maintenance.ts')).runMaintenanceCommand.bind(null, action)
+  const load = async () => (await import('../../commands/maintenance.ts')).runMaintenanceCommand.bind(null, action)
   const name = `maintenance ${action}`
   return addSshAccessCliOptions(add(name, `${summary} (a dry run without --apply)`, `${name} pve2 --apply`, load))
     .argument('<node>', 'the node')

@@ -3,7 +3,7 @@ import { type RegisterHostCliCommand, addSshAccessCliOptions } from './add-comma
 
 /** Registers `restore` and `rebuild`. */
 export function registerRecoveryCliCommands(add: RegisterHostCliCommand): void {
-  const loadRestore = async () => (await import('../../restore.ts')).runRestoreCommand
+  const loadRestore = async () => (await import('../../commands/restore.ts')).runRestoreCommand
   addRecoveryOptions(
     add('restore', 'restore missing guests (a dry run without --apply)', 'restore wiki --apply', loadRestore),
   )
@@ -11,7 +11,7 @@ export function registerRecoveryCliCommands(add: RegisterHostCliCommand): void {
     .option('--backup <volume>', 'restore this backup, whatever its name, size or verification')
     .option('--without <host...>', 'treat these hosts as down', [])
 
-  const loadRebuild = async () => (await import('../../rebuild.ts')).runRebuildCommand
+  const loadRebuild = async () => (await import('../../commands/rebuild.ts')).runRebuildCommand
   addRecoveryOptions(
     add(
       'rebuild',

@@ -1,7 +1,7 @@
 import { Argument, Option } from 'commander'
 import { buildGitHubAnnotations } from '../../lib/review/github/annotations.ts'
 import { createGitHubAnnotationPrinter } from '../../lib/review/github/workflow-commands.ts'
-import { rehearsalFaultNames } from '../../lib/twin/faults/fault.ts'
+import { rehearsalFaultNames } from '../../lib/rehearsal/faults/fault.ts'
 import {
   type RegisterCliCommand,
   type CliCommandHandler,
@@ -15,7 +15,7 @@ import {
  */
 export function registerReviewCliCommands(add: RegisterCliCommand, isWorkflow: boolean): void {
   const wrap = isWorkflow ? withAnnotations : <Options>(handler: CliCommandHandler<Options>) => handler
-  const loadCheck = async () => wrap((await import('../../check.ts')).runCheckCommand)
+  const loadCheck = async () => wrap((await import('../../commands/check.ts')).runCheckCommand)
   addLabFolderCliOption(add('check', "validate the lab's files", 'check --lab lab', loadCheck))
     .option(
       '--daemons',
@@ -24,12 +24,12 @@ export function registerReviewCliCommands(add: RegisterCliCommand, isWorkflow: b
     )
     .option('--require-checkers', 'like --daemons, but fail if a checker is not installed', false)
 
-  const loadRender = async () => wrap((await import('../../render.ts')).runRenderCommand)
+  const loadRender = async () => wrap((await import('../../commands/render.ts')).runRenderCommand)
   addLabFolderCliOption(add('render', "write the hosts' files to a folder", 'render --out out', loadRender))
     .option('--out <dir>', 'output folder; files are written to DIR/<host>/<path on the host>')
     .option('--host <name...>', 'limit to these hosts', [])
 
-  const loadDiff = async () => wrap((await import('../../diff.ts')).runDiffCommand)
+  const loadDiff = async () => wrap((await import('../../commands/diff.ts')).runDiffCommand)
   addLabFolderCliOption(add('diff', 'show which files change on which host', 'diff --base main', loadDiff))
     .option(
       '--base <rev>',
@@ -39,7 +39,7 @@ export function registerReviewCliCommands(add: RegisterCliCommand, isWorkflow: b
       new Option('--format <form>', 'output format').choices(['text', 'markdown', 'mermaid', 'json']).default('text'),
     )
 
-  const loadPlan = async () => wrap((await import('../../plan.ts')).runPlanCommand)
+  const loadPlan = async () => wrap((await import('../../commands/plan.ts')).runPlanCommand)
   addLabFolderCliOption(
     add('plan', 'show the rollout: the steps that would deploy the change', 'plan --base main', loadPlan),
   )
@@ -49,12 +49,12 @@ export function registerReviewCliCommands(add: RegisterCliCommand, isWorkflow: b
     )
     .addOption(new Option('--format <form>', 'output format').choices(['text', 'mermaid', 'json']).default('text'))
 
-  const loadFailures = async () => (await import('../../failures.ts')).runFailureAnalysisCommand
+  const loadFailures = async () => (await import('../../commands/failures.ts')).runFailureAnalysisCommand
   addLabFolderCliOption(
     add('failures', 'show what breaks if a host fails, and how to fix it', 'failures', loadFailures),
   )
 
-  const loadSite = async () => wrap((await import('../../site.ts')).runDocsSiteCommand)
+  const loadSite = async () => wrap((await import('../../commands/site.ts')).runDocsSiteCommand)
   addSshAccessCliOptions(add('site', "write the lab's documentation as web pages", 'site --out quorate-site', loadSite))
     .option('--out <dir>', 'output folder; open its index.html in a browser')
     .option(
@@ -63,14 +63,14 @@ export function registerReviewCliCommands(add: RegisterCliCommand, isWorkflow: b
     )
     .option('--live', 'connect to the hosts and include what is deployed, as shown by "status"', false)
 
-  const loadNext = async () => (await import('../../next.ts')).runNextFreeValueCommand
+  const loadNext = async () => (await import('../../commands/next.ts')).runNextFreeValueCommand
   addLabFolderCliOption(
     add('next', 'find a free address, VMID, virtual router ID or port', 'next address cluster', loadNext),
   )
     .addArgument(new Argument('<what>', 'what to find').choices(['address', 'vmid', 'vrid', 'port']))
     .argument('[of]', 'the network (for an address) or the service (for a port)')
 
-  const loadExplain = async () => (await import('../../explain.ts')).runExplainCommand
+  const loadExplain = async () => (await import('../../commands/explain.ts')).runExplainCommand
   addLabFolderCliOption(
     add('explain', 'describe a lab file, service or key, or search for one', 'explain haproxy', loadExplain),
   ).argument(
@@ -78,7 +78,7 @@ export function registerReviewCliCommands(add: RegisterCliCommand, isWorkflow: b
     'a path such as haproxy.backends, or a word to search for, such as backup (default: list all files and services)',
   )
 
-  const loadRehearse = async () => (await import('../../rehearse.ts')).runRehearseCommand
+  const loadRehearse = async () => (await import('../../commands/rehearse.ts')).runRehearseCommand
   addLabFolderCliOption(add('rehearse', 'test the rollout on temporary machines', 'rehearse --base main', loadRehearse))
     .option('--base <rev>', 'revision that is deployed on the hosts (default: the merge base with the main branch)')
     .option(

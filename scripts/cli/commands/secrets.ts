@@ -4,7 +4,7 @@ import { type RegisterCliCommand, addLabFolderCliOption } from './add-command.ts
 /** Registers the `secrets` commands. `check` needs no key. Only `edit` and `rotate` always need sops. */
 export function registerSecretsCliCommands(addCommand: RegisterCliCommand): void {
   const add = withLabOptionInErrors(addCommand)
-  const loadCheck = async () => (await import('../../secrets-check.ts')).runSecretsCheckCommand
+  const loadCheck = async () => (await import('../../commands/secrets-check.ts')).runSecretsCheckCommand
   addLabFolderCliOption(
     add(
       'secrets check',
@@ -14,7 +14,7 @@ export function registerSecretsCliCommands(addCommand: RegisterCliCommand): void
     ),
   )
 
-  const loadKeygen = async () => (await import('../../secrets-keygen.ts')).runSecretsKeygenCommand
+  const loadKeygen = async () => (await import('../../commands/secrets-keygen.ts')).runSecretsKeygenCommand
   addLabFolderCliOption(
     add(
       'secrets keygen',
@@ -24,12 +24,12 @@ export function registerSecretsCliCommands(addCommand: RegisterCliCommand): void
     ),
   )
 
-  const loadSet = async () => (await import('../../secrets-set.ts')).runSecretsSetCommand
+  const loadSet = async () => (await import('../../commands/secrets-set.ts')).runSecretsSetCommand
   addLabFolderCliOption(
     add('secrets set', 'set a secret from a hidden prompt or standard input', setExample, loadSet),
   ).argument('<name>', 'the name of the secret, as listed by "secrets check"')
 
-  const loadGenerate = async () => (await import('../../secrets-generate.ts')).runSecretsGenerateCommand
+  const loadGenerate = async () => (await import('../../commands/secrets-generate.ts')).runSecretsGenerateCommand
   addLabFolderCliOption(
     add(
       'secrets generate',
@@ -39,15 +39,15 @@ export function registerSecretsCliCommands(addCommand: RegisterCliCommand): void
     ),
   ).argument('[name...]', 'the secrets to generate; default: all that can be generated and have no value')
 
-  const loadGet = async () => (await import('../../secrets-get.ts')).runSecretsGetCommand
+  const loadGet = async () => (await import('../../commands/secrets-get.ts')).runSecretsGetCommand
   addLabFolderCliOption(
     add('secrets get', "print a secret's value", 'secrets get proxmox.tokens.tofu-pve-ci', loadGet),
   ).argument('<name>', 'the name of the secret, as listed by "secrets check"')
 
-  const loadEdit = async () => (await import('../../secrets-edit.ts')).runSecretsEditCommand
+  const loadEdit = async () => (await import('../../commands/secrets-edit.ts')).runSecretsEditCommand
   addLabFolderCliOption(add('secrets edit', 'open the secrets in an editor', 'secrets edit', loadEdit))
 
-  const loadRotate = async () => (await import('../../secrets-rotate.ts')).runSecretsRotateCommand
+  const loadRotate = async () => (await import('../../commands/secrets-rotate.ts')).runSecretsRotateCommand
   addLabFolderCliOption(
     add(
       'secrets rotate',

@@ -1,7 +1,7 @@
 /** The demo's short form of a deployment: a few lines of progress, and details only about what failed. */
 import { sanitizeForDisplay } from '../../lib/definition/display-value.ts'
-import type { DeployEvent } from '../../lib/deployment/event.ts'
-import type { DeployOutcome } from '../../lib/deployment/outcome.ts'
+import type { DeployEvent } from '../../lib/hosts/event.ts'
+import type { DeployOutcome } from '../../lib/engine/outcome.ts'
 import { pluralize } from '../../lib/plural.ts'
 import { formatHostList } from '../../lib/review/rollout-rows.ts'
 import {

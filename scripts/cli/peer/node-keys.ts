@@ -4,11 +4,11 @@ import { publicKeyFromFingerprint } from '../../lib/bundle/host-generated-keys.t
 import type { HostConfigBundle, LabRendering } from '../../lib/bundle/rendering.ts'
 import { isX25519Key } from '../../lib/bundle/text.ts'
 import { fillSecretAndSerialPlaceholders } from '../../lib/bundle/fill-placeholders.ts'
-import { openMultiHostSshSession } from '../../lib/deployment/host/session.ts'
-import { loadSopsSecrets } from '../../lib/deployment/secrets/sources.ts'
-import { mergeOldAndNewSshRoutes } from '../../lib/deployment/ssh/routes.ts'
-import { inspectHostsConcurrently, type HostInspectionResults } from '../../lib/deployment/state/survey.ts'
-import type { SshAccessOptions } from '../../lib/deployment/trust/access.ts'
+import { openMultiHostSshSession } from '../../lib/hosts/session.ts'
+import { loadSopsSecrets } from '../../lib/secrets/sources.ts'
+import { mergeOldAndNewSshRoutes } from '../../lib/ssh/routes.ts'
+import { inspectHostsConcurrently, type HostInspectionResults } from '../../lib/hosts/state/survey.ts'
+import type { SshAccessOptions } from '../../lib/ssh/trust/access.ts'
 import { createLockHolderIdentity, type HostConnectorAndClock } from '../host-transport.ts'
 
 export interface NodePublicKeys {

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, resolve, sep } from 'node:path'
 import type { ClientProfile } from '../../../renderers/renderer.ts'
 import { isX25519Key } from '../../lib/bundle/text.ts'
-import { createSecretSource } from '../../lib/deployment/secrets/sources.ts'
+import { createSecretSource } from '../../lib/secrets/sources.ts'
 import { createCliUsageError } from '../../lib/failure.ts'
 
 /** Returns null without --private-key. Throws a FailureError (exit 2) unless the key is that of the profile's device. */

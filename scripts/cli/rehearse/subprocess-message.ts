@@ -1,7 +1,7 @@
 /** The protocol between `quorate rehearse` and its child process. */
 import type { ExitCode, Failure } from '../../lib/failure.ts'
-import type { RehearsalReport } from '../../lib/twin/report.ts'
-import type { RehearsalProgressListener } from '../../lib/twin/request.ts'
+import type { RehearsalReport } from '../../lib/rehearsal/report.ts'
+import type { RehearsalProgressListener } from '../../lib/rehearsal/request.ts'
 
 /** One line of output from the child process that runs inside the rehearsal's namespaces. */
 export type RehearsalSubprocessMessage =

@@ -1,5 +1,5 @@
 /** Benchmarks deployments over SSH against plain ssh and sftp, both with nothing to change and with changed files. */
-import type { DeployOutcome } from '../deployment/outcome.ts'
+import type { DeployOutcome } from '../engine/outcome.ts'
 import { systemdUnitMinUptimeSeconds } from '../rollout/duration.ts'
 import {
   runNodeJsSshBenchmarkBaseline,

@@ -4,12 +4,12 @@ import { join } from 'node:path'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import type { SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import { runDeployment } from '../deployment/deploy.ts'
-import { defaultDeployOptions } from '../deployment/request.ts'
-import { createSshConnector } from '../deployment/ssh/connector.ts'
-import { parseKnownHosts } from '../deployment/ssh/known-hosts.ts'
+import { runDeployment } from '../deploy/deploy.ts'
+import { defaultDeployOptions } from '../engine/request.ts'
+import { createSshConnector } from '../ssh/connector.ts'
+import { parseKnownHosts } from '../ssh/known-hosts.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
-import { startSimulatedLab } from '../twin/simulated/lab.ts'
+import { startSimulatedLab } from '../simulator/lab.ts'
 
 /**
  * The hosts start with their files in place, because adopting them is faster than deploying everything. They are left in

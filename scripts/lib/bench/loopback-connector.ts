@@ -1,9 +1,9 @@
 /** Connects to a lab whose SSH servers all listen on loopback. Guests are still reached through their jump hosts. */
 import { userInfo } from 'node:os'
 import { listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-endpoint.ts'
-import { createSshConnector } from '../deployment/ssh/connector.ts'
-import type { SshConnectOptions, SshHostConnector } from '../deployment/ssh/remote.ts'
-import type { OrderedSshRoute } from '../deployment/ssh/routes.ts'
+import { createSshConnector } from '../ssh/connector.ts'
+import type { SshConnectOptions, SshHostConnector } from '../ssh/remote.ts'
+import type { OrderedSshRoute } from '../ssh/routes.ts'
 
 /**
  * `ports` has the port on 127.0.0.1 for each address in the lab, and `options.knownHosts` has the keys by those ports.

@@ -18,7 +18,7 @@ import { parseAndValidateLab, type LabDefinitionWithProblems } from '../definiti
 import { getSchemaValidator } from '../definition/schema/schema-validator.ts'
 import type { LabSourceFile } from '../definition/read-sources.ts'
 import { collectFilesToImportVerbatim } from './as-found-files.ts'
-import type { CephReading } from '../deployment/ceph/read-cluster.ts'
+import type { CephReading } from '../proxmox/ceph/read-cluster.ts'
 import { importCephService } from './import-ceph.ts'
 import { findHostFileLineForImportError } from './locate-error-source.ts'
 import { compareRenderedWithHostFiles, type ImportFileComparison } from './compare-files.ts'

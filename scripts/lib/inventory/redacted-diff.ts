@@ -1,6 +1,6 @@
 /** Shows how a host's file differs from the lab's. Unrecognized values are hidden, because they may be secrets. */
 import { unifiedDiff } from '../bundle/diff.ts'
-import { maskSecrets } from '../deployment/secrets/mask.ts'
+import { maskSecrets } from '../secrets/mask.ts'
 import { mayContainSecret } from './secrets/detect-secrets.ts'
 
 /**

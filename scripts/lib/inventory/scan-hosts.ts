@@ -1,11 +1,11 @@
 import pLimit from 'p-limit'
 import type { PerHost } from '../../../renderers/renderer.ts'
 import type { SshRoute } from '../bundle/rendering.ts'
-import type { SshHostConnector } from '../deployment/ssh/remote.ts'
+import type { SshHostConnector } from '../ssh/remote.ts'
 import { cephConfigPaths } from './import-ceph.ts'
 import type { ServiceImportReader } from './readers.ts'
 import { scanHostFiles, type ScannedHost } from './scan-host.ts'
-import { queryWithoutLab } from '../deployment/ssh/too-slow.ts'
+import { queryWithoutLab } from '../ssh/too-slow.ts'
 
 const maxConcurrentHosts = 16
 

@@ -1,6 +1,6 @@
 /** Derives the upkeep workflow's cron schedule from `upkeep.window`. Pure. */
 import { warningFinding, labFile, type Finding } from '../../../renderers/renderer.ts'
-import { isInMaintenanceWindow, parseMaintenanceWindow } from '../deployment/upkeep/maintenance-window.ts'
+import { isInMaintenanceWindow, parseMaintenanceWindow } from '../procedures/upkeep/maintenance-window.ts'
 
 export const upkeepWorkflowPath = '.github/workflows/upkeep.yml'
 

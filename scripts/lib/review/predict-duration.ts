@@ -9,11 +9,11 @@ import {
   estimateGuestCreation,
   estimatePackageInstall,
   estimateRelocation,
-} from '../deployment/operations/durations.ts'
-import { estimateRunDuration, type TimedOperation } from '../deployment/operations/estimate-duration.ts'
-import { operationId } from '../deployment/operations/operation.ts'
-import { buildPackageInstallQueues } from '../deployment/packages/install-queues.ts'
-import { renderedCluster } from '../deployment/proxmox-cluster/plan-membership.ts'
+} from '../hosts/operations/durations.ts'
+import { estimateRunDuration, type TimedOperation } from '../hosts/operations/estimate-duration.ts'
+import { operationId } from '../hosts/operations/operation.ts'
+import { buildPackageInstallQueues } from '../hosts/packages/install-queues.ts'
+import { renderedCluster } from '../proxmox/cluster/plan-membership.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
 import type { Rollout, RolloutPlan } from '../rollout/rollout.ts'
 import { createLookupOfGuestsNeededByWrites } from '../rollout/steps/new-guests.ts'

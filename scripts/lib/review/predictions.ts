@@ -1,7 +1,7 @@
 /** Compares the node failures measured in a rehearsal with the predictions of the failure analysis. Pure. */
 import type { Group, Id } from '../../../renderers/renderer.ts'
-import { addCpuOverloadCaveatToFindings } from '../twin/sampling/cpu-load.ts'
-import type { MeasuredInjectedFaultImpact, RehearsalReport } from '../twin/report.ts'
+import { addCpuOverloadCaveatToFindings } from '../rehearsal/sampling/cpu-load.ts'
+import type { MeasuredInjectedFaultImpact, RehearsalReport } from '../rehearsal/report.ts'
 import type { FailureImpact } from '../analysis/failure-impact.ts'
 
 /**

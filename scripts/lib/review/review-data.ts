@@ -6,7 +6,7 @@ import type { CommitsSinceDeployment } from '../bundle/revisions/since-deployed.
 import type { UndeployedBase } from '../bundle/revisions/undeployed-base.ts'
 import type { Problem } from '../definition/problem.ts'
 import type { RolloutPlan } from '../rollout/rollout.ts'
-import type { RehearsalReport } from '../twin/report.ts'
+import type { RehearsalReport } from '../rehearsal/report.ts'
 import type { TopologyDiff } from './markdown/topology-diff.ts'
 import type { AvailabilityRequirementReport } from './text/requirements-text.ts'
 import type { KnownWarning } from './introduced-problems.ts'

@@ -3,8 +3,8 @@
  * lab definition.
  */
 import type { Host } from '../../../renderers/renderer.ts'
-import type { HostDriftStatus, LabDriftStatus } from '../deployment/drift.ts'
-import { describeUnitDrift } from '../deployment/state/boot-units/unit-drift.ts'
+import type { HostDriftStatus, LabDriftStatus } from '../procedures/status/drift.ts'
+import { describeUnitDrift } from '../hosts/state/boot-units/unit-drift.ts'
 import { driftKindLabels, formatOtherGuestStatus, formatTroubles } from '../review/text/lab-state-text.ts'
 import { htmlLinkToDetailPage } from './links.ts'
 import { html, type Markup, type HtmlTemplateValue } from './markup.ts'

@@ -11,7 +11,7 @@ import {
   formatOutageSeconds,
   type RehearsalStepMeasurement,
   type RehearsalReport,
-} from '../twin/report.ts'
+} from '../rehearsal/report.ts'
 import { htmlLinkToDetailPage, htmlLinkForGroupOrMemberId, joinHtmlWithCommas } from './links.ts'
 import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
 import type { DocsSitePageContent } from './page-layout.ts'

@@ -14,8 +14,8 @@ import { env } from 'node:process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { mapConcurrently } from '../../../scripts/lib/deployment/map-concurrently.ts'
-import { queryLabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
+import { mapConcurrently } from '../../../scripts/lib/map-concurrently.ts'
+import { queryLabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
 import { seededDice } from '../../rollout/simulator/dice.ts'
 import {
   randomAccident,

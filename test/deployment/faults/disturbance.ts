@@ -1,8 +1,8 @@
 /** Runs a deployment and injects a fault at a chosen message. */
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
-import type { SshHostConnector, RemoteHostConnection } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
+import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
+import type { SshHostConnector, RemoteHostConnection } from '../../../scripts/lib/ssh/remote.ts'
+import type { DeployRequest } from '../../../scripts/lib/engine/request.ts'
 import { interceptMessages, neverSettles, type MessageInterceptor, type HostMessage } from '../intercept-messages.ts'
 import { testLeaseSeconds, type WatchedLab } from '../labs/watched-lab.ts'
 

@@ -15,8 +15,8 @@
  */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { mapConcurrently } from '../../../scripts/lib/deployment/map-concurrently.ts'
-import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import { mapConcurrently } from '../../../scripts/lib/map-concurrently.ts'
+import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import { interceptMessages } from '../intercept-messages.ts'
 import {
   deployWithDisturbance,

@@ -7,7 +7,7 @@
  */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { mapConcurrently } from '../../../scripts/lib/deployment/map-concurrently.ts'
+import { mapConcurrently } from '../../../scripts/lib/map-concurrently.ts'
 import { deployWithDisturbance, type Disturbance } from './disturbance.ts'
 import { findLeftovers, waitForLeasesAndTimers } from '../host-inventory.ts'
 import {

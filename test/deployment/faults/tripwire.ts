@@ -5,7 +5,7 @@
 import { chmodSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as wall } from 'node:timers/promises'
-import type { SimulatedLab } from '../../../scripts/lib/twin/simulated/lab.ts'
+import type { SimulatedLab } from '../../../scripts/lib/simulator/lab.ts'
 import { neverSettles } from '../intercept-messages.ts'
 
 export interface Tripwire {

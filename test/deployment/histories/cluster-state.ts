@@ -1,7 +1,7 @@
 /** Reads what the simulated hosts have. It uses none of quorate's parsers, so that it does not share their faults. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { SimulatedLab } from '../../../scripts/lib/twin/simulated/lab.ts'
+import type { SimulatedLab } from '../../../scripts/lib/simulator/lab.ts'
 import { guestSlots, nodeNames, vmids, type ModelNode, type ModelVmid } from './lab-model.ts'
 
 type Settings = Readonly<Record<string, string>>

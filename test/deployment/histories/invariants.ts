@@ -1,5 +1,5 @@
 /** What must hold after every run. Each function returns the violations in words. recovery.ts has the fifth invariant. */
-import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import {
   diskGiB,
   firstDiskKey,

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as wall } from 'node:timers/promises'
-import type { SimulatedLab } from '../../../scripts/lib/twin/simulated/lab.ts'
+import type { SimulatedLab } from '../../../scripts/lib/simulator/lab.ts'
 import wrapper from './proxmox-fault.sh'
 
 export type ProxmoxFault = { readonly among: 'any' | 'changing'; readonly nth: number } & (

@@ -8,7 +8,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { createMemoryFolder } from '../../memory-folder.ts'
 
-const script = fileURLToPath(new URL('../../../scripts/lib/deployment/as-host.sh', import.meta.url))
+const script = fileURLToPath(new URL('../../../scripts/lib/deploy/as-host.sh', import.meta.url))
 const title = 'as-host.sh shows a host’s files at their real paths, on top of this machine’s files'
 
 if (userInfo().uid !== 0) test.skip(`${title} (only root can mount)`, () => {})

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import type { HostAction } from '../../../renderers/renderer.ts'
-import { uploadAndStageHostFiles } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { uploadAndStageHostFiles } from '../../../scripts/lib/hosts/client/stage.ts'
 import { callFencedVerb, minimalManifest, contentSha256, suiteWithHost, type LocalHost } from '../local-host.ts'
 import { decodeStuckRollback } from '../raw-calls.ts'
 

@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/hosts/client/stage.ts'
 import {
   injectBeforeSwap,
   callFencedVerb,

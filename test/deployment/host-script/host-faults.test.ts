@@ -7,13 +7,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
 import type { HostAction } from '../../../renderers/renderer.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { fullHostShellScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
-import { formatHostScriptCall } from '../../../scripts/lib/deployment/host/script-call.ts'
-import { emptyHostInspectionQuery, inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { runBatchedHostCommands } from '../../../scripts/lib/deployment/host/probe.ts'
-import { recoverFromKilledDeployment } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
-import { rollBackStepOnAllHosts } from '../../../scripts/lib/deployment/step/roll-back-step.ts'
-import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { fullHostShellScript } from '../../../scripts/lib/host-script/host-script.ts'
+import { formatHostScriptCall } from '../../../scripts/lib/hosts/script-call.ts'
+import { emptyHostInspectionQuery, inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
+import { runBatchedHostCommands } from '../../../scripts/lib/hosts/probe.ts'
+import { recoverFromKilledDeployment } from '../../../scripts/lib/engine/after-failure/finish-killed-run.ts'
+import { rollBackStepOnAllHosts } from '../../../scripts/lib/engine/step/roll-back-step.ts'
+import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/hosts/client/stage.ts'
 import {
   suiteWithHost,
   injectBeforeSwap,
@@ -22,11 +22,11 @@ import {
   minimalManifest,
   type LocalHost,
 } from '../local-host.ts'
-import type { PreparedRolloutStep } from '../../../scripts/lib/deployment/step/job.ts'
-import type { RolloutStepContext } from '../../../scripts/lib/deployment/step/context.ts'
+import type { PreparedRolloutStep } from '../../../scripts/lib/engine/step/job.ts'
+import type { RolloutStepContext } from '../../../scripts/lib/engine/step/context.ts'
 import { expectFailure } from '../../tools/assert-refused.ts'
 import { rawWrite, rawQuery, fakeSession } from '../raw-calls.ts'
-import { runProbeCommands } from '../../../scripts/lib/deployment/host/client/commands.ts'
+import { runProbeCommands } from '../../../scripts/lib/hosts/client/commands.ts'
 
 const test = suiteWithHost('host script: faults on the host', { '/etc/web/web.conf': 'old\n' })
 

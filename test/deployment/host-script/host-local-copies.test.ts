@@ -4,8 +4,8 @@
  */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
+import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/hosts/client/stage.ts'
 import { contentSha256, createLocalHost, type LocalHost } from '../local-host.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { rawQuery, rawWrite } from '../raw-calls.ts'

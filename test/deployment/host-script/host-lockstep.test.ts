@@ -1,9 +1,9 @@
 /** The host script in a lockstep step, on the host whose service is stopped while another host changes. */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { HostRefusedCallError } from '../../../scripts/lib/deployment/host/host-refusal.ts'
-import { uploadAndStageHostFiles, type FileStagingRequest } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
+import { HostRefusedCallError } from '../../../scripts/lib/hosts/host-refusal.ts'
+import { uploadAndStageHostFiles, type FileStagingRequest } from '../../../scripts/lib/hosts/client/stage.ts'
 import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
 import { rawQuery } from '../raw-calls.ts'
 

@@ -2,7 +2,7 @@
  * The cost of hundreds of files on one host, measured in programs started, because nothing else there takes as long.
  */
 import * as assert from 'uvu/assert'
-import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/hosts/client/stage.ts'
 import { suiteWithHost, callFencedVerb, contentSha256, minimalManifest, type LocalHost } from '../local-host.ts'
 import { rawQuery } from '../raw-calls.ts'
 

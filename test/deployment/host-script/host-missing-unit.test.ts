@@ -1,6 +1,6 @@
 /** Stopping and disabling a unit that systemd no longer knows. Runs the real host script on a folder. */
 import * as assert from 'uvu/assert'
-import { uploadAndStageHostFiles } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { uploadAndStageHostFiles } from '../../../scripts/lib/hosts/client/stage.ts'
 import { expectFailure } from '../../tools/assert-refused.ts'
 import { callFencedVerb, minimalManifest, suiteWithHost, type LocalHost } from '../local-host.ts'
 

@@ -2,7 +2,7 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/hosts/client/stage.ts'
 import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
 
 const test = suite<{ host: LocalHost }>('host script: concurrent writes to a shared file')

@@ -4,14 +4,14 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { emptyHostInspectionQuery, inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { HostRefusedCallError } from '../../../scripts/lib/deployment/host/host-refusal.ts'
+import { emptyHostInspectionQuery, inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
+import { HostRefusedCallError } from '../../../scripts/lib/hosts/host-refusal.ts'
 import {
   uploadAndStageHostFiles,
   type FileStagingRequest,
   type StagedFile,
-} from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { validateStagedFiles } from '../../../scripts/lib/deployment/step/files/validate.ts'
+} from '../../../scripts/lib/hosts/client/stage.ts'
+import { validateStagedFiles } from '../../../scripts/lib/engine/step/files/validate.ts'
 import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
 import { expectFailure } from '../../tools/assert-refused.ts'
 import { rawQuery } from '../raw-calls.ts'

@@ -1,9 +1,9 @@
 /** What a host reports about a background job, including one that an earlier version started. */
 import * as assert from 'uvu/assert'
-import { queryHostBackgroundTask } from '../../../scripts/lib/deployment/host/client/commands.ts'
-import { queryAptJob } from '../../../scripts/lib/deployment/host/client/packages.ts'
-import { queryPvecmCreateOrJoin } from '../../../scripts/lib/deployment/host/client/proxmox-cluster.ts'
-import { queryGuestCreation } from '../../../scripts/lib/deployment/host/client/proxmox-guests.ts'
+import { queryHostBackgroundTask } from '../../../scripts/lib/hosts/client/commands.ts'
+import { queryAptJob } from '../../../scripts/lib/hosts/client/packages.ts'
+import { queryPvecmCreateOrJoin } from '../../../scripts/lib/hosts/client/proxmox-cluster.ts'
+import { queryGuestCreation } from '../../../scripts/lib/hosts/client/proxmox-guests.ts'
 import { suiteWithHost, type LocalHost } from '../local-host.ts'
 import { rawWrite } from '../raw-calls.ts'
 

@@ -2,14 +2,8 @@
 import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import {
-  fullHostShellScript,
-  hostScriptSectionsForCommand,
-} from '../../../scripts/lib/deployment/host-script/host-script.ts'
-import {
-  alwaysSentHostScriptSections,
-  hostScriptSectionDeclarations,
-} from '../../../scripts/lib/deployment/host-script/parts.ts'
+import { fullHostShellScript, hostScriptSectionsForCommand } from '../../../scripts/lib/host-script/host-script.ts'
+import { alwaysSentHostScriptSections, hostScriptSectionDeclarations } from '../../../scripts/lib/host-script/parts.ts'
 
 /** From the name at the start of a line to the "}" at the end of that line, or else to the next "}" at the start of a line. */
 const functionDefinition = /^(\w+)\(\) \{(?:.*\}|(?:\n.*)*?\n\}(?: 2>\S+)?)\n/gm

@@ -1,11 +1,8 @@
 /** What a rollback does about actions that fail. Runs the real host script on a folder, with test doubles of the programs. */
 import * as assert from 'uvu/assert'
 import type { HostAction } from '../../../renderers/renderer.ts'
-import {
-  activateStagedGeneration,
-  rollBackHostFileGeneration,
-} from '../../../scripts/lib/deployment/host/client/generation.ts'
-import type { ActionNotes, FileStagingRequest } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { activateStagedGeneration, rollBackHostFileGeneration } from '../../../scripts/lib/hosts/client/generation.ts'
+import type { ActionNotes, FileStagingRequest } from '../../../scripts/lib/hosts/client/stage.ts'
 import { expectFailure } from '../../tools/assert-refused.ts'
 import { callFencedVerb, type LocalHost } from '../local-host.ts'
 import { rawQuery } from '../raw-calls.ts'

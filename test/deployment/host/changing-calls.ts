@@ -1,6 +1,6 @@
 /** Records the calls that change a host. Queries, the lease and the fence are left out. */
-import { readOnlyVerbs } from '../../../scripts/lib/deployment/host/protocol/slow-calls.ts'
-import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { readOnlyVerbs } from '../../../scripts/lib/hosts/protocol/slow-calls.ts'
+import type { SshHostConnector } from '../../../scripts/lib/ssh/remote.ts'
 
 export interface ChangingCall {
   readonly host: string

@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { doublingPauses, pollUntil, type PolledCondition } from '../../../scripts/lib/deployment/host/poll-until.ts'
+import { doublingPauses, pollUntil, type PolledCondition } from '../../../scripts/lib/hosts/poll-until.ts'
 import { listCurrentWaits } from '../../../scripts/lib/waits.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
 

@@ -1,13 +1,10 @@
 /** The client's table of verbs and records (host/protocol/verbs.ts) matches the shell code. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import {
-  fullHostShellScript,
-  hostScriptSectionsForCommand,
-} from '../../../scripts/lib/deployment/host-script/host-script.ts'
-import { hostScriptSectionDeclarations } from '../../../scripts/lib/deployment/host-script/parts.ts'
-import type { ReplyRecordLayout } from '../../../scripts/lib/deployment/host/protocol/records.ts'
-import { hostScriptVerbs, type HostScriptVerb } from '../../../scripts/lib/deployment/host/protocol/verbs.ts'
+import { fullHostShellScript, hostScriptSectionsForCommand } from '../../../scripts/lib/host-script/host-script.ts'
+import { hostScriptSectionDeclarations } from '../../../scripts/lib/host-script/parts.ts'
+import type { ReplyRecordLayout } from '../../../scripts/lib/hosts/protocol/records.ts'
+import { hostScriptVerbs, type HostScriptVerb } from '../../../scripts/lib/hosts/protocol/verbs.ts'
 import { readSourceTree } from '../../conventions/source-tree.ts'
 
 const verbs = Object.entries<HostScriptVerb>(hostScriptVerbs)

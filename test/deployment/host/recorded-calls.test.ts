@@ -1,7 +1,7 @@
 /** The calls that a deployment, a rollback and a lockstep step send to each host, compared with a recording. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { SshHostConnector } from '../../../scripts/lib/ssh/remote.ts'
 import { assertGolden } from '../../tools/golden.ts'
 import { startDeployedBench } from '../bench.ts'
 import { startRouterLab } from '../labs/router-lab.ts'

@@ -1,12 +1,12 @@
 /** The wait for a guest's login is as long as it can be of use, and keeps the advice of a guest that responds. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitForLogin } from '../../../scripts/lib/deployment/host/wait-for-login.ts'
+import { waitForLogin } from '../../../scripts/lib/hosts/wait-for-login.ts'
 import {
   createSshdRejectionError,
   createSshLoginError,
   sshEndpointUnreachableError,
-} from '../../../scripts/lib/deployment/ssh/connect-errors.ts'
+} from '../../../scripts/lib/ssh/connect-errors.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
 import { fakeSession } from '../raw-calls.ts'
 

@@ -1,7 +1,7 @@
 /** A copy of the demo lab that is edited commit by commit, and simulated hosts to deploy each commit to. */
 import * as assert from 'uvu/assert'
-import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
-import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
+import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
+import type { DeployRequest } from '../../../scripts/lib/engine/request.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { type DemoLabCopy, copyDemoLab } from './demo-copy.ts'

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
-import type { Clock } from '../../../scripts/lib/deployment/clock.ts'
+import type { Clock } from '../../../scripts/lib/clock.ts'
 import { createMemoryFolder } from '../../memory-folder.ts'
 import { daemonSkipReason } from '../../renderers/daemons/namespace.ts'
 

@@ -1,8 +1,8 @@
 /** Three freshly installed Proxmox VE nodes that already have a VPN between them and are about to form a cluster. */
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { runBatchedHostCommands } from '../../../scripts/lib/deployment/host/probe.ts'
-import { openMultiHostSshSession } from '../../../scripts/lib/deployment/host/session.ts'
+import { runBatchedHostCommands } from '../../../scripts/lib/hosts/probe.ts'
+import { openMultiHostSshSession } from '../../../scripts/lib/hosts/session.ts'
 import { startDeployedBench, type TestBench } from '../bench.ts'
 import { renderInitLab } from './new-lab.ts'
 

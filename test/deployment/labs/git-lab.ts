@@ -2,18 +2,14 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { renderers } from '../../../renderers/index.ts'
-import { runDeployCommand } from '../../../scripts/deploy.ts'
+import { runDeployCommand } from '../../../scripts/commands/deploy.ts'
 import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
 import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
-import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
-import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import {
-  startSimulatedLab,
-  type SimulatedLab,
-  type SimulatedLabOptions,
-} from '../../../scripts/lib/twin/simulated/lab.ts'
+import { parseKnownHosts } from '../../../scripts/lib/ssh/known-hosts.ts'
+import type { SshHostConnector } from '../../../scripts/lib/ssh/remote.ts'
+import { startSimulatedLab, type SimulatedLab, type SimulatedLabOptions } from '../../../scripts/lib/simulator/lab.ts'
 import { createTemporaryRepository, type TemporaryRepository } from '../../bundle/temporary-repository.ts'
-import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
+import { createSshConnector } from '../../../scripts/lib/ssh/connector.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
 import type { DeployCommandOptions } from '../../../scripts/cli/deploy-lab.ts'
 

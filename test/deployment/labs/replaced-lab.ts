@@ -12,10 +12,10 @@ import {
   prepareNodeReplacement,
   type NodeReplacementPlan,
   type NodeReplacementRequest,
-} from '../../../scripts/lib/deployment/replace-node.ts'
-import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
-import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
-import type { SshHostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+} from '../../../scripts/lib/procedures/replace-node.ts'
+import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
+import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
+import type { SshHostConnector } from '../../../scripts/lib/ssh/remote.ts'
 import { createMemoryFolder } from '../../memory-folder.ts'
 import { startTestBench, startDeployedBench, type TestBench } from '../bench.ts'
 import { freshClusterNodes } from './fresh-cluster.ts'

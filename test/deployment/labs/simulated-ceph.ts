@@ -1,4 +1,4 @@
-/** Gives simulated nodes a Ceph cluster, and breaks it. The test double is scripts/lib/twin/simulated/bin/ceph. */
+/** Gives simulated nodes a Ceph cluster, and breaks it. The test double is scripts/lib/simulator/bin/ceph. */
 import * as fs from 'node:fs'
 import { dirname, join } from 'node:path'
 

@@ -4,7 +4,7 @@
  */
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { Clock } from '../../../scripts/lib/deployment/clock.ts'
+import type { Clock } from '../../../scripts/lib/clock.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import {
   differingPaths,

@@ -1,8 +1,8 @@
 /** `maintenance` and `upkeep` with VMs that are neither running nor stopped, and with disks on shared storage. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { toGuestState } from '../../../scripts/lib/deployment/proxmox-guests/other-guest-status.ts'
-import { listClusterGuests } from '../../../scripts/lib/deployment/proxmox/guests.ts'
+import { toGuestState } from '../../../scripts/lib/proxmox/guests/other-guest-status.ts'
+import { listClusterGuests } from '../../../scripts/lib/proxmox/guests.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { createFakeUpkeepHosts } from '../upkeep/upkeep-hosts.ts'
 import { createClusterDouble } from './cluster-double.ts'

@@ -1,4 +1,4 @@
-import type { MaintenanceRecord } from '../../../scripts/lib/deployment/state/maintenance-record.ts'
+import type { MaintenanceRecord } from '../../../scripts/lib/hosts/state/maintenance-record.ts'
 
 export const maintenanceRecord: MaintenanceRecord = {
   node: 'pve1',

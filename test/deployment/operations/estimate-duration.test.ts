@@ -3,11 +3,8 @@ import { setImmediate } from 'node:timers/promises'
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import {
-  estimateRunDuration,
-  type TimedOperation,
-} from '../../../scripts/lib/deployment/operations/estimate-duration.ts'
-import { createOperationRunner } from '../../../scripts/lib/deployment/operations/runner.ts'
+import { estimateRunDuration, type TimedOperation } from '../../../scripts/lib/hosts/operations/estimate-duration.ts'
+import { createOperationRunner } from '../../../scripts/lib/hosts/operations/runner.ts'
 import type { Step } from '../../../scripts/lib/rollout/rollout.ts'
 
 function operation(subject: string, seconds: number, more: Partial<TimedOperation> = {}): TimedOperation {

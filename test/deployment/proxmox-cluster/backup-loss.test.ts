@@ -4,16 +4,13 @@ import * as assert from 'uvu/assert'
 import { pausePruning, resumePruning } from '../../../renderers/shared/formats/paused-pruning.ts'
 import { importBackupJobs } from '../../../renderers/proxmox/read/read-backups.ts'
 import { pveSectionConfigFormat } from '../../../scripts/lib/bundle/entries/section-format.ts'
-import { findBackupJob } from '../../../scripts/lib/deployment/proxmox-guests/back-up-guest.ts'
+import { findBackupJob } from '../../../scripts/lib/proxmox/guests/back-up-guest.ts'
 import { renderBackupLab } from '../labs/backup-lab.ts'
 import {
   findBackupRetentionChanges,
   findBackupsLostToRetention,
-} from '../../../scripts/lib/deployment/proxmox-cluster/config/backup-loss.ts'
-import {
-  pveConfigFileNames,
-  type PveConfigFiles,
-} from '../../../scripts/lib/deployment/proxmox-cluster/config/config-files.ts'
+} from '../../../scripts/lib/proxmox/cluster/config/backup-loss.ts'
+import { pveConfigFileNames, type PveConfigFiles } from '../../../scripts/lib/proxmox/cluster/config/config-files.ts'
 
 const now = Date.UTC(2026, 5, 15)
 const emptyFiles = Object.fromEntries(pveConfigFileNames.map((name) => [name, ''])) as PveConfigFiles

@@ -3,19 +3,13 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import {
-  pveConfigFileNames,
-  type PveConfigFiles,
-} from '../../../scripts/lib/deployment/proxmox-cluster/config/config-files.ts'
-import {
-  predictPrunedBackups,
-  parseBackupRetention,
-} from '../../../scripts/lib/deployment/proxmox-cluster/config/retention.ts'
+import { pveConfigFileNames, type PveConfigFiles } from '../../../scripts/lib/proxmox/cluster/config/config-files.ts'
+import { predictPrunedBackups, parseBackupRetention } from '../../../scripts/lib/proxmox/cluster/config/retention.ts'
 import {
   planSettingsKeptOnClusterJoin,
   saveSettingsBeforeClusterJoin,
   type PveNodeSettings,
-} from '../../../scripts/lib/deployment/proxmox-cluster/join-settings.ts'
+} from '../../../scripts/lib/proxmox/cluster/join-settings.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { createLocalHost, type LocalHost } from '../local-host.ts'
 import { rawWrite } from '../raw-calls.ts'

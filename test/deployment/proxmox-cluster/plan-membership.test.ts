@@ -7,9 +7,9 @@ import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import {
   planClusterMembership,
   refusePartialClusterJoinOrLeave,
-} from '../../../scripts/lib/deployment/proxmox-cluster/plan-membership.ts'
-import type { PveNodeClusterFacts } from '../../../scripts/lib/deployment/state/pve-facts.ts'
-import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
+} from '../../../scripts/lib/proxmox/cluster/plan-membership.ts'
+import type { PveNodeClusterFacts } from '../../../scripts/lib/hosts/state/pve-facts.ts'
+import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { renderInitLab } from '../labs/new-lab.ts'
 

@@ -4,17 +4,17 @@
  */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { PveNodeClusterFacts } from '../../../scripts/lib/deployment/state/pve-facts.ts'
-import { parseCorosyncNodeAddresses } from '../../../scripts/lib/deployment/proxmox-cluster/old-server-check.ts'
+import type { PveNodeClusterFacts } from '../../../scripts/lib/hosts/state/pve-facts.ts'
+import { parseCorosyncNodeAddresses } from '../../../scripts/lib/proxmox/cluster/old-server-check.ts'
 import {
   classifyDeadNodeGuestRecovery,
   type DeadNodeGuestRecoverability,
-} from '../../../scripts/lib/deployment/proxmox-cluster/stranded-guests.ts'
+} from '../../../scripts/lib/proxmox/cluster/stranded-guests.ts'
 import {
   checkNodeCanBeReplaced,
   type ReplacedNodeMembership,
-} from '../../../scripts/lib/deployment/proxmox-cluster/check-node-replacement.ts'
-import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
+} from '../../../scripts/lib/proxmox/cluster/check-node-replacement.ts'
+import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 
 const alone: PveNodeClusterFacts = {

@@ -8,9 +8,9 @@ import {
   probeAvailabilityGroupHealth,
   describeUnhealthyGroup,
   buildGroupHealthCheckSpec,
-} from '../../../scripts/lib/deployment/groups/group-health.ts'
-import { omitAbsentGroupMembers } from '../../../scripts/lib/deployment/step/omit-absent-members.ts'
-import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
+} from '../../../scripts/lib/hosts/groups/group-health.ts'
+import { omitAbsentGroupMembers } from '../../../scripts/lib/engine/step/omit-absent-members.ts'
+import type { Session } from '../../../scripts/lib/hosts/session.ts'
 
 const member = (id: string, host: string): GroupMember => ({ id, host, votes: 1, needs: [], provides: [], up: [] })
 const device = member('device@far', '')

@@ -2,12 +2,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-config.ts'
-import { checkRestoreStorages } from '../../../scripts/lib/deployment/proxmox-recovery/restore-volumes.ts'
-import {
-  findRestoreTestNeed,
-  listDisks,
-  listRestoreNeeds,
-} from '../../../scripts/lib/deployment/proxmox/backup-volumes.ts'
+import { checkRestoreStorages } from '../../../scripts/lib/procedures/restore/restore-volumes.ts'
+import { findRestoreTestNeed, listDisks, listRestoreNeeds } from '../../../scripts/lib/proxmox/backup-volumes.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 
 const GiB = 2 ** 30

@@ -1,13 +1,13 @@
 /** A command that changes a guest gets more time than a probe, and is never repeated. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { installGuestAgent } from '../../../scripts/lib/deployment/proxmox-guests/guest-agent.ts'
-import { disableSshSocket } from '../../../scripts/lib/deployment/proxmox-guests/ssh-socket.ts'
+import { installGuestAgent } from '../../../scripts/lib/proxmox/guests/guest-agent.ts'
+import { disableSshSocket } from '../../../scripts/lib/proxmox/guests/ssh-socket.ts'
 import {
   disableHostKeyRegeneration,
   saveVmSshHostKeysOnNode,
-} from '../../../scripts/lib/deployment/proxmox-guests/vm-host-keys.ts'
-import { restartFailedGuestUnits } from '../../../scripts/lib/deployment/step/changed-guests.ts'
+} from '../../../scripts/lib/proxmox/guests/vm-host-keys.ts'
+import { restartFailedGuestUnits } from '../../../scripts/lib/engine/step/changed-guests.ts'
 import { askReply, createScriptedHosts, probeReply } from '../scripted-hosts.ts'
 
 type Hosts = ReturnType<typeof createScriptedHosts>

@@ -10,7 +10,7 @@ import {
   findConflictingUnmanagedEntries,
   mergeEntriesIntoCoManagedFile,
   isCoManagedFile,
-} from '../../../scripts/lib/deployment/state/shared-entries.ts'
+} from '../../../scripts/lib/hosts/state/shared-entries.ts'
 import { withLabValue } from '../../renderers/with-lab-value.ts'
 import { loadTestLab } from '../../renderers/lab-folder.ts'
 

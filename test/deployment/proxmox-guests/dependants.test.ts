@@ -7,7 +7,7 @@ import {
   listRunningDependants,
   startDependants,
   stopDependants,
-} from '../../../scripts/lib/deployment/proxmox-guests/dependants.ts'
+} from '../../../scripts/lib/proxmox/guests/dependants.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { createHostDowntimeModel } from '../../../scripts/lib/rollout/safety/host-downtime.ts'
 import { instantClock } from '../labs/fake-cluster.ts'

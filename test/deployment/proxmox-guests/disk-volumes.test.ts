@@ -3,19 +3,16 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-config.ts'
 import { parseGuestLines } from '../../../renderers/shared/guests/keys.ts'
-import { findDiskProblems } from '../../../scripts/lib/deployment/proxmox-guests/disks/disk-problems.ts'
-import type { GuestHardwareState } from '../../../scripts/lib/deployment/proxmox-guests/disks/guest-state.ts'
-import { learnVolumes } from '../../../scripts/lib/deployment/proxmox-guests/disks/locate-disk.ts'
+import { findDiskProblems } from '../../../scripts/lib/proxmox/guests/disks/disk-problems.ts'
+import type { GuestHardwareState } from '../../../scripts/lib/proxmox/guests/disks/guest-state.ts'
+import { learnVolumes } from '../../../scripts/lib/proxmox/guests/disks/locate-disk.ts'
 import {
   emptyVolumeRecord,
   formatVolumeRecord,
   omitEarlierGuest,
   parseVolumeRecord,
-} from '../../../scripts/lib/deployment/proxmox-guests/disks/volume-record.ts'
-import {
-  describeMissingDisks,
-  formatRestoreCommand,
-} from '../../../scripts/lib/deployment/proxmox-recovery/restore-command.ts'
+} from '../../../scripts/lib/hosts/state/volume-record.ts'
+import { describeMissingDisks, formatRestoreCommand } from '../../../scripts/lib/procedures/restore/restore-command.ts'
 import { formatDriftReport, formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
 
 /** Changes of lines by key. Null removes a line. */

@@ -7,7 +7,7 @@ import type { AddressInfo, Server } from 'node:net'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { GuestEndpoint } from '../../../renderers/renderer.ts'
-import { buildGuestEndpointProbe } from '../../../scripts/lib/deployment/groups/endpoint-probe.ts'
+import { buildGuestEndpointProbe } from '../../../scripts/lib/hosts/groups/endpoint-probe.ts'
 
 const missing = ['python3', 'openssl'].filter((program) => spawnSync(program, ['--help']).error !== undefined)
 const testWithPrograms = (name: string, body: () => Promise<void>) =>

@@ -101,7 +101,7 @@ test('a note that Proxmox VE garbles on its way to another node is reported as t
     mkdir -p "$G/new"; echo "description: $4" >"$G/new/1"; : >"$T/err"
     print_guest_changes() { echo 'theirs: description|'; }
     check_applied || cat "$T/err"`
-  const source = fileURLToPath(new URL('../../../scripts/lib/deployment/host-script/update-guest.sh', import.meta.url))
+  const source = fileURLToPath(new URL('../../../scripts/lib/host-script/update-guest.sh', import.meta.url))
   const explain = (node: string, note: string) =>
     execFileSync('sh', ['-c', script, 'sh', source, folder, node, format(note)], { encoding: 'utf8' })
   try {

@@ -1,12 +1,12 @@
 /** Tags that Proxmox VE writes in lower case, and guests that do not fit their network, on simulated hosts. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { runDriftCommand } from '../../../scripts/drift.ts'
+import { runDriftCommand } from '../../../scripts/commands/drift.ts'
 import type { StatusCommandOptions } from '../../../scripts/cli/query-status.ts'
 import { pveKeyValueConfigFormat } from '../../../scripts/lib/bundle/entries/key-value-format.ts'
 import { threeWayMergeConfigEntry } from '../../../scripts/lib/bundle/entries/merge-entry.ts'
 import type { PullDocument } from '../../../scripts/lib/review/text/pull-text.ts'
-import { runPullCommand, type PullCommandOptions } from '../../../scripts/pull.ts'
+import { runPullCommand, type PullCommandOptions } from '../../../scripts/commands/pull.ts'
 import { wikiConfig, wikiFile, withBackedUpLab } from '../recovery/recovery-bench.ts'
 
 for (const [rule, current, previous, wanted, expected] of [

@@ -4,10 +4,10 @@ import { PassThrough } from 'node:stream'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { SshRoute } from '../../../scripts/lib/bundle/rendering.ts'
-import script from '../../../scripts/lib/deployment/ssh/guest-tunnel.sh'
-import { createGuestDialer } from '../../../scripts/lib/deployment/ssh/guest-tunnel.ts'
+import script from '../../../scripts/lib/ssh/guest-tunnel.sh'
+import { createGuestDialer } from '../../../scripts/lib/ssh/guest-tunnel.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import type { SshConnection } from '../../../scripts/lib/deployment/ssh/connection.ts'
+import type { SshConnection } from '../../../scripts/lib/ssh/connection.ts'
 
 /** Returns what the node was asked to connect to, or the failure. `reply` is the node's report on the guest. */
 async function dial(indirect: NonNullable<SshRoute['indirect']>, reply: string, address: string) {

@@ -7,7 +7,7 @@ import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { normalizeGuestConfig } from '../../../renderers/shared/guests/view.ts'
-import { hostScriptSectionDeclarations } from '../../../scripts/lib/deployment/host-script/parts.ts'
+import { hostScriptSectionDeclarations } from '../../../scripts/lib/host-script/parts.ts'
 import { containerConfigs, vmConfigs } from './generated-configs.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-views-'))

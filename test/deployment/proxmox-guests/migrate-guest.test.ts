@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
-import { migrateGuest } from '../../../scripts/lib/deployment/proxmox/migrate-guest.ts'
+import { migrateGuest } from '../../../scripts/lib/proxmox/migrate-guest.ts'
 
 const lockError = "can't lock file '/var/lock/pve-manager/pve-migrate-110' - got timeout"
 

@@ -1,8 +1,8 @@
 import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-config.ts'
-import type { PveClusterGuestSummary } from '../../../scripts/lib/deployment/proxmox/guests.ts'
-import { findMigrationObstacles } from '../../../scripts/lib/deployment/proxmox-guests/mobility/migration-obstacles.ts'
+import type { PveClusterGuestSummary } from '../../../scripts/lib/proxmox/guests.ts'
+import { findMigrationObstacles } from '../../../scripts/lib/proxmox/guests/mobility/migration-obstacles.ts'
 import { test } from 'uvu'
-import type { GuestMigrationPrecheckFacts } from '../../../scripts/lib/deployment/proxmox-guests/mobility/migration-precheck.ts'
+import type { GuestMigrationPrecheckFacts } from '../../../scripts/lib/proxmox/guests/mobility/migration-precheck.ts'
 import * as assert from 'uvu/assert'
 
 const guest: PveClusterGuestSummary = {

@@ -7,12 +7,12 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { normalizeGuestConfig } from '../../../renderers/shared/guests/view.ts'
 import { revertSharedConfigFileChange } from '../../../scripts/lib/bundle/entries/merge-file.ts'
-import { hostScriptSectionDeclarations } from '../../../scripts/lib/deployment/host-script/parts.ts'
+import { hostScriptSectionDeclarations } from '../../../scripts/lib/host-script/parts.ts'
 import {
   haveSameConfigFileEntries,
   mergeEntriesIntoCoManagedFile,
   type CoManagedFileManifest,
-} from '../../../scripts/lib/deployment/state/shared-entries.ts'
+} from '../../../scripts/lib/hosts/state/shared-entries.ts'
 import { selectSharedConfigFileFormat } from '../../../scripts/lib/bundle/entries/select-format.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-nics-'))

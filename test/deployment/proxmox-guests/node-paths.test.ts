@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { findPathProblems } from '../../../scripts/lib/deployment/proxmox-guests/passthrough/missing-paths.ts'
-import type { PveQueryRunner } from '../../../scripts/lib/deployment/proxmox/pvesh.ts'
+import { findPathProblems } from '../../../scripts/lib/proxmox/guests/passthrough/missing-paths.ts'
+import type { PveQueryRunner } from '../../../scripts/lib/proxmox/pvesh.ts'
 import { renderHardwareLab } from '../labs/guest-lab.ts'
 
 const test = suite('paths of a node')

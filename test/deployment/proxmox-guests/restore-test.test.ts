@@ -2,11 +2,8 @@
 import { readdirSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { backUpGuest } from '../../../scripts/lib/deployment/proxmox-guests/back-up-guest.ts'
-import {
-  runRestoreTest,
-  type RestoreTestRequest,
-} from '../../../scripts/lib/deployment/proxmox-restore-test/restore-test.ts'
+import { backUpGuest } from '../../../scripts/lib/proxmox/guests/back-up-guest.ts'
+import { runRestoreTest, type RestoreTestRequest } from '../../../scripts/lib/procedures/restore-test/restore-test.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { instantClock, testWithFakeCluster, type FakeProxmoxCluster } from '../labs/fake-cluster.ts'

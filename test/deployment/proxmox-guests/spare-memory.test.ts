@@ -1,12 +1,12 @@
 /** The memory that a node can give to a guest. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { PveQueryRunner } from '../../../scripts/lib/deployment/proxmox/pvesh.ts'
+import type { PveQueryRunner } from '../../../scripts/lib/proxmox/pvesh.ts'
 import {
   parseReclaimableArcBytes,
   querySpareMemoryBytes,
   rankNodesBySpareMemory,
-} from '../../../scripts/lib/deployment/proxmox/spare-memory.ts'
+} from '../../../scripts/lib/proxmox/spare-memory.ts'
 import { createClusterDouble } from '../maintenance/cluster-double.ts'
 
 const GiB = 2 ** 30

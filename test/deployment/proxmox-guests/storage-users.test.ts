@@ -7,14 +7,14 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { findStorageDependants } from '../../../scripts/lib/bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { listRunningDependants, stopDependants } from '../../../scripts/lib/deployment/proxmox-guests/dependants.ts'
-import { addLiveStorageUsers } from '../../../scripts/lib/deployment/proxmox/storage-users.ts'
-import { listGuestsDownWithHost } from '../../../scripts/lib/deployment/upkeep/affected-guests.ts'
+import { listRunningDependants, stopDependants } from '../../../scripts/lib/proxmox/guests/dependants.ts'
+import { addLiveStorageUsers } from '../../../scripts/lib/proxmox/storage-users.ts'
+import { listGuestsDownWithHost } from '../../../scripts/lib/procedures/upkeep/affected-guests.ts'
 import {
   listDependantsToStop,
   listMigrationDependants,
-} from '../../../scripts/lib/deployment/upkeep/drain-dependants.ts'
-import type { HostDowntimeRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
+} from '../../../scripts/lib/procedures/upkeep/drain-dependants.ts'
+import type { HostDowntimeRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
 import { formatStorages, renderGuestLab, renderStorageLab } from '../labs/guest-lab.ts'
 

@@ -1,7 +1,7 @@
 /** A deployment never loses a backup or a backup job silently. Runs on simulated hosts. */
-import type { LabDriftStatus } from '../../../scripts/lib/deployment/drift.ts'
+import type { LabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
 import { formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
-import { runStatusCommand } from '../../../scripts/status.ts'
+import { runStatusCommand } from '../../../scripts/commands/status.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

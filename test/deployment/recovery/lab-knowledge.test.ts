@@ -7,7 +7,7 @@ import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
 import { withholdGuests } from '../../../scripts/lib/bundle/guests/withhold-guests.ts'
 import { listEarlierGuestNames } from '../../../scripts/lib/bundle/revisions/earlier-guest-names.ts'
 import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
-import { findBundleFileByPath } from '../../../scripts/lib/deployment/state/bundle-lookup.ts'
+import { findBundleFileByPath } from '../../../scripts/lib/hosts/state/bundle-lookup.ts'
 import { createLookupOfGuestsNeededByWrites } from '../../../scripts/lib/rollout/steps/new-guests.ts'
 import { guestLabFiles, renderGuestLab } from '../labs/guest-lab.ts'
 

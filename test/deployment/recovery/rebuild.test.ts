@@ -1,7 +1,7 @@
 /** `quorate rebuild` on simulated hosts. */
 import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
-import { runNodeBackupCommand } from '../../../scripts/keep.ts'
+import { runNodeBackupCommand } from '../../../scripts/commands/keep.ts'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { formatDurationEstimate } from '../../../scripts/lib/review/text/duration-text.ts'

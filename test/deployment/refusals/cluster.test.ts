@@ -3,20 +3,17 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { renderers } from '../../../renderers/index.ts'
-import {
-  findNewestGuestBackups,
-  listRunningVmids,
-} from '../../../scripts/lib/deployment/proxmox-cluster/newest-backups.ts'
-import { recoverInterruptedClusterJoins } from '../../../scripts/lib/deployment/proxmox-cluster/recover-cluster-jobs.ts'
-import { formProxmoxCluster } from '../../../scripts/lib/deployment/proxmox-cluster/form-cluster.ts'
-import type { ClusterMembershipPlan } from '../../../scripts/lib/deployment/proxmox-cluster/plan-membership.ts'
-import { joinProxmoxCluster } from '../../../scripts/lib/deployment/proxmox-cluster/join-cluster.ts'
+import { findNewestGuestBackups, listRunningVmids } from '../../../scripts/lib/proxmox/cluster/newest-backups.ts'
+import { recoverInterruptedClusterJoins } from '../../../scripts/lib/proxmox/cluster/recover-cluster-jobs.ts'
+import { formProxmoxCluster } from '../../../scripts/lib/proxmox/cluster/form-cluster.ts'
+import type { ClusterMembershipPlan } from '../../../scripts/lib/proxmox/cluster/plan-membership.ts'
+import { joinProxmoxCluster } from '../../../scripts/lib/proxmox/cluster/join-cluster.ts'
 import {
   planNodeReplacement,
   prepareNodeReplacement,
   type NodeReplacementRequest,
-} from '../../../scripts/lib/deployment/replace-node.ts'
-import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
+} from '../../../scripts/lib/procedures/replace-node.ts'
+import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 import {

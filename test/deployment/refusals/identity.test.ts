@@ -4,12 +4,9 @@ import * as assert from 'uvu/assert'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { renderers } from '../../../renderers/index.ts'
-import {
-  pveConfigFileNames,
-  type PveConfigFiles,
-} from '../../../scripts/lib/deployment/proxmox-cluster/config/config-files.ts'
-import { checkWithPveParsers } from '../../../scripts/lib/deployment/proxmox-cluster/config/parser-check.ts'
-import { listGuestVolumes } from '../../../scripts/lib/deployment/proxmox-cluster/config/storage-loss.ts'
+import { pveConfigFileNames, type PveConfigFiles } from '../../../scripts/lib/proxmox/cluster/config/config-files.ts'
+import { checkWithPveParsers } from '../../../scripts/lib/proxmox/cluster/config/parser-check.ts'
+import { listGuestVolumes } from '../../../scripts/lib/proxmox/cluster/config/storage-loss.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { startTestBench, type TestBench } from '../bench.ts'

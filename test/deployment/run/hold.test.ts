@@ -3,7 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { buildGitLabFiles, startGitLab, type GitLab } from '../labs/git-lab.ts'
 

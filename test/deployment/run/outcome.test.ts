@@ -1,12 +1,12 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { collectChecks } from '../../../scripts/lib/deployment/operations/checks.ts'
-import { createOperationRunner } from '../../../scripts/lib/deployment/operations/runner.ts'
-import { buildDeploymentOutcome } from '../../../scripts/lib/deployment/run/outcome.ts'
-import type { DeploymentRunProgress } from '../../../scripts/lib/deployment/run/run.ts'
+import { collectChecks } from '../../../scripts/lib/hosts/operations/checks.ts'
+import { createOperationRunner } from '../../../scripts/lib/hosts/operations/runner.ts'
+import { buildDeploymentOutcome } from '../../../scripts/lib/deploy/outcome.ts'
+import type { DeploymentRunProgress } from '../../../scripts/lib/engine/run.ts'
 import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
-import type { RolloutStepResult } from '../../../scripts/lib/deployment/step/step-result.ts'
+import type { RolloutStepResult } from '../../../scripts/lib/engine/step/step-result.ts'
 
 /** The outcome reported for n1, given how the two steps that write to it ended. */
 function hostAfter(ends: Readonly<Record<number, 'confirmed' | 'reverted'>>) {

@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntilGroupsStayHealthy } from '../../../scripts/lib/deployment/step/soak.ts'
+import { waitUntilGroupsStayHealthy } from '../../../scripts/lib/engine/step/soak.ts'
 import { fakeSession } from '../raw-calls.ts'
 
 /**

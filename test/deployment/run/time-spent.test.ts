@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { DeployEvent, RolloutStepPhase } from '../../../scripts/lib/deployment/event.ts'
-import { trackDeploymentTimeByActivity } from '../../../scripts/lib/deployment/run/time-spent.ts'
+import type { DeployEvent, RolloutStepPhase } from '../../../scripts/lib/hosts/event.ts'
+import { trackDeploymentTimeByActivity } from '../../../scripts/lib/engine/time-spent.ts'
 
 test('the time of steps that are monitored in parallel is counted once', () => {
   let now = 0

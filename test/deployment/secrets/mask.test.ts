@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { maskSecrets, createSecretMasker } from '../../../scripts/lib/deployment/secrets/mask.ts'
-import { listEncodedFormsOfSecret } from '../../../scripts/lib/deployment/secrets/secret-encodings.ts'
+import { maskSecrets, createSecretMasker } from '../../../scripts/lib/secrets/mask.ts'
+import { listEncodedFormsOfSecret } from '../../../scripts/lib/secrets/secret-encodings.ts'
 
 test('every occurrence of a secret is masked', () => {
   assert.is(maskSecrets('auth_pass s3cret12; again s3cret12', ['s3cret12']), 'auth_pass ***; again ***')

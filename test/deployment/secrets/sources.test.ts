@@ -6,7 +6,7 @@ import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { fillSecretAndSerialPlaceholders } from '../../../scripts/lib/bundle/fill-placeholders.ts'
-import { loadSopsSecrets, createFakeSecrets } from '../../../scripts/lib/deployment/secrets/sources.ts'
+import { loadSopsSecrets, createFakeSecrets } from '../../../scripts/lib/secrets/sources.ts'
 import { ageLines, writeSopsText, type SopsEntries } from '../../secrets/sops-writer.ts'
 import { expectFailureMessage } from '../../tools/assert-refused.ts'
 

@@ -3,8 +3,8 @@ import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { callHostScript, formatHostScriptCall } from '../../../scripts/lib/deployment/host/script-call.ts'
-import type { RemoteHostConnection } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { callHostScript, formatHostScriptCall } from '../../../scripts/lib/hosts/script-call.ts'
+import type { RemoteHostConnection } from '../../../scripts/lib/ssh/remote.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 /** A main that prints the fields of every line, as sh sees them. */

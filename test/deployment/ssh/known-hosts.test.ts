@@ -4,7 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { sshKeyFingerprint, parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
+import { sshKeyFingerprint, parseKnownHosts } from '../../../scripts/lib/ssh/known-hosts.ts'
 import { fakePublicKeyBlob } from '../public-key.ts'
 import { withTempFolder } from '../../tools/folders.ts'
 

@@ -2,7 +2,7 @@ import { chmodSync, lstatSync, readdirSync, readFileSync, statSync, symlinkSync,
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { openKnownHostsFile } from '../../../scripts/lib/deployment/trust/known-hosts-file.ts'
+import { openKnownHostsFile } from '../../../scripts/lib/ssh/trust/known-hosts-file.ts'
 import { expectFailure, assertFailure } from '../../tools/assert-refused.ts'
 import { withTempFolder } from '../../tools/folders.ts'
 

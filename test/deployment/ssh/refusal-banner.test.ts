@@ -5,15 +5,15 @@
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
-import type { SshConnectOptions } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { parseKnownHosts } from '../../../scripts/lib/ssh/known-hosts.ts'
+import type { SshConnectOptions } from '../../../scripts/lib/ssh/remote.ts'
 import {
   generateSshKeyPair,
   createSshServer,
   type SshRequestHandlers,
-} from '../../../scripts/lib/twin/simulated/ssh-server.ts'
-import { createSshHostKeyScanner } from '../../../scripts/lib/deployment/ssh/key-scan.ts'
-import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
+} from '../../../scripts/lib/simulator/ssh-server.ts'
+import { createSshHostKeyScanner } from '../../../scripts/lib/ssh/key-scan.ts'
+import { createSshConnector } from '../../../scripts/lib/ssh/connector.ts'
 import { expectFailure } from '../../tools/assert-refused.ts'
 
 const key = generateSshKeyPair()

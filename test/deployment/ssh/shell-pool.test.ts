@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { Duplex } from 'node:stream'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { createRemoteShellPool, type SshExecChannel } from '../../../scripts/lib/deployment/ssh/shell-pool.ts'
+import { createRemoteShellPool, type SshExecChannel } from '../../../scripts/lib/ssh/shell-pool.ts'
 
 const started: (() => void)[] = []
 test.after(() => started.forEach((end) => end()))

@@ -1,12 +1,12 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { sshKeyFingerprint, parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
-import { pinHostKeys } from '../../../scripts/lib/deployment/trust/pin-host-keys.ts'
-import { parseFingerprintArgs, parseFingerprintFile } from '../../../scripts/lib/deployment/trust/fingerprints.ts'
+import { sshKeyFingerprint, parseKnownHosts } from '../../../scripts/lib/ssh/known-hosts.ts'
+import { pinHostKeys } from '../../../scripts/lib/ssh/trust/pin-host-keys.ts'
+import { parseFingerprintArgs, parseFingerprintFile } from '../../../scripts/lib/ssh/trust/fingerprints.ts'
 import type { FailureCode } from '../../../scripts/lib/failure-codes.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { fakePublicKeyBlob } from '../public-key.ts'
-import type { SshKeyScanResult } from '../../../scripts/lib/deployment/ssh/key-scan.ts'
+import type { SshKeyScanResult } from '../../../scripts/lib/ssh/key-scan.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 const [newKey, oldKey] = [fakePublicKeyBlob('new'), fakePublicKeyBlob('old')]

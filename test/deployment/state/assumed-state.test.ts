@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { HostConfigBundle, LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { addAssumedServiceParts } from '../../../scripts/lib/deployment/state/assumed-state.ts'
+import { addAssumedServiceParts } from '../../../scripts/lib/hosts/state/assumed-state.ts'
 
 /** A host with these parts, and one group for each router of its keepalived. */
 function labWith(parts: readonly string[], routers: readonly string[]): LabRendering {

@@ -1,9 +1,9 @@
 /** Compares the release that hosts run with the one that the lab specifies. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { emptyHostInspectionQuery, inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
-import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
-import { describeDebianReleaseMismatches } from '../../../scripts/lib/deployment/run/debian-release-mismatch.ts'
+import { emptyHostInspectionQuery, inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
+import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
+import { describeDebianReleaseMismatches } from '../../../scripts/lib/deploy/debian-release-mismatch.ts'
 import { renderEdited } from '../../twin/edited-lab.ts'
 import { createLocalHost } from '../local-host.ts'
 import { useAndClose } from '../../tools/closing.ts'

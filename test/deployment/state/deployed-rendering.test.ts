@@ -2,13 +2,13 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { AgreementCheck, Probe } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../../scripts/lib/bundle/rendering.ts'
-import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
+import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import {
   buildMidRolloutHostBundle,
   rebuildDeployedStateFromManifests,
-} from '../../../scripts/lib/deployment/state/deployed-rendering.ts'
+} from '../../../scripts/lib/hosts/state/deployed-rendering.ts'
 import { renderSshAccessLab, oldN1Address, newN1Address } from '../labs/ssh-access-lab.ts'
 
 const bundle = (addresses: readonly string[]) => {

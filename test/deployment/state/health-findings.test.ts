@@ -6,7 +6,7 @@ import {
   parseHealthCheck,
   reconcileFindings,
   type LiveGuest,
-} from '../../../scripts/lib/deployment/state/health-findings.ts'
+} from '../../../scripts/lib/hosts/state/health-findings.ts'
 
 const test = suite('stored findings')
 

@@ -2,7 +2,7 @@ import { writeFileSync, mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { sha256 } from '../../../scripts/lib/bundle/canonical.ts'
-import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { suiteWithHost, type LocalHost } from '../local-host.ts'
 

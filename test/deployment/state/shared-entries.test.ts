@@ -6,7 +6,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
+import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { beginLockedAppend, replaceClusterFile } from '../pve-file-writes.ts'
 import { renderSharedFileLab, sharedFileRenderer, type SharedFileSettings } from '../labs/shared-lab.ts'

@@ -2,12 +2,12 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { HostRespondedButUnusableError } from '../../../scripts/lib/deployment/ssh/reachable-host-error.ts'
-import { createMalformedHostReplyError } from '../../../scripts/lib/deployment/host/malformed-reply.ts'
-import { refuseUnreachableHosts } from '../../../scripts/lib/deployment/state/survey.ts'
+import { HostRespondedButUnusableError } from '../../../scripts/lib/ssh/reachable-host-error.ts'
+import { createMalformedHostReplyError } from '../../../scripts/lib/hosts/malformed-reply.ts'
+import { refuseUnreachableHosts } from '../../../scripts/lib/hosts/state/survey.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
-import { UntrustedSshHostKeyError } from '../../../scripts/lib/deployment/ssh/connect-errors.ts'
-import { createHostRefusedCallError } from '../../../scripts/lib/deployment/host/host-refusal.ts'
+import { UntrustedSshHostKeyError } from '../../../scripts/lib/ssh/connect-errors.ts'
+import { createHostRefusedCallError } from '../../../scripts/lib/hosts/host-refusal.ts'
 
 const lost = new FailureError(
   { code: 'host-unreachable', what: 'n1 cannot be reached', where: 'n1', now: '-', next: '-' },

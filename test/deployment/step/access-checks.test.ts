@@ -3,9 +3,9 @@ import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { FileChange } from '../../../scripts/lib/bundle/file-change.ts'
-import type { CommandResult } from '../../../scripts/lib/deployment/host/probe-failure.ts'
-import { listAccessFileChecks } from '../../../scripts/lib/deployment/step/access/access-checks.ts'
-import { judgeCheck } from '../../../scripts/lib/deployment/step/files/complaints.ts'
+import type { CommandResult } from '../../../scripts/lib/hosts/probe-failure.ts'
+import { listAccessFileChecks } from '../../../scripts/lib/engine/step/access/access-checks.ts'
+import { judgeCheck } from '../../../scripts/lib/engine/step/files/complaints.ts'
 
 /** Null removes the file. */
 type Files = Readonly<Record<string, string | null>>

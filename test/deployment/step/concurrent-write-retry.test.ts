@@ -1,8 +1,8 @@
 /** When a step is retried after a concurrent write to a shared file, and when it is not. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { retryOnConcurrentWrite } from '../../../scripts/lib/deployment/step/files/concurrent-writes.ts'
-import type { RolloutStepResult } from '../../../scripts/lib/deployment/step/step-result.ts'
+import { retryOnConcurrentWrite } from '../../../scripts/lib/engine/step/files/concurrent-writes.ts'
+import type { RolloutStepResult } from '../../../scripts/lib/engine/step/step-result.ts'
 
 const undone = (more: Partial<Extract<RolloutStepResult, { readonly kind: 'undone' }>> = {}): RolloutStepResult => ({
   kind: 'undone',

@@ -1,9 +1,9 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Probe } from '../../../renderers/renderer.ts'
-import { computeStepRollbackDeadline } from '../../../scripts/lib/deployment/step/deadline.ts'
-import type { GroupHealthCheckSpec } from '../../../scripts/lib/deployment/groups/group-health.ts'
-import { buildHostHealthCheckSpec } from '../../../scripts/lib/deployment/groups/host-health.ts'
+import { computeStepRollbackDeadline } from '../../../scripts/lib/engine/step/deadline.ts'
+import type { GroupHealthCheckSpec } from '../../../scripts/lib/hosts/groups/group-health.ts'
+import { buildHostHealthCheckSpec } from '../../../scripts/lib/hosts/groups/host-health.ts'
 import type { Step } from '../../../scripts/lib/rollout/rollout.ts'
 
 const probe = (withinSeconds: number): Probe => ({ title: 'well', run: ['true'], exit: [0], withinSeconds })

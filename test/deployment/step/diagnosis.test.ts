@@ -1,11 +1,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { diagnoseProbeFailures } from '../../../scripts/lib/deployment/groups/diagnosis.ts'
-import type {
-  AvailabilityGroupHealth,
-  GroupHealthCheckSpec,
-} from '../../../scripts/lib/deployment/groups/group-health.ts'
-import { buildHostHealthCheckSpec } from '../../../scripts/lib/deployment/groups/host-health.ts'
+import { diagnoseProbeFailures } from '../../../scripts/lib/hosts/groups/diagnosis.ts'
+import type { AvailabilityGroupHealth, GroupHealthCheckSpec } from '../../../scripts/lib/hosts/groups/group-health.ts'
+import { buildHostHealthCheckSpec } from '../../../scripts/lib/hosts/groups/host-health.ts'
 
 const hosts = ['a', 'b', 'c']
 const healthy: AvailabilityGroupHealth = {

@@ -2,8 +2,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Probe } from '../../../renderers/renderer.ts'
-import { isProbeFailureFinal } from '../../../scripts/lib/deployment/host/probe-failure.ts'
-import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import { isProbeFailureFinal } from '../../../scripts/lib/hosts/probe-failure.ts'
+import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { buildGitLabFiles, startGitLab } from '../labs/git-lab.ts'
 

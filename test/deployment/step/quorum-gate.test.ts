@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import {
   requireHealthyAvailabilityGroups,
   UnhealthyAvailabilityGroupError,
-} from '../../../scripts/lib/deployment/step/quorum-gate.ts'
+} from '../../../scripts/lib/engine/step/quorum-gate.ts'
 import { fakeRingMember } from './ring-member.ts'
 
 /**

@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { waitUntilGroupsStayHealthy } from '../../../scripts/lib/deployment/step/soak.ts'
+import { waitUntilGroupsStayHealthy } from '../../../scripts/lib/engine/step/soak.ts'
 import { fakeRingMember } from './ring-member.ts'
 
 /** Returns the result and the duration of the soak. */

@@ -1,10 +1,10 @@
 /** Which connections block a firewall step, which cause a warning, and which are ignored. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { TabSeparatedFields } from '../../../scripts/lib/deployment/host/script-call.ts'
-import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import { checkFirewallClosesPortsInUse } from '../../../scripts/lib/deployment/traffic/check-closed-ports.ts'
-import type { FirewallCheckFindings } from '../../../scripts/lib/deployment/traffic/findings.ts'
+import type { TabSeparatedFields } from '../../../scripts/lib/hosts/script-call.ts'
+import type { DeployRequest } from '../../../scripts/lib/engine/request.ts'
+import { checkFirewallClosesPortsInUse } from '../../../scripts/lib/deploy/traffic/check-closed-ports.ts'
+import type { FirewallCheckFindings } from '../../../scripts/lib/deploy/traffic/findings.ts'
 import {
   ipAddressRecord,
   trafficCheckArguments,

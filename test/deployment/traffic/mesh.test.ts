@@ -1,7 +1,7 @@
 /** The check of ports in use follows the routes between the nodes. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { checkFirewallClosesPortsInUse } from '../../../scripts/lib/deployment/traffic/check-closed-ports.ts'
+import { checkFirewallClosesPortsInUse } from '../../../scripts/lib/deploy/traffic/check-closed-ports.ts'
 import {
   commandOutputRecord,
   firewallServiceFile,

@@ -1,10 +1,10 @@
 /** Which of the lab's flows Proxmox VE's own firewall drops, and which of those a run introduces. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { TabSeparatedFields } from '../../../scripts/lib/deployment/host/script-call.ts'
-import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import type { FirewallCheckFindings } from '../../../scripts/lib/deployment/traffic/findings.ts'
-import { checkFlowsPassPveFirewall } from '../../../scripts/lib/deployment/traffic/proxmox-firewall/check-pve-firewall.ts'
+import type { TabSeparatedFields } from '../../../scripts/lib/hosts/script-call.ts'
+import type { DeployRequest } from '../../../scripts/lib/engine/request.ts'
+import type { FirewallCheckFindings } from '../../../scripts/lib/deploy/traffic/findings.ts'
+import { checkFlowsPassPveFirewall } from '../../../scripts/lib/deploy/traffic/proxmox-firewall/check-pve-firewall.ts'
 import {
   ipAddressRecord,
   trafficCheckArguments,

@@ -8,10 +8,10 @@ import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text.ts'
-import { fullHostShellScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
-import { formatHostScriptCall, type TabSeparatedFields } from '../../../scripts/lib/deployment/host/script-call.ts'
-import { checkFirewallClosesPortsInUse } from '../../../scripts/lib/deployment/traffic/check-closed-ports.ts'
-import type { FirewallCheckFindings } from '../../../scripts/lib/deployment/traffic/findings.ts'
+import { fullHostShellScript } from '../../../scripts/lib/host-script/host-script.ts'
+import { formatHostScriptCall, type TabSeparatedFields } from '../../../scripts/lib/hosts/script-call.ts'
+import { checkFirewallClosesPortsInUse } from '../../../scripts/lib/deploy/traffic/check-closed-ports.ts'
+import type { FirewallCheckFindings } from '../../../scripts/lib/deploy/traffic/findings.ts'
 import {
   ipAddressRecord,
   trafficCheckArguments,

@@ -3,7 +3,7 @@
  * answers the commands. The simulated hosts keep the lease and quorate's records, and run the health checks.
  */
 import { renderers } from '../../../renderers/index.ts'
-import type { HostCommandRunner } from '../../../scripts/lib/deployment/host/command-runner.ts'
+import type { HostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
 import { createTemporaryRepository } from '../../bundle/temporary-repository.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { startTestBench } from '../bench.ts'

@@ -1,8 +1,8 @@
 /** Reads calls of the host script, and answers them in place of a simulated host. */
 import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
-import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
-import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
-import type { SimulatedLab } from '../../../scripts/lib/twin/simulated/lab.ts'
+import { createSshConnector } from '../../../scripts/lib/ssh/connector.ts'
+import { parseKnownHosts } from '../../../scripts/lib/ssh/known-hosts.ts'
+import type { SimulatedLab } from '../../../scripts/lib/simulator/lab.ts'
 import { parseHostCall, type ChangingCall } from '../host/changing-calls.ts'
 
 /** The records of the host script's reply, or undefined to let the simulated host answer. */

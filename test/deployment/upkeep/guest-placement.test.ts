@@ -1,8 +1,8 @@
 /** upkeep with a group of guests, and with guests that cannot migrate, on in-memory hosts. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { HostCommandRunner } from '../../../scripts/lib/deployment/host/command-runner.ts'
-import type { RollingUpdateRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
+import type { HostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
+import type { RollingUpdateRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
 import type { LabValues } from '../../settings/lab-files.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { renderGuestGroupLab } from '../labs/guest-group-lab.ts'

@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process'
 import { readlinkSync } from 'node:fs'
 import * as assert from 'uvu/assert'
-import { fullHostShellScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
+import { fullHostShellScript } from '../../../scripts/lib/host-script/host-script.ts'
 import { suiteWithHost, type LocalHost } from '../local-host.ts'
 import { rawQuery } from '../raw-calls.ts'
 

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import script from '../../../scripts/lib/deployment/upkeep/nic-names.sh'
+import script from '../../../scripts/lib/procedures/upkeep/nic-names.sh'
 import { testWithFakeCluster, type FakeProxmoxCluster } from '../labs/fake-cluster.ts'
 
 const mac = (last: number) => `02:00:00:00:00:0${last}`

@@ -1,10 +1,10 @@
 /** Parsing apt's simulation output, and the order in which hosts are updated. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { findUnsafeAptInstallReason } from '../../../scripts/lib/deployment/packages/install-safety.ts'
-import { parseAptSimulation } from '../../../scripts/lib/deployment/packages/parse-apt-simulation.ts'
-import { buildPackageInstallQueues } from '../../../scripts/lib/deployment/packages/install-queues.ts'
-import { addFirstStartUnitActions } from '../../../scripts/lib/deployment/step/first-start.ts'
+import { findUnsafeAptInstallReason } from '../../../scripts/lib/hosts/packages/install-safety.ts'
+import { parseAptSimulation } from '../../../scripts/lib/hosts/packages/parse-apt-simulation.ts'
+import { buildPackageInstallQueues } from '../../../scripts/lib/hosts/packages/install-queues.ts'
+import { addFirstStartUnitActions } from '../../../scripts/lib/engine/step/first-start.ts'
 import { addNeededAptPackagesToPlan } from '../../../scripts/lib/rollout/needed-packages.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 

@@ -2,8 +2,8 @@
  * In-memory hosts of the demo lab that respond to upkeep's commands, to test its ordering and saved state. Tests with
  * real hosts are in test/twin/machines/inside/upkeep.ts.
  */
-import type { RollingUpdateRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
-import { runRollingHostUpdate } from '../../../scripts/lib/deployment/upkeep/rolling-update.ts'
+import type { RollingUpdateRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
+import { runRollingHostUpdate } from '../../../scripts/lib/procedures/upkeep/rolling-update.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
 

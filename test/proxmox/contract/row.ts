@@ -4,11 +4,11 @@
  */
 
 /**
- * - simulated: the hosts of the demo and of most tests (scripts/lib/twin/simulated/bin)
- * - rehearsal: the nodes of `quorate rehearse` (scripts/lib/twin/machines/proxmox-doubles.ts)
+ * - simulated: the hosts of the demo and of most tests (scripts/lib/simulator/bin)
+ * - rehearsal: the nodes of `quorate rehearse` (scripts/lib/rehearsal/machines/proxmox-doubles.ts)
  * - guests: HA, replication and backups in tests (test/twin/machines/inside/pve-guests.py)
  * - fencing: arming and disarming HA in tests (test/deployment/labs/ha-lab.ts)
- * - zfs: ZFS on nodes with the real Proxmox VE programs (scripts/lib/twin/proxmox/zfs.py); only for the rows in rows/zfs.ts
+ * - zfs: ZFS on nodes with the real Proxmox VE programs (scripts/lib/rehearsal/proxmox/zfs.py); only for the rows in rows/zfs.ts
  */
 export type DoubleName = 'simulated' | 'rehearsal' | 'guests' | 'fencing' | 'zfs'
 export type NodeName = 'pve1' | 'pve2'

@@ -4,13 +4,13 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
-import type { HostCommandRunner } from '../../../scripts/lib/deployment/host/command-runner.ts'
+import type { HostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
 import {
   listRunningDependants,
   startDependants,
   stopDependants,
-} from '../../../scripts/lib/deployment/proxmox-guests/dependants.ts'
-import { wallClock } from '../../../scripts/lib/deployment/wall-clock.ts'
+} from '../../../scripts/lib/proxmox/guests/dependants.ts'
+import { wallClock } from '../../../scripts/lib/wall-clock.ts'
 import type { ProxmoxNodes } from '../harness/nodes.ts'
 import { printProgress } from '../harness/sequential-suite.ts'
 import type { LabUser } from '../harness/user.ts'

@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { basename, join } from 'node:path'
-import { runProcessOrThrow } from '../../../scripts/lib/twin/run-process.ts'
+import { runProcessOrThrow } from '../../../scripts/lib/rehearsal/run-process.ts'
 import { archiveIndexScript } from '../../tools/debian-archive.ts'
 import { createScratchFolder, templateVolume, type ProxmoxNodes } from './nodes.ts'
 

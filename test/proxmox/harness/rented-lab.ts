@@ -1,6 +1,6 @@
 /** The README's rented lab with its HA container, and the checks that it works. */
 import * as assert from 'uvu/assert'
-import { runProcess } from '../../../scripts/lib/twin/run-process.ts'
+import { runProcess } from '../../../scripts/lib/rehearsal/run-process.ts'
 import { initOptions } from '../../docs/first-day.ts'
 import { waitUntil } from '../../twin/machines/inside/wait-until.ts'
 import { archiveMountPoint } from './extra-packages.ts'

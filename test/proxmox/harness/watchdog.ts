@@ -4,7 +4,7 @@ import type { ProxmoxNodes } from './nodes.ts'
 
 /**
  * Returns the nodes that a real watchdog would have reset since the last call. The test double only records that; see
- * scripts/lib/twin/proxmox/watchdog_mux.py. It works for nodes that are off too.
+ * scripts/lib/rehearsal/proxmox/watchdog_mux.py. It works for nodes that are off too.
  */
 export function takeWatchdogExpiries({ names, twin }: ProxmoxNodes): readonly string[] {
   return names.filter((node) => {

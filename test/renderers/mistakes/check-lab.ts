@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { runCheckCommand } from '../../../scripts/check.ts'
+import { runCheckCommand } from '../../../scripts/commands/check.ts'
 import type { Problem } from '../../../scripts/lib/definition/problem.ts'
 import { labValuesToSources } from '../../settings/lab-files.ts'
 import { withTempFolder } from '../../tools/folders.ts'

@@ -86,7 +86,7 @@ withPython("the watchdog's test double expires without an update or a clean clos
     ['silent', 'unclean', 'clean'].map(async (client) => {
       const root = join(folder, client)
       mkdirSync(join(root, 'run'), { recursive: true })
-      const program = join(repositoryRoot, 'scripts/lib/twin/proxmox/watchdog_mux.py')
+      const program = join(repositoryRoot, 'scripts/lib/rehearsal/proxmox/watchdog_mux.py')
       const double = spawn('/usr/bin/python3', [program, root, '1'])
       const waitFor = async (isDone: () => boolean) => {
         for (let count = 0; count < 600 && !isDone(); count += 1) await sleep(50)

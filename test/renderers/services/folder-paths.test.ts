@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
-import { indexCoManagedFiles, listSettingDifferences } from '../../../scripts/lib/deployment/state/setting-drift.ts'
+import { indexCoManagedFiles, listSettingDifferences } from '../../../scripts/lib/hosts/state/setting-drift.ts'
 import { renderGuestLab } from '../../deployment/labs/guest-lab.ts'
 import { importNodeWithGuests } from '../../inventory/guest-configs.ts'
 

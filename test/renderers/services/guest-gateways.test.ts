@@ -1,7 +1,7 @@
 /** The help never suggests a router's own address as its gateway. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { buildRehearsalNetworkTopology } from '../../../scripts/lib/twin/machines/topology.ts'
+import { buildRehearsalNetworkTopology } from '../../../scripts/lib/rehearsal/machines/topology.ts'
 import { renderLabValues, requireValidLabState } from '../../settings/state.ts'
 import { patchNode, patchWebGuest } from '../small-lab-patches.ts'
 import { buildSmallLab, listLabProblems } from '../small-lab.ts'

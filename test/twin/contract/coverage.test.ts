@@ -17,7 +17,8 @@ import {
   type CallSite,
 } from './scan.ts'
 
-const notProduct = /^scripts\/lib\/twin\/(?:simulated\/|proxmox\/|machines\/proxmox-doubles)|\/golden\/|\.(?:md|json)$/
+const notProduct =
+  /^scripts\/lib\/(?:simulator\/|rehearsal\/(?:proxmox\/|machines\/proxmox-doubles))|\/golden\/|\.(?:md|json)$/
 const sources = [...readSourceTree('scripts'), ...readSourceTree('renderers')].filter(
   ({ path }) => !notProduct.test(path),
 )

@@ -37,7 +37,7 @@ const power: CallResolver = (code) =>
  */
 export const indirectCalls: Readonly<Record<string, Readonly<Record<string, CallResolver>>>> = {
   'ceph/touched-nodes.ts': { 'pve-firewall': none, 'proxmox-firewall': none },
-  'proxmox-cluster/leave-cluster.ts': {
+  'proxmox/cluster/leave-cluster.ts': {
     'pvecm *': (code) =>
       [...code.matchAll(/\brunPvecmWithRetries\(\s*tools,\s+\w+,\s+\[(?:'(\w+)')?/g)].map(([, word = '*']) => [
         'pvecm',
@@ -48,7 +48,7 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
   'proxmox/storages.ts': {
     'pvesh get /nodes/*/storage/*/content/*': () => [['pvesh', 'get', '/nodes/*/storage/*/content/*']],
   },
-  'proxmox-recovery/restore-backup.ts': {
+  'restore/restore-backup.ts': {
     'pvesh set /nodes/*/storage/*/content/*': () => [['pvesh', 'set', '/nodes/*/storage/*/content/*', '--protected']],
   },
   // This is cluster_tell, which only leave-cluster.ts uses.
@@ -97,8 +97,8 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'ceph/groups.ts': ['pveceph mon', 'pveceph mgr', 'pveceph mds'],
   'ceph/problems.ts': ['pveceph mon', 'pveceph pool'],
   'refusals/refuse-missing-bridges.ts': ['pvesh set /cluster/sdn'],
-  'proxmox-cluster/form-cluster.ts': ['pvecm reported', 'pvecm status'],
-  'proxmox-cluster/join-cluster.ts': ['pvecm reported'],
+  'proxmox/cluster/form-cluster.ts': ['pvecm reported', 'pvecm status'],
+  'proxmox/cluster/join-cluster.ts': ['pvecm reported'],
   'corosync/qdevice-change.ts': ['pvecm qdevice remove', 'pvecm qdevice setup'],
   'corosync/transition.ts': ['pvecm', 'pvecm qdevice remove.'],
   'corosync/qdevice-part.ts': ['pvecm qdevice setup'],
@@ -106,10 +106,10 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'guests/sub-options.ts': ['pvesm set'],
   'ha/backup-problems.ts': ['proxmox-backup-client key'],
   'accounts/review-accounts.ts': ['pveum passwd', 'pveum user'],
-  'proxmox-guests/creation-checks.ts': ['pvesm set', 'pvesm status'],
-  'proxmox-guests/removed-guests.ts': ['pvesr delete', 'pvesr list', 'tool unlock'],
-  'proxmox-cluster/plan-membership.ts': ['pvesr delete'],
-  'proxmox-guests/stopped-guests.ts': ['tool unlock'],
+  'proxmox/guests/creation-checks.ts': ['pvesm set', 'pvesm status'],
+  'proxmox/guests/removed-guests.ts': ['pvesr delete', 'pvesr list', 'tool unlock'],
+  'proxmox/cluster/plan-membership.ts': ['pvesr delete'],
+  'proxmox/guests/stopped-guests.ts': ['tool unlock'],
   'formats/guest-commands.ts': ['tool unlock'],
   'cli/advice-notes.ts': ['qmrestore', 'ha-manager'],
   'host-script/create-guest.sh': ['pct or'],
@@ -117,18 +117,18 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'host-script/high-availability.sh': ['ha-manager failed'],
   'health/health.py': ['ha-manager set', 'pvesr status'],
   'health/storage-health.py': ['pvesm status'],
-  'proxmox-guests/storage-problems.ts': ['pvesm status'],
+  'proxmox/guests/storage-problems.ts': ['pvesm status'],
   'proxmox-firewall/check-pve-firewall.ts': ['pve-firewall compile'],
   'proxmox-firewall/dropped-flow-findings.ts': ['pve-firewall @*'],
-  'proxmox-restore-test/find-backup.ts': ['pvesm status'],
-  'proxmox-recovery/choose-backup.ts': ['pvesm status'],
+  'restore-test/find-backup.ts': ['pvesm status'],
+  'restore/choose-backup.ts': ['pvesm status'],
   'repository/questions.ts': ['pvesm status'],
   'step/quorum-gate.ts': ['pvecm status'],
   'text/replacement-text.ts': ['ha-manager set', 'qmrestore'],
-  'twin/limitations.ts': ['pvecm on'],
+  'rehearsal/limitations.ts': ['pvecm on'],
   'mobility/migration-obstacles.ts': ['pvestatd'],
   'proxmox/migrate-guest.ts': ['pvesr status'],
-  'proxmox-migration/plan-relocations.ts': ['pvestatd on'],
+  'relocation/plan-relocations.ts': ['pvestatd on'],
   'upkeep/guest-status.ts': ['pvestatd'],
   'upkeep/drain-node.ts': ['ha-manager set', 'pvesr status'],
   'upkeep/return-guests.ts': ['pvesr status'],

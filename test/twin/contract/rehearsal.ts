@@ -1,7 +1,7 @@
 /** Nodes in namespaces, with the real corosync and the programs that a rehearsal installs on its nodes. */
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
-import { proxmoxTestDoubleFiles } from '../../../scripts/lib/twin/machines/proxmox-doubles.ts'
+import { proxmoxTestDoubleFiles } from '../../../scripts/lib/rehearsal/machines/proxmox-doubles.ts'
 import type { ContractTarget } from '../../proxmox/contract/runner.ts'
 import { startNamespaceNodes } from '../namespaces/nodes.ts'
 

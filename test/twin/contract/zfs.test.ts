@@ -3,7 +3,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import double from '../../../scripts/lib/twin/proxmox/zfs.py'
+import double from '../../../scripts/lib/rehearsal/proxmox/zfs.py'
 import { readSourceTree } from '../../conventions/source-tree.ts'
 import { createMemoryFolder } from '../../memory-folder.ts'
 import { zfsContract } from '../../proxmox/contract/rows/zfs.ts'
@@ -53,7 +53,7 @@ test('every call of zfs and zpool in the sources has a row, with each of its opt
   const rows = zfsContract.flatMap((section) => section.rows)
   const covered = new Set(rows.flatMap(({ call, effect }) => findUses(`${call}\n${effect?.[0] ?? ''}`)))
   const uses = [...readSourceTree('scripts'), ...readSourceTree('renderers')]
-    .filter(({ path }) => !/^scripts\/lib\/twin\/|\.(?:md|json)$/.test(path))
+    .filter(({ path }) => !/^scripts\/lib\/(?:rehearsal|simulator)\/|\.(?:md|json)$/.test(path))
     .flatMap(({ text }) => findUses(withoutComments(text)))
   assert.ok(uses.includes('zfs rename') && uses.includes('zpool status -P'))
   assert.equal(

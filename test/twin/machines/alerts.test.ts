@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import {
   ensureRootfsImageForEachHost,
   ensureRootfsImageWithPackages,
-} from '../../../scripts/lib/twin/machines/image.ts'
+} from '../../../scripts/lib/rehearsal/machines/image.ts'
 import type { LabEdit } from '../edited-lab.ts'
 import { runTwinProgram, twinTest } from './rehearse.ts'
 

@@ -6,7 +6,7 @@ import {
   rehearsalImageAptPackages,
   type RehearsalImageCache,
   type RehearsalRootfsImage,
-} from '../../../scripts/lib/twin/machines/image.ts'
+} from '../../../scripts/lib/rehearsal/machines/image.ts'
 import { realCephLab } from './ceph/lab-edits.ts'
 import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
 

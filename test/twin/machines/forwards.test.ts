@@ -1,6 +1,9 @@
 /** Port forwards and Docker's published ports on real machines. The test programs make their own assertions. */
 import * as assert from 'uvu/assert'
-import { ensureRootfsImageWithPackages, rehearsalImageAptPackages } from '../../../scripts/lib/twin/machines/image.ts'
+import {
+  ensureRootfsImageWithPackages,
+  rehearsalImageAptPackages,
+} from '../../../scripts/lib/rehearsal/machines/image.ts'
 import type { LabEdit } from '../edited-lab.ts'
 import { runTwinProgram, twinTest } from './rehearse.ts'
 

@@ -4,7 +4,7 @@ import {
   ensureRootfsImageWithPackages,
   rehearsalImageAptPackages,
   requiredServicePackages,
-} from '../../../scripts/lib/twin/machines/image.ts'
+} from '../../../scripts/lib/rehearsal/machines/image.ts'
 import { ensureDebianArchive } from '../../tools/debian-archive.ts'
 import { findSystemProgram } from '../../tools/system-path.ts'
 import { pebblePrograms } from './acme/pebble.ts'

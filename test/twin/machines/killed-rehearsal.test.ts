@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { removeRehearsalSandbox, createRehearsalSandbox } from '../../../scripts/lib/twin/machines/sandbox.ts'
+import { removeRehearsalSandbox, createRehearsalSandbox } from '../../../scripts/lib/rehearsal/machines/sandbox.ts'
 import { withLabRepository, rehearsalLeftovers, runningMachines, startRehearsal, twinTest } from './rehearse.ts'
 
 twinTest('a killed rehearsal leaves no running machine, and the next rehearsal removes its other leftovers', () =>

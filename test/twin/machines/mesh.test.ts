@@ -1,6 +1,6 @@
 /** The firewall on three nodes that are cabled to each other. The test program makes its own assertions. */
 import * as assert from 'uvu/assert'
-import { ensureRootfsImageForEachHost } from '../../../scripts/lib/twin/machines/image.ts'
+import { ensureRootfsImageForEachHost } from '../../../scripts/lib/rehearsal/machines/image.ts'
 import { debianReleaseEdit, renderEdited, type LabEdit } from '../edited-lab.ts'
 import { runTwinProgram, twinTest } from './rehearse.ts'
 

@@ -8,9 +8,9 @@ import {
   createRehearsalSandbox,
   runInRehearsalSandbox,
   checkRehearsalPrerequisites,
-} from '../../../scripts/lib/twin/machines/sandbox.ts'
-import { ensureRootfsImageForEachHost } from '../../../scripts/lib/twin/machines/image.ts'
-import type { RehearsalReport } from '../../../scripts/lib/twin/report.ts'
+} from '../../../scripts/lib/rehearsal/machines/sandbox.ts'
+import { ensureRootfsImageForEachHost } from '../../../scripts/lib/rehearsal/machines/image.ts'
+import type { RehearsalReport } from '../../../scripts/lib/rehearsal/report.ts'
 import { repositoryRoot } from '../../conventions/source-tree.ts'
 import { applyLabEdit, debianReleaseEdit, renderEdited, type LabEdit } from '../edited-lab.ts'
 import type { TwinProgramInput } from './inside/test-twin.ts'

@@ -51,7 +51,7 @@ function unshareArgs(commands: string): readonly string[] {
     ...flags,
     'sh',
     join(repositoryRoot, 'test/twin/namespaces/nodes.sh'),
-    join(repositoryRoot, 'scripts/lib/twin/proxmox'),
+    join(repositoryRoot, 'scripts/lib/rehearsal/proxmox'),
     commands,
   ]
 }

@@ -6,19 +6,19 @@ import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from
 import { dirname, join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { listRehearsalTestDoubles } from '../../../scripts/lib/twin/limitations.ts'
-import { nestedGuestNspawnArgs } from '../../../scripts/lib/twin/machines/nested-guests.ts'
+import { listRehearsalTestDoubles } from '../../../scripts/lib/rehearsal/limitations.ts'
+import { nestedGuestNspawnArgs } from '../../../scripts/lib/rehearsal/machines/nested-guests.ts'
 import {
   removePathsFromMachineRootfs,
   writeFilesIntoMachineRootfs,
-} from '../../../scripts/lib/twin/machines/write-files.ts'
-import { inspectPveNodeRootfsImage } from '../../../scripts/lib/twin/node-image/read-node-image.ts'
+} from '../../../scripts/lib/rehearsal/machines/write-files.ts'
+import { inspectPveNodeRootfsImage } from '../../../scripts/lib/rehearsal/node-image/read-node-image.ts'
 import {
   adaptGuestsForRealPveRehearsal,
   zfsDatasetsByStorage,
-} from '../../../scripts/lib/twin/node-image/adapt-guests.ts'
-import { pveNodeImageOverlayFiles } from '../../../scripts/lib/twin/node-image/node-files.ts'
-import type { RehearsalRequest } from '../../../scripts/lib/twin/request.ts'
+} from '../../../scripts/lib/rehearsal/node-image/adapt-guests.ts'
+import { pveNodeImageOverlayFiles } from '../../../scripts/lib/rehearsal/node-image/node-files.ts'
+import type { RehearsalRequest } from '../../../scripts/lib/rehearsal/request.ts'
 import { renderGuestLab } from '../../deployment/labs/guest-lab.ts'
 import { repositoryRoot } from '../../conventions/source-tree.ts'
 import { suiteWithFolder } from '../../tools/folders.ts'

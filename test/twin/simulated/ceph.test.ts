@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { cephReportCommands, parseCephReport } from '../../../scripts/lib/deployment/ceph/report.ts'
-import { simulatedProgramsFolder } from '../../../scripts/lib/twin/simulated/lab.ts'
+import { cephReportCommands, parseCephReport } from '../../../scripts/lib/proxmox/ceph/report.ts'
+import { simulatedProgramsFolder } from '../../../scripts/lib/simulator/lab.ts'
 import { installSimulatedCeph } from '../../deployment/labs/simulated-ceph.ts'
 
 test('a stopped OSD is reported, and blocks the OSDs of other nodes until it has recovered', () => {

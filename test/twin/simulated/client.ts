@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream'
 import type { Client as Ssh } from 'ssh2'
 import SftpClient from 'ssh2-sftp-client'
-import type { SimulatedLab } from '../../../scripts/lib/twin/simulated/lab.ts'
+import type { SimulatedLab } from '../../../scripts/lib/simulator/lab.ts'
 
 export interface TestClient {
   readonly sftp: SftpClient

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { markSimulatedClockBusyForProgram } from '../../../scripts/lib/twin/simulated/track-busy.ts'
-import { createSimulatedClock } from '../../../scripts/lib/twin/simulated/clock.ts'
+import { markSimulatedClockBusyForProgram } from '../../../scripts/lib/simulator/track-busy.ts'
+import { createSimulatedClock } from '../../../scripts/lib/simulator/clock.ts'
 
 const wall = (ms: number) => new Promise((resolve) => void setTimeout(resolve, ms))
 

@@ -1,7 +1,7 @@
 /** Writes hand-written configuration to the nodes of the small lab and starts the services. */
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { SimulatedLab } from '../../../scripts/lib/twin/simulated/lab.ts'
+import type { SimulatedLab } from '../../../scripts/lib/simulator/lab.ts'
 import { loginTestClient, type TestClient } from './client.ts'
 import { smallNodeAddress, smallNodeInterfaces, smallLabNodes } from './small-lab.ts'
 

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { GuestCreationPlan } from '../../../renderers/renderer.ts'
-import { createSimulatedGuestPowerSync } from '../../../scripts/lib/twin/simulated/created-guests.ts'
+import { createSimulatedGuestPowerSync } from '../../../scripts/lib/simulator/created-guests.ts'
 import { withTempFolder } from '../../tools/folders.ts'
 
 const startAndStopForever = `const fs = require('node:fs')

@@ -9,7 +9,7 @@ import * as assert from 'uvu/assert'
 import { quoratePackageRoot } from '../../../scripts/lib/roots.ts'
 import { createMemoryFolder } from '../../memory-folder.ts'
 
-const bin = join(quoratePackageRoot, 'scripts/lib/twin/simulated/bin')
+const bin = join(quoratePackageRoot, 'scripts/lib/simulator/bin')
 
 /** A node called n1 with a VM 201 and a container 110. */
 function withNode(does: (tell: (words: string) => string, read: (path: string) => string, runs: () => void) => void) {

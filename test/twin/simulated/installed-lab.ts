@@ -1,7 +1,7 @@
 /** The small lab's nodes as the Proxmox VE installer leaves them, with helpers that run commands on them as root. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { SimulatedLab, SimulatedLabOptions } from '../../../scripts/lib/twin/simulated/lab.ts'
+import type { SimulatedLab, SimulatedLabOptions } from '../../../scripts/lib/simulator/lab.ts'
 import { loginTestClient, type SshExecResult } from './client.ts'
 import { smallNodeAddress, smallLabNodes, withSmallLab } from './small-lab.ts'
 

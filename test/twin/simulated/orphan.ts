@@ -1,7 +1,7 @@
 /** A separate program that starts a lab, runs a long command on it, prints the command's PID and waits to be killed. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { startSimulatedLab } from '../../../scripts/lib/twin/simulated/lab.ts'
+import { startSimulatedLab } from '../../../scripts/lib/simulator/lab.ts'
 import { loginTestClient } from './client.ts'
 import { smallNodeAddress, smallRendering } from './small-lab.ts'
 

@@ -9,11 +9,7 @@ import type {
   SshRoute,
 } from '../../../scripts/lib/bundle/rendering.ts'
 import { noEffect, type HostAction } from '../../../renderers/renderer.ts'
-import {
-  startSimulatedLab,
-  type SimulatedLab,
-  type SimulatedLabOptions,
-} from '../../../scripts/lib/twin/simulated/lab.ts'
+import { startSimulatedLab, type SimulatedLab, type SimulatedLabOptions } from '../../../scripts/lib/simulator/lab.ts'
 import { createMemoryFolder } from '../../memory-folder.ts'
 
 const publicAddress: Record<string, string> = { pve1: '198.51.100.11', pve2: '203.0.113.12', pve3: '192.0.2.13' }

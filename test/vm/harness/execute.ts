@@ -1,4 +1,4 @@
-import { runProcess } from '../../../scripts/lib/twin/run-process.ts'
+import { runProcess } from '../../../scripts/lib/rehearsal/run-process.ts'
 
 /**
  * Runs a program on this machine and returns its standard output. Throws with all its output unless it exits with 0.

@@ -1,5 +1,5 @@
 import * as assert from 'uvu/assert'
-import { generateSshKeyPair } from '../../../scripts/lib/twin/simulated/ssh-server.ts'
+import { generateSshKeyPair } from '../../../scripts/lib/simulator/ssh-server.ts'
 import {
   appPath,
   assertFailed,

@@ -1,10 +1,10 @@
 /** Downloads everything needed to rebuild a node, as one archive. keep-host.sh lists the contents. */
-import { formatHostScriptCall, decodeBase64Text } from '../../deployment/host/script-call.ts'
-import type { RemoteHostConnection } from '../../deployment/ssh/remote.ts'
-import { rootShellCommand } from '../../deployment/ssh/root-shell.ts'
+import { formatHostScriptCall, decodeBase64Text } from '../../hosts/script-call.ts'
+import type { RemoteHostConnection } from '../../ssh/remote.ts'
+import { rootShellCommand } from '../../ssh/root-shell.ts'
 import { FailureError } from '../../failure.ts'
 import script from './keep-host.sh'
-import { retryIfTooSlow } from '../../deployment/ssh/too-slow.ts'
+import { retryIfTooSlow } from '../../ssh/too-slow.ts'
 
 const downloadTimeoutMs = 180_000
 

@@ -2,8 +2,8 @@
 import { parseSharedConfigFileEntries, type SharedConfigFileFormat } from '../../bundle/entries/format.ts'
 import { isSameFieldValue } from '../../bundle/entries/merge-entry.ts'
 import type { EntryOwnership } from '../../../../renderers/renderer.ts'
-import { listSettingDifferences, type SettingDifference } from '../../deployment/state/setting-drift.ts'
-import type { CoManagedFileManifest } from '../../deployment/state/shared-entries.ts'
+import { listSettingDifferences, type SettingDifference } from '../../hosts/state/setting-drift.ts'
+import type { CoManagedFileManifest } from '../../hosts/state/shared-entries.ts'
 import { selectSharedConfigFileFormat } from '../../bundle/entries/select-format.ts'
 
 export interface FileVersions {

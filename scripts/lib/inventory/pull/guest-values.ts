@@ -9,7 +9,7 @@ import { optionKind } from '../../../../renderers/shared/guests/options.ts'
 import { onbootKind } from '../../../../renderers/shared/guests/settings.ts'
 import { isRecord } from '../../definition/is-record.ts'
 import { valueAtPath } from '../../definition/value-at-path.ts'
-import type { SettingDifference } from '../../deployment/state/setting-drift.ts'
+import type { SettingDifference } from '../../hosts/state/setting-drift.ts'
 import type { GuestFile, KeyValue } from './guest-file.ts'
 import type { KeyPath } from './lab-edit.ts'
 

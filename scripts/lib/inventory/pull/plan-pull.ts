@@ -4,17 +4,17 @@ import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.
 import { pveUserRecords } from '../../../../renderers/shared/formats/pve-user-records.ts'
 import { isConfigOfGuest, wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { getSchemaValidator } from '../../definition/schema/schema-validator.ts'
-import { describeDiskDrift } from '../../deployment/proxmox-guests/disks/disk-problems.ts'
-import { findDriftedFiles } from '../../deployment/state/assess.ts'
-import { describeSettingDifference, describeSubject, labKeysByField } from '../../deployment/state/describe-setting.ts'
-import type { HostFacts } from '../../deployment/state/facts.ts'
-import { dedupeFilesSharedByPmxcfs } from '../../deployment/state/pmxcfs-sharing.ts'
+import { describeDiskDrift } from '../../proxmox/guests/disks/disk-problems.ts'
+import { findDriftedFiles } from '../../hosts/state/assess.ts'
+import { describeSettingDifference, describeSubject, labKeysByField } from '../../hosts/state/describe-setting.ts'
+import type { HostFacts } from '../../hosts/state/facts.ts'
+import { dedupeFilesSharedByPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'
 import {
   areEditsKept,
   indexCoManagedFiles,
   listDriftedSettings,
   listSettingDifferences,
-} from '../../deployment/state/setting-drift.ts'
+} from '../../hosts/state/setting-drift.ts'
 import { createCliUsageError } from '../../failure.ts'
 import type { ScannedHost } from '../scan-host.ts'
 import { mayContainSecret } from '../secrets/detect-secrets.ts'

@@ -9,7 +9,7 @@ import {
   type GuestDefaults,
 } from '../../definition/guest-defaults/read-defaults.ts'
 import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
-import { indexCoManagedFiles } from '../../deployment/state/setting-drift.ts'
+import { indexCoManagedFiles } from '../../hosts/state/setting-drift.ts'
 import { importGuests } from '../import-guests.ts'
 import { serializeHost } from '../serialize-lab.ts'
 import type { ClusterGuest } from './cluster-snapshot.ts'

@@ -1,5 +1,5 @@
 /** What a pull has collected so far. */
-import type { HostFacts } from '../../deployment/state/facts.ts'
+import type { HostFacts } from '../../hosts/state/facts.ts'
 import type { ClusterSnapshot } from './cluster-snapshot.ts'
 import type { LabEdit, PullObstacle } from './lab-edit.ts'
 import { applyEdits, type EditingContext, type WorkingTree } from './working-tree.ts'

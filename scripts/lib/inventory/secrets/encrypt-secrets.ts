@@ -2,7 +2,7 @@
  * Stores the plaintext secrets found on the hosts in the lab's encrypted file. They are never written anywhere else.
  */
 import type { ImportedSecret, Id } from '../../../../renderers/renderer.ts'
-import { setSecretInSopsFile } from '../../deployment/secrets/set-secret.ts'
+import { setSecretInSopsFile } from '../../secrets/set-secret.ts'
 import { FailureError } from '../../failure.ts'
 import { inspectLabSecrets } from '../../secrets/lab-secrets.ts'
 

@@ -1,6 +1,6 @@
 import type { ImportedSecret, SecretPlaceholder } from '../../../../renderers/renderer.ts'
 import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
-import { createSecretSource } from '../../deployment/secrets/sources.ts'
+import { createSecretSource } from '../../secrets/sources.ts'
 
 /** Wraps the plaintext secrets found on the hosts so that they can fill placeholders. */
 export function secretSourceFromImportedSecrets(secrets: readonly ImportedSecret[]): SecretValueProvider {

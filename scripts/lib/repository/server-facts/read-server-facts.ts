@@ -13,15 +13,15 @@ import {
   sshKeyFingerprint,
   sshKeyType,
   type KnownHosts,
-} from '../../deployment/ssh/known-hosts.ts'
-import type { SshHostConnector } from '../../deployment/ssh/remote.ts'
-import { rootShellCommand } from '../../deployment/ssh/root-shell.ts'
-import { openUserSshConfig } from '../../deployment/ssh/user-config.ts'
+} from '../../ssh/known-hosts.ts'
+import type { SshHostConnector } from '../../ssh/remote.ts'
+import { rootShellCommand } from '../../ssh/root-shell.ts'
+import { openUserSshConfig } from '../../ssh/user-config.ts'
 import {
   createKeyScannerFromCliOptions,
   createSshConnectorFromCliOptions,
   parseKnownHostsFile,
-} from '../../deployment/trust/access.ts'
+} from '../../ssh/trust/access.ts'
 import { createCliUsageError } from '../../failure.ts'
 import type { ServerFacts } from './facts.ts'
 import { parseServerReport } from './parse-report.ts'
@@ -29,7 +29,7 @@ import script from './report-facts.sh'
 import { parseServerArgument, resolveServerAlias, type ServerArgument } from './server-argument.ts'
 import { serverError } from './server-failures.ts'
 import { verifyServerHostKey, type HostKeyVerifiers } from './verify-host-key.ts'
-import { queryWithoutLab } from '../../deployment/ssh/too-slow.ts'
+import { queryWithoutLab } from '../../ssh/too-slow.ts'
 
 export interface ServerFactsRequest {
   /** Each is "[USER@]ADDRESS[:PORT][=FINGERPRINT]". The defaults are root and 22. */

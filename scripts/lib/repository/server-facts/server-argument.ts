@@ -4,8 +4,8 @@ import { userInfo } from 'node:os'
 import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import { formatUntrustedValueForMessage } from '../../definition/display-value.ts'
 import { parseIpAddress } from '../../definition/ip-address.ts'
-import { parseSshKeyFingerprint } from '../../deployment/trust/fingerprints.ts'
-import type { UserSshConfig } from '../../deployment/ssh/user-config.ts'
+import { parseSshKeyFingerprint } from '../../ssh/trust/fingerprints.ts'
+import type { UserSshConfig } from '../../ssh/user-config.ts'
 import { createCliUsageError } from '../../failure.ts'
 
 export interface ServerArgument {

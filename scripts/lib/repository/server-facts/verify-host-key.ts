@@ -1,10 +1,5 @@
 /** Decides whether one of the keys that a server presents is verified. Runs before the login. */
-import {
-  formatKnownHostsEndpoint,
-  sshKeyFingerprint,
-  sshKeyType,
-  type KnownHosts,
-} from '../../deployment/ssh/known-hosts.ts'
+import { formatKnownHostsEndpoint, sshKeyFingerprint, sshKeyType, type KnownHosts } from '../../ssh/known-hosts.ts'
 import type { ServerArgument } from './server-argument.ts'
 import { serverError } from './server-failures.ts'
 

@@ -1,6 +1,6 @@
 /** Reports drift on GitHub, in one issue that stays open while there is drift. */
-import type { FileDrift } from '../../deployment/state/assess.ts'
-import type { UnitDrift } from '../../deployment/state/boot-units/unit-drift.ts'
+import type { FileDrift } from '../../hosts/state/assess.ts'
+import type { UnitDrift } from '../../hosts/state/boot-units/unit-drift.ts'
 import { buildHiddenCommentMarker } from './comment-marker.ts'
 import { type GitHubReportTarget } from './announce-deployment.ts'
 import { driftKindLabels } from '../text/lab-state-text.ts'
@@ -8,7 +8,7 @@ import { truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'
 import { closeIssue, createOrUpdateTrackingIssue, findOpenTrackingIssue } from './tracking-issue.ts'
 import { truncatedMarkdownTable } from '../markdown/outcome-markdown.ts'
 import { pluralize } from '../../plural.ts'
-import type { DriftDetails } from '../../deployment/state/drift-details.ts'
+import type { DriftDetails } from '../../procedures/status/drift-details.ts'
 
 /** The fields of the `drift --json` output that are used here. */
 export interface DriftJsonOutput extends DriftDetails {

@@ -1,6 +1,6 @@
 /** Reports updates on GitHub, in one issue that stays open while any are pending. */
-import type { HostUpdatePlan } from '../../deployment/upkeep/plan-updates.ts'
-import type { RollingUpdateOutcome } from '../../deployment/upkeep/rolling-update.ts'
+import type { HostUpdatePlan } from '../../procedures/upkeep/plan-updates.ts'
+import type { RollingUpdateOutcome } from '../../procedures/upkeep/rolling-update.ts'
 import { truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'
 import { truncatedMarkdownTable } from '../markdown/outcome-markdown.ts'
 import { summarizeHostPackageUpdate, formatPackageUpdates, formatHostUpdateNotes } from '../text/upkeep-text.ts'

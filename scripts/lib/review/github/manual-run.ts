@@ -1,5 +1,5 @@
 /** Translates the options that a refusal suggests into the inputs of a manual run of deploy.yml. Pure. */
-import type { DeployOutcome } from '../../deployment/outcome.ts'
+import type { DeployOutcome } from '../../engine/outcome.ts'
 import type { Failure } from '../../failure.ts'
 import { markdownCodeSpan, truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'
 

@@ -1,5 +1,5 @@
 /** What someone can do on GitHub after a deployment has failed or was refused. Pure. */
-import type { DeployOutcome } from '../../deployment/outcome.ts'
+import type { DeployOutcome } from '../../engine/outcome.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Failure } from '../../failure.ts'
 import { markdownCodeSpan, truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'

@@ -2,12 +2,7 @@
  * Formats a deployment's outcome as Markdown: the state of each host, and what to do next. All untrusted text goes into
  * code spans.
  */
-import type {
-  HostDeployOutcome,
-  DeployOutcome,
-  OperationOutcome,
-  RolloutStepOutcome,
-} from '../../deployment/outcome.ts'
+import type { HostDeployOutcome, DeployOutcome, OperationOutcome, RolloutStepOutcome } from '../../engine/outcome.ts'
 import {
   joinTextBlocksWithinLimit,
   truncatedCodeBlock,

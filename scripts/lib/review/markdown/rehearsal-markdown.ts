@@ -4,7 +4,7 @@ import {
   type MeasuredClientServiceAvailability,
   type RehearsalStepMeasurement,
   type RehearsalReport,
-} from '../../twin/report.ts'
+} from '../../rehearsal/report.ts'
 import { markdownCodeSpan, formatTrustedTextAsMarkdown, markdownTable } from './markdown.ts'
 import {
   describeInjectedFaultImpact,

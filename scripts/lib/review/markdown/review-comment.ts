@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import type { AllowedTrafficDiff } from '../../analysis/reachability.ts'
 import type { FileDiff } from '../../bundle/diff.ts'
-import type { RehearsalReport } from '../../twin/report.ts'
+import type { RehearsalReport } from '../../rehearsal/report.ts'
 import { pullRequestCodeChangeWarning } from './code-warning.ts'
 import {
   changedFilesMarkdownSection,

@@ -4,8 +4,8 @@
  */
 import { describeLeftoverFile } from '../../bundle/leftover-files.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
-import type { AdoptedExistingFile } from '../../deployment/state/adopted.ts'
-import type { DeployOutcome } from '../../deployment/outcome.ts'
+import type { AdoptedExistingFile } from '../../hosts/state/adopted.ts'
+import type { DeployOutcome } from '../../engine/outcome.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 const matchLabels = { bytes: 'identical', meaning: 'equivalent' } as const

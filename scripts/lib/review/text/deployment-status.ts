@@ -1,5 +1,5 @@
 /** Classifies how a deployment ended, from its outcome or, if it left none, from the command's exit code. */
-import type { DeployOutcome } from '../../deployment/outcome.ts'
+import type { DeployOutcome } from '../../engine/outcome.ts'
 import { deploymentFailureHeading, formatNothingToDeploy, formatHostDeployResultCounts } from './deployment-text.ts'
 
 /** The available evidence about a finished deployment. */

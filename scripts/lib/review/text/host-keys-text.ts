@@ -8,10 +8,10 @@ import {
   classifyHostKeyPinStatus,
   type HostKeyComparison,
   type HostKeyPinStatus,
-} from '../../deployment/trust/host-keys.ts'
-import { sshKeyFingerprint, sshKeyType } from '../../deployment/ssh/known-hosts.ts'
-import type { HostKeyPin } from '../../deployment/trust/edit-known-hosts.ts'
-import type { HostKeyPinChange } from '../../deployment/trust/confirmed-pins.ts'
+} from '../../ssh/trust/host-keys.ts'
+import { sshKeyFingerprint, sshKeyType } from '../../ssh/known-hosts.ts'
+import type { HostKeyPin } from '../../ssh/trust/edit-known-hosts.ts'
+import type { HostKeyPinChange } from '../../ssh/trust/confirmed-pins.ts'
 
 /** Builds the --json output of `quorate trust`. */
 export function buildHostKeyTrustJsonOutput(

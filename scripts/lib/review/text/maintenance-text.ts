@@ -1,7 +1,7 @@
 /** Formats the plan or the result of `quorate maintenance` for a terminal. */
 import type { SecondFailure } from '../../analysis/second-failures.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { MaintenanceAction, MaintenanceOutcome } from '../../deployment/maintenance/run-maintenance.ts'
+import type { MaintenanceAction, MaintenanceOutcome } from '../../procedures/maintenance/run-maintenance.ts'
 import { formatDurationLines } from './duration-text.ts'
 
 /** The document that --json prints. */

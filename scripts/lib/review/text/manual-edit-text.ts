@@ -1,5 +1,5 @@
 /** Shows a manual edit of a file on a host, for a terminal. */
-import type { ManualFileEditDiff } from '../../deployment/state/manual-edits.ts'
+import type { ManualFileEditDiff } from '../../hosts/state/manual-edits.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 /** Limit per file. --json has all lines. */

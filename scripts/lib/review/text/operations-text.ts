@@ -1,6 +1,6 @@
 /** Formats a run's operations, and what it could not check, for a terminal. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { DeployOutcome, OperationOutcome } from '../../deployment/outcome.ts'
+import type { DeployOutcome, OperationOutcome } from '../../engine/outcome.ts'
 
 /** Leaves out bookkeeping, and what turned out to be unnecessary. */
 export function listNotableOperations({ operations = [] }: DeployOutcome): readonly OperationOutcome[] {

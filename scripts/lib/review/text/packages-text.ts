@@ -1,5 +1,5 @@
 /** Formats the packages that hosts are missing, and those that a run installed, for a terminal. */
-import type { HostPackageInstallOutcome } from '../../deployment/outcome.ts'
+import type { HostPackageInstallOutcome } from '../../engine/outcome.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 /** Returns a blank line, a heading and one line per host. Empty if there are none. */

@@ -1,9 +1,9 @@
 /** The plans and results of `quorate shutdown` and `quorate startup`, for terminals. */
 import { findSwitchOnText } from '../../../../renderers/shared/model/power-program.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { PowerCycledGuest } from '../../deployment/power/node-program.ts'
-import type { NodePowerResult } from '../../deployment/power/power-outcome.ts'
-import type { PowerSurvey } from '../../deployment/power/survey-nodes.ts'
+import type { PowerCycledGuest } from '../../procedures/power/node-program.ts'
+import type { NodePowerResult } from '../../procedures/power/power-outcome.ts'
+import type { PowerSurvey } from '../../procedures/power/survey-nodes.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import { formatRoundedSeconds } from '../step-numbers.ts'
 

@@ -1,5 +1,5 @@
 /** Formats a rehearsal report for a terminal. */
-import { formatOutageSeconds, type MeasuredInjectedFaultImpact, type RehearsalReport } from '../../twin/report.ts'
+import { formatOutageSeconds, type MeasuredInjectedFaultImpact, type RehearsalReport } from '../../rehearsal/report.ts'
 import { formatTextTable } from './text-table.ts'
 
 /** `columns` is the available width in characters. */

@@ -1,6 +1,6 @@
 /** Formats the result of `quorate release` for a terminal. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { UnmanagedHostResult, UnmanageHostsOutcome } from '../../deployment/release.ts'
+import type { UnmanagedHostResult, UnmanageHostsOutcome } from '../../procedures/release.ts'
 
 const outcomeLabels: Readonly<Record<UnmanagedHostResult['outcome'], string>> = {
   held: 'would be released',

@@ -3,8 +3,8 @@
  * old one's guests.
  */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { NodeReplacementPlan } from '../../deployment/replace-node.ts'
-import type { StrandedGuestConfigMove } from '../../deployment/proxmox-cluster/rescue-guests.ts'
+import type { NodeReplacementPlan } from '../../procedures/replace-node.ts'
+import type { StrandedGuestConfigMove } from '../../proxmox/cluster/rescue-guests.ts'
 import type { ExitCode } from '../../failure.ts'
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
 import { formatDurationLines } from './duration-text.ts'

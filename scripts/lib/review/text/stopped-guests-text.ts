@@ -1,7 +1,7 @@
 /** Formats the changes that wait for stopped guests. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { StoppedGuestStatus } from '../../deployment/proxmox-guests/pending-changes.ts'
+import type { StoppedGuestStatus } from '../../proxmox/guests/pending-changes.ts'
 import { pluralize } from '../../plural.ts'
 
 /** Returns lines without a newline, and none for a guest that is up to date. Revocations come first. */

@@ -1,9 +1,9 @@
 /** Formats the hosts' pending updates, or the result of applying them, for a terminal. */
 import { formatExternalGroupCounts } from '../external-group-counts.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { PackageUpdate } from '../../deployment/upkeep/pending-updates.ts'
-import type { HostUpdatePlan } from '../../deployment/upkeep/plan-updates.ts'
-import type { RollingUpdateOutcome } from '../../deployment/upkeep/rolling-update.ts'
+import type { PackageUpdate } from '../../procedures/upkeep/pending-updates.ts'
+import type { HostUpdatePlan } from '../../procedures/upkeep/plan-updates.ts'
+import type { RollingUpdateOutcome } from '../../procedures/upkeep/rolling-update.ts'
 import { pluralize } from '../../plural.ts'
 import { addDurations } from '../../rollout/typical-times.ts'
 import { formatDurationEstimate } from './duration-text.ts'

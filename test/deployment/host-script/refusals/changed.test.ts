@@ -1,7 +1,7 @@
 /** The host script does not overwrite a file that has changed since the deployer inspected it, at whatever moment that happens. */
 import { rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { inspectFilesOnHost } from '../../../../scripts/lib/deployment/state/inspect.ts'
+import { inspectFilesOnHost } from '../../../../scripts/lib/hosts/state/inspect.ts'
 import { injectBeforeSwap, contentSha256 } from '../../local-host.ts'
 import {
   givenCall,

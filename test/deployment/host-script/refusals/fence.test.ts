@@ -4,8 +4,8 @@ import { existsSync, rmSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { fullHostShellScript } from '../../../../scripts/lib/deployment/host-script/host-script.ts'
-import { decodeBase64Text } from '../../../../scripts/lib/deployment/host/script-call.ts'
+import { fullHostShellScript } from '../../../../scripts/lib/host-script/host-script.ts'
+import { decodeBase64Text } from '../../../../scripts/lib/hosts/script-call.ts'
 import {
   givenActivated,
   givenCall,

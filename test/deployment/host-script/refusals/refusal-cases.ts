@@ -9,7 +9,7 @@ import {
   uploadAndStageHostFiles,
   type FileStagingRequest,
   type StagedFile,
-} from '../../../../scripts/lib/deployment/host/client/stage.ts'
+} from '../../../../scripts/lib/hosts/client/stage.ts'
 import { callFencedVerb, minimalManifest, contentSha256, suiteWithHost, type LocalHost } from '../../local-host.ts'
 import { rawQuery } from '../../raw-calls.ts'
 

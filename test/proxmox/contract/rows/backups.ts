@@ -1,4 +1,4 @@
-import prefetchScript from '../../../../scripts/lib/deployment/proxmox/prefetch-storages.sh'
+import prefetchScript from '../../../../scripts/lib/proxmox/prefetch-storages.sh'
 import { shippedDoubles, shippedAndGuests, type ContractSection } from '../row.ts'
 
 const json = '--output-format json'

@@ -4,9 +4,9 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { simulatedWanNetnsName } from '../../../../scripts/lib/twin/machines/network-commands.ts'
-import { pollRehearsalConditionOrThrow } from '../../../../scripts/lib/twin/machines/wait.ts'
-import { runProcessOrThrow } from '../../../../scripts/lib/twin/run-process.ts'
+import { simulatedWanNetnsName } from '../../../../scripts/lib/rehearsal/machines/network-commands.ts'
+import { pollRehearsalConditionOrThrow } from '../../../../scripts/lib/rehearsal/machines/wait.ts'
+import { runProcessOrThrow } from '../../../../scripts/lib/rehearsal/run-process.ts'
 
 export interface RadosClientOptions {
   /** A root file system with python3-rados. It is not written to. */

@@ -4,9 +4,9 @@
  */
 import { randomUUID } from 'node:crypto'
 import { dirname } from 'node:path'
-import { pollRehearsalConditionOrThrow } from '../../../../scripts/lib/twin/machines/wait.ts'
-import { runProcessOrThrow } from '../../../../scripts/lib/twin/run-process.ts'
-import type { RehearsalEnvironment } from '../../../../scripts/lib/twin/twin.ts'
+import { pollRehearsalConditionOrThrow } from '../../../../scripts/lib/rehearsal/machines/wait.ts'
+import { runProcessOrThrow } from '../../../../scripts/lib/rehearsal/run-process.ts'
+import type { RehearsalEnvironment } from '../../../../scripts/lib/rehearsal/twin.ts'
 
 export interface RealCephLayout {
   /** By node, its address in the public network. */

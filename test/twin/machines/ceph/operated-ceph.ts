@@ -1,8 +1,8 @@
 /** For programs of `runTwinProgram`. Deploys lab/, sets up real Ceph on its nodes, and returns helpers to operate it. */
 import { join } from 'node:path'
-import type { DeployOutcome } from '../../../../scripts/lib/deployment/outcome.ts'
-import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/twin/machines/topology.ts'
-import { stepThresholdToShortenAllSoaks } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import type { DeployOutcome } from '../../../../scripts/lib/engine/outcome.ts'
+import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/rehearsal/machines/topology.ts'
+import { stepThresholdToShortenAllSoaks } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { applyLabEdit, type LabEdit } from '../../edited-lab.ts'
 import { startOperatedTwin } from '../inside/operator.ts'
 import type { TwinProgramInput } from '../inside/test-twin.ts'

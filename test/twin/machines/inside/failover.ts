@@ -5,7 +5,7 @@
 import * as assert from 'uvu/assert'
 import { haFailoverPolicy } from '../../../../renderers/proxmox/ha/failover.ts'
 import { predictGuestFailovers } from '../../../../scripts/lib/analysis/guest-failover.ts'
-import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
+import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
 import { renderEdited, type LabEdit } from '../../edited-lab.ts'
 import { startOperatedTwin } from './operator.ts'
 import { waitUntil } from './wait-until.ts'

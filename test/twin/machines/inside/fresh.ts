@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
-import type { DeployOutcome } from '../../../../scripts/lib/deployment/outcome.ts'
+import type { DeployOutcome } from '../../../../scripts/lib/engine/outcome.ts'
 import { openTestTwin } from './test-twin.ts'
 import { sampleArchiveScript, sampleDaemonEdits } from './sample-package.ts'
 

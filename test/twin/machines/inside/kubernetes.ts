@@ -15,9 +15,9 @@ import {
   longestAvailabilityGapSeconds,
   countFailedAvailabilityChecks,
   type AvailabilitySample,
-} from '../../../../scripts/lib/twin/sampling/series.ts'
-import { testClientNetnsName } from '../../../../scripts/lib/twin/machines/network-commands.ts'
-import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
+} from '../../../../scripts/lib/rehearsal/sampling/series.ts'
+import { testClientNetnsName } from '../../../../scripts/lib/rehearsal/machines/network-commands.ts'
+import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
 import { renderEdited, type LabEdit } from '../../edited-lab.ts'
 import { startOperatedTwin } from './operator.ts'
 import { nodeTypeScriptArgs } from '../../../tools/typescript.ts'

@@ -3,10 +3,10 @@
  * out of a host, and one change while a host lacks a program. Prints the result of each as JSON.
  */
 import { emptyLabDesiredState } from '../../../../scripts/lib/bundle/render.ts'
-import type { DeployEvent } from '../../../../scripts/lib/deployment/event.ts'
+import type { DeployEvent } from '../../../../scripts/lib/hosts/event.ts'
 import type { Failure } from '../../../../scripts/lib/failure.ts'
-import { classifyHostFilesAsOldOrNew } from '../../../../scripts/lib/twin/machines/file-states.ts'
-import { deployRehearsalBaseline } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import { classifyHostFilesAsOldOrNew } from '../../../../scripts/lib/rehearsal/machines/file-states.ts'
+import { deployRehearsalBaseline } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import type { LabEdit } from '../../edited-lab.ts'
 import { openTestTwin } from './test-twin.ts'
 

@@ -3,8 +3,8 @@
  * state of the targets beforehand, and the alerts that fired.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { rehearsalHealthTimeoutMs } from '../../../../scripts/lib/twin/rehearsal-context.ts'
-import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
+import { rehearsalHealthTimeoutMs } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
+import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
 import { openTestTwin } from './test-twin.ts'
 
 export interface MonitoringResult {

@@ -1,7 +1,7 @@
 /** A program for `runTwinProgram`. Deploys changes for the next boot to one node, and reboots it. */
 import * as assert from 'uvu/assert'
-import type { LabDriftStatus } from '../../../../scripts/lib/deployment/drift.ts'
-import { stepThresholdToShortenAllSoaks } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import type { LabDriftStatus } from '../../../../scripts/lib/procedures/status/drift.ts'
+import { stepThresholdToShortenAllSoaks } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { command } from '../../../deployment/next-boot/boot-lab.ts'
 import type { LabEdit } from '../../edited-lab.ts'
 import { startOperatedTwin } from './operator.ts'

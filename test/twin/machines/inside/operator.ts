@@ -11,9 +11,9 @@ import * as assert from 'uvu/assert'
 import {
   deployRehearsalBaseline,
   stepThresholdToShortenAllSoaks,
-} from '../../../../scripts/lib/twin/rehearsal-context.ts'
-import { startRehearsalAvailabilitySampler } from '../../../../scripts/lib/twin/sampling/start-sampling.ts'
-import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/twin/machines/topology.ts'
+} from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
+import { startRehearsalAvailabilitySampler } from '../../../../scripts/lib/rehearsal/sampling/start-sampling.ts'
+import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/rehearsal/machines/topology.ts'
 import { withFailingProbe } from '../../../deployment/labs/small-lab.ts'
 import { fakeProxmoxPrograms } from '../../../deployment/labs/fake-cluster.ts'
 import { repositoryRoot } from '../../../conventions/source-tree.ts'

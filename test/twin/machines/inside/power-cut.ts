@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
-import { stepThresholdToShortenAllSoaks } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import { stepThresholdToShortenAllSoaks } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import type { LabEdit } from '../../edited-lab.ts'
 import type { TestTwin } from './test-twin.ts'
 

@@ -5,14 +5,14 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
-import type { DeployEvent } from '../../../../scripts/lib/deployment/event.ts'
+import type { DeployEvent } from '../../../../scripts/lib/hosts/event.ts'
 import {
   deployRehearsalBaseline,
   rehearsalHealthTimeoutMs,
   stepThresholdToShortenAllSoaks,
-} from '../../../../scripts/lib/twin/rehearsal-context.ts'
+} from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { listRenderedAvailabilityGroups } from '../../../../scripts/lib/bundle/list-groups.ts'
-import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
+import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
 import { withFailingProbe } from '../../../deployment/labs/small-lab.ts'
 import { addedCases, everyAddition, rollbackCases } from '../rollback-cases.ts'
 import { cutPowerInStep, type AfterPowerCut } from './power-cut.ts'

@@ -1,6 +1,6 @@
 /** A program for `runTwinProgram`. Deploys slow actions to one host, then slows the host down. Prints each run as JSON. */
-import type { DeployEvent } from '../../../../scripts/lib/deployment/event.ts'
-import { deployRehearsalBaseline } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import type { DeployEvent } from '../../../../scripts/lib/hosts/event.ts'
+import { deployRehearsalBaseline } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { actionTakes, withMaxSeconds, withNodeFactor } from '../../../deployment/slow/slow-lab.ts'
 import type { LabEdit } from '../../edited-lab.ts'
 import { openTestTwin } from './test-twin.ts'

@@ -9,7 +9,7 @@ import {
   longestAvailabilityGapSeconds,
   type AvailabilityGap,
   type AvailabilityTimeSeries,
-} from '../../../../scripts/lib/twin/sampling/series.ts'
+} from '../../../../scripts/lib/rehearsal/sampling/series.ts'
 import { startOperatedTwin } from './operator.ts'
 import { sampleArchiveScript } from './sample-package.ts'
 

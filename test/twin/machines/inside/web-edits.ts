@@ -3,7 +3,7 @@
  * as the web interface does. Prints the results as JSON.
  */
 import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
-import type { ManualFileEditDiff as HostEdit } from '../../../../scripts/lib/deployment/state/manual-edits.ts'
+import type { ManualFileEditDiff as HostEdit } from '../../../../scripts/lib/hosts/state/manual-edits.ts'
 import { openTestTwin } from './test-twin.ts'
 
 export interface WebEditsResult {

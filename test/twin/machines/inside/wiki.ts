@@ -4,14 +4,14 @@
  * and the third has nothing to do. Prints the observations as JSON.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { DeployEvent } from '../../../../scripts/lib/deployment/event.ts'
-import type { RehearsalDeploySubprocess } from '../../../../scripts/lib/twin/deployer-process.ts'
-import { classifyHostFilesAsOldOrNew } from '../../../../scripts/lib/twin/machines/file-states.ts'
+import type { DeployEvent } from '../../../../scripts/lib/hosts/event.ts'
+import type { RehearsalDeploySubprocess } from '../../../../scripts/lib/rehearsal/deployer-process.ts'
+import { classifyHostFilesAsOldOrNew } from '../../../../scripts/lib/rehearsal/machines/file-states.ts'
 import {
   deployRehearsalBaseline,
   type RehearsalContext,
   bootCachedRehearsalBaseline,
-} from '../../../../scripts/lib/twin/rehearsal-context.ts'
+} from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { openTestTwin } from './test-twin.ts'
 
 interface BaseStartResult {

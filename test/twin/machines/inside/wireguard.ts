@@ -4,8 +4,11 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
-import { pingIntervalMs, startPingSampler } from '../../../../scripts/lib/twin/sampling/ping.ts'
-import { findAvailabilityGaps, longestAvailabilityGapSeconds } from '../../../../scripts/lib/twin/sampling/series.ts'
+import { pingIntervalMs, startPingSampler } from '../../../../scripts/lib/rehearsal/sampling/ping.ts'
+import {
+  findAvailabilityGaps,
+  longestAvailabilityGapSeconds,
+} from '../../../../scripts/lib/rehearsal/sampling/series.ts'
 import {
   otherAddress,
   otherPort,

@@ -1,0 +1,213 @@
+/**
+ * `quorate announce`: reports a deployment result, drift or pending updates on GitHub, from a workflow. Needs no host
+ * access and no lab secrets.
+ */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { DeployOutcome } from '../lib/engine/outcome.ts'
+import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
+import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { reportDeploymentToGitHub, type GitHubReportTarget } from '../lib/review/github/announce-deployment.ts'
+import { findJsonOutputSchemaViolation, type JsonOutputSchemaName } from '../lib/review/validate-document.ts'
+import { deploymentSummaryMarkdown, type DeploymentReportContext } from '../lib/review/github/deployment-report.ts'
+import {
+  reportDriftInGitHubIssue,
+  driftSummaryMarkdown,
+  type DriftJsonOutput,
+} from '../lib/review/github/announce-drift.ts'
+import { createGitHubClient } from '../lib/review/github/github-api.ts'
+import { isSafeLinkUrl, isValidGitHubRepositoryName } from '../lib/review/github/url-validation.ts'
+import { truncateTextWithOmittedCount } from '../lib/review/markdown/markdown.ts'
+import { fetchGitHubTokenUsername } from '../lib/review/github/post-comment.ts'
+import { readGitHubWorkflowEvent } from '../lib/review/github/read-event.ts'
+import type { RevertBranchState } from '../lib/review/github/revert-branch.ts'
+import { reportUpdatesInGitHubIssue, rollingUpdateSummaryMarkdown } from '../lib/review/github/announce-upkeep.ts'
+import type { RollingUpdateOutcome } from '../lib/procedures/upkeep/rolling-update.ts'
+import { doesRevertHelp } from '../lib/review/github/next-steps.ts'
+import { setStepFlag } from '../cli/workflow-step.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+
+export interface AnnounceCommandOptions {
+  /** File with the output of `deploy --json`. */
+  readonly outcome?: string
+  /** File with the output of `drift --json`. */
+  readonly drift?: string
+  /** File with the output of `upkeep --json`. */
+  readonly upkeep?: string
+  /** The commit that was being deployed. Used if the outcome does not name it. */
+  readonly commit?: string
+  /** The head of the main branch when the deployment began. */
+  readonly head?: string
+  /** Exit code of `deploy`. Used if there is no outcome. */
+  readonly exit?: string
+  readonly revert?: RevertBranchState
+  /** Ignored, because the outcome says this. Earlier workflows derive it from a ref, which no longer decides. */
+  readonly held?: 'yes' | 'no'
+  readonly repository?: string
+  readonly author?: string
+  readonly dryRun: boolean
+  readonly json: boolean
+}
+
+/** With `dryRun`, prints the text and sends nothing. Throws a FailureError if reporting fails. */
+export async function runAnnounceCommand(
+  options: AnnounceCommandOptions,
+  terminal: TerminalOutput,
+  environment: NodeJS.ProcessEnv = process.env,
+): Promise<ExitCode> {
+  const announcements: string[] = []
+  const log = (line: string) => {
+    announcements.push(line)
+    terminal.note(`${line}\n`)
+  }
+  const body = await (options.upkeep !== undefined
+    ? reportUpkeep(options, options.upkeep, environment, log)
+    : options.drift === undefined
+      ? reportDeployment(options, terminal, environment, log)
+      : reportDrift(options, options.drift, environment, log))
+  if (options.json) terminal.out(`${JSON.stringify({ format: 1, told: announcements, body })}\n`)
+  else if (options.dryRun) terminal.out(body)
+  return 0
+}
+
+async function reportDeployment(
+  options: AnnounceCommandOptions,
+  terminal: TerminalOutput,
+  environment: NodeJS.ProcessEnv,
+  log: (line: string) => void,
+): Promise<string> {
+  if (options.outcome === undefined)
+    throw usageError('no file to report on was given', 'add --outcome FILE or --drift FILE')
+  const outcome = await readOutcome(options.outcome, terminal)
+  const commit = outcome?.commit ?? parseCommitHash('--commit', options.commit)
+  const result = { outcome, commit, head: parseCommitHash('--head', options.head), exit: options.exit ?? null }
+  // An unreadable event must not prevent the report.
+  const event = await readGitHubWorkflowEvent(environment['GITHUB_EVENT_PATH']).catch(() => null)
+  const context = {
+    ...workflowContext(options, environment),
+    inputs: event?.inputs ?? {},
+    isWorkflowOutdated: await isDeployWorkflowOutdated(environment),
+  }
+  if (doesRevertHelp(outcome)) setStepFlag('revert', environment)
+  if (!options.dryRun) {
+    const target = await resolveReportTarget(options, environment)
+    await reportDeploymentToGitHub(result, context, target, log, event?.queuedCommits)
+  }
+  return deploymentSummaryMarkdown(result, context)
+}
+
+/** The workflows stay as they are if someone installs a new quorate and does not run `upgrade`. */
+async function isDeployWorkflowOutdated({ GITHUB_WORKSPACE: root = '.' }: NodeJS.ProcessEnv): Promise<boolean> {
+  const text = await readFile(join(root, '.github/workflows/deploy.yml'), 'utf8').catch(() => null)
+  return text !== null && !text.includes('inputs.adopt')
+}
+
+async function reportDrift(
+  options: AnnounceCommandOptions,
+  file: string,
+  environment: NodeJS.ProcessEnv,
+  log: (line: string) => void,
+): Promise<string> {
+  if (options.outcome !== undefined)
+    throw usageError('--outcome and --drift cannot be used together', 'use only one of them')
+  const document = await readDocument<DriftJsonOutput>(file, 'drift')
+  const { run } = workflowContext(options, environment)
+  if (!options.dryRun)
+    log(await reportDriftInGitHubIssue(document, run, await resolveReportTarget(options, environment)))
+  return driftSummaryMarkdown(document, run)
+}
+
+async function reportUpkeep(
+  options: AnnounceCommandOptions,
+  file: string,
+  environment: NodeJS.ProcessEnv,
+  log: (line: string) => void,
+): Promise<string> {
+  if ((options.outcome ?? options.drift) !== undefined)
+    throw usageError('--upkeep cannot be used with --outcome or --drift', 'use only one of them')
+  const outcome = await readDocument<RollingUpdateOutcome>(file, 'upkeep')
+  const { run } = workflowContext(options, environment)
+  if (!options.dryRun)
+    log(await reportUpdatesInGitHubIssue(outcome, run, await resolveReportTarget(options, environment)))
+  return rollingUpdateSummaryMarkdown(outcome, run)
+}
+
+/**
+ * Returns null if an aborted run left the file missing or truncated. That case is still reported, and never as a
+ * success.
+ */
+async function readOutcome(file: string, terminal: TerminalOutput): Promise<DeployOutcome | null> {
+  try {
+    return await readDocument<DeployOutcome>(file, 'outcome')
+  } catch (error) {
+    if (!(error instanceof FailureError)) throw error
+    terminal.note(`the deployment left no usable outcome file: ${error.failure.what}\n`)
+    return null
+  }
+}
+
+async function readDocument<Document>(file: string, name: JsonOutputSchemaName): Promise<Document> {
+  const failure = (what: string) => {
+    const next = 'check the log of the run that wrote the file'
+    return new FailureError(
+      {
+        code: 'malformed-document',
+        what: truncateTextWithOmittedCount(sanitizeForDisplay(what), 300),
+        where: file,
+        now: 'nothing was sent',
+        next,
+      },
+      4,
+    )
+  }
+  const text = await readFile(file, 'utf8').catch((error: unknown) => {
+    throw failure(`the file cannot be read: ${error instanceof Error ? error.message : ''}`)
+  })
+  let document: unknown
+  try {
+    document = JSON.parse(text)
+  } catch {
+    throw failure(text === '' ? 'the file is empty' : 'the file is not valid JSON')
+  }
+  const violation = findJsonOutputSchemaViolation(name, document)
+  if (violation !== null) throw failure(violation)
+  return document as Document
+}
+
+function workflowContext({ revert }: AnnounceCommandOptions, environment: NodeJS.ProcessEnv): DeploymentReportContext {
+  const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name, GITHUB_RUN_ID: id } = environment
+  const linkOrNull = (url: string) => (isSafeLinkUrl(url) ? url : null)
+  const repository = server === undefined || name === undefined ? null : linkOrNull(`${server}/${name}`)
+  const run = repository === null || id === undefined ? null : linkOrNull(`${repository}/actions/runs/${id}`)
+  return { run, repository, revert: revert ?? null }
+}
+
+async function resolveReportTarget(
+  options: AnnounceCommandOptions,
+  environment: NodeJS.ProcessEnv,
+): Promise<GitHubReportTarget> {
+  const repository = options.repository ?? environment['GITHUB_REPOSITORY'] ?? ''
+  if (!isValidGitHubRepositoryName(repository)) {
+    throw usageError(
+      `${JSON.stringify(repository)} is not a valid repository name`,
+      'add --repository OWNER/NAME, or run this command in a workflow',
+    )
+  }
+  const url = environment['GITHUB_API_URL'] ?? 'https://api.github.com'
+  const github = createGitHubClient(url, environment['GITHUB_TOKEN'] ?? '')
+  return { github, repository, author: options.author ?? (await fetchGitHubTokenUsername(github)) }
+}
+
+/** Validates the hash, because it becomes part of a URL. */
+function parseCommitHash(option: string, hash: string | undefined): string | null {
+  if (hash === undefined || hash === '') return null
+  if (/^[0-9a-f]{40,64}$/.test(hash)) return hash
+  throw usageError(
+    `${option} ${JSON.stringify(hash)} is not a full commit hash`,
+    'use the full hash, as printed by "git rev-parse HEAD"',
+  )
+}
+
+function usageError(what: string, next: string): FailureError {
+  return new FailureError({ code: 'usage', what, where: 'announce', now: 'nothing was sent', next }, 2)
+}

@@ -1,0 +1,240 @@
+/**
+ * `quorate comment`: maintains the single review comment on a pull request, built from the output of other commands.
+ */
+import { existsSync } from 'node:fs'
+import { isCodeOrBuildFilePath, isKnownHostsOrSopsConfig } from '../lib/bundle/revisions/code-changes.ts'
+import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { reviewCommentBody } from '../lib/review/markdown/review-comment.ts'
+import { isSafeLinkUrl, isValidGitHubRepositoryName } from '../lib/review/github/url-validation.ts'
+import { findCommentIndexByMarker } from '../lib/review/github/comment-marker.ts'
+import { createGitHubClient, type GitHubClient } from '../lib/review/github/github-api.ts'
+import {
+  fetchGitHubTokenUsername,
+  createOrUpdateGitHubComment,
+  type PostedGitHubComment,
+} from '../lib/review/github/post-comment.ts'
+import {
+  type GitHubWorkflowEvent,
+  listPullRequestChangedPaths,
+  type PullRequest,
+  findPullRequestForWorkflowRun,
+  fetchPullRequest,
+} from '../lib/review/github/pull-request.ts'
+import { readGitHubWorkflowEvent } from '../lib/review/github/read-event.ts'
+import { readPullRequestReviewJsonFiles } from '../lib/review/github/review-folder.ts'
+import { findReviewRuns, parseReviewRuns } from '../lib/review/github/review-runs.ts'
+import type { PullRequestReviewCommentData, RehearsalJob } from '../lib/review/review-data.ts'
+import { formatReviewVerdict } from '../lib/review/verdict.ts'
+import { setGitHubActionsStepOutputs } from '../lib/review/github/workflow-commands.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+
+export interface PullRequestCommentOptions {
+  /**
+   * Folder with the JSON output of the other commands. Defaults to "review". If that default does not exist or
+   * `base` is given, a dry run reviews the working tree.
+   */
+  readonly review?: string
+  /** The lab's folder. Like `base`, it is used only by a dry run that reviews the working tree. */
+  readonly lab?: string
+  readonly base?: string
+  readonly repository?: string
+  readonly pullRequest?: string
+  readonly artifact?: string
+  readonly author?: string
+  /** Only set the step outputs that name the runs of the latest push. */
+  readonly findRuns?: boolean
+  /** The step output "runs" of `findRuns`. */
+  readonly runs?: string
+  readonly dryRun: boolean
+  readonly json: boolean
+}
+
+/** Posts or updates the comment. With `dryRun`, prints it and sends nothing. Throws a FailureError on failure. */
+export async function runPullRequestCommentCommand(
+  options: PullRequestCommentOptions,
+  terminal: TerminalOutput,
+  environment: NodeJS.ProcessEnv = process.env,
+): Promise<ExitCode> {
+  const received = await readGitHubWorkflowEvent(environment['GITHUB_EVENT_PATH'])
+  if (options.findRuns === true) return await writeRunOutputs(options, received, terminal, environment)
+  const runs = options.runs === undefined ? null : parseReviewRuns(options.runs)
+  const event: GitHubWorkflowEvent =
+    runs === null || received.triggeringRun === null
+      ? received
+      : { ...received, triggeringRun: { ...received.triggeringRun, head: runs.head, url: runs.url } }
+  const artifact = validateArtifactUrl(options.artifact ?? event.triggeringRun?.url ?? null)
+  const review = {
+    ...(await loadReview(options, terminal)),
+    rehearsalJob: runs?.rehearsalJob ?? inferRehearsalJob(event),
+    isDeployEnabled: /^(?:true|manual)$/i.test(environment['QUORATE_DEPLOY'] ?? ''),
+  }
+  if (options.dryRun) {
+    const head = event.pullRequest?.head ?? event.triggeringRun?.head ?? null
+    const body = reviewCommentBody({ ...review, head, artifact }, null)
+    terminal.out(options.json ? formatJson({ action: 'printed', number: null, url: null, body }) : body)
+    await writeStepOutputs(environment, review, null)
+    return 0
+  }
+  const { repository, github } = connect(options, event, environment)
+  const pullRequest = await findPullRequest(options.pullRequest, event, repository, github)
+  if (pullRequest === null) {
+    terminal.note(
+      'no comment was posted, because this commit is not the head of an open pull request; a later push gets its own review\n',
+    )
+    if (options.json) terminal.out(formatJson({ action: 'none', number: null, url: null, body: null }))
+    if (event.isMergeGroup) await writeStepOutputs(environment, review, null)
+    return 0
+  }
+  const author = options.author ?? (await fetchGitHubTokenUsername(github))
+  const { number, head } = pullRequest
+  const code = mergeCodePaths(review.code, await listPullRequestChangedPaths(pullRequest, repository, github))
+  let body = ''
+  const find = (bodies: readonly string[]) => findCommentIndexByMarker(bodies, review.lab)
+  const target = { repository, number, author, find }
+  const posted = await createOrUpdateGitHubComment(
+    github,
+    target,
+    (before) => (body = reviewCommentBody({ ...review, code, head, artifact }, before)),
+  )
+  terminal.note(`${describePostedComment(posted, author)}\n`)
+  if (options.json) terminal.out(formatJson({ action: posted.action, number, url: posted.url, body }))
+  await writeStepOutputs(environment, { ...review, code }, posted.url)
+  return 0
+}
+
+type Review = Omit<PullRequestReviewCommentData, 'head' | 'artifact'>
+
+async function loadReview(options: PullRequestCommentOptions, terminal: TerminalOutput): Promise<Review> {
+  const { dryRun, review, lab = 'lab', base } = options
+  if (!dryRun || review !== undefined || (base === undefined && existsSync('review')))
+    return await readPullRequestReviewJsonFiles(review ?? 'review')
+  return await (await import('../cli/working-tree-review.ts')).buildWorkingTreeReview(lab, base, terminal)
+}
+
+/** In older workflows, the rehearsal is a job of the review's run. If that run fails after a valid review, so did the job. */
+function inferRehearsalJob({ triggeringRun: run }: GitHubWorkflowEvent): RehearsalJob | undefined {
+  if (run === null || run.conclusion === null || run.conclusion === 'success') return undefined
+  return { state: 'failed', url: null }
+}
+
+function connect(
+  options: PullRequestCommentOptions,
+  event: GitHubWorkflowEvent,
+  environment: NodeJS.ProcessEnv,
+): { readonly repository: string; readonly github: GitHubClient } {
+  const repository = requireRepository(options.repository ?? environment['GITHUB_REPOSITORY'] ?? event.repository)
+  const url = environment['GITHUB_API_URL'] ?? 'https://api.github.com'
+  return { repository, github: createGitHubClient(url, environment['GITHUB_TOKEN'] ?? '') }
+}
+
+/** Tells later steps which artifacts to download. The outputs are empty if there is nothing to post yet. */
+async function writeRunOutputs(
+  options: PullRequestCommentOptions,
+  event: GitHubWorkflowEvent,
+  terminal: TerminalOutput,
+  environment: NodeJS.ProcessEnv,
+): Promise<ExitCode> {
+  const { triggeringRun } = event
+  if (triggeringRun === null) {
+    const what = "--find-runs works only in a workflow that a pull request's run has started"
+    const next = 'omit --find-runs, or use the event "workflow_run"'
+    throw new FailureError({ code: 'usage', what, where: 'comment', now: 'nothing was sent', next }, 2)
+  }
+  const { repository, github } = connect(options, event, environment)
+  const isOff = environment['QUORATE_REHEARSAL']?.toLowerCase() === 'false'
+  const found = await findReviewRuns(triggeringRun, isOff, repository, github)
+  terminal.note(
+    found === null
+      ? 'there is nothing to post, because the branch has no open pull request or the review of its latest push has not ended\n'
+      : `the review of ${found.runs.head.slice(0, 7)} has ended; rehearsal: ${found.runs.rehearsalJob.state}\n`,
+  )
+  if (options.json) terminal.out(formatJson({ action: 'none', number: null, url: null, body: null }))
+  if ((environment['GITHUB_OUTPUT'] ?? '') === '') return 0
+  await setGitHubActionsStepOutputs({
+    review: String(found?.reviewId ?? ''),
+    rehearsal: String(found?.rehearsalId ?? ''),
+    runs: found === null ? '' : JSON.stringify(found.runs),
+  })
+  return 0
+}
+
+/** Sets outputs for later steps of the job. They contain no user-supplied text, and the URL comes from GitHub. */
+async function writeStepOutputs(environment: NodeJS.ProcessEnv, review: Review, url: string | null): Promise<void> {
+  const file = environment['GITHUB_OUTPUT']
+  if (file === undefined || file === '') return
+  const verdict = formatReviewVerdict(review)
+  const hosts = new Set(review.changes?.diffs.flatMap((diff) => diff.hosts)).size
+  await setGitHubActionsStepOutputs({
+    verdict,
+    stop: String(verdict.startsWith('❌')),
+    hosts: review.changes === null ? '' : String(hosts),
+    url: url ?? '',
+  })
+}
+
+/**
+ * Adds GitHub's own list of changed files to the reported ones, because code in an untrusted pull request could have
+ * hidden its own files from the review.
+ */
+function mergeCodePaths(
+  reported: readonly string[],
+  { paths, isComplete }: Awaited<ReturnType<typeof listPullRequestChangedPaths>>,
+): readonly string[] {
+  const codePaths = new Set([
+    ...reported,
+    ...paths.filter((path) => isCodeOrBuildFilePath(path) || isKnownHostsOrSopsConfig(path)),
+  ])
+  return [...(isComplete ? [] : ['anything beyond the 3000 files that GitHub lists']), ...[...codePaths].toSorted()]
+}
+
+interface CommentResult {
+  readonly action: PostedGitHubComment['action'] | 'printed' | 'none'
+  readonly number: number | null
+  readonly url: string | null
+  readonly body: string | null
+}
+
+function formatJson(content: CommentResult): string {
+  return `${JSON.stringify({ format: 1, ...content })}\n`
+}
+
+function describePostedComment({ action, url, author }: PostedGitHubComment, expected: string): string {
+  const authorHint =
+    action === 'created' && author !== null && author !== expected
+      ? `; its author is ${author}, not ${expected}, so add --author ${author} or every run will post a new comment`
+      : ''
+  return `the comment ${action === 'unchanged' ? 'is unchanged' : `was ${action}`}${url === null ? '' : `: ${url}`}${authorHint}`
+}
+
+async function findPullRequest(
+  option: string | undefined,
+  event: GitHubWorkflowEvent,
+  repository: string,
+  github: GitHubClient,
+): Promise<PullRequest | null> {
+  if (option !== undefined) {
+    if (!/^[1-9]\d{0,8}$/.test(option)) throw usageError(`--pull-request ${JSON.stringify(option)} is not a number`)
+    return await fetchPullRequest(Number(option), repository, github)
+  }
+  if (event.pullRequest !== null) return event.pullRequest
+  if (event.triggeringRun !== null) return await findPullRequestForWorkflowRun(event.triggeringRun, repository, github)
+  if (event.isMergeGroup) return null
+  throw usageError('no pull request was specified')
+}
+
+function requireRepository(name: string | null): string {
+  if (name !== null && isValidGitHubRepositoryName(name)) return name
+  throw usageError(
+    name === null ? 'no repository was specified' : `${JSON.stringify(name)} is not a valid repository name`,
+  )
+}
+
+function validateArtifactUrl(url: string | null): string | null {
+  if (url === null || isSafeLinkUrl(url)) return url
+  throw usageError(`--artifact ${JSON.stringify(url)} is not an https URL`)
+}
+
+function usageError(what: string): FailureError {
+  const next = 'add --repository OWNER/NAME --pull-request NUMBER, or run this command in a pull request workflow'
+  return new FailureError({ code: 'usage', what, where: 'comment', now: 'nothing was sent', next }, 2)
+}

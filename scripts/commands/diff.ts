@@ -1,0 +1,101 @@
+/** `quorate diff`: shows what changes on which host, compared with another revision. */
+import { diffAllowedTraffic } from '../lib/analysis/reachability.ts'
+import { describeRenamedHosts } from '../lib/analysis/renamed-hosts.ts'
+import { listChangedSecuritySensitiveFiles } from '../lib/bundle/revisions/code-changes.ts'
+import { buildLineDiffsForFileChanges } from '../lib/bundle/diff.ts'
+import { commitsSinceDeployment } from '../lib/bundle/revisions/since-deployed.ts'
+import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { formatFileDiffsAsMarkdown } from '../lib/review/markdown/changes-markdown.ts'
+import { formatFileDiffs } from '../lib/review/text/changes-text.ts'
+import { formatNetworkReachabilityDiff } from '../lib/review/text/reachability-text.ts'
+import { diffTopology, type TopologyDiff } from '../lib/review/markdown/topology-diff.ts'
+import { labMermaidDiagram } from '../lib/review/markdown/lab-mermaid.ts'
+import { compareLabForReview } from '../cli/review-comparison.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import type { LabCommandOptions } from '../cli/options.ts'
+import { resolve } from 'node:path'
+import type { Renderer } from '../../renderers/renderer.ts'
+import type { ValidLab } from '../lib/bundle/load-lab.ts'
+import { findRepoRoot } from '../lib/roots.ts'
+import type { KnownWarning } from '../lib/review/introduced-problems.ts'
+
+export interface DiffCommandOptions extends LabCommandOptions {
+  /** The revision to compare with. Defaults to the merge base with the main branch. */
+  readonly base?: string
+  readonly format: 'text' | 'markdown' | 'mermaid' | 'json'
+}
+
+/** Prints the changes from the base revision to the working tree. */
+export async function runDiffCommand(options: DiffCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
+  const { sides, changeBase, undeployed, note } = await compareLabForReview(options, terminal)
+  const { before, after, changes, base, labs, baseLab, loadedBase, renderers } = sides
+  const diffs = buildLineDiffsForFileChanges(before, after, changes)
+  // Changes in reachability can be computed only if the previous lab is available.
+  const [oldLab, newLab] = labs.length === 1 || baseLab === null ? [] : [baseLab, labs[1]]
+  const reach = oldLab === undefined || newLab === undefined ? undefined : diffAllowedTraffic(oldLab, newLab, renderers)
+  if (options.json || options.format === 'json') {
+    const since = await commitsSinceDeployment(options.lab, changeBase)
+    const code = await listChangedSecuritySensitiveFiles(options.lab, changeBase)
+    const marks = diffTopology(before, after, changes)
+    const baseWarnings = loadedBase && (await listWarnings(loadedBase, options.lab, renderers))
+    const unsetSecrets = Object.keys(after.secrets).filter((id) => after.secrets[id]?.fingerprint === 'unset')
+    const document = {
+      format: 1,
+      lab: after.lab,
+      base,
+      code,
+      changes,
+      diffs,
+      sinceDeployed: since,
+      marks,
+      reach,
+      baseWarnings,
+      undeployedBase: undeployed,
+      unsetSecrets: unsetSecrets.length === 0 ? undefined : unsetSecrets,
+    }
+    terminal.out(`${JSON.stringify(document)}\n`)
+    return 0
+  }
+  if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))
+  terminal.note(`${base.note ?? `compared with ${base.commit?.slice(0, 7)}`}\n`)
+  if (note !== '') terminal.note(note)
+  if (options.format === 'mermaid') {
+    terminal.out(renderDiagram(diffTopology(before, after, changes)))
+    return 0
+  }
+  if (options.format === 'markdown') terminal.out(formatFileDiffsAsMarkdown(diffs))
+  else
+    terminal.out(
+      `${formatFileDiffs(diffs, terminal)}${reach === undefined ? '' : formatNetworkReachabilityDiff(reach)}`,
+    )
+  return 0
+}
+
+/** Undefined if there are none. */
+async function listWarnings(
+  loaded: ValidLab,
+  folder: string,
+  renderers: readonly Renderer[],
+): Promise<readonly KnownWarning[] | undefined> {
+  // These give only errors, and take long in a large lab.
+  const requirements = loaded.definition.requirements.filter(({ priority }) => priority !== 'must')
+  const { addLateFindings } = await import('../cli/late-findings.ts')
+  const { definition } = await addLateFindings(
+    { ...loaded, definition: { ...loaded.definition, requirements } },
+    findRepoRoot(resolve(folder)),
+    renderers,
+  )
+  const warnings = definition.problems.filter(({ severity }) => severity === 'warning')
+  return warnings.length === 0 ? undefined : warnings.map(({ rule, file, message }) => ({ rule, file, message }))
+}
+
+function renderDiagram(marks: TopologyDiff): string {
+  const text = labMermaidDiagram(marks)
+  if (text !== null) return text
+  const what = `${marks.hosts.length} hosts are too many for a diagram`
+  const next = 'omit --format mermaid, or use "quorate site", which draws labs of any size'
+  throw new FailureError(
+    { code: 'too-many-hosts', what, where: '--format mermaid', now: 'nothing was printed', next },
+    2,
+  )
+}

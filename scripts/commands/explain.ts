@@ -1,0 +1,119 @@
+/** `quorate explain`: documents the lab's files, services and keys, using the same schema as the editor and `check`. */
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { buildSchemaDocs, type SchemaKeyDoc } from '../lib/definition/schema/key-docs.ts'
+import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
+import { assembleLabJsonSchema } from '../lib/definition/schema/schema.ts'
+import { searchKeys } from '../lib/definition/schema/search-keys.ts'
+import { FailureError, type ExitCode, createCliUsageError } from '../lib/failure.ts'
+import { formatSchemaKeyDocumentation, formatExplainCommandTopics } from '../lib/review/text/explanation-text.ts'
+import { formatKeyMatches } from '../lib/review/text/key-search-text.ts'
+import { findRepoRoot } from '../lib/roots.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import { closestNameByEditDistance } from '../../renderers/shared/did-you-mean.ts'
+import type { LabCommandOptions } from '../cli/options.ts'
+import type { Renderer } from '../../renderers/renderer.ts'
+import {
+  explainGuest,
+  formatGuestExplanation,
+  type GuestExplanation,
+} from '../lib/definition/guest-defaults/explain-guest.ts'
+import { guestDefaultsFile } from '../lib/definition/guest-defaults/read-defaults.ts'
+import { parseLabFiles } from '../lib/definition/parse-lab-files.ts'
+import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
+
+export interface ExplainCommandOptions extends LabCommandOptions {
+  /** Positional arguments. Each is a path, such as "nodes" or "haproxy.backends.port", a guest, or a word to search for. */
+  readonly positionals: readonly string[]
+}
+
+/**
+ * Explains each argument, or lists all topics if there is none. The lab's folder need not exist, and only locates the
+ * guests and custom services. Throws a FailureError (exit 2) if an argument matches nothing.
+ */
+export async function runExplainCommand(
+  { lab, json, positionals }: ExplainCommandOptions,
+  terminal: TerminalOutput,
+): Promise<ExitCode> {
+  const renderers = await loadServiceRenderers(findRepoRoot(resolve(lab)))
+  const topics = buildSchemaDocs(assembleLabJsonSchema(renderers))
+  const results = positionals.map((word) => lookUp(word, topics, readGuest(resolve(lab), word, renderers)))
+  const explanations = positionals.length === 0 ? topics : results.flatMap(({ keys }) => keys)
+  const guests = results.flatMap(({ guest }) => guest ?? [])
+  if (json)
+    terminal.out(`${JSON.stringify({ format: 1, explanations, ...(guests.length > 0 && { guests }) }, null, 2)}\n`)
+  else if (positionals.length === 0) terminal.out(formatExplainCommandTopics(topics, terminal.columns))
+  else terminal.out(results.map((result) => formatLookup(result, terminal.columns)).join('\n'))
+  return 0
+}
+
+/** "invalid" if its file or the defaults have an error. */
+function readGuest(
+  lab: string,
+  name: string,
+  renderers: readonly Renderer[],
+): GuestExplanation | 'invalid' | undefined {
+  const paths = [`guests/${name}.yaml`, guestDefaultsFile] as const
+  if (!existsSync(resolve(lab, paths[0]))) return undefined
+  const isUsed = (path: string) => paths.some((each) => each === path)
+  const { byPath, findings } = parseLabFiles(
+    readLabSourceFiles(lab).filter(({ path }) => isUsed(path)),
+    renderers,
+  )
+  const file = byPath.get(paths[0])
+  return findings.some(({ at }) => isUsed(at.file)) ? 'invalid' : file && explainGuest(name, file)
+}
+
+interface KeyLookup {
+  /** True if the argument is the path of a key, which is then the only entry in `keys`. */
+  readonly isExact: boolean
+  readonly keys: readonly SchemaKeyDoc[]
+  readonly guest: GuestExplanation | undefined
+}
+
+function formatLookup({ isExact, keys, guest }: KeyLookup, columns: number): string {
+  const parts = [
+    ...(guest === undefined ? [] : [formatGuestExplanation(guest)]),
+    ...(isExact ? [formatSchemaKeyDocumentation(keys[0]!, columns)] : []),
+  ]
+  return parts.length > 0 ? parts.join('\n') : formatKeyMatches(keys, columns)
+}
+
+function lookUp(name: string, topics: readonly SchemaKeyDoc[], file: ReturnType<typeof readGuest>): KeyLookup {
+  const guest = file === 'invalid' ? undefined : file
+  const all = topics.flatMap(flattenKeys)
+  const found = all.find(({ key }) => stripNamePlaceholders(key) === stripNamePlaceholders(name))
+  if (found !== undefined) return { isExact: true, keys: [found], guest }
+  // An argument with a dot is a mistyped path, for which a spelling suggestion helps more than a search.
+  const matches = name.includes('.') ? [] : searchKeys(name, all)
+  if (matches.length > 0 || guest !== undefined) return { isExact: false, keys: matches, guest }
+  if (file === 'invalid')
+    throw createCliUsageError(
+      'unknown-name',
+      `the settings of ${name} have errors`,
+      `guests/${name}.yaml`,
+      'run "quorate check" to see them',
+    )
+  const suggestion = closestNameByEditDistance(
+    name,
+    all.map(({ key }) => stripNamePlaceholders(key)),
+  )
+  const next =
+    suggestion === null
+      ? 'run "quorate explain" to list all files and services'
+      : `did you mean "quorate explain ${suggestion}"?`
+  const what = `there is no lab file, service or key named ${JSON.stringify(name)}`
+  throw new FailureError({ code: 'unknown-name', what, where: 'command line', now: 'nothing was printed', next }, 2)
+}
+
+/** NAME is the placeholder for a user-chosen name, and may be omitted from a key. */
+function stripNamePlaceholders(key: string): string {
+  return key
+    .split('.')
+    .filter((segment) => segment !== 'NAME')
+    .join('.')
+}
+
+function flattenKeys(explanation: SchemaKeyDoc): readonly SchemaKeyDoc[] {
+  return [explanation, ...explanation.keys.flatMap(flattenKeys)]
+}

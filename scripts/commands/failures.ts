@@ -1,0 +1,62 @@
+/**
+ * `quorate failures`: shows the impact if a node, a guest or a service that provides a network (such as a VPN) fails,
+ * or if two nodes fail at once.
+ */
+import { resolve } from 'node:path'
+import type { Finding } from '../../renderers/renderer.ts'
+import { analyzeFailureScenarios } from '../lib/analysis/analyze-failures.ts'
+import { collectFaultToleranceSuggestions } from '../lib/analysis/failure-fixes.ts'
+import { sortKeysDeep } from '../lib/bundle/canonical.ts'
+import { loadValidLabOrThrow } from '../lib/bundle/load-lab.ts'
+import type { LabDefinitionWithProblems } from '../lib/definition/definition.ts'
+import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
+import type { ExitCode } from '../lib/failure.ts'
+import { formatFailureAnalysis } from '../lib/review/text/failures-text.ts'
+import { findRepoRoot } from '../lib/roots.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import type { LabCommandOptions } from '../cli/options.ts'
+import { wrapLines } from '../lib/wrap-lines.ts'
+import type { FailureImpact } from '../lib/analysis/failure-impact.ts'
+
+export type FailureAnalysisCommandOptions = LabCommandOptions
+
+/** Prints the failure scenarios, worst first. Throws a FailureError if the lab cannot be rendered. */
+export async function runFailureAnalysisCommand(
+  options: FailureAnalysisCommandOptions,
+  terminal: TerminalOutput,
+): Promise<ExitCode> {
+  const folder = resolve(options.lab)
+  const repoRoot = findRepoRoot(folder)
+  const renderers = await loadServiceRenderers(repoRoot)
+  const { lab, rendering, definition } = await loadValidLabOrThrow(folder, repoRoot, renderers, terminal)
+  const impacts = analyzeFailureScenarios(lab, rendering, renderers)
+  terminal.out(
+    options.json
+      ? `${JSON.stringify(sortKeysDeep(failuresDocument(lab.name, impacts, definition)), null, 2)}\n`
+      : wrapLines(
+          formatFailureAnalysis(
+            impacts,
+            collectFaultToleranceSuggestions(impacts, definition.locate),
+            terminal.columns,
+            terminal.wrapColumns,
+          ),
+          terminal.wrapColumns ?? Infinity,
+        ),
+  )
+  return 0
+}
+
+/** Builds the --json output. Format 1 uses the keys "mend" for a fix and "away" for what is down. */
+function failuresDocument(lab: string, impacts: readonly FailureImpact[], definition: LabDefinitionWithProblems) {
+  const locate = (finding: Finding) => {
+    const { file, line, message, help } = definition.locate(finding)
+    return { file, line, message, help }
+  }
+  const failed = impacts.map(({ down, fixes, restarts, ...rest }) => ({
+    ...rest,
+    away: down,
+    restarts: restarts.map(({ fix, ...restart }) => ({ ...restart, mend: fix === null ? null : locate(fix) })),
+    mends: fixes.map(locate),
+  }))
+  return { format: 1, lab, failures: failed }
+}

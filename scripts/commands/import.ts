@@ -1,0 +1,80 @@
+/**
+ * `quorate import`: reads running hosts and writes a lab that renders to their current configuration. Changes nothing
+ * on the hosts.
+ */
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { dirname, join, relative, resolve } from 'node:path'
+import { createRedactingTerminal } from '../cli/redacting-terminal.ts'
+import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
+import { createSshConnectorFromCliOptions } from '../lib/ssh/trust/access.ts'
+import { filterKnownHostsByEndpoints } from '../lib/ssh/known-hosts.ts'
+import type { ExitCode } from '../lib/failure.ts'
+import { parseImportHostArguments } from '../lib/inventory/host-arguments.ts'
+import { readCephForImport } from '../lib/inventory/import-ceph.ts'
+import { scanHostsForImport } from '../lib/inventory/scan-hosts.ts'
+import { buildLabFromScannedHosts } from '../lib/inventory/inventory.ts'
+import { encryptImportedSecrets } from '../lib/inventory/secrets/encrypt-secrets.ts'
+import { resolveLabFolderAndSchemaPaths } from '../lib/inventory/lab-location.ts'
+import { requireEmptyLabFolder, writeNewLabFolder } from '../lib/inventory/write-lab-folder.ts'
+import { loadImportReaders } from '../lib/inventory/readers.ts'
+import { excludeFilesWithUnencryptedSecrets } from '../lib/inventory/secrets/exclude-secret-files.ts'
+import { buildImportJsonOutput, isImportedLabDeployable } from '../lib/review/import-document.ts'
+import { formatLabImportReport } from '../lib/review/text/import-text.ts'
+import { findRepoRoot } from '../lib/roots.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import { printResult } from '../cli/print-result.ts'
+import { readEarlierSettings } from '../lib/inventory/earlier-settings.ts'
+
+export interface ImportCommandOptions {
+  /** Positional arguments: the hosts, as NAME=ADDRESS. */
+  readonly positionals: readonly string[]
+  /** Folder for the new lab. */
+  readonly out: string
+  readonly user: string
+  readonly port: string
+  readonly identity?: string
+  readonly knownHosts?: string
+  readonly json: boolean
+}
+
+/** Returns 0 if the lab can be deployed without changing any host, and 1 if it needs manual work first. */
+export async function runImportCommand(options: ImportCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
+  const lab = resolve(options.out)
+  const routes = parseImportHostArguments(options.positionals, options.user, Number(options.port))
+  await requireEmptyLabFolder(lab)
+  const connect = await createSshConnectorFromCliOptions(routes, { ...options, lab }, process.env['SSH_AUTH_SOCK'])
+  const repoRoot = findRepoRoot(lab)
+  const renderers = await loadServiceRenderers(repoRoot)
+  const readers = await loadImportReaders(renderers)
+  const hosts = await scanHostsForImport(routes, connect, readers)
+  const inventory = buildLabFromScannedHosts(
+    hosts,
+    renderers,
+    readers,
+    routes,
+    { ...resolveLabFolderAndSchemaPaths(lab, repoRoot), earlierSettings: readEarlierSettings(resolve('lab'), routes) },
+    await readCephForImport(hosts, routes, connect),
+  )
+  const redacted = createRedactingTerminal(terminal)
+  redacted.maskSecrets(inventory.seenSecrets)
+  const endpoints = Object.values(routes).map(({ addresses: [address = ''], port }) => ({ address, port }))
+  const pins = filterKnownHostsByEndpoints(
+    await readFile(options.knownHosts ?? join(lab, 'known_hosts'), 'utf8'),
+    endpoints,
+  )
+  await writeNewLabFolder(lab, [...inventory.sources, { path: 'known_hosts', text: pins }])
+  const secrets = await encryptImportedSecrets(lab, inventory.secrets)
+  const stripped = excludeFilesWithUnencryptedSecrets(
+    inventory,
+    secrets.unset.map(({ secret }) => secret.id),
+  )
+  for (const { path, text } of stripped.emptied) {
+    await mkdir(dirname(join(lab, path)), { recursive: true })
+    await writeFile(join(lab, path), text)
+  }
+  const document = buildImportJsonOutput(relative('', lab), stripped.inventory, secrets)
+  const exit = isImportedLabDeployable(document) ? 0 : 1
+  return printResult(redacted, exit, options.json ? `${JSON.stringify(document, null, 2)}\n` : null, () =>
+    formatLabImportReport(document, terminal.colour),
+  )
+}

@@ -1,0 +1,150 @@
+/** `quorate maintenance start` and `end`: empty a node for planned downtime, and bring it back. */
+import { listUpsDependants } from '../../renderers/shared/model/power-program.ts'
+import {
+  findHostsThisProcessDependsOn,
+  sshConnectorAndClock,
+  type HostConnectorAndClock,
+} from '../cli/host-transport.ts'
+import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from '../cli/maintenance-context.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import { analyzeSecondFailures } from '../lib/analysis/second-failures.ts'
+import type { LabRendering } from '../lib/bundle/rendering.ts'
+import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
+import {
+  runMaintenance,
+  type MaintenanceAction,
+  type MaintenanceOutcome,
+} from '../lib/procedures/maintenance/run-maintenance.ts'
+import { waitUntilNodeAnswers } from '../lib/procedures/maintenance/wait-for-node.ts'
+import { detectCephForUpdate } from '../lib/procedures/upkeep/ceph-access.ts'
+import { addLiveStorageUsers } from '../lib/proxmox/storage-users.ts'
+import { inspectHaState } from '../lib/hosts/state/inspect.ts'
+import { listDebianReleases } from '../lib/procedures/upkeep/node-releases.ts'
+import { createCliUsageError, FailureError, type ExitCode } from '../lib/failure.ts'
+import { formatMaintenanceReport, type MaintenanceReport } from '../lib/review/text/maintenance-text.ts'
+import { createGroupHealthCheck } from '../lib/engine/step/group-health-check.ts'
+
+export interface MaintenanceCommandOptions extends HostMaintenanceCommandOptions {
+  /** Positional argument: the node. */
+  readonly positionals: readonly string[]
+  readonly without: readonly string[]
+  readonly acceptOutage: readonly string[]
+  readonly acceptCephCheck?: readonly string[]
+  /** Hours, as the user wrote them. */
+  readonly holdAlerts?: string
+}
+
+export async function runMaintenanceCommand(
+  action: MaintenanceAction,
+  options: MaintenanceCommandOptions,
+  terminal: TerminalOutput,
+  transport: HostConnectorAndClock = sshConnectorAndClock,
+): Promise<ExitCode> {
+  const {
+    positionals: [node = ''],
+    apply,
+    without,
+    acceptOutage,
+    interruption,
+  } = options
+  const hold = parseAlertHold(options)
+  const { lab, target, renderers, reportProgress, onHosts } = await loadHostMaintenanceContext(
+    options,
+    terminal,
+    transport,
+  )
+  refuseUnknownHostNames(target, [node], `quorate maintenance ${action}`)
+  refuseUnknownHostNames(target, without, '--without')
+  const refuse = (what: string, next: string) =>
+    createCliUsageError('usage', what, `quorate maintenance ${action}`, next)
+  if (target.hosts[node]?.kind !== 'node') throw refuse(`${node} is a guest`, 'name a node')
+  if (without.includes(node)) throw refuse(`${node} is also listed in --without`, `omit ${node} from --without`)
+  const deployerHosts = await findHostsThisProcessDependsOn(omitNodesOfGuests(target), transport)
+  const given = {
+    lab,
+    target,
+    node,
+    apply,
+    without,
+    acceptOutage,
+    deployerHosts,
+    reportProgress,
+    interruption,
+    ...hold,
+  }
+  const guests = Object.keys(target.hosts).filter((host) => target.hosts[host]?.kind === 'guest')
+  const waitForNode = () =>
+    onHosts(({ clock }, session, facts) => waitUntilNodeAnswers({ session, clock, target }, facts, node), {
+      apply: false,
+      without: [...without, ...guests],
+    })
+  let liveTarget = target
+  const run = () =>
+    onHosts(async (context, session, facts, stopped) => {
+      liveTarget = await addLiveStorageUsers(
+        context.commands,
+        target,
+        (host) => facts.get(host)?.pve?.isMounted === true,
+      )
+      const request = {
+        ...given,
+        ...context,
+        ...(await detectCephForUpdate(session, target, facts, options.acceptCephCheck)),
+        target: liveTarget,
+        facts,
+        queryHaState: async () => (await inspectHaState(node, session)).ha,
+        without: [...without, ...stopped.keys()],
+        command: `maintenance ${action} ${node}`,
+        unattended: false,
+        releases: listDebianReleases(facts),
+        checkGroupHealth: createGroupHealthCheck(session, context.clock),
+      }
+      return await runMaintenance(request, action)
+    })
+  const outcome = await (action === 'end' && apply ? waitForNode().then(run) : run()).catch(
+    (error: unknown): MaintenanceOutcome => {
+      if (!(error instanceof FailureError)) throw error
+      const { failure, exit } = error
+      return {
+        operations: [],
+        state: null,
+        down: [],
+        guestNodes: {},
+        alertsHeldUntil: null,
+        refusals: [],
+        failure,
+        exit,
+      }
+    },
+  )
+  const secondFailures = action === 'start' ? analyzeSecondFailures(lab, liveTarget, renderers, node, outcome) : []
+  const withoutUps = action === 'start' ? listUpsDependants(lab, node) : []
+  const report: MaintenanceReport = {
+    format: 1,
+    lab: lab.name,
+    node,
+    action,
+    apply,
+    ...outcome,
+    secondFailures,
+    withoutUps,
+  }
+  terminal.out(options.json ? `${JSON.stringify(report, null, 2)}\n` : formatMaintenanceReport(report))
+  if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
+  return 0
+}
+
+function parseAlertHold({ holdAlerts }: MaintenanceCommandOptions): { readonly holdAlertsHours?: number } {
+  if (holdAlerts === undefined) return {}
+  if (/^\d{1,4}$/.test(holdAlerts)) return { holdAlertsHours: Number(holdAlerts) }
+  const what = `${JSON.stringify(holdAlerts)} is not a number of hours`
+  throw createCliUsageError('usage', what, '--hold-alerts', 'use a whole number, for example --hold-alerts 72')
+}
+
+/** A guest that runs quorate may have left its node in the lab, so only the cluster can tell which node it needs. */
+function omitNodesOfGuests(target: LabRendering): LabRendering {
+  const hosts = Object.values(target.hosts).map(
+    (bundle) => [bundle.host, { ...bundle, way: { ...bundle.way, via: [] } }] as const,
+  )
+  return { ...target, hosts: Object.fromEntries(hosts) }
+}

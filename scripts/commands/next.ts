@@ -1,0 +1,39 @@
+/** `quorate next`: finds a free address, VMID, virtual router ID or port. */
+import { relative, resolve, sep } from 'node:path'
+import { nextFreeIpPerSubnet, nextFreePort, nextFreeVrrpRouterId, nextFreeVmid } from '../lib/analysis/next-free.ts'
+import { parseAndValidateLab } from '../lib/definition/definition.ts'
+import type { PartiallyResolvedLab } from '../lib/definition/resolve/draft.ts'
+import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
+import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
+import type { ExitCode } from '../lib/failure.ts'
+import { findRepoRoot } from '../lib/roots.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import type { LabCommandOptions } from '../cli/options.ts'
+
+export interface NextFreeValueCommandOptions extends LabCommandOptions {
+  /** Positional arguments: what to find ("address", "vmid", "vrid", "port"), then the network or service. */
+  readonly positionals: readonly string[]
+}
+
+/** Prints one free value per line. Also works on a lab with errors. Throws a FailureError if nothing is free. */
+export async function runNextFreeValueCommand(
+  { lab, json, positionals }: NextFreeValueCommandOptions,
+  terminal: TerminalOutput,
+): Promise<ExitCode> {
+  const folder = resolve(lab)
+  const repoRoot = findRepoRoot(folder)
+  const path = relative(repoRoot, folder).split(sep).join('/')
+  const { draft } = parseAndValidateLab(readLabSourceFiles(folder), path, await loadServiceRenderers(repoRoot))
+  // The argument parser has already rejected any other value.
+  const [what, scope] = positionals as [keyof typeof finders, string?]
+  const free = finders[what](draft, scope)
+  terminal.out(json ? `${JSON.stringify({ format: 1, what, of: scope ?? null, free })}\n` : `${free.join('\n')}\n`)
+  return 0
+}
+
+const finders = {
+  address: nextFreeIpPerSubnet,
+  vmid: (draft: PartiallyResolvedLab) => [nextFreeVmid(draft)],
+  vrid: (draft: PartiallyResolvedLab) => [nextFreeVrrpRouterId(draft)],
+  port: (draft: PartiallyResolvedLab, scope?: string) => [nextFreePort(draft, scope)],
+}

@@ -1,0 +1,49 @@
+/** `quorate notify`: makes the nodes send a test message to the targets that are deployed on them. */
+import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from '../cli/maintenance-context.ts'
+import { sshConnectorAndClock } from '../cli/host-transport.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import { printResult } from '../cli/print-result.ts'
+import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
+import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
+import { testNotifyTargets, type NodeNotifyResult } from '../lib/hosts/test-notify-targets.ts'
+import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { listNotifyTargets } from '../../renderers/shared/model/notify-targets.ts'
+
+/** Returns 4 if a node cannot be asked, or a target does not accept the message. */
+export async function runNotifyCommand(
+  options: HostMaintenanceCommandOptions & { readonly host: readonly string[] },
+  terminal: TerminalOutput,
+  transport = sshConnectorAndClock,
+): Promise<ExitCode> {
+  // A test message changes nothing on the hosts, so it needs no lock.
+  const { lab, target, onHosts } = await loadHostMaintenanceContext({ ...options, apply: false }, terminal, transport)
+  refuseUnknownHostNames(target, options.host, 'quorate notify')
+  const names = Object.keys(listNotifyTargets(lab))
+  if (names.length === 0) throw usageError('lab.yaml has no "notify"', 'add it; "quorate explain lab.notify" shows how')
+  const guest = options.host.find((host) => lab.hosts[host]?.kind !== 'node')
+  if (guest !== undefined) throw usageError(`${guest} is a guest, and only nodes send alerts`, 'name a node')
+  const hosts = Object.values(lab.hosts).filter(
+    ({ name, kind }) => kind === 'node' && (options.host.length === 0 || options.host.includes(name)),
+  )
+  const nodes = await onHosts((_context, session) =>
+    Promise.all(hosts.map(({ name }) => testNotifyTargets(session, name, names, options.apply))),
+  )
+  const text = nodes.flatMap(formatResult).map(sanitizeForDisplay).join('\n')
+  const document = { format: 1, lab: lab.name, applied: options.apply, nodes }
+  const exit = nodes.every(({ failure, targets }) => failure === null && targets.every(({ sent }) => sent !== false))
+    ? 0
+    : 4
+  return printResult(terminal, exit, options.json ? `${JSON.stringify(document, null, 2)}\n` : null, () => `${text}\n`)
+}
+
+function usageError(what: string, next: string): FailureError {
+  return new FailureError({ code: 'usage', what, where: 'quorate notify', now: 'nothing was sent', next }, 2)
+}
+
+function formatResult({ node, targets, failure }: NodeNotifyResult): readonly string[] {
+  const lines = targets.map(({ target, kind, sent, reply }) => {
+    const result = sent === null ? 'add --apply to send a test message' : `${sent ? 'sent' : 'failed'}: ${reply}`
+    return `${node}  ${target} (${kind})  ${result}`
+  })
+  return failure === null ? lines : [...lines, `${node}  failed: ${failure.what}`, `  next  ${failure.next}`]
+}

@@ -1,0 +1,57 @@
+/** `quorate plan`: shows the rollout from a base revision to the working tree. */
+import { planRolloutAndListChangeEffects } from '../lib/analysis/plan-with-effects.ts'
+import { describeRenamedHosts } from '../lib/analysis/renamed-hosts.ts'
+import { describeCurrentRevision } from '../lib/bundle/revisions/current-revision.ts'
+import { createChangedLineCounter } from '../lib/bundle/diff.ts'
+import type { ExitCode } from '../lib/failure.ts'
+import { buildPlanJsonOutput } from '../lib/review/rollout-document.ts'
+import { rolloutMermaidDiagram } from '../lib/review/markdown/rollout-mermaid.ts'
+import { formatRolloutPlan } from '../lib/review/text/rollout-text.ts'
+import { compareLabForReview } from '../cli/review-comparison.ts'
+import { readableColumns, wrapLines } from '../lib/wrap-lines.ts'
+import { findRepoRoot } from '../lib/roots.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import { printResult } from '../cli/print-result.ts'
+import type { LabCommandOptions } from '../cli/options.ts'
+import { addPredictedDuration } from '../lib/review/predict-duration.ts'
+
+export interface PlanCommandOptions extends LabCommandOptions {
+  /** The base revision. Defaults to the merge base with the main branch. */
+  readonly base?: string
+  readonly format: 'text' | 'mermaid' | 'json'
+}
+
+/**
+ * Prints the rollout, or why it is refused. Returns 0 if it is safe and 4 if it is refused. Throws a FailureError if
+ * the lab cannot be rendered.
+ */
+export async function runPlanCommand(options: PlanCommandOptions, output: TerminalOutput): Promise<ExitCode> {
+  const columns = readableColumns(output.columns)
+  const terminal: TerminalOutput = {
+    ...output,
+    wrapColumns: columns,
+    note: (text) => output.note(wrapLines(text, columns)),
+  }
+  const { sides, note } = await compareLabForReview(options, terminal)
+  const { before, after, base, labs } = sides
+  if (base.note !== null) terminal.note(`${base.note}\n`)
+  const [oldLab, newLab] = labs
+  if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))
+  if (note !== '') terminal.note(note)
+  const { result: planned, effects, edits } = planRolloutAndListChangeEffects(sides)
+  const result = addPredictedDuration(planned, sides)
+  const textOptions = {
+    columns,
+    colour: terminal.colour,
+    from: base.commit?.slice(0, 7) ?? null,
+    to: await describeCurrentRevision(findRepoRoot(options.lab)),
+    lines: createChangedLineCounter(before, after),
+  }
+  const document = () => buildPlanJsonOutput(result, before.hosts, after, effects, edits)
+  const json = options.json || options.format === 'json' ? `${JSON.stringify(document(), null, 2)}\n` : null
+  return printResult(output, result.kind === 'rollout' ? 0 : 4, json, () =>
+    options.format === 'mermaid' && result.kind === 'rollout'
+      ? rolloutMermaidDiagram(result.rollout)
+      : formatRolloutPlan(result, { ...textOptions, effects, edits }),
+  )
+}

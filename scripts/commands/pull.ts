@@ -1,0 +1,98 @@
+/** `quorate pull`: copies changes from Proxmox VE into the working tree. Changes no host, and commits nothing. */
+import { mkdir, writeFile } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
+import { runsProxmox } from '../../renderers/renderer.ts'
+import { sshConnectorAndClock, type HostConnectorAndClock } from '../cli/host-transport.ts'
+import { loadHostMaintenanceContext } from '../cli/maintenance-context.ts'
+import type { HostCommandOptions } from '../cli/options.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import { printResult } from '../cli/print-result.ts'
+import type { HostFacts } from '../lib/hosts/state/facts.ts'
+import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
+import { createCliUsageError, createRunRefusedError, type ExitCode } from '../lib/failure.ts'
+import { resolveLabFolderAndSchemaPaths } from '../lib/inventory/lab-location.ts'
+import { planPull } from '../lib/inventory/pull/plan-pull.ts'
+import { loadImportReaders } from '../lib/inventory/readers.ts'
+import { scanHostsForImport } from '../lib/inventory/scan-hosts.ts'
+import { buildPullDocument, formatPullReport } from '../lib/review/text/pull-text.ts'
+import { findRepoRoot } from '../lib/roots.ts'
+
+export interface PullCommandOptions extends HostCommandOptions {
+  /** Positional arguments: the guests to limit the pull to, by name or VMID. */
+  readonly positionals: readonly string[]
+  readonly apply: boolean
+}
+
+/** Returns 1 if a change is left that blocks a deployment. */
+export async function runPullCommand(
+  options: PullCommandOptions,
+  terminal: TerminalOutput,
+  transport: HostConnectorAndClock = sshConnectorAndClock,
+): Promise<ExitCode> {
+  const folder = resolve(options.lab)
+  const { lab, sources, target, renderers, onHosts } = await loadHostMaintenanceContext(options, terminal, transport)
+  const [service] = await loadImportReaders(renderers.filter((each) => each.guestOrder !== undefined))
+  if (service === undefined || target.guestOrder === undefined)
+    throw createCliUsageError(
+      'usage',
+      'the lab has no services/proxmox.yaml',
+      'quorate pull',
+      'add that file, with the line  version: 9',
+    )
+  const without = Object.keys(target.hosts).filter((host) => !runsProxmox(target.hosts[host]))
+  const facts = await onHosts((_lock, _session, found) => Promise.resolve(found), { apply: false, without })
+  refuseUnsettledNodes([...facts.values()])
+  const routes = mergeOldAndNewSshRoutes(target, {})
+  // If no node has answered, this fails with the reason.
+  const answering = Object.entries(routes).filter(([host]) =>
+    facts.size === 0 ? !without.includes(host) : facts.has(host),
+  )
+  const nodes = await scanHostsForImport(
+    Object.fromEntries(answering),
+    await transport.connect(routes, { ...options, lab: folder }),
+    [service],
+  )
+  for (const host of Object.keys(routes).filter((each) => !without.includes(each) && !facts.has(each)))
+    terminal.note(`warning: ${host} does not answer, so the settings of its guests are not pulled\n`)
+  const { schema } = resolveLabFolderAndSchemaPaths(folder, findRepoRoot(folder))
+  const plan = planPull({
+    tree: { sources, lab, rendering: target },
+    reader: service.reader,
+    renderers,
+    schema,
+    nodes,
+    facts,
+    guests: options.positionals,
+  })
+  for (const { path, after } of options.apply ? plan.files : []) {
+    await mkdir(dirname(join(folder, path)), { recursive: true })
+    await writeFile(join(folder, path), after)
+  }
+  const document = buildPullDocument(lab.name, plan, options.apply)
+  const exit = plan.conflicts.length + plan.left.length > 0 ? 1 : 0
+  return printResult(terminal, exit, options.json ? `${JSON.stringify(document, null, 2)}\n` : null, () =>
+    formatPullReport(document),
+  )
+}
+
+/** A step that may still be rolled back would look like an edit, and an unmounted /etc/pve like a deletion. */
+function refuseUnsettledNodes(nodes: readonly HostFacts[]): void {
+  const busy = nodes.find(({ lease, managed }) => lease !== null || managed.some(({ intact }) => intact === 'pending'))
+  if (busy !== undefined)
+    throw createRunRefusedError(
+      'pull-unsafe',
+      `a run is in progress on ${busy.host}, or was interrupted`,
+      busy.host,
+      'wait for it, or finish it with "quorate deploy --apply"; then pull again',
+    )
+  const empty = nodes.find(({ managed }) =>
+    managed.some(({ path, intact }) => intact === 'missing' && /^\/etc\/pve\/(?:user|storage)\.cfg$/.test(path)),
+  )
+  if (empty !== undefined)
+    throw createRunRefusedError(
+      'pull-unsafe',
+      `files are missing in /etc/pve on ${empty.host}`,
+      empty.host,
+      'check "systemctl status pve-cluster" there, and run "quorate drift"',
+    )
+}

@@ -1,0 +1,66 @@
+/** `quorate release`: stops managing hosts. Their configuration stays, and quorate's own state is removed from them. */
+import { randomBytes } from 'node:crypto'
+import { hostname, userInfo } from 'node:os'
+import { resolve } from 'node:path'
+import { sortKeysDeep } from '../lib/bundle/canonical.ts'
+import { renderLabOrThrow } from '../lib/bundle/load-lab.ts'
+import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
+import { sshConnectorAndClock } from '../cli/host-transport.ts'
+import { releaseHostsFromManagement, type UnmanageHostsOutcome } from '../lib/procedures/release.ts'
+import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
+import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
+import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { formatHostsReleasedFromManagement } from '../lib/review/text/release-text.ts'
+import { findRepoRoot } from '../lib/roots.ts'
+import { createGitAncestryCheck } from '../cli/git-history.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import type { HostCommandOptions } from '../cli/options.ts'
+
+export interface ReleaseHostsCommandOptions extends HostCommandOptions {
+  readonly apply: boolean
+  /** Positional arguments: the hosts. */
+  readonly positionals: readonly string[]
+}
+
+/** Prints the result for each host. Throws a FailureError if a host cannot be released or the run was interrupted. */
+export async function runReleaseHostsCommand(
+  options: ReleaseHostsCommandOptions,
+  terminal: TerminalOutput,
+  transport = sshConnectorAndClock,
+): Promise<ExitCode> {
+  const lab = resolve(options.lab)
+  const repoRoot = findRepoRoot(lab)
+  const report = {
+    note: (text: string) => terminal.note(text),
+    colour: terminal.colour,
+    wrapColumns: terminal.wrapColumns,
+    warnings: false,
+  }
+  const rendering = await renderLabOrThrow(lab, repoRoot, await loadServiceRenderers(repoRoot), report)
+  refuseUnknownHostNames(rendering, options.positionals, 'quorate release')
+  const connect = await transport.connect(mergeOldAndNewSshRoutes(rendering, {}), { ...options, lab })
+  const owner = `${userInfo().username}@${hostname()}`
+  const lockOwner = { owner, run: 'quorate release', token: randomBytes(8).toString('hex') }
+  const outcome = await releaseHostsFromManagement({
+    rendering,
+    hosts: options.positionals,
+    apply: options.apply,
+    interruption: options.interruption,
+    connect,
+    ...lockOwner,
+    ...(await createGitAncestryCheck(lab, terminal)),
+  })
+  const nodes = options.positionals.filter((host) => rendering.hosts[host]?.kind === 'node')
+  const document = buildHostReleaseJsonOutput(rendering.lab, outcome)
+  terminal.out(
+    options.json
+      ? `${JSON.stringify(sortKeysDeep(document), null, 2)}\n`
+      : formatHostsReleasedFromManagement(outcome, nodes),
+  )
+  if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
+  return outcome.exit
+}
+
+export function buildHostReleaseJsonOutput(lab: string, { hosts, failure }: UnmanageHostsOutcome) {
+  return { format: 1, lab, hosts, failure }
+}

@@ -1,0 +1,105 @@
+/**
+ * `quorate restore-test`: restores each guest's latest backup next to the original, tests the restored guest and
+ * removes it.
+ */
+import { resolve } from 'node:path'
+import { runsProxmox } from '../../renderers/renderer.ts'
+import { findBackupInterval } from '../../renderers/shared/model/backup-interval.ts'
+import { openGuestNameHistory } from '../cli/git-history.ts'
+import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from '../cli/maintenance-context.ts'
+import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
+import { runRestoreTest, type RestoreTestResult } from '../lib/procedures/restore-test/restore-test.ts'
+import { findStopReason, type StopReason } from '../lib/hosts/stop.ts'
+import { findMaintenance } from '../lib/hosts/state/find-maintenance.ts'
+import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
+import { FailureError, type ExitCode, type Failure } from '../lib/failure.ts'
+import { sshConnectorAndClock } from '../cli/host-transport.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import { printResult } from '../cli/print-result.ts'
+import { parseTimeLimit, type TimeLimitOptions } from '../cli/time-limit.ts'
+import { estimateRestoreAndStart } from '../lib/procedures/restore/estimate-recovery.ts'
+import { formatDurationLines } from '../lib/review/text/duration-text.ts'
+import { addDurations, typicalTime, type DurationEstimate } from '../lib/rollout/typical-times.ts'
+
+/** `positionals` names the guests, and defaults to all that have `backup:`. Returns 4 if any test fails. */
+export async function runBackupRestoreTestCommand(
+  options: HostMaintenanceCommandOptions & TimeLimitOptions & { readonly positionals: readonly string[] },
+  terminal: TerminalOutput,
+  transport = sshConnectorAndClock,
+): Promise<ExitCode> {
+  const { positionals, apply } = options
+  const limit = { ...options, clock: transport.clock, ...parseTimeLimit(options, transport.clock) }
+  const { lab, onHosts, ...work } = await loadHostMaintenanceContext(options, terminal, transport)
+  refuseUnknownHostNames(work.target, positionals, 'quorate restore-test')
+  const hosts = Object.values(lab.hosts).filter((host) =>
+    positionals.length === 0 ? findBackupInterval(lab, host) !== undefined : positionals.includes(host.name),
+  )
+  const node = hosts.find(({ guest }) => guest === null)
+  if (hosts.length === 0 || node !== undefined) {
+    const what = node === undefined ? 'no guest has "backup" in its file' : `${node.name} is a node, not a guest`
+    throw new FailureError(
+      { code: 'usage', what, where: 'quorate restore-test', now: 'nothing was restored', next: 'name a guest' },
+      2,
+    )
+  }
+  const guests: RestoreTestResult[] = []
+  await onHosts(async (context, _session, facts) => {
+    const nodes = [...facts.keys()].filter((name) => runsProxmox(work.target.hosts[name]))
+    const search = { nodes, ...openGuestNameHistory(resolve(options.lab)) }
+    const request = {
+      ...context,
+      ...work,
+      ...search,
+      apply,
+      nodeInMaintenance: findMaintenance(facts, lab.hosts)?.node,
+    }
+    for (const host of hosts) {
+      const stop = findStopReason(limit)
+      guests.push(stop === null ? await runRestoreTest(request, host) : untestedResult(host.name, stop))
+    }
+  })
+  const estimate = apply ? undefined : estimateTests(guests.filter(({ failure }) => failure === null))
+  const lines = [...guests.flatMap(formatRestoreResult), ...formatDurationLines(estimate)]
+  const document = { format: 1, lab: lab.name, guests, estimate }
+  const exit = guests.every(({ failure }) => failure === null) ? 0 : 4
+  return printResult(
+    terminal,
+    exit,
+    options.json ? `${JSON.stringify(document, null, 2)}\n` : null,
+    () => `${lines.map(sanitizeForDisplay).join('\n')}\n`,
+  )
+}
+
+function estimateTests(guests: readonly RestoreTestResult[]): DurationEstimate {
+  return addDurations(guests.flatMap(({ guest }) => [estimateRestoreAndStart(guest), typicalTime('stopGuests')]))
+}
+
+function untestedResult(guest: string, reason: StopReason): RestoreTestResult {
+  const failure: Failure = {
+    ...reason,
+    where: guest,
+    now: 'its backup was not tested',
+    next: `run "quorate restore-test ${guest} --apply"`,
+  }
+  return { guest, backup: null, passed: [], failure }
+}
+
+function formatRestoreResult({
+  guest,
+  backup,
+  passed,
+  skipped,
+  otherSystem,
+  failure,
+}: RestoreTestResult): readonly string[] {
+  if (failure !== null)
+    return [`${guest}  failed: ${failure.what} (${failure.where})`, `  now   ${failure.now}`, `  next  ${failure.next}`]
+  if (passed.length === 0)
+    return [`${guest}  there is enough space to restore ${backup}; add --apply to restore and test it`]
+  const line = `${guest}  ${backup} was restored and tested, and the restored guest was removed: ${passed.join(' · ')}`
+  if (otherSystem === true)
+    return [line, '  note  The guest has "os: other", so quorate did not check that its system boots.']
+  if (skipped === undefined) return [line]
+  const names = skipped.length === 0 ? '' : ` (${skipped.join(' · ')})`
+  return [line, `  note  The guest's services were not probed${names}, because that needs qemu-guest-agent in the VM.`]
+}

@@ -1,0 +1,47 @@
+/** `quorate secrets edit`: opens the decrypted secrets in an editor through `sops`, then checks the result. */
+import { existsSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { dirname, relative, resolve } from 'node:path'
+import { createSopsFailureError } from '../lib/secrets/set-secret.ts'
+import { runSops, sopsExitHelp } from '../lib/secrets/sops-program.ts'
+import { formatLabProblemsForTerminal } from '../lib/definition/format-problems.ts'
+import type { ExitCode } from '../lib/failure.ts'
+import { inspectLabSecrets } from '../lib/secrets/lab-secrets.ts'
+import type { PromptInputStream } from '../cli/prompts.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import type { LabCommandOptions } from '../cli/options.ts'
+import { offerFirstAgeKey } from '../cli/set-up-age-key.ts'
+
+/** The exit code of sops if the editor changed nothing (getsops.io, cmd/sops/codes). */
+const sopsUnchangedExit = 200
+
+/** Returns 1 if the edited secrets have errors. They are saved anyway. */
+export async function runSecretsEditCommand(
+  options: LabCommandOptions,
+  terminal: TerminalOutput,
+  keyboard: PromptInputStream = process.stdin,
+): Promise<ExitCode> {
+  const folder = resolve(options.lab)
+  const { file, repoRoot } = await offerFirstAgeKey(await inspectLabSecrets(folder), terminal, keyboard)
+  const before = await readIfExists(file)
+  const { code } = await runSops(['edit', file], { folder: dirname(file) })
+  if (code !== 0 && code !== sopsUnchangedExit) {
+    throw createSopsFailureError(
+      'save the edited secrets',
+      file,
+      'see its output above',
+      sopsExitHelp(code, file, 'fix the error that sops reported, then try again'),
+    )
+  }
+  const changed = (await readIfExists(file)) !== before
+  const { problems } = await inspectLabSecrets(folder)
+  terminal.note(formatLabProblemsForTerminal({ problems, files: 1 }, terminal))
+  const displayPath = relative(repoRoot, file)
+  if (options.json) terminal.out(`${JSON.stringify({ format: 1, file: displayPath, changed }, null, 2)}\n`)
+  else terminal.out(changed ? `${displayPath} was changed; commit it\n` : 'nothing was changed\n')
+  return problems.some(({ severity }) => severity === 'error') ? 1 : 0
+}
+
+async function readIfExists(file: string): Promise<string> {
+  return existsSync(file) ? await readFile(file, 'utf8') : ''
+}

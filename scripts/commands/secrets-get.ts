@@ -1,0 +1,19 @@
+/** `quorate secrets get`: prints one secret, for a client outside the lab that needs an API token's value. */
+import { resolve } from 'node:path'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import { requireDeclaredSecret } from '../lib/secrets/set-secret.ts'
+import { loadSopsSecrets } from '../lib/secrets/sources.ts'
+import type { ExitCode } from '../lib/failure.ts'
+import { inspectLabSecrets } from '../lib/secrets/lab-secrets.ts'
+import type { SecretCommandOptions } from '../cli/options.ts'
+
+export async function runSecretsGetCommand(options: SecretCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
+  const folder = resolve(options.lab)
+  const { declared } = await inspectLabSecrets(folder)
+  const id = options.positionals[0]!
+  requireDeclaredSecret(id, declared)
+  const secret = { ...declared[id]!, fingerprint: '' }
+  const value = (await loadSopsSecrets(folder, { [id]: secret })).value(id, secret.kind, 'private')
+  terminal.out(options.json ? `${JSON.stringify({ format: 1, id, value }, null, 2)}\n` : value.replace(/\n?$/, '\n'))
+  return 0
+}

@@ -1,0 +1,69 @@
+/** `quorate secrets rotate`: generates a new data key, encrypted for exactly the recipients in .sops.yaml. */
+import { copyFile, rename, rm } from 'node:fs/promises'
+import { basename, dirname, join, relative, resolve } from 'node:path'
+import { createSopsFailureError } from '../lib/secrets/set-secret.ts'
+import { runSops } from '../lib/secrets/sops-program.ts'
+import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { formatBackupKeyCaution } from '../lib/secrets/audit.ts'
+import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import type { LabCommandOptions } from '../cli/options.ts'
+import { pluralize } from '../lib/plural.ts'
+
+export async function runSecretsRotateCommand(options: LabCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
+  const lab = await inspectLabSecrets(resolve(options.lab))
+  const { file, rule } = lab
+  const displayPath = relative(lab.repoRoot, file)
+  if (lab.text === null) throw noSecretsError(displayPath)
+  if (rule !== null && rule.problem !== null) throw invalidRuleError(rule.file, rule.problem)
+  // Back up first, so that a full disk cannot prevent a restore. The backup is encrypted like the file itself.
+  const backup = join(dirname(file), `.${basename(file)}.before`)
+  await copyFile(file, backup)
+  try {
+    // Update the recipients before rotating, so that removed recipients never get the new data key.
+    if (rule !== null)
+      await runSopsOrThrow(['updatekeys', '--yes', file], 'encrypt the secrets for the recipients in .sops.yaml', lab)
+    await runSopsOrThrow(['rotate', '--in-place', file], 'generate a new data key', lab)
+  } catch (error) {
+    // Restore the backup. With new recipients but the old data key, removed recipients could still decrypt all later
+    // values.
+    await rename(backup, file)
+    throw error
+  }
+  await rm(backup)
+  if (options.json) terminal.out(`${JSON.stringify({ format: 1, file: displayPath, changed: true }, null, 2)}\n`)
+  else terminal.out(formatSuccess(displayPath, rule?.recipients.length ?? null, formatBackupKeyCaution(lab.metadata)))
+  return 0
+}
+
+async function runSopsOrThrow(args: readonly string[], action: string, { file }: LabSecretsReport): Promise<void> {
+  const { code, words } = await runSops(args, { folder: dirname(file), input: '' })
+  const next = 'make sure that sops can find your age identity (SOPS_AGE_KEY_FILE), then try again'
+  if (code !== 0) throw createSopsFailureError(action, file, words, next)
+}
+
+function formatSuccess(file: string, recipientCount: number | null, caution: string | null): string {
+  const recipients =
+    recipientCount === null ? 'for the same recipients as before' : `for ${pluralize(recipientCount, 'recipient')}`
+  return (
+    `${file} was re-encrypted with a new data key ${recipients}; commit it\n` +
+    'Former recipients still know the old values, so change any secret that they should no longer have.\n' +
+    (caution === null ? '' : `But ${caution}.\n`)
+  )
+}
+
+function noSecretsError(where: string): FailureError {
+  const what = 'there is no secrets.yaml'
+  return new FailureError(
+    { code: 'secret-missing', what, where, now: 'nothing was changed', next: 'set a secret first' },
+    1,
+  )
+}
+
+function invalidRuleError(where: string, fault: string): FailureError {
+  const next = 'fix the file so that the recipients can be determined, then try again'
+  return new FailureError(
+    { code: 'recipients-unusable', what: `${where} ${fault}`, where, now: 'nothing was changed', next },
+    1,
+  )
+}

@@ -1,0 +1,57 @@
+/**
+ * `quorate secrets set`: sets one secret from standard input or a hidden prompt. The value is never taken from an
+ * argument.
+ */
+import { relative, resolve } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { isBackupKeySecret } from '../../renderers/shared/model/backup-key.ts'
+import { createRedactingTerminal } from '../cli/redacting-terminal.ts'
+import { requireDeclaredSecret, setSecretInSopsFile } from '../lib/secrets/set-secret.ts'
+import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { inspectLabSecrets } from '../lib/secrets/lab-secrets.ts'
+import { promptWithoutEcho, type PromptInputStream } from '../cli/prompts.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import type { SecretCommandOptions } from '../cli/options.ts'
+import { offerFirstAgeKey } from '../cli/set-up-age-key.ts'
+
+export async function runSecretsSetCommand(
+  options: SecretCommandOptions,
+  terminal: TerminalOutput,
+  keyboard: PromptInputStream = process.stdin,
+): Promise<ExitCode> {
+  const redacted = createRedactingTerminal(terminal)
+  const found = await inspectLabSecrets(resolve(options.lab))
+  const id = options.positionals[0]!
+  requireDeclaredSecret(id, found.declared)
+  const lab = await offerFirstAgeKey(found, terminal, keyboard)
+  const isInteractive = keyboard.isTTY === true
+  const value = isInteractive
+    ? await promptWithoutEcho(`value of ${id} (input is hidden): `, keyboard, redacted)
+    : await text(keyboard)
+  if (value.trim() === '') throw missingValueError(id)
+  redacted.maskSecrets([{ id, value }])
+  await setSecretInSopsFile(lab, id, stripTrailingNewline(value))
+  const file = relative(lab.repoRoot, lab.file)
+  if (options.json) redacted.out(`${JSON.stringify({ format: 1, file, changed: true }, null, 2)}\n`)
+  else
+    redacted.out(
+      `"${id}" is set in ${file}; commit the file, and the next deployment will install the secret on the hosts\n`,
+    )
+  if (isBackupKeySecret(id, lab.metadata.sizes[id]))
+    redacted.note(
+      `Existing backups need the earlier value of this key. To keep it in the lab, see "Replace a key" in quorate's docs/backups.md.\n`,
+    )
+  return 0
+}
+
+/** Removes the trailing newline that `echo` and files add. A multi-line value, such as a key, keeps its newline. */
+function stripTrailingNewline(value: string): string {
+  const line = value.replace(/\r?\n$/, '')
+  return line.includes('\n') ? value : line
+}
+
+function missingValueError(id: string): FailureError {
+  const what = `no value for "${id}" was given on standard input`
+  const next = `type the value at the prompt, or pipe it in: npx --no-install quorate secrets set ${id} <FILE`
+  return new FailureError({ code: 'usage', what, where: 'secrets set', now: 'nothing was changed', next }, 2)
+}

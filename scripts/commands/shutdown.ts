@@ -1,0 +1,42 @@
+/** `quorate shutdown`: switches the whole lab off. The nodes carry it out themselves. */
+import { findHostsThisProcessDependsOn, sshConnectorAndClock } from '../cli/host-transport.ts'
+import { loadHostMaintenanceContext } from '../cli/maintenance-context.ts'
+import { runPowerCommand, type PowerCommand, type PowerCommandOptions } from '../cli/power-command.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import { estimateShutdown } from '../lib/procedures/power/estimate-power.ts'
+import { planShutdown } from '../lib/procedures/power/plan-power.ts'
+import { judgeShutdown } from '../lib/procedures/power/power-outcome.ts'
+import { createCliUsageError, createRunRefusedError, type ExitCode } from '../lib/failure.ts'
+import { formatShutdownPlan } from '../lib/review/text/power-text.ts'
+
+export async function runShutdownCommand(
+  options: PowerCommandOptions & { readonly confirm?: string },
+  terminal: TerminalOutput,
+  transport = sshConnectorAndClock,
+): Promise<ExitCode> {
+  const context = await loadHostMaintenanceContext(options, terminal, transport)
+  const { lab, target } = context
+  if (!Object.hasOwn(lab.services, 'power')) {
+    const what = 'the lab does not say how its nodes are switched on from outside'
+    const next = 'describe that in services/power.yaml ("quorate explain power"), and run "quorate deploy --apply"'
+    throw createRunRefusedError('power-not-deployed', what, 'quorate shutdown', next)
+  }
+  if (options.apply && options.confirm !== lab.name) {
+    const what = "switching the lab off needs the lab's name as a confirmation"
+    throw createCliUsageError('usage', what, '--confirm', `read the dry run, and then add --confirm ${lab.name}`)
+  }
+  const own = await findHostsThisProcessDependsOn(target, transport)
+  const isRouteStopped = own.length > 0 || target.guestOrder?.some(({ role }) => role === 'router') === true
+  const routeNote =
+    own.length === 0 ? '' : `\nThis run depends on ${own.join(', ')}. The nodes will finish without it.\n`
+  const command: PowerCommand = {
+    plan: planShutdown,
+    describe: (survey) => `${formatShutdownPlan(survey)}${routeNote}`,
+    estimate: estimateShutdown,
+    evaluate: (nodes) => judgeShutdown(nodes, isRouteStopped),
+    applyOptions: `--apply --confirm ${lab.name}`,
+    afterFailedRequest:
+      'the shutdown begins only when all nodes have joined it, and those that have joined give up after ten minutes',
+  }
+  return await runPowerCommand(command, context, options, terminal)
+}

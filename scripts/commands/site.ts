@@ -1,0 +1,85 @@
+/**
+ * `quorate site`: generates the lab's documentation as web pages. Needs no key, and contacts hosts only with --live.
+ */
+import { join, resolve } from 'node:path'
+import { analyzeFailureScenarios } from '../lib/analysis/analyze-failures.ts'
+import { addLateFindings } from '../cli/late-findings.ts'
+import { unusedAcceptanceRule } from '../lib/definition/accepted-warnings.ts'
+import { describeCurrentRevision } from '../lib/bundle/revisions/current-revision.ts'
+import { loadValidLabOrThrow } from '../lib/bundle/load-lab.ts'
+import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
+import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { buildLabRequirementReports } from '../lib/review/text/requirements-text.ts'
+import { readPullRequestReviewJsonFiles } from '../lib/review/github/review-folder.ts'
+import { findRepoRoot } from '../lib/roots.ts'
+import type { LiveLabState } from '../lib/site/live-state.ts'
+import { generateDocsSitePages } from '../lib/site/generate-pages.ts'
+import { writeDocsSiteAtomically } from '../lib/site/write-site.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import type { HostCommandOptions } from '../cli/options.ts'
+
+export interface DocsSiteCommandOptions extends HostCommandOptions {
+  /** Output folder. */
+  readonly out?: string
+  /** A folder that may contain rollout.json and rehearsal.json. */
+  readonly review?: string
+  /**
+   * Also query the hosts for their deployed state. Without this option, the same commit always gives identical output.
+   */
+  readonly live: boolean
+}
+
+/**
+ * Writes the pages and prints their location. Throws a FailureError if the lab cannot be rendered or the folder
+ * contains other files.
+ */
+export async function runDocsSiteCommand(options: DocsSiteCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
+  if (options.out === undefined) throw missingOutputError
+  const folder = resolve(options.lab)
+  const repoRoot = findRepoRoot(folder)
+  const renderers = await loadServiceRenderers(repoRoot)
+  const loaded = await loadValidLabOrThrow(folder, repoRoot, renderers, terminal)
+  const { lab, rendering, definition } = loaded
+  const { evaluated, definition: checked } = await addLateFindings(loaded, repoRoot, renderers)
+  const review = options.review === undefined ? null : await readPullRequestReviewJsonFiles(options.review)
+  const live = options.live ? await queryLiveState(options, terminal) : null
+  const pages = generateDocsSitePages({
+    lab,
+    title: definition.title,
+    revision: await describeCurrentRevision(repoRoot),
+    rendering,
+    renderers,
+    problems: [...definition.problems, ...checked.problems.filter(({ rule }) => rule === unusedAcceptanceRule)],
+    acceptances: definition.acceptances,
+    requirements: buildLabRequirementReports(evaluated, definition.locate),
+    failures: analyzeFailureScenarios(lab, rendering, renderers),
+    locate: definition.locate,
+    live,
+    plan: review?.plan ?? null,
+    rehearsal: review?.rehearsal ?? null,
+  })
+  await writeDocsSiteAtomically(pages, resolve(options.out))
+  const bytes = pages.reduce((sum, { text }) => sum + Buffer.byteLength(text), 0)
+  const index = join(options.out, 'index.html')
+  terminal.note(`wrote ${pages.length} pages (${Math.ceil(bytes / 1024)} KiB); open ${index}\n`)
+  if (options.json) terminal.out(`${JSON.stringify({ format: 1, lab: lab.name, index, pages: pages.length, bytes })}\n`)
+  return 0
+}
+
+/** Imports the SSH code lazily, because only --live needs it. */
+async function queryLiveState(options: DocsSiteCommandOptions, terminal: TerminalOutput): Promise<LiveLabState> {
+  const { queryHostsDeploymentStatus } = await import('../cli/query-status.ts')
+  const at = new Date().toISOString()
+  return { at, state: await queryHostsDeploymentStatus({ ...options, host: [] }, terminal) }
+}
+
+const missingOutputError = new FailureError(
+  {
+    code: 'usage',
+    what: 'no output folder was given',
+    where: 'command line',
+    now: 'nothing was written',
+    next: 'add --out DIR',
+  },
+  2,
+)

@@ -1,0 +1,31 @@
+/** `quorate startup`: finishes the start of the lab by hand, or undoes a shutdown that has stopped halfway. */
+import { sshConnectorAndClock } from '../cli/host-transport.ts'
+import { loadHostMaintenanceContext } from '../cli/maintenance-context.ts'
+import { runPowerCommand, type PowerCommand, type PowerCommandOptions } from '../cli/power-command.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import { estimateStartup } from '../lib/procedures/power/estimate-power.ts'
+import { planStartup } from '../lib/procedures/power/plan-power.ts'
+import { judgeStartup } from '../lib/procedures/power/power-outcome.ts'
+import { createCliUsageError, type ExitCode } from '../lib/failure.ts'
+import { formatStartupPlan } from '../lib/review/text/power-text.ts'
+
+export async function runStartupCommand(
+  options: PowerCommandOptions,
+  terminal: TerminalOutput,
+  transport = sshConnectorAndClock,
+): Promise<ExitCode> {
+  const context = await loadHostMaintenanceContext(options, terminal, transport)
+  if (!['power', 'ups'].some((service) => Object.hasOwn(context.lab.services, service))) {
+    const what = 'the lab has no services/power.yaml, so quorate has not shut it down'
+    throw createCliUsageError('usage', what, 'quorate startup', 'see the state of the lab with "quorate status"')
+  }
+  const command: PowerCommand = {
+    plan: planStartup,
+    describe: (survey, { operations }) => (operations.length === 0 ? null : formatStartupPlan(survey)),
+    estimate: estimateStartup,
+    evaluate: (nodes) => judgeStartup(nodes, options.without),
+    applyOptions: '--apply',
+    afterFailedRequest: 'the startup may have begun on some of the nodes',
+  }
+  return await runPowerCommand(command, context, options, terminal)
+}

@@ -1,0 +1,61 @@
+/**
+ * `quorate status`: shows each host's deployed commit, its pending changes, and which run holds the lease (the
+ * deployment lock).
+ */
+import { sortKeysDeep } from '../lib/bundle/canonical.ts'
+import { openGitRepository, unshallowAdvice, type GitRepository } from '../lib/bundle/revisions/git.ts'
+import { commitsSinceDeployment, type CommitsSinceDeployment } from '../lib/bundle/revisions/since-deployed.ts'
+import { hasStuckRollback, haveAllHostsAnswered, type LabDriftStatus } from '../lib/procedures/status/drift.ts'
+import { findHostsAheadOfCheckout, describeHostsAheadOfCheckout } from '../lib/deploy/refusals/refuse-stale-checkout.ts'
+import type { ExitCode } from '../lib/failure.ts'
+import { formatLabStatus } from '../lib/review/text/lab-state-text.ts'
+import { formatDeployedCommit, formatUnfinishedDeployment } from '../lib/review/text/deployed-commit-text.ts'
+import { findRepoRoot } from '../lib/roots.ts'
+import { sshConnectorAndClock } from '../cli/host-transport.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import { printResult } from '../cli/print-result.ts'
+import { type StatusCommandOptions, queryHostsDeploymentStatus } from '../cli/query-status.ts'
+
+/** Returns 0 if every host responded, is stopped or is down for maintenance, and no rollback is stuck. Otherwise 4. */
+export async function runStatusCommand(
+  options: StatusCommandOptions,
+  terminal: TerminalOutput,
+  transport = sshConnectorAndClock,
+): Promise<ExitCode> {
+  const state = await queryHostsDeploymentStatus(options, terminal, options.host.length === 0, transport)
+  const git = await openGitRepository(findRepoRoot(options.lab))
+  const head = (await git?.head()) ?? null
+  const since = await commitsSinceDeployment(options.lab, head)
+  const unfinished = (await git?.unfinishedCommit()) ?? null
+  const document = buildStatusJsonOutput(state, since, unfinished)
+  const exit = haveAllHostsAnswered(state) && !hasStuckRollback(state) ? 0 : 4
+  if (options.json) {
+    const json = `${JSON.stringify(sortKeysDeep(document), null, 2)}\n`
+    return printResult(terminal, exit, json, () => formatLabStatus(state, Date.now()))
+  }
+  const isAnyBehind = Object.values(state.hosts).some(({ behind }) => behind !== undefined)
+  terminal.out(
+    `${formatLabStatus(state, Date.now())}${isAnyBehind ? '' : formatDeployedCommit(since)}${formatUnfinishedDeployment(unfinished)}`,
+  )
+  if (git !== null && head !== null) terminal.out(await formatUnknownCommits(state, git, head))
+  return exit
+}
+
+/** Empty if every host's commit is in the local history. */
+async function formatUnknownCommits({ hosts }: LabDriftStatus, git: GitRepository, head: string): Promise<string> {
+  const all = Object.entries(hosts).map(([host, { commit }]) => ({ host, commit }))
+  const newer = await findHostsAheadOfCheckout(all, (commit) => git.isInHistory(commit, head))
+  if (newer.length === 0) return ''
+  const advice = (await git.isShallow())
+    ? unshallowAdvice
+    : 'run "git pull" to fetch what is missing, if it has been pushed'
+  return `${describeHostsAheadOfCheckout(newer)}; ${advice}\n`
+}
+
+export function buildStatusJsonOutput(
+  state: LabDriftStatus,
+  since: CommitsSinceDeployment | null,
+  unfinished: string | null,
+) {
+  return { ...state, deployed: since?.deployed ?? null, undeployed: since?.ahead ?? [], unfinished }
+}

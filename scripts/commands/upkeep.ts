@@ -1,0 +1,109 @@
+/** `quorate upkeep`: shows pending updates and reboots, and performs them with --apply. */
+import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from '../cli/maintenance-context.ts'
+import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
+import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
+import { compareCephWithLab } from '../lib/proxmox/ceph/compare-with-lab.ts'
+import { detectCephForUpdate } from '../lib/procedures/upkeep/ceph-access.ts'
+import { listDebianReleases } from '../lib/procedures/upkeep/node-releases.ts'
+import { refuseDuringMaintenance } from '../lib/procedures/upkeep/refuse-maintenance.ts'
+import type { RollingUpdateRequest } from '../lib/procedures/upkeep/request.ts'
+import type { RollingUpdateOutcome } from '../lib/procedures/upkeep/rolling-update.ts'
+import { updateWithoutStoppedGuests } from '../lib/procedures/upkeep/skip-stopped-guests.ts'
+import { createUnitObstacleCheck } from '../lib/procedures/upkeep/unit-obstacles.ts'
+import { isInMaintenanceWindow } from '../lib/procedures/upkeep/maintenance-window.ts'
+import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { formatPasteableConfigSnippets } from '../lib/review/text/snippets-text.ts'
+import { formatHostUpdateRunOutcome } from '../lib/review/text/upkeep-text.ts'
+import { findHostsThisProcessDependsOn, sshConnectorAndClock } from '../cli/host-transport.ts'
+import type { TerminalOutput } from '../cli/terminal.ts'
+import { parseTimeLimit, type TimeLimitOptions } from '../cli/time-limit.ts'
+import { createGroupHealthCheck } from '../lib/engine/step/group-health-check.ts'
+
+type UpkeepOptionNames =
+  | 'only'
+  | 'without'
+  | 'acceptOutage'
+  | 'fresh'
+  | 'unattended'
+  | 'postponeRestarts'
+  | 'powerSwitchTried'
+  | 'backupFirst'
+  | 'retryKernel'
+export type HostUpdatesCommandOptions = HostMaintenanceCommandOptions &
+  TimeLimitOptions &
+  Pick<RollingUpdateRequest, UpkeepOptionNames> & { readonly acceptCephCheck?: readonly string[] }
+
+export async function runHostUpdatesCommand(
+  options: HostUpdatesCommandOptions,
+  terminal: TerminalOutput,
+  transport = sshConnectorAndClock,
+): Promise<ExitCode> {
+  const limit = parseTimeLimit(options, transport.clock)
+  const { lab, target, renderers, reportProgress, onHosts } = await loadHostMaintenanceContext(
+    options,
+    terminal,
+    transport,
+  )
+  refuseUnknownHostNames(target, options.only, '--only')
+  refuseUnknownHostNames(target, options.without, '--without')
+  const window = lab.upkeep?.window
+  if (options.unattended && window === undefined) {
+    const next = 'add a window to lab.yaml, for example upkeep: { window: Sun 03:00-05:00 }'
+    throw new FailureError(
+      {
+        code: 'usage',
+        what: '--unattended needs a maintenance window, but the lab has none',
+        where: 'lab.yaml',
+        now: 'no host was contacted',
+        next,
+      },
+      2,
+    )
+  }
+  if (options.unattended && !isInMaintenanceWindow(window, transport.clock.now())) {
+    terminal.note(`no host was contacted, because it is outside the maintenance window (${window} UTC)\n`)
+    if (options.json)
+      terminal.out(`${JSON.stringify({ format: 1, lab: lab.name, hosts: [], failure: null, exit: 0 })}\n`)
+    return 0
+  }
+  const programs = renderers.flatMap((renderer) => renderer.program?.(lab) ?? [])
+  const request = {
+    ...options,
+    ...limit,
+    lab,
+    target,
+    programs,
+    reportProgress,
+    deployerHosts: await findHostsThisProcessDependsOn(target, transport),
+  }
+  const outcome = await onHosts(async (context, session, facts, stopped) => {
+    refuseDuringMaintenance(facts, target)
+    const detected = await detectCephForUpdate(session, target, facts, options.acceptCephCheck)
+    if (detected.ceph !== undefined) {
+      const { warnings, snippets } = compareCephWithLab(detected.ceph.firstReading, target)
+      const lines = warnings.map((warning) => `warning: ${sanitizeForDisplay(warning)}\n`)
+      terminal.note(`${lines.join('')}${formatPasteableConfigSnippets(snippets)}`)
+    }
+    const checkGroupHealth = createGroupHealthCheck(session, context.clock)
+    const findUnitObstacles = createUnitObstacleCheck(session, target)
+    const releases = listDebianReleases(facts)
+    const hostsBeingUpdated = [...facts.values()].flatMap(({ host, isUpkeepOpen }) => (isUpkeepOpen ? [host] : []))
+    const update = {
+      ...request,
+      ...context,
+      ...detected,
+      releases,
+      checkGroupHealth,
+      findUnitObstacles,
+    }
+    return await updateWithoutStoppedGuests(update, stopped, hostsBeingUpdated)
+  }).catch((error: unknown): RollingUpdateOutcome => {
+    // Return an outcome even if another run holds the lock, because the GitHub workflow needs the JSON output for its
+    // report.
+    if (!(error instanceof FailureError)) throw error
+    return { format: 1, lab: lab.name, hosts: [], failure: error.failure, exit: error.exit }
+  })
+  terminal.out(options.json ? `${JSON.stringify(outcome, null, 2)}\n` : formatHostUpdateRunOutcome(outcome))
+  if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
+  return 0
+}

@@ -1,0 +1,123 @@
+/** Compares the target with what the hosts have. */
+import type { FileChange } from '../bundle/file-change.ts'
+import { listRenderedFileChanges } from '../bundle/compare.ts'
+import { findFileInHostBundle } from '../bundle/file-index.ts'
+import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
+import { predictHostFactsAfterClusterJoin } from '../proxmox/cluster/predict-joined-facts.ts'
+import {
+  planClusterMembership,
+  servicesWithClusterChangeDone,
+  type ClusterMembershipPlan,
+} from '../proxmox/cluster/plan-membership.ts'
+import { limitTargetToSelectedHosts } from '../hosts/host-selection.ts'
+import { findExistingFilesToAdopt, type AdoptedExistingFile } from '../hosts/state/adopted.ts'
+import {
+  checkChangesAgainstHostState,
+  highestDeployedSerialNumbers,
+  isFileMissing,
+  isWrittenByPvecm,
+  type PendingFileChangeAssessment,
+} from '../hosts/state/assess.ts'
+import { keepEquivalentHandWrittenFiles } from '../hosts/state/equivalent-files.ts'
+import type { HostFacts } from '../hosts/state/facts.ts'
+import { rebuildDeployedStateFromManifests } from '../hosts/state/deployed-rendering.ts'
+import { refreshServicePartRemovalRules } from '../hosts/state/removal-rules.ts'
+import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
+import { findCompletedManualServiceChanges } from '../engine/step/manual-transitions.ts'
+import type { DeploymentRun } from '../engine/run.ts'
+
+/** The state that is deployed on the hosts, and the state that this run should bring them to. */
+export interface DeployedAndTargetState {
+  /** The deployed state, as the hosts' manifests record it. */
+  readonly deployed: LabRendering
+  /** Like `deployed`, but with the running quorate release's rules for removing files. */
+  readonly before: LabRendering
+  /** The desired state. Hosts that --only excludes keep their deployed state. */
+  readonly target: LabRendering
+  readonly membershipPlan: ClusterMembershipPlan | null
+}
+
+export interface TargetVsHostsComparison extends DeployedAndTargetState {
+  /** The hosts' facts, as predicted for the time after the joining nodes have become cluster members. */
+  readonly facts: ReadonlyMap<string, HostFacts>
+  /** All file changes between `before` and `target`, including files that turn out to be up to date on the host. */
+  readonly allChanges: readonly FileChange[]
+  readonly assessment: PendingFileChangeAssessment
+  readonly adopted: readonly AdoptedExistingFile[]
+  /** Services whose manual step has been done. */
+  readonly completedManualServices: readonly string[]
+  readonly serials: Readonly<Record<string, number>>
+}
+
+export function resolveDeployedAndTargetState(
+  run: Pick<DeploymentRun, 'target' | 'renderers' | 'only'>,
+  facts: ReadonlyMap<string, HostFacts>,
+): DeployedAndTargetState {
+  const deployed = rebuildDeployedStateFromManifests(run.target.lab, facts.values())
+  const target = limitTargetToSelectedHosts(run, deployed, facts.keys())
+  const before = refreshServicePartRemovalRules(deployed, target, run.renderers)
+  return { deployed, before, target, membershipPlan: planClusterMembership(before, target, run.renderers, facts) }
+}
+
+export async function compareTargetWithHostFiles(
+  run: Pick<DeploymentRun, 'renderers' | 'secrets' | 'without' | 'override' | 'session'>,
+  inspected: ReadonlyMap<string, HostFacts>,
+  scope: DeployedAndTargetState,
+): Promise<TargetVsHostsComparison> {
+  const { before, target, membershipPlan } = scope
+  const facts = predictHostFactsAfterClusterJoin(inspected, membershipPlan)
+  const allChanges = listRenderedFileChanges(before, target, (host, path) =>
+    mayRemoveFile(facts.get(host), path),
+  ).filter(({ host }) => facts.has(host))
+  const serials = readSerials(facts, target)
+  const found = await assessFiles(run, { facts, target, allChanges, serials })
+  const adopted = findExistingFilesToAdopt(facts, found)
+  const completedManualServices = [
+    ...(await findCompletedManualServiceChanges(run.session, before, target, run)),
+    ...servicesWithClusterChangeDone(before, target, run.renderers, inspected),
+  ]
+  // A run that was killed while it formed the cluster has already changed the cluster's file.
+  const rewritten =
+    membershipPlan === null ? completedManualServices : [...completedManualServices, membershipPlan.service]
+  // Files that quorate stops managing and leaves in place may be edited freely, so they do not count as drift.
+  // Neither does an essential file that was removed by hand before it left the lab.
+  const isExempt = ({ host, path, kind, stays }: FileChange) =>
+    stays === true ||
+    (kind === 'removed' &&
+      findFileInHostBundle(before.hosts[host], path)?.file.removal !== undefined &&
+      isFileMissing(facts.get(host), path))
+  const exempt = new Set(allChanges.filter(isExempt).map(({ host, path }) => `${host}:${path}`))
+  const drifted = found.drifted.filter(
+    ({ host, path }) =>
+      !belongsToService(target.hosts[host], path, rewritten) &&
+      !exempt.has(`${host}:${path}`) &&
+      !isWrittenByPvecm(facts, host, path),
+  )
+  return { ...scope, facts, allChanges, assessment: { ...found, drifted }, adopted, completedManualServices, serials }
+}
+
+function mayRemoveFile(facts: HostFacts | undefined, path: string): boolean {
+  return facts?.createdFiles?.includes(path) === true || isFileMissing(facts, path)
+}
+
+function readSerials(facts: ReadonlyMap<string, HostFacts>, target: LabRendering): TargetVsHostsComparison['serials'] {
+  return highestDeployedSerialNumbers(
+    facts,
+    Object.fromEntries(Object.entries(fileSerialNumbersByPath(target)).map(([path, { id }]) => [path, id])),
+  )
+}
+
+function assessFiles(
+  { session, secrets, override }: Pick<DeploymentRun, 'secrets' | 'override' | 'session'>,
+  { facts, target, allChanges, serials }: Pick<TargetVsHostsComparison, 'facts' | 'target' | 'allChanges' | 'serials'>,
+): Promise<PendingFileChangeAssessment> {
+  const live = Object.fromEntries(Object.entries(serials).map(([id, number]) => [id, Math.max(1, number)]))
+  const assessment = checkChangesAgainstHostState(facts, target, allChanges, secrets, live, override)
+  return keepEquivalentHandWrittenFiles(session, facts, target, assessment, secrets, live)
+}
+
+/** An edit that quorate asked for as a manual step is not drift. */
+function belongsToService(bundle: HostConfigBundle | undefined, path: string, services: readonly string[]): boolean {
+  const parts = bundle?.parts ?? []
+  return parts.some(({ service, files }) => services.includes(service) && files.some((file) => file.path === path))
+}

@@ -1,0 +1,250 @@
+/**
+ * Runs each daemon's own configuration checker on the hosts' files. The checkers run on this machine, in namespaces
+ * that imitate each host.
+ */
+import { execFile } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { availableParallelism, tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import pLimit from 'p-limit'
+import {
+  warningFinding,
+  errorFinding,
+  type Finding,
+  type Id,
+  type Lab,
+  type Probe,
+} from '../../../renderers/renderer.ts'
+import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
+import type { ManagedFileMetadata, ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
+import { FailureError } from '../failure.ts'
+import type { FailureCode } from '../failure-codes.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import script from './as-host.sh'
+import { describeProbeFailure, hasTimedOut, type CommandResult } from '../hosts/probe-failure.ts'
+import { pregenerateFakeSecrets } from '../secrets/sources.ts'
+import { encodeArgvAsTabSeparatedFields } from '../hosts/encode-command.ts'
+import { nodeBridgeName } from '../../../renderers/shared/network/guest-networks.ts'
+
+/** promtool needs about 4 s of processor time for the alert tests, and a busy CI runner gives it only a small share. */
+const checkerTimeoutSeconds = 120
+
+/**
+ * Returns findings for files that a checker rejects and for checkers that are not installed. A missing checker is an
+ * error if `required` is set, otherwise a warning. Generates fake secrets unless the caller passes some. Needs root, or
+ * a kernel that allows unprivileged user namespaces.
+ */
+export async function runDaemonConfigCheckersLocally(
+  lab: Lab,
+  rendering: LabRendering,
+  required: boolean,
+  fakeSecrets?: SecretValueProvider,
+): Promise<readonly Finding[]> {
+  const createFinding = required ? errorFinding : warningFinding
+  const all = uniqueChecks(lab, rendering)
+  const runnable = all.filter(({ part }) => firstMissingPackage(part) === null)
+  const [first] = runnable
+  const reason = first === undefined ? null : await namespaceError()
+  if (first !== undefined && reason !== null) {
+    const message = `the daemons' configuration checks cannot run on this machine: ${reason}`
+    return [
+      createFinding('no-checkers', partLabPath(first.part), message, 'run "quorate check --daemons" as root on Linux'),
+    ]
+  }
+  const folder = await mkdtemp(join(tmpdir(), 'quorate-checkers-')).catch(rethrowDiskError)
+  try {
+    await writeFile(join(folder, 'as-host.sh'), script.text)
+    const hosts = [...new Set(runnable.map(({ host }) => host))]
+    const secrets = fakeSecrets ?? (await pregenerateFakeSecrets(secretsUsedByHosts(hosts, rendering)))
+    const slots = pLimit(availableParallelism())
+    // Waits for all checks even if one fails, because the others still need the temporary folder.
+    const findings = await mapConcurrently(hosts, (host) =>
+      slots(async () => {
+        const hostChecks = runnable.filter((check) => check.host === host)
+        await writeHostFiles(join(folder, host), lab, rendering, host, secrets)
+        return await runHostChecks(folder, host, hostChecks)
+      }),
+    )
+    return [...missingCheckerFindings(all, createFinding), ...findings.flat()]
+  } catch (error) {
+    return rethrowDiskError(error)
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}
+
+/**
+ * Converts a local file system error to a FailureError, because it is not an error in the lab. Rethrows all other
+ * errors unchanged.
+ */
+function rethrowDiskError(error: unknown): never {
+  if (!(error instanceof Error) || !('syscall' in error)) throw error
+  throw checkFailure(
+    'file-unwritable',
+    `cannot write the hosts' files to a temporary directory: ${error.message}`,
+    `check that ${tmpdir()} has free space`,
+    error,
+  )
+}
+
+function checkFailure(code: FailureCode, what: string, next: string, cause?: Error): FailureError {
+  const now = 'the files were rendered, but not all of them were checked'
+  return new FailureError({ code, what, where: 'check --daemons', now, next }, 4, { cause })
+}
+
+function secretsUsedByHosts(hosts: readonly string[], rendering: LabRendering): LabRendering['secrets'] {
+  const files = hosts.flatMap((host) => rendering.hosts[host]?.parts.flatMap((part) => part.files) ?? [])
+  const ids = new Set(files.flatMap((file) => Object.keys(file.secrets)))
+  return Object.fromEntries(Object.entries(rendering.secrets).filter(([id]) => ids.has(id)))
+}
+
+interface DaemonCheck {
+  readonly host: string
+  readonly part: ServicePartManifest
+  readonly probe: Probe
+}
+
+/** Checks with the same command, file contents and interfaces run only once, on the first host that has them. */
+function uniqueChecks(lab: Lab, rendering: LabRendering): readonly DaemonCheck[] {
+  const seen = new Set<string>()
+  return Object.entries(rendering.hosts).flatMap(([host, { parts }]) => {
+    const interfaces = interfaceList(lab, rendering, host)
+    return parts.flatMap((part) =>
+      part.check.flatMap((probe) => {
+        // Such a check needs the host's own files and devices.
+        if (probe.complaints !== undefined) return []
+        const key = JSON.stringify([probe.run, part.files.map(({ path, content }) => [path, content]), interfaces])
+        if (seen.has(key)) return []
+        seen.add(key)
+        return [{ host, part, probe }]
+      }),
+    )
+  })
+}
+
+async function writeHostFiles(
+  folder: string,
+  lab: Lab,
+  rendering: LabRendering,
+  host: string,
+  secrets: SecretValueProvider,
+): Promise<void> {
+  await mkdir(join(folder, 'files'), { recursive: true })
+  for (const file of rendering.hosts[host]?.parts.flatMap(({ files }) => files) ?? []) {
+    const path = join(folder, 'files', file.path)
+    await mkdir(dirname(path), { recursive: true })
+    await writeFile(path, fileText(file, rendering, secrets), { mode: Number.parseInt(file.mode, 8) })
+  }
+  await writeFile(join(folder, 'interfaces'), interfaceList(lab, rendering, host))
+}
+
+function fileText({ content }: ManagedFileMetadata, { contents }: LabRendering, secrets: SecretValueProvider): string {
+  const text = contents[content] ?? []
+  const serials = text.flatMap((segment): readonly (readonly [Id, number])[] =>
+    typeof segment === 'object' && 'serial' in segment ? [[segment.serial, 1]] : [],
+  )
+  return fillSecretAndSerialPlaceholders(text, secrets, Object.fromEntries(serials))
+}
+
+/**
+ * The host's interfaces in the format that as-host.sh reads. A guest's own interface names appear only in its service
+ * settings.
+ */
+function interfaceList(lab: Lab, rendering: LabRendering, name: string): string {
+  const host = lab.hosts[name]
+  const attachments = Object.values(host?.addresses ?? {}).flatMap(({ network, port, addresses }, index) => {
+    const net = lab.networks[network]
+    const cidrs = addresses.map(({ ip, prefix }) => `${ip}/${prefix}`).join(' ')
+    if (host?.kind === 'guest') return [`eth${index} veth ${cidrs}`]
+    const device = port ?? net?.interface ?? null
+    const bridge = net === undefined ? null : nodeBridgeName(net, port)
+    if (bridge === null) return device === null ? [] : [`${device} veth ${cidrs}`]
+    return [`${bridge} bridge ${cidrs}`, ...(device === null ? [] : [`${device} veth`])]
+  })
+  const interfaceNames = host?.kind === 'guest' ? findInterfaceNames(rendering.hosts[name]?.services ?? {}) : []
+  const existing = new Set(attachments.map((attachment) => attachment.split(' ')[0]))
+  const others = [...new Set(interfaceNames)].filter((nic) => !existing.has(nic)).map((nic) => `${nic} veth`)
+  return [...attachments, ...others].map((line) => `${line}\n`).join('')
+}
+
+function findInterfaceNames(value: unknown): readonly string[] {
+  if (typeof value !== 'object' || value === null) return []
+  return Object.entries(value).flatMap(([key, inner]) =>
+    key === 'interface' && typeof inner === 'string' ? [inner] : findInterfaceNames(inner),
+  )
+}
+
+async function runHostChecks(
+  folder: string,
+  host: string,
+  checks: readonly DaemonCheck[],
+): Promise<readonly Finding[]> {
+  const hostFolder = join(folder, host)
+  const lines = checks.map(({ probe }) => `${encodeArgvAsTabSeparatedFields(probe.run).join('\t')}\n`)
+  await writeFile(join(hostFolder, 'commands'), lines.join(''))
+  const stage = await runInNamespaces(
+    [join(folder, 'as-host.sh'), hostFolder, String(checkerTimeoutSeconds)],
+    (checkerTimeoutSeconds + 2) * (lines.length + 1),
+  )
+  if (stage.exit !== 0) {
+    const what = `cannot simulate ${host} on this machine: ${stage.stderr.trim() || `exit ${stage.exit}`}`
+    throw checkFailure('sandbox-unavailable', what, 'run "quorate check --daemons" as root on a Debian machine')
+  }
+  const found = checks.map(async ({ part, probe }, index): Promise<readonly Finding[]> => {
+    const read = (what: string) => readFile(join(hostFolder, `${index + 1}.${what}`), 'utf8')
+    const result = { exit: Number(await read('exit')), stdout: await read('out'), stderr: await read('err') }
+    const failure = describeProbeFailure(probe, result)
+    if (failure === null) return []
+    const help = hasTimedOut(result)
+      ? `the files may be correct, but a check may take only ${checkerTimeoutSeconds} s; run it again when this machine is less busy`
+      : `compare the error with the rendered file (quorate render --host ${host})`
+    return [errorFinding('checker-refuses', partLabPath(part), `a check failed for ${host}: ${failure}`, help)]
+  })
+  return (await Promise.all(found)).flat()
+}
+
+async function namespaceError(): Promise<string | null> {
+  const { exit, stderr } = await runInNamespaces(['-c', 'true'], 10)
+  return exit === 0 ? null : (stderr.trim().split('\n').at(-1) ?? `unshare exited with ${exit}`)
+}
+
+/** Runs sh with `args` as root in new namespaces. */
+function runInNamespaces(args: readonly string[], seconds: number): Promise<CommandResult> {
+  const all = ['-rnmp', '--fork', '--mount-proc', '--kill-child', '/bin/sh', ...args]
+  const options = {
+    timeout: seconds * 1000,
+    // unshare ignores all other signals. Killing it also kills its children.
+    killSignal: 'SIGKILL',
+    env: { PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' },
+  } as const
+  return new Promise((resolve) => {
+    execFile('unshare', all, options, (error, stdout, stderr) => {
+      if (error === null) return resolve({ exit: 0, stdout, stderr })
+      const hasExited = typeof error.code === 'number'
+      resolve({ exit: hasExited ? Number(error.code) : 124, stdout, stderr: hasExited ? stderr : error.message })
+    })
+  })
+}
+
+/** The first package that the service part needs and this machine lacks, or null if all are installed. */
+function firstMissingPackage({ needs }: ServicePartManifest): string | null {
+  return Object.entries(needs.packages).find(([, path]) => !existsSync(path))?.[0] ?? null
+}
+
+function missingCheckerFindings(all: readonly DaemonCheck[], createFinding: typeof warningFinding): readonly Finding[] {
+  const labPaths = new Map(
+    all.toReversed().flatMap(({ part }) => {
+      const name = firstMissingPackage(part)
+      return name === null ? [] : [[name, partLabPath(part)] as const]
+    }),
+  )
+  return [...labPaths].map(([name, at]) => {
+    const message = `${name} is not installed on this machine, so its files were not checked`
+    return createFinding('checker-missing', at, message, `apt-get install ${name}`)
+  })
+}
+
+function partLabPath({ files, service }: ServicePartManifest): Finding['at'] {
+  return files[0]?.from[0] ?? { file: `services/${service}.yaml`, path: [] }
+}

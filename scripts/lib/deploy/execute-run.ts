@@ -1,0 +1,123 @@
+/** Carries out a run that holds the lease: its operations, and the rollout between them. */
+import { FailureError } from '../failure.ts'
+import type { MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
+import { createHostCommandRunner } from '../hosts/command-runner.ts'
+import type { OperationTiming } from '../hosts/operations/operation.ts'
+import type { RunFailureWithExitCode } from '../engine/outcome.ts'
+import type { HostFacts } from '../hosts/state/facts.ts'
+import type { RolloutState } from '../engine/step/rollout-state.ts'
+import { rollBackConfirmedSteps } from '../engine/after-failure/roll-back-earlier-steps.ts'
+import { exitInfoForPendingManualSteps } from '../engine/exit-code.ts'
+import type { DeployContext, DeployOperation, LockedContext, OperationKind } from '../engine/operation-kind.ts'
+import { planAndCheckRun, planResumption, type RunPlan } from './plan-run.ts'
+import { refuseStepClosingUsedPorts } from './refusals/refuse-blocked-traffic.ts'
+import { refuseStepWithMissingPaths } from './refusals/refuse-missing-paths.ts'
+import { addStoppedDependantsToFailure, createDependantsWrapper } from '../engine/restart-storage-server.ts'
+import type { LockedDeploymentRun } from '../engine/run.ts'
+import { isStop } from '../hosts/stop.ts'
+import { executeRollout } from '../engine/waves.ts'
+
+type Facts = ReadonlyMap<string, HostFacts>
+
+export function createLockedContext(run: LockedDeploymentRun): LockedContext {
+  return { run, commands: createHostCommandRunner(run.session, run.clock, run.keepLease) }
+}
+
+/** Finishes or rolls back what earlier runs left behind. Returns the hosts' facts after that. */
+export async function resumeEarlierRuns(context: LockedContext, kinds: readonly OperationKind[]): Promise<Facts> {
+  const { run } = context
+  const operations = await planResumption({ run, facts: run.facts }, kinds)
+  if (operations.length === 0) return run.facts
+  run.progress.operations.setPlan(operations)
+  await run.progress.operations.run(operations, context)
+  return await run.inspectHosts()
+}
+
+/**
+ * Plans and checks the whole run, and then runs the operations that the rollout's plan depends on. Returns the plan
+ * that follows from their results.
+ */
+export async function prepareRollout(
+  context: LockedContext,
+  facts: Facts,
+  kinds: readonly OperationKind[],
+): Promise<RunPlan> {
+  const { run } = context
+  const runner = run.progress.operations
+  const { state, operations } = await planAndCheckRun(run, facts, kinds)
+  const pending = selectOperations(operations, 'before-rollout').filter((operation) => !runner.hasStarted(operation))
+  const preparation = pending.slice(0, pending.findLastIndex(({ needsFreshFacts }) => needsFreshFacts === true) + 1)
+  if (preparation.length === 0) return { state, operations }
+  run.progress.rollout = null
+  await runner.run(preparation, { ...context, state })
+  const reviewed = preparation.some(({ supersedesReview }) => supersedesReview === true) ? null : run.reviewed
+  return await prepareRollout({ ...context, run: { ...run, reviewed } }, await run.inspectHosts(), kinds)
+}
+
+export interface RunEnding {
+  /** Null on success. */
+  readonly runFailure: RunFailureWithExitCode | null
+  readonly hasRolloutFailed: boolean
+}
+
+/** Throws the FailureError of an operation that fails before or after the rollout. */
+export async function executePlan(
+  locked: LockedContext,
+  { state, operations }: RunPlan,
+  kinds: readonly OperationKind[],
+): Promise<RunEnding> {
+  const { run } = locked
+  const runner = run.progress.operations
+  const last = selectOperations(operations, 'after-rollout')
+  const context = await runner.run(selectOperations(operations, 'before-rollout'), { ...locked, state })
+  const wrapStep = createDependantsWrapper(context)
+  const beforeStep = async (step: MergedRolloutStep) => {
+    await refuseStepClosingUsedPorts(run, state, step)
+    const prepared = await runOperationsBeforeStep(context, selectOperations(operations, 'before-step'), step)
+    await refuseStepWithMissingPaths(run, state, step)
+    return prepared
+  }
+  const failed = await executeRollout(run, context.state, beforeStep, wrapStep)
+  if (failed !== null) {
+    const rollbackBlocker = failed.rollbackBlocker ?? runner.rollbackBlocker()
+    const runFailure = await rollBackConfirmedSteps(
+      run,
+      context.state,
+      { ...failed, ...(rollbackBlocker !== null && { rollbackBlocker }) },
+      wrapStep,
+    )
+    // After a stop nothing is undone, so new guests keep running.
+    const isNeeded = ({ isRoutine }: DeployOperation) => isRoutine === true || !isStop(runFailure.failure)
+    for (const kind of kinds.toReversed())
+      await runner.run((kind.planCleanup?.(context) ?? []).filter(isNeeded), context).catch(toRunFailure)
+    return { runFailure: await addStoppedDependantsToFailure(context, runFailure), hasRolloutFailed: true }
+  }
+  const required = last.filter(({ isOptional }) => isOptional !== true)
+  const optional = last.filter(({ isOptional }) => isOptional === true)
+  const final = await runner.run(required, { ...locked, state })
+  const failure = await runner.run(optional, final).then(() => null, toRunFailure)
+  return { runFailure: exitInfoForPendingManualSteps(state.rollout) ?? failure, hasRolloutFailed: false }
+}
+
+async function runOperationsBeforeStep(
+  context: DeployContext,
+  operations: readonly DeployOperation[],
+  { ids }: MergedRolloutStep,
+): Promise<RolloutState> {
+  const runner = context.run.progress.operations
+  const needed = operations.filter(
+    (operation) =>
+      ids.some((id) => operation.steps?.includes(id)) ||
+      (operation.blocksAllSteps === true && runner.hasStarted(operation)),
+  )
+  return (await runner.run(needed, context)).state
+}
+
+function selectOperations(operations: readonly DeployOperation[], timing: OperationTiming): readonly DeployOperation[] {
+  return operations.filter(({ when }) => when === timing)
+}
+
+export function toRunFailure(error: unknown): RunFailureWithExitCode {
+  if (!(error instanceof FailureError)) throw error
+  return { failure: error.failure, exit: error.exit }
+}

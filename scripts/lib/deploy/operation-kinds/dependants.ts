@@ -1,0 +1,59 @@
+/** Stops and starts the guests that need the storage of a restarting guest, and starts those that an earlier run left. */
+import { FailureError } from '../../failure.ts'
+import { mergeSameHostStepsInWave } from '../../rollout/steps/merge-steps.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
+import type { LockedContext, OperationKind, ResumeInput } from '../../engine/operation-kind.ts'
+import { describeServerRestart, planDependantsStart, planDependantsStop } from '../../engine/restart-storage-server.ts'
+import { refuseUnstoppableDependants, startRecordedDependants } from '../../engine/stopped-dependants.ts'
+
+export const dependants: OperationKind = {
+  resume: ({ facts }) =>
+    listNodesWithRecords(facts).map((node) => ({
+      ...describeLateStart('resume-dependants', node),
+      when: 'first',
+      // This deployment may be the one that repairs the storage server, so a failure must not stop it.
+      run: (context) =>
+        startLeftGuests(context, node, { storageSeconds: 120 }).catch((error: unknown) => {
+          if (!(error instanceof FailureError) || error.exit === 5) throw error
+          context.run.report({ kind: 'waiting', detail: `${error.failure.what}; trying again after the steps` })
+          return 'nothing-to-do' as const
+        }),
+    })),
+  plan({ run, facts, state }) {
+    const waves = state?.rollout.waves.filter((wave) => wave.some((step) => step.dependants !== undefined)) ?? []
+    const restarts = waves.flatMap(mergeSameHostStepsInWave).flatMap((step) => {
+      const { server, node } = describeServerRestart(step)
+      const check = () => refuseUnstoppableDependants({ ...run, target: state?.target ?? run.target }, node, server)
+      return [{ ...planDependantsStop(step), check }, planDependantsStart(step)]
+    })
+    // In a dry run, the first attempt has not run yet.
+    const retries = (run.keepLease === undefined ? [] : listNodesWithRecords(facts)).map((node) => ({
+      ...describeLateStart('start-left-dependants', node),
+      when: 'after-rollout' as const,
+      run: (context: LockedContext) => startLeftGuests(context, node),
+    }))
+    return [...restarts, ...retries]
+  },
+}
+
+function listNodesWithRecords(facts: ResumeInput['facts']): readonly string[] {
+  return [...facts.values()].filter(({ hasStoppedGuests }) => hasStoppedGuests === true).map(({ host }) => host)
+}
+
+function describeLateStart(kind: string, node: string) {
+  const guests = 'the guests that an earlier run shut down for the restart of their storage server'
+  return {
+    kind,
+    subject: node,
+    title: `start ${guests}`,
+    done: `started ${guests}`,
+    hosts: [],
+    queue: 'dependants',
+    duration: typicalTime('startGuests'),
+  }
+}
+
+async function startLeftGuests(...args: Parameters<typeof startRecordedDependants>) {
+  const names = (await startRecordedDependants(...args)).map(({ name }) => name)
+  return names.length === 0 ? ('nothing-to-do' as const) : { done: `started ${names.join(', ')} again` }
+}

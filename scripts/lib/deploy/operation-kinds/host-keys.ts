@@ -1,0 +1,23 @@
+/** Generates the key pairs that never leave their hosts. The files that contain their public keys are planned afterwards. */
+import { groupByKey } from '../../rollout/group-by-key.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
+import type { OperationKind } from '../../engine/operation-kind.ts'
+import { generateMissingKeys, listMissingKeyPairs } from '../../engine/step/files/generated-keys.ts'
+
+export const hostKeys: OperationKind = {
+  plan: ({ run, facts }) =>
+    [...groupByKey(listMissingKeyPairs(run, facts), ({ host }) => host)].map(([host, pairs]) => {
+      const keys = `the ${pairs.length === 1 ? 'key' : 'keys'} ${pairs.map(({ id }) => id).join(', ')}`
+      return {
+        kind: 'host-keys',
+        subject: host,
+        title: `generate ${keys}`,
+        done: `generated ${keys}`,
+        hosts: [],
+        when: 'before-rollout',
+        needsFreshFacts: true,
+        duration: typicalTime('hostCommands'),
+        run: (context) => generateMissingKeys(context.run, host, pairs, facts),
+      }
+    }),
+}

@@ -1,0 +1,31 @@
+/** Finishes or rolls back the steps and cluster joins that a killed run left behind. */
+import { variableTime } from '../../rollout/typical-times.ts'
+import { recoverInterruptedClusterJoins } from '../../proxmox/cluster/recover-cluster-jobs.ts'
+import { recoverFromKilledDeployment } from '../../engine/after-failure/finish-killed-run.ts'
+import type { OperationKind } from '../../engine/operation-kind.ts'
+import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
+import { describeKilledRunLeftovers } from '../../hosts/state/killed-run-leftovers.ts'
+
+export const killedRun: OperationKind = {
+  resume({ facts }) {
+    const all = [...facts.values()]
+    const hosts = all.filter((fact) => describeKilledRunLeftovers([fact]).length > 0).map(({ host }) => host)
+    if (hosts.length === 0) return []
+    return [
+      {
+        kind: 'resume-run',
+        subject: hosts.join(', '),
+        title: 'finish or roll back the work of an earlier run',
+        done: 'finished or rolled back the work of an earlier run',
+        hosts: [],
+        when: 'first',
+        unchecked: 'the plan may change afterwards',
+        duration: variableTime('earlier-run', ...hosts),
+        async run({ run }) {
+          await recoverFromKilledDeployment(run, all, (warning) => reportDeploymentWarningsOnce(run, [warning]))
+          await recoverInterruptedClusterJoins(run, all)
+        },
+      },
+    ]
+  },
+}

@@ -1,0 +1,135 @@
+/** Pauses the pruning of backup jobs that move to another place, and resumes it once that place has been listed. */
+import { createRunRefusedError } from '../../failure.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
+import { replaceJobsFile, writeFormerJobs } from '../../hosts/client/backup-jobs.ts'
+import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
+import { listPruningJobs } from '../../proxmox/cluster/config/backup-loss.ts'
+import { adviseOnPveConfigProblems, readPveConfigFiles } from '../../proxmox/cluster/config/config-files.ts'
+import { formatFormerJobs } from '../../proxmox/cluster/config/former-jobs.ts'
+import {
+  findLossesToPruning,
+  findStorageWriter,
+  pauseNewJobs,
+  resumeJobs,
+  type PruneCheck,
+  type PruningPlan,
+} from '../../proxmox/cluster/config/prune-check.ts'
+import type { DeployOperation, OperationKind, PlanInput } from '../../engine/operation-kind.ts'
+import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
+import { describePausedPruning } from '../../proxmox/cluster/config/paused-jobs.ts'
+
+export const pruning: OperationKind = {
+  plan: (input) =>
+    (input.state?.pruning ?? []).flatMap((plan) => [
+      ...pauseMovingJobs(input, plan),
+      ...plan.checks.flatMap((check) => resumePausedJobs(input, plan, check)),
+    ]),
+  planCleanup: ({ state }) => (state.pruning ?? []).filter(({ leaving }) => leaving.length > 0).map(undoPause),
+}
+
+/** A change of storage.cfg alone moves a job, so it is not enough that a step writes jobs.cfg with the pause. */
+function pauseMovingJobs({ state: planned }: PlanInput, plan: PruningPlan): readonly DeployOperation[] {
+  const { node, formerJobs, leaving, checks } = plan
+  const movesPausedJob = checks.some(({ newJobs, pausedJobs }) => newJobs.some((id) => pausedJobs.includes(id)))
+  if (leaving.length === 0 && !movesPausedJob) return []
+  const steps = planned?.rollout.waves.flat().filter(({ writes }) => findStorageWriter(plan, writes) !== undefined)
+  const pause: DeployOperation = {
+    kind: 'pause-pruning',
+    subject: node,
+    title: 'pause the pruning of the backup jobs that move',
+    done: 'paused the pruning of the backup jobs that move',
+    hosts: [],
+    when: 'before-step',
+    steps: (steps ?? []).map(({ id }) => id),
+    isRoutine: true,
+    duration: typicalTime('bookkeeping'),
+    async run({ run: { session }, state }) {
+      if (leaving.length > 0) await writeFormerJobs(session, node, formatFormerJobs(formerJobs, leaving))
+      const { 'jobs.cfg': jobs } = await readPveConfigFiles(session, node)
+      const paused = pauseNewJobs(jobs, plan, state.deployedAt)
+      if (paused !== jobs) await replaceJobsFile(session, node, jobs, paused)
+      return {}
+    },
+  }
+  return [pause]
+}
+
+/** Waits for the end of the run, because a later step may bring the storage online. */
+function resumePausedJobs(
+  { run: planned, hasWork }: PlanInput,
+  { node, nodes }: PruningPlan,
+  check: PruneCheck,
+): readonly DeployOperation[] {
+  const { newJobs, pausedJobs, needsListing, error } = check
+  const jobs = [...new Set([...pausedJobs, ...newJobs])]
+  const isSelected = nodes.some((host) => isHostSelectedByOnlyOption(planned, host))
+  const isDue = jobs.length > 0 && isSelected && (hasWork || !needsListing)
+  if (error !== undefined && !(isDue && planned.apply)) warnAboutPause(planned, jobs, check, error)
+  if (!isDue) return []
+  const resumption: DeployOperation = {
+    kind: 'resume-pruning',
+    subject: `${check.id} on ${node}`,
+    title: 'let the backup jobs prune again, if the backups can be listed',
+    done: 'let the backup jobs prune again',
+    hosts: [],
+    when: 'after-rollout',
+    queue: 'backup jobs',
+    isRoutine: pausedJobs.length === 0,
+    isOptional: true,
+    ...(needsListing && { unchecked: 'the backups that the jobs would prune, which cannot be listed yet' }),
+    duration: typicalTime('bookkeeping'),
+    async run({ run }) {
+      const live = listPruningJobs(await readPveConfigFiles(run.session, node))
+      const paused = live.filter(({ id, pausedAt }) => pausedAt !== null && jobs.includes(id)).map(({ id }) => id)
+      if (paused.length === 0) return 'nothing-to-do'
+      // The job may have run since this deployment paused it.
+      const changes = check.changes.map((each) => ({
+        ...each,
+        pausedAt: each.pausedAt ?? live.find(({ id }) => id === each.job)?.pausedAt ?? undefined,
+      }))
+      const losses = await findLossesToPruning(run.session, { ...check, changes }, run.clock.now())
+      if (typeof losses === 'string') {
+        warnAboutPause(run, paused, check, losses)
+        return 'nothing-to-do'
+      }
+      if (losses.length > 0)
+        throw createRunRefusedError(
+          'cluster-config-unsafe',
+          `pruning stays paused, because ${losses.map(({ what }) => what).join('; ')}`,
+          node,
+          adviseOnPveConfigProblems(losses),
+        )
+      await resumeJobs(run.session, node, ({ id }) => paused.includes(id))
+      return {}
+    },
+  }
+  return [resumption]
+}
+
+function warnAboutPause(run: PlanInput['run'], jobs: readonly string[], { id }: PruneCheck, error: string): void {
+  const next = 'bring the storage online or correct it, and deploy again'
+  reportDeploymentWarningsOnce(
+    run,
+    jobs.map((job) => `${describePausedPruning({ job, storage: id })}: ${error}; ${next}`),
+  )
+}
+
+/** A rollback takes a job back to its place, but does not end its pause. */
+function undoPause({ node, leaving }: PruningPlan): DeployOperation {
+  return {
+    kind: 'undo-pause',
+    subject: node,
+    title: 'let the backup jobs prune as before',
+    done: 'let the backup jobs prune as before',
+    hosts: [],
+    when: 'after-rollback',
+    isRoutine: true,
+    duration: typicalTime('bookkeeping'),
+    async run({ run }) {
+      const hasChanged = await resumeJobs(run.session, node, (job) =>
+        leaving.some(({ id, place }) => id === job.id && place === job.place),
+      )
+      return hasChanged ? {} : 'nothing-to-do'
+    },
+  }
+}

@@ -1,0 +1,98 @@
+/** Sets up the quorum device before the first step, and adds it to a running cluster. */
+import { typicalTime } from '../../rollout/typical-times.ts'
+import { controlQdeviceOnNode } from '../../hosts/client/quorum-device.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import type { Operation } from '../../hosts/operations/operation.ts'
+import {
+  addQuorumDeviceToCluster,
+  refuseIncompleteCluster,
+} from '../../proxmox/cluster/quorum-device/add-to-cluster.ts'
+import {
+  distributeQdeviceCertificates,
+  testQuorumDeviceLogin,
+} from '../../proxmox/cluster/quorum-device/certificates.ts'
+import { planQuorumDeviceSetup, type QuorumDeviceSetup } from '../../proxmox/cluster/quorum-device/plan-setup.ts'
+import type { LockedContext, OperationKind, ResumeInput } from '../../engine/operation-kind.ts'
+import type { LockedDeploymentRun } from '../../engine/run.ts'
+
+export const quorumDevice: OperationKind = {
+  // After an interrupted addition, the planner would mistake the edit of corosync.conf for drift.
+  async resume({ run, facts }) {
+    const setup = planQuorumDeviceSetup(facts, run)
+    if (setup === null || (await queryAddition(run, setup)) !== 'interrupted') return []
+    return [{ ...describeSetup(setup), when: 'first' }]
+  },
+
+  async plan({ run, facts }) {
+    const setup = planQuorumDeviceSetup(facts, run)
+    if (setup === null || (await queryAddition(run, setup)) === 'complete') return []
+    return [
+      {
+        ...describeSetup(setup),
+        when: 'before-rollout',
+        needsFreshFacts: true,
+        supersedesReview: setup.isAddition,
+        ...(setup.isAddition && { unchecked: 'whether the device votes, and the corosync steps that follow' }),
+        check: () => checkSetup(run, setup),
+      },
+    ]
+  },
+}
+
+/** Only a run that holds the lease may ask. */
+async function queryAddition(
+  { session, keepLease }: ResumeInput['run'],
+  { device, isAddition }: QuorumDeviceSetup,
+): Promise<'unknown' | 'not-started' | 'interrupted' | 'complete'> {
+  if (!isAddition || keepLease === undefined) return 'unknown'
+  const states = await mapConcurrently(device.nodes, (node) => controlQdeviceOnNode(session, node, 'status'))
+  if (states.every(({ isConfigured, isRunning }) => isConfigured && isRunning)) return 'complete'
+  return states.some(({ isConfigured }) => isConfigured) ? 'interrupted' : 'not-started'
+}
+
+function needsLogin({ source, device }: QuorumDeviceSetup): boolean {
+  return source === null || device.tls === 'off'
+}
+
+function describeSetup(setup: QuorumDeviceSetup): Pick<
+  Operation<LockedContext>,
+  'kind' | 'subject' | 'title' | 'done' | 'hosts' | 'duration'
+> & {
+  run(context: LockedContext): Promise<void>
+} {
+  const { device, uncertified, isAddition } = setup
+  const actions = [
+    ...(needsLogin(setup) ? ['set up corosync-qnetd'] : []),
+    ...(uncertified.length > 0 ? [`give ${uncertified.join(', ')} certificates for the quorum device`] : []),
+    ...(isAddition ? ['add the quorum device to the running cluster, unless it is there already'] : []),
+  ]
+  return {
+    kind: 'quorum-device',
+    subject: device.host,
+    title: actions.join('; '),
+    done: isAddition ? 'added the quorum device to the cluster' : 'set up the quorum device',
+    hosts: [],
+    duration: typicalTime('changeClusterMember'),
+    run: ({ run }) => setUpQuorumDevice(run, setup),
+  }
+}
+
+/** A failed login is no refusal, because the run then prepares the commands that an administrator can run instead. */
+async function checkSetup(run: ResumeInput['run'], setup: QuorumDeviceSetup): Promise<void> {
+  const obstacle = !run.apply && needsLogin(setup) ? await testQuorumDeviceLogin(run, setup) : null
+  if (obstacle !== null)
+    run.report({ kind: 'waiting', detail: `${obstacle}; --apply prints the commands that you can run instead` })
+  if (setup.isAddition) await refuseIncompleteCluster(run, setup.device)
+}
+
+async function setUpQuorumDevice(
+  run: Pick<LockedDeploymentRun, 'keepLease' | 'target' | 'connect' | 'clock' | 'report' | 'token' | 'session'>,
+  setup: QuorumDeviceSetup,
+): Promise<void> {
+  const { device, isAddition } = setup
+  if (isAddition) await refuseIncompleteCluster(run, device)
+  await run.keepLease()
+  await distributeQdeviceCertificates(run, setup)
+  await run.keepLease()
+  if (isAddition) await addQuorumDeviceToCluster(run, device)
+}

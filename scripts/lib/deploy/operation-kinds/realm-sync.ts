@@ -1,0 +1,50 @@
+/** Synchronises changed LDAP realms after the last step, because the same run may have deployed their directory. */
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import { variableTime } from '../../rollout/typical-times.ts'
+import { selectDueRealmSyncJobs, syncRealm } from '../../proxmox/cluster/config/realms.ts'
+import type { OperationKind } from '../../engine/operation-kind.ts'
+import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
+import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
+import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
+import type { RolloutState } from '../../engine/step/rollout-state.ts'
+
+export const realmSync: OperationKind = {
+  plan: ({ state }) =>
+    (state === null ? [] : listDueJobs(state)).map(({ host, job }) => ({
+      kind: 'realm-sync',
+      subject: `${job.get('realm')} on ${host}`,
+      title: 'synchronise the realm',
+      done: 'synchronised the realm',
+      hosts: [],
+      when: 'after-rollout',
+      queue: 'realms',
+      duration: variableTime('realm-sync', job.get('realm') ?? host),
+      async run({ run, commands }) {
+        run.report({ kind: 'waiting', detail: `synchronising the realm "${job.get('realm')}" on ${host}` })
+        const warning = await syncRealm(commands, host, job)
+        if (warning === null) return
+        reportDeploymentWarningsOnce(run, [warning])
+        return { done: 'tried to synchronise the realm' }
+      },
+    })),
+}
+
+function listDueJobs(state: RolloutState) {
+  // A read-back has names only if its file changed and the node has the real API.
+  const written = (state.readBacks ?? []).filter(({ names }) => names.length > 0).map(({ file }) => `/etc/pve/${file}`)
+  const changes = state.rollout.waves.flat().flatMap(({ writes }) => writes.flatMap((write) => write.changes))
+  const writers = changes
+    .filter(({ path }) => written.includes(path))
+    .flatMap(({ host }) => state.facts.get(host) ?? [])
+  const entries = (bundle: HostConfigBundle | null | undefined, file: string) =>
+    (bundle === null || bundle === undefined ? null : findBundleFileByPath(bundle, `/etc/pve/${file}`))?.entries ?? {}
+  const oneWriterPerCluster = new Map(writers.map((fact) => [pmxcfsInstanceId(fact), fact])).values()
+  return [...oneWriterPerCluster].flatMap(({ host, manifest }) => {
+    const target = state.target.hosts[host]
+    const jobs = selectDueRealmSyncJobs(
+      (file) => entries(written.includes(`/etc/pve/${file}`) ? manifest : target, file),
+      (file) => entries(target, file),
+    )
+    return jobs.map((job) => ({ host, job }))
+  })
+}

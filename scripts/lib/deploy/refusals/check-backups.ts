@@ -1,0 +1,210 @@
+/** Checks what a change of the cluster's configuration does to backups. */
+import { describeBackupPlace, parsePveStorageCfg } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import { groupByKey } from '../../rollout/group-by-key.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import {
+  findGuestsLosingTheirLastJob,
+  mapGuestPools,
+  parseBackupJobs,
+  selectsGuest,
+} from '../../proxmox/cluster/config/backup-coverage.ts'
+import {
+  findBackupsLostToRetention,
+  findBackupRetentionChanges,
+  listAffectedJobs,
+  listPruningJobs,
+  type BackupHistory,
+  type BackupRetentionChange,
+  type FormerJob,
+  type PruningJob,
+} from '../../proxmox/cluster/config/backup-loss.ts'
+import type { PveConfigProblem } from '../../proxmox/cluster/config/config-files.ts'
+import { readFormerJobs } from '../../proxmox/cluster/config/former-jobs.ts'
+import {
+  listUnprotectedBackups,
+  missingStorageReason,
+  type PruneCheck,
+  type PruningPlan,
+} from '../../proxmox/cluster/config/prune-check.ts'
+import { formatBackupRetention } from '../../proxmox/cluster/config/retention.ts'
+import { adviseOnLostGuests } from '../../proxmox/guests/recovery-advice.ts'
+import { listClusterGuests } from '../../proxmox/guests.ts'
+import { isStorageOnRootFileSystem } from '../../proxmox/storage-folders.ts'
+import { listVmidsInState } from '../../hosts/state/recovery-records.ts'
+import type { PlannedPveConfigChange } from '../config-changes.ts'
+import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
+import type { DeploymentRun } from '../../engine/run.ts'
+import { createQueryRunner } from '../../hosts/command-runner.ts'
+
+type CheckingRun = Pick<DeploymentRun, 'target' | 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>
+
+export function isLossAccepted(
+  { acceptLoss = [] }: Pick<DeploymentRun, 'acceptLoss'>,
+  id: string | undefined,
+): boolean {
+  return id !== undefined && (acceptLoss === 'all' || acceptLoss.includes(id))
+}
+
+export async function checkBackups(
+  run: CheckingRun,
+  change: PlannedPveConfigChange,
+): Promise<{ readonly losses: readonly PveConfigProblem[]; readonly pruning: PruningPlan }> {
+  const { node, nodes } = change
+  const jobs = listAffectedJobs(change)
+  const nodesByVmid = await locateGuests(run, change, jobs)
+  const oldJobs = listPruningJobs(change.before)
+  const leaving = listLeavingJobs(change, oldJobs, jobs, [...nodesByVmid.keys()])
+  const isSettled = (job: PruningJob) => job.pausedAt === null && oldJobs.some((old) => isSameJobAndPlace(old, job))
+  const formerJobs = jobs.every(isSettled) ? [] : await readFormerJobs(run.session, node)
+  const losses = [...findGuestsLosingTheirLastJob(change, run.progress.heldVmids ?? [], nodesByVmid)]
+  const checks: PruneCheck[] = []
+  for (const [id, own] of groupByKey(jobs, ({ storage }) => storage)) {
+    const result = await checkPlace(run, change, id, { jobs: own, oldJobs, nodesByVmid, formerJobs })
+    losses.push(...result.losses)
+    if (result.check.needsListing || result.check.pausedJobs.length > 0) checks.push(result.check)
+  }
+  return { losses, pruning: { node, nodes, checks, leaving, formerJobs } }
+}
+
+/** Returns the nodes by VMID. The cluster is asked only if a job's guests cannot be told from the files. */
+async function locateGuests(
+  { target, session }: CheckingRun,
+  { node, before, after }: PlannedPveConfigChange,
+  jobs: readonly PruningJob[],
+): Promise<ReadonlyMap<string, string>> {
+  const needsCluster = parseBackupJobs(`${before['jobs.cfg']}\n\n${after['jobs.cfg']}`).some(
+    ({ id, get }) => get('node') !== undefined || (get('vmid') === undefined && jobs.some((job) => job.id === id)),
+  )
+  const live = needsCluster ? await listClusterGuests(createQueryRunner(session), node) : []
+  return new Map([...(target.guestOrder ?? []), ...live].map((guest) => [String(guest.vmid), guest.node]))
+}
+
+function isSameJobAndPlace(one: PruningJob, other: PruningJob): boolean {
+  return one.id === other.id && one.place === other.place
+}
+
+function listLeavingJobs(
+  { before }: PlannedPveConfigChange,
+  oldJobs: readonly PruningJob[],
+  jobs: readonly PruningJob[],
+  vmids: readonly string[],
+): readonly FormerJob[] {
+  const pools = mapGuestPools(before)
+  return oldJobs
+    .filter((old) => old.pausedAt === null && jobs.some((job) => job.id === old.id && job.place !== old.place))
+    .map(({ id, place, retention, section }) => ({
+      id,
+      place,
+      retention: formatBackupRetention(retention),
+      vmids: [...new Set([...section.list('vmid'), ...vmids])].filter((vmid) =>
+        selectsGuest(section, { vmid, pool: pools.get(vmid) }),
+      ),
+    }))
+}
+
+interface JobsInPlace extends BackupHistory {
+  /** The affected jobs that use the storage after the run. */
+  readonly jobs: readonly PruningJob[]
+  readonly oldJobs: readonly PruningJob[]
+}
+
+/** Lists the storage's place if the nodes can reach it already. The rest is left to the returned check. */
+async function checkPlace(
+  run: CheckingRun,
+  change: PlannedPveConfigChange,
+  id: string,
+  { jobs, oldJobs, ...history }: JobsInPlace,
+): Promise<{ readonly losses: readonly PveConfigProblem[]; readonly check: PruneCheck }> {
+  const storage = parsePveStorageCfg(change.after['storage.cfg']).get(id)
+  const place = jobs[0]?.place ?? ''
+  const oldStorages = parsePveStorageCfg(change.before['storage.cfg'])
+  const reader = [oldStorages.get(id) ?? [], ...oldStorages.values()]
+    .flat()
+    .find((old) => describeBackupPlace(old) === place && old.list('content').includes('backup'))
+  const isChanged =
+    oldStorages.get(id)?.text !== storage?.text || change.storageSecrets.some(({ path }) => path.endsWith(`/${id}.pw`))
+  const listChanges = (more: BackupHistory = {}) =>
+    listRetentionChanges(run, change, { ...history, ...more }).filter((each) => each.storage === id)
+  const changes = listChanges()
+  const mustList = reader !== undefined && (changes.length > 0 || isChanged)
+  const listed = mustList ? await listUnprotectedBackups(run.session, change.joined, reader) : []
+  const error = storage === undefined ? missingStorageReason : typeof listed === 'string' ? listed : undefined
+  // A correction may let the jobs reach a guest's backups for the first time. An account may see only its own.
+  const mayReveal = isChanged && (error !== undefined || reader?.get('username') !== storage?.get('username'))
+  const isUnseen = ({ vmid }: BackupRetentionChange) =>
+    mayReveal && (typeof listed === 'string' || !listed.some((backup) => backup.vmid === vmid))
+  const remaining = [
+    ...changes.filter((each) => !isUnseen(each)),
+    ...listChanges(reader === undefined ? {} : { unreachedPlace: place }).filter(isUnseen),
+  ].filter(({ vmid }) => !isLossAccepted(run, `backups@${vmid}`))
+  const isLabJob = (job: string) => change.managedEntries['jobs.cfg']?.includes(job) === true
+  const newJobs = jobs
+    .filter((job) => isLabJob(job.id) && !oldJobs.some((old) => isSameJobAndPlace(old, job)))
+    .filter((job) => remaining.some((each) => each.job === job.id && changes.some(({ vmid }) => vmid === each.vmid)))
+    .map((job) => job.id)
+  const pausedJobs = jobs.filter(({ pausedAt }) => pausedAt !== null).map((job) => job.id)
+  const canWait = ({ job }: BackupRetentionChange) => newJobs.includes(job) || pausedJobs.includes(job)
+  const unchecked = [...new Set(changes.filter((each) => !canWait(each)).map(({ vmid }) => vmid))]
+  reportDeploymentWarningsOnce(run, [
+    ...[...new Set(changes.map(({ job }) => job))]
+      .filter((job) => !isLabJob(job))
+      .map(
+        (job) =>
+          `the job ${job} is not in the lab, so it will prune ${place} even if quorate cannot list the backups there`,
+      ),
+    ...changes.flatMap(({ vmid, job, rules }) =>
+      rules.flatMap((rule) =>
+        rule.kind === 'job' ? [`the job ${rule.id} already backs guest ${vmid} up, and will run besides ${job}`] : [],
+      ),
+    ),
+    ...(error === undefined || unchecked.length === 0
+      ? []
+      : [
+          `cannot determine which backups on "${id}" the lab's job would prune, because ${error}; before the job next runs, protect any backups of guest ${unchecked.join(', ')} that you want to keep`,
+        ]),
+  ])
+  const losses = changes.flatMap((each) => {
+    const backups = typeof listed !== 'string' ? listed : canWait(each) ? [] : null
+    return findBackupsLostToRetention(each, backups, run.clock.now()) ?? []
+  })
+  const needsListing = remaining.length > 0 && (isChanged || error !== undefined)
+  const check = { id, storage, nodes: change.joined, changes: remaining, newJobs, pausedJobs, needsListing }
+  return { losses, check: error === undefined ? check : { ...check, error } }
+}
+
+function listRetentionChanges(
+  { target, progress: { facts } }: Pick<DeploymentRun, 'target' | 'progress'>,
+  change: PlannedPveConfigChange,
+  history: BackupHistory,
+): readonly BackupRetentionChange[] {
+  const vmids = [...(history.nodesByVmid?.keys() ?? [])]
+  const restored = listVmidsInState(facts, ['started'])
+  return findBackupRetentionChanges(change, change.previousJobs, vmids, history).map((each) => {
+    const name = target.guestOrder?.find(({ vmid }) => String(vmid) === each.vmid)?.name ?? ''
+    const fix = `if ${name} is new, give it another VMID; if it is lost, ${adviseOnLostGuests([name])}`
+    const hasOnlyBackups = facts.get(name)?.isUncreated === true && each.rules[0]?.kind === 'storage'
+    return {
+      ...each,
+      ...(restored.includes(Number(each.vmid)) && { formerJob: 'same-place' as const }),
+      ...(hasOnlyBackups && { fix }),
+    }
+  })
+}
+
+export async function warnAboutUnmountedFolders(
+  run: Pick<DeploymentRun, 'target' | 'progress' | 'report' | 'session'>,
+  { after, managedEntries, nodes }: PlannedPveConfigChange,
+): Promise<void> {
+  if (run.target.isRehearsal === true) return
+  const commands = createQueryRunner(run.session)
+  for (const [id, storage] of parsePveStorageCfg(after['storage.cfg'])) {
+    const mustOutliveNode = storage.isSet('shared') || storage.list('content').includes('backup')
+    if (!mustOutliveNode || managedEntries['storage.cfg']?.includes(id) !== true) continue
+    const found = await mapConcurrently(nodes, (node) => isStorageOnRootFileSystem(commands, node, storage))
+    const affected = nodes.filter((_, index) => found[index]).join(', ')
+    if (affected !== '')
+      reportDeploymentWarningsOnce(run, [
+        `the storage "${id}" is on the root file system of ${affected}; mount a share or disk at ${storage.value('path')}, and write  mountpoint: true  for it in services/proxmox.yaml`,
+      ])
+  }
+}

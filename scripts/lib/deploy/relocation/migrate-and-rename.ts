@@ -1,0 +1,160 @@
+/**
+ * Renames and migrates guests. These changes run without a rollback timer and are never rolled back.
+ */
+import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
+import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
+import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
+import { wakeIfPaused } from '../../proxmox/guest-power.ts'
+import { findClusterGuestByVmid, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { migrateGuest, formatMigrateCommand } from '../../proxmox/migrate-guest.ts'
+import { isRunningUnderOldName } from './unfinished-renames.ts'
+import { disableHostKeyRegeneration } from '../../proxmox/guests/vm-host-keys.ts'
+import { requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
+import { waitForLogin } from '../../hosts/wait-for-login.ts'
+import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
+import type { LockedDeploymentRun, DeploymentRun } from '../../engine/run.ts'
+import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
+import { rebuildDeployedStateFromManifests } from '../../hosts/state/deployed-rendering.ts'
+import { withDependantsStopped } from '../../engine/stopped-dependants.ts'
+import type { HostFacts } from '../../hosts/state/facts.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+import { createGroupHealthCheck } from '../../engine/step/group-health-check.ts'
+
+export interface GuestMigrationOrRename extends GuestRenameOrMove {
+  readonly live: PveClusterGuestSummary
+  readonly restarts: boolean
+  /** The obstacles that the rollout removes. The guest migrates after it. */
+  readonly waitsFor?: readonly string[]
+}
+
+type RelocatingRun = Pick<DeploymentRun, 'target' | 'without' | 'acceptOutage' | 'session' | 'clock' | 'report'> &
+  Partial<Pick<LockedDeploymentRun, 'keepLease'>>
+type AllFacts = ReadonlyMap<string, HostFacts>
+
+export function deployedLab({ target }: Pick<DeploymentRun, 'target'>, facts: AllFacts) {
+  return rebuildDeployedStateFromManifests(target.lab, facts.values())
+}
+
+export async function findClusterGuest(
+  commands: HostCommandRunner,
+  node: string,
+  { guest }: GuestRenameOrMove,
+): Promise<PveClusterGuestSummary | undefined> {
+  return await findClusterGuestByVmid(commands, node, guest.vmid)
+}
+
+export function migrateCommand({ guest: { tool, vmid, node } }: GuestRenameOrMove): readonly string[] {
+  return formatMigrateCommand({ type: tool === 'pct' ? 'lxc' : 'qemu', vmid, isRunning: true }, node)
+}
+
+export function listGroupMargins(
+  run: Pick<DeploymentRun, 'target' | 'without'>,
+  facts: AllFacts,
+  { host, node, restarts }: GuestRenameOrMove & { readonly restarts?: boolean },
+) {
+  // The guests that use its storage do not notice a live migration.
+  const guestOrder = restarts === true ? listStorageUsers(run.target) : []
+  return createHostDowntimeModel(
+    listRenderedAvailabilityGroups({ ...deployedLab(run, facts), guestOrder }),
+    { [host]: node },
+    run.without,
+  )(host).groups
+}
+
+function describeRelocation({ guest, node, needsMove, needsRename, restarts }: GuestMigrationOrRename): string {
+  const actions = [
+    ...(needsRename ? ['gets its new name in Proxmox VE'] : []),
+    ...(needsMove ? [`migrates from ${node} to ${guest.node}`] : []),
+  ]
+  return `${actions.join(' and ')}${restarts ? ', with a restart' : ''}`
+}
+
+/**
+ * Call for one guest at a time. Throws a FailureError on failure. After a failed or killed run, the next run does the
+ * remaining work.
+ */
+export async function migrateOrRenameGuest(
+  run: RelocatingRun,
+  commands: HostCommandRunner,
+  facts: AllFacts,
+  relocation: GuestMigrationOrRename,
+): Promise<void> {
+  const { host, guest, node, needsMove, needsRename, restarts, live } = relocation
+  if (!needsMove && !needsRename) return
+  const touched = new Set(listGroupMargins(run, facts, relocation).map(({ group }) => group))
+  const groups = listRenderedAvailabilityGroups(deployedLab(run, facts)).filter(
+    ({ id }) => touched.has(id) && !run.acceptOutage.includes(id),
+  )
+  // A VM that is paused stays so when it migrates, and does not answer.
+  const isServing = live.isRunning && live.runState === undefined
+  const waitForHealth = (what: string, seconds: number) =>
+    waitOrFail('guest-relocation-timeout', run, host, what, seconds, async () =>
+      isServing ? await createGroupHealthCheck(run.session, run.clock)(groups, run.without) : null,
+    )
+  await waitForHealth(`it is not safe to migrate or restart ${host}`, 60)
+  run.report({ kind: 'guest', host, detail: describeRelocation(relocation) })
+  const relocate = () => renameAndMigrate(run, commands, relocation)
+  await (restarts ? withDependantsStopped({ run, commands }, node, host, relocate) : relocate())
+  const destination = needsMove ? guest.node : node
+  run.session.reconnect(host)
+  if (facts.has(host) && isServing) await requireLogin(run, host)
+  await waitForHealth(`the services of ${host} are not healthy on ${destination}`, 180)
+}
+
+async function renameAndMigrate(
+  run: RelocatingRun,
+  commands: HostCommandRunner,
+  { host, guest, node, needsMove, needsRename, restarts, live }: GuestMigrationOrRename,
+): Promise<void> {
+  const call = async (...args: readonly string[]) =>
+    requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
+  const vmid = String(guest.vmid)
+  if (needsRename && guest.tool === 'pct') await call('pct', 'set', vmid, '--hostname', host)
+  if (needsRename && guest.tool === 'qm') {
+    if (run.target.hosts[host]?.os !== 'other') await disableHostKeyRegeneration(run.session, host)
+    await call('qm', 'set', vmid, '--name', host)
+    if (restarts) await wakeIfPaused({ commands, clock: run.clock }, live)
+    if (restarts) await call('qm', 'reboot', vmid, '--timeout', String(60 * timeoutFactor(run.session, host)))
+    // The command returns before the VM is started again.
+    if (restarts)
+      await waitOrFail('guest-relocation-timeout', run, host, `${host} has not started again`, 120, async () =>
+        (await isRunningUnderOldName(commands, node, guest.vmid)) ? `check the task log of ${node}` : null,
+      )
+  }
+  const tools = { commands, clock: run.clock, keepLease: run.keepLease }
+  if (needsMove) await migrateGuest(tools, { guest: live, name: host, to: guest.node })
+}
+
+async function requireLogin(run: RelocatingRun, host: string): Promise<void> {
+  const problem = await waitForLogin(run, host, { seconds: 300 })
+  if (problem === null) return
+  throw stoppedError('guest-unreachable', host, `${host} is unreachable: ${problem.what}`, problem.next)
+}
+
+async function waitOrFail(
+  code: FailureCode,
+  run: RelocatingRun,
+  host: string,
+  what: string,
+  seconds: number,
+  obstacle: () => Promise<string | null>,
+): Promise<void> {
+  const reason = await pollUntilNoBlockerRemains(
+    run.clock,
+    seconds * timeoutFactor(run.session),
+    async () => {
+      await run.keepLease?.()
+      return await obstacle()
+    },
+    { problem: what },
+  )
+  if (reason !== null) throw stoppedError(code, host, `${what}: ${reason}`, null)
+}
+
+function stoppedError(code: FailureCode, host: string, what: string, advice: string | null): FailureError {
+  const next = advice === null ? `fix the problem and deploy again; ${ifOnlyTooSlow}` : `${advice}; then deploy again`
+  return new FailureError({ code, what, where: host, now: `the run stopped at ${host}`, next }, 4)
+}

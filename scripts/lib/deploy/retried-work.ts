@@ -1,0 +1,86 @@
+/** Finds the work that a step of this run may have to correct before it can succeed. Pure. */
+import type { FileChange } from '../bundle/file-change.ts'
+import type { LabRendering, ServicePartManifest } from '../bundle/rendering.ts'
+import { groupByKey } from '../rollout/group-by-key.ts'
+import { isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
+import { planQuorumDeviceSetup } from '../proxmox/cluster/quorum-device/plan-setup.ts'
+import type { DeployRequest } from '../engine/request.ts'
+import { findLastFailedDeployment, findRepeatedChanges } from '../engine/after-failure/failed-files.ts'
+import type { HostFacts } from '../hosts/state/facts.ts'
+
+type Facts = ReadonlyMap<string, HostFacts>
+
+/** The parts whose files another commit has failed to deploy. The failed commit itself has no correction to wait for. */
+export function listFailedParts(
+  { commit }: Pick<DeployRequest, 'commit'>,
+  facts: Facts,
+  changes: readonly FileChange[],
+): readonly string[] {
+  const record = findLastFailedDeployment([...facts.values()])
+  if (record === null || record.commit === commit) return []
+  const parts = findRepeatedChanges(record, changes).flatMap((repeated) => repeated.map(({ part }) => part))
+  return [...new Set(parts)]
+}
+
+/** The guests that an earlier run tried to create. */
+export function listUnfinishedGuests(facts: Facts, { guests = {} }: Pick<LabRendering, 'guests'>): readonly string[] {
+  const statuses = [...facts.values()].flatMap((fact) => fact.guests ?? [])
+  const begun = new Set(
+    statuses.flatMap(({ vmid, recordedState, hasCreationFailed }) =>
+      recordedState === 'making' || recordedState === 'stopped' || hasCreationFailed === true ? [vmid] : [],
+    ),
+  )
+  return Object.entries(guests).flatMap(([host, { vmid }]) =>
+    begun.has(vmid) && facts.get(host)?.isUncreated === true ? [host] : [],
+  )
+}
+
+/**
+ * Lists the hosts whose installation is tried again after other steps if it fails, each with the parts that have to
+ * wait for it. These are the hosts where it has failed before, and those whose apt configuration changes.
+ */
+export function findPartsAwaitingPackages(
+  run: Pick<DeployRequest, 'target' | 'only'>,
+  facts: Facts,
+  changes: readonly FileChange[],
+): ReadonlyMap<string, readonly string[]> {
+  const { target } = run
+  const aptChanges = groupByKey(
+    changes.filter(({ path }) => path.startsWith('/etc/apt/')),
+    ({ host }) => host,
+  )
+  const unfinished = listUnfinishedGuests(facts, target)
+  // The quorum device is set up before the first step, and needs the packages of its nodes.
+  const urgent = planQuorumDeviceSetup(facts, run)?.device.nodes ?? []
+  const entries = [...facts.values()].flatMap((fact): (readonly [string, readonly string[]])[] => {
+    const { host } = fact
+    const mayFail = fact.hasFailedInstallation === true || unfinished.includes(host) || aptChanges.has(host)
+    if (!mayFail || urgent.includes(host) || !isHostSelectedByOnlyOption(run, host)) return []
+    const parts = target.hosts[host]?.parts ?? []
+    const lacking = target.packages === 'install' ? parts.filter((part) => lacksPackages(fact, part)) : []
+    if (lacking.length === 0) return fact.repositoryFiles === undefined ? [] : [[host, []]]
+    const names = lacking.flatMap(listProvidedNames)
+    const waiting = parts
+      .filter((part) => lacking.includes(part) || mentionsAny(part, names))
+      .filter(({ id }) => aptChanges.get(host)?.some(({ part }) => part === id) !== true)
+    return [[host, waiting.map(({ id }) => id)]]
+  })
+  return new Map(entries)
+}
+
+function lacksPackages({ missing, isUncreated }: HostFacts, { needs }: ServicePartManifest): boolean {
+  return Object.values(needs.packages).some((path) => isUncreated === true || missing.includes(path))
+}
+
+/** The names of the part's packages, of their programs, and of the units that it controls. */
+function listProvidedNames({ needs, files }: ServicePartManifest): readonly string[] {
+  const units = files.flatMap(({ onChange }) => onChange.acts.flatMap((act) => ('unit' in act ? [act.unit] : [])))
+  const programs = Object.values(needs.packages).map((path) => path.slice(path.lastIndexOf('/') + 1))
+  return [...Object.keys(needs.packages), ...programs, ...units]
+}
+
+/** A part may use a package that only another part lists, as a site does that reloads its web server. */
+function mentionsAny({ files, check, probe }: ServicePartManifest, names: readonly string[]): boolean {
+  const text = JSON.stringify([files.map(({ path, onChange }) => [path, onChange.acts]), check, probe])
+  return text.split(/[^\w.@+-]+/).some((word) => names.includes(word) || names.includes(word.replace(/\.service$/, '')))
+}

@@ -1,0 +1,171 @@
+/**
+ * Starts a run by inspecting every host. If there is something to write, it also takes the lease and raises the
+ * fencing number.
+ */
+import pLimit from 'p-limit'
+import { mapConcurrently } from '../map-concurrently.ts'
+import { findDriftedFiles } from '../hosts/state/assess.ts'
+import { uncollectedChecks, type Checks } from '../hosts/operations/checks.ts'
+import { assumeQdeviceCertificatesCopied, predictFactsAfterNodeRemoval } from '../proxmox/cluster/replacement-server.ts'
+import { assumeQuorumDeviceSetUp } from '../proxmox/cluster/quorum-device/plan-setup.ts'
+import { dedupeFilesSharedByPmxcfs } from '../hosts/state/pmxcfs-sharing.ts'
+import { describeGuestChangeNeedingRestart } from '../hosts/state/guest-options.ts'
+import type { HostFacts } from '../hosts/state/facts.ts'
+import { keepDeployLeaseAlive } from '../hosts/lease/keep-lease.ts'
+import { fenceOutOlderDeployRuns } from '../hosts/lease/lease.ts'
+import type { DeployLeaseHolder } from '../hosts/client/lease.ts'
+import {
+  takeLeaseAfterKilledRun,
+  waitForRollbacksOfKilledRun,
+  waitForTasksOfKilledRun,
+} from '../engine/after-failure/wait-for-killed-run.ts'
+import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
+import { findSelectedUnitBootProblems } from '../hosts/state/boot-units/unit-drift.ts'
+import type { LockedDeploymentRun, DeploymentRun } from '../engine/run.ts'
+import {
+  maxConcurrentHosts,
+  hostReadinessChecks,
+  refuseUnreachableHosts,
+  inspectHostsConcurrently,
+} from '../hosts/state/survey.ts'
+import { addUncreatedGuestsToHostSurvey } from '../proxmox/guests/missing-guests.ts'
+import { excuseRecreatedGuests, refuseUnreachableRestoredGuests } from './guest-holds.ts'
+import { refuseNewMaintenance, skipHostsInMaintenance } from './maintenance.ts'
+import { skipStoppedGuests } from '../engine/stopped-guests.ts'
+import { listGuestsWithRecordedFiles } from '../hosts/state/guest-files.ts'
+import { inspectLabHosts } from '../hosts/state/inspect-lab.ts'
+import { timeoutFactor } from '../bundle/timeout-factors.ts'
+import { hostsToInspect } from '../bundle/select-hosts.ts'
+import { describeKilledRunLeftovers } from '../hosts/state/killed-run-leftovers.ts'
+
+/** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
+export async function inspectHostsBeforeLocking(
+  run: DeploymentRun,
+  checks: Checks = uncollectedChecks,
+): Promise<ReadonlyMap<string, HostFacts>> {
+  const { apply, removedNode, report, target } = run
+  const inspected = await inspectAndCheckHosts(run, 'first', checks)
+  const first = removedNode === undefined ? inspected : predictFactsAfterNodeRemoval(inspected, removedNode)
+  const unfinished = describeKilledRunLeftovers([...first.values()])
+  if (!apply && unfinished.length > 0)
+    report({
+      kind: 'waiting',
+      detail: `an earlier run left unfinished work (${unfinished.join('; ')}); --apply finishes it or rolls it back first`,
+    })
+  for (const change of [...first.values()].flatMap(({ pendingGuestChanges = [] }) => pendingGuestChanges))
+    report({ kind: 'waiting', detail: describeGuestChangeNeedingRestart(change) })
+  for (const { host, unavailable = [] } of apply ? [] : first.values()) {
+    const names = unavailable.join(', ')
+    const detail = `${host} needs ${names}, which none of its package sources provides; check "apt-get update" and /etc/apt there`
+    if (names !== '') report({ kind: 'waiting', detail })
+  }
+  const releaseWarning = describeDebianReleaseMismatches(first.values(), target.hosts)
+  if (releaseWarning !== null) report({ kind: 'waiting', detail: releaseWarning })
+  for (const detail of [...first.values()].flatMap((fact) => describeUbuntuMismatch(fact, target.hosts[fact.host])))
+    report({ kind: 'waiting', detail })
+  const [activeLease] = [...first.values()].flatMap((facts) => facts.lease ?? [])
+  if (!apply && activeLease !== undefined)
+    report({
+      kind: 'waiting',
+      detail: `${activeLease.owner} is deploying (${activeLease.run}); --apply cannot start until that run finishes, and this plan may change`,
+    })
+  return first
+}
+
+/** Locks the hosts for this run. If the run must not start, releases the lease and throws a FailureError. */
+export async function lockHostsAndStartDeployment(run: DeploymentRun): Promise<LockedDeploymentRun> {
+  const { session, clock, report, progress, leaseSeconds = 60 } = run
+  const seconds = leaseSeconds * timeoutFactor(session)
+  const hosts = listRunHosts(run)
+  const holder: DeployLeaseHolder = { owner: run.owner, run: run.run, token: run.token, seconds }
+  const nodes = Object.values(run.target.hosts)
+    .filter(({ kind }) => kind === 'node')
+    .map(({ host }) => host)
+  const { hosts: held, fence: next } = await takeLeaseAfterKilledRun(run, nodes.length > 0 ? nodes : hosts, holder)
+  // A restored guest may bring a higher number from an earlier cluster.
+  const fence = Math.max(next, ...[...progress.facts.values()].map((fact) => fact.fence + 1))
+  const { keep, release } = keepDeployLeaseAlive(session, clock, held, nodes.length, holder)
+  try {
+    session.setFence(fence)
+    const limit = pLimit(maxConcurrentHosts)
+    const raise = (host: string) => fenceOutOlderDeployRuns(session, host, fence, holder)
+    const existingHosts = hosts.filter((host) => progress.facts.get(host)?.isUncreated !== true)
+    await waitForRollbacksOfKilledRun(run, existingHosts)
+    await mapConcurrently(existingHosts, (host) => limit(raise, host))
+    report({ kind: 'lease', hosts: held, fence, seconds })
+    // Inspects the hosts again, because another run may have changed them before the fencing number was raised.
+    const inspectHosts = () => inspectAndCheckHosts(run, 'again')
+    const found = await inspectHosts()
+    const fresh = (await waitForTasksOfKilledRun(run, found, keep)) ? await inspectHosts() : found
+    return { ...run, facts: fresh, inspectHosts, keepLease: keep, release, raiseFence: raise }
+  } catch (error) {
+    await release()
+    throw error
+  }
+}
+
+/**
+ * The hosts of --without, those that are down for maintenance, and the stopped guests. The last two are known after the
+ * first inspection.
+ */
+export function listSkippedHosts({
+  without,
+  progress,
+}: Pick<DeploymentRun, 'without' | 'progress'>): readonly string[] {
+  return [...new Set([...without, ...(progress.maintenance?.skipped ?? []), ...(progress.stoppedGuests?.keys() ?? [])])]
+}
+
+function listRunHosts({ target, without, hostsWithManagedFiles = [], progress }: DeploymentRun): readonly string[] {
+  const withFiles = [...hostsWithManagedFiles, ...listGuestsWithRecordedFiles(progress.facts, target)]
+  return hostsToInspect(target, withFiles).filter((host) => !without.includes(host))
+}
+
+/** A repeated inspection is reported only if a host is unreachable or the amount of drift has changed. */
+async function inspectAndCheckHosts(
+  run: DeploymentRun,
+  time: 'first' | 'again',
+  checks: Checks = uncollectedChecks,
+): Promise<ReadonlyMap<string, HostFacts>> {
+  const { session, target, previousRoutes = {}, progress, report } = run
+  const inspect = (hosts: readonly string[]) => inspectHostsConcurrently(session, target, hosts)
+  const found = await inspectLabHosts(
+    session,
+    target,
+    listRunHosts(run),
+    inspect,
+    (host) => !run.without.includes(host),
+  )
+  // A guest may have been started since an earlier first inspection.
+  if (time === 'first') delete progress.stoppedGuests
+  if (time === 'again') refuseNewMaintenance(run, found)
+  const all = time === 'first' ? skipHostsInMaintenance(run, found) : found
+  const without = listSkippedHosts(run)
+  refuseUnreachableRestoredGuests(run, all)
+  const existing = addUncreatedGuestsToHostSurvey(
+    { ...all, facts: excuseRecreatedGuests(run, all.facts) },
+    { ...run, without, previousRoutes },
+  )
+  const inspection = time === 'first' ? await skipStoppedGuests(run, existing, without) : existing
+  const count = (facts: ReadonlyMap<string, HostFacts>) =>
+    dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).length
+  const driftCount = count(inspection.facts)
+  const hasChanged = inspection.unreachable.size > 0 || driftCount !== count(progress.facts)
+  progress.facts = inspection.facts
+  if (time === 'first' || hasChanged)
+    report({
+      kind: 'inspected',
+      hosts: [...inspection.facts.keys()],
+      unreachable: [...inspection.unreachable.keys()],
+      driftCount,
+      ...(hasUnitDrift(run, inspection.facts) && { hasUnitDrift: true }),
+    })
+  const facts = assumeQdeviceCertificatesCopied(inspection.facts, run.replacementNode ?? run.removedNode)
+  refuseUnreachableHosts(inspection, target, without, run.outerCommand)
+  const expected = assumeQuorumDeviceSetUp(facts, run)
+  for (const check of hostReadinessChecks) await checks.attempt(() => check(expected, target))
+  return facts
+}
+
+function hasUnitDrift(run: Pick<DeploymentRun, 'target' | 'only'>, facts: ReadonlyMap<string, HostFacts>): boolean {
+  return [...facts.values()].some((fact) => findSelectedUnitBootProblems(run, fact).some(({ isDrift }) => isDrift))
+}

@@ -1,0 +1,119 @@
+/** Records a deployment's failed steps on their hosts, so that a later run from any machine does not repeat them. */
+import { canonicalJson } from '../../bundle/canonical.ts'
+import type { FileChange } from '../../bundle/file-change.ts'
+import type { Sha256 } from '../../bundle/rendering.ts'
+import { FailureError } from '../../failure.ts'
+import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
+import { storeFailedRunOnHost } from '../../hosts/client/host-state.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import type { DeployOutcome } from '../outcome.ts'
+import type { HostFacts } from '../../hosts/state/facts.ts'
+import type { RolloutStepResult } from '../step/step-result.ts'
+import type { DeploymentRun } from '../run.ts'
+
+export interface FailedDeploymentRecord {
+  /** The commit that was being deployed. */
+  readonly commit: string
+  /** The run's fencing number. Anything that a later run deployed has a higher number. */
+  readonly fence: number
+  /** For each failure, the intended renderHash by "host:path", or null for a file that was to be removed. */
+  readonly steps: readonly Readonly<Record<string, Sha256 | null>>[]
+}
+
+/**
+ * Stores the failed steps, and adds their files to the outcome. Stores nothing outside a repository, if the run started
+ * no step, or if no step failed because of its files.
+ */
+export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutcome): Promise<DeployOutcome> {
+  const { session, commit, progress } = run
+  const { failure } = outcome
+  if (commit === null || run.renderCommit === undefined || failure === null || !hasStartedStep(outcome)) return outcome
+  const changes = (progress.rollout?.waves ?? []).flatMap(mergeSameHostStepsInWave).flatMap((step) => {
+    const result = progress.stepResults.get(step.id)
+    return isCausedByFiles(result) ? [listSuspectChanges(step, result.why)] : []
+  })
+  const steps = changes.flatMap((each) =>
+    each.length === 0 ? [] : [Object.fromEntries(each.map((change) => [nameFile(change), change.after]))],
+  )
+  const json = `${canonicalJson({ commit, fence: session.fence, steps })}\n`
+  // A host whose state is unknown may not answer, and the run would only wait for it again.
+  const hosts = [...new Set(changes.flat().map(({ host }) => host))].filter(
+    (host) => outcome.hosts[host]?.outcome !== 'unknown',
+  )
+  const stored = await mapConcurrently(hosts, async (host) => {
+    try {
+      await storeFailedRunOnHost(session, host, json)
+      return true
+    } catch (error) {
+      if (error instanceof FailureError) return false
+      throw error
+    }
+  })
+  if (!stored.includes(true)) return outcome
+  const failedFiles = steps.flatMap((files) => Object.keys(files)).toSorted()
+  const hint = `a commit that reverts or corrects the step (${abbreviateFileList(failedFiles)}) is deployed as usual`
+  return { ...outcome, failedFiles, failure: { ...failure, next: `${failure.next}; ${hint}` } }
+}
+
+/** The name of a file in a record. */
+export const nameFile = ({ host, path }: FileChange): string => `${host}:${path}`
+
+/** For each failed step that `changes` would repeat in full, the changes that repeat it. */
+export function findRepeatedChanges(
+  { steps }: FailedDeploymentRecord,
+  changes: readonly FileChange[],
+): readonly (readonly FileChange[])[] {
+  return steps.flatMap((files) => {
+    const repeated = Object.entries(files).map(([name, hash]) =>
+      changes.find((change) => nameFile(change) === name && change.after === hash),
+    )
+    return repeated.every((change) => change !== undefined) ? [repeated] : []
+  })
+}
+
+export function hasStartedStep({ steps }: Pick<DeployOutcome, 'steps'>): boolean {
+  return steps.some(({ outcome }) => outcome !== 'not-started' && outcome !== 'nothing-to-do')
+}
+
+/** Merged steps fail together. If the reason names files, only the parts that have those files are suspected. */
+function listSuspectChanges({ writes }: MergedRolloutStep, why: string): readonly FileChange[] {
+  const changes = writes.flatMap((write) => write.changes)
+  const mentionedParts = new Set(changes.filter(({ path }) => why.includes(path)).map(({ part }) => part))
+  return mentionedParts.size === 0 ? changes : changes.filter(({ part }) => mentionedParts.has(part))
+}
+
+type FailedStepResult = Exclude<RolloutStepResult, { readonly kind: 'confirmed' }>
+
+/** A step that did not start for another reason, such as an unhealthy group, did not fail because of its files. */
+function isCausedByFiles(result: RolloutStepResult | undefined): result is FailedStepResult {
+  return result?.kind === 'undone' || (result?.kind === 'not-started' && result.exit === 3)
+}
+
+/** The record of the last failed run. Returns null if there is none, or if anything has been deployed since. */
+export function findLastFailedDeployment(facts: readonly HostFacts[]): FailedDeploymentRecord | null {
+  const all = facts.flatMap(({ failedRunRecord }) =>
+    failedRunRecord === undefined ? [] : (parseFailedRun(failedRunRecord) ?? []),
+  )
+  const last = all.toSorted((a, b) => b.fence - a.fence)[0]
+  const fences = facts.flatMap(({ generations }) =>
+    generations.map(({ name }) => Number(name.slice(0, name.indexOf('-')))),
+  )
+  return last !== undefined && fences.every((fence) => fence <= last.fence) ? last : null
+}
+
+/** Returns null for a record that is not in this version's format. */
+function parseFailedRun(json: string): FailedDeploymentRecord | null {
+  try {
+    const { commit, fence, steps } = JSON.parse(json) as Partial<FailedDeploymentRecord>
+    const isValid = Array.isArray(steps) && steps.length > 0 && steps.every((files) => Object.keys(files).length > 0)
+    const isCommit = typeof commit === 'string' && /^[0-9a-f]{40,64}$/.test(commit)
+    return isCommit && typeof fence === 'number' && isValid ? { commit, fence, steps } : null
+  } catch {
+    return null
+  }
+}
+
+/** Shortens a long list, for example to "n1:/etc/a, n2:/etc/a and 4 more". */
+export function abbreviateFileList(files: readonly string[]): string {
+  return files.length <= 3 ? files.join(', ') : `${files.slice(0, 2).join(', ')} and ${files.length - 2} more`
+}

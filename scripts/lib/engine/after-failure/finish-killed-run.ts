@@ -1,0 +1,131 @@
+/** Finishes or rolls back what a killed run left on the hosts. Requires the lease and a raised fencing number. */
+import { FailureError } from '../../failure.ts'
+import { rearmHaAfterKilledRun } from '../step/proxmox-ha/rearm.ts'
+import type { HostFacts, HostConfigGeneration, ConfigGenerationState } from '../../hosts/state/facts.ts'
+import { describeActionFailure, describeIncompleteRollback } from '../step/roll-back-step.ts'
+import type { RolloutStepContext } from '../step/context.ts'
+import {
+  stuckRollbackRemedy,
+  describeHostWithStuckRollback,
+  describeRollbackRetries,
+} from '../../hosts/state/stuck-rollback.ts'
+import {
+  confirmDeployedGeneration,
+  discardStagedGeneration,
+  rollBackHostFileGeneration,
+  finishInterruptedConfirmation,
+  type RollbackResult,
+  type HostFileGenerationRef,
+} from '../../hosts/client/generation.ts'
+import type { Session } from '../../hosts/session.ts'
+import { HostRefusedCallError } from '../../hosts/host-refusal.ts'
+
+const recoveryActions = {
+  open: 'discard',
+  staged: 'discard',
+  armed: 'revert',
+  reverting: 'revert',
+  confirmed: 'settle',
+} as const
+type RecoveryAction = (typeof recoveryActions)[keyof typeof recoveryActions] | 'confirm'
+
+/** Returns whether anything was pending. Throws a FailureError if it cannot be resolved. */
+export async function recoverFromKilledDeployment(
+  run: RolloutStepContext,
+  facts: readonly HostFacts[],
+  warn: (warning: string) => void = (detail) => run.report({ kind: 'warning', detail }),
+): Promise<boolean> {
+  const wasDisarmed = await rearmHaAfterKilledRun(run, facts)
+  const all = facts.flatMap(({ host, generations }) => generations.map((generation) => ({ host, generation })))
+  const unfinished = all.filter(({ generation: { state } }) => state !== 'done' && state !== 'reverted')
+  for (const { host, generation } of unfinished) {
+    const { state } = generation
+    if (state === 'done' || state === 'reverted' || state === 'prepared') continue
+    await recoverGeneration({ ...run, warn }, host, generation, recoveryActions[state])
+  }
+  // Changes in the state "prepared" are handled last. They belong to a multi-host step and follow the outcome on
+  // another host, which is final by now.
+  for (const { host, generation } of unfinished.filter(({ generation: { state } }) => state === 'prepared')) {
+    const others = all
+      .filter((entry) => entry.generation.name === generation.name)
+      .map((entry) => entry.generation.state)
+    await recoverGeneration({ ...run, warn }, host, generation, decidePreparedGeneration(host, generation, others))
+  }
+  return wasDisarmed || unfinished.length > 0
+}
+
+/**
+ * In a multi-host step, no host is confirmed until all the others are in the state "prepared". So any host in a
+ * different state shows how the step ended.
+ */
+function decidePreparedGeneration(
+  host: string,
+  { name }: HostConfigGeneration,
+  states: readonly ConfigGenerationState[],
+): RecoveryAction {
+  if (states.some((state) => state === 'confirmed' || state === 'done')) return 'confirm'
+  if (states.some((state) => state !== 'prepared')) return 'revert'
+  throw new FailureError(
+    {
+      code: 'step-undecidable',
+      what: `${host} is waiting for the result of a step from a killed run, but the host that decides the result is unavailable`,
+      where: host,
+      now: `generation ${name} is prepared on ${host}, and its units are stopped`,
+      next: 'bring the missing host back online and run again',
+    },
+    4,
+  )
+}
+
+async function recoverGeneration(
+  { session, report, warn }: RolloutStepContext & { readonly warn: (warning: string) => void },
+  host: string,
+  { name, state }: HostConfigGeneration,
+  action: RecoveryAction,
+): Promise<void> {
+  const result = await runRecoveryAction(session, { host, generation: name }, action)
+  if (result?.kind === 'stuck') {
+    throw new FailureError(
+      {
+        code: 'rollback-stuck',
+        what: `${host} cannot roll back the changes of an earlier run: ${result.problem}`,
+        where: host,
+        now: `${describeHostWithStuckRollback(result)}; ${describeRollbackRetries(host, result)}`,
+        next: stuckRollbackRemedy(host, result),
+      },
+      4,
+    )
+  }
+  const actionText = { discard: 'discarded', revert: 'rolled back', settle: 'finished', confirm: 'finished' }[action]
+  const exceptions = result === null ? null : describeIncompleteRollback(host, result)
+  const detail = `${actionText} generation ${name} of an earlier run (it was ${state})${exceptions === null ? '' : `, except for ${exceptions}`}`
+  report({ kind: 'recovered', host, detail })
+  for (const failure of result?.failures ?? [])
+    warn(`${host} has rolled back a step of an earlier run, but ${describeActionFailure(failure)}`)
+}
+
+/** The host is busy while its own timer makes an attempt, which outlasts one wait if a command hangs. */
+async function finishRollback(session: Session, ref: HostFileGenerationRef, tries = 3): Promise<RollbackResult> {
+  try {
+    return await rollBackHostFileGeneration(session, ref, { isFinal: true })
+  } catch (error) {
+    if (!(error instanceof HostRefusedCallError) || error.reason !== 'busy') throw error
+    if (tries > 1) return await finishRollback(session, ref, tries - 1)
+    return { kind: 'stuck', problem: error.detail, failedPart: 'unfinished', retrySeconds: 10 }
+  }
+}
+
+/** Returns the rollback's result, or null if the recovery action is not a rollback. */
+async function runRecoveryAction(
+  session: Session,
+  ref: HostFileGenerationRef,
+  action: RecoveryAction,
+): Promise<RollbackResult | null> {
+  if (action === 'revert') return await finishRollback(session, ref)
+  // The host may still be busy with the killed run's last call.
+  const limit = { timeoutMs: 120_000 }
+  if (action === 'discard') await discardStagedGeneration(session, ref, limit)
+  else if (action === 'confirm') await confirmDeployedGeneration(session, ref, limit)
+  else await finishInterruptedConfirmation(session, ref)
+  return null
+}

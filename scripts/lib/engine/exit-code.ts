@@ -1,0 +1,122 @@
+/**
+ * Determines the exit code and message of a failed run: 3 if everything is as before, 4 if an administrator must check
+ * first.
+ */
+import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
+import { listIrreversibleChanges } from '../rollout/steps/rollback.ts'
+import type { Rollout } from '../rollout/rollout.ts'
+import type { RunFailureWithExitCode } from './outcome.ts'
+import type { RolloutState } from './step/rollout-state.ts'
+import { exitStatusForHaLeftDisarmed } from './step/proxmox-ha/disarm.ts'
+import type { RolloutStepResult } from './step/step-result.ts'
+import type { DeploymentRunProgress } from './run.ts'
+import type { Failure } from '../failure.ts'
+
+export interface RolloutFailure {
+  /** The step that failed, or null if the failure occurred between steps. */
+  readonly step: number | null
+  readonly runFailure: RunFailureWithExitCode
+  /** Why confirmed steps must not be rolled back now. Absent if they may be. */
+  readonly rollbackBlocker?: string
+}
+
+/** Builds the failure for a step that was not confirmed or that left HA disarmed. */
+export function stepResultToRolloutFailure(step: MergedRolloutStep, result: RolloutStepResult): RolloutFailure {
+  const runFailure = result.kind === 'confirmed' ? null : stepExitInfo(step, result)
+  if (result.ha?.kind !== 'disarmed') return { step: step.id, runFailure: runFailure as RunFailureWithExitCode }
+  return { step: step.id, ...exitStatusForHaLeftDisarmed(step, runFailure, result.ha.failure) }
+}
+
+function stepExitInfo(
+  { ids, parts, writes }: MergedRolloutStep,
+  result: Exclude<RolloutStepResult, { readonly kind: 'confirmed' }>,
+): RunFailureWithExitCode {
+  const where = `${ids.length === 1 ? 'step' : 'steps'} ${ids.join(', ')}, ${parts.join(', ')} on ${writes.map(({ host }) => host).join(', ')}`
+  if (result.kind === 'not-started') {
+    const failure: Failure = {
+      code: result.code,
+      what: result.why,
+      where,
+      now: 'the step was not started',
+      next: result.next,
+    }
+    return { failure, exit: result.exit }
+  }
+  const isRolledBack = Object.values(result.hosts).every(({ state }) => state === 'reverted')
+  const now = [
+    ...Object.entries(result.hosts).map(([host, { detail }]) => `${host}: ${detail}`),
+    ...listIrreversibleChanges([{ writes }]).map((what) => `the rollback does not undo ${what}`),
+  ]
+  const unresolved = Object.keys(result.hosts).filter((host) => result.hosts[host]?.state !== 'reverted')
+  const remedy =
+    result.code === 'host-too-slow'
+      ? 'give the step more time, or wait until the host is less busy'
+      : 'fix the problem in the lab or on the host'
+  const toCheck = Object.keys(result.hosts).filter((host) => result.hosts[host]?.needsCheck === true)
+  const advice =
+    result.next ??
+    `${result.hadConcurrentWrite === true ? 'check who else is making changes there' : remedy}, then deploy again`
+  const next = isRolledBack
+    ? `${adviseOnFailedActions(toCheck)}${advice}`
+    : `check ${unresolved.join(', ')}, then deploy again; quorate first finishes any pending work there`
+  // The failure's `code` says why the step failed. The exit code says whether the step's rollback worked.
+  return {
+    failure: { code: result.code, what: result.why, where, now: now.join('; '), next },
+    exit: isRolledBack && toCheck.length === 0 ? 3 : 4,
+  }
+}
+
+/** The start of the advice if something that used to work failed in a rollback. Empty without `hosts`. */
+export function adviseOnFailedActions(hosts: readonly string[]): string {
+  return hosts.length === 0
+    ? ''
+    : `check what failed in the rollback on ${hosts.join(', ')}, because it used to work (it does not block a deployment); `
+}
+
+/** Adds the steps that ran concurrently with the first failed step and were also rolled back. */
+export function addConcurrentStepFailures(
+  failed: RolloutFailure,
+  { rollout }: RolloutState,
+  { stepResults }: DeploymentRunProgress,
+): RolloutFailure {
+  const others = rollout.waves.flatMap(mergeSameHostStepsInWave).flatMap((step) => {
+    const result = stepResults.get(step.id)
+    return result?.kind === 'undone' && step.id !== failed.step ? [stepExitInfo(step, result)] : []
+  })
+  if (others.length === 0) return failed
+  const all = [failed.runFailure, ...others]
+  const exit = all.find((info) => info.exit !== 3)?.exit ?? 3
+  const failure = { ...failed.runFailure.failure, now: all.map((info) => info.failure.now).join('; ') }
+  const unresolved = others.find((info) => info.exit !== 3)
+  const next = exit !== failed.runFailure.exit && unresolved !== undefined ? unresolved.failure.next : failure.next
+  return { ...failed, runFailure: { failure: { ...failure, next }, exit } }
+}
+
+/** The exit code and message of a run that is complete except for manual work. Returns null if there is none. */
+export function exitInfoForPendingManualSteps({ byHand = [] }: Rollout): RunFailureWithExitCode | null {
+  if (byHand.length === 0) return null
+  const failure: Failure = {
+    code: 'manual-action-needed',
+    what: byHand.map(({ why }) => why).join('; '),
+    where: byHand.map(({ service }) => service).join(', '),
+    now: `everything else is deployed; ${byHand.map(({ service }) => service).join(', ')} was not changed`,
+    next: byHand.map(({ manual }) => manual).join('; '),
+  }
+  return { failure, exit: 4 }
+}
+
+/** Appends `status` to the failure's description of the current state, and keeps the exit code. */
+export function appendStatusToFailureMessage(
+  { failure, exit }: RunFailureWithExitCode,
+  status: string,
+): RunFailureWithExitCode {
+  return { failure: { ...failure, now: `${failure.now}; ${status}` }, exit }
+}
+
+/** Appends `status` and sets exit code 4, because changes remain that an administrator must check. */
+export function markFailureAsNeedingAdminCheck(
+  { failure }: RunFailureWithExitCode,
+  status: string,
+): RunFailureWithExitCode {
+  return { failure: { ...failure, now: `${failure.now}; ${status}` }, exit: 4 }
+}

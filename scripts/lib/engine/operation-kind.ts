@@ -1,0 +1,47 @@
+/** How a kind of operation takes part in a deployment. The kinds are listed in operation-kinds/index.ts. */
+import type { HostCommandRunner } from '../hosts/command-runner.ts'
+import type { CollectedChecks } from '../hosts/operations/checks.ts'
+import type { Operation, OperationDescription } from '../hosts/operations/operation.ts'
+import type { HostFacts } from '../hosts/state/facts.ts'
+import type { RolloutState } from './step/rollout-state.ts'
+import type { DeploymentRun, LockedDeploymentRun } from './run.ts'
+
+export interface LockedContext {
+  readonly run: LockedDeploymentRun
+  /** Shared by all operations, because it numbers the tasks that it starts. */
+  readonly commands: HostCommandRunner
+}
+
+export interface DeployContext extends LockedContext {
+  readonly state: RolloutState
+}
+
+export type ResumeOperation = Operation<LockedContext> & { readonly when: 'first' }
+export type DeployOperation = Operation<DeployContext>
+
+export interface ResumeInput {
+  /** Has `keepLease` only if it holds the lease. */
+  readonly run: DeploymentRun & Partial<Pick<LockedDeploymentRun, 'keepLease'>>
+  readonly facts: ReadonlyMap<string, HostFacts>
+}
+
+export interface PlanInput extends ResumeInput {
+  /** Null if the rollout could not be planned. The run is then refused, and only looks for further refusals. */
+  readonly state: RolloutState | null
+  /** The operations of the kinds that come earlier in the list. */
+  readonly earlier: readonly OperationDescription[]
+  /** Whether the run writes to any host, judging by the rollout and the earlier operations. */
+  readonly hasWork: boolean
+  /** For a kind that finds several refusals while it plans. */
+  readonly checks: Pick<CollectedChecks, 'attempt' | 'addUnchecked'>
+}
+
+/** `resume` and `plan` change nothing, and may throw a FailureError to refuse the run. */
+export interface OperationKind {
+  /** Lists the unfinished work of an earlier run that would mislead the planner. */
+  resume?(input: ResumeInput): Promise<readonly ResumeOperation[]> | readonly ResumeOperation[]
+  /** Lists what the hosts still need. Called again whenever there are fresh facts. */
+  plan?(input: PlanInput): Promise<readonly DeployOperation[]> | readonly DeployOperation[]
+  /** Lists the cleanup after a failed rollout and its rollback. The last kind goes first, and no failure stops it. */
+  planCleanup?(context: DeployContext): readonly DeployOperation[]
+}

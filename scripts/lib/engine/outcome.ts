@@ -1,0 +1,140 @@
+/**
+ * The result of a deployment, per host and per step. A result that is not known is reported as unknown, never guessed.
+ */
+import type { LabEffect } from '../../../renderers/renderer.ts'
+import type { ConfigSnippet } from '../../../renderers/renderer.ts'
+import type { CommitSummary } from '../bundle/revisions/git.ts'
+import type { ExitCode, Failure } from '../failure.ts'
+import type { DurationEstimate } from '../rollout/typical-times.ts'
+import type { OperationDescription, OperationRecord } from '../hosts/operations/operation.ts'
+import type { StoppedGuestStatus } from '../proxmox/guests/pending-changes.ts'
+import type { AdoptedExistingFile } from '../hosts/state/adopted.ts'
+import type { ManualFileEditDiff } from '../hosts/state/manual-edits.ts'
+
+/** Why a run ended early. */
+export interface RunFailureWithExitCode {
+  readonly failure: Failure
+  readonly exit: ExitCode
+}
+
+export interface DeployOutcome {
+  /** The effects of the change on the lab. Set only in a dry run, and absent if there are none. */
+  readonly effects?: readonly LabEffect[]
+  readonly format: 1
+  readonly lab: string
+  /** The rollout's digest, or null if no rollout was run. */
+  readonly rollout: string | null
+  readonly commit: string | null
+  readonly exit: ExitCode
+  readonly hosts: Readonly<Record<string, HostDeployOutcome>>
+  readonly steps: readonly RolloutStepOutcome[]
+  /** The changes outside the steps, in the order in which they run. Absent if there are none. */
+  readonly operations?: readonly OperationOutcome[]
+  /** How long the steps and operations would take. Set only in a dry run that has a rollout. */
+  readonly estimate?: DurationEstimate
+  /** Null on success. */
+  readonly failure: Failure | null
+  /** Every reason for which the checks refused the run. The first is `failure`. Absent if there are none. */
+  readonly refusals?: readonly (Failure & { readonly exit: ExitCode })[]
+  /** What a dry run or a refused run could not check. Absent if there is nothing. */
+  readonly unchecked?: readonly string[]
+  /**
+   * The files of the failed steps, as "host:path". Set if the hosts have recorded these steps. A later commit is held
+   * only if it would repeat one of them unchanged.
+   */
+  readonly failedFiles?: readonly string[]
+  /**
+   * Commands that show the relevant logs after a rollback, such as "pve2: journalctl -u keepalived --since …". Absent
+   * if there are none.
+   */
+  readonly logs?: readonly string[]
+  /** Files that existed before quorate managed them and were adopted unchanged. Absent if there are none. */
+  readonly adopted?: readonly AdoptedExistingFile[]
+  /**
+   * Files that quorate no longer manages but leaves in place, because the host may need them. Absent if there are none.
+   */
+  readonly left?: readonly {
+    readonly host: string
+    readonly path: string
+    /** Set for a user's file that is still in effect: the shell command that removes it. */
+    readonly command?: string
+  }[]
+  /** The guests that were passed over because they are stopped, with their pending changes. Absent if there are none. */
+  readonly stoppedGuests?: Readonly<Record<string, StoppedGuestStatus>>
+  /** Packages that hosts lack or that this run installed. Absent if there are none. */
+  readonly packages?: readonly HostPackageInstallOutcome[]
+  /** By host, the units that were made to start at boot outside of a step, or would be in a dry run. */
+  readonly repairedUnits?: Readonly<Record<string, readonly string[]>>
+  /**
+   * Manual changes on the hosts that block the deployment, because quorate may not overwrite them. Absent if there are
+   * none.
+   */
+  readonly edits?: readonly ManualFileEditDiff[]
+  /** Connections and flows that a firewall drops, and that did not stop the run. Absent if there are none. */
+  readonly warnings?: readonly string[]
+  /** Lines to paste that fix the failure or a warning. Absent if there are none. */
+  readonly snippets?: readonly ConfigSnippet[]
+  /** Set if the run was refused because it would repeat a failed step. */
+  readonly held?: UnfinishedDeployment
+}
+
+/** A deployment that did not bring all hosts to its commit, and the commits that the next deployment would include. */
+export interface UnfinishedDeployment {
+  /** The commit whose step failed. */
+  readonly unfinished: string
+  /** The commit that was last deployed to all hosts, or null if unknown. */
+  readonly deployed: string | null
+  /** The commits after `deployed` that change the lab, newest first. Empty if `deployed` is null. */
+  readonly carries: readonly CommitSummary[]
+}
+
+export interface HostDeployOutcome {
+  readonly outcome: 'unchanged' | 'applied' | 'reverted' | 'unknown'
+  /** One sentence about the host's known state. */
+  readonly detail: string
+  /** Steps that would write to the host but were not started. Absent if there are none. */
+  readonly notBegun?: readonly number[]
+  /**
+   * Set if the host is known to be out of date in a way that no step of this run would have fixed. `detail` says what
+   * is missing.
+   */
+  readonly behind?: true
+  /** Set if a step on its node, or the restart of its storage server, has rebooted the guest. */
+  readonly rebooted?: true
+  /** Set if a change to the guest is not in effect, because it waits for a reboot or its step was not started. */
+  readonly heldBack?: true
+}
+
+export interface HostPackageInstallOutcome {
+  readonly host: string
+  /** "lacking" packages are installed by the next run with --apply. */
+  readonly state: 'lacking' | 'installed'
+  readonly packages: readonly string[]
+  /**
+   * Units from these packages that remain stopped and disabled, because no step that deploys their files succeeded.
+   * Absent if there are none.
+   */
+  readonly off?: readonly string[]
+}
+
+export interface RolloutStepOutcome {
+  readonly id: number
+  readonly outcome: 'confirmed' | 'reverted' | 'unknown' | 'not-started' | 'nothing-to-do'
+  readonly detail: string
+  /** All failures, one per probe and group. `detail` gives their cause. Absent if there were none. */
+  readonly faults?: readonly string[]
+  /** The final HA state, if HA was disarmed for this step. */
+  readonly ha?: 'armed-again' | 'disarmed'
+}
+
+export interface OperationOutcome extends Pick<
+  OperationDescription,
+  'kind' | 'subject' | 'title' | 'when' | 'steps' | 'needs' | 'interrupts'
+> {
+  readonly id: string
+  readonly outcome: OperationRecord['status']
+  /** Set if confirmed steps are not rolled back once this operation has begun to change the hosts. */
+  readonly pointOfNoReturn?: true
+  /** Set for bookkeeping. */
+  readonly routine?: true
+}

@@ -1,0 +1,77 @@
+import type { FileChange } from '../bundle/file-change.ts'
+import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { createRunRefusedError } from '../failure.ts'
+import { planRollout, type RolloutPlannerResult } from '../rollout/plan.ts'
+import type { RolloutPlannerOptions } from '../rollout/planner-options.ts'
+import { acceptAllOutagesHint } from '../rollout/refusals.ts'
+import type { RolloutPlanRefusal } from '../rollout/rollout.ts'
+import { adviseToStart } from '../proxmox/guests/stopped-guests.ts'
+import type { HostFacts } from '../hosts/state/facts.ts'
+import { pmxcfsInstanceIdsByHost } from '../hosts/state/pmxcfs-sharing.ts'
+import type { DeploymentRun } from './run.ts'
+
+export interface RolloutPlannerInput {
+  /** `before` and `after` both include the services that run on the hosts without being managed yet. */
+  readonly before: LabRendering
+  readonly after: LabRendering
+  readonly changes: readonly FileChange[]
+  /** What the planner can only learn from the hosts. */
+  readonly observed: Required<Pick<RolloutPlannerOptions, 'pmxcfsByHost' | 'stoppedGuests'>> &
+    Pick<
+      RolloutPlannerOptions,
+      | 'completedManualServices'
+      | 'existingHosts'
+      | 'liveGuestSettings'
+      | 'failedParts'
+      | 'unfinishedGuests'
+      | 'partsAwaitingPackages'
+      | 'undoneSteps'
+    >
+}
+
+type PlanningRun = Pick<DeploymentRun, 'renderers' | 'without' | 'acceptOutage' | 'postponeRestarts' | 'deployLast'>
+
+/** The observations without which a rollout, or its rollback, would write to the wrong nodes or start a guest. */
+export function observeHosts(
+  { progress }: Pick<DeploymentRun, 'progress'>,
+  facts: ReadonlyMap<string, HostFacts>,
+): RolloutPlannerInput['observed'] {
+  return { pmxcfsByHost: pmxcfsInstanceIdsByHost(facts), stoppedGuests: [...(progress.stoppedGuests?.keys() ?? [])] }
+}
+
+export function planRolloutOnHosts(
+  { renderers, deployLast: last, acceptOutage, without: lost, postponeRestarts = false }: PlanningRun,
+  { before, after, changes, observed }: RolloutPlannerInput,
+): RolloutPlannerResult {
+  return planRollout(before, after, changes, renderers, { last, acceptOutage, lost, postponeRestarts, ...observed })
+}
+
+/** Runs the planner. Throws a FailureError if no safe order exists. */
+export function planSafeRolloutOrThrow(
+  request: PlanningRun & Pick<DeploymentRun, 'progress'>,
+  input: RolloutPlannerInput,
+): Extract<RolloutPlannerResult, { readonly kind: 'rollout' }> {
+  const result = planRolloutOnHosts(request, input)
+  if (result.kind === 'rollout') return result
+  const members = listRenderedAvailabilityGroups(input.before)
+    .filter(({ id }) => result.refusals.some(({ group }) => group === id))
+    .flatMap((group) => group.members.map(({ host }) => host))
+  const starts = [...(request.progress.stoppedGuests ?? [])].flatMap(([name, guest]) =>
+    members.includes(name) ? [`${adviseToStart(name, guest)} and deploy again`] : [],
+  )
+  throw createRunRefusedError(
+    'no-safe-order',
+    `no safe order exists: ${result.refusals.map(({ why }) => why).join('; ')}`,
+    result.refusals.map(({ part, host }) => `${part} on ${host}`).join(', '),
+    [...starts, describeAlternatives(result.refusals)].join('; or '),
+  )
+}
+
+/** Combines all --accept-outage hints into one command, because accepting only one of the outages would not help. */
+function describeAlternatives(refusals: readonly RolloutPlanRefusal[]): string {
+  const alternatives = [...new Set(refusals.flatMap(({ waysOut }) => waysOut))]
+  const acceptAllHint = acceptAllOutagesHint(refusals)
+  if (acceptAllHint === null) return alternatives.join('; or ')
+  return [...alternatives.filter((text) => !text.includes('--accept-outage')), acceptAllHint].join('; or ')
+}

@@ -1,0 +1,102 @@
+/** Keeps the nodes' records of the guests' files and volumes up to date, and notes there which deployment a stopped guest has missed. */
+import { listLabDiskKeys } from '../bundle/guests/guest-disks.ts'
+import { FailureError } from '../failure.ts'
+import { groupByKey } from '../rollout/group-by-key.ts'
+import { abbreviateHostList, isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
+import {
+  computeShortDigest,
+  writeGuestFiles,
+  type GuestFilesUpdate,
+  type VolumeRecordUpdate,
+} from '../hosts/client/guest-files.ts'
+import { listGuestHardwareStates } from '../proxmox/guests/disks/guest-state.ts'
+import { learnVolumes } from '../proxmox/guests/disks/locate-disk.ts'
+import { formatVolumeRecord } from '../hosts/state/volume-record.ts'
+import type { HostFacts } from '../hosts/state/facts.ts'
+import {
+  collectGuestFilesHeaders,
+  findNodeWithGuestConfig,
+  listGuestVmids,
+  summarizeGuestFiles,
+} from '../hosts/state/guest-files.ts'
+import type { RolloutState } from './step/rollout-state.ts'
+import { reportDeploymentWarningsOnce } from './report-warnings.ts'
+import type { DeploymentRun } from './run.ts'
+
+type Facts = ReadonlyMap<string, HostFacts>
+type NodeUpdate = (GuestFilesUpdate | VolumeRecordUpdate) & { readonly node: string }
+
+/** Returns the records of stopped guests that must be written even if the run changes nothing else. */
+export async function planStoppedGuestRecords(run: DeploymentRun, facts: Facts): Promise<readonly NodeUpdate[]> {
+  const { target, commit, clock, renderers, progress } = run
+  const updates: NodeUpdate[] = []
+  for (const [name, { node, vmid, deployed, isRecorded, status }] of progress.stoppedGuests ?? []) {
+    const digest = computeShortDigest(summarizeGuestFiles(target.hosts[name], null, renderers).files)
+    const earlier = isRecorded ? collectGuestFilesHeaders(facts).get(vmid)?.missed : undefined
+    const known = earlier ?? { commit: deployed.commit, digest: computeShortDigest(deployed.files) }
+    const isInHistory = known.commit === null || ((await run.isInHistory?.(known.commit)) ?? true)
+    // The commit either changes the guest's files, or replaces one with the same files, as a squash merge does. If it
+    // changes the files of a commit that it does not contain, the clone is behind, and must be refused later.
+    const isMissed =
+      commit !== null && isHostSelectedByOnlyOption(run, name) && isInHistory === (known.digest !== digest)
+    const missed = isMissed && { missed: { commit, digest, at: new Date(clock.now()).toISOString() } }
+    if (isMissed || (!isRecorded && status.pendingChanges.length > 0))
+      updates.push({ node, vmid, files: deployed, ...missed })
+  }
+  return updates
+}
+
+/**
+ * Returns the records that are outdated, as after a disk was moved by hand, or that an earlier release has not written.
+ * `isUrgent` is set if the manifests will no longer tell which disks the guest had, or that the record is another guest's.
+ */
+export function listVolumeRecordUpdates(
+  run: Pick<DeploymentRun, 'only'>,
+  { before, target, facts }: Pick<RolloutState, 'before' | 'target' | 'facts'>,
+): readonly (NodeUpdate & { readonly isUrgent: boolean })[] {
+  return listGuestHardwareStates(facts, target, Object.values(before)).flatMap((guest) => {
+    if (guest.isUnfinished || !isHostSelectedByOnlyOption(run, guest.host)) return []
+    const learnt = learnVolumes(guest)
+    const volumes = formatVolumeRecord(learnt)
+    const { host: node, vmid, tool, deployed, wanted, record } = guest
+    const isKept = Object.keys(learnt.disks).length > 0 || record.identity !== undefined
+    const isUrgent =
+      deployed.size === 0
+        ? record.identity !== undefined
+        : [...listLabDiskKeys(deployed, tool).values()].some((key) => !wanted.has(key))
+    return isKept && volumes !== formatVolumeRecord(record) ? [{ node, vmid, volumes, isUrgent }] : []
+  })
+}
+
+/** A failure is only a warning, because /etc/pve may be read-only in a run without some nodes. */
+export async function writeGuestRecords(run: DeploymentRun, updates: readonly NodeUpdate[]): Promise<void> {
+  for (const [node, onNode] of groupByKey(updates, (update) => update.node)) {
+    try {
+      await writeGuestFiles(run.session, node, onNode)
+    } catch (error) {
+      if (!(error instanceof FailureError) || error.exit === 5) throw error
+      const vmids = abbreviateHostList([...new Set(onNode.map(({ vmid }) => String(vmid)))])
+      reportDeploymentWarningsOnce(run, [
+        `${node} could not record the files of guest ${vmids} (${error.failure.what}); until a later deployment does, the pending changes of a stopped guest may be wrong, and a detached disk must be attached by hand`,
+      ])
+    }
+  }
+}
+
+/** `facts` have the manifests after the rollout. */
+export function listUpdatesOfInspectedGuests(run: DeploymentRun, facts: Facts): readonly NodeUpdate[] {
+  const { target, renderers, progress } = run
+  const [headers, vmids] = [collectGuestFilesHeaders(facts), listGuestVmids(target)]
+  const managed = new Set([...vmids].flatMap(([name, vmid]) => (target.hosts[name]?.os === 'other' ? [] : [vmid])))
+  const obsolete = [...headers.values()].filter(({ vmid }) => !managed.has(vmid))
+  const updates = [...vmids].flatMap(([name, vmid]): NodeUpdate[] => {
+    const [{ manifest, deployed } = { manifest: null, deployed: null }, header] = [facts.get(name), headers.get(vmid)]
+    const node = manifest === null ? undefined : findNodeWithGuestConfig(facts, manifest)
+    if (manifest === null || node === undefined || !isHostSelectedByOnlyOption(run, name)) return []
+    if (manifest.parts.length === 0) return header === undefined ? [] : [{ node, vmid, files: null }]
+    const commit = progress.recorded.has(name) ? run.commit : (deployed?.commit ?? null)
+    const files = summarizeGuestFiles(manifest, commit, renderers)
+    return header?.digest === computeShortDigest(files) && header.missed === undefined ? [] : [{ node, vmid, files }]
+  })
+  return [...obsolete.map(({ node, vmid }) => ({ node, vmid, files: null })), ...updates]
+}

@@ -1,0 +1,145 @@
+/** Updates each host's manifest after a rollout, even if none of the host's files changed. */
+import pLimit from 'p-limit'
+import { canonicalJson } from '../bundle/canonical.ts'
+import type { HostConfigBundle } from '../bundle/rendering.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import { isCoManagedFile, currentCoManagedFileOnHost } from '../hosts/state/shared-entries.ts'
+import { isFileUpToDate, highestDeployedSerialNumbers } from '../hosts/state/assess.ts'
+import type { HostFacts } from '../hosts/state/facts.ts'
+import { formatConfigGenerationName } from './step/generation-name.ts'
+import type { DeploymentRun } from './run.ts'
+import type { Session } from '../hosts/session.ts'
+import { uploadAndStageHostFiles } from '../hosts/client/stage.ts'
+import { maxConcurrentHosts, inspectHostsConcurrently } from '../hosts/state/survey.ts'
+import { buildDesiredFile, type DesiredFile } from '../hosts/state/desired-file.ts'
+import { stageUnchangedFile, listAdoptedFilePaths } from './step/files/staged-files.ts'
+import { buildDeployedRecord, type RolloutState } from './step/rollout-state.ts'
+import { pruneOldFileGenerations, recordUnchangedGeneration } from '../hosts/client/generation.ts'
+
+/**
+ * Rewrites stale manifests and removes saved file versions (generations) that are no longer needed. Hosts that are up
+ * to date are not touched. Returns the hosts' facts after the rollout.
+ */
+export async function updateHostManifests(
+  { session, progress }: Pick<DeploymentRun, 'progress' | 'session'>,
+  state: RolloutState,
+): Promise<ReadonlyMap<string, HostFacts>> {
+  const written = new Set(state.rollout.waves.flat().flatMap(({ writes }) => writes.map(({ host }) => host)))
+  const all = [...state.facts.values()]
+  // Without a step or a new guest, nothing has changed since the inspection. A new guest without files has nothing to
+  // record.
+  const isUnchanged = written.size === 0 && all.every(({ isUncreated }) => isUncreated !== true)
+  const toInspect = all.flatMap(({ host, isUncreated }) => (isUncreated === true && !written.has(host) ? [] : [host]))
+  const { facts } = isUnchanged ? state : await inspectHostsConcurrently(session, state.target, toInspect)
+  const staleByHost = new Map(findStaleHostManifests(state, facts).map((entry) => [entry.host, entry]))
+  const recordHost = async (host: string, fact: HostFacts): Promise<void> => {
+    const generation = formatConfigGenerationName(session.fence, 0, false)
+    const stale = staleByHost.get(host)
+    if (stale !== undefined) {
+      const deployed = buildDeployedRecord(state, host, true)
+      const documents = { manifest: `${canonicalJson(stale.bundle)}\n`, deployed: `${canonicalJson(deployed)}\n` }
+      const staged = {
+        files: stale.files.map(stageUnchangedFile),
+        unmanaged: listAdoptedFilePaths(stale.files),
+        actions: [],
+        copyRestoreActions: [],
+      }
+      await uploadAndStageHostFiles(session, { host, generation, ...staged, record: documents })
+      await recordUnchangedGeneration(session, { host, generation })
+      progress.recorded.add(host)
+    }
+    if (written.has(host) || progress.recorded.has(host)) await pruneOldGenerations(session, host, fact)
+  }
+  const limit = pLimit(maxConcurrentHosts)
+  const wanted = [...facts].filter(([host]) => state.target.hosts[host] !== undefined)
+  await mapConcurrently(wanted, ([host, fact]) => limit(recordHost, host, fact))
+  return new Map(wanted.map(([host, fact]) => [host, { ...fact, manifest: state.target.hosts[host] ?? null }]))
+}
+
+/** A host whose files are up to date but not recorded as such. */
+interface StaleManifest {
+  readonly host: string
+  readonly bundle: HostConfigBundle
+  readonly files: readonly DesiredFile[]
+}
+
+/** Finds the hosts whose manifest needs an update although none of their files has to change. */
+export function findStaleHostManifests(
+  state: RolloutState,
+  facts: ReadonlyMap<string, HostFacts>,
+): readonly StaleManifest[] {
+  const live = highestDeployedSerialNumbers(
+    facts,
+    Object.fromEntries(Object.entries(state.serialPaths).map(([path, { id }]) => [path, id])),
+  )
+  return [...facts].flatMap(([host, fact]) => {
+    const bundle = state.target.hosts[host]
+    // A newly created guest without files has nothing to record.
+    if (bundle === undefined || (fact.isUncreated === true && bundle.parts.length === 0)) return []
+    const files = findUnrecordedFiles(state, facts, fact, bundle, live)
+    const isStale = files.length > 0 || state.staleRecords?.has(host) === true || !isHostManifestUpToDate(fact, bundle)
+    return isStale ? [{ host, bundle, files }] : []
+  })
+}
+
+/** Whether the host's recorded manifest equals this bundle. */
+export function isHostManifestUpToDate(facts: HostFacts, bundle: HostConfigBundle | undefined): boolean {
+  if (bundle === undefined || facts.renames !== undefined) return false
+  if (matchedBundles.get(facts) !== bundle && canonicalJson(facts.manifest) === canonicalJson(bundle))
+    matchedBundles.set(facts, bundle)
+  return matchedBundles.get(facts) === bundle
+}
+
+/** Caches the bundle that each host's manifest matched, because a run checks this several times. */
+const matchedBundles = new WeakMap<HostFacts, HostConfigBundle>()
+
+/** The bundle's files that are up to date on disk but not in the host's list of managed files. */
+function findUnrecordedFiles(
+  state: RolloutState,
+  facts: ReadonlyMap<string, HostFacts>,
+  fact: HostFacts,
+  bundle: HostConfigBundle,
+  live: Readonly<Record<string, number>>,
+): readonly DesiredFile[] {
+  return bundle.parts.flatMap(({ files }) =>
+    files.flatMap((file) => {
+      const managedFile = fact.managed.find(({ path }) => path === file.path)
+      if (managedFile?.renderHash === file.renderHash && managedFile.intact === 'yes') return []
+      // The file contents of a skipped host are not rendered.
+      if (!Object.hasOwn(state.target.contents, file.content)) return []
+      const upToDateFile = isCoManagedFile(file)
+        ? undefined
+        : state.upToDateFiles[fact.host]?.find((entry) => entry.file.path === file.path)
+      // A step on another node may have rewritten a file in /etc/pve since the plan decided to keep it.
+      if (upToDateFile !== undefined && isFileUpToDate(fact, upToDateFile)) return [upToDateFile]
+      const wanted = buildDesiredFile(
+        state.target,
+        file,
+        state.secrets,
+        live,
+        currentCoManagedFileOnHost(facts, fact.host, file),
+      )
+      return isFileUpToDate(fact, wanted) ? [wanted] : []
+    }),
+  )
+}
+
+/**
+ * Keeps the saved file versions (generations) of this run and the previous run, so that the files replaced by the last
+ * deployment can always be inspected.
+ */
+async function pruneOldGenerations(session: Session, host: string, { generations }: HostFacts): Promise<void> {
+  const names = generations.map(({ name }) => name)
+  const current = formatConfigGenerationName(session.fence, 0, false)
+  const last = names.findLast((name) => fencePrefix(name) !== fencePrefix(current))
+  const keep = names.filter(
+    (name) =>
+      fencePrefix(name) === fencePrefix(current) || (last !== undefined && fencePrefix(name) === fencePrefix(last)),
+  )
+  await pruneOldFileGenerations(session, host, { keep: [...keep, current] })
+}
+
+/** Extracts the fencing number from a generation's name. The number identifies the run that created the generation. */
+function fencePrefix(generation: string): string {
+  return generation.slice(0, 6)
+}

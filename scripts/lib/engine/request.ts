@@ -1,0 +1,135 @@
+/** The options and dependencies of a deployment. */
+import type { Id, PerHost, Renderer } from '../../../renderers/renderer.ts'
+import type { SecretValueProvider } from '../bundle/fill-placeholders.ts'
+import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
+import type { Clock } from '../clock.ts'
+import type { DeployEventListener } from '../hosts/event.ts'
+import type { UnfinishedDeployment } from './outcome.ts'
+import type { StopConditions } from '../hosts/stop.ts'
+import type { SshHostConnector } from '../ssh/remote.ts'
+import type { HostSelection } from '../hosts/host-selection.ts'
+
+/** Once the run has to stop, no step starts, not even to roll back earlier steps. */
+export interface DeployRequest extends HostSelection, StopConditions {
+  readonly renderers: readonly Renderer[]
+  /** Null if the secrets cannot be read, which is allowed only in a dry run. */
+  readonly secrets: SecretValueProvider | null
+  /** The commit that the target was rendered from, if any. */
+  readonly commit: string | null
+  /** If false, this is a dry run that writes nothing on any host. */
+  readonly apply: boolean
+  /** Hosts to treat as lost. */
+  readonly without: readonly string[]
+  /** Allows overwriting files that existed before quorate managed them. */
+  readonly adopt: boolean
+  /** Manually edited files that may be overwritten, as "host:path". */
+  readonly override: readonly string[]
+  readonly acceptOutage: readonly Id[]
+  /** The names of Ceph's health checks that do not stop this run. */
+  readonly acceptCephCheck?: readonly string[]
+  /** Whether the user asked for a commit that precedes those on the hosts. Ceph's gate then only warns. */
+  isRollback?(hostCommits: readonly string[]): Promise<boolean>
+  /**
+   * The data losses that the user accepts, such as "backups@110", "storage@tank" or "settings@pve4". Rehearsals use
+   * "all".
+   */
+  readonly acceptLoss?: readonly string[] | 'all'
+  /**
+   * Do not restart guests, and report the changes that wait for a restart. By default a guest is restarted if a change
+   * requires it.
+   */
+  readonly postponeRestarts?: boolean
+  /**
+   * Migrate and rename guests in Proxmox VE to match the lab. Absent for rehearsal hosts, whose guests cannot migrate.
+   */
+  readonly relocatesGuests?: boolean
+  /** Guests whose disks change are backed up before the first step. */
+  readonly backupFirst?: boolean
+  /** Guests that are created empty even if they are lost, or may have backups. */
+  readonly createEmpty?: readonly string[]
+  /** The commit that last reached all hosts, as far as this clone knows. */
+  readonly deployedCommit?: string | null
+  /** The VMIDs of the guests in the commit that last reached all hosts. */
+  readonly deployedVmids?: readonly number[]
+  /** The VMIDs of guests that have yet to be restored, besides those that the cluster has recorded. */
+  readonly unrestoredVmids?: readonly number[]
+  /** Key pairs, generated on the hosts, that are allowed to differ from the ones last deployed. */
+  readonly acceptKey: readonly Id[]
+  /** After a failure, keep the earlier steps instead of rolling them back. */
+  readonly keep: boolean
+  /**
+   * A node that will be removed from the cluster just before this deployment, but that the other nodes still count as a
+   * member. For dry runs only.
+   */
+  readonly removedNode?: string
+  /**
+   * A replacement server that will get the quorum device's certificates from the other nodes. The node in `removedNode` is
+   * also assumed to get them.
+   */
+  readonly replacementNode?: string
+  /** The command that runs this deployment, if it is not `deploy`. Advice omits the options that it lacks. */
+  readonly outerCommand?: 'restore' | 'rebuild' | 'replace'
+  /** Why that command has added hosts to `without`. The others there were named by the user. */
+  readonly skipReasons?: PerHost<string>
+  /** The digest of the reviewed rollout. Any other rollout is refused. Null if there was no review. */
+  readonly reviewed: string | null
+  /** The hosts' SSH routes before this deployment. Needed if an address is about to change. */
+  readonly previousRoutes?: PerHost<SshRoute>
+  /**
+   * Hosts that had managed files before this deployment. A guest whose last file is removed must be contacted once
+   * more.
+   */
+  readonly hostsWithManagedFiles?: readonly string[]
+  /** Hosts that are deployed last. */
+  readonly deployLast: readonly string[]
+  /** The hosts in `deployLast` that this process runs on or connects through. */
+  readonly deployerHosts?: readonly string[]
+  readonly connect: SshHostConnector
+  readonly clock: Clock
+  readonly report: DeployEventListener
+  /**
+   * Set if the commit is held should it repeat a failed step. `rendering` is the whole lab, as `renderCommit` would
+   * return it. Absent if the user chose the revision explicitly.
+   */
+  readonly hold?: Omit<UnfinishedDeployment, 'unfinished'> & { readonly rendering: LabRendering }
+  /**
+   * Whether a host's commit (full hash) is an ancestor of the commit being deployed. Absent if the user chose the
+   * revision explicitly, because the user may want an older one.
+   */
+  isInHistory?(commit: string): Promise<boolean>
+  /** Whether a host's commit is neither an ancestor nor a descendant of the one being deployed, as after a squash merge. */
+  isOnOtherBranch?(commit: string): Promise<boolean>
+  /** In a shallow clone, `isInHistory` is false for the older commits too. */
+  isShallowClone?(): Promise<boolean>
+  /**
+   * Renders the lab at a host's commit (full hash), using the running quorate release. Returns null if that fails.
+   * Absent outside a repository.
+   */
+  renderCommit?(commit: string): Promise<LabRendering | null>
+  /** Called before the first write to a host. Not called if nothing has to be written. */
+  onFirstWrite?(): Promise<void>
+  /**
+   * `owner` and `run` say who is deploying and where to find the run, for anyone who finds the lease taken. `token` is
+   * a random value unique to this run.
+   */
+  readonly owner: string
+  readonly run: string
+  readonly token: string
+  /**
+   * The lease duration (default 60). After a killed run, the next one waits for this long, and until the rollback timers
+   * have fired.
+   */
+  readonly leaseSeconds?: number
+}
+
+/** The strictest options: deploy to all hosts, accept no outage and overwrite no unmanaged or edited file. */
+export const defaultDeployOptions = {
+  only: [],
+  without: [],
+  adopt: false,
+  override: [],
+  acceptOutage: [],
+  acceptKey: [],
+  keep: false,
+  reviewed: null,
+} as const satisfies Partial<DeployRequest>

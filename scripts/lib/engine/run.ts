@@ -1,0 +1,105 @@
+/** The state of a deployment run: its request, its SSH session and its progress. */
+import type { Rollout } from '../rollout/rollout.ts'
+
+import type { CephReading } from '../proxmox/ceph/read-cluster.ts'
+import { openMultiHostSshSession } from '../hosts/session.ts'
+import { collectChecks, type CollectedChecks } from '../hosts/operations/checks.ts'
+import type { OperationDescription } from '../hosts/operations/operation.ts'
+import { createOperationRunner, type OperationRunner } from '../hosts/operations/runner.ts'
+import type { DeployOutcome } from './outcome.ts'
+import type { PackageInstallResult } from '../hosts/packages/install-packages.ts'
+import type { StoppedGuestWithChanges } from '../proxmox/guests/pending-changes.ts'
+import type { DeployRequest } from './request.ts'
+import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
+import type { AdoptedExistingFile } from '../hosts/state/adopted.ts'
+import type { ManualFileEditDiff } from '../hosts/state/manual-edits.ts'
+import type { HostFacts } from '../hosts/state/facts.ts'
+import type { RolloutStepResult } from './step/step-result.ts'
+import type { RolloutStepContext } from './step/context.ts'
+import { refuseIfStopped } from '../hosts/stop.ts'
+
+export interface DeploymentRun extends DeployRequest, RolloutStepContext {
+  readonly progress: DeploymentRunProgress
+}
+
+/** A run that holds the lease and may write to the hosts. */
+export interface LockedDeploymentRun extends DeploymentRun {
+  /** The hosts' facts, read after all other runs were locked out. */
+  readonly facts: ReadonlyMap<string, HostFacts>
+  /** Reads the hosts' facts again. Throws a FailureError if the run must not continue. */
+  inspectHosts(): Promise<ReadonlyMap<string, HostFacts>>
+  /** Renews the lease. Throws a FailureError (exit 5) if another run holds it. */
+  keepLease(): Promise<void>
+  release(): Promise<void>
+  /** Raises the fencing number on a host that was added during the run, so that the host rejects older runs. */
+  raiseFence(host: string): Promise<void>
+}
+
+/** The parts of a run that its outcome depends on. */
+export type DeploymentOutcomeInput = Pick<
+  DeploymentRun,
+  'target' | 'commit' | 'apply' | 'only' | 'without' | 'skipReasons' | 'progress'
+>
+
+export interface DeploymentRunProgress {
+  facts: ReadonlyMap<string, HostFacts>
+  rollout: Rollout | null
+  readonly checks: CollectedChecks
+  readonly operations: OperationRunner
+  /** Files that were on the hosts before quorate managed them, and that are left unchanged. */
+  adopted?: readonly AdoptedExistingFile[]
+  /** Edited or unmanaged files that block the run, because quorate must not overwrite them. */
+  edits?: readonly ManualFileEditDiff[]
+  /** What Ceph reported before the first step. */
+  ceph?: CephReading
+  /** The run deploys an earlier commit. Determined only if nodes run Ceph. */
+  isRollback?: boolean
+  /** The findings of the checks. */
+  notices?: Pick<DeployOutcome, 'warnings' | 'snippets' | 'held'>
+  /** By host, the units that were made to start at boot outside of a step, or would be in a dry run. */
+  repairedUnits?: Map<string, readonly string[]>
+  /** Set if a node is in maintenance. `skipped` includes it. It is declared lost if --without names it. */
+  maintenance?: { readonly node: string; readonly skipped: readonly string[]; readonly isDeclaredLost: boolean }
+  /** The guests that are stopped on purpose, which the run passes over. */
+  stoppedGuests?: ReadonlyMap<string, StoppedGuestWithChanges>
+  /** The guests that this run keeps out of the lab's backup jobs. */
+  heldVmids?: readonly number[]
+  /** The guests that were shut down for the restart of their storage server, and started again. */
+  restartedDependants?: Set<string>
+  /** By guest, the migration or new name that waits for a restart. */
+  postponedRelocations?: Map<string, string>
+  /** The packages that this run has installed. */
+  readonly installed: PackageInstallResult[]
+  /** The result of each step, by step id. */
+  readonly stepResults: Map<number, RolloutStepResult>
+  /** The rollback result of each confirmed step, by step id. */
+  readonly rollbackResults: Map<number, 'reverted' | 'unknown'>
+  /** The hosts on which quorate updated its own records outside of a rollout step. */
+  readonly recorded: Set<string>
+}
+
+/** Hosts are connected on first use. The caller must close the run's session. */
+export function createDeploymentRun(request: DeployRequest): DeploymentRun {
+  const { connect, target, previousRoutes = {}, token, clock } = request
+  return {
+    ...request,
+    session: openMultiHostSshSession(connect, mergeOldAndNewSshRoutes(target, previousRoutes), token, clock),
+    progress: {
+      facts: new Map(),
+      rollout: null,
+      checks: collectChecks(),
+      operations: createOperationRunner((operation) => {
+        if (!isWindingUp(operation)) refuseIfStopped(request, `${operation.title} (${operation.subject})`)
+      }),
+      stepResults: new Map(),
+      rollbackResults: new Map(),
+      recorded: new Set(),
+      installed: [],
+    },
+  }
+}
+
+/** These operations run even after a stop, because they start guests again or record what the steps have done. */
+function isWindingUp({ when, isRoutine }: OperationDescription): boolean {
+  return when === 'after-step' || when === 'after-rollback' || (when === 'after-rollout' && isRoutine === true)
+}

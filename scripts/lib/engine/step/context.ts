@@ -1,0 +1,20 @@
+/** The dependencies that every phase of a step uses. */
+import type { Session } from '../../hosts/session.ts'
+import type { CephStepGuard } from '../../proxmox/ceph/step-guard.ts'
+import type { Clock } from '../../clock.ts'
+import type { DeployEventListener } from '../../hosts/event.ts'
+
+export interface RolloutStepContext {
+  readonly session: Session
+  readonly clock: Clock
+  readonly report: DeployEventListener
+  /**
+   * Called when everything that a step changed is healthy, and only the soak (the wait that shows it stays healthy)
+   * remains.
+   */
+  readonly onSoakStart?: () => void
+  /** Set for a step that touches a Ceph member's network or firewall. */
+  readonly ceph?: CephStepGuard
+  /** Set while a step is rolled back: the duration of its timer, and of its actions without the timeout factor. */
+  readonly timer?: { readonly seconds: number; readonly actionSeconds: number }
+}

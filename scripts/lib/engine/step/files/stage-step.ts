@@ -1,0 +1,52 @@
+/** Uploads, validates and discards a step's files on all its hosts, without activating them. */
+import { FailureError } from '../../../failure.ts'
+import { mapConcurrently } from '../../../map-concurrently.ts'
+import { HostRefusedCallError } from '../../../hosts/host-refusal.ts'
+import type { PreparedRolloutStep } from '../job.ts'
+import { uploadAndStageHostFiles } from '../../../hosts/client/stage.ts'
+import { validateStagedFiles, type StagedFileValidationResult } from './validate.ts'
+import { type HostFileGenerationRef, discardStagedGeneration } from '../../../hosts/client/generation.ts'
+import type { RolloutStepContext } from '../context.ts'
+
+export async function stageStepFiles({ session }: RolloutStepContext, { stages }: PreparedRolloutStep): Promise<void> {
+  await mapConcurrently(stages, (hostStage) => uploadAndStageHostFiles(session, hostStage))
+}
+
+/** Throws a FailureError if a host rejects the files. */
+export async function validateStepFilesOnAllHosts(
+  { session }: RolloutStepContext,
+  { stages, checks }: PreparedRolloutStep,
+): Promise<StagedFileValidationResult> {
+  const results = await mapConcurrently(stages, ({ host, generation }) =>
+    validateStagedFiles(session, host, generation, checks[host] ?? []),
+  )
+  return {
+    atRealPaths: results.every(({ atRealPaths }) => atRealPaths),
+    passed: [...new Set(results.flatMap(({ passed }) => passed))],
+    warnings: [...new Set(results.flatMap(({ warnings }) => warnings))],
+  }
+}
+
+/** Files that cannot be removed now are removed by the next run. */
+export async function discardStagedFiles(
+  context: RolloutStepContext,
+  stages: readonly HostFileGenerationRef[],
+): Promise<void> {
+  await mapConcurrently(stages, (staged) => discardOnHost(context, staged))
+}
+
+async function discardOnHost(
+  { session }: RolloutStepContext,
+  { host, generation }: HostFileGenerationRef,
+): Promise<void> {
+  for (const isLast of [false, true]) {
+    try {
+      await discardStagedGeneration(session, { host, generation })
+      return
+    } catch (error) {
+      if (!(error instanceof FailureError)) throw error
+      if (isLast || error instanceof HostRefusedCallError) return
+      session.reconnect(host)
+    }
+  }
+}

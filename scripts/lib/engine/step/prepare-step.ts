@@ -1,0 +1,83 @@
+/** Takes a step through the phases that change nothing: staged, validated and gated. */
+import { FailureError } from '../../failure.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { preserveVmSshHostKeys } from './changed-guests.ts'
+import { isConcurrentWriteError } from './files/concurrent-writes.ts'
+import { findWorkingPeerLogins, type PeerLogin } from './access/peer-logins.ts'
+import {
+  computeDeadlineDisarmingHaIfNeeded,
+  type HaDisarmWindow,
+  type StepDeadlineAndSoakSeconds,
+} from './proxmox-ha/disarm.ts'
+import { assertStepSafeToStart, UnhealthyAvailabilityGroupError } from './quorum-gate.ts'
+import { validateStepFilesOnAllHosts, discardStagedFiles, stageStepFiles } from './files/stage-step.ts'
+import { sshEndpointsRequiredAfterStep, type RequiredSshEndpoints } from './verify-ssh-access.ts'
+import type { RolloutStepContext } from './context.ts'
+import { type PreparedRolloutStep, stepNumbersForProgressEvents } from './job.ts'
+import type { RolloutStepResult } from './step-result.ts'
+import { describeGateHealth, formatFileCount, formatGroupNames, reportPhase } from './report-phase.ts'
+
+export interface PreparedStep extends StepDeadlineAndSoakSeconds {
+  readonly endpoints: RequiredSshEndpoints
+  readonly peerLogins: readonly PeerLogin[]
+}
+
+export async function prepareStep(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  ha: HaDisarmWindow,
+): Promise<PreparedStep> {
+  const { session } = context
+  if (job.validation === undefined) await stageStepFiles(context, job)
+  reportPhase(context, job, 'staged', formatFileCount(job))
+  const { atRealPaths, passed, warnings } = job.validation ?? (await validateStepFilesOnAllHosts(context, job))
+  for (const detail of warnings) context.report({ kind: 'warning', detail })
+  if (passed.length > 0) {
+    const onCopy = atRealPaths ? '' : ' (checked on a copy, because the host does not allow mounts)'
+    reportPhase(context, job, 'validated', `${passed.join(', ')}${onCopy}`)
+  }
+  // Test the endpoints before the health gate, because an unreachable address takes long to time out and the gate's
+  // results must be fresh.
+  const endpoints = await sshEndpointsRequiredAfterStep(session, job.step)
+  const peerLogins = await findWorkingPeerLogins(session, job.nodesWithPeers)
+  await mapConcurrently(job.reconfiguredVms, (vm) => preserveVmSshHostKeys(context, vm))
+  // Ceph comes first, because its gate may wait for minutes.
+  const cephSummary = (await context.ceph?.assertMayStart()) ?? []
+  await assertStepSafeToStart(context, job)
+  const groupSummary =
+    job.gateHealthChecks.length === 0 ? [] : `${formatGroupNames(job.gateHealthChecks)} ${describeGateHealth(job)}`
+  reportPhase(context, job, 'gated', [groupSummary, cephSummary].flat().join('; ') || 'no group is affected')
+  const time = await computeDeadlineDisarmingHaIfNeeded(context, job, ha)
+  // Checks the gate again, because disarming HA may have taken a minute.
+  if (ha.isOpen()) await context.ceph?.assertMayStart()
+  if (ha.isOpen()) await assertStepSafeToStart(context, job)
+  ha.refuseLate()
+  return { ...time, endpoints, peerLogins }
+}
+
+export async function abortBeforeActivation(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  error: unknown,
+): Promise<RolloutStepResult> {
+  const why = error instanceof FailureError ? error.failure.what : `quorate failed: ${String(error)}`
+  context.report({
+    kind: 'failed',
+    ...stepNumbersForProgressEvents(job),
+    hosts: job.stages.map(({ host }) => host),
+    why,
+  })
+  await discardStagedFiles(context, job.stages)
+  if (!(error instanceof FailureError)) throw error
+  const hadConcurrentWrite = isConcurrentWriteError(error)
+  const faults = error instanceof UnhealthyAvailabilityGroupError ? error.faults : []
+  return {
+    kind: 'not-started',
+    code: error.failure.code,
+    why,
+    faults,
+    exit: error.exit,
+    next: error.failure.next,
+    hadConcurrentWrite,
+  }
+}

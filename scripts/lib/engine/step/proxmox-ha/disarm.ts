@@ -1,0 +1,289 @@
+/**
+ * Disarms HA for a step that takes so long that the watchdog could reset a node first. Rearms HA whatever the step's
+ * result.
+ */
+import { cephReturnSeconds } from '../../../proxmox/ceph/step-guard.ts'
+import { FailureError, type Failure } from '../../../failure.ts'
+import type { FailureCode } from '../../../failure-codes.ts'
+import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
+import { mapConcurrently } from '../../../map-concurrently.ts'
+import { rearmHa, haStillDisarmedFailure } from './rearm.ts'
+import { pruneCheckSeconds } from '../../../proxmox/cluster/config/prune-check.ts'
+import { estimatePveApiReadBackSeconds } from '../../../proxmox/cluster/config/api-read-back.ts'
+import { estimateGuestReconfigureSeconds } from '../../../hosts/state/guest-options.ts'
+import {
+  haDeadlineSeconds,
+  computeStepRollbackDeadline,
+  isQuorumAtRisk,
+  type StepRollbackDeadline,
+} from '../deadline.ts'
+import { hostsWithActiveWatchdog, readCurrentHaStates, type HostHaState } from './read-state.ts'
+import { HostRefusedCallError } from '../../../hosts/host-refusal.ts'
+import { type PreparedRolloutStep, stepNumbersForProgressEvents } from '../job.ts'
+import type { RolloutStepResult, HaRearmResult } from '../step-result.ts'
+import type { RolloutStepContext } from '../context.ts'
+import type { RunFailureWithExitCode } from '../../outcome.ts'
+import { cancelHaRearm, requestHaDisarm, scheduleHaRearm } from '../../../hosts/client/proxmox-ha.ts'
+import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
+import { ifOnlyTooSlow, raiseTimeoutFactor } from '../../../ssh/too-slow.ts'
+import { stepTimeoutFactor } from '../slow-step.ts'
+import { disarmAnyHaVersionAdvice, disarmHaAdvice, stopHaServicesAdvice } from '../../../proxmox/disarm-advice.ts'
+import { pollUntil } from '../../../hosts/poll-until.ts'
+
+/** How long the step may stay unconfirmed, and for how much of that time the groups must stay stable. In seconds. */
+export type StepDeadlineAndSoakSeconds = Pick<
+  Extract<StepRollbackDeadline, { readonly kind: 'armed' }>,
+  'seconds' | 'soakSeconds'
+> & {
+  /** The timer is as long as the HA watchdog allows, so no setting lengthens it. */
+  readonly isAtHaLimit?: boolean
+}
+
+export interface HaDisarmWindow {
+  /**
+   * Disarms HA for a step that takes `seconds` and would otherwise be refused because of `why`. Throws a FailureError
+   * if HA stays armed.
+   */
+  open(facts: readonly HostHaState[], why: string, seconds: number): Promise<void>
+  isOpen(): boolean
+  /** Throws a FailureError if so much time has passed that HA could be rearmed in the middle of the step. */
+  refuseLate(): void
+}
+
+/**
+ * Each node's resource manager needs one 10 s cycle to see the request, and the master needs another to see that all
+ * have (PVE/HA/Manager.pm, handle_disarm).
+ */
+const disarmTimeoutSeconds = 60
+/** The time for scheduling the rearm, disarming, and checking the gate afterwards. */
+const leadSeconds = disarmTimeoutSeconds + 90
+/** The time for arming the rollback timers and for a rollback after the deadline, in addition to the unit actions. */
+const trailSeconds = 90
+const pollIntervalMs = 2000
+
+/** Runs a step, and rearms HA if the step disarmed it, even if the step throws. */
+export async function withHaDisarmWindow(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  execute: (ha: HaDisarmWindow) => Promise<RolloutStepResult>,
+): Promise<RolloutStepResult> {
+  const window = createDisarmWindow(context, job)
+  let result: RolloutStepResult
+  try {
+    result = await execute(window)
+  } catch (error) {
+    await window.close()
+    throw error
+  }
+  const ha = await window.close()
+  return ha === null ? result : { ...result, ha }
+}
+
+/**
+ * Returns the step's deadline and soak time. If the step is too long only because HA is armed, HA is disarmed for it.
+ */
+export async function computeDeadlineDisarmingHaIfNeeded(
+  { session, clock, ceph }: RolloutStepContext,
+  job: PreparedRolloutStep,
+  ha: HaDisarmWindow,
+): Promise<StepDeadlineAndSoakSeconds> {
+  const facts = isQuorumAtRisk(job.step) ? await readCurrentHaStates(session, job.haHosts) : []
+  const options = {
+    healthChecks: [...job.hostHealthChecks, ...job.verifyHealthChecks],
+    pace: clock.pace ?? 1,
+    factor: stepTimeoutFactor(session, job),
+    guestSeconds:
+      estimateGuestReconfigureSeconds(job.sharedWrites) +
+      estimatePveApiReadBackSeconds(job.readBacks) +
+      pruneCheckSeconds * (job.pruneChecks?.length ?? 0),
+    cephSeconds: ceph === undefined ? 0 : cephReturnSeconds,
+    hasOptionalActions: job.stages.some(
+      ({ actionNotes: notes }) => notes !== undefined && notes.retired.length + notes.restored.length > 0,
+    ),
+  }
+  const watchdogHosts = hostsWithActiveWatchdog(facts)
+  const deadline = computeStepRollbackDeadline(job.step, { ...options, watchdogHosts })
+  if (deadline.kind === 'armed')
+    return { ...deadline, isAtHaLimit: watchdogHosts.length > 0 && deadline.seconds === haDeadlineSeconds }
+  const withoutHa = computeStepRollbackDeadline(job.step, { ...options, watchdogHosts: [] })
+  if (withoutHa.kind === 'refused') throw haArmedError('step-too-long', withoutHa.why)
+  refuseUnknownHaState(facts)
+  await ha.open(facts, deadline.why, withoutHa.seconds)
+  return withoutHa
+}
+
+/**
+ * Throws if a node's HA state could not be read. That node may have an active watchdog, but advising the user to disarm
+ * HA could be wrong.
+ */
+function refuseUnknownHaState(facts: readonly HostHaState[]): void {
+  const unknown = facts.filter(({ ha }) => ha === 'unknown')
+  if (unknown.length === 0) return
+  const names = unknown.map(({ host }) => host).join(', ')
+  const reasons = [...new Set(unknown.map(({ why }) => why ?? '"ha-manager status" failed'))]
+  const what = `the HA state on ${names} could not be read (${reasons.join('; ')}), and this step takes too long to run while HA is armed`
+  const next = `deploy again when "ha-manager status" works on ${names}`
+  throw new FailureError({ code: 'ha-state-unknown', what, where: 'gate', now: 'the step was not started', next }, 4)
+}
+
+/**
+ * The exit code and message of a run that leaves HA disarmed. An administrator must check first, whatever the step's
+ * result.
+ */
+export function exitStatusForHaLeftDisarmed(
+  { id }: MergedRolloutStep,
+  runFailure: RunFailureWithExitCode | null,
+  haFailure: Failure,
+): { readonly runFailure: RunFailureWithExitCode; readonly rollbackBlocker: string } {
+  const rollbackBlocker = 'nothing else is changed until HA is known to be armed'
+  if (runFailure === null) {
+    return {
+      runFailure: { failure: { ...haFailure, now: `step ${id} is confirmed; ${haFailure.now}` }, exit: 4 },
+      rollbackBlocker,
+    }
+  }
+  const { what, where, now, next } = runFailure.failure
+  const failure: Failure = {
+    code: haFailure.code,
+    what: `${what}; in addition, ${haFailure.what}`,
+    where,
+    now: `${now}; ${haFailure.now}`,
+    next: `${haFailure.next}; then: ${next}`,
+  }
+  return { runFailure: { failure, exit: 4 }, rollbackBlocker }
+}
+
+function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutStep) {
+  const { session, clock, report } = context
+  const { step, haHosts } = job
+  const name = job.stages[0]?.generation ?? ''
+  const paceAllowance = Math.ceil((clock.pace ?? 1) - 1)
+  const factor = timeoutFactor(session)
+  const [disarmSeconds, rearmLeadSeconds] = [disarmTimeoutSeconds * factor, leadSeconds * factor + paceAllowance]
+  /** When the first host may rearm HA on its own, or null while no rearm is scheduled. */
+  let autoRearmAt: number | null = null
+  let latestStart = 0
+  let isDisarmRequested = false
+  let disarmAdvice = disarmHaAdvice
+
+  const reportHa = (ha: 'disarmed' | 'armed-again', detail: string) =>
+    report({ kind: 'ha', ...stepNumbersForProgressEvents(job), ha, detail })
+
+  /** Schedules the automatic rearm on the hosts. Even if this call fails, a host may have scheduled it. */
+  const scheduleRearm = async (seconds: number) => {
+    autoRearmAt = clock.now() + seconds * 1000
+    await mapConcurrently(haHosts, (host) => scheduleHaRearm(session, host, { step: name, seconds }))
+  }
+
+  /** One host is enough, because the request applies to the whole cluster. */
+  const disarm = async (neededSeconds: number): Promise<string | null> => {
+    const affectedRank = (host: string) => (step.affects.includes(host) ? 1 : 0)
+    const faults: string[] = []
+    for (const host of haHosts.toSorted((a, b) => affectedRank(a) - affectedRank(b))) {
+      try {
+        const error = await requestHaDisarm(session, host, { step: name, neededSeconds })
+        isDisarmRequested = true
+        if (error === null) return null
+        faults.push(`${host}: ${error}`)
+      } catch (error) {
+        if (!(error instanceof FailureError)) throw error
+        // It is unknown whether the host processed the request. Polling the HA state will show.
+        if (!(error instanceof HostRefusedCallError)) {
+          isDisarmRequested = true
+          return null
+        }
+        faults.push(error.failure.what)
+        disarmAdvice = adviseAfter(error)
+      }
+    }
+    return faults.join('; ')
+  }
+
+  /** Returns the hosts on which HA is still not disarmed at the timeout. */
+  const waitUntilDisarmed = (): Promise<readonly HostHaState[]> =>
+    pollUntil(clock, {
+      awaited: 'HA to be disarmed',
+      poll: async () => (await readCurrentHaStates(session, haHosts)).filter(({ ha }) => ha !== 'disarmed'),
+      isDone: ({ length }) => length === 0,
+      deadline: clock.now() + disarmSeconds * 1000,
+      pauseMs: clock.maxPollIntervalMs ?? pollIntervalMs,
+    })
+
+  return {
+    isOpen: () => isDisarmRequested,
+    refuseLate() {
+      if (autoRearmAt !== null && clock.now() > latestStart)
+        throw haArmedError(
+          'step-too-long',
+          'disarming HA took too long, so HA would be rearmed before this step finishes (too slow)',
+          raiseTimeoutFactor,
+        )
+    },
+    async open(facts: readonly HostHaState[], why: string, seconds: number): Promise<void> {
+      if (!facts.every(({ ha, canDisarm }) => ha === 'armed' && canDisarm))
+        throw haArmedError('step-too-long', why, adviseOnArmedHa(facts))
+      latestStart = clock.now() + rearmLeadSeconds * 1000
+      const totalSeconds = rearmLeadSeconds + seconds + (step.maxSeconds + trailSeconds) * factor
+      try {
+        await scheduleRearm(totalSeconds)
+      } catch (error) {
+        if (!(error instanceof FailureError)) throw error
+        throw haArmedError(
+          'ha-disarm-failed',
+          `${why}; HA was not disarmed for the step: ${error.failure.what}`,
+          adviseAfter(error),
+        )
+      }
+      const failed = await disarm(totalSeconds - rearmLeadSeconds + disarmSeconds)
+      if (failed !== null)
+        throw haArmedError('ha-disarm-failed', `${why}; HA could not be disarmed for the step: ${failed}`, disarmAdvice)
+      const notDisarmed = await waitUntilDisarmed()
+      if (notDisarmed.length > 0) {
+        const states = notDisarmed
+          .map(({ host, ha, why: reason }) => `${ha} on ${host}${reason === undefined ? '' : ` (${reason})`}`)
+          .join(', ')
+        throw haArmedError(
+          'ha-disarm-failed',
+          `${why}; quorate tried to disarm HA, but after ${disarmSeconds} s it is still ${states}`,
+          notDisarmed.every(({ ha }) => ha === 'unknown') ? raiseTimeoutFactor : `${disarmHaAdvice}; ${ifOnlyTooSlow}`,
+        )
+      }
+      reportHa(
+        'disarmed',
+        `HA disarmed for this step; ${haHosts.join(', ')} will rearm it automatically in ${totalSeconds} s`,
+      )
+    },
+    /** Returns null if disarming was never requested. */
+    async close(): Promise<HaRearmResult | null> {
+      if (autoRearmAt === null) return null
+      if (!isDisarmRequested) {
+        await mapConcurrently(haHosts, (host) =>
+          cancelHaRearm(session, host, name).catch((error: unknown) => {
+            if (!(error instanceof FailureError)) throw error
+          }),
+        )
+        return null
+      }
+      const why = await rearmHa(context, name, haHosts)
+      if (why === null) {
+        reportHa('armed-again', 'HA rearmed')
+        return { kind: 'armed-again' }
+      }
+      const seconds = Math.max(0, Math.ceil((autoRearmAt - clock.now()) / 1000))
+      return { kind: 'disarmed', failure: haStillDisarmedFailure(why, haHosts, `within ${seconds} s`) }
+    },
+  }
+}
+
+function adviseOnArmedHa(facts: readonly HostHaState[]): string {
+  return facts.some(({ ha, canDisarm }) => ha === 'armed' && !canDisarm) ? stopHaServicesAdvice : disarmHaAdvice
+}
+
+/** A slow node is no reason to disarm HA by hand. */
+function adviseAfter({ failure }: FailureError): string {
+  return failure.code === 'host-too-slow' ? failure.next : disarmHaAdvice
+}
+
+function haArmedError(code: FailureCode, what: string, next = disarmAnyHaVersionAdvice): FailureError {
+  return new FailureError({ code, what, where: 'gate', now: 'the step was not started', next }, 4)
+}

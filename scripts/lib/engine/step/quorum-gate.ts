@@ -1,0 +1,126 @@
+/**
+ * Decides whether a step may start: all its groups must be healthy, and none, especially no quorum, may fall below its
+ * minimum.
+ */
+import { FailureError, type Failure } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import { isProbedGuestGroup } from '../../rollout/probed-guest-groups.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { findReadOnlyPmxcfsNodes } from '../../proxmox/cluster/pmxcfs-read-only.ts'
+import { diagnoseProbeFailures, type ProbeFailureDiagnosis } from '../../hosts/groups/diagnosis.ts'
+import {
+  checkGroupKeepsMinimumMembers,
+  probeAvailabilityGroupHealth,
+  describeUnhealthyGroup,
+  type AvailabilityGroupHealth,
+  type GroupHealthCheckSpec,
+} from '../../hosts/groups/group-health.ts'
+import type { PreparedRolloutStep } from './job.ts'
+import type { RolloutStepContext } from './context.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { pollUntil } from '../../hosts/poll-until.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+
+/** Thrown if a step cannot start because a group is unhealthy. */
+export class UnhealthyAvailabilityGroupError extends FailureError {
+  /** One message for each failed probe, and one for each unhealthy group. */
+  readonly faults: readonly string[]
+
+  constructor({ text, faults }: ProbeFailureDiagnosis) {
+    super(
+      gateFailure(
+        'group-unhealthy',
+        `it is not safe to start: ${text}`,
+        'restore the health of the group, then deploy again',
+      ),
+      4,
+    )
+    this.faults = faults
+  }
+}
+
+/** Probes every member now. Throws a FailureError if the step must not start. */
+export async function assertStepSafeToStart(context: RolloutStepContext, job: PreparedRolloutStep): Promise<void> {
+  const results = await requireHealthyAvailabilityGroups(context, job)
+  await refuseReadOnly(context, job)
+  const belowMinimum = results.flatMap(([spec, health]) => recheckMinimum(spec, health, job) ?? [])
+  if (belowMinimum.length > 0)
+    throw gateError(
+      'group-below-minimum',
+      belowMinimum.join('; '),
+      'bring the missing members back online, then deploy again',
+    )
+}
+
+type GroupResults = readonly (readonly [GroupHealthCheckSpec, AvailabilityGroupHealth])[]
+
+/** The interval between checks while waiting for a transient failure to clear. */
+const pollIntervalMs = 1000
+
+/**
+ * Returns the groups' results once all are healthy, or throws an UnhealthyAvailabilityGroupError. Waits only for
+ * failures that may be transient, such as the loss of one of two links.
+ */
+export async function requireHealthyAvailabilityGroups(
+  { session, clock, report }: RolloutStepContext,
+  { gateHealthChecks, lost }: Pick<PreparedRolloutStep, 'gateHealthChecks' | 'lost'>,
+): Promise<GroupResults> {
+  const toleratedSeconds = (results: GroupResults): number => {
+    const unhealthy = results.filter(([spec, health]) => describeUnhealthyGroup(spec, health, lost) !== null)
+    if (unhealthy.length === 0) return 0
+    return Math.min(...unhealthy.map(([, health]) => health.toleratedSeconds ?? 0)) * timeoutFactor(session)
+  }
+  let since: number | null = null
+  let isReported = false
+  const last = await pollUntil(clock, {
+    awaited: 'the groups to be healthy before the step',
+    async poll() {
+      const results = await mapConcurrently(
+        gateHealthChecks,
+        async (spec) => [spec, await probeAvailabilityGroupHealth(spec, session, lost)] as const,
+      )
+      return { results, problem: diagnoseProbeFailures([], results, lost) }
+    },
+    isDone: ({ problem }) => problem === null,
+    deadline: ({ results }) => (since ??= clock.now()) + toleratedSeconds(results) * 1000,
+    pauseMs: pollIntervalMs,
+    beforePause({ results, problem }) {
+      if (isReported) return
+      const detail = `waiting up to ${toleratedSeconds(results)} s for this to clear: ${problem?.text}`
+      report({ kind: 'waiting', detail })
+      isReported = true
+    },
+  })
+  if (last.problem !== null) throw new UnhealthyAvailabilityGroupError(last.problem)
+  return last.results
+}
+
+async function refuseReadOnly(context: RolloutStepContext, { nodes }: PreparedRolloutStep): Promise<void> {
+  const faults = await findReadOnlyPmxcfsNodes(context, nodes)
+  if (faults.size === 0) return
+  const names = [...faults.keys()]
+  const next = `check "pvecm status" and "systemctl status pve-cluster corosync" on ${names.join(', ')}, then deploy again; or use --without ${names.join(' ')} to continue with the other hosts if that is safe; ${ifOnlyTooSlow}`
+  const reasons = [...faults].map(([node, reason]) => `/etc/pve is not writable on ${node}: ${reason}`)
+  throw gateError('pmxcfs-unavailable', `it is not safe to start: ${reasons.join('; ')}`, next)
+}
+
+/** If members are missing, repeats the planner's minimum check with the members that are actually up. */
+function recheckMinimum(
+  spec: GroupHealthCheckSpec,
+  health: AvailabilityGroupHealth,
+  { lost, step }: PreparedRolloutStep,
+): string | null {
+  const accepted = step.groups.some(({ group, during, needs }) => group === spec.group.id && during < needs)
+  // The preflight checks cover a group of probed guests that the plan does not expect the step to affect.
+  const isUnplanned = isProbedGuestGroup(spec.group) && !step.groups.some(({ group }) => group === spec.group.id)
+  if (accepted || isUnplanned || (lost.size === 0 && step.missing.length === 0)) return null
+  return checkGroupKeepsMinimumMembers(spec, health, step.interrupts)
+}
+
+function gateError(code: FailureCode, what: string, next: string): FailureError {
+  return new FailureError(gateFailure(code, what, next), 4)
+}
+
+function gateFailure(code: FailureCode, what: string, next: string): Failure {
+  return { code, what, where: 'gate', now: 'the step was not started', next }
+}

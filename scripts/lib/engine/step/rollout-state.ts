@@ -1,0 +1,118 @@
+/** The state of one pass through a rollout, either forward or as a rollback. */
+import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
+import type { Rollout, Step } from '../../rollout/rollout.ts'
+import type { IndependentStepSequence } from '../../rollout/ordering/step-sequences.ts'
+import type { PruningPlan } from '../../proxmox/cluster/config/prune-check.ts'
+import type { PveConfigReadBackCheck } from '../../proxmox/cluster/config/api-read-back.ts'
+import type { ClusterMembershipPlan } from '../../proxmox/cluster/plan-membership.ts'
+import type { PerHost, Id } from '../../../../renderers/shared/model/lab.ts'
+import type { HostConfigBundle, LabRendering, SshRoute } from '../../bundle/rendering.ts'
+import type { RunningServicePartsByHost } from '../../hosts/state/running-parts.ts'
+import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
+import type { FileSerialNumber, DesiredFile } from '../../hosts/state/desired-file.ts'
+import type { DeployedCommitRecord, HostFacts } from '../../hosts/state/facts.ts'
+import { isServicePartOfGroupMember } from '../../hosts/state/intermediate-member.ts'
+import type { RolloutProgressLookup } from '../../hosts/groups/rollout-progress.ts'
+import type { CoManagedFileWrite } from './files/co-managed-write.ts'
+
+export interface RolloutState {
+  readonly rollout: Rollout
+  /**
+   * The rollout's steps, split into independent ordered sequences. A slow step in one sequence does not delay
+   * the others.
+   */
+  readonly sequences: readonly IndependentStepSequence[]
+  /**
+   * The Proxmox VE cluster that nodes must join before shared files are written, or null if they are already members.
+   */
+  readonly membershipPlan: ClusterMembershipPlan | null
+  readonly before: PerHost<HostConfigBundle>
+  /**
+   * The state in `before`, plus services that ran before quorate managed their hosts, and the files of lost hosts.
+   * Determines which members are probed for group health.
+   */
+  readonly assumed: PerHost<HostConfigBundle>
+  /** The SSH routes at the last deployed commit, including those of guests without files. */
+  readonly previousRoutes?: PerHost<SshRoute>
+  readonly running: RunningServicePartsByHost
+  readonly target: LabRendering
+  readonly secrets: SecretValueProvider
+  /** The serial numbers that are currently live, by id. */
+  readonly serials: Readonly<Record<Id, number>>
+  /** The files that contain a serial number, by path. */
+  readonly serialPaths: Readonly<Record<string, FileSerialNumber>>
+  /** Each host's facts from before this pass. */
+  readonly facts: ReadonlyMap<string, HostFacts>
+  /** The files that are already correct and only need to be recorded, by host. */
+  readonly upToDateFiles: Readonly<Record<string, readonly DesiredFile[]>>
+  readonly lost: ReadonlySet<string>
+  /**
+   * In a rollback, the location on the host of each file's previous version, by "host:path". Null in a forward rollout.
+   */
+  readonly rollbackSources: ReadonlyMap<string, string> | null
+  /** In a rollback, the files that the confirmed steps stopped managing and left in place, as "host:path". */
+  readonly unmanagedBySteps?: ReadonlySet<string>
+  /** In a rollback, what the confirmed steps wrote to shared files, in order. */
+  readonly sharedWrites?: readonly CoManagedFileWrite[]
+  /** The checks to run through Proxmox VE's API after a step has written one of its files. */
+  readonly readBacks?: readonly PveConfigReadBackCheck[]
+  /** One for each cluster whose backup jobs or storages the run changes, or whose pruning is paused. */
+  readonly pruning?: readonly PruningPlan[]
+  readonly commit: string | null
+  /** By host, the commit that its record keeps while it is between two commits, or after its steps were rolled back. */
+  readonly lastCommits?: PerHost<string>
+  /** The hosts that no step writes to, but whose record of their commit or of a failure would refuse a later commit. */
+  readonly staleRecords?: ReadonlySet<string>
+  readonly confirmedParts: ConfirmedServicePartsByHost
+  /** The deployment's timestamp, in ISO 8601. */
+  readonly deployedAt: string
+}
+
+/** The parts whose step is confirmed, by host. */
+export type ConfirmedServicePartsByHost = ReadonlyMap<string, ReadonlySet<string>>
+
+/** The host's record of what is deployed. `isComplete` says whether all of its steps are confirmed. */
+export function buildDeployedRecord(state: RolloutState, host: string, isComplete: boolean): DeployedCommitRecord {
+  const commit = isComplete ? state.commit : null
+  const lastCommit = commit === null ? state.lastCommits?.[host] : undefined
+  return {
+    commit,
+    ...(lastCommit !== undefined && { lastCommit }),
+    rollout: state.rollout.digest,
+    at: state.deployedAt,
+  }
+}
+
+export function markRolloutStepConfirmed(
+  state: RolloutState,
+  { writes, parts }: Pick<MergedRolloutStep, 'writes' | 'parts'>,
+): RolloutState {
+  const confirmedParts = new Map(state.confirmedParts)
+  for (const { host } of writes) confirmedParts.set(host, new Set([...(confirmedParts.get(host) ?? []), ...parts]))
+  return { ...state, confirmedParts }
+}
+
+export function currentRolloutPosition(state: RolloutState): RolloutProgressLookup {
+  const { confirmedParts } = state
+  const changed = changedServicePartsByHost(state.rollout)
+  const isDone = ({ writes, part }: Step) => writes.every(({ host }) => confirmedParts.get(host)?.has(part) === true)
+  const completed = new Set(state.rollout.waves.flat().flatMap((step) => (isDone(step) ? step.completes : [])))
+  return {
+    before: state.assumed,
+    after: state.target.hosts,
+    newGuests: state.rollout.makes?.map(({ host }) => host) ?? [],
+    isUpdated: (host) => [...(changed.get(host) ?? [])].every((part) => confirmedParts.get(host)?.has(part) === true),
+    isTouched: (host) => (confirmedParts.get(host)?.size ?? 0) > 0,
+    hasChangeStarted: ({ id, host }) =>
+      [...(confirmedParts.get(host) ?? [])].some((part) => isServicePartOfGroupMember(part, id)),
+    isCompleted: (group) => completed.has(group),
+  }
+}
+
+export function changedServicePartsByHost(rollout: Rollout): ReadonlyMap<string, ReadonlySet<string>> {
+  const parts = new Map<string, Set<string>>()
+  for (const step of rollout.waves.flat()) {
+    for (const { host } of step.writes) parts.set(host, (parts.get(host) ?? new Set()).add(step.part))
+  }
+  return parts
+}

@@ -1,0 +1,166 @@
+/** Waits until groups are healthy, and then verifies that they stay healthy for the soak time. */
+import {
+  probeAvailabilityGroupHealth,
+  describeUnhealthyGroup,
+  type GroupHealthCheckSpec,
+} from '../../hosts/groups/group-health.ts'
+import type { Session } from '../../hosts/session.ts'
+import type { RolloutStepContext } from './context.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { doublingPauses, pollUntil } from '../../hosts/poll-until.ts'
+
+export interface HealthSoakRequest {
+  readonly groups: readonly GroupHealthCheckSpec[]
+  readonly lost: ReadonlySet<string>
+  /** The deadline on the run's clock, in milliseconds since the epoch. */
+  readonly until: number
+}
+
+export interface GroupHealthCheckFailure {
+  readonly code: Extract<FailureCode, 'group-unhealthy' | 'group-relapsed' | 'group-unstable'>
+  readonly why: string
+  /** Set if more time would not have helped. */
+  readonly isFinal?: true
+}
+
+/** The message for a group that was healthy and then failed. */
+export function describeGroupUnhealthyAgain(why: string): string {
+  return `did not stay healthy: ${why}`
+}
+
+/** The initial polling interval is short, because most daemons are healthy almost immediately. */
+const firstPauseMs = 250
+const pauseMs = 1000
+/** How long members may still list a peer that is down. Measured: a node drops out 7 s after its VPN is stopped. */
+const failureDetectionMs = 10_000
+/**
+ * The polling interval during a soak. A long interval misses nothing, because even a brief outage changes corosync's
+ * ring ID.
+ */
+const soakPauseMs = 5000
+
+/**
+ * Returns why the groups did not become or stay healthy, or null on success. Each daemon gets its probe's
+ * `withinSeconds` to become healthy. Everything must then stay healthy for the longest soak time of any group. That
+ * wait restarts whenever a value that the members must agree on changes, but not past `request.until`.
+ */
+export async function waitUntilGroupsStayHealthy(
+  { session, clock, onSoakStart }: Omit<RolloutStepContext, 'report'>,
+  request: HealthSoakRequest,
+): Promise<GroupHealthCheckFailure | null> {
+  const limits = request.groups.flatMap(({ members }) =>
+    members.flatMap(({ up, endpoint }) => [endpoint?.bootSeconds ?? 0, ...up.map((probe) => probe.withinSeconds)]),
+  )
+  const factor = timeoutFactor(session, ...request.groups.flatMap(({ members }) => members.map(({ host }) => host)))
+  const timeoutMs = Math.max(0, ...limits) * 1000 * factor
+  const deadline = Math.min(request.until, clock.now() + timeoutMs)
+  let snapshot = await pollUntil(clock, {
+    awaited: 'the changed services to become healthy',
+    poll: () => checkAllGroups(session, request),
+    isDone: ({ why }) => why === null,
+    deadline,
+    pauseMs: doublingPauses(firstPauseMs, clock.maxPollIntervalMs ?? pauseMs),
+  })
+  if (snapshot.why !== null)
+    return { code: 'group-unhealthy', why: snapshot.why, ...(snapshot.isFinal && { isFinal: true }) }
+  onSoakStart?.()
+  let soakMs = longestSoakMs(request, snapshot.finished)
+  let hasChanged = false
+  const firstHealthyAt = clock.now()
+  let stableSince = firstHealthyAt
+  let lastHealthyAt = firstHealthyAt
+  let { agreedValues } = snapshot
+  while (clock.now() < stableSince + soakMs) {
+    await clock.sleep(Math.min(clock.soakPauseMs ?? soakPauseMs, stableSince + soakMs - clock.now()))
+    // The deadline for recovering from a failure since the last check. If the failure may be a late effect of the step,
+    // the daemon gets as long as if the failure had been noticed immediately.
+    const recoveryDeadline =
+      lastHealthyAt < firstHealthyAt + failureDetectionMs
+        ? Math.max(deadline, firstHealthyAt + failureDetectionMs)
+        : lastHealthyAt
+    let noticedAt: number | null = null
+    snapshot = await pollUntil(clock, {
+      awaited: 'the changed services to stay healthy',
+      poll() {
+        if (noticedAt !== null) stableSince = clock.now()
+        return checkAllGroups(session, request)
+      },
+      isDone: ({ why }) => why === null,
+      deadline({ toleratedSeconds }) {
+        noticedAt ??= clock.now()
+        const pauseDeadline = toleratedSeconds === 0 ? 0 : noticedAt + toleratedSeconds * 1000 * factor
+        return Math.min(request.until, Math.max(recoveryDeadline, pauseDeadline))
+      },
+      pauseMs,
+    })
+    if (snapshot.why !== null) return { code: 'group-relapsed', why: describeGroupUnhealthyAgain(snapshot.why) }
+    lastHealthyAt = clock.now()
+    const changed = findChangedValues(agreedValues, snapshot.agreedValues)
+    // A daemon that has restarted gets its full watch, even if it proves its reload.
+    hasChanged ||= changed.length > 0
+    soakMs = longestSoakMs(request, hasChanged ? new Set() : snapshot.finished)
+    if (changed.length === 0) continue
+    // Members may notice an outage several seconds late and only then form a new corosync ring, which restarts the soak
+    // time.
+    if (clock.now() > request.until)
+      return {
+        code: 'group-unstable',
+        why: `not stable: ${changed.join(', ')} changed during the soak time of ${soakMs / 1000} s`,
+      }
+    stableSince = clock.now()
+    agreedValues = snapshot.agreedValues
+  }
+  return null
+}
+
+function longestSoakMs({ groups }: HealthSoakRequest, finished: HealthSnapshot['finished']): number {
+  return Math.max(0, ...groups.flatMap((spec) => (finished.has(spec) ? [] : [spec.group.soakSeconds]))) * 1000
+}
+
+interface HealthSnapshot {
+  /** Why something is unhealthy, or null if everything is healthy. */
+  readonly why: string | null
+  readonly isFinal: boolean
+  /** How long the failure in `why` may be tolerated. */
+  readonly toleratedSeconds: number
+  /** The values that all members must agree on and that must stay stable, keyed by their description. */
+  readonly agreedValues: ReadonlyMap<string, string>
+  /** The health checks that need no further monitoring. */
+  readonly finished: ReadonlySet<GroupHealthCheckSpec>
+}
+
+/** Checks all groups concurrently, so that each host is called only once. */
+async function checkAllGroups(session: Session, { groups, lost }: HealthSoakRequest): Promise<HealthSnapshot> {
+  const results = await Promise.all(
+    groups.map(async (spec) => ({ view: spec, health: await probeAvailabilityGroupHealth(spec, session, lost) })),
+  )
+  const unhealthy = results.flatMap(({ view, health }) => {
+    const why = describeUnhealthyGroup(view, health, lost)
+    return why === null ? [] : [{ why, pauses: health.toleratedSeconds ?? 0 }]
+  })
+  const reasons = unhealthy.map(({ why }) => why)
+  const toleratedSeconds = Math.min(...unhealthy.map(({ pauses }) => pauses))
+  const agreedValues = new Map(
+    results.flatMap(({ view, health }) =>
+      [...health.agreedValues].map(([title, picked]) => [`${title} of ${view.group.id}`, picked] as const),
+    ),
+  )
+  const finished = results.flatMap(({ view, health }) =>
+    view.isFinished?.(health.agreedValues, health.passedOptionalProbes) === true ? [view] : [],
+  )
+  return {
+    why: reasons.length === 0 ? null : reasons.join('; '),
+    isFinal: results.some(({ health }) => health.hasFinalFailure === true),
+    toleratedSeconds,
+    agreedValues,
+    finished: new Set(finished),
+  }
+}
+
+function findChangedValues(
+  previous: HealthSnapshot['agreedValues'],
+  current: HealthSnapshot['agreedValues'],
+): readonly string[] {
+  return [...current].flatMap(([title, picked]) => (previous.get(title) === picked ? [] : [title]))
+}

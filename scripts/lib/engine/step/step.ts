@@ -1,0 +1,239 @@
+/**
+ * Runs one step through its phases: staged, validated, gated, armed, activated, probed, and then confirmed or rolled
+ * back.
+ */
+import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import { omitUnitChecks } from '../../hosts/groups/host-health.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { verifyConfigThroughPveApi } from '../../proxmox/cluster/config/api-read-back.ts'
+import { adviseOnPveConfigProblems } from '../../proxmox/cluster/config/config-files.ts'
+import { findLossesToPruning } from '../../proxmox/cluster/config/prune-check.ts'
+import { restartFailedGuestUnits, stoppedGuestNames } from './changed-guests.ts'
+import { isConcurrentWriteError, detectOverwrittenConfigEntries } from './files/concurrent-writes.ts'
+import { confirmStepOnHost } from './confirm.ts'
+import { secondsReservedForStepConfirm } from './deadline.ts'
+import { withHaDisarmWindow, type HaDisarmWindow } from './proxmox-ha/disarm.ts'
+import { activateLockstepChange, confirmLockstepChange, chooseLockstepLeader } from './lockstep.ts'
+import { armStepRollbackTimers } from './rollback-timers.ts'
+import { rollBackStepOnAllHosts } from './roll-back-step.ts'
+import { rollBackLockstepChange } from './roll-back-lockstep.ts'
+import { HostRefusedCallError } from '../../hosts/host-refusal.ts'
+import type { RolloutStepContext } from './context.ts'
+import { type PreparedRolloutStep, stepNumbersForProgressEvents } from './job.ts'
+import type { HostActionFailure, RolloutStepResult } from './step-result.ts'
+import { activateStagedGeneration, type GuestChangeAwaitingRestart } from '../../hosts/client/generation.ts'
+import { describeGuestChangeNeedingRestart } from '../../hosts/state/guest-options.ts'
+import { adviseOnSlowStep } from './slow-step.ts'
+import { describeActions, formatGroupNames, reportPhase } from './report-phase.ts'
+import { abortBeforeActivation, prepareStep, type PreparedStep } from './prepare-step.ts'
+import { detectLockout, verifyHealth } from './verify-step.ts'
+
+/**
+ * Applies a step completely or leaves no trace of it. Host failures never throw. An internal error is rethrown only
+ * after the step has been rolled back.
+ */
+export function executeRolloutStep(context: RolloutStepContext, job: PreparedRolloutStep): Promise<RolloutStepResult> {
+  return withHaDisarmWindow(context, job, (ha) => runPhases(context, job, ha))
+}
+
+async function runPhases(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  ha: HaDisarmWindow,
+): Promise<RolloutStepResult> {
+  const { session, clock } = context
+  const { lockstep } = job.step
+  const hosts = job.stages.map(({ host }) => host)
+  let ready: PreparedStep
+  try {
+    ready = await prepareStep(context, job, ha)
+  } catch (error) {
+    return abortBeforeActivation(context, job, error)
+  }
+  const { seconds, soakSeconds, endpoints, peerLogins } = ready
+  const armedAt = new Date(clock.now()).toISOString()
+  const until = clock.now() + seconds * 1000
+  let phase: 'arming' | 'activating' | 'probing' = 'arming'
+  let isLate = false
+  let isFinal = false
+  let rebooted: readonly string[] = []
+  const rollBack = async (
+    code: FailureCode,
+    reason: string,
+    failures: readonly string[] = [],
+    hadConcurrentWrite = false,
+  ): Promise<Extract<RolloutStepResult, { readonly kind: 'undone' }>> => {
+    const why = adviseOnSlowStep(reason, {
+      code,
+      parts: job.step.parts,
+      phase,
+      seconds,
+      isLate,
+      isFinal,
+      isAtHaLimit: ready.isAtHaLimit === true,
+    })
+    context.report({ kind: 'failed', ...stepNumbersForProgressEvents(job), hosts, why })
+    const timed = { ...context, timer: { seconds, actionSeconds: job.step.maxSeconds } }
+    const rollback =
+      lockstep === undefined
+        ? rollBackStepOnAllHosts(timed, job, until)
+        : rollBackLockstepChange(timed, job, lockstep, until)
+    const reverted = await rollback
+    for (const { host } of job.guests) session.reconnect(host)
+    return { kind: 'undone', code, why, faults: failures, armedAt, hosts: reverted, hadConcurrentWrite, rebooted }
+  }
+  try {
+    return await runArmedPhases()
+  } catch (error) {
+    const why = error instanceof FailureError ? error.failure.what : `quorate failed: ${String(error)}`
+    isLate ||= error instanceof HostRefusedCallError && error.reason === 'overtaken'
+    const result = await rollBack(
+      error instanceof FailureError ? error.failure.code : 'internal-error',
+      why,
+      [],
+      isConcurrentWriteError(error),
+    )
+    if (error instanceof FailureError) return result
+    throw error
+  }
+
+  async function runArmedPhases(): Promise<RolloutStepResult> {
+    await armStepRollbackTimers(context, job, seconds)
+    reportPhase(context, job, 'armed', `${seconds} s`)
+    phase = 'activating'
+    const { disconnected, stopped, failures, idleUnits, pendingGuestChanges } = await activateStep(
+      context,
+      job,
+      seconds,
+    )
+    rebooted = job.step.restarts?.filter((guest) => !stopped.includes(guest)) ?? []
+    phase = 'probing'
+    isLate = clock.now() >= until
+    reportPhase(
+      context,
+      job,
+      'activated',
+      disconnected.length === 0
+        ? describeActions(job)
+        : `${describeActions(job)}; the connection to ${disconnected.join(', ')} was lost in the process`,
+    )
+    // Reconnects, because existing connections may survive a change that blocks new ones.
+    for (const host of job.step.affects) session.reconnect(host, listOpenedEndpoints(job, host))
+    const running = job.guests.filter(({ host }) => !stopped.includes(host))
+    for (const { host, newEndpoints } of running) session.reconnect(host, newEndpoints)
+    await mapConcurrently(running, (guest) => restartFailedGuestUnits(session, guest))
+    const runningHostChecks = job.hostHealthChecks
+      .filter(({ group }) => !stopped.includes(group.id))
+      .map((spec) => omitUnitChecks(spec, idleUnits.get(spec.group.id) ?? []))
+    const checks = [
+      verifyHealth(context, { ...job, hostHealthChecks: runningHostChecks }, until, soakSeconds),
+      detectLockout(context, endpoints, until, peerLogins),
+    ]
+    const newAddresses = running.map(({ host, newEndpoints }) => ({ host, endpoints: newEndpoints }))
+    const problem =
+      (await mapConcurrently(checks, (found) => found)).find((found) => found !== null) ??
+      (await detectLockout(context, newAddresses, until))
+    isFinal = problem?.isFinal === true
+    if (problem !== null) return rollBack(problem.code, problem.text, problem.faults)
+    const cephProblem = (await context.ceph?.waitUntilRecovered(until - secondsReservedForStepConfirm * 1000)) ?? null
+    if (cephProblem !== null) return rollBack('ceph-not-recovered', cephProblem, [cephProblem])
+    const overwriteProblem = await detectOverwrittenConfigEntries(session, job.sharedWrites)
+    if (overwriteProblem !== null) return rollBack('concurrent-change', overwriteProblem, [overwriteProblem], true)
+    const rejections = (
+      await mapConcurrently(job.readBacks, (item) => verifyConfigThroughPveApi(session, item.host, item))
+    ).flat()
+    if (rejections.length > 0) return rollBack('validation-failed', rejections.join('; '), rejections)
+    for (const check of job.pruneChecks ?? []) {
+      const losses = await findLossesToPruning(session, check, clock.now())
+      // A new place that cannot be listed is safe, because its jobs are paused.
+      if (typeof losses === 'string' || losses.length === 0) continue
+      const reasons = losses.map(({ what, accept }) => `${what} (not accepted with --accept-loss ${accept})`)
+      const result = await rollBack('validation-failed', reasons.join('; '), reasons)
+      return { ...result, next: adviseOnPveConfigProblems(losses) }
+    }
+    reportPhase(
+      context,
+      job,
+      'probed',
+      job.verifyHealthChecks.length === 0
+        ? 'probes ok'
+        : `probes ok, ${formatGroupNames(job.verifyHealthChecks)} healthy`,
+    )
+    try {
+      if (lockstep !== undefined) await confirmLockstepChange(context, chooseLockstepLeader(job, lockstep))
+      else for (const item of job.stages) await confirmStepOnHost(context, item)
+    } catch (error) {
+      if (!(error instanceof FailureError)) throw error
+      isLate = error instanceof HostRefusedCallError && clock.now() >= until
+      return rollBack(error.failure.code, `the step could not be confirmed: ${error.failure.what}`)
+    }
+    reportPhase(context, job, 'confirmed', '')
+    return {
+      kind: 'confirmed',
+      generation: job.stages[0]?.generation ?? '',
+      sharedWrites: job.sharedWrites,
+      ...(failures.length > 0 && { failures }),
+      rebooted,
+      pendingGuestChanges,
+    }
+  }
+}
+
+/** The SSH endpoints that this step opens on the host. */
+function listOpenedEndpoints({ step }: PreparedRolloutStep, host: string): readonly SshEndpoint[] {
+  return step.ways.flatMap((change) => (change.host === host ? change.opens : []))
+}
+
+interface ActivationResult {
+  /** The hosts whose connection broke. The probes will show their state. */
+  readonly disconnected: readonly string[]
+  /** The guests that were due to be restarted but are powered off. */
+  readonly stopped: readonly string[]
+  /** The optional actions that failed. */
+  readonly failures: readonly HostActionFailure[]
+  /** By host, the units whose optional action failed or was skipped. They need not be running. */
+  readonly idleUnits: ReadonlyMap<string, readonly string[]>
+  readonly pendingGuestChanges: readonly GuestChangeAwaitingRestart[]
+}
+
+/** Activates the hosts without unit actions first. */
+async function activateStep(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  seconds: number,
+): Promise<ActivationResult> {
+  const disconnected: string[] = []
+  const stopped: string[] = []
+  const failures: HostActionFailure[] = []
+  const idleUnits = new Map<string, readonly string[]>()
+  const pendingGuestChanges: GuestChangeAwaitingRestart[] = []
+  if (job.step.lockstep !== undefined) {
+    await activateLockstepChange(context, chooseLockstepLeader(job, job.step.lockstep), seconds)
+    return { disconnected, stopped, failures, idleUnits, pendingGuestChanges }
+  }
+  for (const { host, generation, actions, actionNotes } of job.stages) {
+    try {
+      const result = await activateStagedGeneration(context.session, { host, generation }, { seconds })
+      stopped.push(...stoppedGuestNames(job.guests, result.stoppedGuests))
+      for (const { index, problem } of result.tolerated)
+        failures.push({ host, problem, usedToWork: actionNotes?.restored.includes(index) === true })
+      const idle = [...result.skipped, ...result.tolerated.map(({ index }) => index)]
+      idleUnits.set(
+        host,
+        actions.flatMap((action, index) => ('unit' in action && idle.includes(index) ? [action.unit] : [])),
+      )
+      // A guest that has just been restarted has no pending changes.
+      const restarted = job.guests.filter((guest) => job.step.restarts?.includes(guest.host) === true)
+      const pending = result.pendingChanges.filter(({ vmid }) => restarted.every((guest) => guest.vmid !== vmid))
+      pendingGuestChanges.push(...pending)
+      for (const change of pending)
+        context.report({ kind: 'waiting', detail: describeGuestChangeNeedingRestart(change) })
+    } catch (error) {
+      if (error instanceof HostRefusedCallError || !(error instanceof FailureError)) throw error
+      disconnected.push(host)
+    }
+  }
+  return { disconnected, stopped, failures, idleUnits, pendingGuestChanges }
+}

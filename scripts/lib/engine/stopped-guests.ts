@@ -1,0 +1,50 @@
+/** Lets a deployment continue without the guests that are stopped on purpose. */
+import { createRunRefusedError } from '../failure.ts'
+import type { Rollout } from '../rollout/rollout.ts'
+import { listPendingChanges } from '../proxmox/guests/pending-changes.ts'
+import { adviseToStart, findStoppedGuests, listUninspectedGroupMembers } from '../proxmox/guests/stopped-guests.ts'
+import { findRenamedOrMovedGuests } from '../hosts/state/guest-edits.ts'
+import { findOutdatedFiles } from '../hosts/state/outdated-files.ts'
+import type { HostInspectionResults } from '../hosts/state/survey.ts'
+import type { DeploymentRun } from './run.ts'
+
+/** Notes the stopped guests in the run's progress, and returns the inspection without them. */
+export async function skipStoppedGuests(
+  run: DeploymentRun,
+  inspection: HostInspectionResults,
+  without: readonly string[],
+): Promise<HostInspectionResults> {
+  const { session, target, progress } = run
+  const { facts } = inspection
+  const members = listUninspectedGroupMembers(target, inspection, without)
+  // Their state matters only if something changes, and asking for it would slow down a run with nothing to do.
+  const mayInterrupt = () =>
+    findOutdatedFiles(facts, target).some(({ host }) => facts.has(host)) ||
+    findRenamedOrMovedGuests(facts, target).length > 0
+  const found = await findStoppedGuests(
+    session,
+    target,
+    inspection,
+    members.length > 0 && mayInterrupt() ? members : [],
+  )
+  progress.stoppedGuests = await listPendingChanges(session, run, found)
+  return found
+}
+
+/** After its next start, the guest would run with settings that do not work together with those of the others. */
+export function refuseLockstepWithoutStoppedGuests(
+  { progress }: Pick<DeploymentRun, 'progress'>,
+  { waves }: Rollout,
+): void {
+  const services = new Set(waves.flat().flatMap(({ service, lockstep }) => (lockstep === undefined ? [] : [service])))
+  for (const [name, guest] of progress.stoppedGuests ?? []) {
+    const change = guest.status.pendingChanges.find(({ service, kind }) => kind !== 'new' && services.has(service))
+    if (change === undefined) continue
+    throw createRunRefusedError(
+      'no-safe-order',
+      `${change.service} must change on all its hosts together, but ${name} is stopped, and would start with settings that conflict with the new ones`,
+      name,
+      `${adviseToStart(name, guest)} and deploy again; if it will not be started with its old files, remove it from the lab, or add --without ${name}`,
+    )
+  }
+}

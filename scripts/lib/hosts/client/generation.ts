@@ -1,0 +1,212 @@
+/** Moves a generation (one version of a host's files) through the phases of a rollout step. */
+import { createMalformedHostReplyError } from '../malformed-reply.ts'
+import { callHostScriptVerb, type HostScriptVerbReply } from '../protocol/call.ts'
+import type { Session } from '../session.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+
+/** Identifies a generation, which is one deployed version of a host's files. */
+export interface HostFileGenerationRef {
+  readonly host: string
+  readonly generation: string
+}
+
+/** Settings that a running guest only gets at its next start. `keys` are separated by spaces. */
+export type GuestChangeAwaitingRestart = HostScriptVerbReply<'activate'>['waits'][number]
+
+export interface StagedFilesActivationResult {
+  /** VMIDs of guests that were not restarted because they are stopped. */
+  readonly stoppedGuests: readonly number[]
+  readonly pendingChanges: readonly GuestChangeAwaitingRestart[]
+  /** The indexes of the optional actions whose unit stays off, as it was before the steps that are rolled back. */
+  readonly skipped: readonly number[]
+  /** The optional actions that failed. */
+  readonly tolerated: HostScriptVerbReply<'activate'>['tolerated']
+}
+
+/** An action that failed, or a part of the running state that differs, although the step is closed. */
+export interface ActionFailure {
+  /** The command, and its error in parentheses. */
+  readonly problem: string
+  /** Whether the commit that the host has now relies on it. */
+  readonly usedToWork: boolean
+}
+
+/** A rollback that the host could not finish. */
+export interface StuckRollback {
+  /** The files, the units with their errors, or the running state with the command that restores it. */
+  readonly problem: string
+  /** The first thing that is not restored. The host restores files, then units, then the running state. "unfinished" if it is still at work. */
+  readonly failedPart: 'files' | 'units' | 'state' | 'unfinished'
+  /** The pause between the host's own retries, or 0 if it could not start a timer. */
+  readonly retrySeconds: number
+}
+
+export interface CompletedRollback {
+  readonly kind: 'rolled-back'
+  /** The host's rollback timer or an earlier call had already done the rollback. */
+  readonly wasAlreadyDone: boolean
+  /** Shared files that still have quorate's entries, because another program wrote to the files at the same time. */
+  readonly conflictingFiles: readonly string[]
+  /** Files that keep their new content, because the saved copy is damaged. */
+  readonly unrestorableFiles: readonly string[]
+  readonly failures: readonly ActionFailure[]
+}
+
+export type RollbackResult = CompletedRollback | ({ readonly kind: 'stuck' } & StuckRollback)
+
+/** Lets a caller override the command's default time limit. */
+interface TimeLimit {
+  readonly timeoutMs?: number
+}
+
+interface RollbackOptions {
+  readonly timerSeconds?: number | undefined
+  readonly isFinal?: boolean
+}
+
+/** A rollback timer already includes the factor by which the connection multiplies a call's limit. */
+function timerCallMs(session: Session, host: string, seconds: number): number {
+  return (seconds * 1000) / timeoutFactor(session, host)
+}
+
+/** Deletes uploaded files whose rollback timer was never started. */
+export async function discardStagedGeneration(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
+  { timeoutMs = 30_000 }: TimeLimit = {},
+): Promise<void> {
+  await callHostScriptVerb(session, host, 'discard', { args: [generation], timeoutMs })
+}
+
+/** Starts the timer that restores the host's previous files unless the change is confirmed within `seconds`. */
+export async function armRollbackTimer(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
+  { seconds }: { readonly seconds: number },
+): Promise<void> {
+  await callHostScriptVerb(session, host, 'arm', { args: [generation, seconds], timeoutMs: 30_000 })
+}
+
+/**
+ * For a step that changes several hosts together (lockstep), runs the actions that come before any host's files change.
+ * `seconds` is the duration of the rollback timer.
+ */
+export async function runLockstepPreActions(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
+  { seconds }: { readonly seconds: number },
+): Promise<void> {
+  await callHostScriptVerb(session, host, 'begin', {
+    args: [generation],
+    timeoutMs: timerCallMs(session, host, seconds),
+  })
+}
+
+/**
+ * Moves the staged files into place and runs the systemd unit actions. `seconds` is the duration of the rollback timer.
+ */
+export async function activateStagedGeneration(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
+  { seconds }: { readonly seconds: number },
+): Promise<StagedFilesActivationResult> {
+  const { off, waits, skipped, tolerated } = await callHostScriptVerb(session, host, 'activate', {
+    args: [generation],
+    timeoutMs: timerCallMs(session, host, seconds),
+  })
+  return {
+    stoppedGuests: off.map(({ vmid }) => vmid),
+    pendingChanges: waits,
+    skipped: skipped.map(({ index }) => index),
+    tolerated,
+  }
+}
+
+/**
+ * For a step that changes several hosts together (lockstep), makes this host wait for the leading host's outcome. From
+ * now on, this host's rollback timer stops the units instead of rolling back.
+ */
+export async function prepareLockstepCommit(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
+): Promise<void> {
+  await callHostScriptVerb(session, host, 'prepare', { args: [generation], timeoutMs: 30_000 })
+}
+
+/**
+ * For a step that changes several hosts together (lockstep), stops this host's affected units before the leading host
+ * rolls back.
+ */
+export async function stopUnitsBeforeLockstepRollback(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
+): Promise<void> {
+  await callHostScriptVerb(session, host, 'hold', { args: [generation], timeoutMs: 60_000 })
+}
+
+/** Stops the rollback timer and records the new files. Returns the replaced files that quorate had not written, and where each is saved. */
+export async function confirmDeployedGeneration(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
+  { timeoutMs = 30_000 }: TimeLimit = {},
+): Promise<HostScriptVerbReply<'confirm'>['kept']> {
+  return (await callHostScriptVerb(session, host, 'confirm', { args: [generation], timeoutMs })).kept
+}
+
+/**
+ * Finishes a change that an earlier run confirmed just before it was killed. Stops the rollback timer and records the
+ * new files as deployed.
+ */
+export async function finishInterruptedConfirmation(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
+): Promise<void> {
+  await callHostScriptVerb(session, host, 'settle', { args: [generation], timeoutMs: 120_000 })
+}
+
+/**
+ * `timerSeconds` is the duration of the step's rollback timer. The host may wait that long for a rollback that is already
+ * running, and then need as long itself. The default is for a step of an earlier run. With `isFinal`, the host
+ * stops retrying and closes the step, unless files, SSH access, the network or corosync are not restored.
+ */
+export async function rollBackHostFileGeneration(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
+  { timerSeconds = 660 * timeoutFactor(session, host), isFinal = false }: RollbackOptions = {},
+): Promise<RollbackResult> {
+  const { reverted, stuck, left, lost, unrestored } = await callHostScriptVerb(session, host, 'revert', {
+    args: isFinal ? [generation, 'final'] : [generation],
+    timeoutMs: 120_000 + 3 * Math.max(0, timerCallMs(session, host, timerSeconds) - 60_000),
+  })
+  if (stuck !== undefined)
+    return { kind: 'stuck', problem: stuck.problem.trim(), failedPart: stuck.on, retrySeconds: stuck.retrySeconds }
+  if (reverted === undefined)
+    throw createMalformedHostReplyError(host, 'it reports neither a finished nor a stuck rollback')
+  return {
+    kind: 'rolled-back',
+    wasAlreadyDone: reverted.by === 'already',
+    conflictingFiles: left.map(({ path }) => path),
+    unrestorableFiles: lost.map(({ path }) => path),
+    failures: unrestored.map(({ age, problem }) => ({ problem, usedToWork: age === 'old' })),
+  }
+}
+
+/**
+ * Records a staged generation (a version of the host's files) as deployed. No rollout step is needed, because no file
+ * changes.
+ */
+export async function recordUnchangedGeneration(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
+): Promise<void> {
+  await callHostScriptVerb(session, host, 'record', { args: [generation], timeoutMs: 60_000 })
+}
+
+/** Deletes the host's finished generations (saved versions of its files), except those in `keep`. */
+export async function pruneOldFileGenerations(
+  session: Session,
+  host: string,
+  { keep }: { readonly keep: readonly string[] },
+): Promise<void> {
+  await callHostScriptVerb(session, host, 'prune', { input: keep.map((name) => ['keep', name]), timeoutMs: 60_000 })
+}

@@ -1,0 +1,58 @@
+/** Manages quorate's own state in /var/lib/quorate, except the saved versions of deployed files. */
+import type { Id } from '../../../../renderers/shared/model/lab.ts'
+import { createMalformedHostReplyError } from '../malformed-reply.ts'
+import { callHostScriptVerb, type HostScriptVerbReply } from '../protocol/call.ts'
+import { encodeBase64 } from '../protocol/fields.ts'
+import type { Session } from '../session.ts'
+
+export type HostGeneratedKeyPairs = HostScriptVerbReply<'keys'>['key']
+
+export interface KeyPairGenerationRequest {
+  readonly id: Id
+  readonly algorithm: 'rsa' | 'x25519'
+  /** The path of a private key that was set up by hand. If it is usable, the host takes it instead of generating one. */
+  readonly adoptFrom: string | null
+}
+
+/** Generates the key pairs that do not exist yet. The private halves never leave the host. */
+export async function generateKeyPairsOnHost(
+  session: Session,
+  host: string,
+  keys: readonly KeyPairGenerationRequest[],
+): Promise<HostGeneratedKeyPairs> {
+  const input = keys.map(({ id, algorithm, adoptFrom }) => [
+    algorithm === 'x25519' ? 'x25519' : 'key',
+    id,
+    ...(adoptFrom === null ? [] : [adoptFrom]),
+  ])
+  return (await callHostScriptVerb(session, host, 'keys', { input, timeoutMs: 30_000 * keys.length })).key
+}
+
+/** Stores a description of a failed run. The next successful run deletes it. */
+export async function storeFailedRunOnHost(session: Session, host: string, json: string): Promise<void> {
+  await callHostScriptVerb(session, host, 'failed', { input: [['failed', encodeBase64(json)]], timeoutMs: 30_000 })
+}
+
+/**
+ * Reports whether the host has any quorate state, and which files would stay after `removeQuorateStateFromHost`.
+ * Changes nothing.
+ */
+export async function previewHostStateRemoval(
+  session: Session,
+  host: string,
+): Promise<{ readonly hasState: boolean; readonly kept: HostScriptVerbReply<'release'>['kept'] }> {
+  const overrides = { isFenced: false, purpose: 'list the files that would remain' }
+  const { state, kept } = await callHostScriptVerb(session, host, 'release', {
+    args: ['look'],
+    isReadOnly: true,
+    timeoutMs: 30_000,
+    overrides,
+  })
+  return { hasState: state !== undefined, kept }
+}
+
+/** Deletes the state, except generated keys and the saved copies of adopted files. Deployed files and units stay. */
+export async function removeQuorateStateFromHost(session: Session, host: string): Promise<void> {
+  const { released } = await callHostScriptVerb(session, host, 'release', { args: ['apply'], timeoutMs: 60_000 })
+  if (released === undefined) throw createMalformedHostReplyError(host, 'the "released" record is missing')
+}

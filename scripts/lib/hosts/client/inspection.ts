@@ -1,0 +1,79 @@
+/** Read-only queries about a host and its files. */
+import type { Id } from '../../../../renderers/shared/model/lab.ts'
+import { callHostScriptVerb, type HostScriptVerbReply } from '../protocol/call.ts'
+import type { Session } from '../session.ts'
+
+export type HostStatusReply = HostScriptVerbReply<'inspect'>
+export type FileStatusReply = HostScriptVerbReply<'look'>
+
+export interface HostFileStatusQuery {
+  /** Files whose hash, mode and owner are wanted. */
+  readonly paths?: readonly string[]
+  /** Files whose content is wanted. */
+  readonly texts?: readonly string[]
+  /** Paths that must exist. Those that do not are reported as missing. */
+  readonly requiredPaths?: readonly string[]
+  /** For each path in `requiredPaths`, the package that provides the path. The host reports whether apt knows that package. */
+  readonly packages?: Readonly<Record<string, string>>
+}
+
+export interface HostStatusQuery extends HostFileStatusQuery {
+  /** Files to read a serial number from. The number follows `prefix` in the file. */
+  readonly serials?: readonly { readonly path: string; readonly prefix: string }[]
+  /** Key pairs that are generated on the host. */
+  readonly keys?: readonly Id[]
+  /** VMIDs of guests that a deployment creates. */
+  readonly guests?: readonly number[]
+  /** The Proxmox package repository that the host should use. */
+  readonly repository?: string
+  /** Units for which the host reports what starts them at boot. */
+  readonly units?: readonly string[]
+}
+
+const timeoutMs = 30_000
+
+export function queryHostStatus(session: Session, host: string, query: HostStatusQuery): Promise<HostStatusReply> {
+  return callHostScriptVerb(session, host, 'inspect', { input: queryLines(query), timeoutMs })
+}
+
+export function queryFileStatus(session: Session, host: string, query: HostFileStatusQuery): Promise<FileStatusReply> {
+  return callHostScriptVerb(session, host, 'look', { input: queryLines(query), timeoutMs })
+}
+
+export function queryHaStatus(session: Session, host: string): Promise<HostScriptVerbReply<'fencing'>> {
+  // The host tries "ha-manager status" for 15 s, and then for 30 s.
+  return callHostScriptVerb(session, host, 'fencing', { timeoutMs: 2 * timeoutMs })
+}
+
+/** Returns each file as it is now (`live`) and as it was last deployed (`written`). Files above 64 KiB are left out. */
+export function readLiveAndDeployedFiles(
+  session: Session,
+  host: string,
+  files: readonly { readonly path: string; readonly withContent: boolean }[],
+): Promise<HostScriptVerbReply<'show'>> {
+  const input = files.map(({ path, withContent }) => [withContent ? 'path' : 'access', path])
+  return callHostScriptVerb(session, host, 'show', { input, timeoutMs })
+}
+
+function queryLines(query: HostStatusQuery): readonly (readonly string[])[] {
+  const {
+    paths = [],
+    texts = [],
+    requiredPaths = [],
+    packages = {},
+    serials = [],
+    keys = [],
+    guests = [],
+    repository,
+  } = query
+  return [
+    ...paths.map((path) => ['path', path]),
+    ...texts.map((path) => ['text', path]),
+    ...requiredPaths.map((path) => ['need', path, ...(packages[path] === undefined ? [] : [packages[path]])]),
+    ...serials.map(({ path, prefix }) => ['serial', path, prefix]),
+    ...keys.map((id) => ['key', id]),
+    ...(query.units ?? []).map((unit) => ['unit', unit]),
+    ...guests.map((vmid) => ['guest', String(vmid)]),
+    ...(repository === undefined ? [] : [['repository', repository]]),
+  ]
+}

@@ -1,0 +1,118 @@
+/** Creates and stops guests on a Proxmox VE node, and keeps records of them. */
+import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import type { GuestClonePlan, GuestFileDownload } from '../../../../renderers/shared/model/guest-source-plan.ts'
+import { callHostScriptVerb, hostScriptUploadInputLine, type HostScriptVerbReply } from '../protocol/call.ts'
+import type { Session } from '../session.ts'
+
+export type GuestCreationRecord = HostScriptVerbReply<'made'>['guest'][number]
+
+/** Starts to create and boot the guest on its node, in a systemd unit that outlives the connection. */
+export async function startGuestCreation(session: Session, name: string, guest: GuestCreationPlan): Promise<void> {
+  const { node, vmid, tool, template, commands, settings, download, clone, storage = '' } = guest
+  const input = [
+    hostScriptUploadInputLine(session, node),
+    ['tool', tool],
+    ...(guest.unmanaged === true || guest.installer !== undefined ? [['unmanaged']] : []),
+    ...(guest.keyUser === undefined ? [] : [['user', guest.keyUser]]),
+    ...(download === undefined ? [] : [formatDownloadLine(download)]),
+    ...(clone === undefined
+      ? []
+      : [['source', String(clone.source), String(clone.privileged ?? clone.bootDisk ?? '-')]]),
+    ['name', name],
+    ...(clone === undefined ? [] : formatCloneLines(clone, storage)),
+    ...(template === null ? [] : [['template', template.name, template.storage]]),
+    ...commands.map((command) => ['run', ...command]),
+    ...(guest.idMap === undefined ? [] : [['idmap', ...guest.idMap]]),
+    ...(settings === undefined ? [] : [['set', ...settings]]),
+  ]
+  await callHostScriptVerb(session, node, 'make', { args: [vmid], input, timeoutMs: 60_000 })
+}
+
+function formatDownloadLine({ content, storage, algorithm, checksum, url, diskGiB = 0 }: GuestFileDownload) {
+  return ['download', content, storage, algorithm, checksum, url, String(diskGiB)]
+}
+
+function formatCloneLines({ source, options, cloudInitSlots }: GuestClonePlan, storage: string) {
+  const drive = cloudInitSlots === undefined ? '-' : [storage, ...cloudInitSlots].join(' ')
+  return [
+    ['clone', String(source), storage],
+    ['configure', drive, ...Object.entries(options).map((option) => option.join('='))],
+  ]
+}
+
+/** Files of `known` VMs are written only if the VM refers to its file and the node lacks it. */
+export async function writeVendorFiles(
+  session: Session,
+  node: string,
+  kind: 'new' | 'known',
+  files: readonly { readonly vmid: number; readonly volume: string; readonly text: string }[],
+): Promise<void> {
+  const input = files.map(({ vmid, volume, text }) => [
+    kind,
+    String(vmid),
+    volume,
+    Buffer.from(text).toString('base64'),
+  ])
+  await callHostScriptVerb(session, node, 'vendor', { input, timeoutMs: 30_000 * (files.length + 1) })
+}
+
+/**
+ * After a failed creation, `guest` says how much of the guest exists. `guest` is undefined if /etc/pve is not mounted.
+ */
+export async function queryGuestCreation(
+  session: Session,
+  { node, vmid }: Pick<GuestCreationPlan, 'node' | 'vmid'>,
+): Promise<HostScriptVerbReply<'made'>['making'] & { readonly guest: GuestCreationRecord | undefined }> {
+  const { making, guest } = await callHostScriptVerb(session, node, 'made', { args: [vmid], timeoutMs: 30_000 })
+  return { ...making, guest: guest[0] }
+}
+
+/** Records guests as created, so that no deployment recreates one that has been deleted. */
+export async function markGuestsAsCreated(
+  session: Session,
+  node: string,
+  guests: readonly (readonly [vmid: number, name: string])[],
+): Promise<void> {
+  const input = guests.map(([vmid, name]) => ['seen', String(vmid), name])
+  await callHostScriptVerb(session, node, 'seen', { input, timeoutMs: 60_000 })
+}
+
+/** Lets the next run continue the creation, with the settings that the lab has by then. */
+export async function markCreationAsUnfinished(
+  session: Session,
+  name: string,
+  { node, vmid }: GuestCreationPlan,
+): Promise<void> {
+  await callHostScriptVerb(session, node, 'seen', { input: [['unfinished', String(vmid), name]], timeoutMs: 60_000 })
+}
+
+/** A migration or rename that a run has begun. It stays recorded until a deployment is complete. */
+export interface StartedRelocation {
+  readonly vmid: number
+  readonly isMove: boolean
+  /** The names that runs have given the guest, or were about to. */
+  readonly names: readonly string[]
+}
+
+export async function recordStartedRelocation(
+  session: Session,
+  node: string,
+  { vmid, isMove, names }: StartedRelocation,
+): Promise<void> {
+  const input = [['begun', String(vmid), isMove ? 'move' : 'stay', names.join(',') || '-']]
+  await callHostScriptVerb(session, node, 'relocations', { input, timeoutMs: 60_000 })
+}
+
+export async function removeRelocationRecords(session: Session, node: string, vmids: readonly number[]): Promise<void> {
+  const input = vmids.map((vmid) => ['finished', String(vmid)])
+  await callHostScriptVerb(session, node, 'relocations', { input, timeoutMs: 60_000 })
+}
+
+/** Shuts down a guest that this run created, and records that the next run may start it. */
+export async function shutDownNewGuest(
+  session: Session,
+  name: string,
+  { node, tool, vmid }: GuestCreationPlan,
+): Promise<void> {
+  await callHostScriptVerb(session, node, 'stop', { args: [tool, vmid], input: [['name', name]], timeoutMs: 120_000 })
+}

@@ -1,0 +1,117 @@
+/** Runs host commands that are not part of a step and may take hours. */
+import { FailureError, type Failure } from '../failure.ts'
+import type { FailureCode } from '../failure-codes.ts'
+import type { Clock } from '../clock.ts'
+import { truncateOutput } from './truncate-output.ts'
+import type { TabSeparatedFields } from './script-call.ts'
+import { describeTimeout, type CommandResult } from './probe-failure.ts'
+import { HostRefusedCallError } from './host-refusal.ts'
+import type { Session } from './session.ts'
+import {
+  describeCommand,
+  queryHostBackgroundTask,
+  runReadOnlyHostCommand,
+  startHostBackgroundTask,
+} from './client/commands.ts'
+import { timeoutFactor, type TimeoutFactors } from '../bundle/timeout-factors.ts'
+import { longJobHours, waitForHostJob, type HostJobContext } from './wait-for-job.ts'
+
+/** Both methods throw a FailureError if the host does not report the command's result. */
+export interface HostCommandRunner {
+  readonly timeoutFactors?: TimeoutFactors | undefined
+  /** Runs a read-only command. */
+  query(host: string, argv: TabSeparatedFields): Promise<CommandResult>
+  /**
+   * Runs a command that changes the host. It requires the lease, and keeps running if the connection breaks or this run
+   * is killed. All its output is in `stdout`. `whileRunning` is called repeatedly.
+   */
+  run(host: string, argv: TabSeparatedFields, whileRunning?: () => Promise<void>): Promise<CommandResult>
+}
+
+export function createQueryRunner(session: Session): Pick<HostCommandRunner, 'query'> {
+  return { query: (node, argv) => runReadOnlyHostCommand(session, node, argv) }
+}
+
+/** `onPoll` is called repeatedly while a command runs. */
+export function createHostCommandRunner(
+  session: Session,
+  clock: Clock,
+  onPoll: () => Promise<void>,
+): HostCommandRunner {
+  let count = 0
+  return {
+    timeoutFactors: session.timeoutFactors,
+    query: (host, argv) => runReadOnlyHostCommand(session, host, argv),
+    async run(host, argv, whileRunning) {
+      const name = `${session.fence}-${(count += 1)}`
+      await startHostBackgroundTask(session, host, { name, command: argv }).catch((error: unknown) => {
+        // The command may have started even if the response was lost.
+        if (error instanceof HostRefusedCallError || !(error instanceof FailureError)) throw error
+      })
+      const end = await waitForHostTask(
+        { session, clock, keepLease: () => onPoll().then(whileRunning) },
+        host,
+        name,
+        describeCommand(argv),
+      )
+      if (end === undefined) throw unfinishedTaskError('command-unfinished', host, 'a command did not finish')
+      return end
+    },
+  }
+}
+
+/**
+ * Waits until no task is running on the host. Returns the result of the named task, or undefined if it did not finish.
+ */
+export async function waitForHostTask(
+  context: HostJobContext,
+  host: string,
+  name: string,
+  title = 'a running command',
+): Promise<CommandResult | undefined> {
+  const hours = longJobHours * timeoutFactor(context.session, host)
+  const status = await waitForHostJob(context, {
+    host,
+    activity: `finish ${title}`,
+    query: () => queryHostBackgroundTask(context.session, host, name),
+    isRunning: ({ kind }) => kind === 'running',
+    readLog: (found) => (found.kind === 'running' ? found.log : ''),
+    limitMs: hours * 3_600_000,
+    ifUnreachable: adviseOnUnfinishedTask(host),
+  })
+  if (status.kind === 'running')
+    throw unfinishedTaskError('command-timeout', host, `a command has been running for ${hours} hours`)
+  return status.kind === 'ended' ? status.result : undefined
+}
+
+/**
+ * Returns the command's stdout, or throws a FailureError if it failed. `what` describes the command, for example "the
+ * backup of wiki".
+ */
+export function requireCommandSuccess(host: string, what: string, result: CommandResult): string {
+  const { exit, stdout, stderr } = result
+  if (exit === 0) return stdout
+  const last = (stderr.trim() || stdout.trim()).split('\n').slice(-4).join(' | ')
+  const reason = result.limitSeconds === undefined ? truncateOutput(last, 500) : describeTimeout(result)
+  const failure = { what: `${what} failed (exit ${exit}): ${reason}`, where: host }
+  throw new FailureError(
+    {
+      code: 'command-failed',
+      ...failure,
+      now: 'the run stopped at this command',
+      next: 'fix the reported error and run again',
+    },
+    4,
+  )
+}
+
+function unfinishedTaskError(code: FailureCode, host: string, what: string): FailureError {
+  return new FailureError({ code, what, where: host, ...adviseOnUnfinishedTask(host) }, 4)
+}
+
+function adviseOnUnfinishedTask(host: string): Pick<Failure, 'now' | 'next'> {
+  return {
+    now: 'it is not known how far the command got',
+    next: `check /var/lib/quorate/task/log on ${host} and run again`,
+  }
+}

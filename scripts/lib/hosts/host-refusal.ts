@@ -1,0 +1,48 @@
+import { HostRespondedButUnusableError } from '../ssh/reachable-host-error.ts'
+import type { Failure } from '../failure.ts'
+import { timeoutAdvice, raiseTimeoutFactor } from '../ssh/too-slow.ts'
+
+/** The host answered and refused the call. After any other FailureError from a call, it is unknown what the host did. */
+export class HostRefusedCallError extends HostRespondedButUnusableError {
+  /** The host script's word for the kind of reason, such as "busy" or "fenced". */
+  readonly reason: string
+  /** The host script's message. */
+  readonly detail: string
+
+  constructor({ code, text }: ScriptRefusal, ...error: ConstructorParameters<typeof HostRespondedButUnusableError>) {
+    super(...error)
+    this.reason = code
+    this.detail = text
+  }
+}
+
+interface ScriptRefusal {
+  readonly code: string
+  readonly text: string
+}
+
+/**
+ * `purpose` completes the message "pve1 refuses to …". The exit code is 5 if a newer run has locked this run out with a
+ * higher fencing number.
+ */
+export function createHostRefusedCallError(
+  host: string,
+  purpose: string,
+  refused: ScriptRefusal,
+): HostRefusedCallError {
+  const isFenced = refused.code === 'fenced'
+  const failure: Failure = {
+    code: isFenced ? 'lease-lost' : 'host-refused',
+    what: `${host} refuses to ${purpose}: ${refused.text}`,
+    where: host,
+    now: `the host script made no further changes (${refused.code})`,
+    next: isFenced
+      ? 'run "quorate status" to see which run holds the lock'
+      : 'fix the reported problem and run the command again',
+  }
+  if (refused.code === 'slow' || refused.code === 'late') {
+    const what = `${host} is too slow: ${refused.text} (${timeoutAdvice})`
+    return new HostRefusedCallError(refused, { ...failure, code: 'host-too-slow', what, next: raiseTimeoutFactor }, 4)
+  }
+  return new HostRefusedCallError(refused, failure, isFenced ? 5 : 4)
+}

@@ -1,0 +1,111 @@
+/** Builds the errors for packages that could not be installed, with apt's output and a suggested fix. */
+import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import { truncateOutput } from '../truncate-output.ts'
+import { describeAptSourceErrors } from './apt-source-errors.ts'
+
+/** packages.sh prints this line and continues with the existing package lists. */
+const updateFailedMarker = 'W: some package lists could not be updated'
+
+/** The packages that packages.sh names after `marker` in a line of its log. */
+function listPackagesAfter(marker: string, log: readonly string[]): readonly string[] {
+  const line = log.findLast((each) => each.startsWith(marker)) ?? ''
+  return line.slice(marker.length).match(/\S+/g) ?? []
+}
+
+export function listUnconfiguredPackages(log: readonly string[]): readonly string[] {
+  return listPackagesAfter('E: these packages are only partly installed, and cannot be configured:', log)
+}
+
+export function adviseOnRemovingPackages(host: string, names: readonly string[]): string {
+  return `run on ${host}: apt-get remove ${names.join(' ')}`
+}
+
+/** `objection` describes what the installation would do, for example "would remove exim4". */
+export function packageInstallRefusedError(host: string, wanted: readonly string[], objection: string): FailureError {
+  const what = `${host} needs ${wanted.join(', ')}, but installing ${wanted.length === 1 ? 'it' : 'them'} ${objection}`
+  return installError(
+    'package-plan-refused',
+    host,
+    what,
+    'nothing was installed on this host',
+    `${objection.includes('disk space') ? `give ${host} a larger disk, or ` : ''}review the installation by running it manually ${manualInstallCommand(host, wanted)}`,
+  )
+}
+
+/** The cause is read from `log`, apt's output, because apt exits with 100 for every error. */
+export function packageInstallFailedError(
+  host: string,
+  wanted: readonly string[],
+  log: readonly string[],
+): FailureError {
+  const errors = log.filter((line) => /^(?:E|Err|dpkg): ?/.test(line))
+  const aptErrors = truncateOutput([...new Set(errors)].slice(-3).join(' | '), 600)
+  const names = wanted.join(', ') || 'the packages of an earlier run'
+  const removed = listPackagesAfter('W: removed again:', log)
+  const unconfigured = listUnconfiguredPackages(log)
+  const now = describeHostState(host, removed, unconfigured)
+  const sources = log.includes(updateFailedMarker)
+    ? describeAptSourceErrors(log.slice(0, log.indexOf(updateFailedMarker)).join('\n'))
+    : null
+  if (sources !== null) {
+    const what = `${names} cannot be installed on ${host} because "apt-get update" failed: ${sources.what}; ${truncateOutput(errors.at(-1) ?? '', 200)}`
+    const next = sources.what.includes('cannot be read') ? `${adviseOnAccess(host)}; or ${sources.next}` : sources.next
+    return installError('package-sources-failed', host, what, 'no package was installed', next)
+  }
+  return installError(
+    'package-install-failed',
+    host,
+    `${names} cannot be installed on ${host}: ${aptErrors === '' ? 'the installation was interrupted' : aptErrors}`,
+    now,
+    unconfigured.length > 0 ? adviseOnRemovingPackages(host, unconfigured) : suggestFix(host, wanted, aptErrors),
+  )
+}
+
+function describeHostState(host: string, removed: readonly string[], unconfigured: readonly string[]): string {
+  if (unconfigured.length > 0) return `apt cannot install anything on ${host}`
+  if (removed.length > 0) return `quorate has removed ${removed.join(', ')} from ${host} again, so apt keeps working`
+  return 'the next deployment finishes any partial installation'
+}
+
+function adviseOnAccess(host: string): string {
+  return `if the gateway, DNS server, NAT, firewall, proxy or package source of ${host} is wrong in the lab, correct it there`
+}
+
+/** For packages that apt reports as installed although the program that the lab needs is missing. */
+export function packageFilesMissingError(
+  host: string,
+  missing: readonly string[],
+  paths: readonly string[],
+): FailureError {
+  const names = missing.join(' ')
+  const what = `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} installed on ${host}, but ${paths.join(', ')} ${paths.length === 1 ? 'is' : 'are'} still missing`
+  return installError(
+    'prerequisite-missing',
+    host,
+    what,
+    'nothing else was done on this host',
+    `if the lab names the wrong path, correct it ("dpkg -L ${names}" on ${host} lists the files); otherwise, on ${host}: apt-get install --reinstall ${names}`,
+  )
+}
+
+function suggestFix(host: string, wanted: readonly string[], aptErrors: string): string {
+  if (/Could not get lock|lock was locked|lock is locked/.test(aptErrors))
+    return `wait for the other installation on ${host} to finish`
+  if (/Failed to fetch|Could not resolve|Could not connect|Temporary failure/.test(aptErrors))
+    return `${adviseOnAccess(host)}; or check that ${host} can reach its package sources`
+  if (/Unable to locate package|has no installation candidate/.test(aptErrors))
+    return `correct the package's name in the lab, or check that /etc/apt on ${host} lists a source that provides the package`
+  if (/No space left|enough free space/.test(aptErrors)) return `give ${host} a larger disk, or free some space there`
+  return wanted.length === 0
+    ? `check /var/lib/quorate/packages/log on ${host}`
+    : `correct the cause, or remove ${wanted.join(', ')} from the lab; to see the full error, run ${manualInstallCommand(host, wanted)}`
+}
+
+function manualInstallCommand(host: string, wanted: readonly string[]): string {
+  return `on ${host}: apt-get install ${wanted.join(' ')}`
+}
+
+function installError(code: FailureCode, host: string, what: string, hostState: string, next: string): FailureError {
+  return new FailureError({ code, what, where: host, now: hostState, next: `${next}; then deploy again` }, 4)
+}

@@ -1,0 +1,97 @@
+/** Evaluates the result of a probe's command and describes a failure. */
+import type { Probe } from '../../../renderers/renderer.ts'
+import { truncateOutput } from './truncate-output.ts'
+import { matchRegexWithTimeout } from './regex-timeout.ts'
+import { timeoutAdvice } from '../ssh/too-slow.ts'
+
+export interface CommandResult {
+  readonly exit: number
+  readonly stdout: string
+  readonly stderr: string
+  /** Set if the command timed out on a host. */
+  readonly limitSeconds?: number
+}
+
+/** The limit for one command. A probe that waits for a condition is retried instead of blocking. */
+export const probeTimeoutSeconds = 10
+
+/** timeout(1) exits with 124, or with 137 if it had to kill the command. */
+export function hasTimedOut({ exit }: CommandResult): boolean {
+  return exit === 124 || exit === 137
+}
+
+/** Follows the name of a command that has timed out. */
+export function describeTimeout({ limitSeconds }: CommandResult): string {
+  return limitSeconds === undefined ? 'timed out' : `timed out after ${limitSeconds} s (too slow; ${timeoutAdvice})`
+}
+
+/**
+ * Returns what the probe expected and what it found, or null if it passed. `command` is the name that the message uses
+ * for the probe's command.
+ */
+export function describeProbeFailure(
+  probe: Probe,
+  result: CommandResult,
+  command = probe.run.join(' '),
+): string | null {
+  const finding = describeFinding(probe, result)
+  return finding === null ? null : `expected "${probe.title}", but ${command} ${finding}`
+}
+
+/**
+ * Whether a failed probe would fail however long it was given: it has to pass at once, its program is missing, or its
+ * unit has ended.
+ */
+export function isProbeFailureFinal({ run, withinSeconds }: Probe, result: CommandResult): boolean {
+  if (hasTimedOut(result)) return false
+  const hasUnitEnded = run[0] === 'systemctl' && /^(?:ActiveState=)?(?:failed|inactive)$/m.test(result.stdout)
+  return withinSeconds === 0 || result.exit === 126 || result.exit === 127 || hasUnitEnded
+}
+
+function describeFinding({ exit, stdout, stderrNot, quote }: Probe, result: CommandResult): string | null {
+  if (hasTimedOut(result)) return describeTimeout(result)
+  const error = lastLine(result.stderr)
+  const readOutput = () =>
+    (quote === undefined ? null : extractMatches(quote, result.stdout)) ?? lastLines(result.stdout)
+  if (!exit.includes(result.exit)) {
+    const excerpt = error ?? readOutput()
+    const wanted = exit.includes(0) ? '' : ` instead of ${exit.join(' or ')}`
+    return `exited with ${result.exit}${wanted}${excerpt === null ? '' : ` (${excerpt})`}`
+  }
+  const hasExpectedOutput = stdout === undefined || matchRegexWithTimeout(stdout, 'm', result.stdout, isMatch)
+  if (hasExpectedOutput === null) return describeSlowPattern(stdout)
+  if (!hasExpectedOutput) {
+    const output = readOutput()
+    // A probe has `quote` if its pattern is too complex to help a reader.
+    const pattern = quote === undefined ? `, which does not match /${stdout}/` : ''
+    return `printed ${output === null ? 'nothing' : `"${output}"`}${pattern}${error === null ? '' : ` (${error})`}`
+  }
+  const hasForbiddenOutput = stderrNot !== undefined && matchRegexWithTimeout(stderrNot, 'mi', result.stderr, isMatch)
+  if (hasForbiddenOutput === null) return describeSlowPattern(stderrNot)
+  return hasForbiddenOutput ? `reported a problem${error === null ? '' : ` (${error})`}` : null
+}
+
+function isMatch(expression: RegExp, text: string): boolean {
+  return expression.test(text)
+}
+
+function describeSlowPattern(pattern: string | undefined): string {
+  return `printed text for which /${pattern}/ takes more than a second; rewrite the pattern without nested repetition`
+}
+
+function extractMatches(pattern: string, output: string): string | null {
+  const matches = matchRegexWithTimeout(pattern, 'gm', output, (expression, text) => text.match(expression)) ?? []
+  // Collapse the padding between table columns.
+  const text = matches.map((match) => match.trim().replaceAll(/\s+/g, ' ')).join('; ')
+  return text === '' ? null : truncateOutput(text, 400)
+}
+
+function lastLine(output: string): string | null {
+  const last = output.trim().split('\n').at(-1)?.trim()
+  return last === undefined || last === '' ? null : truncateOutput(last, 200)
+}
+
+function lastLines(output: string): string | null {
+  const lines = output.split('\n').flatMap((line) => lastLine(line) ?? [])
+  return lines.length === 0 ? null : [...(lines.length > 3 ? ['…'] : []), ...lines.slice(-3)].join(' | ')
+}

@@ -1,0 +1,84 @@
+/**
+ * Finds guests that were renamed or assigned to another node in the lab since the last deployment, based on the nodes'
+ * manifests and on the records of unfinished runs.
+ */
+import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { renameGuestsInBundle, type GuestRenames } from '../../bundle/guests/guest-renames.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import type { StartedRelocation } from '../client/proxmox-guests.ts'
+import type { HostFacts } from './facts.ts'
+
+export interface GuestRenameOrMove {
+  readonly host: string
+  readonly guest: GuestCreationPlan
+  /** The node that the guest is currently on. */
+  readonly node: string
+  /** Its name in Proxmox VE is still the old one. */
+  readonly needsRename: boolean
+  readonly needsMove: boolean
+}
+
+type AllFacts = ReadonlyMap<string, HostFacts>
+
+/**
+ * Each guest's node and name at the last deployment, by VMID. After a killed run, a guest may be recorded on two nodes.
+ */
+function listDeployed(facts: AllFacts): ReadonlyMap<number, readonly { node: string; name: string }[]> {
+  const found = new Map<number, { node: string; name: string }[]>()
+  for (const { id, files } of [...facts.values()].flatMap(({ manifest }) => manifest?.parts ?? [])) {
+    const [, name] = id.split('.guest.')
+    const config = parseGuestConfigPath(files[0]?.path ?? '')
+    if (name === undefined || config === null) continue
+    found.set(config.vmid, [...(found.get(config.vmid) ?? []), { node: config.node, name }])
+  }
+  return found
+}
+
+/** The facts as if renamed guests had always had their new names. */
+export function applyGuestRenamesToFacts(facts: AllFacts, { guests = {}, hosts }: LabRendering): AllFacts {
+  const deployed = listDeployed(facts)
+  const renames: GuestRenames = new Map([
+    ...Object.entries(guests).flatMap(([host, { vmid }]) =>
+      (deployed.get(vmid) ?? []).flatMap(({ name }) => (Object.hasOwn(hosts, name) ? [] : [[name, host] as const])),
+    ),
+    ...[...facts.values()].flatMap(({ host, manifest }) =>
+      manifest === null || manifest.host === host ? [] : [[manifest.host, host] as const],
+    ),
+  ])
+  if (renames.size === 0) return facts
+  const renamed = (fact: HostFacts): HostFacts =>
+    fact.manifest === null ? fact : { ...fact, renames, manifest: renameGuestsInBundle(fact.manifest, renames) }
+  return new Map([...facts].map(([host, fact]) => [host, renamed(fact)]))
+}
+
+export function collectGuestRenames(facts: AllFacts): GuestRenames {
+  return [...facts.values()].find(({ renames }) => renames !== undefined)?.renames ?? new Map()
+}
+
+/** By VMID. */
+export function collectStartedRelocations(facts: AllFacts): ReadonlyMap<number, StartedRelocation> {
+  return new Map([...facts.values()].flatMap(({ relocations = [] }) => relocations.map((each) => [each.vmid, each])))
+}
+
+/** Ignores guests that HA or an administrator migrated, as long as their "node" in the lab is unchanged. */
+export function findRenamedOrMovedGuests(facts: AllFacts, { guests = {} }: LabRendering): readonly GuestRenameOrMove[] {
+  const deployed = listDeployed(facts)
+  const newNames = new Set(collectGuestRenames(facts).values())
+  const started = collectStartedRelocations(facts)
+  const all = [...facts.values()].flatMap((fact) => fact.guests ?? [])
+  return Object.entries(guests).flatMap(([host, guest]) => {
+    const { isMove = false, names = [] } = started.get(guest.vmid) ?? {}
+    const isMoved = isMove || deployed.get(guest.vmid)?.some(({ node }) => node !== guest.node) === true
+    if (!isMoved && !newNames.has(host) && names.length === 0) return []
+    const fact = all.find(
+      ({ vmid, node, recordedState }) => vmid === guest.vmid && node !== null && recordedState !== 'making',
+    )
+    if (fact?.node == null) return []
+    const needs = {
+      needsRename: (newNames.has(host) || names.includes(fact.name ?? '')) && fact.name !== host,
+      needsMove: isMoved && fact.node !== guest.node,
+    }
+    return needs.needsMove || needs.needsRename ? [{ host, guest, node: fact.node, ...needs }] : []
+  })
+}

@@ -1,0 +1,94 @@
+/** The nodes keep a summary of each guest's manifest, because a stopped guest cannot be asked for its own. */
+import type { Renderer } from '../../../../renderers/renderer.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
+import { computeShortDigest, type GuestFiles, type GuestFilesHeader } from '../client/guest-files.ts'
+import type { Session } from '../session.ts'
+import type { HostFacts } from './facts.ts'
+import { nullForFailure } from '../../failure.ts'
+import { readPmxcfsFiles } from '../read-pmxcfs.ts'
+import { createQueryRunner } from '../command-runner.ts'
+
+type Facts = ReadonlyMap<string, HostFacts>
+
+/** The VMIDs of the lab's guests on Proxmox VE, by name. */
+export function listGuestVmids({ guestOrder, guestVmids = {} }: LabRendering): ReadonlyMap<string, number> {
+  return new Map(guestOrder?.map(({ name, vmid }) => [name, vmid]) ?? Object.entries(guestVmids))
+}
+
+/** Returns the guest's node in the lab if it has answered, and otherwise another node of that cluster. */
+export function findNodeWithGuestConfig(facts: Facts, { way }: HostConfigBundle): string | undefined {
+  const [labNode = ''] = way.via
+  if (facts.get(labNode)?.pve?.isMounted === true) return labNode
+  return [...facts.values()].find(({ pve }) => pve?.isMounted === true && pve.nodes.includes(labNode))?.host
+}
+
+/** By VMID, each record's header and a node that has the record. */
+export function collectGuestFilesHeaders(
+  facts: Facts,
+): ReadonlyMap<number, GuestFilesHeader & { readonly node: string }> {
+  const headers = new Map<number, GuestFilesHeader & { readonly node: string }>()
+  for (const { host, guestFiles = [] } of facts.values())
+    for (const header of guestFiles) if (!headers.has(header.vmid)) headers.set(header.vmid, { ...header, node: host })
+  return headers
+}
+
+/** The guests that have managed files according to the nodes, even if the lab gives them none any more. */
+export function listGuestsWithRecordedFiles(facts: Facts, target: LabRendering): readonly string[] {
+  const headers = collectGuestFilesHeaders(facts)
+  return [...listGuestVmids(target)].flatMap(([name, vmid]) => (headers.has(vmid) ? [name] : []))
+}
+
+export function summarizeGuestFiles(
+  bundle: HostConfigBundle | undefined,
+  commit: string | null,
+  renderers: readonly Renderer[],
+): GuestFiles {
+  const files = (bundle?.parts ?? []).flatMap(({ service, files: partFiles }) =>
+    partFiles.map(({ path, renderHash }) => [path, { service, hash: renderHash }] as const),
+  )
+  const services = Object.entries(bundle?.services ?? {}).filter(([name]) =>
+    renderers.some((renderer) => renderer.service === name && renderer.revokedAccess !== undefined),
+  )
+  return {
+    commit,
+    files: Object.fromEntries(files),
+    services: Object.fromEntries(services),
+    endpoints: bundle === undefined ? [] : listSshRouteEndpoints(bundle.way),
+  }
+}
+
+/** By name. Omits a guest whose record is missing, damaged or unreadable. Asks no node if none of them has a record. */
+export async function readGuestFiles(
+  session: Session,
+  target: LabRendering,
+  facts: Facts,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, GuestFiles>> {
+  const found = new Map<string, GuestFiles>()
+  if (names.length === 0) return found
+  const [headers, vmids] = [collectGuestFilesHeaders(facts), listGuestVmids(target)]
+  const wanted = names.flatMap((name) => {
+    const header = headers.get(vmids.get(name) ?? 0)
+    return header === undefined ? [] : [{ ...header, name, path: `quorate/files/${header.vmid}` }]
+  })
+  for (const node of new Set(wanted.map((each) => each.node))) {
+    const onNode = wanted.filter((each) => each.node === node)
+    const paths = onNode.map(({ path }) => path)
+    const texts = await readPmxcfsFiles(createQueryRunner(session), node, paths).catch(nullForFailure)
+    for (const { name, path, digest } of onNode) {
+      const files = parseGuestFiles(texts?.get(path)?.split('\n')[1] ?? '', digest)
+      if (files !== null) found.set(name, files)
+    }
+  }
+  return found
+}
+
+function parseGuestFiles(json: string, digest: string): GuestFiles | null {
+  try {
+    const files = JSON.parse(json) as GuestFiles
+    return computeShortDigest(files) === digest ? files : null
+  } catch {
+    return null
+  }
+}

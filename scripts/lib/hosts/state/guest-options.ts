@@ -1,0 +1,38 @@
+/**
+ * Guest options that are set with qm(1) and pct(1): how long setting them takes, and which ones wait for the next
+ * start.
+ */
+import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { isDiskKey, parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
+import { listReplicaNodes } from '../../../../renderers/shared/guests/settings.ts'
+import type { GuestChangeAwaitingRestart } from '../client/generation.ts'
+
+/** A file as a step writes it, with the names of the entries that the step sets or removes. */
+interface WrittenFile {
+  readonly path: string
+  readonly names: readonly string[]
+  readonly text: string
+}
+
+/** The time for one call on a busy node. A call waits up to 10 s for the guest's lock (GuestHelpers.pm). */
+const callSeconds = 15
+/** The time to create or grow a file system. */
+const diskSeconds = 60
+
+/**
+ * How long it may take to apply the guest configurations in `files`. Allows one call for a guest's settings, one for
+ * each disk and one for each replication job.
+ */
+export function estimateGuestReconfigureSeconds(files: readonly WrittenFile[]): number {
+  const guests = files.filter(({ path }) => isGuestConfigPath(path))
+  return guests.reduce((sum, { names, text }) => {
+    const disks = new Set(names.filter(isDiskKey)).size
+    const jobs = listReplicaNodes(parseGuestLines(text)).length
+    return sum + callSeconds * (1 + jobs) + diskSeconds * disks
+  }, 0)
+}
+
+export function describeGuestChangeNeedingRestart({ tool, vmid, keys }: GuestChangeAwaitingRestart): string {
+  const kind = tool === 'pct' ? 'container' : 'VM'
+  return `${kind} ${vmid} is running, so changes to ${keys.replaceAll(' ', ', ')} take effect at its next start: ${tool} reboot ${vmid}`
+}

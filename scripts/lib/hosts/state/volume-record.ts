@@ -1,0 +1,72 @@
+/** /etc/pve/quorate/volumes/VMID says which volumes a guest's disks had at the last deployment. It has one line of JSON. */
+import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import type { GuestLines } from '../../../../renderers/shared/guests/kind.ts'
+import { isProxmoxNicKey } from '../../../../renderers/shared/guests/nics.ts'
+import { canonicalJson } from '../../bundle/canonical.ts'
+
+export interface VolumeRecord {
+  /**
+   * By place, for each disk that the lab has or had: its line in the guest's configuration, "unknown" if it was detached
+   * before its volume was recorded, or "gone" if the guest no longer has its volume.
+   */
+  readonly disks: Readonly<Record<string, string>>
+  /** The detached volumes that belong to none of these disks. */
+  readonly unrelated: readonly string[]
+  /** The VM's boot order, from which Proxmox VE removes a disk that is detached. */
+  readonly boot?: string
+  /** The guest's MAC addresses and UUID. The record outlasts the guest, and another one may get its VMID. */
+  readonly identity?: readonly string[]
+}
+
+export const emptyVolumeRecord: VolumeRecord = { disks: {}, unrelated: [] }
+
+/** Returns the path of the record if `path` is a guest's configuration, so that the two are read together. */
+export function listVolumeRecordPaths(path: string): readonly string[] {
+  const vmid = parseGuestConfigPath(path)?.vmid
+  return vmid === undefined ? [] : [`/etc/pve/quorate/volumes/${vmid}`]
+}
+
+/** A damaged record counts as none, as for a guest that an earlier release has deployed. */
+export function parseVolumeRecord(text: string): VolumeRecord {
+  try {
+    const { disks, unrelated, boot, identity } = JSON.parse(text) as VolumeRecord
+    const isValid = [...Object.values(disks), ...unrelated, ...(identity ?? []), boot ?? ''].every(
+      (each) => typeof each === 'string',
+    )
+    return isValid
+      ? { disks, unrelated, ...(boot !== undefined && { boot }), ...(identity && { identity }) }
+      : emptyVolumeRecord
+  } catch {
+    return emptyVolumeRecord
+  }
+}
+
+/** ASCII, because texts are read from the hosts with one character per byte. */
+export function formatVolumeRecord(record: VolumeRecord): string {
+  return canonicalJson(record).replaceAll(/[^ -~]/g, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, '0')}`)
+}
+
+export function listIdentifiers(actual: GuestLines): readonly string[] {
+  const values = [...actual].flatMap(([key, value]) => (isProxmoxNicKey(key) || key === 'smbios1' ? [value] : []))
+  return (
+    values
+      .join()
+      .toLowerCase()
+      .match(/(?:[\da-f]{2}:){5}[\da-f]{2}|uuid=[\da-f-]+/g) ?? []
+  )
+}
+
+/** Forgets the volumes of an earlier guest with this VMID. A guest that returns to the lab keeps its record. */
+export function omitEarlierGuest({
+  actual,
+  deployed,
+  record,
+}: {
+  readonly actual: GuestLines
+  readonly deployed: GuestLines
+  readonly record: VolumeRecord
+}): VolumeRecord {
+  const [{ identity = [] }, current] = [record, listIdentifiers(actual)]
+  const isOther = identity.length > 0 && current.length > 0 && !current.some((each) => identity.includes(each))
+  return isOther && deployed.size === 0 ? { disks: {}, unrelated: [], identity } : record
+}

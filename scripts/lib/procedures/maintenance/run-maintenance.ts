@@ -1,0 +1,149 @@
+/** Starts or ends the maintenance of a node: plan, check, execute, and derive the outcome from what ran. */
+import type { PerHost } from '../../../../renderers/renderer.ts'
+import {
+  createRunRefusedError,
+  FailureError,
+  nothingChangedMessage,
+  type ExitCode,
+  type Failure,
+} from '../../failure.ts'
+import { addDurations, type DurationEstimate } from '../../rollout/typical-times.ts'
+import { collectChecks } from '../../hosts/operations/checks.ts'
+import type { OperationRecord } from '../../hosts/operations/operation.ts'
+import { createOperationRunner, type OperationRunner } from '../../hosts/operations/runner.ts'
+import type { OperationOutcome } from '../../engine/outcome.ts'
+import { toOperationOutcome } from '../../deploy/operations-outcome.ts'
+import { refuseIfStopped } from '../../hosts/stop.ts'
+import type { MaintenanceRecord } from '../../hosts/state/maintenance-record.ts'
+import { runGuestOperations } from '../upkeep/guest-operations.ts'
+import { planLeftDependantStart } from '../upkeep/migrate-drained-guest.ts'
+import { refuseDuringMaintenance } from '../upkeep/refuse-maintenance.ts'
+import { queryCurrentNodeOfEachGuest } from '../upkeep/survey-updates.ts'
+import { nameGuest } from './place-guests.ts'
+import { planMaintenanceEnd } from './plan-end.ts'
+import { planMaintenanceStart } from './plan-start.ts'
+import type { MaintenancePlan } from './plan.ts'
+import type { MaintenanceRequest } from './request.ts'
+import { findMaintenance } from '../../hosts/state/find-maintenance.ts'
+
+export type MaintenanceAction = 'start' | 'end'
+
+export interface MaintenanceOutcome {
+  readonly operations: readonly OperationOutcome[]
+  /** Only in a dry run that is not refused. */
+  readonly estimate?: DurationEstimate
+  /** The state of the node's maintenance after the run, or null if there is none. */
+  readonly state: MaintenanceRecord['state'] | null
+  /** The guests that are down during the maintenance, by name or VMID. */
+  readonly down: readonly string[]
+  /** By name, the node of each of the lab's guests. A dry run includes quorate's own migrations. Empty for an end. */
+  readonly guestNodes: PerHost<string>
+  /** ISO 8601. Null for the end of a maintenance. */
+  readonly alertsHeldUntil: string | null
+  /** Every reason why the run was refused. `failure` is the first. */
+  readonly refusals: readonly Failure[]
+  readonly failure: Failure | null
+  readonly exit: ExitCode
+}
+
+/** Failures on hosts are returned in the outcome, not thrown. Changes nothing without `apply`. */
+export async function runMaintenance(
+  request: MaintenanceRequest,
+  action: MaintenanceAction,
+): Promise<MaintenanceOutcome> {
+  const { node, facts, target, apply } = request
+  const checks = collectChecks()
+  const runner: OperationRunner = createOperationRunner(({ title, subject }) => {
+    if (!wouldStrandGuests(runner.listRecords())) refuseIfStopped(request, `${title} (${subject})`)
+  })
+  const found = findMaintenance(facts, target.hosts)
+  const before = found?.node === node ? found : undefined
+  let plan: MaintenancePlan | undefined
+  let guestNodes: PerHost<string> = {}
+  let error: FailureError | undefined
+  const unreachable = Object.keys(target.hosts).filter((host) => !facts.has(host))
+  const locateGuests = async () =>
+    action === 'start' ? await queryCurrentNodeOfEachGuest({ ...request, without: unreachable }) : {}
+  try {
+    if (action === 'start' && before === undefined) refuseDuringMaintenance(facts, target)
+    refuseUnreachableNode(request, action, before)
+    const dependantStarts = before !== undefined && facts.has(node) ? await planLeftDependantStart(request, node) : []
+    if (apply) await runGuestOperations(request, dependantStarts, runner)
+    plan = facts.has(node)
+      ? await (action === 'start' ? planMaintenanceStart : planMaintenanceEnd)(request, checks)
+      : { operations: [], readRecord: () => before, listDown: () => before?.down ?? [] }
+    guestNodes = { ...(await locateGuests()), ...plan.destinations }
+    runner.setPlan([...dependantStarts, ...plan.operations].map((operation) => ({ ...operation, hosts: [] })))
+    checks.finish()
+    if (apply) {
+      await runGuestOperations(request, plan.operations, runner)
+      guestNodes = await locateGuests()
+    }
+  } catch (thrown) {
+    if (!(thrown instanceof FailureError)) throw thrown
+    error = checks.refusals[0] ?? thrown
+  }
+  const operations = runner.listRecords().map(toOperationOutcome)
+  const hasBegun = operations.some(({ outcome }) => outcome !== 'not-started')
+  const resultingState = {
+    start: error === undefined ? 'active' : 'starting',
+    end: error === undefined ? null : 'ending',
+  } as const
+  const state = hasBegun ? resultingState[action] : (before?.state ?? null)
+  const withState = (failure: Failure) => ({
+    ...failure,
+    where: failure.where === 'upkeep' ? node : failure.where,
+    now: hasBegun ? describeUnfinishedMaintenance(node, action) : nothingChangedMessage,
+  })
+  const heldUntil = action === 'start' ? plan?.readRecord()?.alertsHeldUntil : undefined
+  return {
+    operations,
+    ...(!apply && error === undefined && { estimate: estimateMaintenance(request, runner.listRecords()) }),
+    state,
+    down: plan?.listDown() ?? [],
+    guestNodes,
+    alertsHeldUntil: heldUntil === undefined ? null : new Date(heldUntil).toISOString(),
+    refusals: checks.refusals.map(({ failure }) => withState(failure)),
+    failure: error === undefined ? null : withState(error.failure),
+    // Exit code 3 would claim a rollback.
+    exit: error === undefined ? 0 : error.exit === 3 ? 4 : error.exit,
+  }
+}
+
+const shutdownKinds = new Set(['stop-dependants', 'shut-down-guests'])
+const startKinds = new Set(['start-dependants', 'start-guests', 'leave-ha-maintenance'])
+
+/** Whether a stop would leave guests shut down that this run has stopped, or has begun to bring back. */
+function wouldStrandGuests(records: readonly OperationRecord[]): boolean {
+  return (
+    records.some(({ status }) => status !== 'not-started') &&
+    records.some(({ kind, status }) => (status === 'not-started' ? startKinds : shutdownKinds).has(kind))
+  )
+}
+
+/** The operations run one at a time. Those that `upkeep` shares know a guest only by its VMID. */
+function estimateMaintenance(request: MaintenanceRequest, operations: readonly OperationRecord[]): DurationEstimate {
+  const { seconds, plus } = addDurations(operations.map(({ duration }) => duration))
+  const namedWork = plus?.map(({ kind, subject }) => ({
+    kind,
+    subject: kind === 'migration' ? nameGuest(request, Number(subject)) : subject,
+  }))
+  return { seconds, ...(namedWork !== undefined && { plus: namedWork }) }
+}
+
+/** A node that is off needs nothing more for its maintenance to start. */
+function refuseUnreachableNode(
+  { facts, node, holdAlertsHours }: MaintenanceRequest,
+  action: MaintenanceAction,
+  record: MaintenanceRecord | undefined,
+): void {
+  if (facts.has(node) || (action === 'start' && record?.state === 'active' && holdAlertsHours === undefined)) return
+  const next = `power on ${node}, wait until "quorate status --host ${node}" reaches it, and run again`
+  throw createRunRefusedError('host-unreachable', `${node} does not answer`, node, next)
+}
+
+function describeUnfinishedMaintenance(node: string, action: MaintenanceAction): string {
+  return action === 'start'
+    ? `it is not safe to power off ${node}, and its guests may be on other nodes or shut down; "quorate maintenance end ${node} --apply" brings them back`
+    : `${node} is still in maintenance, and its guests may be on other nodes or shut down`
+}

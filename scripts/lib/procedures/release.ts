@@ -1,0 +1,291 @@
+/**
+ * Releases hosts from management. Removes quorate's state, while the deployed files and services remain as they are.
+ */
+import { type HostOwnershipCheckRequest, refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
+import { findHostsAheadOfCheckout } from '../deploy/refusals/refuse-stale-checkout.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { createRunRefusedError, FailureError, type Failure, type ExitCode, nothingChangedMessage } from '../failure.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import type { HostFacts } from '../hosts/state/facts.ts'
+import {
+  releaseDeployLeaseOnNodes,
+  fenceOutOlderDeployRuns,
+  renewDeployLeaseOnNodes,
+  takeDeployLeaseOnMajority,
+} from '../hosts/lease/lease.ts'
+import { refuseIfStopped, type StopConditions } from '../hosts/stop.ts'
+import type { DeployLeaseHolder } from '../hosts/client/lease.ts'
+import type { SshHostConnector } from '../ssh/remote.ts'
+import { openMultiHostSshSession, type Session } from '../hosts/session.ts'
+import { findStuckRollbackProblem } from '../hosts/state/stuck-rollback.ts'
+import { inspectHostsConcurrently } from '../hosts/state/survey.ts'
+import { adviseToStart, findStoppedGuests, type InspectionWithStoppedGuests } from '../proxmox/guests/stopped-guests.ts'
+import { refuseDuringMaintenance } from './upkeep/refuse-maintenance.ts'
+import { wallClock } from '../wall-clock.ts'
+import { previewHostStateRemoval, removeQuorateStateFromHost } from '../hosts/client/host-state.ts'
+import { refuseOtherGuestNames } from '../bundle/unknown-hosts.ts'
+import { timeoutFactor } from '../bundle/timeout-factors.ts'
+import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
+import { describeKilledRunLeftovers } from '../hosts/state/killed-run-leftovers.ts'
+
+export interface UnmanageHostsRequest
+  extends Pick<HostOwnershipCheckRequest, 'isInHistory'>, Pick<StopConditions, 'interruption'> {
+  readonly rendering: LabRendering
+  /** At least one host of the rendering. */
+  readonly hosts: readonly string[]
+  /** If false, only reports what would be done and writes nothing on any host. */
+  readonly apply: boolean
+  readonly connect: SshHostConnector
+  /**
+   * `owner` and `run` say who is releasing the hosts and where to find the run. Both are shown to anyone who finds the
+   * deployment lease taken.
+   */
+  readonly owner: string
+  readonly run: string
+  /** Random, and new for every run. [a-z0-9]. */
+  readonly token: string
+}
+
+/** The result for one requested host. */
+export interface UnmanagedHostResult {
+  /**
+   * held: the host still has quorate's state. released: the state was removed. nothing: it had no state. unknown: it
+   * did not respond to the release.
+   */
+  readonly outcome: 'held' | 'released' | 'nothing' | 'unknown'
+  /** The deployed files, which remain unchanged. */
+  readonly files: readonly string[]
+  /**
+   * Files that are kept because they are the only copy. `was` is the original path, or null for a key that was
+   * generated on the host.
+   */
+  readonly kept: readonly { readonly path: string; readonly was: string | null }[]
+}
+
+export interface UnmanageHostsOutcome {
+  readonly hosts: Readonly<Record<string, UnmanagedHostResult>>
+  /** Null on success. */
+  readonly failure: Failure | null
+  readonly exit: ExitCode
+}
+
+const leaseSeconds = 60
+
+/**
+ * Releases the hosts one at a time. Throws a FailureError before writing anything:
+ * - exit 5 if another run is active, or a killed run is unfinished
+ * - exit 4 if a host is unreachable or has a record that another command needs, or too few nodes would still know the
+ *   latest fencing number
+ */
+export async function releaseHostsFromManagement(request: UnmanageHostsRequest): Promise<UnmanageHostsOutcome> {
+  const { rendering, apply, connect } = request
+  refuseOtherGuestNames(rendering, request.hosts, 'quorate release')
+  const routes = mergeOldAndNewSshRoutes(rendering, {})
+  const session = openMultiHostSshSession(connect, routes, request.token, wallClock)
+  try {
+    const plan = await planRelease(session, request)
+    if (!apply || plan.managedHosts.length === 0)
+      return { hosts: Object.fromEntries(plan.previews), failure: null, exit: 0 }
+    return await releaseUnderLease(session, request, plan)
+  } finally {
+    session.close()
+  }
+}
+
+interface ReleasePlan {
+  /** Nodes that have no quorate state and must have none afterwards. */
+  readonly statelessNodes: readonly string[]
+  readonly managedHosts: readonly string[]
+  readonly previews: ReadonlyMap<string, UnmanagedHostResult>
+}
+
+/** `unleased` is the plan from before the lease, if this run holds the lease now. */
+async function planRelease(
+  session: Session,
+  request: UnmanageHostsRequest,
+  unleased?: ReleasePlan,
+): Promise<ReleasePlan> {
+  const { rendering } = request
+  const nodes = nodeNames(rendering)
+  const hosts = [...new Set(request.hosts)].toSorted((a, b) => Number(nodes.includes(a)) - Number(nodes.includes(b)))
+  const found = await inspectHostsConcurrently(session, { ...rendering, hosts: {} }, [...new Set([...hosts, ...nodes])])
+  const { facts, ...down } = await findStoppedGuests(session, rendering, found)
+  refuseUnreachable(hosts, down)
+  refuseUnfinished([...facts.values()].map((fact) => (unleased === undefined ? fact : { ...fact, lease: null })))
+  const released = [...facts.values()].filter(({ host }) => hosts.includes(host))
+  // A host at a commit of this repository does not count as belonging to another lab. That allows a renamed lab to
+  // release its hosts and adopt them again.
+  const commits = released.map((fact) => ({ host: fact.host, commit: fact.deployed?.commit ?? null, fact }))
+  const notInHistory = await findHostsAheadOfCheckout(commits, request.isInHistory ?? (() => Promise.resolve(true)))
+  const ownership = { ...request, target: rendering, report: () => {} }
+  await refuseIfPreflightCheckFails('ownership', {
+    request: ownership,
+    facts: new Map(notInHistory.map(({ host, fact }) => [host, fact])),
+    pullAdvice: 'run "git pull" and try again',
+  })
+  for (const fact of released) refuseLossOfRecords(fact, facts, rendering)
+  const statelessNodes = nodes.filter((node) => facts.get(node)?.fence === 0)
+  const preview = async (host: string) => {
+    // This run's own lease does not count as state.
+    const earlier = statelessNodes.includes(host) ? unleased?.previews.get(host) : undefined
+    return [host, earlier ?? (await previewHostRelease(session, host, facts))] as const
+  }
+  const previews = new Map(await mapConcurrently(hosts, preview))
+  refuseFenceLoss(nodes, statelessNodes, hosts)
+  return { statelessNodes, managedHosts: hosts.filter((host) => previews.get(host)?.outcome === 'held'), previews }
+}
+
+async function releaseUnderLease(session: Session, request: UnmanageHostsRequest, unleased: ReleasePlan) {
+  const { owner, run, token } = request
+  const holder: DeployLeaseHolder = { owner, run, token, seconds: leaseSeconds * timeoutFactor(session) }
+  const lease = await takeDeployLeaseOnMajority(session, nodeNames(request.rendering), holder)
+  if (lease.kind === 'wait')
+    throw unfinishedStepError(
+      `the rollback timer on ${lease.host} may still roll back a step in ${lease.seconds} s`,
+      lease.host,
+    )
+  session.setFence(lease.fence)
+  let results = new Map(unleased.previews)
+  let leased = lease.hosts
+  try {
+    const { statelessNodes, managedHosts, previews } = await planRelease(session, request, unleased)
+    results = new Map(previews)
+    // Taking the lease created a state folder on nodes that had none.
+    const touched = statelessNodes.filter((node) => !managedHosts.includes(node) && lease.hosts.includes(node))
+    for (const host of [...managedHosts, ...touched]) {
+      if (managedHosts.includes(host))
+        refuseIfStopped({ ...request, clock: wallClock }, host, `${host} was not released`)
+      await renewDeployLeaseOnNodes(session, leased, holder, leased.length).renewalCount
+      await fenceOutOlderDeployRuns(session, host, lease.fence, holder)
+      const before = results.get(host)
+      if (before !== undefined) results.set(host, { ...before, outcome: 'unknown' })
+      await removeQuorateStateFromHost(session, host)
+      if (before !== undefined) results.set(host, { ...before, outcome: 'released' })
+      // Another lease call to this host would recreate its state folder.
+      leased = leased.filter((node) => node !== host)
+    }
+    return { hosts: Object.fromEntries(results), failure: null, exit: 0 as const }
+  } catch (error) {
+    if (!(error instanceof FailureError)) throw error
+    return { hosts: Object.fromEntries(results), failure: error.failure, exit: error.exit }
+  } finally {
+    await releaseDeployLeaseOnNodes(session, leased, holder)
+  }
+}
+
+async function previewHostRelease(
+  session: Session,
+  host: string,
+  facts: ReadonlyMap<string, HostFacts>,
+): Promise<UnmanagedHostResult> {
+  const { hasState, kept } = await previewHostStateRemoval(session, host)
+  const files = (facts.get(host)?.managed ?? []).map(({ path }) => path)
+  return { outcome: hasState ? 'held' : 'nothing', files, kept }
+}
+
+function nodeNames({ hosts }: LabRendering): readonly string[] {
+  return Object.values(hosts)
+    .filter(({ kind }) => kind === 'node')
+    .map(({ host }) => host)
+}
+
+/** quorate's state cannot be removed from a stopped guest either. */
+function refuseUnreachable(
+  hosts: readonly string[],
+  { unreachable, stopped }: Pick<InspectionWithStoppedGuests, 'unreachable' | 'stopped'>,
+): void {
+  const reasons = hosts.flatMap((host) => (stopped.has(host) ? `${host} is stopped` : (unreachable.get(host) ?? [])))
+  if (reasons.length === 0) return
+  const lost = hosts.filter((host) => unreachable.has(host))
+  const lostAdvice = `bring the host back online; if it is permanently lost, remove it from the lab without releasing it, and deploy with --without ${lost.join(' ')}`
+  const next = [
+    ...[...stopped].map(
+      ([name, guest]) => `${adviseToStart(name, guest)}, or remove it from the lab without releasing it`,
+    ),
+    ...(lost.length === 0 ? [] : [lostAdvice]),
+  ].join('; ')
+  throw new FailureError(
+    { code: 'host-unreachable', what: reasons.join('; '), where: 'inspect', now: nothingChangedMessage, next },
+    4,
+  )
+}
+
+function refuseUnfinished(facts: readonly HostFacts[]): void {
+  const withPendingSteps = facts.filter((fact) => describeKilledRunLeftovers([fact]).length > 0)
+  if (withPendingSteps.length > 0)
+    throw unfinishedStepError(
+      describeKilledRunLeftovers(withPendingSteps).join('; '),
+      withPendingSteps.map(({ host }) => host).join(', '),
+      withPendingSteps.some((fact) => findStuckRollbackProblem(fact) !== null),
+    )
+  const leased = facts.find(({ lease }) => lease !== null)
+  if (leased?.lease === undefined || leased.lease === null) return
+  const { owner, run, leftSeconds } = leased.lease
+  const what = `${owner} is deploying and holds the lock on ${leased.host} (${run}) for another ${leftSeconds} s`
+  throw new FailureError(
+    {
+      code: 'lease-held',
+      what,
+      where: leased.host,
+      now: nothingChangedMessage,
+      next: 'wait for that run to finish and run again',
+    },
+    5,
+  )
+}
+
+/** The host script refuses an unfinished update itself. The records in /etc/pve survive a release. */
+function refuseLossOfRecords(fact: HostFacts, facts: ReadonlyMap<string, HostFacts>, rendering: LabRendering): void {
+  const { host, guests = [] } = fact
+  // The other nodes' copies are the only record while the node is off.
+  if (fact.maintenance !== undefined) refuseDuringMaintenance(facts, rendering)
+  const unfinishedGuest = rendering.guestOrder?.find(({ vmid }) =>
+    guests.some((each) => each.vmid === vmid && each.node === host && each.recordedState === 'making'),
+  )
+  const records = [
+    [fact.hasUpkeepNoout, 'the OSDs on which an update has set noout', 'upkeep'],
+    [fact.hasStoppedGuests, 'the guests that were shut down for the restart of a storage server', 'deploy'],
+    [unfinishedGuest !== undefined, `the unfinished creation of ${unfinishedGuest?.name}`, 'deploy'],
+  ] as const
+  const [, subject, command] = records.find(([exists]) => exists === true) ?? []
+  if (command === undefined) return
+  const next = `run "quorate ${command} --apply" to finish that work, then run again`
+  throw createRunRefusedError('step-pending', `${host} has the only record of ${subject}`, host, next)
+}
+
+function unfinishedStepError(what: string, where: string, isStuck = false): FailureError {
+  const next = isStuck
+    ? 'run "quorate deploy --apply" with the last commit that worked, which ends the rollback or says what to repair; then run again'
+    : 'wait for the active run to finish; if it was killed, "quorate deploy --apply" finishes or rolls back its work'
+  return new FailureError(
+    { code: 'step-pending', what: `a step is unfinished: ${what}`, where, now: nothingChangedMessage, next },
+    5,
+  )
+}
+
+/**
+ * Each run takes a fencing number higher than any that the nodes know, and hosts refuse runs with a lower one. A run
+ * needs a majority of the nodes, so every majority must include a node that knows the latest number. Releasing all
+ * nodes at once is safe, because no node is left that could refuse a run.
+ */
+function refuseFenceLoss(nodes: readonly string[], statelessNodes: readonly string[], hosts: readonly string[]): void {
+  const releasedNodes = nodes.filter((node) => hosts.includes(node) || statelessNodes.includes(node))
+  const majority = Math.floor(nodes.length / 2) + 1
+  if (
+    releasedNodes.length < majority ||
+    releasedNodes.length === nodes.length ||
+    !hosts.some((host) => nodes.includes(host))
+  )
+    return
+  const remaining = nodes.filter((node) => !releasedNodes.includes(node))
+  throw new FailureError(
+    {
+      code: 'lease-no-majority',
+      what: `without ${releasedNodes.join(', ')}, only ${remaining.length} of ${nodes.length} nodes would know which run was the latest, and a new run could start without contacting ${remaining.join(' or ')}`,
+      where: hosts.join(', '),
+      now: nothingChangedMessage,
+      next: `first remove previously released nodes from the lab, or release all nodes at once: quorate release ${nodes.join(' ')} --apply`,
+    },
+    4,
+  )
+}

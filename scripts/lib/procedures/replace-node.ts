@@ -1,0 +1,203 @@
+/** Removes a permanently failed node from its cluster, so that a new server can join under the same name. */
+import { refuseRemovingNodesWithCephDaemons } from '../proxmox/cluster/ceph-daemons.ts'
+import type { Id } from '../../../renderers/shared/model/lab.ts'
+import { createRunRefusedError, FailureError, nothingChangedMessage } from '../failure.ts'
+import { inspectHost } from '../hosts/state/inspect.ts'
+import type { HostFacts } from '../hosts/state/facts.ts'
+import { defaultDeployOptions, type DeployRequest } from '../engine/request.ts'
+import type { Session } from '../hosts/session.ts'
+import { findChangedKeyPairs } from '../engine/step/files/generated-keys.ts'
+import { createDeploymentRun, type DeploymentRun } from '../engine/run.ts'
+import { inspectHostsBeforeLocking, lockHostsAndStartDeployment } from '../deploy/start.ts'
+import { inspectHostsConcurrently } from '../hosts/state/survey.ts'
+import { readPmxcfsMembersFile } from '../proxmox/cluster/members-file.ts'
+import type { GuestNameHistory } from '../bundle/revisions/earlier-guest-names.ts'
+import { planDeadNodeGuestRescue, type DeadNodeGuestRescuePlan } from '../proxmox/cluster/rescue-guests.ts'
+import { refuseIfReplacedNodeStillRuns } from '../proxmox/cluster/old-server-check.ts'
+import { checkNodeCanBeReplaced, type ReplacedNodeMembership } from '../proxmox/cluster/check-node-replacement.ts'
+import { queryHostStatus } from '../hosts/client/inspection.ts'
+import { refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
+import { killedRun } from '../deploy/operation-kinds/killed-run.ts'
+import { planReplacementOperations } from '../deploy/operation-kinds/node-replacement.ts'
+import { describeStateAfterFailure } from '../hosts/operations/describe-changes.ts'
+import { createLockedContext, resumeEarlierRuns, toRunFailure } from '../deploy/execute-run.ts'
+
+type SharedRequestKeys =
+  'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
+
+export interface NodeReplacementRequest
+  extends Pick<DeployRequest, SharedRequestKeys | 'isInHistory' | 'interruption'>, GuestNameHistory {
+  readonly node: string
+  /** The administrator confirms that the old server is off and will never boot from its old disks again. */
+  readonly isOldServerOff: boolean
+}
+
+export interface NodeReplacementPlan extends DeadNodeGuestRescuePlan {
+  /** The node's cluster membership at the time of planning. */
+  readonly membership: ReplacedNodeMembership
+  /** The hosts that the replacement must skip: the node's unreachable guests and the hosts named with --without. */
+  readonly without: readonly string[]
+  /** The guests that are stopped on purpose. The deployment that follows finds them itself. */
+  readonly stoppedGuests?: readonly string[]
+  /** Key pairs that the old server generated. The new server generates different ones. */
+  readonly replacedKeyIds: readonly Id[]
+  /** The names of the lab's guests by VMID. `quorate restore` knows only these. */
+  readonly labGuests: ReadonlyMap<string, string>
+}
+
+/**
+ * Checks which hosts are reachable and what the old server left behind. Writes nothing on any host. Throws a
+ * FailureError if the node may not be replaced.
+ */
+export async function planNodeReplacement(request: NodeReplacementRequest): Promise<NodeReplacementPlan> {
+  const { node } = request
+  const run = openReplacementRun(request, request.without)
+  const { session } = run
+  try {
+    await refuseUnreachable(session, node)
+    const without = [...new Set([...request.without, ...(await findUnreachableGuests(session, request))])]
+    const facts = await inspectHostsBeforeLocking({ ...run, without })
+    const found = await inspectReplacement(session, node, facts, request)
+    const labGuests = new Map(request.target.guestOrder?.map(({ vmid, name }) => [String(vmid), name]))
+    const stoppedGuests = [...(run.progress.stoppedGuests?.keys() ?? [])]
+    return { ...found, without, stoppedGuests, labGuests, replacedKeyIds: findChangedKeyPairs(node, run, facts) }
+  } finally {
+    session.close()
+  }
+}
+
+/**
+ * Prepares the cluster for the new server. An ordinary deployment then joins the server and deploys its services.
+ * Throws a FailureError if the replacement is refused. Safe to run again after an interruption.
+ */
+export async function prepareNodeReplacement(
+  request: NodeReplacementRequest,
+  { membership: found, without, stoppedGuests = [] }: NodeReplacementPlan,
+): Promise<void> {
+  if (found.state === 'joined') return
+  const run = openReplacementRun(request, [...without, ...stoppedGuests])
+  const { session } = run
+  try {
+    const lockedRun = await lockHostsAndStartDeployment(run)
+    try {
+      const context = createLockedContext(lockedRun)
+      const facts = await resumeEarlierRuns(context, [killedRun])
+      // Inspect again, because another run may have made changes before the lease was taken.
+      const { membership, guests } = await inspectReplacement(session, request.node, facts, request)
+      await run.progress.operations.run(planReplacementOperations(membership, guests), context)
+    } finally {
+      await lockedRun.release()
+    }
+  } catch (error) {
+    const { failure, exit } = toRunFailure(error)
+    const now = describeStateAfterFailure(failure.now, run.progress.operations.listRecords(), false)
+    throw new FailureError({ ...failure, now }, exit, { cause: error })
+  } finally {
+    session.close()
+  }
+}
+
+function openReplacementRun(request: NodeReplacementRequest, without: readonly string[]): DeploymentRun {
+  return createDeploymentRun({
+    ...defaultDeployOptions,
+    ...request,
+    without,
+    secrets: null,
+    commit: null,
+    deployLast: [],
+    replacementNode: request.node,
+  })
+}
+
+async function inspectReplacement(
+  session: Session,
+  node: string,
+  facts: ReadonlyMap<string, HostFacts>,
+  request: NodeReplacementRequest,
+) {
+  const { target, apply, isOldServerOff } = request
+  await refuseIfPreflightCheckFails('ownership', { request, facts, pullAdvice: 'run "git pull" and try again' })
+  const nodes = [...facts.values()].filter(({ pve }) => pve !== null).map(({ host }) => host)
+  const texts = await Promise.all(
+    nodes.map(async (host) => [host, await readPmxcfsMembersFile(session, host)] as const),
+  )
+  const peer = [...facts.values()].find(({ host, pve }) => host !== node && (pve?.cluster ?? null) !== null)
+  const replacedEntries = peer === undefined ? [] : await listReplacedEntries(session, peer.host)
+  const membership = checkNodeCanBeReplaced(node, {
+    facts,
+    members: new Map(texts),
+    isReplacementRecorded: replacedEntries.includes(node),
+  })
+  if (membership.state === 'taken')
+    await refuseIfReplacedNodeStillRuns(session, membership, target.hosts[node]?.way.addresses ?? [])
+  if (membership.state !== 'joined')
+    await refuseRemovingNodesWithCephDaemons(session, [...facts.values()], [node], 'be replaced')
+  const rescue = await planDeadNodeGuestRescue(session, membership, replacedEntries, request)
+  if (apply && membership.state === 'taken' && !isOldServerOff) throw notConfirmedOffError(node)
+  return { membership, ...rescue }
+}
+
+/** Lists /etc/pve/replaced. */
+async function listReplacedEntries(session: Session, host: string): Promise<readonly string[]> {
+  const { replaced } = await queryHostStatus(session, host, {})
+  return replaced.map(({ path }) => path)
+}
+
+/** The guests that were lost with the node or do not respond on it, wherever the lab puts them. */
+async function findUnreachableGuests(
+  session: Session,
+  { node, target, without }: NodeReplacementRequest,
+): Promise<readonly string[]> {
+  const bundles = Object.values(target.hosts)
+  const peers = bundles.filter(({ host, kind }) => kind === 'node' && host !== node && !without.includes(host))
+  const { facts } = await inspectHostsConcurrently(
+    session,
+    target,
+    peers.map(({ host }) => host),
+  )
+  const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
+  const isStranded = (vmid: number | undefined) =>
+    statuses.some(
+      (each) => each.vmid === vmid && (each.node === node || (each.node === null && each.recordedState === 'made')),
+    )
+  const affected = bundles.filter(
+    ({ kind, way }) => kind === 'guest' && (way.via[0] === node || isStranded(way.guest?.vmid)),
+  )
+  const withFiles = affected.filter(({ parts }) => parts.length > 0).map(({ host }) => host)
+  const { unreachable } = await inspectHostsConcurrently(session, target, withFiles)
+  const hasJoined = (await inspectHost(node, session)).pve?.cluster != null
+  const isOnNewServer = (vmid: number | undefined) =>
+    hasJoined && statuses.some((each) => each.vmid === vmid && each.node === node)
+  const withoutFiles = affected.filter(
+    ({ parts, way: { guest } }) => parts.length === 0 && isStranded(guest?.vmid) && !isOnNewServer(guest?.vmid),
+  )
+  return [...unreachable.keys(), ...withoutFiles.map(({ host }) => host)]
+}
+
+async function refuseUnreachable(session: Session, node: string): Promise<void> {
+  try {
+    await inspectHost(node, session)
+  } catch (error) {
+    if (!(error instanceof FailureError) || error.exit === 5) throw error
+    throw new FailureError(
+      {
+        code: error.failure.code,
+        what: `the new server for ${node} cannot be inspected: ${error.failure.what}`,
+        where: node,
+        now: nothingChangedMessage,
+        next: `install Proxmox VE on it with the host name ${node}, write its address in nodes/${node}.yaml, pin its host key (quorate trust ${node}=SHA256:… --replace ${node}), and run again`,
+      },
+      4,
+      { cause: error },
+    )
+  }
+}
+
+function notConfirmedOffError(node: string): FailureError {
+  return createRunRefusedError(
+    'replace-unconfirmed',
+    `you have not confirmed that the old ${node} is permanently off; if it ever booted from its old disks again, it could break the cluster`,
+    node,
+    "power it off (on site or in your provider's console), make sure that it stays off, and run again with --off-for-good",
+  )
+}

@@ -1,0 +1,118 @@
+/** Tests that the newest backup of a guest can be restored, that it boots, and that its services work. */
+import { isManagedHost, type Host } from '../../../../renderers/renderer.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { FailureError, type Failure } from '../../failure.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import type { DeploymentLockContext } from '../../hosts/lease/with-lock.ts'
+import { refuseStartInMaintenance } from '../../hosts/state/find-maintenance.ts'
+import {
+  restoreTestTagPrefix,
+  destroyRestoreTestGuest,
+  restoreBackupAsTestGuest,
+  isolateAndStartTestGuest,
+  guestCliToolName,
+} from './test-guest.ts'
+import { findRestorableBackup, type RestoreTestSearch } from './find-backup.ts'
+import { probeRestoredGuest } from './probe-test-guest.ts'
+import { requireRestoredGuestKeepsRunning } from './watch-other-guest.ts'
+
+export interface RestoreTestRequest extends DeploymentLockContext, RestoreTestSearch {
+  readonly target: LabRendering
+  readonly apply: boolean
+  /** A random value that is unique to this run. */
+  readonly token: string
+  readonly nodeInMaintenance?: string | undefined
+  reportProgress(host: string, detail: string): void
+}
+
+export interface RestoreTestResult {
+  readonly guest: string
+  /** The volume ID of the backup. Null if no backup was found or the node lacks the resources to restore it. */
+  readonly backup: string | null
+  /** The probes that the restored guest passed. Empty without `apply`. */
+  readonly passed: readonly string[]
+  /** Probes that were not run, because the VM has no guest agent; may be empty. Absent for all other guests. */
+  readonly skipped?: readonly string[]
+  /** Set for a guest with `os: other`, whose system and services are not checked. */
+  readonly otherSystem?: true
+  readonly failure: Failure | null
+}
+
+/** Far above the VMIDs that people choose and that Proxmox VE suggests. */
+const firstTestVmid = 900_000_000
+
+export async function runRestoreTest(request: RestoreTestRequest, host: Host): Promise<RestoreTestResult> {
+  const { commands, target, reportProgress } = request
+  let result: RestoreTestResult = { guest: host.name, backup: null, passed: [], failure: null }
+  try {
+    const clusterGuests = await listClusterGuests(commands, host.guest?.node ?? '')
+    const guest = findOriginalGuest(host, clusterGuests, target)
+    const backup = await findRestorableBackup(commands, { ...guest, name: host.name }, request)
+    refuseStartInMaintenance(request.nodeInMaintenance, `the restored ${host.name}`, backup.node)
+    result = { ...result, backup: backup.volume }
+    if (backup.offline.length > 0)
+      reportProgress(host.name, `${backup.offline.join(', ')} is offline and may have a newer backup`)
+    if (!request.apply) return result
+    const usedVmids = new Set(clusterGuests.map(({ vmid }) => vmid))
+    const testGuest = {
+      ...guest,
+      node: backup.node,
+      vmid: firstTestVmid,
+      tag: `${restoreTestTagPrefix}${request.token}`,
+    }
+    while (usedVmids.has(testGuest.vmid)) testGuest.vmid += 1
+    reportProgress(host.name, `restoring ${backup.volume} as guest ${testGuest.vmid} on ${testGuest.node}`)
+    try {
+      await restoreBackupAsTestGuest(commands, testGuest, backup)
+      await isolateAndStartTestGuest(commands, testGuest)
+      reportProgress(host.name, 'the restored guest is running without a network')
+      if (!isManagedHost(host)) {
+        await requireRestoredGuestKeepsRunning(request, testGuest, host.name)
+        return { ...result, passed: ['it starts and keeps running'], otherSystem: true }
+      }
+      return {
+        ...result,
+        ...(await probeRestoredGuest(request, testGuest, host, target.hosts[host.name]?.parts ?? [])),
+      }
+    } finally {
+      await destroyRestoreTestGuest(commands, testGuest)
+    }
+  } catch (error) {
+    if (!(error instanceof FailureError) || error.exit === 5) throw error
+    return { ...result, failure: error.failure }
+  }
+}
+
+function findOriginalGuest(
+  host: Host,
+  clusterGuests: readonly PveClusterGuestSummary[],
+  { hosts }: LabRendering,
+): PveClusterGuestSummary {
+  const now = 'nothing was restored'
+  const leftover = clusterGuests.find(({ tags }) => tags.some((tag) => tag.startsWith(restoreTestTagPrefix)))
+  if (leftover !== undefined) {
+    const next = `if you no longer need it: ${guestCliToolName(leftover)} stop ${leftover.vmid}; ${guestCliToolName(leftover)} destroy ${leftover.vmid}`
+    throw new FailureError(
+      {
+        code: 'restore-unsafe',
+        what: `guest ${leftover.vmid} is left over from an earlier restore test`,
+        where: leftover.node,
+        now,
+        next,
+      },
+      4,
+    )
+  }
+  const guest = clusterGuests.find(({ vmid, node }) => vmid === host.guest?.vmid && hosts[node]?.kind === 'node')
+  if (guest !== undefined) return guest
+  throw new FailureError(
+    {
+      code: 'guest-missing',
+      what: `${host.name} does not exist on any node of the lab`,
+      where: host.name,
+      now,
+      next: 'run "quorate status"',
+    },
+    4,
+  )
+}

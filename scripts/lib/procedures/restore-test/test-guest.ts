@@ -1,0 +1,180 @@
+/**
+ * Restores, isolates and destroys the temporary guest of a restore test. This is the only kind of guest that quorate
+ * ever destroys.
+ */
+import { parseGuestConfig, type GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { driveKeyPattern } from '../../../../renderers/shared/guests/disks.ts'
+import { isProxmoxNicKey } from '../../../../renderers/shared/guests/nics.ts'
+import { FailureError } from '../../failure.ts'
+import { pmxcfsGuestPath } from '../../proxmox/read-files.ts'
+import { queryPveBwlimitArgs } from '../../proxmox/limits.ts'
+import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
+import { findGuestOptionsBreakingIsolation } from './guest-config.ts'
+import type { RestorableBackup } from './find-backup.ts'
+
+export interface RestoreTestGuest extends Pick<PveClusterGuestSummary, 'node' | 'type' | 'vmid'> {
+  /** A Proxmox VE tag that is unique to this run. */
+  readonly tag: string
+}
+
+export const restoreTestTagPrefix = 'quorate-restore-test-'
+
+export function guestCliToolName({ type }: Pick<PveClusterGuestSummary, 'type'>): string {
+  return type === 'lxc' ? 'pct' : 'qm'
+}
+
+/**
+ * Omits --force, so the restore fails if the VMID has been taken in the meantime. For a container, omits --unique,
+ * which would discard the NICs given here. A container also needs --rootfs, or its bind mounts would be restored into
+ * the original's directories (pve-container 6.1.10, API2/LXC.pm).
+ */
+export async function restoreBackupAsTestGuest(
+  commands: HostCommandRunner,
+  testGuest: RestoreTestGuest,
+  backup: RestorableBackup,
+): Promise<void> {
+  const { node, type, vmid, tag } = testGuest
+  const { volume, storage, diskGiB, config } = backup
+  const nicArgs = config
+    .filter(({ key }) => isProxmoxNicKey(key))
+    .flatMap(({ key, value }) => {
+      const nic = type === 'lxc' ? `name=eth${key.slice(3)}` : 'virtio'
+      return [`--${key}`, [nic, ...(/bridge=[^,]+/.exec(value) ?? []), 'link_down=1'].join(',')]
+    })
+  const command =
+    type === 'lxc'
+      ? ['pct', 'restore', String(vmid), volume, '--rootfs', `${storage}:${diskGiB}`]
+      : ['qm', 'create', String(vmid), '--archive', volume, '--storage', storage, '--unique', '1']
+  const args = [
+    ...command,
+    ...nicArgs,
+    '--onboot',
+    '0',
+    '--protection',
+    '0',
+    '--tags',
+    tag,
+    ...(await queryPveBwlimitArgs(commands, node)),
+  ]
+  const result = await commands.run(node, args)
+  if (result.exit !== 0 && !result.stdout.includes(`${vmid} already exists`))
+    await removeEmptyConfig(commands, testGuest)
+  requireCommandSuccess(node, `restoring ${volume}`, result)
+}
+
+/**
+ * A failed VM restore leaves a configuration file that is empty or contains only "memory: 128" (qemu-server 9.2.6).
+ * That file lacks this run's tag and refers to no disk.
+ */
+async function removeEmptyConfig(commands: HostCommandRunner, testGuest: RestoreTestGuest): Promise<void> {
+  const { exit, stdout } = await commands.query(testGuest.node, onConfigFile(testGuest, 'cat "$file"'))
+  if (
+    exit !== 0 ||
+    parseGuestConfig(stdout).current.some(({ key, value }) => key !== 'lock' && `${key}: ${value}` !== 'memory: 128')
+  )
+    return
+  await commands.run(testGuest.node, onConfigFile(testGuest, 'rm -f "$file"'))
+}
+
+/**
+ * Edits the file directly, because no Proxmox VE command can remove raw LXC options. $2 is a pattern for the
+ * lines to delete.
+ */
+const deleteLinesScript = String.raw`sed -E -e '/^\[/,$d' -e "/$2/d" "$file" >"$file.tmp.quorate" && mv "$file.tmp.quorate" "$file"`
+
+/**
+ * Starts the guest only after rereading its configuration confirms that it has no access to the node or any network.
+ */
+export async function isolateAndStartTestGuest(
+  commands: HostCommandRunner,
+  testGuest: RestoreTestGuest,
+): Promise<void> {
+  const { node, vmid } = testGuest
+  const config = await readTaggedConfig(commands, testGuest)
+  await deleteCloudInitDrive(commands, testGuest, config)
+  const keys = findGuestOptionsBreakingIsolation(config, vmid)
+  const pattern = `^[[:space:]]*(${['parent', ...keys].join('|').replaceAll('.', '[.]')})[[:space:]]*[:=]`
+  requireCommandSuccess(
+    node,
+    'isolating the restored guest',
+    await commands.run(node, [...onConfigFile(testGuest, deleteLinesScript), pattern]),
+  )
+  const remaining = findGuestOptionsBreakingIsolation(await readTaggedConfig(commands, testGuest), vmid)
+  if (remaining.length > 0)
+    throw testGuestError(
+      testGuest,
+      `the restored guest is not isolated, because it still has ${remaining.join(', ')}`,
+      'the restored guest was not started',
+    )
+  requireCommandSuccess(
+    node,
+    'starting the restored guest',
+    await commands.run(node, [guestCliToolName(testGuest), 'start', String(vmid)]),
+  )
+}
+
+/**
+ * Uses qm, which also frees the volume. Otherwise the volume would outlast the restored VM, and the next restore with
+ * this VMID would fail.
+ */
+async function deleteCloudInitDrive(
+  commands: HostCommandRunner,
+  { node, vmid }: RestoreTestGuest,
+  config: readonly GuestConfigSetting[],
+): Promise<void> {
+  const drive = config.find(
+    ({ key, value }) => driveKeyPattern.test(key) && value.includes(`vm-${vmid}-cloudinit`),
+  )?.key
+  if (drive === undefined) return
+  const args = ['qm', 'set', String(vmid), '--delete', drive]
+  requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
+}
+
+export async function destroyRestoreTestGuest(commands: HostCommandRunner, testGuest: RestoreTestGuest): Promise<void> {
+  const { node, vmid } = testGuest
+  // A failed restore leaves nothing to destroy.
+  if ((await commands.query(node, onConfigFile(testGuest, 'test -e "$file"'))).exit === 1) return
+  await readTaggedConfig(commands, testGuest)
+  // Ignore the result, because stopping fails for a stopped guest, and destroying fails for a running one anyway.
+  await commands.run(node, [guestCliToolName(testGuest), 'stop', String(vmid)])
+  const args = [guestCliToolName(testGuest), 'destroy', String(vmid)]
+  requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
+}
+
+async function readTaggedConfig(
+  commands: HostCommandRunner,
+  testGuest: RestoreTestGuest,
+): Promise<readonly GuestConfigSetting[]> {
+  const text = requireCommandSuccess(
+    testGuest.node,
+    "reading the restored guest's configuration",
+    await commands.query(testGuest.node, onConfigFile(testGuest, 'cat "$file"')),
+  )
+  const { current } = parseGuestConfig(text)
+  if (current.some(({ key, value }) => key === 'tags' && value === testGuest.tag)) return current
+  throw testGuestError(
+    testGuest,
+    `guest ${testGuest.vmid} does not have this run's tag`,
+    'the guest was left unchanged',
+  )
+}
+
+/** Returns a command that runs the script with the guest's configuration file in $file. */
+function onConfigFile(guest: RestoreTestGuest, script: string): readonly string[] {
+  const path = pmxcfsGuestPath(guest)
+  return ['sh', '-c', `file=\${QUORATE_ROOT-}/etc/pve/$1; ${script}`, 'sh', path]
+}
+
+function testGuestError(testGuest: RestoreTestGuest, what: string, now: string): FailureError {
+  return new FailureError(
+    {
+      code: 'restore-unsafe',
+      what,
+      where: testGuest.node,
+      now,
+      next: `check whether someone else is working on guest ${testGuest.vmid}, then run again`,
+    },
+    4,
+  )
+}

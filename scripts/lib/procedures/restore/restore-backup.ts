@@ -1,0 +1,136 @@
+/** The operations that bring a guest's disks and configuration back. They leave it stopped. */
+import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import { FailureError } from '../../failure.ts'
+import { formatGibibytes } from '../../format-bytes.ts'
+import { transferTime, typicalTime } from '../../rollout/typical-times.ts'
+import { recordStartedRelocation } from '../../hosts/client/proxmox-guests.ts'
+import { writeRecoveryRecords, type RecoveryRecord } from '../../hosts/client/recovery.ts'
+import { requireCommandSuccess } from '../../hosts/command-runner.ts'
+import { truncateOutput } from '../../hosts/truncate-output.ts'
+import type { Operation } from '../../hosts/operations/operation.ts'
+import { queryPveBwlimitArgs } from '../../proxmox/limits.ts'
+import { listNodeStorages } from '../../proxmox/storages.ts'
+import type { ChosenBackup } from './choose-backup.ts'
+import { formatRestoreCommand } from './restore-command.ts'
+import type { RestoreContext } from './restore-context.ts'
+import { removePartialRestore, type RestoreSpace } from './restore-volumes.ts'
+import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+
+export type RestoreOperation = Omit<Operation<RestoreContext>, 'subject' | 'hosts' | 'when'>
+
+const progressIntervalMs = 20_000
+
+/** A backup that cannot be protected is restored anyway, because a read-only storage is not pruned either. */
+export function protectBackup({ name }: OrderedGuest, { id, node, storage }: ChosenBackup): RestoreOperation {
+  return {
+    kind: 'protect-backup',
+    title: 'protect the backup from pruning',
+    done: 'protected the backup from pruning',
+    duration: typicalTime('hostCommands'),
+    async run({ commands, reportProgress }) {
+      const { exit, stdout } = await commands.run(node, [
+        'pvesh',
+        'set',
+        `/nodes/${node}/storage/${storage}/content/${id}`,
+        '--protected',
+        '1',
+      ])
+      if (exit !== 0)
+        return { done: `could not protect the backup from pruning (${truncateOutput(stdout.trim(), 200)})` }
+      reportProgress(name, `${id} is now protected from pruning`)
+      return {}
+    },
+  }
+}
+
+export function discardEarlierAttempt(guest: OrderedGuest, record: RecoveryRecord): RestoreOperation {
+  return {
+    kind: 'remove-partial-restore',
+    title: 'remove what an interrupted restore has written',
+    done: 'removed what an interrupted restore had written',
+    duration: typicalTime('hostCommands'),
+    run: async (context) => ((await removePartialRestore(context, guest, record)) ? {} : 'nothing-to-do'),
+  }
+}
+
+/** `record` has the state "restoring", and is written before the first volume. */
+export function restoreBackup(
+  guest: OrderedGuest,
+  backup: ChosenBackup,
+  space: readonly RestoreSpace[],
+  record: RecoveryRecord,
+): RestoreOperation {
+  const { name, node, vmid } = guest
+  return {
+    kind: 'restore-guest',
+    title: `restore on ${node}`,
+    done: `restored on ${node}`,
+    duration: transferTime('restore', name),
+    async run(context) {
+      const { session, commands, target } = context
+      await writeRecoveryRecords(session, node, [[vmid, record]])
+      if ((target.guests?.[name]?.node ?? node) !== node)
+        await recordStartedRelocation(session, node, { vmid, isMove: true, names: [] })
+      if (record.pausesHa === true) await setHaState(context, guest, 'ignored')
+      const limit = await queryPveBwlimitArgs(commands, node)
+      // A restore from Proxmox Backup Server ignores the limit (pve-container 6.1.10, Create.pm; qemu-server 9.2.6).
+      const speed = backup.isBackupServer
+        ? "as fast as the backup server's traffic control allows"
+        : `at up to ${Math.round(Number(limit[1]) / 1024)} MB/s (datacenter.bandwidth)`
+      context.reportProgress(name, `restoring ${backup.id} on ${node}, ${speed}`)
+      const args = [...formatRestoreCommand(guest, backup.id, backup.config, context.storage), ...limit]
+      const result = await commands.run(node, args, createProgressReporter(context, guest, space))
+      const isTaken = result.stdout.includes(`${vmid} already exists`)
+      if (result.exit !== 0 && (isTaken || (await removePartialRestore(context, guest, record))))
+        await writeRecoveryRecords(session, node, [[vmid, { ...record, state: 'missing' }]])
+      requireCommandSuccess(node, `restoring ${backup.id}`, result)
+    },
+  }
+}
+
+/** "pct restore" prints no progress, so this watches the storages fill. */
+function createProgressReporter(
+  { commands, clock, reportProgress }: RestoreContext,
+  { name, node }: OrderedGuest,
+  space: readonly RestoreSpace[],
+): () => Promise<void> {
+  let due = clock.now() + progressIntervalMs
+  return async () => {
+    if (clock.now() < due) return
+    due = clock.now() + progressIntervalMs
+    const storages = await listNodeStorages(commands, node).catch((error: unknown) => {
+      if (!(error instanceof FailureError) || error.exit === 5) throw error
+      return []
+    })
+    for (const { storage, freeBytes, neededBytes } of space) {
+      const written = freeBytes - (storages.find(({ id }) => id === storage)?.freeBytes ?? Number.NaN)
+      if (written >= 0)
+        reportProgress(
+          name,
+          `${formatGibibytes(written)} of at most ${formatGibibytes(neededBytes)} written to ${storage}`,
+        )
+    }
+  }
+}
+
+/** Undefined if HA does not have the guest. */
+export async function readHaState(
+  { commands }: Pick<RestoreContext, 'commands'>,
+  { node, vmid }: OrderedGuest,
+): Promise<string | undefined> {
+  const text = (await readPmxcfsFiles(commands, node, ['ha/resources.cfg'])).get('ha/resources.cfg') ?? ''
+  const resource = parsePveSectionsById(text).get(String(vmid))
+  return resource && (resource.get('state') ?? 'started')
+}
+
+/** HA would start the guest as soon as it exists. Does nothing if a deployment has taken it out of HA. */
+export async function setHaState(
+  context: Pick<RestoreContext, 'commands'>,
+  guest: OrderedGuest,
+  state: string,
+): Promise<void> {
+  if (((await readHaState(context, guest)) ?? state) === state) return
+  const args = ['ha-manager', 'set', `${guest.tool === 'pct' ? 'ct' : 'vm'}:${guest.vmid}`, '--state', state]
+  requireCommandSuccess(guest.node, args.join(' '), await context.commands.run(guest.node, args))
+}

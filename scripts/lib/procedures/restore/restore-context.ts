@@ -1,0 +1,32 @@
+/** What the restore of a guest is given. */
+import type { LabRendering } from '../../bundle/rendering.ts'
+import type { Clock } from '../../clock.ts'
+import type { HostCommandRunner } from '../../hosts/command-runner.ts'
+import type { Session } from '../../hosts/session.ts'
+import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
+import type { StopConditions } from '../../hosts/stop.ts'
+
+export interface RestoreChoices {
+  /** Use the newest backup before this time, in milliseconds. */
+  readonly beforeMs?: number
+  /** Use the backup with this volume ID. */
+  readonly backup?: string
+  /** Put all volumes on this storage. */
+  readonly storage?: string
+  /** The guests to restore although volumes with their VMID exist. */
+  readonly beside: readonly string[]
+  /** The guests to start although they lack something. */
+  readonly acceptIncomplete: readonly string[]
+}
+
+export interface RestoreContext extends RestoreChoices, Required<GuestNameHistory>, StopConditions {
+  readonly target: LabRendering
+  readonly apply: boolean
+  readonly session: Session
+  readonly commands: HostCommandRunner
+  readonly clock: Clock
+  /** The nodes that have answered. */
+  readonly nodes: readonly string[]
+  readonly nodeInMaintenance?: string | undefined
+  readonly reportProgress: (host: string, detail: string) => void
+}

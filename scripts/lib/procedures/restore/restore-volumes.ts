@@ -1,0 +1,175 @@
+/** Checks the storages before a restore, and removes what a failed one has written. */
+import {
+  findOtherOwner,
+  parseGuestConfig,
+  type GuestConfigSetting,
+} from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import { createRunRefusedError } from '../../failure.ts'
+import { formatGibibytes } from '../../format-bytes.ts'
+import type { RecoveryRecord } from '../../hosts/client/recovery.ts'
+import { requireCommandSuccess } from '../../hosts/command-runner.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { listDisks, listRestoreNeeds, type GuestDisk, type StorageNeed } from '../../proxmox/backup-volumes.ts'
+import { isBackupVolume } from '../../proxmox/backups.ts'
+import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
+import { pmxcfsGuestPath } from '../../proxmox/read-files.ts'
+import { listNodeStorages, listStorageVolumes } from '../../proxmox/storages.ts'
+import type { ChosenBackup } from './choose-backup.ts'
+import type { RestoreContext } from './restore-context.ts'
+import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+
+export interface RestoreSpace extends StorageNeed {
+  readonly freeBytes: number
+}
+
+export interface LeftoverVolume {
+  readonly node: string
+  readonly id: string
+}
+
+export async function checkRestoreStorages(
+  { commands, storage: chosen }: Pick<RestoreContext, 'commands' | 'storage'>,
+  { name, node, tool, vmid }: OrderedGuest,
+  backup: ChosenBackup,
+): Promise<readonly RestoreSpace[]> {
+  const storages = await listNodeStorages(commands, node)
+  const otherStorageAdvice = `or choose another storage: quorate restore ${name} --storage STORAGE --apply`
+  const needs = listRestoreNeeds(backup.config, vmid, chosen)
+  const space = needs.map(({ storage, neededBytes }) => {
+    const found = storages.find(
+      ({ id, content }) => id === storage && content.includes(tool === 'pct' ? 'rootdir' : 'images'),
+    )
+    if (found?.isActive === true) return { storage, neededBytes, freeBytes: found.freeBytes || 0 }
+    const what = `${name} needs the storage "${storage}", which is ${found === undefined ? 'not defined for its disks' : 'offline'} on ${node}`
+    throw createRunRefusedError(
+      'storage-unavailable',
+      what,
+      name,
+      `${adviseOnStorage(found?.type)}, and run again; ${otherStorageAdvice}`,
+    )
+  })
+  const freeBytes = space.reduce((sum, each, index) => sum + (needs[index]!.getsData ? each.freeBytes : 0), 0)
+  // Proxmox Backup Server reports the full size of a VM's disks, and not that of its data.
+  if (space.length === 0 || backup.sizeBytes <= freeBytes || backup.id.includes(':backup/vm/')) return space
+  const what = `the backup of ${name} has ${formatGibibytes(backup.sizeBytes)}, but only ${formatGibibytes(freeBytes)} are free on ${node}`
+  throw createRunRefusedError(
+    'restore-no-capacity',
+    what,
+    name,
+    `enlarge the storage and run again, ${otherStorageAdvice}`,
+  )
+}
+
+function adviseOnStorage(type: string | undefined): string {
+  if (type === undefined) return 'define it in services/proxmox.yaml or in the web interface'
+  if (type === 'zfspool') return 'import its pool with "zpool import -f POOL", or create the pool if its disks are new'
+  return type === 'rbd' ? 'set up Ceph and its pool' : 'bring it online'
+}
+
+/** Lists the disks with the guest's VMID on all online storages. A shared storage is read on the guest's node. */
+export async function listLeftoverVolumes(
+  { commands, nodes }: Pick<RestoreContext, 'commands' | 'nodes'>,
+  guest: OrderedGuest,
+): Promise<readonly LeftoverVolume[]> {
+  const found = await mapConcurrently(nodes, async (node) => {
+    const storages = (await listNodeStorages(commands, node)).filter(
+      ({ isActive, isShared, content }) =>
+        isActive && (!isShared || node === guest.node) && (content.includes('images') || content.includes('rootdir')),
+    )
+    const lists = await mapConcurrently(storages, ({ id }) =>
+      listStorageVolumes(commands, node, id, { vmid: guest.vmid }),
+    )
+    return lists.flat().flatMap(({ id, vmid }) => (vmid === guest.vmid && !isBackupVolume(id) ? [{ node, id }] : []))
+  })
+  return found.flat()
+}
+
+/**
+ * Lists the backup's disks that are volumes of other guests, and still exist. Once the owner has been restored or
+ * created again, as in a rebuild, the same name may mean another disk or an empty one.
+ */
+export async function listSurvivingSharedDisks(
+  commands: PveQueryRunner,
+  { node, vmid }: OrderedGuest,
+  config: readonly GuestConfigSetting[],
+  { isRebuild }: RecoveryRecord,
+): Promise<readonly GuestDisk[]> {
+  const found = await mapConcurrently(isRebuild === true ? [] : listDisks(config), async (disk) => {
+    const [owner, { storage = '' }] = [findOtherOwner(disk, vmid), disk]
+    if (owner === undefined || (await readPmxcfsFiles(commands, node, [`quorate/recovery/${owner}`])).size > 0)
+      return []
+    if (!(await listNodeStorages(commands, node)).some(({ id, isActive }) => id === storage && isActive)) return []
+    const volumes = await listStorageVolumes(commands, node, storage, { vmid: owner })
+    return volumes.some(({ id }) => id === disk.source) ? [disk] : []
+  })
+  return found.flat()
+}
+
+export function isPartialVolume(record: RecoveryRecord | undefined, { node, id }: LeftoverVolume): boolean {
+  const target = record?.state === 'restoring' ? record.target : undefined
+  return target?.node === node && target.storages.includes(id.split(':')[0] ?? '') && !target.others.includes(id)
+}
+
+export function refuseSurvivingVolumes(
+  guest: OrderedGuest,
+  backup: ChosenBackup | null,
+  leftovers: readonly LeftoverVolume[],
+): void {
+  const [first] = leftovers
+  if (first === undefined) return
+  const { name, tool, vmid } = guest
+  const node = leftovers.some((each) => each.node === guest.node) ? guest.node : first.node
+  const path = `/etc/pve/${guestConfigPath({ ...guest, node })}`
+  const remedies =
+    backup === null
+      ? [`to use them, write the guest's configuration to ${path}, for example from a node backup, and run again`]
+      : [
+          `to use them, run on ${node}: pvesm extractconfig ${backup.id} >${path} && ${tool} start ${vmid}`,
+          `to restore the backup beside them, add --beside ${name}; replicas on other nodes are kept under another name`,
+        ]
+  throw createRunRefusedError(
+    'guest-conflict',
+    `volumes of ${name} have survived, and may be newer than its backups, or stale replicas: ${leftovers.map((each) => `${each.id} on ${each.node}`).join(', ')}`,
+    name,
+    remedies.join('; '),
+  )
+}
+
+function guestConfigPath({ node, tool, vmid }: OrderedGuest): string {
+  return pmxcfsGuestPath({ node, type: tool === 'pct' ? 'lxc' : 'qemu', vmid })
+}
+
+/** Null if the guest's node does not have it. */
+export async function readGuestConfig(
+  commands: PveQueryRunner,
+  guest: OrderedGuest,
+): Promise<readonly GuestConfigSetting[] | null> {
+  const text = (await readPmxcfsFiles(commands, guest.node, [guestConfigPath(guest)])).get(guestConfigPath(guest))
+  return text === undefined ? null : parseGuestConfig(text).current
+}
+
+/** Proxmox VE writes the disks and removes the lock only at the end. A failed VM restore leaves "memory: 128". */
+export function isPartialConfig(config: readonly GuestConfigSetting[]): boolean {
+  const isStub = listDisks(config).length === 0 && config.every(({ key }) => key === 'memory')
+  return isStub || config.some(({ key, value }) => key === 'lock' && value === 'create')
+}
+
+/** Removes nothing, and returns false, if the VMID belongs to a complete guest by now. */
+export async function removePartialRestore(
+  { commands }: Pick<RestoreContext, 'commands'>,
+  lost: OrderedGuest,
+  record: RecoveryRecord,
+): Promise<boolean> {
+  const guest = { ...lost, node: record.target?.node ?? lost.node }
+  const { node } = guest
+  const run = async (...args: readonly string[]) =>
+    requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
+  const config = await readGuestConfig(commands, guest)
+  if (config !== null && !isPartialConfig(config)) return false
+  for (const volume of await listLeftoverVolumes({ commands, nodes: [node] }, guest))
+    if (isPartialVolume(record, volume)) await run('pvesm', 'free', volume.id)
+  // Destroying the guest would also take it out of its pool, and remove its permissions.
+  if (config !== null) await run('sh', '-c', 'rm "${QUORATE_ROOT-}/etc/pve/$1"', 'sh', guestConfigPath(guest))
+  return true
+}

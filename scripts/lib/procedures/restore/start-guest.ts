@@ -1,0 +1,200 @@
+/** The operations that take a guest from its restored disks to running, if it is complete. */
+import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
+import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
+import { listMovedNics } from '../../../../renderers/shared/guests/nic-aliases.ts'
+import { normalizeGuestConfig } from '../../../../renderers/shared/guests/view.ts'
+import { listLabDiskKeys } from '../../bundle/guests/guest-disks.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { createRunRefusedError } from '../../failure.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
+import { markGuestsAsCreated, writeVendorFiles } from '../../hosts/client/proxmox-guests.ts'
+import { configureRestoredGuest, writeRecoveryRecords, type RecoveryRecord } from '../../hosts/client/recovery.ts'
+import { requireCommandSuccess } from '../../hosts/command-runner.ts'
+import { waitForLogin } from '../../hosts/wait-for-login.ts'
+import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
+import { isLabBackupJob, listJobsCoveringGuest } from '../../proxmox/cluster/config/backup-coverage.ts'
+import { readPveConfigFiles } from '../../proxmox/cluster/config/config-files.ts'
+import { isNamedAs } from '../../proxmox/guests/missing-guests.ts'
+import { listBindMounts } from '../../proxmox/backup-volumes.ts'
+import { queryGuestPower } from '../../proxmox/guest-power.ts'
+import { listNodeStorages } from '../../proxmox/storages.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+import { setHaState, type RestoreOperation } from './restore-backup.ts'
+import { describeMissingDisks } from './restore-command.ts'
+import type { RestoreContext } from './restore-context.ts'
+import { listSurvivingSharedDisks } from './restore-volumes.ts'
+import { refuseUnavailableDevices } from '../../deploy/refusals/refuse-unsafe-passthrough.ts'
+import { queryNodeDevices } from '../../proxmox/guests/passthrough/node-devices.ts'
+import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+
+type Config = readonly GuestConfigSetting[]
+
+const bootSeconds = 300
+const hasDataScript = 'path=${QUORATE_ROOT-}$1; [ -e "$path" ] && [ -n "$(ls -A "$path" | head -n 1)" ]'
+
+/** Says what the guest would miss if it started now. `config` is that of its backup. */
+export async function listGaps(
+  { commands, target }: Pick<RestoreContext, 'commands' | 'target'>,
+  guest: OrderedGuest,
+  config: Config,
+  record: RecoveryRecord,
+): Promise<readonly string[]> {
+  const { name, node, tool, vmid } = guest
+  const { isRebuild = false } = record
+  const reattached = [
+    ...Object.values(target.passthrough?.[name]?.disks ?? {}),
+    ...(await listSurvivingSharedDisks(commands, guest, config, record)).map(({ source }) => source),
+  ]
+  const labDisks = listLabDiskKeys(parseGuestLines(Object.values(findLabEntries(target, vmid)).join('')), tool)
+  const gaps = [...describeMissingDisks(config, vmid, reattached, [...labDisks.keys()])]
+  for (const { source } of listBindMounts(config))
+    if ((await commands.query(node, ['sh', '-c', hasDataScript, 'sh', source])).exit !== 0)
+      gaps.push(`the bind-mounted ${source} is not in the backup, and is missing or empty on ${node}`)
+  if (!isRebuild || !config.some(({ key, value }) => key.startsWith('net') && /\bfirewall=1/.test(value))) return gaps
+  const paths = [`firewall/${vmid}.fw`, 'firewall/cluster.fw']
+  const files = await readPmxcfsFiles(commands, node, paths)
+  const [own, cluster] = paths.map((path) => /^\s*enable:\s*[1-9]/im.test(files.get(path) ?? ''))
+  return own && !cluster
+    ? [...gaps, "its firewall rules have no effect until you enable the datacenter's firewall"]
+    : gaps
+}
+
+function findLabEntries({ hosts }: RestoreContext['target'], vmid: number): Readonly<Record<string, string>> {
+  const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
+  return files.find(({ path }) => isConfigOfGuest(path, vmid))?.entries ?? {}
+}
+
+/** Adds what the restore command has left out or copied, except "onboot" and "protection". */
+export function completeConfig(guest: OrderedGuest, config: Config, record: RecoveryRecord): RestoreOperation {
+  const { name, node, tool, vmid } = guest
+  const nameKey = tool === 'pct' ? 'hostname' : 'name'
+  const hasOldName = !isNamedAs(config.find(({ key }) => key === nameKey)?.value, vmid, name)
+  return {
+    kind: 'complete-restored-config',
+    title: 'set its name and its bind mounts',
+    done: 'set its name and its bind mounts',
+    isRoutine: true,
+    duration: typicalTime('hostCommands'),
+    async run(context) {
+      const shared = await listSurvivingSharedDisks(context.commands, guest, config, record)
+      const mounts = [...listBindMounts(config), ...shared].map(({ key }) => key)
+      await setOptions(context, guest, [
+        ...config.filter(({ key }) => mounts.includes(key)),
+        ...(hasOldName ? [{ key: nameKey, value: name }] : []),
+      ])
+      if (context.target.guests?.[name] !== undefined) await markGuestsAsCreated(context.session, node, [[vmid, name]])
+      await writeRecoveryRecords(context.session, node, [[vmid, { ...record, state: 'stopped' }]])
+    },
+  }
+}
+
+export function startGuest(guest: OrderedGuest, config: Config, record: RecoveryRecord): RestoreOperation {
+  const { name, node, tool, vmid } = guest
+  return {
+    kind: 'start-restored-guest',
+    title: "start with the lab's settings",
+    done: "started with the lab's settings",
+    duration: typicalTime('startGuests'),
+    async run(context) {
+      const { commands, session } = context
+      const { isRunning } = await queryGuestPower(commands, { node, vmid, type: tool === 'pct' ? 'lxc' : 'qemu' })
+      if (!context.acceptIncomplete.includes(name))
+        await refuseGaps(context, guest, await listGaps(context, guest, config, record))
+      if (!isRunning && record.isRebuild === true) await refuseAddressInUse(context, guest)
+      // On a new server, the same address or disk may be the node's own.
+      if (context.target.passthrough?.[name] !== undefined)
+        refuseUnavailableDevices(context.target, name, node, await queryNodeDevices(commands, node), true)
+      await applyLabSettings(context, guest, config)
+      const isTemplate = config.some(({ key, value }) => key === 'template' && value === '1')
+      context.reportProgress(name, `starting on ${node}`)
+      if (!isRunning && !isTemplate)
+        requireCommandSuccess(node, `starting ${name}`, await commands.run(node, [tool, 'start', String(vmid)]))
+      await waitUntilUsable(context, guest)
+      if (record.pausesHa === true) await setHaState(context, guest, 'started')
+      await writeRecoveryRecords(session, node, [[vmid, { ...record, state: 'started' }]])
+    },
+  }
+}
+
+async function refuseGaps(
+  { session, target }: RestoreContext,
+  { name, node, vmid }: OrderedGuest,
+  gaps: readonly string[],
+): Promise<void> {
+  if (gaps.length === 0) return
+  const otherJobs = listJobsCoveringGuest(await readPveConfigFiles(session, node), String(vmid), node)
+    .filter((job) => !isLabBackupJob(target, job))
+    .map(({ id }) => `; until then, keep ${vmid} out of the backup job ${id}, which is not part of the lab`)
+  const what = `${name} stays stopped, without onboot, HA or backups: ${gaps.join('; ')}`
+  const next = `provide what is missing and run again; to start it as it is, or once you have filled its disks, add --accept-incomplete ${name}${otherJobs.join('')}`
+  throw createRunRefusedError('guest-incomplete', what, name, next)
+}
+
+async function refuseAddressInUse(
+  { commands }: RestoreContext,
+  { name, node, addresses }: OrderedGuest,
+): Promise<void> {
+  for (const address of addresses) {
+    if ((await commands.query(node, ['ping', '-c', '1', '-W', '2', address])).exit !== 0) continue
+    const next = `switch off the machine that has this address, which may be the old ${name}, and run again`
+    throw createRunRefusedError(
+      'address-in-use',
+      `${name} was not started, because ${address} already answers`,
+      name,
+      next,
+    )
+  }
+}
+
+async function applyLabSettings(context: RestoreContext, guest: OrderedGuest, config: Config): Promise<void> {
+  const { session, target } = context
+  const { name, node, vmid } = guest
+  const entries = findLabEntries(target, vmid)
+  const lines = Object.values(entries).map((line) => line.replace(/\n$/, ''))
+  const view = normalizeGuestConfig(config.map(({ line }) => line).join('\n'))
+  if (lines.length > 0) await configureRestoredGuest(session, guest, lines, listMovedNics(view, Object.keys(entries)))
+  const absentKeys = ['onboot', 'protection'].filter((key) => entries[key] === undefined)
+  const unset = absentKeys.filter((key) => config.every((each) => each.key !== key))
+  await setOptions(context, guest, [
+    ...config.filter(({ key }) => absentKeys.includes(key)),
+    ...(unset.length === 0 ? [] : [{ key: 'delete', value: unset.join(',') }]),
+  ])
+  const vendorData = target.guests?.[name]?.vendorData
+  if (vendorData !== undefined) await writeVendorFiles(session, node, 'known', [{ vmid, ...vendorData }])
+}
+
+async function setOptions(
+  { commands }: RestoreContext,
+  { name, node, tool, vmid }: OrderedGuest,
+  options: readonly Pick<GuestConfigSetting, 'key' | 'value'>[],
+): Promise<void> {
+  if (options.length === 0) return
+  const args = [tool, 'set', String(vmid), ...options.flatMap(({ key, value }) => [`--${key}`, value])]
+  requireCommandSuccess(node, `configuring ${name}`, await commands.run(node, args))
+}
+
+/** Logs in only if the lab has files for the guest. A storage that stays offline stops only the guests that use it. */
+async function waitUntilUsable(
+  { session, commands, clock, target }: RestoreContext,
+  { name, node, serves = [] }: OrderedGuest,
+): Promise<void> {
+  const hasFiles = target.hosts[name]?.parts.length !== 0
+  const problem = hasFiles ? await waitForLogin({ session, clock }, name, { seconds: bootSeconds }) : null
+  if (problem !== null) {
+    const next =
+      problem.next === null
+        ? `check its console on ${node}; if its host key is not known, pin it with "quorate trust ${name}"; then run again; ${ifOnlyTooSlow}`
+        : `${problem.next}; then run again`
+    throw createRunRefusedError('guest-unreachable', `${name} is running, but unreachable: ${problem.what}`, name, next)
+  }
+  if (serves.length === 0) return
+  await pollUntilNoBlockerRemains(
+    clock,
+    bootSeconds * timeoutFactor(session, name),
+    async () =>
+      (await listNodeStorages(commands, node)).find(({ id, isActive }) => serves.includes(id) && !isActive)?.id ?? null,
+    `the storages that ${name} serves`,
+  )
+}

@@ -1,0 +1,158 @@
+/** Lists the guests of the lab and of its nodes, with their backups, for `status`. Changes nothing. */
+import { runsProxmox } from '../../../../renderers/renderer.ts'
+import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { rateBackups, type BackupRating, type BackupState } from '../restore/rate-backups.ts'
+import {
+  assessRebuildReadiness,
+  queryRebuildEvidence,
+  type RebuildReadiness,
+  type SecretsReader,
+} from '../restore/rebuild-readiness.ts'
+import { findGuestBackups, selectBackupsByVmid } from '../../proxmox/guest-backups.ts'
+import { queryGuestPower } from '../../proxmox/guest-power.ts'
+import { listClusterGuests } from '../../proxmox/guests.ts'
+import { describeHaError } from '../../proxmox/ha-states.ts'
+import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
+import { pmxcfsGuestPath } from '../../proxmox/read-files.ts'
+import type { HostFacts } from '../../hosts/state/facts.ts'
+import type { LiveGuest } from '../../hosts/state/health-findings.ts'
+import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
+import { toGuestState, type GuestState, type OtherGuestStatus } from '../../proxmox/guests/other-guest-status.ts'
+import type { InspectionWithStoppedGuests } from '../../proxmox/guests/stopped-guests.ts'
+import { nullForFailure } from '../../failure.ts'
+import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+
+export interface GuestOverview extends GuestState {
+  readonly vmid: number
+  readonly hasHaError?: true
+  /** ISO 8601. Null if no backup was found. */
+  readonly lastBackup: string | null
+  /** Set if that backup has failed verification. */
+  readonly isLastBackupDamaged?: true
+  readonly backupState: BackupState
+  /** The keys that change at the guest's next start. */
+  readonly pending: readonly string[]
+}
+
+export interface GuestsAndBackups {
+  /** The lab's guests come first. */
+  readonly guests: readonly GuestOverview[]
+  /** Null if the lab has no guests, or no node has answered. */
+  readonly rebuild: RebuildReadiness | null
+  /** The lab's guests, to compare with what the nodes have stored. */
+  readonly live: readonly LiveGuest[]
+}
+
+type GuestRow = Omit<GuestOverview, 'lastBackup' | 'backupState'>
+type Inspection = Pick<InspectionWithStoppedGuests, 'facts' | 'unreachable' | 'stopped'>
+
+interface FoundGuest extends Pick<OrderedGuest, 'vmid' | 'tool' | 'backup' | 'serves'> {
+  readonly row: GuestRow
+  readonly isListed: boolean
+}
+
+/** `nodes` are the Proxmox VE nodes that have answered. `now` is in milliseconds. */
+export async function queryGuestsAndBackups(
+  commands: PveQueryRunner,
+  target: LabRendering,
+  inspection: Inspection,
+  nodes: readonly HostFacts[],
+  now: number,
+  readSecrets?: SecretsReader,
+  history?: GuestNameHistory,
+): Promise<GuestsAndBackups> {
+  const found = await findGuests(commands, target, inspection, nodes)
+  if (found.length === 0) return { guests: [], rebuild: null, live: [] }
+  const absentNodes = [...inspection.unreachable.keys()].filter((host) => runsProxmox(target.hosts[host]))
+  const evidence = await queryRebuildEvidence(commands, target, nodes, absentNodes, readSecrets)
+  const rated = await mapConcurrently(found, async (guest) => {
+    const owner = { ...guest, name: guest.row.isInLab ? guest.row.name : null }
+    // A node that stops answering now must not end the whole report.
+    const own = await findGuestBackups(commands, owner, evidence.backups, history).catch(nullForFailure)
+    const rating = rateBackups(guest, own ?? selectBackupsByVmid(guest, evidence.backups), evidence, now)
+    return { ...guest, ...guest.row, rating }
+  })
+  const labGuests = rated.filter(({ isInLab }) => isInLab)
+  return {
+    guests: rated.map(({ row, rating }) => addBackups(row, rating)),
+    rebuild: labGuests.length === 0 || nodes.length === 0 ? null : assessRebuildReadiness(rated, evidence),
+    live: labGuests.map(({ name, node, isListed, hasHaError = false, rating }) => ({
+      ...rating,
+      name,
+      node: isListed ? node : null,
+      hasHaError,
+    })),
+  }
+}
+
+function addBackups(row: GuestRow, { own: [newest], state }: BackupRating): GuestOverview {
+  return {
+    ...row,
+    lastBackup: newest?.createdAt ? new Date(newest.createdAt * 1000).toISOString() : null,
+    ...(newest?.hasFailedVerification === true && { isLastBackupDamaged: true }),
+    backupState: state,
+  }
+}
+
+async function findGuests(
+  commands: PveQueryRunner,
+  { guestOrder = [] }: LabRendering,
+  inspection: Inspection,
+  nodes: readonly HostFacts[],
+): Promise<readonly FoundGuest[]> {
+  const oneNodePerCluster = [...new Map(nodes.map((fact) => [pmxcfsInstanceId(fact), fact.host])).values()]
+  const clusters = await mapConcurrently(oneNodePerCluster, (node) =>
+    listGuests(commands, node, guestOrder, inspection).catch(nullForFailure),
+  )
+  const listed = clusters.flatMap((guests) => guests ?? [])
+  const labGuests = guestOrder
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .map((guest) => {
+      const { name, vmid, node } = guest
+      // Standalone nodes can use the same VMID.
+      const candidates = listed.filter((each) => each.vmid === vmid)
+      const entry = candidates.find(({ row }) => row.node === node) ?? candidates[0]
+      const isMissing = nodes.some(({ host }) => host === node) && !clusters.includes(null)
+      const state = isMissing ? ('missing' as const) : ('unknown' as const)
+      const row = { vmid, node, state, pending: [], ...entry?.row, name, isInLab: true }
+      return { ...guest, row, entry, isListed: entry !== undefined }
+    })
+  const others = listed.filter((each) => !labGuests.some(({ entry }) => entry === each))
+  return [...labGuests, ...others.toSorted((a, b) => a.vmid - b.vmid)]
+}
+
+async function listGuests(
+  commands: PveQueryRunner,
+  node: string,
+  labGuests: readonly OrderedGuest[],
+  { facts, unreachable, stopped }: Inspection,
+): Promise<readonly FoundGuest[]> {
+  const guests = await listClusterGuests(commands, node)
+  if (guests.length === 0) return []
+  const texts = await readPmxcfsFiles(commands, node, guests.map(pmxcfsGuestPath))
+  // The cluster's list lags by ten seconds, and keeps a dead node's guests running for five minutes (pmxcfs 9.1.6).
+  const queryState = async (guest: (typeof guests)[number]): Promise<Omit<OtherGuestStatus, 'node'>> => {
+    const name = labGuests.find(({ vmid }) => vmid === guest.vmid)?.name ?? ''
+    if (stopped.get(name)?.node === guest.node) return { state: 'stopped' }
+    if (unreachable.has(guest.node)) return { state: facts.has(name) ? 'running' : 'unknown' }
+    if (guest.isRunning || !facts.has(name) || !facts.has(guest.node)) return toGuestState(guest)
+    return toGuestState((await queryGuestPower(commands, guest).catch(nullForFailure)) ?? guest)
+  }
+  return await mapConcurrently(guests, async (guest) => {
+    const { values, pendingKeys, bootedWith } = parseGuestConfig(texts.get(pmxcfsGuestPath(guest)) ?? '')
+    const row: GuestRow = {
+      name: values.get('hostname') ?? values.get('name') ?? '',
+      vmid: guest.vmid,
+      isInLab: false,
+      node: guest.node,
+      ...(values.get('template') === '1' ? { state: 'template' } : await queryState(guest)),
+      ...(describeHaError(guest) !== null && { hasHaError: true }),
+      pending: [...pendingKeys, ...[...bootedWith.keys()].filter((key) => key.startsWith('ipconfig'))],
+    }
+    return { vmid: guest.vmid, tool: guest.type === 'lxc' ? 'pct' : 'qm', row, isListed: true } as const
+  })
+}

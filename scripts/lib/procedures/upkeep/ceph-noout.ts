@@ -1,0 +1,122 @@
+/**
+ * Sets and removes noout on the OSDs of one node. The node records which flags are quorate's in
+ * /var/lib/quorate/upkeep/noout, and no other flag is ever removed.
+ */
+import { FailureError } from '../../failure.ts'
+import type { CephReading } from '../../proxmox/ceph/read-cluster.ts'
+import { isCephMember, readCephFromMember, waitForCephDaemons } from './ceph-waits.ts'
+import {
+  queryUpdateAndKernelStatus,
+  runUpdateScriptActionOnHost,
+  type HostUpdateAndKernelStatus,
+} from './host-status.ts'
+import type { RollingUpdateRequest } from './request.ts'
+
+/** A killed run may have restarted the OSDs a moment ago. */
+const leftoverWaitSeconds = 120
+
+/** `reading` must be fresh. Skips the OSDs that are down, because Ceph should still replace those. */
+export async function setNooutOnNode(request: RollingUpdateRequest, host: string, reading: CephReading): Promise<void> {
+  if (reading.kind === 'no-answer') request.reportProgress(host, `continuing without noout: ${reading.why}`)
+  if (reading.kind !== 'answered') return
+  const { osds, queriedNode } = reading.report
+  const names = osds
+    .filter(({ node, isUp, flags }) => node === host && isUp && !flags.includes('noout'))
+    .map(({ id }) => `osd.${id}`)
+  if (names.length === 0) return
+  const { nooutOsds } = await queryUpdateAndKernelStatus(request, host)
+  const unchanged = nooutOsds.filter((name) => !names.includes(name))
+  request.reportProgress(host, `setting noout on ${names.join(', ')}`)
+  await changeNoout(request, 'set', { host, queriedNode, unchanged, names })
+}
+
+interface NooutChange {
+  readonly host: string
+  /** The node on which `ceph` works. */
+  readonly queriedNode: string
+  /** The recorded OSDs that do not change. */
+  readonly unchanged: readonly string[]
+  readonly names: readonly string[]
+}
+
+/** Uses a single command if possible, because that finishes even if the run is killed. */
+async function changeNoout(
+  request: RollingUpdateRequest,
+  action: 'set' | 'unset',
+  { host, queriedNode, unchanged, names }: NooutChange,
+): Promise<void> {
+  const [before, changed] = [unchanged.join(' '), names.join(' ')]
+  if (queriedNode === host) return await runUpdateScriptActionOnHost(request, host, `${action}_noout`, before, changed)
+  await runUpdateScriptActionOnHost(request, host, 'begin_noout', before, changed)
+  await runUpdateScriptActionOnHost(request, queriedNode, 'change_noout', `${action}-group`, ...names)
+  await runUpdateScriptActionOnHost(
+    request,
+    host,
+    'confirm_noout',
+    action === 'set' ? `${before} ${changed}` : before,
+    changed,
+  )
+}
+
+/** Removes quorate's flags from the node's OSDs, except from those that are down and still hold data. */
+export async function removeNooutFromNode(request: RollingUpdateRequest, host: string): Promise<void> {
+  if (!isCephMember(request, host)) return
+  const { nooutOsds } = await queryUpdateAndKernelStatus(request, host)
+  if (nooutOsds.length === 0) return
+  const reading = await readCephFromMember(request, host)
+  if (reading.kind !== 'answered')
+    return request.reportProgress(host, `noout stays on ${nooutOsds.join(', ')}, because Ceph does not answer`)
+  const { osds, queriedNode } = reading.report
+  // A removed OSD's ID may have been given to a disk of another node.
+  const flaggedByQuorate = osds.filter(({ id, node }) => node === host && nooutOsds.includes(`osd.${id}`))
+  const down = flaggedByQuorate.filter(({ isUp, isIn }) => !isUp && isIn).map(({ id }) => `osd.${id}`)
+  const upAgain = flaggedByQuorate.map(({ id }) => `osd.${id}`).filter((name) => !down.includes(name))
+  if (down.length > 0) request.reportProgress(host, `noout stays on ${down.join(', ')} while down`)
+  if (down.length === nooutOsds.length) return
+  if (upAgain.length > 0) request.reportProgress(host, `removing noout from ${upAgain.join(', ')}`)
+  await changeNoout(request, 'unset', { host, queriedNode, unchanged: down, names: upAgain })
+}
+
+/** An interrupted change needs no further attention once the OSD has no flag. */
+async function forgetClearedNoout(
+  request: RollingUpdateRequest,
+  host: string,
+  { nooutOsds, unconfirmedNooutOsds }: HostUpdateAndKernelStatus,
+): Promise<void> {
+  if (unconfirmedNooutOsds.length === 0) return
+  const reading = await readCephFromMember(request, host)
+  if (reading.kind !== 'answered') return
+  const flagged = new Set(
+    reading.report.osds.filter(({ flags }) => flags.includes('noout')).map(({ id }) => `osd.${id}`),
+  )
+  const cleared = unconfirmedNooutOsds.filter((name) => !flagged.has(name))
+  await runUpdateScriptActionOnHost(request, host, 'confirm_noout', nooutOsds.join(' '), cleared.join(' '))
+}
+
+/** Removes the flags that a killed or failed run left on any node, including nodes that --only excludes. */
+export async function removeLeftoverNoout(request: RollingUpdateRequest): Promise<void> {
+  for (const host of listReachableCephMembers(request)) {
+    const status = await queryUpdateAndKernelStatus(request, host)
+    await forgetClearedNoout(request, host, status)
+    const { nooutOsds } = status
+    if (nooutOsds.length === 0) continue
+    await waitForCephDaemons(request, host, nooutOsds, leftoverWaitSeconds)
+    await removeNooutFromNode(request, host)
+  }
+}
+
+/** Never hides the failure that ended the run. A flag that cannot be removed now stays recorded for the next run. */
+export async function removeNooutAfterFailure(request: RollingUpdateRequest): Promise<void> {
+  for (const host of listReachableCephMembers(request))
+    await removeNooutFromNode(request, host).catch((error: unknown) => {
+      if (!(error instanceof FailureError)) throw error
+      request.reportProgress(
+        host,
+        `noout may still be set, and the next run removes it or says how to: ${error.failure.what}`,
+      )
+    })
+}
+
+export function listReachableCephMembers({ ceph, without }: RollingUpdateRequest): readonly string[] {
+  return ceph?.members.filter((host) => !without.includes(host)) ?? []
+}

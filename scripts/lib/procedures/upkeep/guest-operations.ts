@@ -1,0 +1,80 @@
+/** What draining a node and returning its guests have in common. */
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { requireCommandSuccess } from '../../hosts/command-runner.ts'
+import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
+import type { Operation } from '../../hosts/operations/operation.ts'
+import { createOperationRunner } from '../../hosts/operations/runner.ts'
+import { isStuck } from '../../proxmox/guest-power.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { doesHaLetRun } from '../../proxmox/ha-states.ts'
+import { describeFailedGuestTasks } from './guest-status.ts'
+import { adviseToRunAgain, rollingUpdateAbortedError } from './health-gates.ts'
+import type { HostDowntimeRequest } from './request.ts'
+import type { DrainedGuests } from './update-progress-record.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+
+export type GuestOperation = Omit<Operation<HostDowntimeRequest>, 'hosts' | 'queue'>
+
+/** Runs them one at a time, because each migration changes the memory that the other nodes have to spare. */
+export async function runGuestOperations(
+  request: HostDowntimeRequest,
+  operations: readonly GuestOperation[],
+  runner = createOperationRunner(),
+): Promise<void> {
+  await runner.run(
+    operations.map((operation) => ({ ...operation, hosts: [], queue: 'guests' })),
+    request,
+  )
+}
+
+export function needsHaMaintenance({ managed, unmovable = [], usesHaMaintenance = false }: DrainedGuests): boolean {
+  return usesHaMaintenance || managed.length + unmovable.length > 0
+}
+
+export function isSettled(guest: PveClusterGuestSummary): boolean {
+  return guest.isRunning && !isStuck(guest) && doesHaLetRun(guest)
+}
+
+/**
+ * Checks the state of the guests, because stopall, startall and ha-manager exit with 0 even if a guest's task fails.
+ * Ends at once if `findFailure` says why a blocking guest will not get there.
+ */
+export async function waitUntilNoGuestMatches(
+  request: HostDowntimeRequest,
+  node: string,
+  what: string,
+  seconds: number,
+  isBlocking: (guest: PveClusterGuestSummary) => boolean,
+  findFailure: (guest: PveClusterGuestSummary) => Promise<string | null> | string | null = () => null,
+): Promise<void> {
+  let found: readonly PveClusterGuestSummary[] = []
+  const failures: string[] = []
+  const blocker = await pollUntilNoBlockerRemains(
+    request.clock,
+    seconds * timeoutFactor(request.target),
+    async () => {
+      found = (await listClusterGuests(request.commands, node)).filter(isBlocking)
+      for (const guest of found) {
+        const failure = await findFailure(guest)
+        if (failure !== null) failures.push(`${guest.vmid} (${failure})`)
+      }
+      return failures.length > 0 ? null : found.map(({ vmid }) => vmid).join(', ') || null
+    },
+    { problem: what },
+  )
+  const reason = failures.join(', ') || blocker
+  if (reason !== null)
+    throw rollingUpdateAbortedError(
+      'guests-still-running',
+      [`${what}: ${reason}`, ...(await describeFailedGuestTasks(request, found))].join('; '),
+      failures.length > 0 ? adviseToRunAgain(request) : `${adviseToRunAgain(request)}; ${ifOnlyTooSlow}`,
+    )
+}
+
+export async function runOnNode(
+  { commands }: HostDowntimeRequest,
+  node: string,
+  ...args: readonly string[]
+): Promise<void> {
+  requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
+}

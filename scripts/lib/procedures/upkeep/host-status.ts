@@ -1,0 +1,180 @@
+/** Runs upkeep.sh on a host to query its update and kernel status, and to carry out upkeep actions. */
+import { FailureError } from '../../failure.ts'
+import { requireCommandSuccess } from '../../hosts/command-runner.ts'
+import { createMalformedHostReplyError } from '../../hosts/malformed-reply.ts'
+import type { CommandResult } from '../../hosts/probe-failure.ts'
+import { describeAptSourceErrors } from '../../hosts/packages/apt-source-errors.ts'
+import type { DeploymentLockContext } from '../../hosts/lease/with-lock.ts'
+import { parseHostUpdateProgressRecord, type HostUpdateProgressRecord } from './update-progress-record.ts'
+import { parsePendingAptUpdates, type PendingAptUpdates } from './pending-updates.ts'
+import { updateAndRebootShellScript } from './upkeep-script.ts'
+
+export interface HostUpdateAndKernelStatus {
+  /** The boot ID, which changes with every boot. */
+  readonly boot: string
+  readonly progress: HostUpdateProgressRecord
+  readonly runningKernel: string
+  readonly isNewestRunning: boolean
+  /** An installed kernel that has not been tried yet. Null if there is none. */
+  readonly newKernel: string | null
+  /**
+   * The method for booting the new kernel once, so that a power cycle returns to the old kernel. Null if the host has
+   * no such method.
+   */
+  readonly trialBootMethod: string | null
+  /** The owner of the kernel pin in the host's boot loader. */
+  readonly pinOwner: 'quorate' | 'person' | 'nobody'
+  readonly canPin: boolean
+  /**
+   * The configuration files that dpkg kept during this rolling update, saving the package's new version next to them.
+   */
+  readonly keptConfigs: readonly string[]
+  /** Reasons why the host is not up to date even if apt has nothing to do. */
+  readonly caveats: readonly string[]
+  /**
+   * - `restart`: why the host needs a reboot
+   * - `obstacles`: why it must not reboot
+   * - `refusals`: why it must not be updated at all
+   * - `busy`: why it cannot be updated right now
+   * - `failed`: the failed units
+   */
+  readonly restart: readonly string[]
+  readonly obstacles: readonly string[]
+  readonly refusals: readonly string[]
+  readonly busy: readonly string[]
+  readonly failed: readonly string[]
+  /** The pools that are missing, degraded, resilvering, damaged or unreadable, each with a next step. */
+  readonly poolProblems: readonly string[]
+  /** The Ceph daemons whose program was replaced after they started, such as "osd.3". */
+  readonly outdatedCephDaemons: readonly string[]
+  /** Empty unless a daemon is outdated. */
+  readonly installedCephVersion: string
+  /** The host's OSDs on which quorate has set noout. */
+  readonly nooutOsds: readonly string[]
+  /** The OSDs on which a change of noout was interrupted. Their flag may be quorate's or a person's. */
+  readonly unconfirmedNooutOsds: readonly string[]
+  /** The daemons that cephadm runs in containers. */
+  readonly cephadmDaemons: readonly string[]
+  /** The absolute difference between the host's clock and the local clock. */
+  readonly skewSeconds: number
+}
+
+const scriptCommand = (...args: readonly string[]) => ['sh', '-c', updateAndRebootShellScript, 'sh', ...args]
+
+/** With `retryKernel`, a kernel that failed to boot counts as untried. */
+export async function queryUpdateAndKernelStatus(
+  { commands, clock, retryKernel }: DeploymentLockContext & { readonly retryKernel?: boolean },
+  host: string,
+): Promise<HostUpdateAndKernelStatus> {
+  const lines = requireCommandSuccess(
+    host,
+    'inspecting the host',
+    await commands.query(host, scriptCommand('look')),
+  ).split('\n')
+  const valuesOfKind = (kind: string) =>
+    lines.filter((line) => line.startsWith(`${kind} `)).map((line) => line.slice(kind.length + 1))
+  const [[boot], [kernel = ''], [time], [noteJson = '{}']] = [
+    valuesOfKind('boot'),
+    valuesOfKind('kernel'),
+    valuesOfKind('time'),
+    valuesOfKind('note'),
+  ]
+  const [runningKernel = '', newest = '', trialBootMethod] = kernel.split(' ')
+  if (boot === undefined || time === undefined || trialBootMethod === undefined)
+    throw createMalformedHostReplyError(host, 'the boot ID, kernel or time is missing')
+  const stored = parseHostUpdateProgressRecord(host, noteJson)
+  const progress = retryKernel === true ? { ...stored, badKernel: undefined } : stored
+  const [owner, method = 'none'] = valuesOfKind('pin')[0]?.split(' ') ?? []
+  const newKernel = newest === runningKernel || newest === progress.badKernel ? null : newest
+  return {
+    boot,
+    progress,
+    runningKernel,
+    newKernel,
+    isNewestRunning: newest === runningKernel,
+    trialBootMethod: trialBootMethod === 'none' ? null : trialBootMethod,
+    pinOwner: owner === 'quorate' || owner === 'person' ? owner : 'nobody',
+    canPin: method !== 'none' && owner !== 'person',
+    keptConfigs: valuesOfKind('conffile'),
+    caveats: valuesOfKind('caveat'),
+    restart: [...(newKernel === null ? [] : [`the kernel ${newKernel} is installed`]), ...valuesOfKind('restart')],
+    obstacles: [
+      ...valuesOfKind('obstacle'),
+      ...(trialBootMethod === 'none' && owner !== 'quorate' && newest === progress.badKernel && newest !== runningKernel
+        ? [`the kernel ${newest} failed to boot before; remove it`]
+        : []),
+    ],
+    refusals: valuesOfKind('refusal'),
+    busy: valuesOfKind('busy').filter((reason) => !reason.startsWith('storage: ')),
+    poolProblems: valuesOfKind('busy storage:'),
+    failed: valuesOfKind('failed'),
+    outdatedCephDaemons: valuesOfKind('ceph-outdated').flatMap((line) => /^\w+\.[\w.-]+(?= )/.exec(line)?.[0] ?? []),
+    installedCephVersion: /ceph version (\S+)/.exec(valuesOfKind('ceph-outdated')[0] ?? '')?.[1] ?? '',
+    nooutOsds: valuesOfKind('ceph-noout')[0]?.match(/osd\.\d+/g) ?? [],
+    unconfirmedNooutOsds: valuesOfKind('ceph-noout-unconfirmed').filter((name) => /^osd\.\d+$/.test(name)),
+    cephadmDaemons: valuesOfKind('ceph-container'),
+    skewSeconds: Math.abs(Number(time) - clock.now() / 1000),
+  }
+}
+
+/** A host cannot read one of its package sources. */
+export class AptSourceError extends FailureError {}
+
+function refuseSourceError(host: string, { exit, stdout }: CommandResult): void {
+  const found = exit === 0 ? null : describeAptSourceErrors(stdout)
+  if (found !== null)
+    throw new AptSourceError(
+      { code: 'package-sources-failed', ...found, where: host, now: 'nothing was installed on any host' },
+      4,
+    )
+}
+
+/**
+ * `source` is 'kept' to use the package lists saved for this rolling update, or 'now' to use the current state of the
+ * repositories.
+ */
+export async function queryPendingAptUpdates(
+  { commands }: DeploymentLockContext,
+  host: string,
+  source: 'kept' | 'now',
+): Promise<PendingAptUpdates> {
+  const result = await commands.query(host, scriptCommand(`pending_${source}`))
+  refuseSourceError(host, result)
+  return parsePendingAptUpdates(requireCommandSuccess(host, `reading the package lists on ${host}`, result))
+}
+
+const actionTitles = {
+  fetch: 'downloading packages',
+  install: 'the update',
+  restart: 'the reboot',
+  pin: 'pinning the running kernel',
+  check_room: 'checking disk space',
+  keep_kernel: 'making the new kernel the default',
+  forget: 'removing downloaded packages',
+  set_noout: 'setting noout',
+  unset_noout: 'removing noout',
+  begin_noout: 'recording noout',
+  confirm_noout: 'recording noout',
+  change_noout: 'changing noout',
+  note: 'writing /var/lib/quorate/upkeep/note',
+}
+
+export async function runUpdateScriptActionOnHost(
+  { commands }: DeploymentLockContext,
+  host: string,
+  action: keyof typeof actionTitles,
+  ...args: readonly string[]
+): Promise<void> {
+  const result = await commands.run(host, scriptCommand(action, ...args))
+  if (action === 'fetch') refuseSourceError(host, result)
+  requireCommandSuccess(host, `${actionTitles[action]} on ${host}`, result)
+}
+
+export async function saveHostUpdateProgress(
+  context: DeploymentLockContext,
+  host: string,
+  progress: HostUpdateProgressRecord,
+): Promise<HostUpdateProgressRecord> {
+  await runUpdateScriptActionOnHost(context, host, 'note', JSON.stringify(progress))
+  return progress
+}

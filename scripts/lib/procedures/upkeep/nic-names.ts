@@ -1,0 +1,31 @@
+/** Runs nic-names.sh to keep a node's NIC names stable across updates. */
+import { requireCommandSuccess } from '../../hosts/command-runner.ts'
+import script from './nic-names.sh'
+import type { RollingUpdateRequest } from './request.ts'
+
+/**
+ * Returns a node's ports in the lab, with and without VLAN suffixes. Guests have none, because Proxmox VE or cloud-init
+ * names their NICs.
+ */
+function listPorts({ lab }: RollingUpdateRequest, host: string): readonly string[] {
+  const attachments = lab.hosts[host]?.kind === 'node' ? Object.values(lab.hosts[host].addresses) : []
+  return [...new Set(attachments.flatMap(({ port }) => (port === null ? [] : [port, port.replace(/\.\d+$/, '')])))]
+}
+
+/** Returns warnings about NICs whose names cannot be pinned. Changes nothing. */
+export async function warnAboutUnpinnableNicNames(
+  request: RollingUpdateRequest,
+  host: string,
+): Promise<readonly string[]> {
+  const ports = listPorts(request, host)
+  if (ports.length === 0) return []
+  const result = await request.commands.query(host, ['sh', '-c', script.text, 'sh', 'check', ...ports])
+  return requireCommandSuccess(host, `checking the NIC names on ${host}`, result).match(/(?<=^warning ).*/gm) ?? []
+}
+
+export async function pinNicNames(request: RollingUpdateRequest, host: string): Promise<void> {
+  const ports = listPorts(request, host)
+  if (ports.length === 0) return
+  const result = await request.commands.run(host, ['sh', '-c', script.text, 'sh', 'pin', ...ports])
+  requireCommandSuccess(host, `pinning the NIC names on ${host}`, result)
+}

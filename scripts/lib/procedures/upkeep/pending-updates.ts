@@ -1,0 +1,134 @@
+/** Parses the updates that apt would install, and finds reasons not to install them. Pure. */
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import { parseAptSimulation } from '../../hosts/packages/parse-apt-simulation.ts'
+
+export interface PackageUpdate {
+  readonly name: string
+  /** The installed version. Null for a new package. */
+  readonly from: string | null
+  readonly to: string
+  /** For example "Debian:13.2/stable [amd64]". */
+  readonly origin: string
+  readonly security: boolean
+}
+
+/**
+ * An update that apt skips. held: the package is on hold (apt-mark). kept-back: its dependencies cannot be met, or the
+ * update is phased.
+ */
+export interface HeldPackageUpdate extends PackageUpdate {
+  readonly reason: 'held' | 'kept-back'
+}
+
+export interface PendingAptUpdates {
+  /** Security updates come first. */
+  readonly packages: readonly PackageUpdate[]
+  readonly removed: readonly string[]
+  /** Security updates come first. Absent if no update is held back. */
+  readonly held?: readonly HeldPackageUpdate[]
+}
+
+export const emptyPendingAptUpdates: PendingAptUpdates = { packages: [], removed: [] }
+
+/** Parses the output of "apt-get -s dist-upgrade". A package with only a "Conf" line was left half installed. */
+export function parsePendingAptUpdates(text: string): PendingAptUpdates {
+  const lines = [...text.matchAll(/^(?:Inst|Conf) (\S+) (?:\[(\S+)\] )?\((\S+) ([^)]*)\)/gm)].toReversed()
+  const all = new Map(
+    lines.map(([, name = '', from = null, to = '', origin = '']) => [
+      name,
+      { name, from, to, origin, security: /security/i.test(origin) },
+    ]),
+  )
+  const held = parseHeldUpdates(text).filter(({ name }) => !all.has(name))
+  const pending = { packages: sortSecurityFirst([...all.values()]), removed: parseAptSimulation(text).removed }
+  return held.length === 0 ? pending : { ...pending, held: sortSecurityFirst(held) }
+}
+
+/**
+ * Parses the lines that upkeep.sh adds: "apt list --upgradable", the holds, and the updates that apt would install
+ * without the holds.
+ */
+function parseHeldUpdates(text: string): readonly HeldPackageUpdate[] {
+  const holds = new Set(text.match(/(?<=^Hold )[^\s:]+/gm))
+  const origins = new Map(
+    [...text.matchAll(/^Unheld (\S+) \S+ \(\S+ ([^)]*)\)/gm)].map(([, name, origin]) => [name, origin]),
+  )
+  const lines = text.matchAll(/^Upgradable ([^/\s]+)\/(\S*) (\S+) \S+ \[upgradable from: (\S+)\]/gm)
+  return [...lines].map(([, name = '', suites = '', to = '', from = '']) => {
+    const origin = origins.get(name) ?? suites
+    return {
+      name,
+      from,
+      to,
+      origin,
+      security: /security/i.test(origin),
+      reason: holds.has(name) ? 'held' : 'kept-back',
+    }
+  })
+}
+
+function sortSecurityFirst<T extends PackageUpdate>(updates: readonly T[]): readonly T[] {
+  return updates.toSorted((a, b) => Number(b.security) - Number(a.security) || (a.name < b.name ? -1 : 1))
+}
+
+/** The packages whose major version is the distribution's release, each with the guide for a release upgrade. */
+const releaseUpgradeGuides = new Map([
+  ['base-files', 'https://www.debian.org/releases/stable/releasenotes'],
+  ['pve-manager', 'https://pve.proxmox.com/wiki/Category:Upgrade'],
+])
+const essentialPackages =
+  /^(proxmox-ve$|pve-(?!kernel)|openssh-server$|ifupdown2?$|netplan\.io$|systemd(-sysv|-boot)?$|grub-|sudo$|zfs)/
+
+/** Ubuntu 24.04 has base-files 13ubuntu10 and its updates, and 24.10 has 13.3ubuntu6. */
+function parseRelease(version: string): string {
+  return /^[\d.]+ubuntu\d+|^\d*/.exec(version)?.[0] ?? ''
+}
+
+export function findPackageUpgradeRisks(
+  { packages, removed }: PendingAptUpdates,
+  { parts }: HostConfigBundle,
+): readonly string[] {
+  const needed = parts.flatMap(({ needs }) => Object.keys({ ...needs.packages, ...needs.installed }))
+  return [
+    ...packages
+      .filter(
+        ({ name, from, to }) =>
+          releaseUpgradeGuides.has(name) && from !== null && parseRelease(from) !== parseRelease(to),
+      )
+      .map(
+        ({ name, from, to }) =>
+          `${name} ${from} → ${to} is a release upgrade, which you must do manually: ${to.includes('ubuntu') ? 'do-release-upgrade' : releaseUpgradeGuides.get(name)}`,
+      ),
+    ...removed
+      .filter((name) => essentialPackages.test(name) || needed.includes(name))
+      .map((name) => `apt would remove ${name}; check the package sources in /etc/apt`),
+  ]
+}
+
+/**
+ * Returns the packages to upgrade before all others, one at a time, with a health check of all groups in between. VPN
+ * packages come first, then the quorum services, then pve-cluster. These packages restart their own daemons, and the
+ * upgrade of pve-ha-manager hangs without quorum.
+ */
+export function packagesToUpgradeFirst(
+  { packages }: PendingAptUpdates,
+  { parts }: HostConfigBundle,
+): readonly string[] {
+  const networkAndQuorumParts = parts
+    .filter(({ layer }) => [4, 6, 8].includes(layer))
+    .toSorted((a, b) => a.layer - b.layer)
+  const names = [
+    ...networkAndQuorumParts.flatMap(({ needs }) => Object.keys({ ...needs.packages, ...needs.installed })),
+    'pve-cluster',
+  ]
+  return [...new Set(names)].filter((name) => packages.some((each) => each.name === name && each.from !== null))
+}
+
+export function includesKernelUpdate({ packages }: PendingAptUpdates): boolean {
+  return packages.some(({ name }) => /^(linux-image|proxmox-kernel|pve-kernel)-\d/.test(name))
+}
+
+/** Whether the NICs may get different names at the next boot. */
+export function updatesMayRenameNics(pending: PendingAptUpdates): boolean {
+  return includesKernelUpdate(pending) || pending.packages.some(({ name }) => /^(?:udev|systemd)(?::|$)/.test(name))
+}

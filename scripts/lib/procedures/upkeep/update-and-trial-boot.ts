@@ -1,0 +1,350 @@
+/**
+ * Updates and reboots one host. A new kernel is tried for one boot, and becomes the default only if the host is then
+ * healthy. An update cannot be rolled back, so every step is idempotent, and a run that finds an unfinished update
+ * repeats it.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import { findBackupInterval } from '../../../../renderers/shared/model/backup-interval.ts'
+import { FailureError, type Failure } from '../../failure.ts'
+import { backUpGuest } from '../../proxmox/guests/back-up-guest.ts'
+import { requireCommandSuccess } from '../../hosts/command-runner.ts'
+import { listGuestsOnNode } from '../../proxmox/guests.ts'
+import { removeNooutFromNode, setNooutOnNode } from './ceph-noout.ts'
+import { findCephPackageRisks } from './ceph-releases.ts'
+import { mustRebootWaitForCephRestarts } from './ceph-restarts.ts'
+import { requireCephDaemonsUp, waitForCephDaemons, waitUntilCephCanSpareNode } from './ceph-waits.ts'
+import {
+  queryUpdateAndKernelStatus,
+  runUpdateScriptActionOnHost,
+  queryPendingAptUpdates,
+  saveHostUpdateProgress,
+  type HostUpdateAndKernelStatus,
+} from './host-status.ts'
+import {
+  bootTimeoutSeconds,
+  listReasonsToWait,
+  pollUpdateConditionOrThrow,
+  requireHostAndGroupsHealthy,
+  requireHostCanGoDown,
+  rollingUpdateAbortedError,
+  waitUntilHostIsReady,
+} from './health-gates.ts'
+import {
+  listDependantsToStop,
+  planDependantShutdown,
+  planDependantStart,
+  type DependantsRecord,
+} from './drain-dependants.ts'
+import { drainNode, enterHaMaintenance, listGuestsToDrain, mergeDrainedGuests } from './drain-node.ts'
+import { needsHaMaintenance, runGuestOperations } from './guest-operations.ts'
+import { listRunningVmids } from './guest-status.ts'
+import { returnGuestsToNode } from './return-guests.ts'
+import { pinNicNames } from './nic-names.ts'
+import type { DrainedGuests, HostUpdateProgressRecord, UnfinishedHostUpdate } from './update-progress-record.ts'
+import {
+  includesKernelUpdate,
+  updatesMayRenameNics,
+  findPackageUpgradeRisks,
+  packagesToUpgradeFirst,
+} from './pending-updates.ts'
+import { rebootPostponedReason } from './plan-updates.ts'
+import type { RollingUpdateRequest } from './request.ts'
+import { queryStatusWithUnitObstacles } from './unit-obstacles.ts'
+import {
+  hostRunsProxmox,
+  lacksImportantUpdates,
+  queryCurrentNodeOfEachGuest,
+  queryUnpackagedProgramVersions,
+} from './survey-updates.ts'
+import { isInMaintenanceWindow } from './maintenance-window.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { listGuestsDownWithHost } from './affected-guests.ts'
+
+const maxDrainAttempts = 3
+
+/**
+ * Checks the preconditions and marks the update as started. Changes nothing on the host except its record of the
+ * update's progress.
+ */
+export async function beginHostUpdate(
+  request: RollingUpdateRequest,
+  host: string,
+  cephDaemons: readonly string[] = [],
+  reboots = true,
+): Promise<void> {
+  const definition = request.lab.hosts[host]
+  if (request.backupFirst && definition?.guest != null && findBackupInterval(request.lab, definition) !== undefined) {
+    const { guest } = definition
+    request.reportProgress(host, 'backing up')
+    await backUpGuest(request.commands, (await queryCurrentNodeOfEachGuest(request))[host] ?? guest.node, guest.vmid)
+  }
+  const guests = hostRunsProxmox(request, host)
+    ? await listGuestsToDrain(request, host, reboots)
+    : { guests: [], managed: [] }
+  await requireHostAndGroupsHealthy(request, host, `it is not safe to start updating ${host}`)
+  const status = await queryUpdateAndKernelStatus(request, host)
+  const { progress, boot, failed } = status
+  const busy = listReasonsToWait(request, host, status)
+  if (busy.length > 0)
+    throw rollingUpdateAbortedError('upkeep-blocked', `it is not safe to start updating ${host}: ${busy.join('; ')}`)
+  // Check the disk space before guests are migrated, and while a deployment can still free some.
+  if (progress.kept !== undefined) await runUpdateScriptActionOnHost(request, host, 'check_room')
+  const programs = Object.fromEntries(request.programs.map(({ name, version }) => [name, version]))
+  await saveHostUpdateProgress(request, host, {
+    ...progress,
+    turn: { boot, failed, programs, ...guests, ...(cephDaemons.length === 0 ? {} : { cephDaemons }) },
+  })
+}
+
+/** Adds the guests that were started on the node, or migrated to it, since the run that began its update. */
+export async function recordNewGuests(request: RollingUpdateRequest, host: string): Promise<void> {
+  if (!hostRunsProxmox(request, host)) return
+  const { progress, boot } = await queryUpdateAndKernelStatus(request, host)
+  if (progress.turn === undefined || hasRebootedForUpdate(progress.turn, boot)) return
+  const turn = addGuestsToUpdate(progress.turn, await listGuestsToDrain(request, host, false))
+  if (!isDeepStrictEqual(turn, progress.turn)) await saveHostUpdateProgress(request, host, { ...progress, turn })
+}
+
+function hasRebootedForUpdate(turn: UnfinishedHostUpdate, boot: string): boolean {
+  return turn.kernel !== undefined && boot !== turn.boot
+}
+
+/**
+ * Returns the host's status after the update. Throws a FailureError if the host is not healthy; the update then stays
+ * marked as unfinished.
+ */
+export async function completeHostUpdate(
+  request: RollingUpdateRequest,
+  host: string,
+): Promise<HostUpdateAndKernelStatus> {
+  const { progress, boot } = await queryUpdateAndKernelStatus(request, host)
+  if (progress.turn === undefined)
+    throw rollingUpdateAbortedError('upkeep-state-lost', `/var/lib/quorate/upkeep/note is missing on ${host}`)
+  // Any reboot since the update began has stopped the host's guests.
+  const turn = boot === progress.turn.boot ? progress.turn : { ...progress.turn, isCleared: true }
+  const hasRestarted = hasRebootedForUpdate(turn, boot)
+  if (!hasRestarted) await enterHaMaintenance(request, host, turn)
+  await installUpdates(request, host, progress, turn)
+  const drained = (hasRestarted ? undefined : await rebootWithTrialKernel(request, host, turn)) ?? turn
+  // Guests may need the node's OSDs, but a failed disk must not keep them shut down.
+  const lateDaemons = await waitForCephDaemons(request, host, turn.cephDaemons ?? [], 120)
+  await removeNooutFromNode(request, host)
+  if (hostRunsProxmox(request, host)) await returnGuestsToNode(request, host, drained)
+  else if (drained.dependants !== undefined)
+    await runGuestOperations(request, [planDependantStart(host, drained.dependants)])
+  if (lateDaemons.length > 0) {
+    await requireCephDaemonsUp(request, host, lateDaemons)
+    await removeNooutFromNode(request, host)
+  }
+  await requireHostAndGroupsHealthy(request, host, `health checks failed after the update of ${host}`)
+  return await recordUpdateResult(request, host)
+}
+
+async function installUpdates(
+  request: RollingUpdateRequest,
+  host: string,
+  { kept }: HostUpdateProgressRecord,
+  turn: UnfinishedHostUpdate,
+): Promise<void> {
+  const bundle = request.target.hosts[host]!
+  if (kept !== undefined) {
+    const pending = await queryPendingAptUpdates(request, host, 'kept')
+    const objections = [...findPackageUpgradeRisks(pending, bundle), ...findCephPackageRisks(request, host, pending)]
+    if (objections.length > 0) throw rollingUpdateAbortedError('package-plan-refused', objections.join('; '))
+    // Pin NIC names and the kernel before installing, because the host could be rebooted at any time afterwards.
+    if (updatesMayRenameNics(pending)) await pinNicNames(request, host)
+    if (includesKernelUpdate(pending)) await runUpdateScriptActionOnHost(request, host, 'pin')
+    // Check again, because HA may have needed an hour to migrate the guests.
+    if (turn.managed.length > 0) await requireHostCanGoDown(request, host)
+    if (pending.packages.length > 0)
+      await setNooutOnNode(request, host, await waitUntilCephCanSpareNode(request, host, { isRepair: true }))
+    for (const name of packagesToUpgradeFirst(pending, bundle)) {
+      request.reportProgress(host, `updating ${name}`)
+      await runUpdateScriptActionOnHost(request, host, 'install', name)
+      await requireHealthyAfterChange(request, host, turn, `after the update of ${name}`)
+    }
+    request.reportProgress(host, 'updating packages')
+    await runUpdateScriptActionOnHost(request, host, 'install')
+  }
+  const versions = await queryUnpackagedProgramVersions(request, host)
+  for (const { name, version, install } of request.programs) {
+    if ((versions[name] ?? version) === version || turn.programs?.[name] !== version) continue
+    request.reportProgress(host, `updating ${name} to ${version}`)
+    requireCommandSuccess(host, `the update of ${name} on ${host}`, await request.commands.run(host, install(host)))
+  }
+  await requireHealthyAfterChange(request, host, turn, 'after its update')
+}
+
+/** Returns the record with the guests that the reboot has stopped, or undefined if the host was not rebooted. */
+async function rebootWithTrialKernel(
+  request: RollingUpdateRequest,
+  host: string,
+  before: UnfinishedHostUpdate,
+): Promise<UnfinishedHostUpdate | undefined> {
+  const { lab, clock, unattended } = request
+  const status = await queryStatusWithUnitObstacles(request, host)
+  const isLate = unattended && !isInMaintenanceWindow(lab.upkeep?.window, clock.now())
+  if (status.restart.length === 0 || isLate || rebootPostponedReason(request, host, status) !== null) return undefined
+  if (before.isCleared !== true && mustRebootWaitForCephRestarts(request, host, status)) {
+    request.reportProgress(host, "the reboot follows after Ceph's daemons have been restarted in order")
+    return undefined
+  }
+  await waitUntilCephCanSpareNode(request, host, { isRepair: true })
+  if (status.newKernel !== null) await pinNicNames(request, host)
+  const turn = await clearHostForReboot(request, host, status, before)
+  request.reportProgress(host, `rebooting: ${status.restart.join('; ')}`)
+  await runUpdateScriptActionOnHost(request, host, 'restart', turn.kernel)
+  request.reportProgress(
+    host,
+    `waiting up to ${(bootTimeoutSeconds * timeoutFactor(request.target)) / 60} min for the host to come back online`,
+  )
+  const help =
+    status.newKernel !== null && status.trialBootMethod !== null
+      ? `a power cycle boots ${status.runningKernel} again`
+      : 'check its console'
+  await pollUpdateConditionOrThrow(
+    request,
+    `${host} has not come back online (${help})`,
+    bootTimeoutSeconds,
+    async () => ((await queryUpdateAndKernelStatus(request, host)).boot === status.boot ? 'it has not rebooted' : null),
+  )
+  await requireHealthyAfterChange(request, host, turn, 'after its reboot')
+  return turn
+}
+
+/**
+ * Moves or stops every guest that the reboot would harm, and records the reboot. Guests may start or arrive during any
+ * of the waits, so it begins again until its last look finds none.
+ */
+async function clearHostForReboot(
+  request: RollingUpdateRequest,
+  host: string,
+  { progress, boot, newKernel, runningKernel }: HostUpdateAndKernelStatus,
+  before: UnfinishedHostUpdate,
+): Promise<UnfinishedHostUpdate & { readonly kernel: string }> {
+  const isProxmoxNode = hostRunsProxmox(request, host)
+  let cleared: UnfinishedHostUpdate = { ...before, isCleared: true }
+  const save = (turn: UnfinishedHostUpdate) => saveHostUpdateProgress(request, host, { ...progress, turn })
+  const saveDependants: DependantsRecord['save'] = (dependants) => save((cleared = { ...cleared, dependants }))
+  for (let attempt = 1; ; attempt += 1) {
+    if (isProxmoxNode) {
+      const found = await listGuestsToDrain(request, host)
+      const known = [...cleared.guests, ...cleared.managed]
+      if ([...found.guests, ...found.managed].some((vmid) => !known.includes(vmid)))
+        await requireHostCanGoDown(request, host)
+      await save((cleared = addGuestsToUpdate(cleared, found)))
+      if (needsHaMaintenance(found)) await enterHaMaintenance(request, host, cleared)
+      await drainNode(request, host, cleared, saveDependants)
+    } else {
+      const record = { recorded: cleared.dependants ?? [], save: saveDependants }
+      await runGuestOperations(request, [planDependantShutdown(host, () => [], record)])
+    }
+    await requireHostCanGoDown(request, host)
+    await setNooutOnNode(request, host, await waitUntilCephCanSpareNode(request, host, { isRepair: true }))
+    const turn = { ...cleared, boot, kernel: newKernel ?? runningKernel }
+    await save(turn)
+    const running = await listGuestsHarmedByReboot(request, host, cleared)
+    if (running.length > 0 && attempt < maxDrainAttempts) {
+      request.reportProgress(host, `started meanwhile: ${running.join(', ')}`)
+      // The cluster's list needs ten seconds to show them.
+      await request.clock.sleep(15_000)
+      continue
+    }
+    if (running.length > 0)
+      throw rollingUpdateAbortedError(
+        'guests-still-running',
+        `${host} was not rebooted, because guests keep starting: ${running.join(', ')}`,
+        'find out what starts them, stop that, and run "quorate upkeep --apply" again',
+      )
+    return turn
+  }
+}
+
+/** The VMIDs of the running guests that are on the host, or would lose a storage with it. */
+async function listGuestsHarmedByReboot(
+  request: RollingUpdateRequest,
+  host: string,
+  { guests }: DrainedGuests,
+): Promise<readonly number[]> {
+  if (!hostRunsProxmox(request, host))
+    return (await listDependantsToStop(request, host, [], [])).map(({ vmid }) => vmid)
+  const staying = (await listGuestsOnNode(request.commands, host))
+    .map(({ vmid }) => vmid)
+    .filter((vmid) => guests.includes(vmid))
+  const dependants = await listDependantsToStop(request, host, staying, [])
+  return [...new Set([...dependants.map(({ vmid }) => vmid), ...(await listRunningVmids(request, host))])]
+}
+
+function addGuestsToUpdate(turn: UnfinishedHostUpdate, found: DrainedGuests): UnfinishedHostUpdate {
+  const { unmovable, ...lists } = mergeDrainedGuests(turn, found)
+  const merged = { ...turn, ...lists, ...(unmovable.length > 0 && { unmovable }) }
+  // The node must leave HA's maintenance mode even if its last HA guest has left HA.
+  return needsHaMaintenance(turn) && !needsHaMaintenance(merged) ? { ...merged, usesHaMaintenance: true } : merged
+}
+
+/**
+ * Requires that no further unit has failed, that /etc/pve is writable, and that all groups are healthy except for
+ * guests that were shut down.
+ */
+async function requireHealthyAfterChange(
+  request: RollingUpdateRequest,
+  host: string,
+  turn: UnfinishedHostUpdate,
+  when: string,
+): Promise<void> {
+  const what = `${host} is not healthy ${when}`
+  await waitUntilHostIsReady(request, host, what)
+  const down =
+    turn.isCleared === true
+      ? listGuestsDownWithHost(request.target, await queryCurrentNodeOfEachGuest(request), host)
+      : []
+  await requireHostAndGroupsHealthy(request, host, what, down)
+  await pollUpdateConditionOrThrow(request, what, 30, async () => {
+    const failed = (await queryUpdateAndKernelStatus(request, host)).failed.filter(
+      (unit) => !turn.failed.includes(unit),
+    )
+    return failed.length === 0 ? null : `${failed.join(', ')} failed`
+  })
+}
+
+async function recordUpdateResult(request: RollingUpdateRequest, host: string): Promise<HostUpdateAndKernelStatus> {
+  const status = await queryStatusWithUnitObstacles(request, host)
+  const { turn, kept, ...rest } = status.progress
+  const at = request.clock.now()
+  const trialKernel = turn?.boot === status.boot ? undefined : turn?.kernel
+  const hasKernelFailed = trialKernel !== undefined && trialKernel !== status.runningKernel
+  if (hasKernelFailed) await runUpdateScriptActionOnHost(request, host, 'pin')
+  else if (status.isNewestRunning) await runUpdateScriptActionOnHost(request, host, 'keep_kernel')
+  const progress = await saveHostUpdateProgress(request, host, {
+    ...rest,
+    ...(kept === undefined ? {} : { round: kept, updated: at }),
+    ...(kept === undefined || lacksImportantUpdates(status, rest.held) ? {} : { current: kept }),
+    ...(trialKernel === undefined ? {} : { restarted: at }),
+    ...(trialKernel === undefined || !(hasKernelFailed || status.isNewestRunning)
+      ? {}
+      : { badKernel: hasKernelFailed ? trialKernel : undefined }),
+    restartDue: status.restart.length > 0 && !hasKernelFailed ? status.boot : undefined,
+  })
+  await runUpdateScriptActionOnHost(request, host, 'forget')
+  if (!hasKernelFailed) return { ...status, progress }
+  throw new KernelBootFailedError(
+    {
+      code: 'kernel-boot-failed',
+      what: `${host} booted the kernel ${status.runningKernel} instead of ${trialKernel}`,
+      where: host,
+      now: 'the host is healthy, and no other host will get the failed kernel',
+      next: 'when a newer kernel is available, run "quorate upkeep --apply --fresh"; to try this one again, add --retry-kernel',
+    },
+    trialKernel,
+  )
+}
+
+/** The host came back with a different kernel than the one on trial. Its update is complete, but the run must stop. */
+export class KernelBootFailedError extends FailureError {
+  readonly kernel: string
+
+  constructor(failure: Failure, kernel: string) {
+    super(failure, 4)
+    this.kernel = kernel
+  }
+}

@@ -1,0 +1,146 @@
+/** Finds the backups of guests on all storages of a cluster. */
+import { parseGuestConfig, type GuestConfigSetting } from '../../../renderers/shared/formats/parse-guest-config.ts'
+import type { PveConfigFileSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
+import { isSharedStorageSection, isStorageOnNode } from '../../../renderers/shared/formats/parse-storage-cfg.ts'
+import { FailureError } from '../failure.ts'
+import { requireCommandSuccess } from '../hosts/command-runner.ts'
+import { truncateOutput } from '../hosts/truncate-output.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import type { PveQueryRunner } from './pvesh.ts'
+import { readStorageConfig } from './read-files.ts'
+import { isStorageOnRootFileSystem } from './storage-folders.ts'
+import { listNodeStorages, listStorageVolumes, type PveStorageVolume } from './storages.ts'
+
+export interface BackupStorageLocation {
+  readonly storage: string
+  /** The node that was asked. */
+  readonly node: string
+  readonly isShared: boolean
+  readonly isBackupServer: boolean
+}
+
+export interface StoredBackup extends PveStorageVolume, BackupStorageLocation {}
+
+export interface BackupCatalog {
+  /** Newest first. */
+  readonly backups: readonly StoredBackup[]
+  readonly storages: readonly BackupStorageLocation[]
+  /** What could not be listed. `storage` is null if a node did not list its storages. */
+  readonly unreadable: readonly { readonly node: string; readonly storage: string | null; readonly why: string }[]
+}
+
+export interface UnlistedStorage {
+  /** Null if it may be any storage. */
+  readonly storage: string | null
+  readonly why: string
+}
+
+/** A shared storage is read on the first of the nodes that has it. Without `vmids`, lists all backups. */
+export async function listBackups(
+  commands: PveQueryRunner,
+  nodes: readonly string[],
+  vmids?: readonly number[],
+): Promise<BackupCatalog> {
+  const unreadable: BackupCatalog['unreadable'][number][] = []
+  const orNone = <T>(node: string, storage: string | null, list: Promise<readonly T[]>) =>
+    list.catch((error: unknown): readonly T[] => {
+      if (!(error instanceof FailureError) || !['command-failed', 'malformed-reply'].includes(error.failure.code))
+        throw error
+      unreadable.push({ node, storage, why: truncateOutput(error.failure.what, 300) })
+      return []
+    })
+  const found = await mapConcurrently(nodes, async (node) =>
+    (await orNone(node, null, listNodeStorages(commands, node, 'backup'))).map(({ id, type, isShared, isActive }) => ({
+      isActive,
+      node,
+      storage: id,
+      isShared,
+      isBackupServer: type === 'pbs',
+    })),
+  )
+  const storages = found
+    .flat()
+    .filter(({ storage }) => /^[A-Za-z][\w.-]*$/.test(storage))
+    .filter((each, _, all) => !each.isShared || each === all.find(({ storage }) => storage === each.storage))
+  const backups = await mapConcurrently(storages, async ({ isActive, ...location }) => {
+    const { node, storage } = location
+    const volumes: PveStorageVolume[] = []
+    for (const filter of vmids?.map((vmid) => ({ vmid })) ?? [{}]) {
+      const listed = await orNone(
+        node,
+        storage,
+        listStorageVolumes(commands, node, storage, { content: 'backup', ...filter }),
+      )
+      volumes.push(...listed.map((volume) => ({ ...volume, ...filter })))
+    }
+    // Listing fails if a storage cannot be activated, but a stale mount lists as empty (pve-storage 9.1.7, volume_list).
+    if (!isActive && volumes.length === 0 && !unreadable.some((each) => each.node === node && each.storage === storage))
+      unreadable.push({ node, storage, why: `"${storage}" is offline` })
+    // Accepts only safe characters, because the volume ID ends up in shell commands for the user.
+    return volumes.filter(({ id }) => /^\w[\w.:/@+=-]+$/.test(id)).map((volume) => ({ ...volume, ...location }))
+  })
+  return { backups: backups.flat().toSorted((a, b) => b.createdAt - a.createdAt), storages, unreadable }
+}
+
+/**
+ * Returns the storages that may have backups which the catalog lacks. A guest has "no backup" only if there are none.
+ * `nodes` are those that the catalog was listed on, and `absentNodes` those that do not answer.
+ */
+export async function findUnlistedStorages(
+  commands: PveQueryRunner,
+  { backups, unreadable }: BackupCatalog,
+  nodes: readonly string[],
+  absentNodes: readonly string[] = [],
+): Promise<readonly UnlistedStorage[]> {
+  const unlisted = unreadable.map(({ node, storage, why }) => ({ storage, why: `${node}: ${why}` }))
+  const node = nodes.find((name) => !unreadable.some((each) => each.node === name && each.storage === null))
+  if (node === undefined) return unlisted
+  const findReason = async (storage: PveConfigFileSection) => {
+    const hasStorage = (name: string) => isStorageOnNode(storage, name)
+    const absent = absentNodes.filter(hasStorage)
+    if (storage.isSet('disable')) return 'is disabled'
+    if (!nodes.some(hasStorage)) return `is only on ${storage.list('nodes').join(', ')}`
+    if (!isSharedStorageSection(storage)) return absent.length === 0 ? null : `cannot be listed on ${absent.join(', ')}`
+    if (backups.some((each) => each.storage === storage.id)) return null
+    return (await isStorageOnRootFileSystem(commands, node, storage)) ? `does not seem to be mounted on ${node}` : null
+  }
+  for (const storage of (await readStorageConfig(commands, node)).values()) {
+    const hasBackups = storage.type === 'pbs' || storage.list('content').includes('backup')
+    const reason = hasBackups ? await findReason(storage) : null
+    if (reason !== null) unlisted.push({ storage: storage.id, why: `"${storage.id}" ${reason}` })
+  }
+  return unlisted
+}
+
+/** Lists a storage's backups on all of the `nodes` that have it. Returns the reason if that is not possible. */
+export async function listBackupsOnStorage(
+  commands: PveQueryRunner,
+  nodes: readonly string[],
+  storage: PveConfigFileSection,
+): Promise<readonly PveStorageVolume[] | string> {
+  const asked = nodes.filter((node) => isStorageOnNode(storage, node))
+  if (asked.length === 0) return 'no node in this run has the storage'
+  try {
+    const lists = await mapConcurrently(isSharedStorageSection(storage) ? asked.slice(0, 1) : asked, (node) =>
+      listStorageVolumes(commands, node, storage.id, { content: 'backup' }),
+    )
+    return lists.flat()
+  } catch (error) {
+    if (!(error instanceof FailureError)) throw error
+    return error.failure.what
+  }
+}
+
+export function isBackupVolume(id: string): boolean {
+  return id.includes(':backup/')
+}
+
+/** Returns the guest's configuration as the backup has it. */
+export async function readBackupConfig(
+  commands: PveQueryRunner,
+  node: string,
+  volume: string,
+): Promise<readonly GuestConfigSetting[]> {
+  const result = await commands.query(node, ['pvesm', 'extractconfig', volume])
+  return parseGuestConfig(requireCommandSuccess(node, `reading ${volume}`, result)).current
+}

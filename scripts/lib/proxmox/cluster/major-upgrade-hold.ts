@@ -1,0 +1,107 @@
+/** Keeps a run from writing HA files during a major upgrade of Proxmox VE, because 8 reads groups and 9 reads rules. Pure. */
+import type { HostConfigBundle, LabRendering, ServicePartManifest } from '../../bundle/rendering.ts'
+import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
+import type { HostFacts } from '../../hosts/state/facts.ts'
+import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
+import {
+  haGroupsPath,
+  haRulesPath,
+  hasConvertedHaFiles,
+  isHaFile,
+  isHaPart,
+} from '../../hosts/state/converted-ha-groups.ts'
+
+type Facts = ReadonlyMap<string, HostFacts>
+
+export interface HaFileHold {
+  /** Has the deployed HA files in place of the lab's. */
+  readonly target: LabRendering
+  /** Without drift in those files, because no run could repair it now. */
+  readonly facts: Facts
+  /** The reason and the next step, by node. Empty if nothing is held. */
+  readonly reasons: ReadonlyMap<string, string>
+}
+
+/** `absent` are the hosts that the run continues without. Their version is unknown. */
+export function holdHaFiles(target: LabRendering, facts: Facts, absent: readonly string[] = []): HaFileHold {
+  const nodes = [...facts.values()].filter(({ pveVersion }) => pveVersion !== undefined)
+  const reasons = new Map<string, string>()
+  for (const id of new Set(nodes.map(pmxcfsInstanceId))) {
+    const cluster = nodes.filter((fact) => pmxcfsInstanceId(fact) === id)
+    const reason = findHoldReason(target, cluster, absent)
+    if (reason !== null) for (const { host } of cluster) reasons.set(host, `HA files are left alone, because ${reason}`)
+  }
+  if (reasons.size === 0) return { target, facts, reasons }
+  const hosts = Object.entries(target.hosts).map(
+    ([host, bundle]) => [host, reasons.has(host) ? keepDeployedHaPart(bundle, facts.get(host)) : bundle] as const,
+  )
+  return {
+    target: { ...target, hosts: Object.fromEntries(hosts) },
+    facts: new Map([...facts].map(([host, fact]) => [host, reasons.has(host) ? excuseHaDrift(fact) : fact])),
+    reasons,
+  }
+}
+
+/** What `status` and `drift` say about a node's HA files. */
+export function describeHeldHaFiles({ reasons }: HaFileHold, fact: HostFacts): readonly string[] {
+  const reason = reasons.get(fact.host)
+  if (reason !== undefined) return [reason]
+  return hasConvertedHaFiles(fact)
+    ? ['Proxmox VE has converted the HA groups to rules; run "quorate deploy --apply" to take them over']
+    : []
+}
+
+function findHoldReason(target: LabRendering, cluster: readonly HostFacts[], absent: readonly string[]): string | null {
+  const bundles = cluster.flatMap(({ host }) => target.hosts[host] ?? [])
+  if (![...bundles, ...cluster.map(({ manifest }) => manifest)].some((bundle) => findHaPart(bundle))) return null
+  const listNodesWithVersion = (version: number) =>
+    cluster.flatMap(({ host, pveVersion }) => (pveVersion === version ? host : []))
+  const [old, upgraded] = [listNodesWithVersion(8), listNodesWithVersion(9)]
+  const isInLab = (path: string) => bundles.some((bundle) => findBundleFileByPath(bundle, path) !== null)
+  if (old.length > 0 && upgraded.length > 0)
+    return `Proxmox VE is at version 8 on ${old.join(', ')} and at 9 on ${upgraded.join(', ')}; upgrade the remaining nodes (see quorate's docs/major-upgrade.md)`
+  if (upgraded.length > 0 && cluster.some(({ hasHaGroups }) => hasHaGroups === true))
+    return 'Proxmox VE 9 has not converted the HA groups to rules yet; it does so about a minute after all nodes run 9, are online and are out of maintenance'
+  if (upgraded.length > 0 && isInLab(haGroupsPath))
+    return 'the nodes run Proxmox VE 9 and the lab says 8; set "version: 9" in services/proxmox.yaml'
+  if (old.length > 0 && isInLab(haRulesPath))
+    return 'the nodes run Proxmox VE 8 and the lab says 9; upgrade them (see quorate\'s docs/major-upgrade.md), or set "version: 8" in services/proxmox.yaml'
+  // A cluster on 9 without groups has finished its upgrade, or never had one, unless the lab says otherwise.
+  const unknown = absent.filter(
+    (host) =>
+      cluster.some(({ pve }) => pve?.nodes.includes(host) === true) &&
+      target.hosts[host] !== undefined &&
+      target.hosts[host].leaves !== true &&
+      (old.length > 0 || target.hosts[host].debian === 12),
+  )
+  if (unknown.length === 0 || cluster.every((fact) => isHaUpToDate(target.hosts[fact.host], fact))) return null
+  return `${unknown.join(', ')} may run another version of Proxmox VE; deploy again when all nodes are back`
+}
+
+function findHaPart(bundle: HostConfigBundle | null | undefined): ServicePartManifest | undefined {
+  return bundle?.parts.find(isHaPart)
+}
+
+function isHaUpToDate(bundle: HostConfigBundle | undefined, { manifest, managed }: HostFacts): boolean {
+  const [wanted, deployed] = [bundle, manifest].map((each) =>
+    findHaPart(each)
+      ?.files.map(({ renderHash }) => renderHash)
+      .join(),
+  )
+  return wanted === deployed && managed.every((file) => !isHaFile(file) || file.intact === 'yes')
+}
+
+/** A node that leaves the lab or loses the service writes no HA file anyway. */
+function keepDeployedHaPart(bundle: HostConfigBundle, fact: HostFacts | undefined): HostConfigBundle {
+  const deployed = findHaPart(fact?.manifest)
+  const isKept = deployed !== undefined && bundle.leaves !== true && Object.hasOwn(bundle.services, deployed.service)
+  const parts = [...bundle.parts.filter((part) => !isHaPart(part)), ...(isKept ? [deployed] : [])]
+  return { ...bundle, parts: parts.toSorted((a, b) => (a.id < b.id ? -1 : 1)) }
+}
+
+function excuseHaDrift(fact: HostFacts): HostFacts {
+  const managed = fact.managed.map((file) =>
+    isHaFile(file) && file.intact !== 'pending' ? { ...file, intact: 'yes' as const } : file,
+  )
+  return { ...fact, managed }
+}

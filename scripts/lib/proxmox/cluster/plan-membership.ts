@@ -1,0 +1,342 @@
+/**
+ * Plans which Proxmox VE nodes create, join or leave the cluster, and in which order. The plan starts from what the
+ * nodes report, not from the lab. Pure.
+ */
+import { disarmAnyHaVersionAdvice } from '../disarm-advice.ts'
+import type { ProxmoxClusterMember, ProxmoxCluster, Renderer } from '../../../../renderers/renderer.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { createRunRefusedError, FailureError } from '../../failure.ts'
+import type { HostFacts } from '../../hosts/state/facts.ts'
+import type { PveNodeClusterFacts } from '../../hosts/state/pve-facts.ts'
+import type { SettingsKeptOnClusterJoin } from './join-settings.ts'
+
+export interface ClusterMembershipPlan {
+  /** The service whose files define the cluster's membership. */
+  readonly service: string
+  readonly cluster: ProxmoxCluster
+  /** The node that creates the cluster. Null if the cluster already exists. */
+  readonly founder: ProxmoxClusterMember | null
+  /** The member through which the other nodes join. */
+  readonly peer: ProxmoxClusterMember
+  /** The nodes that are already members. */
+  readonly existingMembers: readonly ProxmoxClusterMember[]
+  /** The nodes that join, in order. */
+  readonly joiningNodes: readonly ProxmoxClusterMember[]
+  /** The members that the lab has removed from the cluster, in the order in which they leave. */
+  readonly leavingNodes: readonly string[]
+  /** The settings that the joining nodes carry over. Absent until their settings have been read. */
+  readonly joinPlan?: SettingsKeptOnClusterJoin
+}
+
+/** A cluster member of the lab, with the state that the node reports. */
+interface NodeState extends PveNodeClusterFacts {
+  readonly member: ProxmoxClusterMember
+}
+
+/**
+ * Returns null if the cluster already has exactly the desired members. `before` is the rendering that is deployed on
+ * the hosts. Throws a FailureError, before anything is changed, if the nodes cannot form one cluster.
+ */
+export function planClusterMembership(
+  before: LabRendering,
+  target: LabRendering,
+  renderers: readonly Renderer[],
+  facts: ReadonlyMap<string, HostFacts>,
+): ClusterMembershipPlan | null {
+  for (const renderer of renderers) {
+    const cluster = renderedCluster(target, renderer)
+    if (cluster === null) continue
+    const nodeStates = cluster.nodes.flatMap((member): readonly NodeState[] => {
+      const pve = facts.get(member.host)?.pve ?? null
+      return pve === null ? [] : [{ ...pve, member }]
+    })
+    const outside = nodeStates.filter((node) => node.cluster === null)
+    const leavingNodes = findLeavingNodes(renderedCluster(before, renderer), cluster, nodeStates, facts)
+    if (outside.length === 0 && leavingNodes.length === 0) continue
+    return {
+      service: renderer.service,
+      cluster,
+      ...planJoinOrder(cluster, nodeStates, outside, facts, target),
+      leavingNodes,
+    }
+  }
+  return null
+}
+
+/** Throws a FailureError (exit 2) if --only excludes a node that would join or leave. */
+export function refusePartialClusterJoinOrLeave(plan: ClusterMembershipPlan | null, only: readonly string[]): void {
+  if (plan === null || only.length === 0) return
+  const { founder, joiningNodes, leavingNodes } = plan
+  const affected = [
+    ...(founder === null ? [] : [founder.host]),
+    ...joiningNodes.map(({ host }) => host),
+    ...leavingNodes,
+  ]
+  const excluded = affected.filter((host) => !only.includes(host))
+  if (excluded.length === 0) return
+  const names = excluded.join(', ')
+  throw createRunRefusedError(
+    'node-excluded',
+    `${names} would join or leave the cluster, but --only excludes ${excluded.length === 1 ? 'it' : 'them'}`,
+    '--only',
+    `deploy without --only, or add ${names} to it`,
+    2,
+  )
+}
+
+/**
+ * Returns the nodes that the lab has removed but that are still members. Throws a FailureError if one of them cannot be
+ * removed.
+ */
+function findLeavingNodes(
+  old: ProxmoxCluster | null,
+  { nodes }: ProxmoxCluster,
+  nodeStates: readonly NodeState[],
+  facts: ReadonlyMap<string, HostFacts>,
+): readonly string[] {
+  const listed = new Set(nodeStates.flatMap((node) => (node.cluster === null ? [] : node.nodes)))
+  const removed = (old?.nodes ?? []).flatMap(({ host }) =>
+    nodes.some((node) => node.host === host) || !listed.has(host) ? [] : [host],
+  )
+  const peer = nodeStates[0]?.member.host ?? ''
+  const unreachable = removed.filter((host) => !facts.has(host))
+  if (unreachable.length > 0) {
+    const names = unreachable.join(', ')
+    throw createRunRefusedError(
+      'node-excluded',
+      `${names} would leave the cluster but cannot be contacted, and a removed node must never come back online with its old corosync configuration`,
+      names,
+      `after powering off ${names} permanently, run on ${peer}: ${unreachable.map((host) => `pvecm delnode ${host}`).join('; ')}; then run quorate deploy ${unreachable.map((host) => `--without ${host}`).join(' ')} --apply. If the remaining nodes lack quorum, first run "pvecm expected N" with their number of votes`,
+    )
+  }
+  const nodesWithGuests = removed.filter((host) => (facts.get(host)?.pve?.guests[host] ?? 0) > 0)
+  if (nodesWithGuests.length > 0) {
+    const names = nodesWithGuests.join(', ')
+    throw createRunRefusedError(
+      'node-has-guests',
+      `${names} would leave the cluster but still ${nodesWithGuests.length === 1 ? 'has' : 'have'} guests, which would end up outside the cluster`,
+      names,
+      `migrate the guests to another node (qm migrate, pct migrate), remove any replication job to ${names} that is not the lab's (pvesr delete), and run quorate deploy again`,
+    )
+  }
+  return removed
+}
+
+/**
+ * Returns the services whose cluster has already gained or lost the nodes that the lab asks for since the last
+ * deployment. Either quorate made that change, or a person following its instructions did. The change has also modified
+ * these services' files.
+ */
+export function servicesWithClusterChangeDone(
+  before: LabRendering,
+  target: LabRendering,
+  renderers: readonly Renderer[],
+  facts: ReadonlyMap<string, HostFacts>,
+): readonly string[] {
+  return renderers.flatMap((renderer) => {
+    const [old, next] = [renderedCluster(before, renderer), renderedCluster(target, renderer)]
+    if (old === null || next === null || isEqualSet(memberNames(old), memberNames(next))) return []
+    const live = next.nodes.flatMap(({ host }) => {
+      const pve = facts.get(host)?.pve ?? null
+      return pve === null || pve.cluster === null ? [] : [pve.nodes]
+    })
+    return live.length > 0 && live.every((nodes) => isEqualSet(nodes, memberNames(next))) ? [renderer.service] : []
+  })
+}
+
+/** Returns the members that the lab has removed, including those that cannot be contacted. */
+export function listRemovedClusterMembers(
+  before: LabRendering,
+  target: LabRendering,
+  renderers: readonly Renderer[],
+  facts: ReadonlyMap<string, HostFacts>,
+): readonly string[] {
+  const listed = new Set([...facts.values()].flatMap(({ pve }) => pve?.nodes ?? []))
+  return renderers.flatMap((renderer) => {
+    const [old, next] = [renderedCluster(before, renderer), renderedCluster(target, renderer)]
+    if (old === null || next === null) return []
+    return memberNames(old).filter((host) => listed.has(host) && !memberNames(next).includes(host))
+  })
+}
+
+function memberNames({ nodes }: ProxmoxCluster): readonly string[] {
+  return nodes.map(({ host }) => host)
+}
+
+function isEqualSet(one: readonly string[], other: readonly string[]): boolean {
+  return one.length === other.length && one.every((name) => other.includes(name))
+}
+
+export function renderedCluster({ hosts }: LabRendering, { service, cluster }: Renderer): ProxmoxCluster | null {
+  const settings = Object.entries(hosts).flatMap(([host, { services }]) =>
+    services[service] === undefined ? [] : [[host, services[service].settings] as const],
+  )
+  return settings.length === 0 || cluster === undefined ? null : cluster(Object.fromEntries(settings))
+}
+
+function planJoinOrder(
+  cluster: ProxmoxCluster,
+  nodeStates: readonly NodeState[],
+  outside: readonly NodeState[],
+  facts: ReadonlyMap<string, HostFacts>,
+  target: LabRendering,
+): Pick<ClusterMembershipPlan, 'founder' | 'peer' | 'existingMembers' | 'joiningNodes'> {
+  const existingMembers = nodeStates.filter((node) => node.cluster !== null)
+  refuseUninspectedNodes(cluster, nodeStates, existingMembers)
+  refuseUnreadyNodes(nodeStates, existingMembers)
+  // A node with guests cannot join a cluster, but it can create one.
+  const founder = existingMembers.length > 0 ? null : (outside.find(hasGuests) ?? outside[0]!)
+  const joins = outside.filter((node) => node !== founder)
+  const nodesWithGuests = joins.filter(hasGuests)
+  if (nodesWithGuests.length > 0) throw nodesHaveGuestsError(nodesWithGuests, founder ?? existingMembers[0]!, target)
+  const peer = founder ?? existingMembers[0]!
+  refuseFencingRisk(peer, existingMembers, facts)
+  refuseQuorumLoss(existingMembers, joins)
+  if (founder !== null) refuseLongClusterName(cluster)
+  const members = (nodes: readonly NodeState[]) => nodes.map(({ member }) => member)
+  return {
+    founder: founder?.member ?? null,
+    peer: peer.member,
+    existingMembers: members(existingMembers),
+    joiningNodes: members(joins),
+  }
+}
+
+/**
+ * Refuses nodes that were not inspected and are not members yet, because the cluster would expect votes from a node
+ * that never joined.
+ */
+function refuseUninspectedNodes(
+  { nodes }: ProxmoxCluster,
+  nodeStates: readonly NodeState[],
+  existingMembers: readonly NodeState[],
+): void {
+  const known = [...nodeStates.map(({ member }) => member.host), ...existingMembers.flatMap((node) => node.nodes)]
+  const missing = nodes.filter(({ host }) => !known.includes(host))
+  if (missing.length === 0) return
+  const names = missing.map(({ host }) => host).join(', ')
+  throw createRunRefusedError(
+    'node-excluded',
+    `${names} should be in the cluster, but ${missing.length === 1 ? 'was' : 'were'} not contacted or ${missing.length === 1 ? 'does' : 'do'} not run Proxmox VE`,
+    names,
+    'include all nodes in this run, or remove the nodes that no longer exist from the lab',
+  )
+}
+
+function refuseUnreadyNodes(nodeStates: readonly NodeState[], existingMembers: readonly NodeState[]): void {
+  const down = nodeStates.filter(({ isMounted }) => !isMounted)
+  if (down.length > 0) {
+    const names = formatNodeNames(down)
+    throw createRunRefusedError(
+      'pmxcfs-unavailable',
+      `/etc/pve is not mounted on ${names}`,
+      names,
+      `on ${names}: systemctl start pve-cluster`,
+    )
+  }
+  const clusters = new Set(existingMembers.map(({ cluster }) => cluster))
+  if (clusters.size > 1) {
+    const descriptions = existingMembers
+      .map(({ member, nodes }) => `${member.host} with ${nodes.join(', ')}`)
+      .join('; ')
+    throw createRunRefusedError(
+      'cluster-mismatch',
+      `the nodes are in different clusters (${descriptions}), and a node cannot move to another cluster`,
+      formatNodeNames(existingMembers),
+      'keep one cluster and reinstall the nodes of the other',
+    )
+  }
+  // A corosync.conf was written by hand into the /etc/pve of a standalone node. After its next restart the node would
+  // expect the listed members and lack quorum.
+  const withStrayConf = nodeStates.filter(({ cluster, nodes }) => cluster === null && nodes.length > 0)
+  if (withStrayConf.length > 0) {
+    const names = formatNodeNames(withStrayConf)
+    throw createRunRefusedError(
+      'cluster-mismatch',
+      `${names} ${withStrayConf.length === 1 ? 'is not in a cluster but has' : 'are not in a cluster but have'} a corosync.conf in /etc/pve that lists ${withStrayConf[0]?.nodes.join(', ')}, so /etc/pve would be read-only after the next restart`,
+      names,
+      `on ${names}, before anything restarts there: rm /etc/pve/corosync.conf`,
+    )
+  }
+}
+
+/**
+ * Refuses if HA is active. While the second node joins, the first node has only one of two votes, so HA could fence it.
+ */
+function refuseFencingRisk(
+  { member, nodes }: NodeState,
+  existingMembers: readonly NodeState[],
+  facts: ReadonlyMap<string, HostFacts>,
+) {
+  const ha = facts.get(member.host)?.ha
+  if (existingMembers.length > 0 && nodes.length > 1) return
+  if (ha === undefined || ha === 'none' || ha === 'idle' || ha === 'disarmed') return
+  throw createRunRefusedError(
+    'quorum-at-risk',
+    `HA is ${ha} on ${member.host}, which has no quorum while the second node joins, and the watchdog resets a node after a minute without quorum`,
+    member.host,
+    `disarm HA on ${member.host} until the nodes have joined: ${disarmAnyHaVersionAdvice}`,
+  )
+}
+
+/**
+ * Refuses a join that would cost the quorum. A node raises the expected votes as soon as it is added, but votes only
+ * once its corosync runs. The second node of a cluster is exempt, because the loss is unavoidable there.
+ */
+function refuseQuorumLoss(existingMembers: readonly NodeState[], joins: readonly NodeState[]): void {
+  const listed = new Set(existingMembers.flatMap(({ nodes }) => nodes)).size
+  if (listed < 2 || joins.length === 0) return
+  const needed = Math.floor((listed + 1) / 2) + 1
+  if (existingMembers.length >= needed) return
+  throw createRunRefusedError(
+    'quorum-at-risk',
+    `only ${existingMembers.length} of ${listed} nodes are online, but the cluster needs ${needed} to keep its quorum while ${joins[0]?.member.host} joins`,
+    formatNodeNames(existingMembers),
+    'bring the missing nodes back online first',
+  )
+}
+
+/** Source: PVE/API2/ClusterConfig.pm, create. */
+const maxClusterNameLength = 15
+
+function refuseLongClusterName({ name }: ProxmoxCluster): void {
+  if (name.length <= maxClusterNameLength) return
+  throw createRunRefusedError(
+    'cluster-name-invalid',
+    `the cluster name "${name}" has ${name.length} characters, but Proxmox VE allows at most ${maxClusterNameLength}`,
+    'services/corosync.yaml',
+    'set "cluster" to a shorter name',
+  )
+}
+
+function nodesHaveGuestsError(
+  nodesWithGuests: readonly NodeState[],
+  first: NodeState,
+  { guestOrder = [] }: LabRendering,
+): FailureError {
+  // A deployment stops at a guest of the lab that no longer exists.
+  const inLab = guestOrder.filter(({ node }) => nodesWithGuests.some(({ member }) => member.host === node))
+  const deploy = ['quorate deploy --apply', ...inLab.map(({ name }) => `--without ${name}`)].join(' ')
+  const restore = inLab.length === 0 ? '' : ` ("quorate restore ${inLab.map(({ name }) => name).join(' ')} --apply")`
+  const names = formatNodeNames(nodesWithGuests)
+  const counts = nodesWithGuests.map((node) => `${countGuests(node)} on ${node.member.host}`).join(', ')
+  return createRunRefusedError(
+    'node-has-guests',
+    `${names} cannot join the cluster of ${first.member.host}: Proxmox VE does not accept a node that has guests (${counts}), because joining replaces the node's /etc/pve`,
+    names,
+    `back up these guests with all their disks, remove them from the node, run "${deploy}", and restore them after the node has joined${restore}`,
+  )
+}
+
+/** Counts the guests in the node's entire /etc/pve, as pvecm does. */
+function countGuests({ guests }: NodeState): number {
+  return Object.values(guests).reduce((sum, count) => sum + count, 0)
+}
+
+function hasGuests(node: NodeState): boolean {
+  return countGuests(node) > 0
+}
+
+function formatNodeNames(nodes: readonly NodeState[]): string {
+  return nodes.map(({ member }) => member.host).join(', ')
+}

@@ -1,0 +1,71 @@
+/**
+ * Interprets the status of a guest. Only "stopped" is stopped. For a VM that is on, Proxmox VE passes on QEMU's run
+ * state (qemu-server 9.2.6, vmstatus), and a new QEMU may add to those. restart-guest.sh has the same rules.
+ */
+import type { Clock } from '../clock.ts'
+import { requireCommandSuccess, type HostCommandRunner } from '../hosts/command-runner.ts'
+import type { PveQueryRunner } from './pvesh.ts'
+
+export interface GuestPower {
+  /** Also set for a VM that is halted, because its memory and its disks are in use. */
+  readonly isRunning: boolean
+  /** Set while the node's pvestatd is stopped or hangs, for example on an NFS storage. The guest may be running. */
+  readonly hasUnknownStatus?: true
+  /** QEMU's run state if the VM is on but halted, for example "paused" or "io-error". */
+  readonly runState?: string
+}
+
+interface LocatedGuest {
+  readonly node: string
+  readonly type: 'lxc' | 'qemu'
+  readonly vmid: number
+}
+
+/** Proxmox VE refuses to shut down or reboot such a VM (vm_is_paused), but migrates it. */
+const pausedStates = ['paused', 'suspended', 'prelaunch']
+/** An operating system ignores the power button while it wakes up. */
+const wakeUpMs = 5000
+
+export function parseGuestPower(status: string): GuestPower {
+  if (status === 'unknown' || status === '') return { isRunning: false, hasUnknownStatus: true }
+  if (status === 'stopped' || status === 'running') return { isRunning: status === 'running' }
+  return { isRunning: true, runState: status }
+}
+
+export function isStopped({ isRunning, hasUnknownStatus }: GuestPower): boolean {
+  return !isRunning && hasUnknownStatus !== true
+}
+
+export function isPaused({ runState = '' }: GuestPower): boolean {
+  return pausedStates.includes(runState)
+}
+
+/** Whether QEMU has halted the VM for another reason, such as an I/O error. It can neither shut down nor migrate. */
+export function isStuck(power: GuestPower): boolean {
+  return power.runState !== undefined && !isPaused(power)
+}
+
+export function adviseOnHaltedVm({ node, vmid }: Pick<LocatedGuest, 'node' | 'vmid'>): string {
+  return `on ${node}, resume the VM with "qm resume ${vmid}", or stop it with "qm stop ${vmid}", which loses its unsaved data`
+}
+
+/** Asks the guest's node, because the status in the cluster's list can be ten seconds old. */
+export async function queryGuestPower(
+  commands: PveQueryRunner,
+  { node, type, vmid }: LocatedGuest,
+): Promise<GuestPower> {
+  const result = await commands.query(node, [type === 'lxc' ? 'pct' : 'qm', 'status', String(vmid)])
+  const output = requireCommandSuccess(node, `reading the status of guest ${vmid}`, result)
+  return parseGuestPower(/\S+(?=\s*$)/.exec(output)?.[0] ?? '')
+}
+
+/** Lets a paused or sleeping VM continue, so that it can shut down cleanly. */
+export async function wakeIfPaused(
+  { commands, clock }: { readonly commands: HostCommandRunner; readonly clock: Clock },
+  guest: LocatedGuest & GuestPower,
+): Promise<void> {
+  if (!isPaused(guest)) return
+  const args = ['qm', 'resume', String(guest.vmid)]
+  requireCommandSuccess(guest.node, args.join(' '), await commands.run(guest.node, args))
+  await clock.sleep(wakeUpMs)
+}

@@ -1,0 +1,116 @@
+/** Queries the guests of a cluster, their tasks and their guest agents. */
+import { createMalformedHostReplyError } from '../hosts/malformed-reply.ts'
+import type { CommandResult } from '../hosts/probe-failure.ts'
+import { parseGuestPower, queryGuestPower, type GuestPower } from './guest-power.ts'
+import { parseHaState } from './ha-states.ts'
+import { parsePveObject, queryPveList, type PveQueryRunner } from './pvesh.ts'
+
+export interface PveClusterGuestSummary extends GuestPower {
+  readonly vmid: number
+  readonly type: 'lxc' | 'qemu'
+  readonly node: string
+  readonly memoryBytes: number
+  /** The guest's HA state, for the functions in ha-states.ts. Empty if HA does not manage the guest. */
+  readonly ha: string
+  /** The guest's lock, for example "backup". Empty if the guest is not locked. */
+  readonly lock: string
+  readonly tags: readonly string[]
+  /** The resource pool. Absent if the guest is in none. */
+  readonly pool?: string
+}
+
+export interface PveGuestTask {
+  /** The UPID. */
+  readonly id: string
+  /** For example "qmshutdown". */
+  readonly type: string
+  /** Null if the task has succeeded, with or without warnings, or has no status yet. Any other status is an error. */
+  readonly error: string | null
+}
+
+/**
+ * Lists all guests in the node's cluster, including those outside the lab. Their status can be up to ten seconds old.
+ */
+export async function listClusterGuests(
+  commands: PveQueryRunner,
+  queriedNode: string,
+): Promise<readonly PveClusterGuestSummary[]> {
+  const rows = await queryPveList(commands, queriedNode, '/cluster/resources', '--type', 'vm')
+  return rows.flatMap(({ text, number }) => {
+    const type = text('type')
+    if (!/^\d+ \w[\w.-]* \w+$/.test(`${text('vmid')} ${text('node')} ${type}`))
+      throw createMalformedHostReplyError(queriedNode, 'a guest has no VMID, type or node')
+    // pmxcfs also lists the leftovers of OpenVZ, which no program can start.
+    if (type !== 'lxc' && type !== 'qemu') return []
+    return {
+      vmid: number('vmid'),
+      type,
+      node: text('node'),
+      memoryBytes: number('maxmem') || 0,
+      ...parseGuestPower(text('status')),
+      ha: parseHaState(text('hastate')),
+      lock: text('lock'),
+      tags: text('tags').split(';'),
+      ...(text('pool') === '' ? {} : { pool: text('pool') }),
+    }
+  })
+}
+
+/**
+ * Asks the node again about each VM that is listed as halted. The list may still have a state that has passed, such as
+ * "inmigrate", or the "prelaunch" in which a backup keeps a VM that is otherwise stopped.
+ */
+export async function listGuestsOnNode(
+  commands: PveQueryRunner,
+  node: string,
+): Promise<readonly PveClusterGuestSummary[]> {
+  const guests: PveClusterGuestSummary[] = []
+  for (const { runState, ...guest } of await listClusterGuests(commands, node))
+    if (guest.node === node)
+      guests.push({ ...guest, ...(runState !== undefined && (await queryGuestPower(commands, guest))) })
+  return guests
+}
+
+export async function findClusterGuestByVmid(
+  commands: PveQueryRunner,
+  queriedNode: string,
+  vmid: number,
+): Promise<PveClusterGuestSummary | undefined> {
+  return (await listClusterGuests(commands, queriedNode)).find((guest) => guest.vmid === vmid)
+}
+
+/** Returns the guest's newest finished task on its node, optionally of one type. */
+export async function queryNewestGuestTask(
+  commands: PveQueryRunner,
+  { node, vmid }: Pick<PveClusterGuestSummary, 'node' | 'vmid'>,
+  type?: string,
+): Promise<PveGuestTask | undefined> {
+  const filter = type === undefined ? [] : ['--typefilter', type]
+  const [task] = await queryPveList(
+    commands,
+    node,
+    `/nodes/${node}/tasks`,
+    '--vmid',
+    String(vmid),
+    '--limit',
+    '1',
+    ...filter,
+  )
+  if (task === undefined) return undefined
+  const status = task.text('status')
+  // See status_is_error in pve-common, UPID.pm.
+  const error = /^(?:OK|WARNINGS: \d+|)$/.test(status) ? null : status
+  return { id: task.text('upid'), type: task.text('type'), error }
+}
+
+/** Runs a command through a VM's guest agent. A command that does not finish in time has the exit code 124. */
+export async function runThroughGuestAgent(
+  commands: PveQueryRunner,
+  { node, vmid }: Pick<PveClusterGuestSummary, 'node' | 'vmid'>,
+  args: readonly string[],
+): Promise<CommandResult> {
+  const result = await commands.query(node, ['qm', 'guest', 'exec', String(vmid), '--', ...args])
+  if (result.exit !== 0) return result
+  const { text } = parsePveObject(node, result.stdout)
+  return { exit: Number(text('exitcode') || 124), stdout: text('out-data'), stderr: text('err-data') }
+}

@@ -1,0 +1,39 @@
+/** Backs up a guest immediately, before a change that cannot be rolled back. */
+import { createRunRefusedError } from '../../failure.ts'
+import { requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
+import { backupJobStorage, coversGuest } from '../cluster/config/backup-coverage.ts'
+import { queryPveBwlimitArgs } from '../limits.ts'
+import { listClusterGuests } from '../guests.ts'
+import { listBackupJobs } from '../jobs.ts'
+
+/**
+ * Uses the storage of the guest's regular backup job, and prunes no existing backups. `node` is any node of the
+ * cluster.
+ */
+export async function backUpGuest(commands: HostCommandRunner, node: string, vmid: number): Promise<void> {
+  const { guest, job } = await findBackupJob(commands, node, vmid)
+  const options = ['--storage', job.storage, '--mode', 'snapshot', '--remove', '0']
+  const args = ['vzdump', String(vmid), ...options, ...(await queryPveBwlimitArgs(commands, node))]
+  const log = requireCommandSuccess(guest.node, `the backup of guest ${vmid}`, await commands.run(guest.node, args))
+  // vzdump skips a guest that has just migrated, and still exits with 0.
+  if (!log.includes(`Finished Backup of VM ${vmid} `))
+    requireCommandSuccess(guest.node, `the backup of guest ${vmid}`, {
+      exit: 1,
+      stdout: 'vzdump did not create a backup',
+      stderr: '',
+    })
+}
+
+/** Prefers the lab's own jobs. Throws a FailureError if no job covers the guest. */
+export async function findBackupJob(commands: HostCommandRunner, node: string, vmid: number) {
+  const guest = (await listClusterGuests(commands, node)).find((each) => each.vmid === vmid)
+  const jobs = await listBackupJobs(commands, node)
+  const covering = guest === undefined ? [] : jobs.filter((each) => coversGuest(each, guest))
+  const job = covering.find(({ id }) => id.startsWith('quorate-')) ?? covering[0]
+  if (guest === undefined || job === undefined) {
+    const what = `no backup job covers guest ${vmid}, so quorate does not know which storage to use`
+    const next = "first deploy  backup: daily  in the guest's file, or omit --backup-first"
+    throw createRunRefusedError('backup-job-missing', what, node, next)
+  }
+  return { guest, job: { id: job.id, storage: backupJobStorage(job) } }
+}

@@ -1,0 +1,238 @@
+/**
+ * Shuts down the guests that use a host's storage, and starts them again. The caller records the list on the hosts
+ * before it stops them. Stopping and starting can both be repeated with the same list.
+ */
+import { findStorageDependants, listStorageUsers, type StorageUsers } from '../../bundle/guests/storage-dependants.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { FailureError } from '../../failure.ts'
+import type { Clock } from '../../clock.ts'
+import { requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
+import { truncateOutput } from '../../hosts/truncate-output.ts'
+import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
+import { isStopped, isStuck, queryGuestPower, wakeIfPaused, type GuestPower } from '../guest-power.ts'
+import {
+  findClusterGuestByVmid,
+  listClusterGuests,
+  queryNewestGuestTask,
+  type PveClusterGuestSummary,
+} from '../guests.ts'
+import { describeHaError, doesHaKeepStopped, doesHaLetRun } from '../ha-states.ts'
+import { setHaState } from '../set-ha-state.ts'
+import { listNodeStorages } from '../storages.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+
+/** Plain data, which can be stored as JSON. */
+export interface Dependant {
+  readonly name: string
+  readonly vmid: number
+  /** The storages that must be active before it starts. */
+  readonly storages: readonly string[]
+  /** Whether HA managed it before it was stopped. */
+  readonly isHa: boolean
+  /** Its node, if that is not in the cluster of the node that keeps the record. */
+  readonly node?: string
+}
+
+export interface DependantTools {
+  readonly commands: HostCommandRunner
+  readonly clock: Clock
+  readonly reportProgress: (host: string, detail: string) => void
+  /** No guest is started there. */
+  readonly nodeInMaintenance?: string | undefined
+}
+
+interface StartOptions {
+  /** How long to wait for a storage, before the timeout factor. */
+  readonly storageSeconds?: number
+  readonly onStarted?: (dependant: Dependant) => Promise<void>
+}
+
+const waitSeconds = { idle: 600, ha: 120, storage: 600 }
+
+/**
+ * Lists the running dependants of `hosts`, which are guests or nodes, in the order in which they start. Waits until
+ * none is being backed up or migrated. `node` is any node of the cluster. Guests on `absentNodes` are left out.
+ */
+export async function listRunningDependants(
+  tools: DependantTools,
+  node: string,
+  lab: StorageUsers,
+  hosts: readonly string[],
+  absentNodes: readonly string[] = [],
+): Promise<readonly Dependant[]> {
+  const wanted = findStorageDependants(lab, hosts)
+  if (wanted.length === 0) return []
+  const running: Dependant[] = []
+  const blocker = await wait(tools, waitSeconds.idle, `the guests that depend on ${hosts.join(', ')}`, async () => {
+    const guests = await listClusterGuests(tools.commands, node)
+    running.length = 0
+    for (const { name, vmid, uses = {}, node: home, clusterNodes = [node] } of wanted) {
+      const isRemote = !clusterNodes.includes(node)
+      const guest = isRemote
+        ? await findClusterGuestByVmid(tools.commands, home, vmid)
+        : guests.find((each) => each.vmid === vmid)
+      if (guest === undefined || absentNodes.includes(guest.node)) continue
+      const power = await queryGuestPower(tools.commands, guest)
+      const activity = describeActivity(guest, power)
+      if (activity !== null) return `${name} ${activity}`
+      if (isStopped(power)) continue
+      running.push({ name, vmid, storages: Object.keys(uses), isHa: guest.ha !== '', ...(isRemote && { node: home }) })
+    }
+    return null
+  })
+  if (blocker === null) return running
+  const what = `the guests that depend on ${hosts.join(', ')} cannot be shut down: ${blocker}`
+  const next = 'wait until that has ended, or fix it, and run again'
+  throw new FailureError({ code: 'dependant-not-stopped', what, where: node, now: 'no guest was shut down', next }, 3)
+}
+
+/** Returns both lists as one, in the order in which the guests start. Only a record knows that HA managed a guest. */
+export function mergeDependants(
+  lab: StorageUsers,
+  recorded: readonly Dependant[],
+  running: readonly Dependant[],
+): readonly Dependant[] {
+  const order = listStorageUsers(lab)
+  const position = (guest: Dependant) => order.findIndex(({ vmid }) => vmid === guest.vmid)
+  const isSame = (a: Dependant, b: Dependant) => a.vmid === b.vmid && a.node === b.node
+  const kept = recorded.map((guest) => running.find((each) => isSame(each, guest) && each.isHa) ?? guest)
+  const added = running.filter((guest) => !recorded.some((each) => isSame(each, guest)))
+  return [...kept, ...added].toSorted((a, b) => position(a) - position(b))
+}
+
+/** Stops them in reverse order, never by force. HA ignores them meanwhile, because it kills a VM that is slow to stop. */
+export async function stopDependants(
+  tools: DependantTools,
+  node: string,
+  dependants: readonly Dependant[],
+): Promise<void> {
+  for (const dependant of dependants.toReversed()) {
+    const problem = await stopDependant(tools, dependant.node ?? node, dependant)
+    if (problem === null) continue
+    const { name } = dependant
+    throw new FailureError(
+      {
+        code: 'dependant-not-stopped',
+        what: `${name} did not shut down: ${problem}`,
+        where: name,
+        now: `${name} was not stopped by force, and the server of its storage was not restarted`,
+        next: `shut down ${name} yourself, run again, and start it afterwards`,
+      },
+      3,
+    )
+  }
+}
+
+/** Starts each once its storages are active, and returns it to HA. A guest that fails does not hold up the others. */
+export async function startDependants(
+  tools: DependantTools,
+  node: string,
+  dependants: readonly Dependant[],
+  { storageSeconds = waitSeconds.storage, onStarted }: StartOptions = {},
+): Promise<void> {
+  const problems = new Map<string, string>()
+  for (const dependant of dependants) {
+    const seconds = problems.size === 0 ? storageSeconds : Math.min(storageSeconds, 60)
+    const problem = await startDependant(tools, dependant.node ?? node, dependant, seconds).catch((error: unknown) => {
+      if (!(error instanceof FailureError) || error.exit === 5) throw error
+      return error.failure.what
+    })
+    if (problem === null) await onStarted?.(dependant)
+    else problems.set(dependant.name, problem)
+  }
+  if (problems.size === 0) return
+  const names = [...problems.keys()].join(', ')
+  const ignored = dependants.filter(({ name, isHa }) => isHa && problems.has(name)).map(({ name }) => name)
+  throw new FailureError(
+    {
+      code: 'dependant-not-started',
+      what: [...problems].map(([name, problem]) => `${name} was not started again: ${problem}`).join('; '),
+      where: names,
+      now: `still shut down: ${names}${ignored.length === 0 ? '' : `; HA ignores ${ignored.join(', ')}`}`,
+      next: `fix that and run again, which starts ${names}; ${ifOnlyTooSlow}`,
+    },
+    4,
+  )
+}
+
+async function stopDependant(tools: DependantTools, node: string, dependant: Dependant): Promise<string | null> {
+  const { commands } = tools
+  const { name, vmid, isHa } = dependant
+  let guest = await findClusterGuestByVmid(commands, node, vmid)
+  if (guest === undefined) return null
+  if (isHa) {
+    await setHaState(commands, node, vmid, 'ignored')
+    const blocker = await wait(tools, waitSeconds.ha, `HA to release ${name}`, async () => {
+      guest = await findClusterGuestByVmid(commands, node, vmid)
+      return guest === undefined || guest.ha === '' || doesHaKeepStopped(guest) ? null : 'HA has not released it'
+    })
+    if (blocker !== null || guest === undefined) return blocker
+  }
+  const power = await queryGuestPower(commands, guest)
+  if (isStopped(power)) return null
+  // stopall would tell HA to keep it stopped. The next run records that HA manages it.
+  if (guest.ha !== '') return 'it has meanwhile joined HA'
+  tools.reportProgress(name, 'shutting down, because its storage is about to be unavailable')
+  await wakeIfPaused(tools, { ...power, node: guest.node, type: guest.type, vmid })
+  // stopall uses the guest's own shutdown timeout, and exits with 0 even if the guest keeps running.
+  const options = ['--force-stop', '0', '--vms', String(vmid)]
+  await runCommand(tools, guest.node, ['pvesh', 'create', `/nodes/${guest.node}/stopall`, ...options])
+  if (isStopped(await queryGuestPower(commands, guest))) return null
+  return truncateOutput((await queryNewestGuestTask(commands, guest))?.error ?? 'it is still running', 200)
+}
+
+async function startDependant(
+  tools: DependantTools,
+  node: string,
+  { name, vmid, storages, isHa }: Dependant,
+  storageSeconds: number,
+): Promise<string | null> {
+  const findGuest = async () => {
+    const found = await findClusterGuestByVmid(tools.commands, node, vmid)
+    return found === undefined || doesHaKeepStopped(found) ? undefined : found
+  }
+  let guest = await findGuest()
+  if (guest === undefined) return null
+  if (guest.node === tools.nodeInMaintenance)
+    return `${guest.node} is in maintenance until "quorate maintenance end ${guest.node} --apply"`
+  if (!(await queryGuestPower(tools.commands, guest)).isRunning) {
+    const blocker = await wait(tools, storageSeconds, `the storage of ${name}`, async () => {
+      guest = await findGuest()
+      if (guest === undefined) return null
+      const found = await listNodeStorages(tools.commands, guest.node)
+      const offline = found.find(({ id, isActive }) => storages.includes(id) && !isActive)
+      return offline === undefined ? null : `the storage "${offline.id}" is not active on ${guest.node}`
+    })
+    if (blocker !== null || guest === undefined) return blocker
+    tools.reportProgress(name, `starting on ${guest.node}`)
+    const tool = guest.type === 'lxc' ? 'pct' : 'qm'
+    await runCommand(tools, guest.node, [tool, 'start', String(vmid)])
+  }
+  if (isHa) await setHaState(tools.commands, node, vmid, 'started')
+  return null
+}
+
+/** HA may be about to start a stopped guest, unless that is its requested state. */
+function describeActivity(guest: PveClusterGuestSummary, power: GuestPower): string | null {
+  const { lock, ha } = guest
+  if (isStopped(power))
+    return ha === '' || doesHaKeepStopped(guest) || describeHaError(guest) !== null
+      ? null
+      : `is stopped, with the HA state "${ha}"`
+  if (lock !== '') return `is locked (${lock})`
+  if (isStuck(power)) return `is halted by QEMU (${power.runState})`
+  return doesHaLetRun(guest) ? null : `is running, with the HA state "${ha}"`
+}
+
+async function runCommand({ commands }: DependantTools, node: string, argv: readonly string[]): Promise<void> {
+  requireCommandSuccess(node, argv.join(' '), await commands.run(node, argv))
+}
+
+function wait(
+  { commands, clock }: DependantTools,
+  seconds: number,
+  awaited: string,
+  findBlocker: () => Promise<string | null>,
+): Promise<string | null> {
+  return pollUntilNoBlockerRemains(clock, seconds * timeoutFactor(commands), findBlocker, awaited)
+}

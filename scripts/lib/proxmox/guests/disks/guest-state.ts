@@ -1,0 +1,85 @@
+/** Collects what a guest has, what was deployed to it, and what the lab says. Pure. */
+import type { GuestCreationPlan } from '../../../../../renderers/renderer.ts'
+import { parseGuestConfigPath } from '../../../../../renderers/shared/guests/config-path.ts'
+import { parseGuestLines } from '../../../../../renderers/shared/guests/keys.ts'
+import type { GuestLines } from '../../../../../renderers/shared/guests/kind.ts'
+import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
+import { groupByKey } from '../../../rollout/group-by-key.ts'
+import type { HostFacts } from '../../../hosts/state/facts.ts'
+import { listVmidsInState, unfinishedStates } from '../../../hosts/state/recovery-records.ts'
+import {
+  emptyVolumeRecord,
+  listVolumeRecordPaths,
+  omitEarlierGuest,
+  parseVolumeRecord,
+  type VolumeRecord,
+} from '../../../hosts/state/volume-record.ts'
+
+export interface GuestHardwareState extends Pick<GuestCreationPlan, 'tool' | 'vmid' | 'storage' | 'namedIn'> {
+  readonly name: string
+  /** The node that has reported the guest's configuration, and the path under which it has. */
+  readonly host: string
+  readonly path: string
+  /** The node that has the guest. */
+  readonly node: string
+  /** Its creation or restore may not have added its disks yet. */
+  readonly isUnfinished: boolean
+  readonly actual: GuestLines
+  readonly deployed: GuestLines
+  readonly wanted: GuestLines
+  readonly record: VolumeRecord
+}
+
+/** Covers the existing guests with `create` whose configuration is among the facts. One that is losing it wants nothing. */
+export function listGuestHardwareStates(
+  facts: ReadonlyMap<string, HostFacts>,
+  target: Pick<LabRendering, 'guests' | 'hosts'>,
+  before: readonly HostConfigBundle[] = [...facts.values()].flatMap(({ manifest }) => manifest ?? []),
+): readonly GuestHardwareState[] {
+  const [old, next] = [indexGuestFiles(before), indexGuestFiles(Object.values(target.hosts))]
+  const reported = [...facts.values()].flatMap(({ guests = [] }) => guests.filter(({ node }) => node !== null))
+  const statuses = new Map(reported.map((status) => [status.vmid, status]))
+  const [restoring, restored] = [listVmidsInState(facts, unfinishedStates), listVmidsInState(facts, ['started'])]
+  const leaving = [...old].flatMap(([vmid, [file]]) => {
+    const tool = parseGuestConfigPath(file?.path ?? '')?.type === 'lxc' ? 'pct' : 'qm'
+    return next.has(vmid) || file === undefined ? [] : [[String(vmid), { vmid, tool }] as const]
+  })
+  const staying = Object.entries(target.guests ?? {}).filter(([, { vmid }]) => next.has(vmid))
+  return [...staying, ...leaving].flatMap(([name, guest]) => {
+    const { vmid } = guest
+    const [deployed, wanted] = [old.get(vmid) ?? [], next.get(vmid) ?? []]
+    const file = [...wanted, ...deployed].find(({ host, path }) => (facts.get(host)?.texts[path] ?? '') !== '')
+    if (file === undefined) return []
+    const { host, path } = file
+    const [text = '', record] = [path, ...listVolumeRecordPaths(path)].map((each) => facts.get(host)?.texts[each])
+    if (wanted.length === 0 && record === undefined) return []
+    const lines = {
+      actual: parseGuestLines(text),
+      deployed: parseGuestLines(deployed.map((each) => each.text).join('')),
+      wanted: parseGuestLines(wanted.map((each) => each.text).join('')),
+    }
+    return {
+      ...guest,
+      name,
+      host,
+      path,
+      node: statuses.get(vmid)?.node ?? host,
+      isUnfinished: statuses.get(vmid)?.recordedState === 'making' || restoring.includes(vmid),
+      ...lines,
+      // A restored guest has new volumes, and those that have survived are detached on purpose.
+      record: restored.includes(vmid)
+        ? emptyVolumeRecord
+        : omitEarlierGuest({ ...lines, record: parseVolumeRecord(record ?? '') }),
+    }
+  })
+}
+
+/** By VMID. After a killed run, a guest may be recorded on two nodes. */
+function indexGuestFiles(bundles: readonly HostConfigBundle[]) {
+  const files = bundles.flatMap(({ host, parts }) =>
+    parts
+      .flatMap((part) => (part.id.includes('.guest.') ? part.files : []))
+      .map(({ path, entries = {} }) => ({ host, path, text: Object.values(entries).join('') })),
+  )
+  return groupByKey(files, ({ path }) => parseGuestConfigPath(path)?.vmid ?? NaN)
+}

@@ -1,0 +1,122 @@
+/** Asks the nodes what prevents a migration. */
+import { parseGuestConfig, listConfiguredVolumes } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
+import { isSharedStorageSection } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import { requireCommandSuccess } from '../../../hosts/command-runner.ts'
+import { hasHaMigrationLimit } from '../../limits.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../../guests.ts'
+import { pmxcfsGuestPath } from '../../read-files.ts'
+import { listReplicationJobs } from '../../jobs.ts'
+import { querySpareMemoryBytes } from '../../spare-memory.ts'
+import { listNodeStorages } from '../../storages.ts'
+import { readGuestStorageUses } from '../../storage-users.ts'
+import { cacheQueries, type PveQueryRunner } from '../../pvesh.ts'
+import type { GuestMigration } from '../../migrate-guest.ts'
+import { listLentVolumes } from '../disks/lent-volumes.ts'
+import { parseAntiAffinityRules, findViolatedAntiAffinityRules } from './anti-affinity.ts'
+import { usesHostProcessor, queryProcessorDifference } from './processors.ts'
+import { findMigrationObstacles, listConfiguredBridges } from './migration-obstacles.ts'
+import type { MigrationObstacle } from './migration-precheck.ts'
+import { readPmxcfsFiles } from '../../../hosts/read-pmxcfs.ts'
+
+export interface MigrationCheckOptions {
+  /** The lab's anti-affinity rules, as VMIDs by rule name. */
+  readonly antiAffinity?: Readonly<Record<string, readonly number[]>> | undefined
+  /** The guests that migrate before this one. They count as arrived, and the running ones need memory. */
+  readonly earlier?: readonly Pick<GuestMigration, 'guest' | 'to'>[]
+  /** The new node of every guest that the run migrates, by VMID. */
+  readonly destinations?: ReadonlyMap<number, string>
+}
+
+export interface GuestMigrationCheck {
+  /** The contents of the cluster-wide files that the check uses, by their path below /etc/pve. */
+  readonly files: ReadonlyMap<string, string>
+  findObstacles(guest: PveClusterGuestSummary, to: string): Promise<readonly MigrationObstacle[]>
+}
+
+const clusterFiles = ['corosync.conf', 'storage.cfg', 'ha/rules.cfg', 'ha/groups.cfg', 'ha/resources.cfg']
+
+/** `guests` must be on `node`. Their configuration is read once, in one call. */
+export async function createMigrationCheck(
+  commands: PveQueryRunner,
+  node: string,
+  guests: readonly PveClusterGuestSummary[],
+  options: MigrationCheckOptions,
+): Promise<GuestMigrationCheck> {
+  const files = await readPmxcfsFiles(commands, node, [...clusterFiles, ...guests.map(pmxcfsGuestPath)])
+  const cached = cacheQueries(commands)
+  return {
+    files,
+    async findObstacles(guest, to) {
+      const text = files.get(pmxcfsGuestPath(guest))
+      if (text === undefined) return [{ kind: 'status', what: `its configuration is no longer on ${node}` }]
+      const config = parseGuestConfig(text)
+      const hasVolumes = [config.current, ...config.snapshots.values()].some(
+        (each) => listConfiguredVolumes(each).length > 0,
+      )
+      const needsSameProcessor = guest.isRunning && usesHostProcessor(config.current)
+      const obstacles = findMigrationObstacles({
+        guest,
+        config,
+        files,
+        jobs: await listReplicationJobs(commands, node),
+        lacksBandwidthLimit: guest.ha !== '' && !(await hasHaMigrationLimit(commands, node)),
+        processorDifference: needsSameProcessor ? await queryProcessorDifference(commands, node, to) : null,
+        conflictingRules: await queryConflictingRules(commands, { guest, to }, files, options),
+        target: {
+          name: to,
+          storages: hasVolumes ? await listNodeStorages(commands, to) : [],
+          bridges: await listExistingBridges(commands, to, listConfiguredBridges(config)),
+          spareMemoryBytes: guest.isRunning ? await querySpareMemoryBytes(cached, to, options.earlier) : 0,
+        },
+      })
+      return [...obstacles, ...(await queryLentVolumes(cached, guest))]
+    },
+  }
+}
+
+/** Proxmox VE would take such a volume away from the guest that stays. */
+async function queryLentVolumes(
+  commands: PveQueryRunner,
+  { node, vmid }: PveClusterGuestSummary,
+): Promise<readonly MigrationObstacle[]> {
+  const { guests, storages } = await readGuestStorageUses(commands, node)
+  const neighbours = guests.filter((each) => each.node === node)
+  return listLentVolumes(neighbours, vmid).flatMap(({ volume, storage, user }) => {
+    const section = storages.get(storage)
+    if (section !== undefined && isSharedStorageSection(section)) return []
+    return [{ kind: 'device', what: `guest ${user} uses its local volume ${volume}` }]
+  })
+}
+
+/** Guests may swap nodes under the lab's rules, but HA checks its own rules at each migration. */
+async function queryConflictingRules(
+  commands: PveQueryRunner,
+  { guest, to }: Pick<GuestMigration, 'guest' | 'to'>,
+  files: ReadonlyMap<string, string>,
+  { antiAffinity = {}, earlier = [], destinations = new Map() }: MigrationCheckOptions,
+): Promise<readonly string[]> {
+  const haRules = parseAntiAffinityRules(files.get('ha/rules.cfg') ?? '')
+  if (![antiAffinity, haRules].flatMap((rules) => Object.values(rules).flat()).includes(guest.vmid)) return []
+  const guests = await listClusterGuests(commands, guest.node)
+  const findViolated = (rules: typeof haRules, moved: ReadonlyMap<number, string>) => {
+    const placement = guests.map(({ vmid, node }) => ({ vmid, node: moved.get(vmid) ?? node }))
+    return findViolatedAntiAffinityRules(rules, placement, guest.vmid, to)
+  }
+  const arrived = new Map(earlier.map((each) => [each.guest.vmid, each.to]))
+  return [...new Set([...findViolated(antiAffinity, destinations), ...findViolated(haRules, arrived)])]
+}
+
+async function listExistingBridges(
+  commands: PveQueryRunner,
+  node: string,
+  bridges: readonly string[],
+): Promise<readonly string[]> {
+  const existing: string[] = []
+  for (const bridge of bridges) {
+    const result = await commands.query(node, ['ip', 'link', 'show', 'dev', bridge])
+    if (result.exit === 1) continue
+    requireCommandSuccess(node, `looking for the bridge ${bridge}`, result)
+    existing.push(bridge)
+  }
+  return existing
+}

@@ -1,0 +1,111 @@
+/** Lists the changes that wait for stopped guests. */
+import type { PerHost, Renderer } from '../../../../renderers/renderer.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import type { GuestFiles } from '../../hosts/client/guest-files.ts'
+import type { Session } from '../../hosts/session.ts'
+import { findNewestDeployedCommit } from '../../hosts/outdated-hosts.ts'
+import { listGuestVmids, readGuestFiles, summarizeGuestFiles } from '../../hosts/state/guest-files.ts'
+import type { InspectionWithStoppedGuests, StoppedGuest } from './stopped-guests.ts'
+
+/** An entry of `stoppedGuests` in the JSON documents. */
+export interface StoppedGuestStatus {
+  readonly node: string
+  /** The commit that was last deployed to the guest, or null if there is none or it is unknown. */
+  readonly commit: string | null
+  /** Sorted by path. */
+  readonly pendingChanges: readonly PendingChange[]
+  /** The access that the guest still grants although the lab has revoked it, one sentence each. */
+  readonly pendingRevocations: readonly string[]
+}
+
+export interface PendingChange {
+  readonly path: string
+  readonly service: string
+  readonly kind: 'new' | 'changed' | 'removed'
+}
+
+export interface StoppedGuestWithChanges extends StoppedGuest {
+  readonly status: StoppedGuestStatus
+  readonly deployed: GuestFiles
+  /** False if `deployed` was inferred from git. */
+  readonly isRecorded: boolean
+}
+
+export interface PendingChangesInput {
+  readonly target: LabRendering
+  readonly renderers: readonly Renderer[]
+  /** The commit that last reached all hosts, as far as this clone knows. */
+  readonly deployedCommit?: string | null | undefined
+  renderCommit?(commit: string): Promise<LabRendering | null>
+}
+
+/** The user's own files that say who may log in or connect. quorate cannot tell what a change to one of them means. */
+const accessFilePattern =
+  /authorized_keys|htpasswd|^\/etc\/(?:ssh\/|sudoers|passwd$|shadow$|group$|pam\.d\/|security\/|hosts\.(?:allow|deny)$|wireguard\/|openvpn\/|nftables|iptables\/|ufw\/|exports)/
+
+/**
+ * Compares the lab with the nodes' record of each stopped guest. A guest that an earlier release deployed has no record
+ * yet, and is assumed to have the last deployment.
+ */
+export async function listPendingChanges(
+  session: Session,
+  input: PendingChangesInput,
+  { facts, stopped }: InspectionWithStoppedGuests,
+): Promise<ReadonlyMap<string, StoppedGuestWithChanges>> {
+  const { target, renderers } = input
+  const records = await readGuestFiles(session, target, facts, [...stopped.keys()])
+  const commits = [input.deployedCommit ?? null, findNewestDeployedCommit([...facts.values()])]
+  const last = records.size === stopped.size ? null : await renderFirstCommit(input, commits)
+  const lastNames = new Map(last === null ? [] : [...listGuestVmids(last.lab)].map(([name, vmid]) => [vmid, name]))
+  return new Map(
+    [...stopped].map(([name, guest]) => {
+      const old = last?.lab.hosts[lastNames.get(guest.vmid) ?? '']
+      const deployed = records.get(name) ?? summarizeGuestFiles(old, (old && last?.commit) ?? null, renderers)
+      const status = { node: guest.node, ...compareWithBundle(deployed, target.hosts[name], renderers) }
+      return [name, { ...guest, status, deployed, isRecorded: records.has(name) }]
+    }),
+  )
+}
+
+/** Returns the JSON key, or nothing if no guest is stopped. */
+export function toStoppedGuestsKey(guests: ReadonlyMap<string, StoppedGuestWithChanges> = new Map()): {
+  readonly stoppedGuests?: PerHost<StoppedGuestStatus>
+} {
+  if (guests.size === 0) return {}
+  return { stoppedGuests: Object.fromEntries([...guests].map(([name, { status }]) => [name, status])) }
+}
+
+async function renderFirstCommit(input: PendingChangesInput, commits: readonly (string | null)[]) {
+  for (const commit of new Set(commits)) {
+    const lab = commit === null ? null : await input.renderCommit?.(commit)
+    if (lab != null) return { commit, lab }
+  }
+  return null
+}
+
+function compareWithBundle(
+  deployed: GuestFiles,
+  bundle: HostConfigBundle | undefined,
+  renderers: readonly Renderer[],
+): Omit<StoppedGuestStatus, 'node'> {
+  const wanted = summarizeGuestFiles(bundle, null, renderers)
+  const pendingChanges = Object.entries({ ...deployed.files, ...wanted.files })
+    .toSorted(([a], [b]) => (a < b ? -1 : 1))
+    .flatMap(([path, { service }]): PendingChange[] => {
+      const [old, next] = [deployed.files[path], wanted.files[path]]
+      if (old?.hash === next?.hash) return []
+      return [{ path, service, kind: old === undefined ? 'new' : next === undefined ? 'removed' : 'changed' }]
+    })
+  const describeFile = ({ path, kind }: PendingChange) =>
+    `${path} ${kind === 'removed' ? 'is removed' : 'changes'}, which may revoke access`
+  const pendingRevocations = [...new Set(pendingChanges.map(({ service }) => service))].flatMap((service) => {
+    const renderer = renderers.find((each) => each.service === service)
+    const [old, next] = [deployed.services[service], wanted.services[service]]
+    // Settings of another version may have another form.
+    if (renderer?.revokedAccess !== undefined && (old ?? renderer).version === renderer.version)
+      return renderer.revokedAccess(old?.settings, next?.settings)
+    const changes = pendingChanges.filter((change) => change.service === service && change.kind !== 'new')
+    return changes.filter(({ path }) => old !== undefined || accessFilePattern.test(path)).map(describeFile)
+  })
+  return { commit: deployed.commit, pendingChanges, pendingRevocations }
+}

@@ -1,0 +1,203 @@
+/**
+ * Decides whether a guest is stopped on purpose. Every command that reaches guests asks here, passes over such a guest,
+ * and counts it as down.
+ */
+import pLimit from 'p-limit'
+import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { FailureError } from '../../failure.ts'
+import { isProbedGuestGroup } from '../../rollout/probed-guest-groups.ts'
+import type { Session } from '../../hosts/session.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { adviseOnHaltedVm, isStopped, queryGuestPower } from '../guest-power.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../guests.ts'
+import { describeHaError, formatHaResourceId } from '../ha-states.ts'
+import { cacheQueries, type PveQueryRunner } from '../pvesh.ts'
+import type { HostFacts } from '../../hosts/state/facts.ts'
+import { findMaintenance } from '../../hosts/state/find-maintenance.ts'
+import { findNodeWithGuestConfig, listGuestVmids } from '../../hosts/state/guest-files.ts'
+import { listVmidsInState, unfinishedStates } from '../../hosts/state/recovery-records.ts'
+import type { HostInspectionResults } from '../../hosts/state/survey.ts'
+import { readStoppedDependants } from './dependants-record.ts'
+import { isCreationUnfinished } from './missing-guests.ts'
+import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+import { createQueryRunner } from '../../hosts/command-runner.ts'
+
+export interface StoppedGuest {
+  readonly node: string
+  readonly vmid: number
+  readonly tool: 'pct' | 'qm'
+}
+
+export interface InspectionWithStoppedGuests extends HostInspectionResults {
+  /** Sorted by name. These guests are not in `unreachable`. */
+  readonly stopped: ReadonlyMap<string, StoppedGuest>
+}
+
+/** Why a guest that does not answer cannot be passed over, and what to do about that. */
+interface Objection {
+  readonly why: string
+  readonly remedy: string
+}
+
+type Facts = ReadonlyMap<string, HostFacts>
+
+/** pct and qm need a second of processor time to start. */
+const maxConcurrentQueries = 4
+
+/**
+ * A guest is stopped on purpose if its node reports it as stopped, it is not locked, HA does not want it started, and
+ * quorate does not have to start it. Asks about the unreachable guests and those in `uninspected`, so it costs nothing if
+ * there are none. Adds a reason and a remedy for each guest that remains unreachable.
+ */
+export async function findStoppedGuests(
+  session: Session,
+  target: LabRendering,
+  inspection: HostInspectionResults,
+  uninspected: readonly string[] = [],
+): Promise<InspectionWithStoppedGuests> {
+  const { facts, reachableErrors } = inspection
+  const [unreachable, remedies] = [new Map(inspection.unreachable), new Map<string, string>()]
+  const commands = cacheQueries(createQueryRunner(session))
+  const [limit, vmids] = [pLimit(maxConcurrentQueries), listGuestVmids(target)]
+  // If something answers at a guest's address, the lab may have the wrong VMID.
+  const names = [...new Set([...unreachable.keys(), ...uninspected])].filter((name) => !reachableErrors.has(name))
+  const verdicts = await mapConcurrently(names.toSorted(), async (name) => {
+    const [bundle, vmid] = [target.hosts[name], vmids.get(name)]
+    const node = bundle === undefined ? undefined : findNodeWithGuestConfig(facts, bundle)
+    if (node === undefined || vmid === undefined) return [name, null] as const
+    return [name, await limit(examineGuest, commands, facts, target, { name, vmid, node })] as const
+  })
+  const stopped = new Map<string, StoppedGuest>()
+  for (const [name, verdict] of verdicts) {
+    if (verdict === null) continue
+    if ('node' in verdict) {
+      stopped.set(name, verdict)
+      unreachable.delete(name)
+    } else if (unreachable.has(name)) {
+      unreachable.set(name, `${unreachable.get(name)}; ${verdict.why}`)
+      remedies.set(name, verdict.remedy)
+    }
+  }
+  for (const [host, { failure }] of reachableErrors) {
+    const jumpHost = [...stopped].find(([name]) => isMentioned(target, name, failure.what))
+    if (jumpHost !== undefined && failure.code === 'ssh-jump-failed') remedies.set(host, adviseToStart(...jumpHost))
+  }
+  return { ...inspection, unreachable, remedies, stopped }
+}
+
+/** The members of probed groups that were not inspected, because quorate manages no file on them. */
+export function listUninspectedGroupMembers(
+  target: LabRendering,
+  { facts }: HostInspectionResults,
+  without: readonly string[],
+): readonly string[] {
+  const groups = listRenderedAvailabilityGroups(target).filter(isProbedGuestGroup)
+  return groups
+    .flatMap(({ members }) => members.map(({ host }) => host))
+    .filter((host) => !facts.has(host) && !without.includes(host))
+}
+
+export function adviseToStart(name: string, { node, tool, vmid }: StoppedGuest): string {
+  return `start ${name} ("${tool} start ${vmid}" on ${node})`
+}
+
+/** The error of a connection through a ProxyJump names the jump host. */
+function isMentioned({ hosts }: LabRendering, name: string, text: string): boolean {
+  const words = new Set(text.split(/[\s,;()"]+/).map((word) => word.replace(/:$/, '')))
+  return [name, ...(hosts[name]?.way.addresses ?? [])].some((word) => words.has(word))
+}
+
+/** `node` is any node of the guest's cluster. Returns null if the guest does not exist. */
+async function examineGuest(
+  commands: PveQueryRunner,
+  facts: Facts,
+  target: LabRendering,
+  { name, vmid, node }: { readonly name: string; readonly vmid: number; readonly node: string },
+): Promise<StoppedGuest | Objection | null> {
+  let queried = node
+  try {
+    const guest = (await listClusterGuests(commands, node)).find((each) => each.vmid === vmid)
+    if (guest === undefined) return null
+    const tool = guest.type === 'lxc' ? 'pct' : 'qm'
+    if (!facts.has(guest.node))
+      return {
+        why: `${name} is on ${guest.node}, which does not say whether it is running`,
+        remedy: `check that ${guest.node} is a node of the lab, and is powered on and reachable`,
+      }
+    queried = guest.node
+    const power = await queryGuestPower(commands, guest)
+    if (power.runState !== undefined)
+      return { why: `${name} is halted on ${guest.node} (${power.runState})`, remedy: adviseOnHaltedVm(guest) }
+    if (!isStopped(power))
+      return {
+        why: `${name} is running on ${guest.node}`,
+        remedy: `check the network and sshd of ${name} on its console, and the SSH port (management.port), or shut it down ("${tool} shutdown ${vmid}" on ${guest.node})`,
+      }
+    const objection =
+      (await findOwnReasonToStart(commands, facts, target, name, vmid)) ??
+      findLock(name, guest, tool) ??
+      (await findHaRequest(commands, name, guest))
+    return objection ?? { node: guest.node, vmid, tool }
+  } catch (error) {
+    if (!(error instanceof FailureError) || error.exit === 5) throw error
+    return {
+      why: `${queried} cannot tell whether ${name} is stopped: ${error.failure.what}`,
+      remedy: `fix the error that ${queried} reports, or start ${name}`,
+    }
+  }
+}
+
+/** quorate has stopped these guests itself, or has yet to finish them. */
+async function findOwnReasonToStart(
+  commands: PveQueryRunner,
+  facts: Facts,
+  target: LabRendering,
+  name: string,
+  vmid: number,
+): Promise<Objection | null> {
+  const object = (why: string, command: string) => ({ why, remedy: `run "quorate ${command}"` })
+  const all = [...facts.values()]
+  if (all.some(({ guests }) => guests?.some((each) => each.vmid === vmid && isCreationUnfinished(each))))
+    return object(`the creation of ${name} is not finished`, 'deploy --apply')
+  if (listVmidsInState(facts, unfinishedStates).includes(vmid))
+    return object(`the restore of ${name} is not finished`, `restore ${name}`)
+  const maintenance = findMaintenance(facts, target.hosts)
+  if (maintenance?.down.includes(name) === true)
+    return object(`${name} is down for maintenance`, `maintenance end ${maintenance.node} --apply`)
+  for (const { host } of all.filter(({ hasStoppedGuests }) => hasStoppedGuests === true))
+    if ((await readStoppedDependants(commands, host)).some((each) => each.vmid === vmid))
+      return object(`an earlier run has shut down ${name} for the restart of a storage server`, 'deploy --apply')
+  return null
+}
+
+function findLock(name: string, { lock, node, vmid }: PveClusterGuestSummary, tool: string): Objection | null {
+  if (lock === '') return null
+  const why = `${name} is stopped, but locked (${lock})`
+  // Neither lock belongs to a task. Unlocking would leave the saved memory or the mounts behind.
+  if (lock === 'suspended') return { why, remedy: `resume ${name} ("qm start ${vmid}" on ${node})` }
+  if (lock === 'mounted') return { why, remedy: `run "pct unmount ${vmid}" on ${node}` }
+  return {
+    why,
+    remedy: `wait until the lock of ${name} is gone or, if no task holds it, run "${tool} unlock ${vmid}" on ${node}`,
+  }
+}
+
+/** The requested state is in resources.cfg. The cluster's list only has the state that HA has reached. */
+async function findHaRequest(
+  commands: PveQueryRunner,
+  name: string,
+  guest: PveClusterGuestSummary,
+): Promise<Objection | null> {
+  const { node, vmid } = guest
+  const text = (await readPmxcfsFiles(commands, node, ['ha/resources.cfg'])).get('ha/resources.cfg') ?? ''
+  const resource = parsePveSectionsById(text).get(String(vmid))
+  if (resource === undefined || ['stopped', 'disabled', 'ignored'].includes(resource.value('state'))) return null
+  // HA accepts no other request for a guest that has failed.
+  const command = `ha-manager set ${formatHaResourceId(guest)} --state ${describeHaError(guest) === null ? 'stopped' : 'disabled'}`
+  return {
+    why: `${name} is stopped, but HA wants it started`,
+    remedy: `wait until HA has started ${name} (see "ha-manager status" on ${node}), or keep it stopped with "${command}"`,
+  }
+}

@@ -1,0 +1,211 @@
+/** Reads from the guests' configurations on the nodes which storages they use, and which hosts serve those. */
+import { runsProxmox } from '../../../renderers/renderer.ts'
+import { normalizePath } from '../../../renderers/shared/formats/normalize-path.ts'
+import {
+  isGuestVolumeKey,
+  parseGuestConfig,
+  parseGuestVolume,
+  type GuestConfigSetting,
+} from '../../../renderers/shared/formats/parse-guest-config.ts'
+import { parsePvePropertyString } from '../../../renderers/shared/formats/parse-property-string.ts'
+import type { PveConfigFileSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
+import { parsePveStorageCfg } from '../../../renderers/shared/formats/parse-storage-cfg.ts'
+import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
+import { isProxmoxKeyOfKind } from '../../../renderers/shared/guests/keys.ts'
+import { nicKind } from '../../../renderers/shared/guests/nics.ts'
+import type { LabRendering, LiveGuest } from '../bundle/rendering.ts'
+import { FailureError } from '../failure.ts'
+import { requireCommandSuccess } from '../hosts/command-runner.ts'
+import type { PveQueryRunner } from './pvesh.ts'
+
+interface StorageUse {
+  readonly storage: string
+  /** A volume ID such as "tank:vm-200-disk-0", or a path on the storage. */
+  readonly source: string
+  /** False for an unused disk, a pending change and a snapshot, which a running guest does not touch. */
+  readonly isAttached: boolean
+}
+
+export interface ConfiguredGuest {
+  readonly node: string
+  readonly vmid: number
+  readonly tool: 'pct' | 'qm'
+  readonly isTemplate: boolean
+  /** Its host name and its static addresses. */
+  readonly names: readonly string[]
+  readonly uses: readonly StorageUse[]
+}
+
+interface ClusterStorageUses {
+  /** A standalone node has only itself. */
+  readonly nodes: readonly string[]
+  readonly storages: Storages
+  readonly guests: readonly ConfiguredGuest[]
+}
+
+type Storages = ReadonlyMap<string, PveConfigFileSection>
+
+/** One process reads all files. The guests' descriptions and passwords stay on the node. */
+const printConfigsScript = [
+  'cd "${QUORATE_ROOT-}/etc/pve" && ls .version >/dev/null || exit',
+  'for file in corosync.conf storage.cfg mapping/directory.cfg nodes/*/lxc/*.conf nodes/*/qemu-server/*.conf',
+  'do [ ! -f "$file" ] || set -- "$@" "$file"; done',
+  `awk 'FNR == 1 { print "\\n==> " FILENAME } !/^(#|cipassword:)/' "$@" /dev/null`,
+].join('; ')
+
+/** Covers all guests in the node's cluster, including those outside the lab. */
+export async function readGuestStorageUses(commands: PveQueryRunner, node: string): Promise<ClusterStorageUses> {
+  const result = await commands.query(node, ['sh', '-c', printConfigsScript])
+  const parts = requireCommandSuccess(node, "reading the guests' configuration", result).split('\n==> ').slice(1)
+  const files = new Map(parts.map((part) => [part.split('\n', 1)[0]!, part.replace(/^.*\n?/, '')]))
+  const storages = parsePveStorageCfg(files.get('storage.cfg') ?? '')
+  const members = (files.get('corosync.conf') ?? '').matchAll(/^\s*name:\s*(\S+)/gm)
+  const guests = [...files].flatMap(([path, text]): readonly ConfiguredGuest[] => {
+    const location = parseGuestConfigPath(`/etc/pve/${path}`)
+    if (location === null) return []
+    const { node: home, type, vmid } = location
+    const config = parseGuestConfig(text)
+    const current = new Set(config.current)
+    const pending = config.pendingKeys.map((key) => ({ key, value: config.values.get(key) ?? '', line: '' }))
+    const uses = [...current, ...pending, ...[...config.snapshots.values()].flat()].flatMap((setting) => {
+      const source = findSource(setting, home, files.get('mapping/directory.cfg') ?? '')
+      const storage = parseGuestVolume(source).storage ?? findMountedStorage(storages, source)
+      const isAttached = current.has(setting) && !/^(?:unused\d+|vmstate)$/.test(setting.key)
+      return storage === undefined ? [] : [{ storage, source, isAttached }]
+    })
+    const [tool, isTemplate] = [type === 'lxc' ? 'pct' : 'qm', config.values.get('template') === '1'] as const
+    return [{ node: home, vmid, tool, isTemplate, names: config.current.flatMap(listNames), uses }]
+  })
+  return { nodes: [...new Set([node, ...[...members].map(([, name]) => name!)])], storages, guests }
+}
+
+/**
+ * Returns the lab with `liveGuests`, after one call to each cluster or standalone node. A guest that is on none of those nodes
+ * has the storages that the lab gives it. For the guests in `changing`, whose disks a run may yet add, both count.
+ */
+export async function addLiveStorageUsers(
+  commands: PveQueryRunner,
+  lab: LabRendering,
+  isAvailable: (node: string) => boolean,
+  changing: readonly number[] = [],
+): Promise<LabRendering> {
+  const clusters: ClusterStorageUses[] = []
+  const failures = new Map<string, FailureError>()
+  const isCovered = (node: string) => clusters.some(({ nodes }) => nodes.includes(node))
+  for (const node of Object.keys(lab.hosts)) {
+    if (!runsProxmox(lab.hosts[node]) || !isAvailable(node) || isCovered(node)) continue
+    try {
+      clusters.push(await readGuestStorageUses(commands, node))
+    } catch (error) {
+      // Another member of its cluster may answer.
+      if (!(error instanceof FailureError) || error.exit === 5) throw error
+      failures.set(node, error)
+    }
+  }
+  for (const [node, error] of failures) if (!isCovered(node)) throw error
+  return { ...lab, liveGuests: sortByStart(listLiveGuests(lab, clusters, changing)) }
+}
+
+/** Returns the volume or the path that a setting refers to, or an empty text. */
+function findSource({ key, value }: GuestConfigSetting, node: string, directoryMappings: string): string {
+  if (isGuestVolumeKey(key) || key === 'vmstate') return parseGuestVolume(value).source
+  if (key === 'lxc.mount.entry') return value.split(/\s/, 1)[0]!
+  if (!/^virtiofs\d+$/.test(key)) return ''
+  const id = parsePvePropertyString(value, 'dirid').get('dirid')
+  const mapping = directoryMappings.split(/^(?=\S)/m).find((section) => section.split(/\s/, 1)[0] === id) ?? ''
+  const maps = [...mapping.matchAll(/^\s+map (.*)/gm)].map(([, map = '']) => parsePvePropertyString(map))
+  return maps.find((map) => map.get('node') === node)?.get('path') ?? ''
+}
+
+/** Returns the network storage that is mounted at or above the path. */
+function findMountedStorage(storages: Storages, path: string): string | undefined {
+  return [...storages.values()].find(
+    ({ id, type, get }) =>
+      ['nfs', 'cifs', 'cephfs', 'glusterfs'].includes(type) &&
+      path.startsWith('/') &&
+      `${normalizePath(path)}/`.startsWith(`${get('path') ?? `/mnt/pve/${id}`}/`),
+  )?.id
+}
+
+function listNames({ key, value }: GuestConfigSetting): readonly string[] {
+  if (key === 'hostname' || key === 'name') return [value.toLowerCase()]
+  const addresses = isProxmoxKeyOfKind(nicKind, key) ? value.matchAll(/(?:^|,)ip6?=([^,/]+)\//g) : []
+  return [...addresses].map(([, ip = '']) => ip.toLowerCase())
+}
+
+function listLiveGuests(
+  lab: LabRendering,
+  clusters: readonly ClusterStorageUses[],
+  changing: readonly number[],
+): readonly LiveGuest[] {
+  const { guestOrder = [], guestVmids = {} } = lab
+  const found = clusters.flatMap((cluster) =>
+    cluster.guests.flatMap((config) => {
+      if (config.isTemplate || !cluster.nodes.includes(config.node)) return []
+      const { vmid, node, tool } = config
+      const declared = guestOrder.find((each) => each.vmid === vmid && cluster.nodes.includes(each.node))
+      // VMIDs are unique only within a cluster.
+      const labName = Object.keys(guestVmids).find(
+        (host) => guestVmids[host] === vmid && cluster.nodes.includes(lab.hosts[host]?.way.via[0] ?? ''),
+      )
+      const isAmbiguous = clusters.some((other) => other !== cluster && other.guests.some((each) => each.vmid === vmid))
+      const name = declared?.name ?? labName ?? (isAmbiguous ? `${vmid}@${node}` : String(vmid))
+      return [{ cluster, config, guest: { name, vmid, tool, addresses: config.names, ...declared, node } }]
+    }),
+  )
+  const absent = guestOrder.filter(({ name }) => !found.some(({ guest }) => guest.name === name))
+  const hostsByAddress = new Map([
+    ...found.flatMap(({ config, guest }) => config.names.map((name) => [name, guest.name] as const)),
+    ...Object.values(lab.hosts).flatMap(({ host, way }) => [host, ...way.addresses].map((ip) => [ip, host] as const)),
+    ...guestOrder.flatMap(({ name, addresses }) => addresses.map((ip) => [ip, name] as const)),
+  ])
+  const findServer = (storages: Storages, id: string) =>
+    hostsByAddress.get(findServerAddress(storages, id)) ??
+    guestOrder.find(({ serves }) => serves?.includes(id))?.name ??
+    lab.storageNodes?.[id]
+  const served = clusters.flatMap(({ storages }) =>
+    [...storages.keys()].map((id) => [id, findServer(storages, findBaseStorage(storages, id))] as const),
+  )
+  const live = found.map(({ cluster: { storages, nodes }, config, guest }): LiveGuest => {
+    const { uses: declaredUses, serves: declaredServes = [], ...rest } = guest
+    const attached = config.uses.flatMap(({ storage, isAttached }) => {
+      const server = isAttached ? findServer(storages, findBaseStorage(storages, storage)) : undefined
+      return server === undefined || server === guest.name ? [] : [[storage, server] as const]
+    })
+    const uses = { ...(changing.includes(guest.vmid) && declaredUses), ...Object.fromEntries(attached) }
+    const serves = new Set([...declaredServes, ...served.flatMap(([id, server]) => (server === guest.name ? id : []))])
+    return {
+      ...rest,
+      clusterNodes: nodes,
+      ...(Object.keys(uses).length > 0 && { uses }),
+      ...(serves.size > 0 && { serves: [...serves] }),
+    }
+  })
+  const positions = new Map(guestOrder.map(({ name }, index) => [name, index]))
+  const position = ({ name, vmid }: LiveGuest) => positions.get(name) ?? guestOrder.length + vmid
+  return [...live, ...absent].toSorted((a, b) => position(a) - position(b))
+}
+
+/** LVM may be on an iSCSI storage, and a directory on a share. */
+function findBaseStorage(storages: Storages, id: string): string {
+  const { type, get } = storages.get(id) ?? {}
+  return (type === 'dir' ? findMountedStorage(storages, get?.('path') ?? '') : get?.('base')?.split(':')[0]) ?? id
+}
+
+/** A portal may have a port. */
+function findServerAddress(storages: Storages, id: string): string {
+  const storage = storages.get(id)
+  const address = storage?.get('server') ?? storage?.get('portal') ?? ''
+  return address.toLowerCase().replace(/^(?:\[(.*)\]|([^:]*))(?::\d+)?$/, '$1$2')
+}
+
+/** Keeps the order, except that a storage server moves ahead of the guests on its storage. */
+function sortByStart(guests: readonly LiveGuest[]): readonly LiveGuest[] {
+  const unvisited = new Map(guests.map((guest) => [guest.name, guest]))
+  const visit = (name: string): readonly LiveGuest[] => {
+    const guest = unvisited.get(name)
+    unvisited.delete(name)
+    return guest === undefined ? [] : [...Object.values(guest.uses ?? {}).flatMap(visit), guest]
+  }
+  return guests.flatMap(({ name }) => visit(name))
+}

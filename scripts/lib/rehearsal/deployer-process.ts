@@ -1,0 +1,136 @@
+/** Runs the production deployer against the rehearsal hosts in a separate process, so that a rehearsal can kill it. */
+import { spawn } from 'node:child_process'
+import { createInterface } from 'node:readline'
+import { text } from 'node:stream/consumers'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { listServicePartRisks } from '../bundle/risks.ts'
+import { listHostsWithManagedFiles, addEmptyBundlesForRemovedNodes } from '../hosts/state/removed-nodes.ts'
+import { runDeployment } from '../deploy/deploy.ts'
+import type { DeployEvent } from '../hosts/event.ts'
+import { parseKnownHosts } from '../ssh/known-hosts.ts'
+import type { DeployOutcome } from '../engine/outcome.ts'
+import { defaultDeployOptions } from '../engine/request.ts'
+import { createFakeSecrets } from '../secrets/sources.ts'
+import { wallClock } from '../wall-clock.ts'
+import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
+import { createSshConnector } from '../ssh/connector.ts'
+import { createRehearsalSoakTimeShortener } from './shorten-soaks.ts'
+import { declareUbuntuGuestsAsDebian } from './machines/omit-other-systems.ts'
+
+/** The deployer's input. It is passed on standard input, so that no key appears in process arguments or on disk. */
+export interface RehearsalDeploySubprocessInput {
+  readonly target: LabRendering
+  /** The previous rendering, which has the hosts' previous SSH routes. */
+  readonly previous: LabRendering
+  readonly commit: string | null
+  readonly deployLast: readonly string[]
+  readonly acceptOutage: readonly string[]
+  readonly acceptKey?: readonly string[]
+  readonly adopt: boolean
+  readonly without: readonly string[]
+  readonly knownHosts: string
+  readonly privateKey: string
+  /** Secret values, keyed by "kind id". */
+  readonly secrets: Readonly<Record<string, string>>
+  /** Unique for every run. Contains only [a-z0-9]. */
+  readonly token: string
+  /** From this step on, the health watch after each step (the soak) runs in full. If absent, no soak is shortened. */
+  readonly fullSoaksFrom?: number
+}
+
+export type RehearsalDeploySubprocessMessage =
+  | { readonly kind: 'event'; readonly event: DeployEvent }
+  | { readonly kind: 'outcome'; readonly outcome: DeployOutcome; readonly shortened: readonly number[] }
+
+export interface RehearsalDeploySubprocess {
+  /** Null if the process was killed before it finished. */
+  readonly outcome: Promise<DeployOutcome | null>
+  /** After the process has finished, returns the steps whose soak was shortened. If absent, there are none. */
+  readonly shortened?: () => readonly number[]
+  kill(): void
+  /** `freeze` suspends the process and `thaw` resumes it. */
+  freeze(): void
+  thaw(): void
+}
+
+/**
+ * Starts `argv`, which must run `runRehearsalDeployFromStdin` on its standard input and output. `report` is called for
+ * each event.
+ */
+export function startRehearsalDeploySubprocess(
+  argv: readonly string[],
+  request: RehearsalDeploySubprocessInput,
+  report: (event: DeployEvent) => void,
+): RehearsalDeploySubprocess {
+  const [program = '', ...args] = argv
+  const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] })
+  child.stdin.on('error', () => child.stdin.destroy())
+  child.stdin.end(JSON.stringify(request))
+  let last: DeployOutcome | null = null
+  let shortened: readonly number[] = []
+  const lines = createInterface({ input: child.stdout })
+  lines.on('line', (line) => {
+    const message = JSON.parse(line) as RehearsalDeploySubprocessMessage
+    if (message.kind === 'event') report(message.event)
+    else [last, shortened] = [message.outcome, message.shortened]
+  })
+  const outputClosed = new Promise<void>((resolve) => lines.once('close', () => resolve()))
+  const exited = new Promise<void>((resolve, reject) => {
+    child.once('close', () => resolve())
+    child.once('error', reject)
+  })
+  return {
+    outcome: Promise.all([outputClosed, exited]).then(() => last),
+    shortened: () => shortened,
+    kill: () => void child.kill('SIGKILL'),
+    freeze: () => void child.kill('SIGSTOP'),
+    thaw: () => void child.kill('SIGCONT'),
+  }
+}
+
+/** Runs in the child process. Reads a request from `input`, deploys it, and prints one JSON message per line. */
+export async function runRehearsalDeployFromStdin(
+  input: NodeJS.ReadableStream,
+  print: (line: string) => void,
+  renderers: readonly Renderer[],
+): Promise<void> {
+  const request = JSON.parse(await text(input)) as RehearsalDeploySubprocessInput
+  const send = (message: RehearsalDeploySubprocessMessage) => print(`${JSON.stringify(message)}\n`)
+  const previousRoutes = Object.fromEntries(Object.values(request.previous.hosts).map(({ host, way }) => [host, way]))
+  const target = addEmptyBundlesForRemovedNodes(declareUbuntuGuestsAsDebian(request.target), request.previous.hosts)
+  const connect = createSshConnector({
+    routes: mergeOldAndNewSshRoutes(target, previousRoutes),
+    knownHosts: parseKnownHosts(request.knownHosts),
+    identity: { privateKey: request.privateKey },
+  })
+  const soakShortener = createRehearsalSoakTimeShortener(wallClock, request.fullSoaksFrom ?? 0)
+  const outcome = await runDeployment({
+    ...defaultDeployOptions,
+    target,
+    renderers,
+    secrets: createFakeSecrets(new Map(Object.entries(request.secrets))),
+    commit: request.commit,
+    apply: true,
+    acceptKey: request.acceptKey ?? [],
+    adopt: request.adopt,
+    without: request.without,
+    previousRoutes,
+    hostsWithManagedFiles: listHostsWithManagedFiles(request.previous.hosts),
+    deployLast: request.deployLast,
+    // Accept all risks, because rehearsal hosts have no deployment history that could show a risk to be harmless.
+    acceptOutage: [...request.acceptOutage, ...listServicePartRisks(target).map(({ id }) => id)],
+    acceptLoss: 'all',
+    connect,
+    clock: soakShortener.clock,
+    report: (event) => {
+      soakShortener.onEvent(event)
+      send({ kind: 'event', event })
+    },
+    owner: 'rehearsal',
+    run: 'rehearsal',
+    token: request.token,
+    leaseSeconds: 30,
+  })
+  send({ kind: 'outcome', outcome, shortened: soakShortener.shortened() })
+}

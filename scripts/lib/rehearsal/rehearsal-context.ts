@@ -1,0 +1,221 @@
+/**
+ * Sets up the environment for a rehearsal: its machines, a value for every secret, and a function that deploys to the
+ * machines.
+ */
+import { mkdir } from 'node:fs/promises'
+import type { Group } from '../../../renderers/renderer.ts'
+import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import type { DeployEvent } from '../hosts/event.ts'
+import { FailureError } from '../failure.ts'
+import { runProcessOrThrow } from './run-process.ts'
+import { startRehearsalDeploySubprocess, type RehearsalDeploySubprocess } from './deployer-process.ts'
+import type { RehearsalRequest, RehearsalProgressListener } from './request.ts'
+import {
+  loadCachedRehearsalBaseline,
+  saveRehearsalBaselineToCache,
+  rehearsalBaselineCachePath,
+  discardCachedRehearsalBaseline,
+} from './base-cache.ts'
+import { generateRehearsalSecrets, type RehearsalRevisionWithSecrets } from './throwaway-secrets.ts'
+import { createRehearsalEnvironment, type RehearsalEnvironment } from './twin.ts'
+import { waitForHealthyRehearsalGroups } from './sampling/group-health.ts'
+
+export interface RehearsalContext {
+  readonly twin: RehearsalEnvironment
+  readonly revisions: { readonly before: RehearsalRevisionWithSecrets; readonly after: RehearsalRevisionWithSecrets }
+  readonly nodes: readonly string[]
+  readonly guests: readonly string[]
+  /** The groups of the new revision, without duplicates and without those whose servers no rehearsal has. */
+  readonly groups: readonly Group[]
+  /** Starts the deployer. `report` is called for each event. */
+  deploy(
+    revision: RehearsalRevisionWithSecrets,
+    options: RehearsalDeployOptions,
+    report: (event: DeployEvent) => void,
+  ): RehearsalDeploySubprocess
+  reportStage(text: string): void
+  reportEvent(event: DeployEvent): void
+  /** True if the machines start from cached disks that already have the base revision. */
+  readonly hasCachedBase: boolean
+  /**
+   * Rethrows an error from before the rollout. If the machines started from a cached base, that base is assumed to be
+   * the cause and is removed.
+   */
+  failSetup(error: unknown): Promise<never>
+  /** Caches the currently deployed base for the next rehearsal. */
+  cacheBase(): Promise<void>
+}
+
+export interface RehearsalDeployOptions {
+  /** The previous rendering, which has the hosts' previous SSH routes. */
+  readonly previous: LabRendering
+  readonly acceptKey?: readonly string[]
+  readonly adopt: boolean
+  readonly without: readonly string[]
+  /** From this step on, the health watch after each step (the soak) runs in full. If absent, no soak is shortened. */
+  readonly fullSoaksFrom?: number
+}
+
+/** The `fullSoaksFrom` value for runs without injected faults. It is higher than any step number. */
+export const stepThresholdToShortenAllSoaks = Number.MAX_SAFE_INTEGER
+
+/** How long groups may take to become healthy. */
+export const rehearsalHealthTimeoutMs = 120_000
+
+/** Must run in private network, mount and PID namespaces. All machines are still powered off when it returns. */
+export async function createRehearsalContext(
+  request: RehearsalRequest,
+  onProgress: RehearsalProgressListener,
+): Promise<RehearsalContext> {
+  const { topology, before, after, images, cgroup, realNodes } = request
+  await mountRehearsalTmpfsFolders(request.folder)
+  const guests = topology.guests.map(({ name }) => name)
+  const cachePath = await rehearsalBaselineCachePath(request)
+  const cached = await loadCachedRehearsalBaseline(cachePath)
+  // A guest that changes to `os: other` needs SSH access until the base revision is deployed.
+  const managedBefore = Object.entries(before.hosts).filter(([host]) => after.hosts[host]?.os === 'other')
+  const bundles = { ...before.hosts, ...after.hosts, ...Object.fromEntries(managedBefore) }
+  const failSetup = async (error: unknown): Promise<never> => {
+    throw cached === null ? error : await discardCachedRehearsalBaseline(cached.folder, error)
+  }
+  const twin = await createRehearsalEnvironment({
+    topology,
+    bundles,
+    images,
+    folder: request.folder,
+    cgroup,
+    cached,
+    realNodes,
+  }).catch(failSetup)
+  const revisions = generateRehearsalSecrets(before, after, cached?.metadata.generatedSecrets)
+  let runs = cached?.metadata.runs ?? 0
+  return {
+    twin,
+    revisions,
+    nodes: topology.nodes.map(({ name }) => name),
+    guests,
+    groups: listRenderedAvailabilityGroups(after).filter(({ external }) => external === undefined),
+    deploy: (revision, options, report) =>
+      startRehearsalDeploySubprocess(
+        [...request.quorate, 'rehearse-part', 'deployer', '--lab', request.lab],
+        {
+          ...options,
+          target: revision.rendering,
+          commit: revision === revisions.after ? request.commit : request.base,
+          deployLast: request.deployLast,
+          acceptOutage: request.acceptOutage,
+          knownHosts: twin.knownHosts,
+          privateKey: twin.privateKey,
+          secrets: Object.fromEntries(revision.generated),
+          token: `rehearsal${(runs += 1)}`,
+        },
+        report,
+      ),
+    reportStage: (text) => onProgress({ kind: 'stage', text }),
+    reportEvent: (event) => onProgress({ kind: 'event', event }),
+    hasCachedBase: cached !== null,
+    failSetup,
+    async cacheBase() {
+      if (cachePath === null) return
+      const generatedSecrets = Object.fromEntries(revisions.before.generated)
+      await saveRehearsalBaselineToCache(cachePath, async (folder) => ({
+        ...(await twin.copyDisks(folder)),
+        generatedSecrets,
+        runs,
+      }))
+    },
+  }
+}
+
+/**
+ * Starts the guests on nodes that booted from a cached base, and waits until all groups are healthy, as after a power
+ * failure.
+ */
+export async function bootCachedRehearsalBaseline({ twin, revisions, reportStage }: RehearsalContext): Promise<void> {
+  reportStage('starting from the cached base of an earlier rehearsal')
+  await twin.startGuests()
+  const healthProblem = await waitForHealthyRehearsalGroups(
+    listRenderedAvailabilityGroups(revisions.before.rendering),
+    twin.machine,
+    rehearsalHealthTimeoutMs,
+  )
+  if (healthProblem !== null) throw baseFailure('is not healthy on the rehearsal hosts', healthProblem)
+}
+
+/**
+ * Deploys the base revision to the running nodes and then to the guests, and caches the result. Throws a FailureError
+ * if it does not become healthy.
+ */
+export async function deployRehearsalBaseline({
+  twin,
+  revisions,
+  guests,
+  deploy,
+  reportStage,
+  reportEvent,
+  cacheBase: saveBase,
+}: RehearsalContext): Promise<void> {
+  const { before } = revisions
+  const options = { previous: before.rendering, adopt: true, fullSoaksFrom: stepThresholdToShortenAllSoaks }
+  const deployOrThrow = async (without: readonly string[]) => {
+    const outcome = await deploy(before, { ...options, without }, reportEvent).outcome
+    if (outcome?.exit === 0) return
+    throw baseFailure(
+      'cannot be deployed to the rehearsal hosts',
+      outcome?.failure?.what ?? 'the deployment ended without a result',
+    )
+  }
+  reportStage('deploying the base revision to freshly installed nodes')
+  // Guests can start only after their nodes have bridges for them.
+  const deferredGuests = guests.filter((guest) => before.rendering.hosts[guest] !== undefined)
+  await deployOrThrow(deferredGuests)
+  if (guests.length > 0) {
+    reportStage(`starting ${guests.length} ${guests.length === 1 ? 'guest' : 'guests'}`)
+    await twin.startGuests()
+    if (deferredGuests.length > 0) await deployOrThrow([])
+  }
+  const assertHealthy = async () => {
+    const healthProblem = await waitForHealthyRehearsalGroups(
+      listRenderedAvailabilityGroups(before.rendering),
+      twin.machine,
+      rehearsalHealthTimeoutMs,
+    )
+    if (healthProblem !== null) throw baseFailure('is not healthy on the rehearsal hosts', healthProblem)
+  }
+  await assertHealthy()
+  await saveBase().catch((error: unknown) =>
+    reportStage(`continuing without caching the base: ${error instanceof Error ? error.message : String(error)}`),
+  )
+  // Check the health again, because the machines were frozen while their disks were copied.
+  await assertHealthy()
+}
+
+function baseFailure(what: string, reason: string): FailureError {
+  const next = 'rehearse the base revision itself (pass an earlier commit to --base) and fix the errors that it shows'
+  return new FailureError(
+    {
+      code: 'rehearsal-base-failed',
+      what: `the base revision ${what}: ${reason}`,
+      where: 'rehearse',
+      now: 'no real host was touched',
+      next,
+    },
+    4,
+  )
+}
+
+/** Creates the private mounts that `createRehearsalEnvironment` needs. `folder` will hold the machines' files. */
+export async function mountRehearsalTmpfsFolders(folder: string): Promise<void> {
+  await mountPrivateTmpfs('/run/netns')
+  // systemd-nspawn propagates mounts through a folder named after the machine. Machines use the lab's host names, so
+  // parallel rehearsals would collide there.
+  await mountPrivateTmpfs('/run/systemd/nspawn')
+  await mountPrivateTmpfs(folder)
+}
+
+/** The contents are invisible outside the mount namespace and disappear with it. */
+async function mountPrivateTmpfs(path: string): Promise<void> {
+  await mkdir(path, { recursive: true })
+  await runProcessOrThrow(['mount', '-t', 'tmpfs', 'twin', path])
+}

@@ -1,0 +1,65 @@
+/** Searches the output of a run for leaked secrets. */
+import { readdir, readFile, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { FailureError } from '../failure.ts'
+import { createSecretMasker, type SecretValueToMask } from './mask.ts'
+
+/** A stream or file that a run wrote. */
+export interface OutputToScanForSecrets {
+  /** "standard output", or a file's path. */
+  readonly name: string
+  readonly text: string
+}
+
+/** Reads the given files, and recursively all files in the given folders. Paths that do not exist are skipped. */
+export async function readFilesToScanForSecrets(paths: readonly string[]): Promise<readonly OutputToScanForSecrets[]> {
+  const files = (await Promise.all(paths.map(listFiles))).flat()
+  return await Promise.all(files.map(async (name) => ({ name, text: await readFile(name, 'utf8') })))
+}
+
+async function listFiles(path: string): Promise<readonly string[]> {
+  const stats = await stat(path).catch(() => null)
+  if (stats?.isFile() === true) return [path]
+  if (stats?.isDirectory() !== true) return []
+  const entries = await readdir(path, { recursive: true, withFileTypes: true })
+  return entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name))
+}
+
+const maxListedLocations = 10
+
+/**
+ * Returns a FailureError (exit 4) that names each leaked secret with its file and line, but never its value. Returns
+ * null if nothing leaked.
+ */
+export function findSecretLeak(
+  outputs: readonly OutputToScanForSecrets[],
+  secrets: readonly SecretValueToMask[],
+): FailureError | null {
+  const matcher = createSecretMasker(secrets)
+  const leaks = outputs.flatMap(({ name, text }) =>
+    matcher.find(text).map(({ id, at }) => ({ id, place: `${name}:${lineNumber(text, at)} ("${id}")` })),
+  )
+  const [ids, locations] = [sortedUnique(leaks.map(({ id }) => id)), [...new Set(leaks.map(({ place }) => place))]]
+  const [first, ...others] = ids
+  if (first === undefined) return null
+  const more = locations.length > maxListedLocations ? `, and ${locations.length - maxListedLocations} more` : ''
+  const isSingle = others.length === 0
+  return new FailureError(
+    {
+      code: 'secret-leaked',
+      what: `${isSingle ? `the secret "${first}" appears` : `${ids.length} secrets appear`} in the output of this run`,
+      where: `${locations.slice(0, maxListedLocations).join(', ')}${more}`,
+      now: 'the hosts are in the state shown above; anyone with access to this output can read the secret',
+      next: `delete this output, set ${isSingle ? `a new value (quorate secrets set ${first})` : 'new values'}, deploy, and report this as a bug in quorate`,
+    },
+    4,
+  )
+}
+
+function sortedUnique(ids: readonly string[]): readonly string[] {
+  return [...new Set(ids)].toSorted()
+}
+
+function lineNumber(text: string, at: number): number {
+  return text.slice(0, at).split('\n').length
+}

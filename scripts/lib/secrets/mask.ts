@@ -1,0 +1,101 @@
+/** Finds secret values in a text, in all their encodings, and masks them before the text is shown. */
+import type { Id } from '../../../renderers/shared/model/lab.ts'
+import { listEncodedFormsOfSecret, minMaskableSecretLength, type EncodedFormOfSecret } from './secret-encodings.ts'
+
+export interface SecretValueToMask {
+  readonly id: Id
+  readonly value: string
+}
+
+export interface SecretMasker {
+  /** Replaces each secret value, and each prefix of one, with "***". */
+  mask(text: string): string
+  /** Returns the offset of each secret value. A prefix of a value counts only if it is too long to be a coincidence. */
+  find(text: string): readonly { readonly id: Id; readonly at: number }[]
+}
+
+/** A truncated secret is masked if at least this many characters remain. */
+const minMaskedPrefixLength = 8
+/** Must exceed 16, because all RSA keys of one size start with the same 16 characters. */
+const minReportedPrefixLength = 20
+
+interface SearchTerm extends EncodedFormOfSecret {
+  readonly id: Id
+}
+
+interface Match {
+  readonly term: SearchTerm
+  readonly length: number
+}
+
+/** The same matcher is used for printed output and for written files. */
+export function createSecretMasker(secrets: readonly SecretValueToMask[]): SecretMasker {
+  const byStart = new Map<string, SearchTerm[]>()
+  for (const { id, value } of secrets) {
+    for (const form of listEncodedFormsOfSecret(value)) {
+      const start = form.text.slice(0, minMaskableSecretLength)
+      byStart.set(start, [...(byStart.get(start) ?? []), { ...form, id }])
+    }
+  }
+  const matches = (text: string) => (byStart.size === 0 ? [] : findMatches(text, byStart))
+  return {
+    mask(text) {
+      let [output, last] = ['', 0]
+      for (const { at, term, length } of matches(text)) {
+        const { start, end } = term.isBase64 ? widenBase64Match(text, at, at + length) : { start: at, end: at + length }
+        output += `${text.slice(last, Math.max(start, last))}***`
+        last = end
+      }
+      return output + text.slice(last)
+    },
+    find: (text) =>
+      matches(text)
+        .filter(({ term, length }) => length >= Math.min(minReportedPrefixLength, term.text.length))
+        .map(({ term, at }) => ({ id: term.id, at })),
+  }
+}
+
+/** Masks `values` in `text`. For callers that do not need the secrets' names. */
+export function maskSecrets(text: string, values: readonly string[]): string {
+  return createSecretMasker(values.map((value) => ({ id: '', value }))).mask(text)
+}
+
+/** Returns non-overlapping matches from left to right. */
+function findMatches(
+  text: string,
+  byStart: ReadonlyMap<string, readonly SearchTerm[]>,
+): (Match & { readonly at: number })[] {
+  const matches: (Match & { readonly at: number })[] = []
+  for (let at = 0; at <= text.length - minMaskableSecretLength; at += 1) {
+    const terms = byStart.get(text.slice(at, at + minMaskableSecretLength))
+    const match = terms === undefined ? null : longestMatch(text, at, terms)
+    if (match === null) continue
+    matches.push({ ...match, at })
+    at += match.length - 1
+  }
+  return matches
+}
+
+function longestMatch(text: string, at: number, terms: readonly SearchTerm[]): Match | null {
+  let best: Match | null = null
+  for (const term of terms) {
+    const length = commonPrefixLength(text, at, term.text)
+    const isLongEnough = length === term.text.length || length >= minMaskedPrefixLength
+    if (isLongEnough && length > (best?.length ?? 0)) best = { term, length }
+  }
+  return best
+}
+
+function commonPrefixLength(text: string, at: number, part: string): number {
+  let length = 0
+  while (length < part.length && text[at + length] === part[length]) length += 1
+  return length
+}
+
+/** Extends the match by one base64 character on each side, plus any padding. */
+function widenBase64Match(text: string, from: number, to: number): { start: number; end: number } {
+  const isBase64Char = (at: number) => /^[\w+/-]$/.test(text[at] ?? '')
+  let end = isBase64Char(to) ? to + 1 : to
+  while (text[end] === '=' && end < to + 3) end += 1
+  return { start: isBase64Char(from - 1) ? from - 1 : from, end }
+}

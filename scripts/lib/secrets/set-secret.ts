@@ -1,0 +1,125 @@
+/** Sets one secret in the lab's secrets.yaml, and creates the file if needed. */
+import { writeFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import type { Id } from '../../../renderers/shared/model/lab.ts'
+import { formatDidYouMeanHelp } from '../../../renderers/shared/did-you-mean.ts'
+import { fillSecretAndSerialPlaceholders } from '../bundle/fill-placeholders.ts'
+import { readSecretsMetadata } from '../definition/secrets-file.ts'
+import { parseYaml } from '../definition/yaml/parse-yaml.ts'
+import { FailureError } from '../failure.ts'
+import type { DeclaredSecrets } from './audit.ts'
+import { requireSopsRecipients } from './first-recipient.ts'
+import type { LabSecretsReport } from './lab-secrets.ts'
+import { parseSopsFile } from './sops-file.ts'
+import { createSecretSource } from './sources.ts'
+import { requireSecretFormat } from './secret-format.ts'
+import { setSecretWithoutSops } from './set-without-sops.ts'
+import { isSopsInstalled, runSops, sopsExitHelp } from './sops-program.ts'
+
+/** Throws a FailureError (exit 2) if the lab does not use this secret, or if a host generates it. */
+export function requireDeclaredSecret(id: Id, declared: DeclaredSecrets): void {
+  const madeOn = Object.hasOwn(declared, id) ? declared[id]?.madeOn : undefined
+  if (madeOn !== undefined) {
+    const help =
+      'let the deployment generate the key, or change the lab so that the key is no longer generated on its host'
+    const problem = `the key "${id}" is generated automatically on ${madeOn}`
+    throw new FailureError(
+      { code: 'usage', what: problem, where: 'secrets set', now: 'nothing was changed', next: help },
+      2,
+    )
+  }
+  if (Object.hasOwn(declared, id)) return
+  const next = formatDidYouMeanHelp(id, Object.keys(declared), 'secret')
+  const what = `nothing in the lab uses a secret "${id}"`
+  throw new FailureError({ code: 'secret-unused', what, where: 'secrets set', now: 'nothing was changed', next }, 2)
+}
+
+/**
+ * Sets the secret to `value`, given as it would appear in a deployed file. Throws a FailureError and leaves the file
+ * unchanged if the value is invalid for the secret's kind (exit 1) or sops does not encrypt it (exit 4).
+ */
+export async function setSecretInSopsFile(lab: LabSecretsReport, id: Id, value: string): Promise<void> {
+  // The secret may be undeclared, because an import also stores the secrets of files that it keeps verbatim instead of
+  // converting them.
+  const kind = lab.declared[id]?.kind
+  const stored = createSecretSource(() => value)
+  // Rejects values that a deployment would reject.
+  requireSecretFormat(id, value, lab.declared)
+  if (kind !== undefined)
+    fillSecretAndSerialPlaceholders(
+      [{ secret: id, kind, half: kind === 'rsa-key-pair' ? 'private' : 'whole' }],
+      stored,
+      {},
+    )
+  const secret = [value, ...stored.usedValues()]
+  if (lab.text === null) requireSopsRecipients(lab)
+  if (!isSopsInstalled() && (await setSecretWithoutSops(lab, id, value))) return
+  if (lab.text === null) await createSecretsFile(lab, id, value, secret)
+  else await updateSecretsFile(lab, id, value, secret)
+}
+
+async function updateSecretsFile(
+  { file, text }: LabSecretsReport,
+  id: Id,
+  value: string,
+  secret: readonly string[],
+): Promise<void> {
+  const { values, unsupportedReason, shouldEncrypt } = parseSopsFile(text!, file)
+  const path = values.find((entry) => entry.id === id)?.path ?? id.split('.')
+  if (unsupportedReason !== null || !shouldEncrypt(path)) throw plaintextError(id, file, unsupportedReason)
+  const index = path.map((key) => `[${JSON.stringify(key)}]`).join('')
+  const input = JSON.stringify(value)
+  const { code, words } = await runSops(['set', '--value-stdin', file, index], { folder: dirname(file), input, secret })
+  if (code !== 0)
+    throw createSopsFailureError(
+      'set the secret',
+      file,
+      words,
+      sopsExitHelp(code, file, 'check the version: "sops set --value-stdin" requires sops 3.11 or newer'),
+    )
+}
+
+async function createSecretsFile(
+  { file }: LabSecretsReport,
+  id: Id,
+  value: string,
+  secret: readonly string[],
+): Promise<void> {
+  const nested = id.split('.').reduceRight<unknown>((inner, key) => ({ [key]: inner }), value)
+  const args = ['encrypt', '--filename-override', file, '--input-type', 'yaml', '--output-type', 'yaml']
+  // JSON is valid YAML.
+  const input = JSON.stringify(nested)
+  const { code, printed, words } = await runSops(args, { folder: dirname(file), input, secret })
+  if (code !== 0)
+    throw createSopsFailureError(
+      'encrypt the secret',
+      file,
+      words,
+      'check the keys in .sops.yaml, and that sops is version 3.11 or newer',
+    )
+  if (!Object.hasOwn(readSecretsMetadata(parseYaml(printed).value).fingerprints, id))
+    throw plaintextError(id, file, null)
+  await writeFile(file, printed, { flag: 'wx' })
+}
+
+/** `unsupportedReason` describes a feature of the file that only sops supports. */
+function plaintextError(id: Id, where: string, unsupportedReason: string | null): FailureError {
+  const what =
+    unsupportedReason === null
+      ? `the encryption rules would leave the secret "${id}" in plain text`
+      : `quorate cannot tell whether the secret "${id}" would be encrypted, because the file ${unsupportedReason}`
+  const next =
+    'remove the rules (encrypted_…, unencrypted_…) from .sops.yaml; if the file exists, then run "sops decrypt --in-place" and "sops encrypt --in-place" on it'
+  return new FailureError({ code: 'secret-unencrypted', what, where, now: 'nothing was changed', next }, 4)
+}
+
+/** `action` is a phrase such as "set the secret". `errorExcerpt` is the output of sops, with secrets masked. */
+export function createSopsFailureError(
+  action: string,
+  where: string,
+  errorExcerpt: string,
+  next: string,
+): FailureError {
+  const what = `sops failed to ${action}: ${errorExcerpt || 'it gave no reason'}`
+  return new FailureError({ code: 'sops-failed', what, where, now: 'the file was not changed', next }, 4)
+}

@@ -1,0 +1,162 @@
+/** Commands, uploads and port forwarding over one SSH connection. */
+import type { Duplex } from 'node:stream'
+import pLimit from 'p-limit'
+import type { Client, ClientChannel } from 'ssh2'
+import type { SshEndpoint } from '../bundle/ssh-endpoint.ts'
+import { createRemoteShellPool } from './shell-pool.ts'
+import { FailureError } from '../failure.ts'
+import { sshEndpointUnreachableError, errorMessageOrCode } from './connect-errors.ts'
+import type { RemoteCommandResult, ShellScriptFragment, RemoteHostConnection } from './remote.ts'
+import { loginShellOutputError, outputMarkerFragment, splitGreeting } from './shell-greeting.ts'
+import { callbackToPromise } from './callback-promise.ts'
+import type { SftpUploader } from './uploads.ts'
+import { whileWaiting } from '../waits.ts'
+import { HostTooSlowError } from './too-slow.ts'
+
+export interface SshConnection extends RemoteHostConnection {
+  forward(address: string, port: number): Promise<Duplex>
+  /** Runs a script that connects its stdin and stdout to an SSH server. Resolves once that server has answered. */
+  openSshStream(command: string, script: string): Promise<Duplex>
+  onClose(listener: () => void): void
+}
+
+/** sshd's default MaxSessions is 10. */
+const maxConcurrentExecs = 8
+
+const maxGreetingBytes = 64 * 1024
+
+const maxOutputBytes = 32 * 1024 * 1024
+
+/** `openUploads` opens a second connection for file uploads. `factor` multiplies every time limit. */
+export function remoteHostFromSshClient(
+  host: string,
+  endpoint: SshEndpoint,
+  ssh: Client,
+  lost: Promise<never>,
+  openUploads: () => Promise<SftpUploader>,
+  factor: number,
+): Omit<SshConnection, 'keys'> {
+  const { address } = endpoint
+  const limit = pLimit(maxConcurrentExecs)
+  let uploads: Promise<SftpUploader> | null = null
+  let greeting = ''
+  const explainUploadFailure = (error: unknown) => {
+    const isProtocolError = error instanceof FailureError && /Packet length|SFTP/i.test(error.failure.what)
+    return Promise.reject(
+      greeting !== '' && isProtocolError ? loginShellOutputError(host, endpoint.user, greeting) : error,
+    )
+  }
+  const getUploader = () => (uploads ??= openUploads().catch(explainUploadFailure))
+  const openChannel = (command: string) => callbackToPromise<ClientChannel>((done) => ssh.exec(command, done))
+  const runInShell = createRemoteShellPool(openChannel, maxOutputBytes)
+  const closeListeners: (() => void)[] = []
+  /**
+   * ssh2 never settles a call that is interrupted by a lost connection, so each call has its own timeout and races
+   * against `lost`.
+   */
+  const call = async <T>(
+    context: string,
+    ms: number,
+    start: () => Promise<T>,
+    timeoutError = noResponseError,
+  ): Promise<T> => {
+    try {
+      return await whileWaiting('ssh', `${host} to respond`, () =>
+        withTimeout(Promise.race([start(), lost]), ms * factor, () => timeoutError(ms * factor)),
+      )
+    } catch (error) {
+      if (error instanceof FailureError) throw error
+      throw sshEndpointUnreachableError(host, address, `${context}: ${errorMessageOrCode(error)}`, error)
+    }
+  }
+  const tooSlowError = (ms: number) => new HostTooSlowError(host, ms)
+  const run = async (command: string, stdin: string, parts?: readonly ShellScriptFragment[]) => {
+    const prefix = /\bsh -s\b/.test(command) ? `${outputMarkerFragment.text}export timeout_factor=${factor}\n` : ''
+    const result = await (parts === undefined
+      ? runOnChannel(await openChannel(command), prefix + stdin)
+      : runInShell(command, stdin, [outputMarkerFragment, ...parts]))
+    const split = splitGreeting(result.stdout)
+    greeting ||= split.greeting
+    return { ...result, stdout: split.output }
+  }
+  return {
+    endpoint,
+    exec: (command, stdin, ms, parts) =>
+      limit(() => call('the command was interrupted', ms, () => run(command, stdin, parts), tooSlowError)),
+    greeting: () => greeting,
+    put: async (files, ms) => {
+      const opened = await getUploader()
+      await call('the upload was interrupted', ms, () => opened.put(files), tooSlowError)
+    },
+    prepareUploads: () => void getUploader().catch(() => {}),
+    forward: (to, port) =>
+      call(`cannot forward the connection to ${to}`, 15_000, () =>
+        callbackToPromise<ClientChannel>((done) => ssh.forwardOut('127.0.0.1', 0, to, port, done)),
+      ),
+    openSshStream: (command, script) =>
+      call('cannot connect to the guest', 15_000, async () => waitForSshServer(await openChannel(command), script)),
+    onClose: (listener) => closeListeners.push(listener),
+    close: () => {
+      ssh.destroy()
+      uploads?.then(
+        (opened) => opened.close(),
+        () => {},
+      )
+      for (const listener of closeListeners) listener()
+    },
+  }
+}
+
+function noResponseError(ms: number): Error {
+  return new Error(`no response within ${ms / 1000} s`)
+}
+
+/** Nothing else may be written before the server's greeting, because the shell would read it as part of the script. */
+function waitForSshServer(channel: ClientChannel, script: string): Promise<ClientChannel> {
+  return new Promise((resolve, reject) => {
+    let output = Buffer.alloc(0)
+    let errors = ''
+    const onData = (chunk: Buffer) => {
+      output = Buffer.concat([output, chunk]).subarray(-maxGreetingBytes)
+      const start = output.indexOf('SSH-2.0-')
+      if (start === -1) return
+      channel.pause().off('data', onData).unshift(output.subarray(start))
+      resolve(channel)
+    }
+    channel.on('data', onData)
+    channel.stderr.on('data', (chunk: Buffer) => (errors = (errors + chunk.toString()).slice(-300)))
+    channel.on('error', reject)
+    channel.on('close', () => reject(new Error(errors.trim() || 'the connection was closed')))
+    channel.write(script)
+  })
+}
+
+function runOnChannel(channel: ClientChannel, stdin: string): Promise<RemoteCommandResult> {
+  return new Promise((resolve, reject) => {
+    const output: Buffer[] = []
+    const errors: Buffer[] = []
+    let size = 0
+    let exit: number | null = null
+    const collect = (chunks: Buffer[]) => (chunk: Buffer) => {
+      size += chunk.length
+      if (size <= maxOutputBytes) chunks.push(chunk)
+      else reject(new Error(`it printed more than ${maxOutputBytes} bytes`))
+    }
+    channel.on('data', collect(output))
+    channel.stderr.on('data', collect(errors))
+    channel.on('error', reject)
+    channel.on('exit', (code: number | null) => (exit = code))
+    channel.on('close', () =>
+      resolve({ exit, stdout: Buffer.concat(output).toString(), stderr: Buffer.concat(errors).toString() }),
+    )
+    channel.end(stdin)
+  })
+}
+
+export function withTimeout<T>(promise: Promise<T>, ms: number, timeoutError: () => Error): Promise<T> {
+  let timer: NodeJS.Timeout | undefined
+  const deadline = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => reject(timeoutError()), ms)
+  })
+  return Promise.race([promise, deadline]).finally(() => clearTimeout(timer))
+}

@@ -1,0 +1,128 @@
+/** Sets up SSH access from a command's options by loading the pinned host keys and the login key. */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { PerHost } from '../../../../renderers/renderer.ts'
+import type { SshRoute } from '../../bundle/rendering.ts'
+import { createCliUsageError } from '../../failure.ts'
+import { parseKnownHosts, type KnownHosts } from '../known-hosts.ts'
+import type { SshHostConnector, SshConnectOptions } from '../remote.ts'
+import { findUnsupportedKeyKind, privateKeyHasPassphrase } from '../private-key.ts'
+import { refuseRunWithoutLoginKey } from '../host-access.ts'
+import { describeUnsupportedKey, supportedKeyAdvice } from '../login-key-errors.ts'
+import { openUserSshConfig } from '../user-config.ts'
+import { createSshHostKeyScanner } from '../key-scan.ts'
+import { createSshConnector } from '../connector.ts'
+
+export interface SshAccessOptions {
+  /** The lab's folder. */
+  readonly lab: string
+  /** The path of a private key. Defaults to the keys that ssh would use. */
+  readonly identity?: string | undefined
+  /** The path of the pinned host keys. Defaults to known_hosts in the lab's folder. */
+  readonly knownHosts?: string | undefined
+}
+
+/** `agent` is the socket of an ssh-agent, if there is one. Throws a FailureError (exit 2) if a file cannot be read. */
+export async function createSshConnectorFromCliOptions(
+  routes: PerHost<SshRoute>,
+  options: SshAccessOptions,
+  agent: string | undefined,
+): Promise<SshHostConnector> {
+  const access = { routes, knownHosts: await readKnownHosts(options), ...(await loadUserAccess(options, agent)) }
+  await refuseRunWithoutLoginKey(access)
+  return createSshConnector(access)
+}
+
+/**
+ * Creates a host key scanner. `known` has the pinned keys of the jump nodes. The scanner logs in only to jump nodes, so
+ * without a login key it can still scan all directly reachable hosts.
+ */
+export async function createKeyScannerFromCliOptions(
+  routes: PerHost<SshRoute>,
+  known: KnownHosts,
+  options: SshAccessOptions,
+  agent: string | undefined,
+): Promise<ReturnType<typeof createSshHostKeyScanner>> {
+  const access = { routes, knownHosts: known, ...(await loadUserAccess(options, agent)) }
+  return createSshHostKeyScanner(access)
+}
+
+async function loadUserAccess(options: SshAccessOptions, agent: string | undefined) {
+  return { identity: await loadIdentity(options, agent), jumpAgent: agent, userConfig: openUserSshConfig() }
+}
+
+export function knownHostsPath({ knownHosts, lab }: Pick<SshAccessOptions, 'knownHosts' | 'lab'>): string {
+  return knownHosts ?? join(lab, 'known_hosts')
+}
+
+async function readKnownHosts(options: SshAccessOptions): Promise<KnownHosts> {
+  const file = knownHostsPath(options)
+  const text = await readFile(file, 'utf8').catch((error: unknown) => {
+    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'
+    throw createCliUsageError(
+      isMissing ? 'known-hosts-missing' : 'known-hosts-unreadable',
+      isMissing
+        ? `no SSH host keys are pinned yet, because ${file} does not exist`
+        : `the pinned host keys cannot be read: ${errorMessage(error)}`,
+      file,
+      'run "quorate trust" to see the keys of all hosts and pin those that you have verified',
+      error,
+    )
+  })
+  return parseKnownHostsFile(text, file)
+}
+
+/** Like `parseKnownHosts`, but throws a FailureError (exit 2) that names the file if a line is malformed. */
+export function parseKnownHostsFile(text: string, file: string): KnownHosts {
+  try {
+    return parseKnownHosts(text)
+  } catch (error) {
+    throw createCliUsageError('known-hosts-malformed', errorMessage(error), file, 'fix or remove that line', error)
+  }
+}
+
+async function loadIdentity(
+  { identity }: SshAccessOptions,
+  agent: string | undefined,
+): Promise<SshConnectOptions['identity']> {
+  if (identity === undefined) return { agent: agent ?? '' }
+  const privateKey = await readFile(identity, 'utf8').catch((error: unknown) => {
+    throw createCliUsageError(
+      'ssh-key-unreadable',
+      `the key cannot be read: ${errorMessage(error)}`,
+      identity,
+      'specify a readable file',
+      error,
+    )
+  })
+  const kind = findUnsupportedKeyKind(privateKey)
+  if (kind !== null)
+    throw createCliUsageError(
+      'ssh-key-unsupported',
+      describeUnsupportedKey('this file', kind),
+      identity,
+      supportedKeyAdvice,
+    )
+  if (!/^-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(privateKey)) {
+    throw createCliUsageError(
+      'ssh-key-invalid',
+      'this file is not a private key',
+      identity,
+      'specify the private key, not the file that ends in .pub',
+    )
+  }
+  if (privateKeyHasPassphrase(privateKey)) {
+    const next = `add the key to an ssh-agent (ssh-add ${identity}) and omit --identity, or specify a key without a passphrase`
+    throw createCliUsageError(
+      'ssh-key-encrypted',
+      'the key has a passphrase, and quorate does not prompt for passphrases',
+      identity,
+      next,
+    )
+  }
+  return { privateKey, file: identity }
+}
+
+function errorMessage(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}

@@ -1,0 +1,82 @@
+/** Determines from the command line which hosts' keys to show or pin. */
+import { readFile } from 'node:fs/promises'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { createCliUsageError } from '../../failure.ts'
+import { parseKnownHostsFile } from './access.ts'
+import {
+  parseFingerprintArgs,
+  parseFingerprintFile,
+  parseSshKeyFingerprint,
+  type ConfirmedFingerprints,
+} from './fingerprints.ts'
+import type { KnownHosts } from '../known-hosts.ts'
+import { refuseOtherGuestNames, refuseUnknownHostNames } from '../../bundle/unknown-hosts.ts'
+import { hostsToInspect } from '../../bundle/select-hosts.ts'
+
+export interface TrustCommandArguments {
+  /** Each is HOST or HOST=FINGERPRINT. Empty means all hosts that are deployed to. */
+  readonly positionals: readonly string[]
+  /** The fingerprint of the single host in `positionals`. */
+  readonly fingerprint?: string
+  /** The path of a file with a host and its fingerprint on each line. */
+  readonly confirmed?: string
+  /** The path of the user's own known_hosts. */
+  readonly from?: string
+  /** Hosts whose pinned keys may be replaced. */
+  readonly replace: readonly string[]
+}
+
+export interface HostKeyTrustRequest {
+  readonly hosts: readonly string[]
+  /** The hosts in `hosts` that need no pin: the quorum device, unless the user named it. */
+  readonly optional: readonly string[]
+  readonly confirmed: ConfirmedFingerprints
+  readonly from: { readonly known: KnownHosts; readonly file: string } | null
+  readonly replace: readonly string[]
+}
+
+/** Throws a FailureError (exit 2) for an invalid combination of arguments. */
+export async function parseHostKeyTrustRequest(
+  given: TrustCommandArguments,
+  rendering: LabRendering,
+): Promise<HostKeyTrustRequest> {
+  const { positionals, fingerprint, confirmed: list, from: file, replace } = given
+  const named = parseFingerprintArgs(positionals)
+  const listed = list === undefined ? new Map() : parseFingerprintFile(await readTextFile(list), list)
+  const single = fingerprint === undefined ? new Map() : singleHostFingerprint(fingerprint, positionals)
+  const confirmed: ConfirmedFingerprints = new Map([...listed, ...named.confirmed, ...single])
+  const requested = [...new Set([...named.hosts, ...confirmed.keys()])]
+  const device = rendering.quorumDevice?.host
+  const exceptDevice = (names: readonly string[]) => names.filter((name) => name !== device)
+  refuseUnknownHostNames(rendering, exceptDevice(requested), 'quorate trust')
+  refuseUnknownHostNames(rendering, exceptDevice(replace), '--replace')
+  refuseOtherGuestNames(rendering, [...requested, ...replace], 'quorate trust')
+  const from = file === undefined ? null : { known: parseKnownHostsFile(await readTextFile(file), file), file }
+  const unconfirmed = [...(confirmed.size === 0 ? [] : requested), ...replace].find((host) => !confirmed.has(host))
+  if (unconfirmed !== undefined && from === null)
+    throw createCliUsageError(
+      'usage',
+      `no fingerprint was given for ${unconfirmed}`,
+      unconfirmed,
+      `write ${unconfirmed}=SHA256:…, or omit ${unconfirmed}`,
+    )
+  // A guest that quorate creates needs no pin, because its node reports its keys.
+  const needingPins = hostsToInspect(rendering).filter((host) => rendering.hosts[host]?.way.guest === undefined)
+  const optional = device === undefined || requested.length > 0 || needingPins.includes(device) ? [] : [device]
+  return { hosts: requested.length > 0 ? requested : [...needingPins, ...optional], optional, confirmed, from, replace }
+}
+
+function singleHostFingerprint(fingerprint: string, args: readonly string[]): ConfirmedFingerprints {
+  const [host] = args
+  if (host !== undefined && args.length === 1 && !host.includes('='))
+    return new Map([[host, [parseSshKeyFingerprint(fingerprint, '--fingerprint')]]])
+  const next = 'specify exactly one host; for several hosts: quorate trust HOST=SHA256:… HOST=SHA256:…'
+  throw createCliUsageError('usage', '--fingerprint applies to exactly one host', '--fingerprint', next)
+}
+
+async function readTextFile(file: string): Promise<string> {
+  return await readFile(file, 'latin1').catch((error: unknown) => {
+    const reason = error instanceof Error ? error.message : String(error)
+    throw createCliUsageError('file-unreadable', `the file cannot be read: ${reason}`, file, 'specify a readable file')
+  })
+}
