@@ -327,5 +327,34 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where: /^help: comment --help/,
       lines: /^[-+]/,
     },
+    {
+      reason: 'The health check, its alerts and the rescue start from the pools that should exist.',
+      where:
+        /\/etc\/(?:quorate\/(?:health\.py|rescue\.sh|notify\/(?:maintenance_hold|node|report|troubles)\.py)|systemd\/system\/quorate-(?:hold|rescue)\.service)$/,
+      lines: /^/,
+    },
+    {
+      reason: 'The same files inside JSON.',
+      where: /: (?:render|diff) --json.*: stdout$/,
+      lines:
+        /What would keep this node's guests|A node that was dead has|Description=(?:Hold guests' disks|Save the disks)|Combines this node's findings|Holds back the alerts|This node's settings and files|Runs the node's health check/,
+    },
+    {
+      reason: "The hosts' records have the digests of those files.",
+      where:
+        /^histories\/.*(?::\/var\/lib\/quorate\/(?:copy\/)?(?:deployed|files|sums|manifest\.json)|: calls to \w+)$/,
+      lines:
+        /^[-+](?: +"(?:rollout|content|renderHash)": "\w{64}",?$|\/etc\/quorate\/health\.py\t|\w{64} {2}manifest\.json$| +sum \| manifest\.json \| )/,
+    },
+    {
+      reason: 'status says how old the health check is, restarts its timer, and rates the backups of each guest.',
+      where: /^histories\/.*: status(?: --json)?$/,
+      lines: /have not been checked recently|^\+ +(?:"(?:backupState|healthCheck|ageSeconds|findings|state)": |\},$)/,
+    },
+    {
+      reason: "--accept-outage NODE skips the check of the node's pools.",
+      where: /^help: (?:upkeep|maintenance end) --help/,
+      lines: /or does not answer|its pools are unhealthy|stands for its own services/,
+    },
   ],
 }
