@@ -2,9 +2,9 @@
  * Interprets the status of a guest. Only "stopped" is stopped. For a VM that is on, Proxmox VE passes on QEMU's run
  * state (qemu-server 9.2.6, vmstatus), and a new QEMU may add to those. restart-guest.sh has the same rules.
  */
-import type { Clock } from '../clock.ts'
-import { requireCommandSuccess, type HostCommandRunner } from '../hosts/command-runner.ts'
+import { requireCommandSuccess } from '../hosts/command-runner.ts'
 import type { PveQueryRunner } from './pvesh.ts'
+import { kindOf, type LocatedGuest } from './guest-kinds.ts'
 
 export interface GuestPower {
   /** Also set for a VM that is halted, because its memory and its disks are in use. */
@@ -15,16 +15,8 @@ export interface GuestPower {
   readonly runState?: string
 }
 
-interface LocatedGuest {
-  readonly node: string
-  readonly type: 'lxc' | 'qemu'
-  readonly vmid: number
-}
-
 /** Proxmox VE refuses to shut down or reboot such a VM (vm_is_paused), but migrates it. */
 const pausedStates = ['paused', 'suspended', 'prelaunch']
-/** An operating system ignores the power button while it wakes up. */
-const wakeUpMs = 5000
 
 export function parseGuestPower(status: string): GuestPower {
   if (status === 'unknown' || status === '') return { isRunning: false, hasUnknownStatus: true }
@@ -50,22 +42,9 @@ export function adviseOnHaltedVm({ node, vmid }: Pick<LocatedGuest, 'node' | 'vm
 }
 
 /** Asks the guest's node, because the status in the cluster's list can be ten seconds old. */
-export async function queryGuestPower(
-  commands: PveQueryRunner,
-  { node, type, vmid }: LocatedGuest,
-): Promise<GuestPower> {
-  const result = await commands.query(node, [type === 'lxc' ? 'pct' : 'qm', 'status', String(vmid)])
+export async function queryGuestPower(commands: PveQueryRunner, guest: LocatedGuest): Promise<GuestPower> {
+  const { node, vmid } = guest
+  const result = await commands.query(node, [kindOf(guest).tool, 'status', String(vmid)])
   const output = requireCommandSuccess(node, `reading the status of guest ${vmid}`, result)
   return parseGuestPower(/\S+(?=\s*$)/.exec(output)?.[0] ?? '')
-}
-
-/** Lets a paused or sleeping VM continue, so that it can shut down cleanly. */
-export async function wakeIfPaused(
-  { commands, clock }: { readonly commands: HostCommandRunner; readonly clock: Clock },
-  guest: LocatedGuest & GuestPower,
-): Promise<void> {
-  if (!isPaused(guest)) return
-  const args = ['qm', 'resume', String(guest.vmid)]
-  requireCommandSuccess(guest.node, args.join(' '), await commands.run(guest.node, args))
-  await clock.sleep(wakeUpMs)
 }

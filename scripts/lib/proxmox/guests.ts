@@ -103,12 +103,18 @@ export async function queryNewestGuestTask(
   return { id: task.text('upid'), type: task.text('type'), error }
 }
 
-/** Runs a command through a VM's guest agent. A command that does not finish in time has the exit code 124. */
-export async function runThroughGuestAgent(
+/** The command, for the guest's node, that succeeds once `runInGuest` works. */
+export function formatPingCommand({ type, vmid }: Pick<PveClusterGuestSummary, 'type' | 'vmid'>): readonly string[] {
+  return type === 'lxc' ? ['pct', 'exec', String(vmid), '--', 'true'] : ['qm', 'agent', String(vmid), 'ping']
+}
+
+/** A VM needs a guest agent. There, a command that does not finish in time has the exit code 124. */
+export async function runInGuest(
   commands: PveQueryRunner,
-  { node, vmid }: Pick<PveClusterGuestSummary, 'node' | 'vmid'>,
+  { node, type, vmid }: Pick<PveClusterGuestSummary, 'node' | 'type' | 'vmid'>,
   args: readonly string[],
 ): Promise<CommandResult> {
+  if (type === 'lxc') return await commands.query(node, ['pct', 'exec', String(vmid), '--', ...args])
   const result = await commands.query(node, ['qm', 'guest', 'exec', String(vmid), '--', ...args])
   if (result.exit !== 0) return result
   const { text } = parsePveObject(node, result.stdout)

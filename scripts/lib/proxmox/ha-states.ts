@@ -4,6 +4,7 @@
  * requested state instead until HA has seen the guest, which adds enabled, disabled and ignored. A state that is not
  * listed here counts as one in which HA is busy with the guest.
  */
+import { kindOf, type GuestOfKind } from './guest-kinds.ts'
 
 interface HaGuest {
   readonly ha: string
@@ -32,8 +33,8 @@ export function describeHaError({ ha, node }: HaGuest & { readonly node: string 
   return ha === 'error' ? `HA has put it into the error state on ${node}` : null
 }
 
-export function formatHaResourceId({ type, vmid }: { readonly type: 'lxc' | 'qemu'; readonly vmid: number }): string {
-  return `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`
+export function formatHaResourceId(guest: GuestOfKind & { readonly vmid: number }): string {
+  return `${kindOf(guest).haPrefix}:${guest.vmid}`
 }
 
 /** Returns 120 for "vm:120". */

@@ -12,7 +12,7 @@ import {
   omitEarlierGuest,
   parseVolumeRecord,
 } from '../../../scripts/lib/hosts/state/volume-record.ts'
-import { describeMissingDisks, formatRestoreCommand } from '../../../scripts/lib/procedures/restore/restore-command.ts'
+import { describeMissingDisks, formatRestoreCommand } from '../../../scripts/lib/proxmox/restore-command.ts'
 import { formatDriftReport, formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
 
 /** Changes of lines by key. Null removes a line. */

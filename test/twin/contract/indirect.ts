@@ -48,7 +48,7 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
   'proxmox/storages.ts': {
     'pvesh get /nodes/*/storage/*/content/*': () => [['pvesh', 'get', '/nodes/*/storage/*/content/*']],
   },
-  'restore/restore-backup.ts': {
+  'proxmox/restore-command.ts': {
     'pvesh set /nodes/*/storage/*/content/*': () => [['pvesh', 'set', '/nodes/*/storage/*/content/*', '--protected']],
   },
   // This is cluster_tell, which only leave-cluster.ts uses.

@@ -3,7 +3,7 @@ import { describeDiskPlace } from '../../bundle/guests/guest-disks.ts'
 import { createRunRefusedError } from '../../failure.ts'
 import { quoteShellWord } from '../../quote-shell-word.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
-import { requireCommandSuccess } from '../../hosts/command-runner.ts'
+import { Cluster } from '../../proxmox/cluster.ts'
 import { findDiskProblems } from '../../proxmox/guests/disks/disk-problems.ts'
 import { listGuestHardwareStates } from '../../proxmox/guests/disks/guest-state.ts'
 import type { DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
@@ -11,7 +11,7 @@ import type { DeployOperation, OperationKind } from '../../engine/operation-kind
 export const attachDiskKind = 'attach-disk'
 
 export const detachedDisks: OperationKind = {
-  plan({ run: { progress }, facts, state }) {
+  plan({ run: { progress, clock }, facts, state }) {
     if (state === null) return []
     const changes = state.rollout.waves.flat().flatMap(({ writes }) => writes.flatMap((write) => write.changes))
     const paths = new Set(changes.map(({ path }) => path))
@@ -39,10 +39,12 @@ export const detachedDisks: OperationKind = {
           const next = `attach it on ${node}, and deploy again: ${tool} set ${vmid} ${repair.options[0]} ${quoteShellWord(tool === 'pct' ? `${repair.volume},mp=${place}` : repair.volume)}`
           throw createRunRefusedError('hardware-conflict', `${describeDiskPlace(place)} of ${name} ${why}`, name, next)
         },
-        async run({ commands }) {
-          const result = await commands.run(node, [tool, 'set', String(vmid), ...repair.options])
-          requireCommandSuccess(node, `attaching ${repair.volume} to ${name}`, result)
-        },
+        run: ({ commands }) =>
+          new Cluster({ commands, clock }, node).configure(
+            { node, tool, vmid },
+            repair.options,
+            `attaching ${repair.volume} to ${name}`,
+          ),
       }
       return [operation]
     })

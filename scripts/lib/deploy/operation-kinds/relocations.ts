@@ -8,12 +8,9 @@ import { createRunRefusedError } from '../../failure.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
 import { estimateRelocation } from '../../hosts/operations/durations.ts'
 import type { OperationEffect } from '../../hosts/operations/operation.ts'
+import { findClusterGuestByVmid } from '../../proxmox/guests.ts'
 import { adviseToStart } from '../../proxmox/guests/stopped-guests.ts'
-import {
-  findClusterGuest,
-  migrateOrRenameGuest,
-  type GuestMigrationOrRename,
-} from '../relocation/migrate-and-rename.ts'
+import { migrateOrRenameGuest, type GuestMigrationOrRename } from '../relocation/migrate-and-rename.ts'
 import { planGuestMigrationsAndRenames } from '../relocation/plan-relocations.ts'
 import { refuseObstacles } from '../relocation/refuse-obstacles.ts'
 import { addLiveStorageUsers } from '../../proxmox/storage-users.ts'
@@ -122,7 +119,7 @@ async function checkAgainAndMigrate(
   facts: Facts,
   planned: GuestMigrationOrRename,
 ): Promise<OperationEffect<DeployContext> | void> {
-  const live = (await findClusterGuest(commands, planned.node, planned)) ?? planned.live
+  const live = (await findClusterGuestByVmid(commands, planned.node, planned.guest.vmid)) ?? planned.live
   if (live.node === planned.guest.node) return 'nothing-to-do'
   const move = { ...planned, live, node: live.node }
   await refuseObstacles(run, commands, move, [], [move])

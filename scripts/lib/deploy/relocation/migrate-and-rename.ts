@@ -6,12 +6,13 @@ import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
-import { wakeIfPaused } from '../../proxmox/guest-power.ts'
-import { findClusterGuestByVmid, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { kindOf } from '../../proxmox/guest-kinds.ts'
+import { Cluster } from '../../proxmox/cluster.ts'
+import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { migrateGuest, formatMigrateCommand } from '../../proxmox/migrate-guest.ts'
 import { isRunningUnderOldName } from './unfinished-renames.ts'
 import { disableHostKeyRegeneration } from '../../proxmox/guests/vm-host-keys.ts'
-import { requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
+import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
 import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
 import type { LockedDeploymentRun, DeploymentRun } from '../../engine/run.ts'
@@ -38,16 +39,8 @@ export function deployedLab({ target }: Pick<DeploymentRun, 'target'>, facts: Al
   return rebuildDeployedStateFromManifests(target.lab, facts.values())
 }
 
-export async function findClusterGuest(
-  commands: HostCommandRunner,
-  node: string,
-  { guest }: GuestRenameOrMove,
-): Promise<PveClusterGuestSummary | undefined> {
-  return await findClusterGuestByVmid(commands, node, guest.vmid)
-}
-
-export function migrateCommand({ guest: { tool, vmid, node } }: GuestRenameOrMove): readonly string[] {
-  return formatMigrateCommand({ type: tool === 'pct' ? 'lxc' : 'qemu', vmid, isRunning: true }, node)
+export function migrateCommand({ guest }: GuestRenameOrMove): readonly string[] {
+  return formatMigrateCommand({ type: kindOf(guest).type, vmid: guest.vmid, isRunning: true }, guest.node)
 }
 
 export function listGroupMargins(
@@ -109,22 +102,17 @@ async function renameAndMigrate(
   commands: HostCommandRunner,
   { host, guest, node, needsMove, needsRename, restarts, live }: GuestMigrationOrRename,
 ): Promise<void> {
-  const call = async (...args: readonly string[]) =>
-    requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
-  const vmid = String(guest.vmid)
-  if (needsRename && guest.tool === 'pct') await call('pct', 'set', vmid, '--hostname', host)
-  if (needsRename && guest.tool === 'qm') {
-    if (run.target.hosts[host]?.os !== 'other') await disableHostKeyRegeneration(run.session, host)
-    await call('qm', 'set', vmid, '--name', host)
-    if (restarts) await wakeIfPaused({ commands, clock: run.clock }, live)
-    if (restarts) await call('qm', 'reboot', vmid, '--timeout', String(60 * timeoutFactor(run.session, host)))
-    // The command returns before the VM is started again.
-    if (restarts)
-      await waitOrFail('guest-relocation-timeout', run, host, `${host} has not started again`, 120, async () =>
-        (await isRunningUnderOldName(commands, node, guest.vmid)) ? `check the task log of ${node}` : null,
-      )
-  }
   const tools = { commands, clock: run.clock, keepLease: run.keepLease }
+  const cluster = new Cluster(tools, node)
+  const renamesVm = needsRename && guest.tool === 'qm'
+  if (renamesVm && run.target.hosts[host]?.os !== 'other') await disableHostKeyRegeneration(run.session, host)
+  if (needsRename) await cluster.configure({ ...guest, node }, [`--${kindOf(guest).nameKey}`, host])
+  if (renamesVm && restarts) {
+    await cluster.rebootVm({ ...live, node }, 60 * timeoutFactor(run.session, host))
+    await waitOrFail('guest-relocation-timeout', run, host, `${host} has not started again`, 120, async () =>
+      (await isRunningUnderOldName(commands, node, guest.vmid)) ? `check the task log of ${node}` : null,
+    )
+  }
   if (needsMove) await migrateGuest(tools, { guest: live, name: host, to: guest.node })
 }
 

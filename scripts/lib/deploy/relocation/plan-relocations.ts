@@ -6,19 +6,13 @@ import type { Rollout } from '../../rollout/rollout.ts'
 import { uncollectedChecks, type Checks } from '../../hosts/operations/checks.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import { createHostCommandRunner } from '../../hosts/command-runner.ts'
-import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { findClusterGuestByVmid, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { addUnfinishedRenames } from './unfinished-renames.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { LockedDeploymentRun, DeploymentRun } from '../../engine/run.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { findRenamedOrMovedGuests, collectGuestRenames, type GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
-import {
-  deployedLab,
-  findClusterGuest,
-  listGroupMargins,
-  migrateCommand,
-  type GuestMigrationOrRename,
-} from './migrate-and-rename.ts'
+import { deployedLab, listGroupMargins, migrateCommand, type GuestMigrationOrRename } from './migrate-and-rename.ts'
 import { refuseObstacles } from './refuse-obstacles.ts'
 import type { MigrationObstacleKind } from '../../proxmox/guests/mobility/migration-precheck.ts'
 
@@ -65,7 +59,7 @@ export async function planGuestMigrationsAndRenames(
   const planRelocation = async (edit: GuestRenameOrMove): Promise<GuestMigrationOrRename> => {
     const { host, guest, node } = edit
     const live = [node, guest.node].every((name) => facts.has(name))
-      ? await findClusterGuest(commands, node, edit)
+      ? await findClusterGuestByVmid(commands, node, edit.guest.vmid)
       : undefined
     if (live === undefined)
       throw createRunRefusedError(

@@ -1,13 +1,13 @@
 /** Plans the operations that empty a node, from what the hosts report and what an earlier run has recorded. */
 import { createRunRefusedError } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
+import { Cluster } from '../../proxmox/cluster.ts'
 import { adviseOnCephObstacles } from '../../proxmox/ceph/may-stop.ts'
 import type { CephReading } from '../../proxmox/ceph/read-cluster.ts'
 import type { Checks } from '../../hosts/operations/checks.ts'
 import type { Dependant } from '../../proxmox/guests/dependants.ts'
 import { isPaused, isStopped } from '../../proxmox/guest-power.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
-import { setHaState } from '../../proxmox/set-ha-state.ts'
 import type { MaintenanceRecord } from '../../hosts/state/maintenance-record.ts'
 import {
   findCephObstaclesToUpdate,
@@ -284,7 +284,7 @@ function planReturnToHa(
     const stopped = record.current.dependants.map(({ vmid }) => vmid)
     for (const guest of await listClusterGuests(commands, node))
       if (vmids.includes(guest.vmid) && guest.node !== node && !stopped.includes(guest.vmid))
-        await setHaState(commands, node, guest.vmid, 'started')
+        await new Cluster(request, node).setHaState(guest.vmid, 'started')
   })
   return vmids.length === 0 ? [] : [operation]
 }

@@ -6,6 +6,7 @@ import type { GuestConfigSetting } from '../../../../renderers/shared/formats/pa
 import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
+import { kindOf } from '../../proxmox/guest-kinds.ts'
 import { createMissingKeyError, markBackupsWithoutKey } from '../../proxmox/backup-keys.ts'
 import { findRestoreTestNeed, listDisks } from '../../proxmox/backup-volumes.ts'
 import { findUnlistedStorages, listBackups, readBackupConfig } from '../../proxmox/backups.ts'
@@ -42,7 +43,7 @@ export async function findRestorableBackup(
   search: RestoreTestSearch = {},
 ): Promise<RestorableBackup> {
   const { name, vmid } = guest
-  const owner = { name, vmid, tool: guest.type === 'qemu' ? 'qm' : 'pct' } as const
+  const owner = { name, vmid, tool: kindOf(guest).tool }
   const nodes = [...new Set([guest.node, ...(search.nodes ?? [])])]
   const catalog = await listBackups(commands, nodes, [vmid])
   const withVmid = await markBackupsWithoutKey(commands, guest.node, selectBackupsByVmid(owner, catalog.backups))

@@ -5,7 +5,7 @@
 import type { Host, Probe } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
-import { runThroughGuestAgent } from '../../proxmox/guests.ts'
+import { formatPingCommand, runInGuest } from '../../proxmox/guests.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
 import type { DeploymentLockContext } from '../../hosts/lease/with-lock.ts'
@@ -44,12 +44,8 @@ export async function probeRestoredGuest(
   parts: HostConfigBundle['parts'],
 ): Promise<RestoredGuestProbeResults> {
   const { node, type } = testGuest
-  const vmid = String(testGuest.vmid)
   const factor = timeoutFactor(commands, node, host.name)
-  const runInGuest = (args: readonly string[]): Promise<CommandResult> =>
-    type === 'lxc'
-      ? commands.query(node, ['pct', 'exec', vmid, '--', ...args])
-      : runThroughGuestAgent(commands, testGuest, args)
+  const runInside = (args: readonly string[]) => runInGuest(commands, testGuest, args)
   const requireProbe = async (probe: Probe, runProbe: () => Promise<CommandResult>, next: string) => {
     const why = await pollUntilNoBlockerRemains(
       clock,
@@ -69,7 +65,7 @@ export async function probeRestoredGuest(
         4,
       )
   }
-  const run = type === 'lxc' ? ['pct', 'exec', vmid, '--', 'true'] : ['qm', 'agent', vmid, 'ping']
+  const run = formatPingCommand(testGuest)
   const bootProbe = { title: 'it boots', run, exit: [0], withinSeconds: bootTimeoutSeconds }
   let hasAgent = true
   const checkBooted = async (): Promise<CommandResult> => {
@@ -88,7 +84,7 @@ export async function probeRestoredGuest(
   if (!hasAgent) return { passed: ['it boots to a login prompt'], skipped: probes.map(({ title }) => title) }
   for (const probe of probes) {
     const runProbe = () =>
-      runInGuest(['sh', '-c', localRoutesScript, 'sh', ...addresses]).then(() => runInGuest(probe.run))
+      runInside(['sh', '-c', localRoutesScript, 'sh', ...addresses]).then(() => runInside(probe.run))
     await requireProbe(
       probe,
       runProbe,

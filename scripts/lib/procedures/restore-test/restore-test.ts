@@ -2,6 +2,7 @@
 import { isManagedHost, type Host } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { FailureError, type Failure } from '../../failure.ts'
+import { kindOf } from '../../proxmox/guest-kinds.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import type { DeploymentLockContext } from '../../hosts/lease/with-lock.ts'
 import { refuseStartInMaintenance } from '../../hosts/state/find-maintenance.ts'
@@ -10,7 +11,6 @@ import {
   destroyRestoreTestGuest,
   restoreBackupAsTestGuest,
   isolateAndStartTestGuest,
-  guestCliToolName,
 } from './test-guest.ts'
 import { findRestorableBackup, type RestoreTestSearch } from './find-backup.ts'
 import { probeRestoredGuest } from './probe-test-guest.ts'
@@ -64,7 +64,7 @@ export async function runRestoreTest(request: RestoreTestRequest, host: Host): P
     reportProgress(host.name, `restoring ${backup.volume} as guest ${testGuest.vmid} on ${testGuest.node}`)
     try {
       await restoreBackupAsTestGuest(commands, testGuest, backup)
-      await isolateAndStartTestGuest(commands, testGuest)
+      await isolateAndStartTestGuest(request, testGuest)
       reportProgress(host.name, 'the restored guest is running without a network')
       if (!isManagedHost(host)) {
         await requireRestoredGuestKeepsRunning(request, testGuest, host.name)
@@ -75,7 +75,7 @@ export async function runRestoreTest(request: RestoreTestRequest, host: Host): P
         ...(await probeRestoredGuest(request, testGuest, host, target.hosts[host.name]?.parts ?? [])),
       }
     } finally {
-      await destroyRestoreTestGuest(commands, testGuest)
+      await destroyRestoreTestGuest(request, testGuest)
     }
   } catch (error) {
     if (!(error instanceof FailureError) || error.exit === 5) throw error
@@ -91,7 +91,8 @@ function findOriginalGuest(
   const now = 'nothing was restored'
   const leftover = clusterGuests.find(({ tags }) => tags.some((tag) => tag.startsWith(restoreTestTagPrefix)))
   if (leftover !== undefined) {
-    const next = `if you no longer need it: ${guestCliToolName(leftover)} stop ${leftover.vmid}; ${guestCliToolName(leftover)} destroy ${leftover.vmid}`
+    const { tool } = kindOf(leftover)
+    const next = `if you no longer need it: ${tool} stop ${leftover.vmid}; ${tool} destroy ${leftover.vmid}`
     throw new FailureError(
       {
         code: 'restore-unsafe',

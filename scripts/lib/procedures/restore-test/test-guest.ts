@@ -4,12 +4,14 @@
  */
 import { parseGuestConfig, type GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { driveKeyPattern } from '../../../../renderers/shared/guests/disks.ts'
-import { isProxmoxNicKey } from '../../../../renderers/shared/guests/nics.ts'
 import { FailureError } from '../../failure.ts'
+import { formatTestRestoreCommand } from '../../proxmox/restore-command.ts'
+import { Cluster } from '../../proxmox/cluster.ts'
 import { pmxcfsGuestPath } from '../../proxmox/read-files.ts'
 import { queryPveBwlimitArgs } from '../../proxmox/limits.ts'
 import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
+import type { DeploymentLockContext } from '../../hosts/lease/with-lock.ts'
 import { findGuestOptionsBreakingIsolation } from './guest-config.ts'
 import type { RestorableBackup } from './find-backup.ts'
 
@@ -20,47 +22,18 @@ export interface RestoreTestGuest extends Pick<PveClusterGuestSummary, 'node' | 
 
 export const restoreTestTagPrefix = 'quorate-restore-test-'
 
-export function guestCliToolName({ type }: Pick<PveClusterGuestSummary, 'type'>): string {
-  return type === 'lxc' ? 'pct' : 'qm'
-}
-
-/**
- * Omits --force, so the restore fails if the VMID has been taken in the meantime. For a container, omits --unique,
- * which would discard the NICs given here. A container also needs --rootfs, or its bind mounts would be restored into
- * the original's directories (pve-container 6.1.10, API2/LXC.pm).
- */
+/** Fails if the VMID has been taken in the meantime. */
 export async function restoreBackupAsTestGuest(
   commands: HostCommandRunner,
   testGuest: RestoreTestGuest,
   backup: RestorableBackup,
 ): Promise<void> {
-  const { node, type, vmid, tag } = testGuest
-  const { volume, storage, diskGiB, config } = backup
-  const nicArgs = config
-    .filter(({ key }) => isProxmoxNicKey(key))
-    .flatMap(({ key, value }) => {
-      const nic = type === 'lxc' ? `name=eth${key.slice(3)}` : 'virtio'
-      return [`--${key}`, [nic, ...(/bridge=[^,]+/.exec(value) ?? []), 'link_down=1'].join(',')]
-    })
-  const command =
-    type === 'lxc'
-      ? ['pct', 'restore', String(vmid), volume, '--rootfs', `${storage}:${diskGiB}`]
-      : ['qm', 'create', String(vmid), '--archive', volume, '--storage', storage, '--unique', '1']
-  const args = [
-    ...command,
-    ...nicArgs,
-    '--onboot',
-    '0',
-    '--protection',
-    '0',
-    '--tags',
-    tag,
-    ...(await queryPveBwlimitArgs(commands, node)),
-  ]
+  const { node, vmid } = testGuest
+  const args = [...formatTestRestoreCommand(testGuest, backup), ...(await queryPveBwlimitArgs(commands, node))]
   const result = await commands.run(node, args)
   if (result.exit !== 0 && !result.stdout.includes(`${vmid} already exists`))
     await removeEmptyConfig(commands, testGuest)
-  requireCommandSuccess(node, `restoring ${volume}`, result)
+  requireCommandSuccess(node, `restoring ${backup.volume}`, result)
 }
 
 /**
@@ -87,12 +60,16 @@ const deleteLinesScript = String.raw`sed -E -e '/^\[/,$d' -e "/$2/d" "$file" >"$
  * Starts the guest only after rereading its configuration confirms that it has no access to the node or any network.
  */
 export async function isolateAndStartTestGuest(
-  commands: HostCommandRunner,
+  context: DeploymentLockContext,
   testGuest: RestoreTestGuest,
 ): Promise<void> {
+  const { commands } = context
   const { node, vmid } = testGuest
   const config = await readTaggedConfig(commands, testGuest)
-  await deleteCloudInitDrive(commands, testGuest, config)
+  const cluster = new Cluster(context, node)
+  // Proxmox VE also frees the volume. Otherwise it would outlast the VM, and the next restore with this VMID would fail.
+  const drive = config.find(({ key, value }) => driveKeyPattern.test(key) && value.includes(`vm-${vmid}-cloudinit`))
+  if (drive !== undefined) await cluster.configure(testGuest, ['--delete', drive.key])
   const keys = findGuestOptionsBreakingIsolation(config, vmid)
   const pattern = `^[[:space:]]*(${['parent', ...keys].join('|').replaceAll('.', '[.]')})[[:space:]]*[:=]`
   requireCommandSuccess(
@@ -107,39 +84,18 @@ export async function isolateAndStartTestGuest(
       `the restored guest is not isolated, because it still has ${remaining.join(', ')}`,
       'the restored guest was not started',
     )
-  requireCommandSuccess(
-    node,
-    'starting the restored guest',
-    await commands.run(node, [guestCliToolName(testGuest), 'start', String(vmid)]),
-  )
+  await cluster.start(testGuest, 'starting the restored guest')
 }
 
-/**
- * Uses qm, which also frees the volume. Otherwise the volume would outlast the restored VM, and the next restore with
- * this VMID would fail.
- */
-async function deleteCloudInitDrive(
-  commands: HostCommandRunner,
-  { node, vmid }: RestoreTestGuest,
-  config: readonly GuestConfigSetting[],
+export async function destroyRestoreTestGuest(
+  context: DeploymentLockContext,
+  testGuest: RestoreTestGuest,
 ): Promise<void> {
-  const drive = config.find(
-    ({ key, value }) => driveKeyPattern.test(key) && value.includes(`vm-${vmid}-cloudinit`),
-  )?.key
-  if (drive === undefined) return
-  const args = ['qm', 'set', String(vmid), '--delete', drive]
-  requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
-}
-
-export async function destroyRestoreTestGuest(commands: HostCommandRunner, testGuest: RestoreTestGuest): Promise<void> {
-  const { node, vmid } = testGuest
+  const { commands } = context
   // A failed restore leaves nothing to destroy.
-  if ((await commands.query(node, onConfigFile(testGuest, 'test -e "$file"'))).exit === 1) return
+  if ((await commands.query(testGuest.node, onConfigFile(testGuest, 'test -e "$file"'))).exit === 1) return
   await readTaggedConfig(commands, testGuest)
-  // Ignore the result, because stopping fails for a stopped guest, and destroying fails for a running one anyway.
-  await commands.run(node, [guestCliToolName(testGuest), 'stop', String(vmid)])
-  const args = [guestCliToolName(testGuest), 'destroy', String(vmid)]
-  requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
+  await new Cluster(context, testGuest.node).destroy(testGuest)
 }
 
 async function readTaggedConfig(

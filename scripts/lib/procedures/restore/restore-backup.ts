@@ -9,10 +9,10 @@ import { writeRecoveryRecords, type RecoveryRecord } from '../../hosts/client/re
 import { requireCommandSuccess } from '../../hosts/command-runner.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
 import type { Operation } from '../../hosts/operations/operation.ts'
+import { formatProtectCommand, formatRestoreCommand } from '../../proxmox/restore-command.ts'
 import { queryPveBwlimitArgs } from '../../proxmox/limits.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import type { ChosenBackup } from './choose-backup.ts'
-import { formatRestoreCommand } from './restore-command.ts'
 import type { RestoreContext } from './restore-context.ts'
 import { removePartialRestore, type RestoreSpace } from './restore-volumes.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
@@ -29,13 +29,7 @@ export function protectBackup({ name }: OrderedGuest, { id, node, storage }: Cho
     done: 'protected the backup from pruning',
     duration: typicalTime('hostCommands'),
     async run({ commands, reportProgress }) {
-      const { exit, stdout } = await commands.run(node, [
-        'pvesh',
-        'set',
-        `/nodes/${node}/storage/${storage}/content/${id}`,
-        '--protected',
-        '1',
-      ])
+      const { exit, stdout } = await commands.run(node, formatProtectCommand(node, storage, id))
       if (exit !== 0)
         return { done: `could not protect the backup from pruning (${truncateOutput(stdout.trim(), 200)})` }
       reportProgress(name, `${id} is now protected from pruning`)

@@ -10,6 +10,8 @@ import { formatGibibytes } from '../../format-bytes.ts'
 import type { RecoveryRecord } from '../../hosts/client/recovery.ts'
 import { requireCommandSuccess } from '../../hosts/command-runner.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
+import { kindOf } from '../../proxmox/guest-kinds.ts'
+import { Cluster } from '../../proxmox/cluster.ts'
 import { listDisks, listRestoreNeeds, type GuestDisk, type StorageNeed } from '../../proxmox/backup-volumes.ts'
 import { isBackupVolume } from '../../proxmox/backups.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
@@ -37,9 +39,7 @@ export async function checkRestoreStorages(
   const otherStorageAdvice = `or choose another storage: quorate restore ${name} --storage STORAGE --apply`
   const needs = listRestoreNeeds(backup.config, vmid, chosen)
   const space = needs.map(({ storage, neededBytes }) => {
-    const found = storages.find(
-      ({ id, content }) => id === storage && content.includes(tool === 'pct' ? 'rootdir' : 'images'),
-    )
+    const found = storages.find(({ id, content }) => id === storage && content.includes(kindOf({ tool }).content))
     if (found?.isActive === true) return { storage, neededBytes, freeBytes: found.freeBytes || 0 }
     const what = `${name} needs the storage "${storage}", which is ${found === undefined ? 'not defined for its disks' : 'offline'} on ${node}`
     throw createRunRefusedError(
@@ -120,7 +120,7 @@ export function refuseSurvivingVolumes(
   if (first === undefined) return
   const { name, tool, vmid } = guest
   const node = leftovers.some((each) => each.node === guest.node) ? guest.node : first.node
-  const path = `/etc/pve/${guestConfigPath({ ...guest, node })}`
+  const path = `/etc/pve/${pmxcfsGuestPath({ ...guest, node })}`
   const remedies =
     backup === null
       ? [`to use them, write the guest's configuration to ${path}, for example from a node backup, and run again`]
@@ -136,16 +136,12 @@ export function refuseSurvivingVolumes(
   )
 }
 
-function guestConfigPath({ node, tool, vmid }: OrderedGuest): string {
-  return pmxcfsGuestPath({ node, type: tool === 'pct' ? 'lxc' : 'qemu', vmid })
-}
-
 /** Null if the guest's node does not have it. */
 export async function readGuestConfig(
   commands: PveQueryRunner,
   guest: OrderedGuest,
 ): Promise<readonly GuestConfigSetting[] | null> {
-  const text = (await readPmxcfsFiles(commands, guest.node, [guestConfigPath(guest)])).get(guestConfigPath(guest))
+  const text = (await readPmxcfsFiles(commands, guest.node, [pmxcfsGuestPath(guest)])).get(pmxcfsGuestPath(guest))
   return text === undefined ? null : parseGuestConfig(text).current
 }
 
@@ -157,19 +153,18 @@ export function isPartialConfig(config: readonly GuestConfigSetting[]): boolean 
 
 /** Removes nothing, and returns false, if the VMID belongs to a complete guest by now. */
 export async function removePartialRestore(
-  { commands }: Pick<RestoreContext, 'commands'>,
+  { commands, clock }: Pick<RestoreContext, 'commands' | 'clock'>,
   lost: OrderedGuest,
   record: RecoveryRecord,
 ): Promise<boolean> {
   const guest = { ...lost, node: record.target?.node ?? lost.node }
   const { node } = guest
-  const run = async (...args: readonly string[]) =>
-    requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
   const config = await readGuestConfig(commands, guest)
   if (config !== null && !isPartialConfig(config)) return false
   for (const volume of await listLeftoverVolumes({ commands, nodes: [node] }, guest))
-    if (isPartialVolume(record, volume)) await run('pvesm', 'free', volume.id)
+    if (isPartialVolume(record, volume)) await new Cluster({ commands, clock }, node).freeVolume(node, volume.id)
   // Destroying the guest would also take it out of its pool, and remove its permissions.
-  if (config !== null) await run('sh', '-c', 'rm "${QUORATE_ROOT-}/etc/pve/$1"', 'sh', guestConfigPath(guest))
+  const args = ['sh', '-c', 'rm "${QUORATE_ROOT-}/etc/pve/$1"', 'sh', pmxcfsGuestPath(guest)]
+  if (config !== null) requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
   return true
 }

@@ -11,9 +11,11 @@ import { createRunRefusedError } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { markGuestsAsCreated, writeVendorFiles } from '../../hosts/client/proxmox-guests.ts'
 import { configureRestoredGuest, writeRecoveryRecords, type RecoveryRecord } from '../../hosts/client/recovery.ts'
-import { requireCommandSuccess } from '../../hosts/command-runner.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
 import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
+import { describeMissingDisks } from '../../proxmox/restore-command.ts'
+import { kindOf } from '../../proxmox/guest-kinds.ts'
+import { Cluster } from '../../proxmox/cluster.ts'
 import { isLabBackupJob, listJobsCoveringGuest } from '../../proxmox/cluster/config/backup-coverage.ts'
 import { readPveConfigFiles } from '../../proxmox/cluster/config/config-files.ts'
 import { isNamedAs } from '../../proxmox/guests/missing-guests.ts'
@@ -22,7 +24,6 @@ import { queryGuestPower } from '../../proxmox/guest-power.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { setHaState, type RestoreOperation } from './restore-backup.ts'
-import { describeMissingDisks } from './restore-command.ts'
 import type { RestoreContext } from './restore-context.ts'
 import { listSurvivingSharedDisks } from './restore-volumes.ts'
 import { refuseUnavailableDevices } from '../../deploy/refusals/refuse-unsafe-passthrough.ts'
@@ -68,8 +69,8 @@ function findLabEntries({ hosts }: RestoreContext['target'], vmid: number): Read
 
 /** Adds what the restore command has left out or copied, except "onboot" and "protection". */
 export function completeConfig(guest: OrderedGuest, config: Config, record: RecoveryRecord): RestoreOperation {
-  const { name, node, tool, vmid } = guest
-  const nameKey = tool === 'pct' ? 'hostname' : 'name'
+  const { name, node, vmid } = guest
+  const { nameKey } = kindOf(guest)
   const hasOldName = !isNamedAs(config.find(({ key }) => key === nameKey)?.value, vmid, name)
   return {
     kind: 'complete-restored-config',
@@ -91,7 +92,7 @@ export function completeConfig(guest: OrderedGuest, config: Config, record: Reco
 }
 
 export function startGuest(guest: OrderedGuest, config: Config, record: RecoveryRecord): RestoreOperation {
-  const { name, node, tool, vmid } = guest
+  const { name, node, vmid } = guest
   return {
     kind: 'start-restored-guest',
     title: "start with the lab's settings",
@@ -99,7 +100,7 @@ export function startGuest(guest: OrderedGuest, config: Config, record: Recovery
     duration: typicalTime('startGuests'),
     async run(context) {
       const { commands, session } = context
-      const { isRunning } = await queryGuestPower(commands, { node, vmid, type: tool === 'pct' ? 'lxc' : 'qemu' })
+      const { isRunning } = await queryGuestPower(commands, guest)
       if (!context.acceptIncomplete.includes(name))
         await refuseGaps(context, guest, await listGaps(context, guest, config, record))
       if (!isRunning && record.isRebuild === true) await refuseAddressInUse(context, guest)
@@ -109,8 +110,7 @@ export function startGuest(guest: OrderedGuest, config: Config, record: Recovery
       await applyLabSettings(context, guest, config)
       const isTemplate = config.some(({ key, value }) => key === 'template' && value === '1')
       context.reportProgress(name, `starting on ${node}`)
-      if (!isRunning && !isTemplate)
-        requireCommandSuccess(node, `starting ${name}`, await commands.run(node, [tool, 'start', String(vmid)]))
+      if (!isRunning && !isTemplate) await new Cluster(context, node).start(guest, `starting ${name}`)
       await waitUntilUsable(context, guest)
       if (record.pausesHa === true) await setHaState(context, guest, 'started')
       await writeRecoveryRecords(session, node, [[vmid, { ...record, state: 'started' }]])
@@ -166,13 +166,12 @@ async function applyLabSettings(context: RestoreContext, guest: OrderedGuest, co
 }
 
 async function setOptions(
-  { commands }: RestoreContext,
-  { name, node, tool, vmid }: OrderedGuest,
+  context: RestoreContext,
+  guest: OrderedGuest,
   options: readonly Pick<GuestConfigSetting, 'key' | 'value'>[],
 ): Promise<void> {
-  if (options.length === 0) return
-  const args = [tool, 'set', String(vmid), ...options.flatMap(({ key, value }) => [`--${key}`, value])]
-  requireCommandSuccess(node, `configuring ${name}`, await commands.run(node, args))
+  const args = options.flatMap(({ key, value }) => [`--${key}`, value])
+  await new Cluster(context, guest.node).configure(guest, args, `configuring ${guest.name}`)
 }
 
 /** Logs in only if the lab has files for the guest. A storage that stays offline stops only the guests that use it. */

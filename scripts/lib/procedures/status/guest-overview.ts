@@ -12,6 +12,7 @@ import {
   type RebuildReadiness,
   type SecretsReader,
 } from '../restore/rebuild-readiness.ts'
+import { kindOf } from '../../proxmox/guest-kinds.ts'
 import { findGuestBackups, selectBackupsByVmid } from '../../proxmox/guest-backups.ts'
 import { queryGuestPower } from '../../proxmox/guest-power.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
@@ -153,6 +154,6 @@ async function listGuests(
       ...(describeHaError(guest) !== null && { hasHaError: true }),
       pending: [...pendingKeys, ...[...bootedWith.keys()].filter((key) => key.startsWith('ipconfig'))],
     }
-    return { vmid: guest.vmid, tool: guest.type === 'lxc' ? 'pct' : 'qm', row, isListed: true } as const
+    return { vmid: guest.vmid, tool: kindOf(guest).tool, row, isListed: true } as const
   })
 }

@@ -2,8 +2,9 @@
 import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { addDurations, transferTime, typicalTime } from '../../rollout/typical-times.ts'
 import { estimateMigration } from '../../hosts/operations/durations.ts'
+import { Cluster } from '../../proxmox/cluster.ts'
 import { hasHaMigrationLimit } from '../../proxmox/limits.ts'
-import { isStopped, wakeIfPaused } from '../../proxmox/guest-power.ts'
+import { isStopped } from '../../proxmox/guest-power.ts'
 import { listClusterGuests, listGuestsOnNode, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import {
   describeHaError,
@@ -14,7 +15,6 @@ import {
 } from '../../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { lockedByReplication, migrationTimeoutSeconds, watchMigrationTasks } from '../../proxmox/migrate-guest.ts'
-import { setHaState } from '../../proxmox/set-ha-state.ts'
 import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
 import { listMigrationDependants, planDependantShutdown, type DependantsRecord } from './drain-dependants.ts'
 import { refuseStuckVms, waitForKnownGuestStatus } from './guest-status.ts'
@@ -26,7 +26,6 @@ import {
   isSettled,
   needsHaMaintenance,
   runGuestOperations,
-  runOnNode,
   waitUntilNoGuestMatches,
   type GuestOperation,
 } from './guest-operations.ts'
@@ -142,7 +141,7 @@ export function releaseFromHa(node: string, ids: readonly string[]): GuestOperat
     when: 'before-rollout',
     duration: typicalTime('haRequest'),
     async run(request) {
-      for (const vmid of vmids) await setHaState(request.commands, node, vmid, 'ignored')
+      for (const vmid of vmids) await new Cluster(request, node).setHaState(vmid, 'ignored')
     },
     verify: (request) =>
       waitUntilNoGuestMatches(request, node, 'HA has not released guests that cannot migrate', 120, isStillManaged),
@@ -174,7 +173,7 @@ function evacuateHaGuests(node: string, vmids: readonly number[]): GuestOperatio
       for (const guest of (await listClusterGuests(request.commands, node)).filter(isStillOnNode))
         if (guest.node === node) taskWatchers.set(guest.vmid, await watchMigrationTasks(request.commands, guest))
       if (vmids.length > 0) request.reportProgress(node, `HA is migrating ${vmids.join(', ')} to other nodes`)
-      await runOnNode(request, node, 'ha-manager', 'crm-command', 'node-maintenance', 'enable', node)
+      await new Cluster(request, node).enterHaMaintenance(node)
     },
     verify: (request) =>
       waitUntilNoGuestMatches(request, node, problem, migrationTimeoutSeconds, isStillOnNode, findFailure),
@@ -257,16 +256,12 @@ export function shutDownGuests(node: string, vmids: ReadonlySet<number>): GuestO
     duration: typicalTime('stopGuests'),
     async run(request) {
       if (vmids.size === 0) return 'nothing-to-do'
-      // If a guest has joined HA meanwhile, stopall would tell HA to keep it stopped.
-      const guests = (await listGuestsOnNode(request.commands, node)).filter(
-        ({ vmid, ha }) => vmids.has(vmid) && ha === '',
-      )
-      const all = [...vmids].filter((vmid) => guests.some((guest) => guest.vmid === vmid))
-      if (all.length === 0) return 'nothing-to-do'
-      request.reportProgress(node, `shutting down ${all.join(', ')}`)
-      for (const guest of guests) await wakeIfPaused(request, guest)
-      const options = ['--force-stop', '0', '--vms', all.join(',')]
-      return await runOnNode(request, node, 'pvesh', 'create', `/nodes/${node}/stopall`, ...options)
+      const found = await listGuestsOnNode(request.commands, node)
+      // If a guest has joined HA meanwhile, a shutdown would tell HA to keep it stopped.
+      const guests = [...vmids].flatMap((vmid) => found.filter((guest) => guest.vmid === vmid && guest.ha === ''))
+      if (guests.length === 0) return 'nothing-to-do'
+      request.reportProgress(node, `shutting down ${guests.map(({ vmid }) => vmid).join(', ')}`)
+      return await new Cluster(request, node).shutDown(node, guests)
     },
   }
 }

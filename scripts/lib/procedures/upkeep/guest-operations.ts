@@ -1,11 +1,10 @@
 /** What draining a node and returning its guests have in common. */
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { requireCommandSuccess } from '../../hosts/command-runner.ts'
-import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
 import type { Operation } from '../../hosts/operations/operation.ts'
 import { createOperationRunner } from '../../hosts/operations/runner.ts'
+import { Cluster } from '../../proxmox/cluster.ts'
 import { isStuck } from '../../proxmox/guest-power.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { doesHaLetRun } from '../../proxmox/ha-states.ts'
 import { describeFailedGuestTasks } from './guest-status.ts'
 import { adviseToRunAgain, rollingUpdateAbortedError } from './health-gates.ts'
@@ -49,19 +48,15 @@ export async function waitUntilNoGuestMatches(
 ): Promise<void> {
   let found: readonly PveClusterGuestSummary[] = []
   const failures: string[] = []
-  const blocker = await pollUntilNoBlockerRemains(
-    request.clock,
-    seconds * timeoutFactor(request.target),
-    async () => {
-      found = (await listClusterGuests(request.commands, node)).filter(isBlocking)
-      for (const guest of found) {
-        const failure = await findFailure(guest)
-        if (failure !== null) failures.push(`${guest.vmid} (${failure})`)
-      }
-      return failures.length > 0 ? null : found.map(({ vmid }) => vmid).join(', ') || null
-    },
-    { problem: what },
-  )
+  const limit = seconds * timeoutFactor(request.target)
+  const blocker = await new Cluster(request, node).waitFor({ problem: what }, limit, async (guests) => {
+    found = guests.filter(isBlocking)
+    for (const guest of found) {
+      const failure = await findFailure(guest)
+      if (failure !== null) failures.push(`${guest.vmid} (${failure})`)
+    }
+    return failures.length > 0 ? null : found.map(({ vmid }) => vmid).join(', ') || null
+  })
   const reason = failures.join(', ') || blocker
   if (reason !== null)
     throw rollingUpdateAbortedError(
@@ -69,12 +64,4 @@ export async function waitUntilNoGuestMatches(
       [`${what}: ${reason}`, ...(await describeFailedGuestTasks(request, found))].join('; '),
       failures.length > 0 ? adviseToRunAgain(request) : `${adviseToRunAgain(request)}; ${ifOnlyTooSlow}`,
     )
-}
-
-export async function runOnNode(
-  { commands }: HostDowntimeRequest,
-  node: string,
-  ...args: readonly string[]
-): Promise<void> {
-  requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
 }

@@ -2,19 +2,17 @@
 import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { addDurations, typicalTime, variableTime } from '../../rollout/typical-times.ts'
-import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
 import { estimateMigration } from '../../hosts/operations/durations.ts'
+import { Cluster } from '../../proxmox/cluster.ts'
 import { isStopped, isStuck } from '../../proxmox/guest-power.ts'
 import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { describeHaError, doesHaKeepStopped, formatHaResourceId, parseHaResourceVmid } from '../../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { migrationTimeoutSeconds } from '../../proxmox/migrate-guest.ts'
-import { setHaState } from '../../proxmox/set-ha-state.ts'
 import {
   isSettled,
   needsHaMaintenance,
   runGuestOperations,
-  runOnNode,
   waitUntilNoGuestMatches,
   type GuestOperation,
 } from './guest-operations.ts'
@@ -113,8 +111,8 @@ function startGuests(node: string, vmids: readonly number[]): GuestOperation {
         (guest) => vmids.includes(guest.vmid) && !doesHaKeepStopped(guest),
       )
       for (const host of new Set(guests.map((guest) => guest.node))) {
-        const list = guests.flatMap((guest) => (guest.node === host ? guest.vmid : [])).join(',')
-        await runOnNode(request, host, 'pvesh', 'create', `/nodes/${host}/startall`, '--force', '1', '--vms', list)
+        const list = guests.flatMap((guest) => (guest.node === host ? guest.vmid : []))
+        await new Cluster(request, node).startInOrder(host, list)
       }
     },
   }
@@ -145,17 +143,11 @@ function returnHaGuest(node: string, guest: PveClusterGuestSummary): GuestOperat
     ...migration,
     kind: 'return-ha-guest',
     async run(request, passPointOfNoReturn) {
-      const findGuest = () => findClusterGuestByVmid(request.commands, node, vmid)
-      const findBlocker = async () => {
-        const now = await findGuest()
+      const seconds = 60 * timeoutFactor(request.target)
+      await new Cluster(request, node).waitFor(`HA to migrate ${vmid} back`, seconds, (guests) => {
+        const now = guests.find((each) => each.vmid === vmid)
         return now !== undefined && now.node !== node && isSettled(now) ? `it is on ${now.node}` : null
-      }
-      await pollUntilNoBlockerRemains(
-        request.clock,
-        60 * timeoutFactor(request.target),
-        findBlocker,
-        `HA to migrate ${vmid} back`,
-      )
+      })
       const isBusy = (each: PveClusterGuestSummary) =>
         each.vmid === vmid && !doesHaKeepStopped(each) && !isSettled(each)
       await waitUntilNoGuestMatches(
@@ -166,7 +158,8 @@ function returnHaGuest(node: string, guest: PveClusterGuestSummary): GuestOperat
         isBusy,
         describeHaError,
       )
-      return (await findGuest())?.node === node ? undefined : await migration.run(request, passPointOfNoReturn)
+      const now = await findClusterGuestByVmid(request.commands, node, vmid)
+      return now?.node === node ? undefined : await migration.run(request, passPointOfNoReturn)
     },
   }
 }
@@ -180,11 +173,10 @@ function leaveHaMaintenance(node: string, unmovable: readonly string[]): GuestOp
     when: 'after-rollout',
     duration: typicalTime('haRequest'),
     async run(request) {
-      await runOnNode(request, node, 'ha-manager', 'crm-command', 'node-maintenance', 'disable', node)
-      // The command is only queued, and the HA managers run every ten seconds.
-      await request.clock.sleep(30_000)
+      const cluster = new Cluster(request, node)
+      await cluster.leaveHaMaintenance(node)
       // HA would move these guests away if the node were still in maintenance mode.
-      for (const id of unmovable) await setHaState(request.commands, node, parseHaResourceVmid(id), 'started')
+      for (const id of unmovable) await cluster.setHaState(parseHaResourceVmid(id), 'started')
     },
   }
 }

@@ -14,6 +14,7 @@ import type { GuestCreationQueries } from './creation-queries.ts'
 import { adviseOnLostGuests } from './recovery-advice.ts'
 import { listVmidVolumes } from './volumes.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+import { kindOf } from '../guest-kinds.ts'
 
 export interface GuestCreationCheck {
   /** Throws a FailureError to refuse. */
@@ -130,7 +131,7 @@ async function refuseLargeTemplate(
 ): Promise<void> {
   if (clone === undefined || ![...parseGuestLines(settings.join('\n')).keys()].some(isDiskKey)) return
   const template = (await listClusterGuests(commands, node)).find(({ vmid }) => vmid === clone.source)
-  if (template?.type !== (tool === 'pct' ? 'lxc' : 'qemu')) return
+  if (template?.type !== kindOf({ tool }).type) return
   const [config = ''] = (await readPmxcfsFiles(commands, node, [pmxcfsGuestPath(template)])).values()
   const [disk] = findLargerDisks(`${settings.join('\n')}\n`, normalizeGuestConfig(config))
   if (disk === undefined) return

@@ -6,10 +6,9 @@ import { findStorageDependants, listStorageUsers, type StorageUsers } from '../.
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { FailureError } from '../../failure.ts'
 import type { Clock } from '../../clock.ts'
-import { requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
+import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
-import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
-import { isStopped, isStuck, queryGuestPower, wakeIfPaused, type GuestPower } from '../guest-power.ts'
+import { isStopped, isStuck, queryGuestPower, type GuestPower } from '../guest-power.ts'
 import {
   findClusterGuestByVmid,
   listClusterGuests,
@@ -17,9 +16,9 @@ import {
   type PveClusterGuestSummary,
 } from '../guests.ts'
 import { describeHaError, doesHaKeepStopped, doesHaLetRun } from '../ha-states.ts'
-import { setHaState } from '../set-ha-state.ts'
 import { listNodeStorages } from '../storages.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+import { Cluster } from '../cluster.ts'
 
 /** Plain data, which can be stored as JSON. */
 export interface Dependant {
@@ -63,8 +62,9 @@ export async function listRunningDependants(
   const wanted = findStorageDependants(lab, hosts)
   if (wanted.length === 0) return []
   const running: Dependant[] = []
-  const blocker = await wait(tools, waitSeconds.idle, `the guests that depend on ${hosts.join(', ')}`, async () => {
-    const guests = await listClusterGuests(tools.commands, node)
+  const subject = `the guests that depend on ${hosts.join(', ')}`
+  const seconds = waitSeconds.idle * timeoutFactor(tools.commands)
+  const blocker = await new Cluster(tools, node).waitFor(subject, seconds, async (guests) => {
     running.length = 0
     for (const { name, vmid, uses = {}, node: home, clusterNodes = [node] } of wanted) {
       const isRemote = !clusterNodes.includes(node)
@@ -81,7 +81,7 @@ export async function listRunningDependants(
     return null
   })
   if (blocker === null) return running
-  const what = `the guests that depend on ${hosts.join(', ')} cannot be shut down: ${blocker}`
+  const what = `${subject} cannot be shut down: ${blocker}`
   const next = 'wait until that has ended, or fix it, and run again'
   throw new FailureError({ code: 'dependant-not-stopped', what, where: node, now: 'no guest was shut down', next }, 3)
 }
@@ -158,25 +158,27 @@ export async function startDependants(
 async function stopDependant(tools: DependantTools, node: string, dependant: Dependant): Promise<string | null> {
   const { commands } = tools
   const { name, vmid, isHa } = dependant
+  const cluster = new Cluster(tools, node)
   let guest = await findClusterGuestByVmid(commands, node, vmid)
   if (guest === undefined) return null
   if (isHa) {
-    await setHaState(commands, node, vmid, 'ignored')
-    const blocker = await wait(tools, waitSeconds.ha, `HA to release ${name}`, async () => {
-      guest = await findClusterGuestByVmid(commands, node, vmid)
-      return guest === undefined || guest.ha === '' || doesHaKeepStopped(guest) ? null : 'HA has not released it'
-    })
+    await cluster.setHaState(vmid, 'ignored')
+    const blocker = await cluster.waitFor(
+      `HA to release ${name}`,
+      waitSeconds.ha * timeoutFactor(commands),
+      (guests) => {
+        guest = guests.find((each) => each.vmid === vmid)
+        return guest === undefined || guest.ha === '' || doesHaKeepStopped(guest) ? null : 'HA has not released it'
+      },
+    )
     if (blocker !== null || guest === undefined) return blocker
   }
   const power = await queryGuestPower(commands, guest)
   if (isStopped(power)) return null
-  // stopall would tell HA to keep it stopped. The next run records that HA manages it.
+  // A shutdown would tell HA to keep it stopped. The next run records that HA manages it.
   if (guest.ha !== '') return 'it has meanwhile joined HA'
   tools.reportProgress(name, 'shutting down, because its storage is about to be unavailable')
-  await wakeIfPaused(tools, { ...power, node: guest.node, type: guest.type, vmid })
-  // stopall uses the guest's own shutdown timeout, and exits with 0 even if the guest keeps running.
-  const options = ['--force-stop', '0', '--vms', String(vmid)]
-  await runCommand(tools, guest.node, ['pvesh', 'create', `/nodes/${guest.node}/stopall`, ...options])
+  await cluster.shutDown(guest.node, [{ ...power, node: guest.node, type: guest.type, vmid }])
   if (isStopped(await queryGuestPower(commands, guest))) return null
   return truncateOutput((await queryNewestGuestTask(commands, guest))?.error ?? 'it is still running', 200)
 }
@@ -187,17 +189,16 @@ async function startDependant(
   { name, vmid, storages, isHa }: Dependant,
   storageSeconds: number,
 ): Promise<string | null> {
-  const findGuest = async () => {
-    const found = await findClusterGuestByVmid(tools.commands, node, vmid)
-    return found === undefined || doesHaKeepStopped(found) ? undefined : found
-  }
-  let guest = await findGuest()
+  const cluster = new Cluster(tools, node)
+  const isToStart = (each: PveClusterGuestSummary) => each.vmid === vmid && !doesHaKeepStopped(each)
+  let guest = (await listClusterGuests(tools.commands, node)).find(isToStart)
   if (guest === undefined) return null
   if (guest.node === tools.nodeInMaintenance)
     return `${guest.node} is in maintenance until "quorate maintenance end ${guest.node} --apply"`
   if (!(await queryGuestPower(tools.commands, guest)).isRunning) {
-    const blocker = await wait(tools, storageSeconds, `the storage of ${name}`, async () => {
-      guest = await findGuest()
+    const seconds = storageSeconds * timeoutFactor(tools.commands)
+    const blocker = await cluster.waitFor(`the storage of ${name}`, seconds, async (guests) => {
+      guest = guests.find(isToStart)
       if (guest === undefined) return null
       const found = await listNodeStorages(tools.commands, guest.node)
       const offline = found.find(({ id, isActive }) => storages.includes(id) && !isActive)
@@ -205,10 +206,9 @@ async function startDependant(
     })
     if (blocker !== null || guest === undefined) return blocker
     tools.reportProgress(name, `starting on ${guest.node}`)
-    const tool = guest.type === 'lxc' ? 'pct' : 'qm'
-    await runCommand(tools, guest.node, [tool, 'start', String(vmid)])
+    await cluster.start(guest)
   }
-  if (isHa) await setHaState(tools.commands, node, vmid, 'started')
+  if (isHa) await cluster.setHaState(vmid, 'started')
   return null
 }
 
@@ -222,17 +222,4 @@ function describeActivity(guest: PveClusterGuestSummary, power: GuestPower): str
   if (lock !== '') return `is locked (${lock})`
   if (isStuck(power)) return `is halted by QEMU (${power.runState})`
   return doesHaLetRun(guest) ? null : `is running, with the HA state "${ha}"`
-}
-
-async function runCommand({ commands }: DependantTools, node: string, argv: readonly string[]): Promise<void> {
-  requireCommandSuccess(node, argv.join(' '), await commands.run(node, argv))
-}
-
-function wait(
-  { commands, clock }: DependantTools,
-  seconds: number,
-  awaited: string,
-  findBlocker: () => Promise<string | null>,
-): Promise<string | null> {
-  return pollUntilNoBlockerRemains(clock, seconds * timeoutFactor(commands), findBlocker, awaited)
 }

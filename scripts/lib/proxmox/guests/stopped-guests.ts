@@ -23,6 +23,7 @@ import { readStoppedDependants } from './dependants-record.ts'
 import { isCreationUnfinished } from './missing-guests.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import { createQueryRunner } from '../../hosts/command-runner.ts'
+import { kindOf } from '../guest-kinds.ts'
 
 export interface StoppedGuest {
   readonly node: string
@@ -120,7 +121,7 @@ async function examineGuest(
   try {
     const guest = (await listClusterGuests(commands, node)).find((each) => each.vmid === vmid)
     if (guest === undefined) return null
-    const tool = guest.type === 'lxc' ? 'pct' : 'qm'
+    const { tool } = kindOf(guest)
     if (!facts.has(guest.node))
       return {
         why: `${name} is on ${guest.node}, which does not say whether it is running`,

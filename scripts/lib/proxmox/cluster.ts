@@ -1,0 +1,109 @@
+/** Starts, stops, configures and awaits the guests of a cluster, and tells HA what to do with them. */
+import type { Clock } from '../clock.ts'
+import { requireCommandSuccess, type HostCommandRunner } from '../hosts/command-runner.ts'
+import { pollUntilNoBlockerRemains } from '../hosts/wait-until-clear.ts'
+import { kindOf, type LocatedGuest } from './guest-kinds.ts'
+import { isPaused, type GuestPower } from './guest-power.ts'
+import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary } from './guests.ts'
+import { doesHaKeepStopped, formatHaResourceId } from './ha-states.ts'
+
+/** An operating system ignores the power button while it wakes up. */
+const wakeUpMs = 5000
+
+/** A method throws a FailureError if its command fails. `what` replaces the command in that message. */
+export class Cluster {
+  readonly #commands: HostCommandRunner
+  readonly #clock: Clock
+  readonly #member: string
+
+  /** `member` is the node that answers for the cluster. A command for a guest runs on the guest's node. */
+  constructor({ commands, clock }: { readonly commands: HostCommandRunner; readonly clock: Clock }, member: string) {
+    this.#commands = commands
+    this.#clock = clock
+    this.#member = member
+  }
+
+  async start(guest: LocatedGuest, what?: string): Promise<void> {
+    await this.#run(guest.node, [kindOf(guest).tool, 'start', String(guest.vmid)], what)
+  }
+
+  /** Keeps their configured order and delays, as a boot does. Succeeds even if a guest does not start. */
+  async startInOrder(node: string, vmids: readonly number[]): Promise<void> {
+    await this.#run(node, ['pvesh', 'create', `/nodes/${node}/startall`, '--force', '1', '--vms', vmids.join(',')])
+  }
+
+  /**
+   * Keeps their configured order and timeouts, and never uses force. Succeeds even if a guest keeps running. For a guest
+   * that HA manages, it tells HA to keep it stopped.
+   */
+  async shutDown(node: string, guests: readonly (LocatedGuest & GuestPower)[]): Promise<void> {
+    for (const guest of guests) await this.#wakeIfPaused(guest)
+    const vmids = guests.map(({ vmid }) => vmid).join(',')
+    await this.#run(node, ['pvesh', 'create', `/nodes/${node}/stopall`, '--force-stop', '0', '--vms', vmids])
+  }
+
+  /** Returns before the VM is started again. `seconds` limits its shutdown. */
+  async rebootVm(vm: LocatedGuest & GuestPower, seconds: number): Promise<void> {
+    await this.#wakeIfPaused(vm)
+    await this.#run(vm.node, ['qm', 'reboot', String(vm.vmid), '--timeout', String(seconds)])
+  }
+
+  async destroy(guest: LocatedGuest): Promise<void> {
+    // Ignore the result, because stopping fails for a stopped guest, and destroying fails for a running one anyway.
+    await this.#commands.run(guest.node, [kindOf(guest).tool, 'stop', String(guest.vmid)])
+    await this.#run(guest.node, [kindOf(guest).tool, 'destroy', String(guest.vmid)])
+  }
+
+  async configure(guest: LocatedGuest, options: readonly string[], what?: string): Promise<void> {
+    if (options.length > 0)
+      await this.#run(guest.node, [kindOf(guest).tool, 'set', String(guest.vmid), ...options], what)
+  }
+
+  async freeVolume(node: string, volume: string): Promise<void> {
+    await this.#run(node, ['pvesm', 'free', volume])
+  }
+
+  /** Lists the guests until no blocker remains, or returns the last one. The caller applies the timeout factor. */
+  waitFor(
+    awaited: string | { readonly problem: string },
+    seconds: number,
+    findBlocker: (guests: readonly PveClusterGuestSummary[]) => Promise<string | null> | string | null,
+  ): Promise<string | null> {
+    const poll = async () => await findBlocker(await listClusterGuests(this.#commands, this.#member))
+    return pollUntilNoBlockerRemains(this.#clock, seconds, poll, awaited)
+  }
+
+  /** Does nothing if an administrator has destroyed the guest, removed it from HA, or told HA to keep it stopped. */
+  async setHaState(vmid: number, state: 'ignored' | 'started'): Promise<void> {
+    const guest = await findClusterGuestByVmid(this.#commands, this.#member, vmid)
+    if (guest === undefined || doesHaKeepStopped(guest)) return
+    const id = formatHaResourceId(guest)
+    const args = ['ha-manager', 'set', id, '--state', state]
+    const result = await this.#commands.run(this.#member, args)
+    // See update_single_resource_config_inplace in pve-ha-manager 5.2.0, Config.pm.
+    if (!`${result.stdout}${result.stderr}`.includes(`no such resource '${id}'`))
+      requireCommandSuccess(this.#member, args.join(' '), result)
+  }
+
+  /** Only queues the request. */
+  async enterHaMaintenance(node: string): Promise<void> {
+    await this.#run(node, ['ha-manager', 'crm-command', 'node-maintenance', 'enable', node])
+  }
+
+  async leaveHaMaintenance(node: string): Promise<void> {
+    await this.#run(node, ['ha-manager', 'crm-command', 'node-maintenance', 'disable', node])
+    // The command is only queued, and the HA managers run every ten seconds.
+    await this.#clock.sleep(30_000)
+  }
+
+  /** Lets a paused or sleeping VM continue, so that it can shut down cleanly. */
+  async #wakeIfPaused(guest: LocatedGuest & GuestPower): Promise<void> {
+    if (!isPaused(guest)) return
+    await this.#run(guest.node, ['qm', 'resume', String(guest.vmid)])
+    await this.#clock.sleep(wakeUpMs)
+  }
+
+  async #run(node: string, args: readonly string[], what = args.join(' ')): Promise<void> {
+    requireCommandSuccess(node, what, await this.#commands.run(node, args))
+  }
+}
