@@ -27,6 +27,7 @@ import type { TerminalOutput } from './terminal.ts'
 import { refuseIfPreflightCheckFails } from '../lib/deploy/preflight.ts'
 import { timeoutFactor } from '../lib/bundle/timeout-factors.ts'
 import { hostsToInspect } from '../lib/bundle/select-hosts.ts'
+import { type ChangingCommand } from '../lib/hosts/open-work/rules.ts'
 
 export interface HostMaintenanceCommandOptions extends SshAccessOptions, InterruptibleOptions {
   readonly apply: boolean
@@ -34,10 +35,11 @@ export interface HostMaintenanceCommandOptions extends SshAccessOptions, Interru
   readonly without?: readonly string[]
 }
 
-type HostWorkScope = Pick<HostMaintenanceCommandOptions, 'apply' | 'without'> & { readonly allowsShutdown?: boolean }
+type HostWorkScope = Pick<HostMaintenanceCommandOptions, 'apply' | 'without'>
 
-/** Loads the lab. No host is contacted until `onHosts` is called. */
+/** Loads the lab. No host is contacted until `onHosts` is called. `command` is null for one that only reads. */
 export async function loadHostMaintenanceContext(
+  command: ChangingCommand | null,
   options: HostMaintenanceCommandOptions,
   terminal: TerminalOutput,
   { connect, clock }: HostConnectorAndClock,
@@ -64,7 +66,7 @@ export async function loadHostMaintenanceContext(
       facts: ReadonlyMap<string, HostFacts>,
       stopped: ReadonlyMap<string, StoppedGuest>,
     ) => Promise<T>,
-    { apply, without = [], allowsShutdown }: HostWorkScope = options,
+    { apply, without = [] }: HostWorkScope = options,
   ): Promise<T> => {
     const routes = mergeOldAndNewSshRoutes(target, {})
     const session = openMultiHostSshSession(
@@ -85,7 +87,7 @@ export async function loadHostMaintenanceContext(
         await refuseIfPreflightCheckFails('ownership', {
           request: ownership,
           facts: found.facts,
-          allowsShutdown,
+          command,
           pullAdvice: 'run "git pull" and try again',
         })
         return found

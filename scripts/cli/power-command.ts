@@ -13,6 +13,7 @@ import { formatPowerResults } from '../lib/review/text/power-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 import type { HostMaintenanceCommandOptions, loadHostMaintenanceContext } from './maintenance-context.ts'
 import type { TerminalOutput } from './terminal.ts'
+import { listOpenWork } from '../lib/hosts/open-work/list.ts'
 
 export type PowerCommandOptions = HostMaintenanceCommandOptions & { readonly without: readonly string[] }
 
@@ -36,7 +37,7 @@ export async function runPowerCommand(
 ): Promise<ExitCode> {
   refuseUnknownHostNames(target, options.without, '--without')
   const guests = Object.values(lab.hosts).flatMap(({ name, kind }) => (kind === 'guest' ? [name] : []))
-  const scope = { without: [...options.without, ...guests], allowsShutdown: true }
+  const scope = { without: [...options.without, ...guests] }
   const print = (text: string) => (options.json ? terminal.note(text) : terminal.out(text))
   const runner = createOperationRunner()
   let survey: PowerSurvey | undefined
@@ -52,7 +53,7 @@ export async function runPowerCommand(
   }
   const run = onHosts(
     async ({ clock }, session, facts) => {
-      survey = await surveyNodePower(session, lab, options.without, facts)
+      survey = await surveyNodePower(session, lab, options.without, listOpenWork(facts, target))
       const plan = planOrRefuse(survey)
       const description = command.describe(survey, plan)
       print(description ?? 'nothing to do\n')
@@ -64,7 +65,7 @@ export async function runPowerCommand(
       if (plan.operations.length > 0)
         await onHosts(
           async ({ commands }, locked, current) => {
-            survey = await surveyNodePower(locked, lab, options.without, current)
+            survey = await surveyNodePower(locked, lab, options.without, listOpenWork(current, target))
             await runner.run(planOrRefuse(survey).operations, commands)
           },
           { ...scope, apply: true },

@@ -9,7 +9,7 @@ import { estimateRecovery } from '../lib/procedures/restore/estimate-recovery.ts
 import { toRecoveryExitCode, type RecoveryOutcome, type RecoveryTools } from '../lib/procedures/restore/recovery.ts'
 import type { RestoreChoices } from '../lib/procedures/restore/restore-context.ts'
 import { surveyGuests } from '../lib/procedures/restore/survey-guests.ts'
-import { findMaintenance } from '../lib/hosts/state/find-maintenance.ts'
+import { listOpenWork } from '../lib/hosts/open-work/list.ts'
 import { createCliUsageError, FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatRecoveryOutcome } from '../lib/review/text/recovery-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
@@ -46,7 +46,7 @@ export async function loadRecoveryTools(
   const { without = [], before } = options
   const choices = { ...options, ...(before !== undefined && { beforeMs: parseTime(before) }) }
   const { commit } = await loadRevisionToDeploy({ ...options, lab: resolve(options.lab) }, terminal)
-  const { target, onHosts, reportProgress } = await loadHostMaintenanceContext(options, terminal, transport)
+  const { target, onHosts, reportProgress } = await loadHostMaintenanceContext(command, options, terminal, transport)
   refuseUnknownHostNames(target, without, '--without')
   refuseUnknownGuests(target, [...options.beside, ...options.acceptIncomplete], `quorate ${command}`)
   const history = openGuestNameHistory(resolve(options.lab))
@@ -56,8 +56,8 @@ export async function loadRecoveryTools(
   const onNodes: RecoveryTools['onNodes'] = (work, { apply } = options) =>
     onHosts(
       async (lock, session, facts) => {
-        const nodeInMaintenance = findMaintenance(facts, target.hosts)?.node
-        const context = { ...choices, ...lock, session, target, apply, reportProgress, nodeInMaintenance }
+        const openWork = listOpenWork(facts, target)
+        const context = { ...choices, ...lock, session, target, apply, reportProgress, command, openWork }
         const survey = await surveyGuests(context, without, command)
         return await work({ ...context, nodes: survey.nodes, ...history }, survey)
       },

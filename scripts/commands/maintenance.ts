@@ -49,6 +49,7 @@ export async function runMaintenanceCommand(
   } = options
   const hold = parseAlertHold(options)
   const { lab, target, renderers, reportProgress, onHosts } = await loadHostMaintenanceContext(
+    `maintenance ${action}`,
     options,
     terminal,
     transport,

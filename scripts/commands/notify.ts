@@ -16,7 +16,12 @@ export async function runNotifyCommand(
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
   // A test message changes nothing on the hosts, so it needs no lock.
-  const { lab, target, onHosts } = await loadHostMaintenanceContext({ ...options, apply: false }, terminal, transport)
+  const { lab, target, onHosts } = await loadHostMaintenanceContext(
+    null,
+    { ...options, apply: false },
+    terminal,
+    transport,
+  )
   refuseUnknownHostNames(target, options.host, 'quorate notify')
   const names = Object.keys(listNotifyTargets(lab))
   if (names.length === 0) throw usageError('lab.yaml has no "notify"', 'add it; "quorate explain lab.notify" shows how')

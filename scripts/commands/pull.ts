@@ -30,7 +30,12 @@ export async function runPullCommand(
   transport: HostConnectorAndClock = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const folder = resolve(options.lab)
-  const { lab, sources, target, renderers, onHosts } = await loadHostMaintenanceContext(options, terminal, transport)
+  const { lab, sources, target, renderers, onHosts } = await loadHostMaintenanceContext(
+    null,
+    options,
+    terminal,
+    transport,
+  )
   const [service] = await loadImportReaders(renderers.filter((each) => each.guestOrder !== undefined))
   if (service === undefined || target.guestOrder === undefined)
     throw createCliUsageError(

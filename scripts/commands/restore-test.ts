@@ -10,7 +10,7 @@ import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from '
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { runRestoreTest, type RestoreTestResult } from '../lib/procedures/restore-test/restore-test.ts'
 import { findStopReason, type StopReason } from '../lib/hosts/stop.ts'
-import { findMaintenance } from '../lib/hosts/state/find-maintenance.ts'
+import { listOpenWork } from '../lib/hosts/open-work/list.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
 import { FailureError, type ExitCode, type Failure } from '../lib/failure.ts'
 import { sshConnectorAndClock } from '../cli/host-transport.ts'
@@ -29,7 +29,7 @@ export async function runBackupRestoreTestCommand(
 ): Promise<ExitCode> {
   const { positionals, apply } = options
   const limit = { ...options, clock: transport.clock, ...parseTimeLimit(options, transport.clock) }
-  const { lab, onHosts, ...work } = await loadHostMaintenanceContext(options, terminal, transport)
+  const { lab, onHosts, ...work } = await loadHostMaintenanceContext('restore-test', options, terminal, transport)
   refuseUnknownHostNames(work.target, positionals, 'quorate restore-test')
   const hosts = Object.values(lab.hosts).filter((host) =>
     positionals.length === 0 ? findBackupInterval(lab, host) !== undefined : positionals.includes(host.name),
@@ -46,13 +46,7 @@ export async function runBackupRestoreTestCommand(
   await onHosts(async (context, _session, facts) => {
     const nodes = [...facts.keys()].filter((name) => runsProxmox(work.target.hosts[name]))
     const search = { nodes, ...openGuestNameHistory(resolve(options.lab)) }
-    const request = {
-      ...context,
-      ...work,
-      ...search,
-      apply,
-      nodeInMaintenance: findMaintenance(facts, lab.hosts)?.node,
-    }
+    const request = { ...context, ...work, ...search, apply, openWork: listOpenWork(facts, work.target) }
     for (const host of hosts) {
       const stop = findStopReason(limit)
       guests.push(stop === null ? await runRestoreTest(request, host) : untestedResult(host.name, stop))

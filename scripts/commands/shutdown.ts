@@ -14,7 +14,7 @@ export async function runShutdownCommand(
   terminal: TerminalOutput,
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
-  const context = await loadHostMaintenanceContext(options, terminal, transport)
+  const context = await loadHostMaintenanceContext('shutdown', options, terminal, transport)
   const { lab, target } = context
   if (!Object.hasOwn(lab.services, 'power')) {
     const what = 'the lab does not say how its nodes are switched on from outside'

@@ -14,7 +14,7 @@ export async function runStartupCommand(
   terminal: TerminalOutput,
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
-  const context = await loadHostMaintenanceContext(options, terminal, transport)
+  const context = await loadHostMaintenanceContext('startup', options, terminal, transport)
   if (!['power', 'ups'].some((service) => Object.hasOwn(context.lab.services, service))) {
     const what = 'the lab has no services/power.yaml, so quorate has not shut it down'
     throw createCliUsageError('usage', what, 'quorate startup', 'see the state of the lab with "quorate status"')

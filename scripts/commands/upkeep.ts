@@ -5,7 +5,6 @@ import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { compareCephWithLab } from '../lib/proxmox/ceph/compare-with-lab.ts'
 import { detectCephForUpdate } from '../lib/procedures/upkeep/ceph-access.ts'
 import { listDebianReleases } from '../lib/procedures/upkeep/node-releases.ts'
-import { refuseDuringMaintenance } from '../lib/procedures/upkeep/refuse-maintenance.ts'
 import type { RollingUpdateRequest } from '../lib/procedures/upkeep/request.ts'
 import type { RollingUpdateOutcome } from '../lib/procedures/upkeep/rolling-update.ts'
 import { updateWithoutStoppedGuests } from '../lib/procedures/upkeep/skip-stopped-guests.ts'
@@ -40,6 +39,7 @@ export async function runHostUpdatesCommand(
 ): Promise<ExitCode> {
   const limit = parseTimeLimit(options, transport.clock)
   const { lab, target, renderers, reportProgress, onHosts } = await loadHostMaintenanceContext(
+    'upkeep',
     options,
     terminal,
     transport,
@@ -77,7 +77,6 @@ export async function runHostUpdatesCommand(
     deployerHosts: await findHostsThisProcessDependsOn(target, transport),
   }
   const outcome = await onHosts(async (context, session, facts, stopped) => {
-    refuseDuringMaintenance(facts, target)
     const detected = await detectCephForUpdate(session, target, facts, options.acceptCephCheck)
     if (detected.ceph !== undefined) {
       const { warnings, snippets } = compareCephWithLab(detected.ceph.firstReading, target)

@@ -11,9 +11,15 @@ import { tryPlanWithoutDeployLease } from './plan-without-lease.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
 import { reportPlan } from './report-plan.ts'
 import { createDeploymentRun, type DeploymentRun, type LockedDeploymentRun } from '../engine/run.ts'
-import { inspectHostsAfterStartingDependants } from './start-left-dependants.ts'
-import { listSkippedHosts, lockHostsAndStartDeployment } from './start.ts'
+import { listSkippedHosts, lockHostsAndStartDeployment, inspectHostsBeforeLocking } from './start.ts'
 import { trackDeploymentTimeByActivity } from '../engine/time-spent.ts'
+import { createRunRefusedError, FailureError } from '../failure.ts'
+import { readStoppedDependants } from '../proxmox/guests/dependants-record.ts'
+import type { HostFacts } from '../hosts/state/facts.ts'
+import { inspectAfterKilledRun } from '../engine/after-failure/wait-for-killed-run.ts'
+import type { OperationKind } from '../engine/operation-kind.ts'
+import { createQueryRunner } from '../hosts/command-runner.ts'
+import { nameCommand } from './holds.ts'
 
 const nothingToDo = 'nothing to do, so nothing was written'
 
@@ -41,7 +47,7 @@ async function deployRun(requested: DeploymentRun, describeTime: () => string): 
   const { checks } = requested.progress
   const facts = await checks.require(() => inspectHostsAfterStartingDependants(requested, operationKinds))
   const run = { ...requested, without: listSkippedHosts(requested) }
-  await refuseIfPreflightCheckFails('ownership', { request: run, facts }, checks)
+  await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, checks)
   const plan = await tryPlanWithoutDeployLease(run, facts, operationKinds)
   if (plan !== null) {
     reportPlan(run, plan.state.rollout)
@@ -62,7 +68,7 @@ async function deployWithLease(run: LockedDeploymentRun, describeTime: () => str
   const context = createLockedContext(run)
   const facts = await resumeEarlierRuns(context, operationKinds)
   // Check again, because another run may have deployed before this run took the deployment lease.
-  await refuseIfPreflightCheckFails('ownership', { request: run, facts }, progress.checks)
+  await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, progress.checks)
   const plan = await prepareRollout(context, facts, operationKinds)
   reportPlan(run, plan.state.rollout)
   const { runFailure, hasRolloutFailed } = await executePlan(context, plan, operationKinds)
@@ -79,4 +85,69 @@ async function deployWithLease(run: LockedDeploymentRun, describeTime: () => str
   }
   report({ kind: 'waiting', detail: `the run took ${describeTime()}` })
   return await recordFailedSteps(run, outcome)
+}
+
+/**
+ * Like `inspectHostsBeforeLocking`. A run must log in to the guests that it manages, so if those that an earlier run
+ * left shut down do not answer, it first finishes that run under a lease.
+ */
+function inspectHostsAfterStartingDependants(
+  run: DeploymentRun,
+  kinds: readonly OperationKind[],
+): Promise<ReadonlyMap<string, HostFacts>> {
+  return inspectAfterKilledRun(run, () => inspectOrStartDependants(run, kinds))
+}
+
+async function inspectOrStartDependants(
+  run: DeploymentRun,
+  kinds: readonly OperationKind[],
+): Promise<ReadonlyMap<string, HostFacts>> {
+  const { checks } = run.progress
+  try {
+    const facts = await inspectHostsBeforeLocking(run, checks)
+    if (!run.apply || !mayHaveInterruptedReboot(run, facts)) return facts
+  } catch (error) {
+    const isUnreachable = error instanceof FailureError && error.failure.code === 'host-unreachable'
+    const stopped = isUnreachable ? await listStoppedGuests(run) : []
+    if (stopped.length === 0) throw error
+    const names = stopped.join(', ')
+    if (!run.apply) {
+      const what = `an earlier run has shut down ${names} for the restart of a storage server`
+      const next = `"quorate deploy --apply" starts ${names} first; to see the plan now, add --without ${stopped.join(' ')}`
+      throw createRunRefusedError('dependant-not-started', what, names, next)
+    }
+    await resumeWithoutGuests({ ...run, without: [...listSkippedHosts(run), ...stopped] }, kinds)
+    return await inspectHostsBeforeLocking(run, checks)
+  }
+  await resumeWithoutGuests({ ...run, without: listSkippedHosts(run) }, kinds)
+  return await inspectHostsBeforeLocking(run, checks)
+}
+
+/** The rollback of a step starts a guest that the step's reboot has left stopped. */
+function mayHaveInterruptedReboot({ progress }: DeploymentRun, facts: ReadonlyMap<string, HostFacts>): boolean {
+  const states = [...facts.values()].flatMap(({ pve, generations }) => (pve === null ? [] : generations))
+  return (
+    (progress.stoppedGuests?.size ?? 0) > 0 && states.some(({ state }) => state === 'armed' || state === 'reverting')
+  )
+}
+
+async function listStoppedGuests({ session, progress: { facts }, without }: DeploymentRun): Promise<readonly string[]> {
+  const names: string[] = []
+  for (const { host, hasStoppedGuests } of facts.values())
+    if (hasStoppedGuests === true)
+      names.push(...(await readStoppedDependants(createQueryRunner(session), host)).map(({ name }) => name))
+  return names.filter((name) => !facts.has(name) && !without.includes(name))
+}
+
+async function resumeWithoutGuests(run: DeploymentRun, kinds: readonly OperationKind[]): Promise<void> {
+  const { checks } = run.progress
+  const facts = await inspectHostsBeforeLocking(run)
+  await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, checks)
+  checks.finish()
+  const locked = await lockHostsAndStartDeployment(run)
+  try {
+    await resumeEarlierRuns(createLockedContext(locked), kinds)
+  } finally {
+    await locked.release()
+  }
 }

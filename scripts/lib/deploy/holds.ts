@@ -1,12 +1,33 @@
 /** Leaves out of a run what must wait for a recovery, a maintenance or a major upgrade, and says so. */
-import { withholdHaStates } from '../bundle/guests/withhold-guests.ts'
+import { withholdHaStates, backupJobsPath, withholdGuests } from '../bundle/guests/withhold-guests.ts'
 import { holdHaFiles } from '../proxmox/cluster/major-upgrade-hold.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
-import { listIgnoredHaGuests } from '../hosts/state/ignored-ha-guests.ts'
-import { applyGuestHolds } from './guest-holds.ts'
+import {
+  listIgnoredHaGuests,
+  findMaintenance,
+  collectRecoveries,
+  listVmidsInState,
+  unfinishedStates,
+  listHostsDownForMaintenance,
+  listOpenWork,
+} from '../hosts/open-work/list.ts'
 import { reportDeploymentWarningsOnce } from '../engine/report-warnings.ts'
 import type { DeploymentRun } from '../engine/run.ts'
-import { findMaintenance } from '../hosts/state/find-maintenance.ts'
+import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
+import { createRunRefusedError } from '../failure.ts'
+import { listBackups } from '../proxmox/backups.ts'
+import { cacheQueries, type PveQueryRunner } from '../proxmox/pvesh.ts'
+import { readStorageConfig } from '../proxmox/read-files.ts'
+import { isStorageOnRootFileSystem } from '../proxmox/storage-folders.ts'
+import { findBundleFileByPath } from '../hosts/state/bundle-lookup.ts'
+import { applyRecoveriesToFacts } from '../hosts/state/recovering-guests.ts'
+import type { HostInspectionResults } from '../hosts/state/survey.ts'
+import { createQueryRunner } from '../hosts/command-runner.ts'
+import type { Group } from '../../../renderers/renderer.ts'
+import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
+import { abbreviateHostList } from '../hosts/host-selection.ts'
+import type { TargetVsHostsComparison } from './compare-with-hosts.ts'
+import { chooseAction, refuseOpenWork, type ChangingCommand } from '../hosts/open-work/rules.ts'
 
 type Facts = ReadonlyMap<string, HostFacts>
 
@@ -28,4 +49,166 @@ export async function applyHolds(
     ),
   ])
   return { run: target === run.target ? run : { ...run, target }, facts }
+}
+
+type HoldingRun = Pick<
+  DeploymentRun,
+  'target' | 'createEmpty' | 'unrestoredVmids' | 'acceptLoss' | 'session' | 'progress' | 'report'
+>
+
+/**
+ * Keeps guests out of backup jobs, HA and pools while their recovery is unfinished or their backups could do harm, and
+ * notes their VMIDs in the run's progress.
+ */
+async function applyGuestHolds<Run extends HoldingRun>(run: Run, facts: Facts): Promise<Run> {
+  const { target, acceptLoss = [], unrestoredVmids = [] } = run
+  const recreated = listRecreatedVmids(run, facts)
+  const unfinished = [...unrestoredVmids, ...listVmidsInState(facts, unfinishedStates)].filter(
+    (vmid) => !recreated.includes(vmid),
+  )
+  const empty = [...recreated, ...listVmidsInState(facts, ['empty'])]
+  const commands = cacheQueries(createQueryRunner(run.session))
+  const withoutBackups: number[] = []
+  for (const guest of target.guestOrder ?? []) {
+    const { name, vmid } = guest
+    if (unfinished.includes(vmid) && !unrestoredVmids.includes(vmid))
+      reportDeploymentWarningsOnce(run, [
+        `${name} has no backups, HA or pool until "quorate restore ${name}" has finished`,
+      ])
+    if (!empty.includes(vmid) || acceptLoss === 'all' || acceptLoss.includes(`backups@${vmid}`)) continue
+    const risk = await findPruningRisk(commands, run, facts, guest)
+    if (risk === null) continue
+    withoutBackups.push(vmid)
+    reportDeploymentWarningsOnce(run, [
+      `${name} is not backed up, because it was created empty and ${risk}; use another backup storage, or protect the earlier backups that you need and deploy with --accept-loss backups@${vmid}`,
+    ])
+  }
+  run.progress.heldVmids = [...unfinished, ...withoutBackups]
+  if (run.progress.heldVmids.length === 0) return run
+  return { ...run, target: withholdGuests(withholdGuests(target, unfinished), withoutBackups, [backupJobsPath]) }
+}
+
+/** Returns why the guest's backups could prune those of an earlier guest, or null. */
+async function findPruningRisk(
+  commands: PveQueryRunner,
+  { target }: Pick<HoldingRun, 'target'>,
+  facts: Facts,
+  { vmid, node, backup }: OrderedGuest,
+): Promise<string | null> {
+  if (backup === undefined) return null
+  const isOwn = ({ storage }: { readonly storage: string | null }) => storage === backup.storage
+  const [deployed, wanted] = [facts.get(node)?.manifest, target.hosts[node]].map(
+    (bundle) => (bundle && findBundleFileByPath(bundle, '/etc/pve/storage.cfg'))?.entries?.[backup.storage],
+  )
+  if (!facts.has(node) || deployed !== wanted) return `"${backup.storage}" can be read only by the next deployment`
+  const others = [...facts.values()].flatMap(({ host, pve }) => (pve === null || host === node ? [] : [host]))
+  const { backups, storages, unreadable } = await listBackups(commands, [node, ...others])
+  if (backups.some((each) => isOwn(each) && each.vmid === vmid))
+    return `"${backup.storage}" has earlier backups of VMID ${vmid}`
+  const section = (await readStorageConfig(commands, node)).get(backup.storage)
+  if (section === undefined || unreadable.some(isOwn) || !storages.some(isOwn))
+    return `"${backup.storage}" cannot be read`
+  return (await isStorageOnRootFileSystem(commands, node, section)) ? `"${backup.storage}" may not be mounted` : null
+}
+
+/** The guests of --create-empty that no node has. */
+function listRecreatedVmids(
+  { target, createEmpty = [] }: Pick<HoldingRun, 'target' | 'createEmpty'>,
+  facts: Facts,
+): readonly number[] {
+  const exists = (vmid: number) =>
+    [...facts.values()].some(({ guests }) => guests?.some((each) => each.vmid === vmid && each.node !== null))
+  return createEmpty.flatMap((name) => target.guests?.[name]?.vmid ?? []).filter((vmid) => !exists(vmid))
+}
+
+/** Destroying a guest takes it out of its pool and jobs, which is not drift if this run creates it again. */
+export function excuseRecreatedGuests(run: Pick<HoldingRun, 'target' | 'createEmpty'>, facts: Facts): Facts {
+  const recreated = listRecreatedVmids(run, facts)
+  return recreated.length === 0
+    ? facts
+    : new Map([...facts].map(([host, fact]) => [host, applyRecoveriesToFacts(fact, recreated)]))
+}
+
+/** The usual advice for an unreachable guest is to start it. */
+export function refuseUnreachableRestoredGuests(
+  { target }: Pick<HoldingRun, 'target'>,
+  { facts, unreachable }: HostInspectionResults,
+): void {
+  const recoveries = collectRecoveries(facts)
+  const names = (target.guestOrder ?? []).flatMap(({ name, vmid }) => {
+    const recovery = recoveries.get(vmid)
+    return unreachable.has(name) && recovery?.node != null && unfinishedStates.includes(recovery.record.state)
+      ? [name]
+      : []
+  })
+  if (names.length === 0) return
+  throw createRunRefusedError(
+    'guest-incomplete',
+    `the restore of ${names.join(', ')} is not finished`,
+    names.join(', '),
+    `run "quorate restore ${names.join(' ')}" to see what is left, or deploy with --without ${names.join(' ')}`,
+  )
+}
+
+/** The command whose rules for open work the run follows. */
+export function nameCommand({ replacementNode, outerCommand }: DeploymentRun): ChangingCommand {
+  return replacementNode !== undefined || outerCommand === 'replace' ? 'replace' : 'deploy'
+}
+
+/** Notes in the run's progress which hosts it skips, and returns the inspection without them. */
+export function skipHostsInMaintenance(run: DeploymentRun, inspection: HostInspectionResults): HostInspectionResults {
+  const record = findMaintenance(inspection.facts, run.target.hosts)
+  if (record === undefined) return inspection
+  const { node } = record
+  const intent = { command: nameCommand(run), apply: run.apply }
+  const maintenance = listOpenWork(inspection.facts, run.target).filter(({ kind }) => kind === 'maintenance')
+  refuseOpenWork(maintenance, intent)
+  if (!maintenance.some((work) => chooseAction(work, intent) === 'skip')) return inspection
+  const skipped = listHostsDownForMaintenance(record, inspection.facts, run.target)
+  run.progress.maintenance = { node, skipped, isDeclaredLost: run.without.includes(node) }
+  reportDeploymentWarningsOnce(run, [
+    `${node} is in maintenance, so this run skips ${abbreviateHostList(skipped)}; deploy again after "quorate maintenance end ${node} --apply"`,
+  ])
+  const omit = <Value>(map: ReadonlyMap<string, Value>) => new Map([...map].filter(([host]) => !skipped.includes(host)))
+  const { facts, unreachable, reachableErrors } = inspection
+  return { facts: omit(facts), unreachable: omit(unreachable), reachableErrors: omit(reachableErrors) }
+}
+
+/** Throws a FailureError (exit 5) if a maintenance has started since the first inspection, before the lease was taken. */
+export function refuseNewMaintenance({ target, progress }: DeploymentRun, { facts }: HostInspectionResults): void {
+  const node = findMaintenance(facts, target.hosts)?.node
+  if (node === undefined || node === progress.maintenance?.node || !facts.has(node)) return
+  throw createRunRefusedError('node-in-maintenance', `${node} has just gone into maintenance`, node, 'deploy again', 5)
+}
+
+/** The node would come back with settings that the others no longer accept, and could not be reached to correct them. */
+export function refuseClusterChangesInMaintenance(
+  { progress: { maintenance }, renderers }: Pick<DeploymentRun, 'progress' | 'renderers'>,
+  { before, target, assessment, membershipPlan }: TargetVsHostsComparison,
+): void {
+  if (maintenance === undefined || maintenance.isDeclaredLost) return
+  const { node } = maintenance
+  const groups = [before, target].flatMap(listRenderedAvailabilityGroups).filter((group) => isVpnOfNode(group, node))
+  const services = new Set([
+    ...groups.map(({ id }) => id.split('.')[0]),
+    ...renderers.filter((renderer) => renderer.cluster !== undefined).map(({ service }) => service),
+  ])
+  const changed = new Set([
+    ...assessment.changes.map(({ service }) => service).filter((service) => services.has(service)),
+    ...(membershipPlan === null ? [] : [membershipPlan.service]),
+  ])
+  if (changed.size === 0) return
+  throw createRunRefusedError(
+    'node-in-maintenance',
+    `${[...changed].join(', ')} cannot be changed while ${node} is in maintenance, because ${node} might not be able to rejoin`,
+    node,
+    `run "quorate maintenance end ${node} --apply" first, or undo that change; if ${node} will not come back, add --without ${node}`,
+  )
+}
+
+/** A VPN provides a network on top of another one. */
+function isVpnOfNode({ members }: Group, node: string): boolean {
+  return members.some(
+    ({ host, needs, provides }) => host === node && needs.length > 0 && provides.some((id) => id.startsWith('net:')),
+  )
 }

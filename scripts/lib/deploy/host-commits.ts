@@ -4,7 +4,7 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
-import { findLastFailedDeployment } from '../engine/after-failure/failed-files.ts'
+import { findLastFailedDeployment } from '../hosts/open-work/list.ts'
 
 /** The last commit that was completely deployed to the host, or that passed over it while it was stopped. */
 export function readLastCommit({ deployed, missed }: Pick<HostFacts, 'deployed' | 'missed'>): string | null {

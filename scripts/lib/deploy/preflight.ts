@@ -1,6 +1,6 @@
 /**
  * Every check that can refuse a run before its first step, in running order. The checks are grouped into stages by the
- * information that they need. `upkeep`, `restore-test`, `replace` and `release` run the ownership checks too.
+ * information that they need. The other commands that reach hosts run the ownership checks too.
  */
 import { mapConcurrently } from '../map-concurrently.ts'
 import { uncollectedChecks, type Checks } from '../hosts/operations/checks.ts'
@@ -21,7 +21,7 @@ import { refuseLoginsThatSshdWouldReject } from '../engine/step/sshd-prerequisit
 import { refuseUnreachableNewSshEndpoints, refuseEndpointsWithoutPinnedKeys } from '../engine/step/verify-ssh-access.ts'
 import { refuseStepsThatCephCannotSpare } from '../engine/ceph-gate.ts'
 import type { TargetVsHostsComparison } from './compare-with-hosts.ts'
-import { refuseClusterChangesInMaintenance } from './maintenance.ts'
+import { refuseClusterChangesInMaintenance } from './holds.ts'
 import type { RolloutPlannerInput } from '../engine/plan-or-refuse.ts'
 import { refusePveAccountConflicts } from './refusals/refuse-account-conflicts.ts'
 import { refuseFirewallBlockingLabTraffic } from './refusals/refuse-blocked-traffic.ts'
@@ -31,7 +31,6 @@ import { refuseUnsafePassthrough } from './refusals/refuse-unsafe-passthrough.ts
 import { refuseRepeatedFailure } from './refusals/refuse-repeated-failure.ts'
 import { refuseStaleGitCheckout } from './refusals/refuse-stale-checkout.ts'
 import { refuseDiskProblems } from './refusals/refuse-disk-problems.ts'
-import { refuseDuringShutdown } from './refusals/refuse-during-shutdown.ts'
 import { refuseGuestHardwareConflict } from './refusals/refuse-hardware-conflict.ts'
 import { refuseGuestStorageMismatch } from './refusals/refuse-storage-mismatch.ts'
 import { refuseUnacceptedOutageRisks } from './refusals/refuse-risks.ts'
@@ -51,6 +50,8 @@ import { refuseMissingGuestBridges } from './refusals/refuse-missing-bridges.ts'
 import { checkGuestPaths } from './refusals/refuse-missing-paths.ts'
 import { refuseLockstepWithoutStoppedGuests } from '../engine/stopped-guests.ts'
 import { reportDeploymentWarningsOnce } from '../engine/report-warnings.ts'
+import { listOpenWork } from '../hosts/open-work/list.ts'
+import { refuseOpenWork, type ChangingCommand } from '../hosts/open-work/rules.ts'
 
 export type HostOwnershipCheckRequest = Pick<
   DeployRequest,
@@ -64,8 +65,8 @@ interface PreflightContexts {
     readonly facts: ReadonlyMap<string, HostFacts>
     /** What to do about a clone that is behind the hosts. Defaults to the advice for `deploy`. */
     readonly pullAdvice?: string
-    /** Set by the commands that continue or undo a shutdown of the lab. */
-    readonly allowsShutdown?: boolean | undefined
+    /** Null if the command only reads. */
+    readonly command: ChangingCommand | null
   }
   readonly membership: { readonly run: DeploymentRun; readonly facts: ReadonlyMap<string, HostFacts> }
   readonly options: { readonly run: DeploymentRun; readonly membershipPlan: ClusterMembershipPlan | null }
@@ -91,8 +92,8 @@ const preflightChecks: PreflightChecks = {
     hostsBelongToThisLab({ request, facts }) {
       rebuildDeployedStateFromManifests(request.target.lab, facts.values())
     },
-    labIsNotShuttingDown({ request, facts, allowsShutdown }) {
-      if (request.apply && allowsShutdown !== true) refuseDuringShutdown(facts)
+    noOpenWorkComesFirst({ request: { target, apply }, facts, command }) {
+      if (command !== null) refuseOpenWork(listOpenWork(facts, target), { command, apply })
     },
     async cloneIsNotBehindHosts({ request, facts, pullAdvice }) {
       await refuseStaleGitCheckout(facts, request, pullAdvice)

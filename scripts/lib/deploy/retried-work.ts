@@ -5,7 +5,8 @@ import { groupByKey } from '../rollout/group-by-key.ts'
 import { isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
 import { planQuorumDeviceSetup } from '../proxmox/cluster/quorum-device/plan-setup.ts'
 import type { DeployRequest } from '../engine/request.ts'
-import { findLastFailedDeployment, findRepeatedChanges } from '../engine/after-failure/failed-files.ts'
+import { findLastFailedDeployment } from '../hosts/open-work/list.ts'
+import { findRepeatedChanges } from '../engine/after-failure/failed-files.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
 
 type Facts = ReadonlyMap<string, HostFacts>

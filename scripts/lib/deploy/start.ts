@@ -29,8 +29,12 @@ import {
   inspectHostsConcurrently,
 } from '../hosts/state/survey.ts'
 import { addUncreatedGuestsToHostSurvey } from '../proxmox/guests/missing-guests.ts'
-import { excuseRecreatedGuests, refuseUnreachableRestoredGuests } from './guest-holds.ts'
-import { refuseNewMaintenance, skipHostsInMaintenance } from './maintenance.ts'
+import {
+  excuseRecreatedGuests,
+  refuseUnreachableRestoredGuests,
+  refuseNewMaintenance,
+  skipHostsInMaintenance,
+} from './holds.ts'
 import { skipStoppedGuests } from '../engine/stopped-guests.ts'
 import { listGuestsWithRecordedFiles } from '../hosts/state/guest-files.ts'
 import { inspectLabHosts } from '../hosts/state/inspect-lab.ts'

@@ -20,13 +20,14 @@ import { openMultiHostSshSession, type Session } from '../hosts/session.ts'
 import { findStuckRollbackProblem } from '../hosts/state/stuck-rollback.ts'
 import { inspectHostsConcurrently } from '../hosts/state/survey.ts'
 import { adviseToStart, findStoppedGuests, type InspectionWithStoppedGuests } from '../proxmox/guests/stopped-guests.ts'
-import { refuseDuringMaintenance } from './upkeep/refuse-maintenance.ts'
 import { wallClock } from '../wall-clock.ts'
 import { previewHostStateRemoval, removeQuorateStateFromHost } from '../hosts/client/host-state.ts'
 import { refuseOtherGuestNames } from '../bundle/unknown-hosts.ts'
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
 import { describeKilledRunLeftovers } from '../hosts/state/killed-run-leftovers.ts'
+import { listOpenWork } from '../hosts/open-work/list.ts'
+import { refuseOpenWork } from '../hosts/open-work/rules.ts'
 
 export interface UnmanageHostsRequest
   extends Pick<HostOwnershipCheckRequest, 'isInHistory'>, Pick<StopConditions, 'interruption'> {
@@ -120,10 +121,13 @@ async function planRelease(
   const ownership = { ...request, target: rendering, report: () => {} }
   await refuseIfPreflightCheckFails('ownership', {
     request: ownership,
+    command: 'release',
     facts: new Map(notInHistory.map(({ host, fact }) => [host, fact])),
     pullAdvice: 'run "git pull" and try again',
   })
-  for (const fact of released) refuseLossOfRecords(fact, facts, rendering)
+  const openWork = listOpenWork(facts, rendering).filter(({ kind }) => kind !== 'shutdown')
+  refuseOpenWork(openWork, { command: 'release', apply: request.apply, hosts })
+  for (const fact of released) refuseUnfinishedCreation(fact, rendering)
   const statelessNodes = nodes.filter((node) => facts.get(node)?.fence === 0)
   const preview = async (host: string) => {
     // This run's own lease does not count as state.
@@ -234,23 +238,13 @@ function refuseUnfinished(facts: readonly HostFacts[]): void {
   )
 }
 
-/** The host script refuses an unfinished update itself. The records in /etc/pve survive a release. */
-function refuseLossOfRecords(fact: HostFacts, facts: ReadonlyMap<string, HostFacts>, rendering: LabRendering): void {
-  const { host, guests = [] } = fact
-  // The other nodes' copies are the only record while the node is off.
-  if (fact.maintenance !== undefined) refuseDuringMaintenance(facts, rendering)
-  const unfinishedGuest = rendering.guestOrder?.find(({ vmid }) =>
+function refuseUnfinishedCreation({ host, guests = [] }: HostFacts, { guestOrder }: LabRendering): void {
+  const guest = guestOrder?.find(({ vmid }) =>
     guests.some((each) => each.vmid === vmid && each.node === host && each.recordedState === 'making'),
   )
-  const records = [
-    [fact.hasUpkeepNoout, 'the OSDs on which an update has set noout', 'upkeep'],
-    [fact.hasStoppedGuests, 'the guests that were shut down for the restart of a storage server', 'deploy'],
-    [unfinishedGuest !== undefined, `the unfinished creation of ${unfinishedGuest?.name}`, 'deploy'],
-  ] as const
-  const [, subject, command] = records.find(([exists]) => exists === true) ?? []
-  if (command === undefined) return
-  const next = `run "quorate ${command} --apply" to finish that work, then run again`
-  throw createRunRefusedError('step-pending', `${host} has the only record of ${subject}`, host, next)
+  if (guest === undefined) return
+  const what = `${host} has the only record of the unfinished creation of ${guest.name}`
+  throw createRunRefusedError('step-pending', what, host, 'run "quorate deploy --apply" first')
 }
 
 function unfinishedStepError(what: string, where: string, isStuck = false): FailureError {

@@ -116,7 +116,12 @@ async function inspectReplacement(
   request: NodeReplacementRequest,
 ) {
   const { target, apply, isOldServerOff } = request
-  await refuseIfPreflightCheckFails('ownership', { request, facts, pullAdvice: 'run "git pull" and try again' })
+  await refuseIfPreflightCheckFails('ownership', {
+    request,
+    facts,
+    command: 'replace',
+    pullAdvice: 'run "git pull" and try again',
+  })
   const nodes = [...facts.values()].filter(({ pve }) => pve !== null).map(({ host }) => host)
   const texts = await Promise.all(
     nodes.map(async (host) => [host, await readPmxcfsMembersFile(session, host)] as const),

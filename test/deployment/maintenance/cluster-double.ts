@@ -4,7 +4,7 @@ import type { MaintenanceRequest } from '../../../scripts/lib/procedures/mainten
 import { runMaintenance, type MaintenanceAction } from '../../../scripts/lib/procedures/maintenance/run-maintenance.ts'
 import { addLiveStorageUsers } from '../../../scripts/lib/proxmox/storage-users.ts'
 import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
-import { parseMaintenanceRecord } from '../../../scripts/lib/hosts/state/maintenance-record.ts'
+import { parseMaintenanceRecord } from '../../../scripts/lib/hosts/open-work/records.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import type { RollingUpdateRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
 import { runRollingHostUpdate } from '../../../scripts/lib/procedures/upkeep/rolling-update.ts'

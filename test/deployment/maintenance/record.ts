@@ -1,4 +1,4 @@
-import type { MaintenanceRecord } from '../../../scripts/lib/hosts/state/maintenance-record.ts'
+import { type MaintenanceRecord } from '../../../scripts/lib/hosts/open-work/records.ts'
 
 export const maintenanceRecord: MaintenanceRecord = {
   node: 'pve1',

@@ -29,7 +29,16 @@ function runTest({ commands }: FakeProxmoxCluster, more: Partial<RestoreTestRequ
   const parts = [{ ...bundle.parts[0]!, probe: [{ title: 'it serves', run: [program], exit: [0], withinSeconds: 1 }] }]
   const target = { ...rendering, hosts: { ...rendering.hosts, dns1: { ...bundle, parts } } }
   return runRestoreTest(
-    { commands, clock: instantClock(300_000), target, apply: true, token: 'a1', reportProgress: () => {}, ...more },
+    {
+      commands,
+      clock: instantClock(300_000),
+      target,
+      apply: true,
+      token: 'a1',
+      openWork: [],
+      reportProgress: () => {},
+      ...more,
+    },
     lab.hosts['dns1']!,
   )
 }
@@ -71,7 +80,14 @@ testWithFakeCluster('a guest with "os: other" is only started, and no command is
       const result = await cluster.commands.query(host, args)
       return { ...result, stdout: result.stdout.replaceAll('"running"', `"${status}"`) }
     }
-    const request = { clock: instantClock(300_000), target: rendering, apply: true, token: 'a1', reportProgress() {} }
+    const request = {
+      clock: instantClock(300_000),
+      target: rendering,
+      apply: true,
+      token: 'a1',
+      openWork: [],
+      reportProgress() {},
+    }
     const host = { ...dns1, guest: { ...dns1.guest!, os: 'other' as const } }
     return runRestoreTest({ ...request, commands: { ...cluster.commands, query } }, host)
   }

@@ -127,6 +127,7 @@ async function whyNotRestored(answers: Readonly<Record<string, unknown>>) {
     target: rendering,
     apply: true,
     token: 'token',
+    openWork: [],
     reportProgress() {},
   }
   return (await runRestoreTest(request, lab.hosts['dns1']!)).failure

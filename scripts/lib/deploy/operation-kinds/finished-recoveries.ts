@@ -2,7 +2,7 @@
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { writeRecoveryRecords } from '../../hosts/client/recovery.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
-import { collectRecoveries } from '../../hosts/state/recovery-records.ts'
+import { collectRecoveries } from '../../hosts/open-work/list.ts'
 
 export const finishedRecoveries: OperationKind = {
   plan({ run: { target, only, without, progress }, facts }) {

@@ -19,7 +19,7 @@ import type { GuestCreationQueries } from '../../proxmox/guests/creation-queries
 import { prepareEmptyGuest } from '../../proxmox/guests/empty-guest.ts'
 import { formatGuestLabel } from '../../proxmox/guests/missing-guests.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import { collectRecoveries } from '../../hosts/state/recovery-records.ts'
+import { collectRecoveries } from '../../hosts/open-work/list.ts'
 import type { DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
 import { hasConfirmedStepOnHost } from '../outcome.ts'
 import type { LockedDeploymentRun } from '../../engine/run.ts'

@@ -30,7 +30,7 @@ import { formatBackupRetention } from '../../proxmox/cluster/config/retention.ts
 import { adviseOnLostGuests } from '../../proxmox/guests/recovery-advice.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
 import { isStorageOnRootFileSystem } from '../../proxmox/storage-folders.ts'
-import { listVmidsInState } from '../../hosts/state/recovery-records.ts'
+import { listVmidsInState } from '../../hosts/open-work/list.ts'
 import type { PlannedPveConfigChange } from '../config-changes.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { DeploymentRun } from '../../engine/run.ts'

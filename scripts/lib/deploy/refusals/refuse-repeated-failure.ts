@@ -9,12 +9,8 @@ import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { createRunRefusedError } from '../../failure.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import {
-  abbreviateFileList,
-  findLastFailedDeployment,
-  findRepeatedChanges,
-  nameFile,
-} from '../../engine/after-failure/failed-files.ts'
+import { abbreviateFileList, findRepeatedChanges, nameFile } from '../../engine/after-failure/failed-files.ts'
+import { findLastFailedDeployment } from '../../hosts/open-work/list.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 

@@ -1,24 +1,14 @@
 /** Records a deployment's failed steps on their hosts, so that a later run from any machine does not repeat them. */
 import { canonicalJson } from '../../bundle/canonical.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
-import type { Sha256 } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
 import { storeFailedRunOnHost } from '../../hosts/client/host-state.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOutcome } from '../outcome.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import type { RolloutStepResult } from '../step/step-result.ts'
 import type { DeploymentRun } from '../run.ts'
-
-export interface FailedDeploymentRecord {
-  /** The commit that was being deployed. */
-  readonly commit: string
-  /** The run's fencing number. Anything that a later run deployed has a higher number. */
-  readonly fence: number
-  /** For each failure, the intended renderHash by "host:path", or null for a file that was to be removed. */
-  readonly steps: readonly Readonly<Record<string, Sha256 | null>>[]
-}
+import { type FailedDeploymentRecord } from '../../hosts/open-work/records.ts'
 
 /**
  * Stores the failed steps, and adds their files to the outcome. Stores nothing outside a repository, if the run started
@@ -87,30 +77,6 @@ type FailedStepResult = Exclude<RolloutStepResult, { readonly kind: 'confirmed' 
 /** A step that did not start for another reason, such as an unhealthy group, did not fail because of its files. */
 function isCausedByFiles(result: RolloutStepResult | undefined): result is FailedStepResult {
   return result?.kind === 'undone' || (result?.kind === 'not-started' && result.exit === 3)
-}
-
-/** The record of the last failed run. Returns null if there is none, or if anything has been deployed since. */
-export function findLastFailedDeployment(facts: readonly HostFacts[]): FailedDeploymentRecord | null {
-  const all = facts.flatMap(({ failedRunRecord }) =>
-    failedRunRecord === undefined ? [] : (parseFailedRun(failedRunRecord) ?? []),
-  )
-  const last = all.toSorted((a, b) => b.fence - a.fence)[0]
-  const fences = facts.flatMap(({ generations }) =>
-    generations.map(({ name }) => Number(name.slice(0, name.indexOf('-')))),
-  )
-  return last !== undefined && fences.every((fence) => fence <= last.fence) ? last : null
-}
-
-/** Returns null for a record that is not in this version's format. */
-function parseFailedRun(json: string): FailedDeploymentRecord | null {
-  try {
-    const { commit, fence, steps } = JSON.parse(json) as Partial<FailedDeploymentRecord>
-    const isValid = Array.isArray(steps) && steps.length > 0 && steps.every((files) => Object.keys(files).length > 0)
-    const isCommit = typeof commit === 'string' && /^[0-9a-f]{40,64}$/.test(commit)
-    return isCommit && typeof fence === 'number' && isValid ? { commit, fence, steps } : null
-  } catch {
-    return null
-  }
 }
 
 /** Shortens a long list, for example to "n1:/etc/a, n2:/etc/a and 4 more". */

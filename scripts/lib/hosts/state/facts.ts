@@ -9,9 +9,8 @@ import type { UnitGraph } from './boot-units/unit-graph.ts'
 import type { StartedRelocation } from '../client/proxmox-guests.ts'
 import type { GuestCreationStatus } from './guest-facts.ts'
 import type { HealthCheckStatus } from './health-findings.ts'
-import type { MaintenanceRecord } from './maintenance-record.ts'
+import type { MaintenanceRecord, GuestRecovery, RecordedGuests } from '../open-work/records.ts'
 import type { PveNodeClusterFacts } from './pve-facts.ts'
-import type { RecoveryRecord } from '../client/recovery.ts'
 
 export interface HostFacts {
   readonly host: string
@@ -70,10 +69,10 @@ export interface HostFacts {
   readonly isBusy?: boolean
   /** An update was started on the host and is not finished. */
   readonly isUpkeepOpen?: true
-  /** The VMIDs that HA may ignore until this host's update is finished, or its stopped guests are started. */
-  readonly ignoredHaGuests?: readonly number[]
-  /** An update has set noout on OSDs, and has not removed the flag. */
-  readonly hasUpkeepNoout?: true
+  /** The guests in the records behind `isUpkeepOpen` and `hasStoppedGuests`. */
+  readonly recordedGuests?: Readonly<Partial<Record<'update' | 'stopped-guests', RecordedGuests>>>
+  /** The OSDs on which an update has set noout, and has not removed the flag. Absent if there are none. */
+  readonly upkeepNoout?: readonly string[]
   /** A shutdown of the lab has begun since the node booted, and has not been undone. */
   readonly isShuttingDown?: true
   /** This host's copy of the record of a node's maintenance. `findMaintenance` says whether it counts. */
@@ -120,13 +119,6 @@ export interface HostFacts {
    * it.
    */
   readonly isUncreated?: true
-}
-
-export interface GuestRecovery {
-  readonly vmid: number
-  /** The node that has a guest with this VMID, or null. */
-  readonly node: string | null
-  readonly record: RecoveryRecord
 }
 
 export interface LocalCephFacts {

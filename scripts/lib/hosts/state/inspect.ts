@@ -13,9 +13,8 @@ import type { Session } from '../session.ts'
 import type { DeployedCommitRecord, HostFacts, HostConfigGeneration, InspectedPathState } from './facts.ts'
 import { toGuestCreationStatus } from './guest-facts.ts'
 import { parseHostKeyPairRecords } from './key-pairs.ts'
-import { readIgnoredHaGuests, parseMaintenanceRecord } from './maintenance-record.ts'
+import { parseMaintenanceRecord, toGuestRecovery, parseRecordedGuests } from '../open-work/records.ts'
 import { toPveNodeClusterFacts } from './pve-facts.ts'
-import { toGuestRecovery } from './recovery-records.ts'
 import { parseHostManifest, parseHostStateJsonFile } from './state-files.ts'
 import { parseHealthCheck } from './health-findings.ts'
 import { describeHostProblems } from './host-problems.ts'
@@ -89,9 +88,14 @@ export async function inspectHost(
 
 function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
   const { failed, rearm, unavailable, held, guest, 'other-repository': repositoryFiles } = status
-  const ignoredHaGuests = readIgnoredHaGuests(status)
+  const { 'upkeep-open': note, 'stopped-guests': stopped } = status
+  const upkeepNoout = status['upkeep-noout']?.osds.match(/osd\.\S*/g)
+  const recordedGuests = {
+    ...(note !== undefined && { update: parseRecordedGuests('update', note.json ?? '') }),
+    ...(stopped !== undefined && { 'stopped-guests': parseRecordedGuests('stopped-guests', stopped.json ?? '') }),
+  }
   return {
-    ...(ignoredHaGuests.length > 0 && { ignoredHaGuests }),
+    ...((note ?? stopped) !== undefined && { recordedGuests }),
     ...(failed !== undefined && { failedRunRecord: failed.json }),
     ...(status.created.length > 0 && { createdFiles: status.created.map(({ path }) => path) }),
     ...(rearm !== undefined && { rearm }),
@@ -107,8 +111,8 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
       },
     }),
     ...(status['next-boot'].length > 0 && { nextBoot: status['next-boot'].map(({ subject }) => subject).toSorted() }),
-    ...(status['upkeep-open'] !== undefined && { isUpkeepOpen: true }),
-    ...(status['upkeep-noout']?.osds.includes('osd.') === true && { hasUpkeepNoout: true }),
+    ...(note !== undefined && { isUpkeepOpen: true }),
+    ...(upkeepNoout != null && { upkeepNoout }),
     ...(status['shutting-down'] !== undefined && { isShuttingDown: true }),
     ...(status['half-installed'] !== undefined && { halfInstalled: true }),
     ...(status['install-failed'] !== undefined && { hasFailedInstallation: true }),
@@ -122,7 +126,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
       },
     }),
     ...(guest.length > 0 && { guests: guest.map(toGuestCreationStatus) }),
-    ...(status['stopped-guests'] !== undefined && { hasStoppedGuests: true }),
+    ...(stopped !== undefined && { hasStoppedGuests: true }),
     ...(status['guest-files'].length > 0 && { guestFiles: status['guest-files'].map(parseGuestFilesHeader) }),
     ...(status.recovery.length > 0 && { recoveries: status.recovery.map(toGuestRecovery) }),
     ...(status.relocation.length > 0 && {

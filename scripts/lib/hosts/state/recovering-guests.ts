@@ -6,7 +6,7 @@ import { filesThatNameGuests, removeGuestsFromEntries } from '../../bundle/guest
 import type { ManagedFileMetadata } from '../../bundle/rendering.ts'
 import { findBundleFileByPath, mapBundleFiles } from './bundle-lookup.ts'
 import type { HostFacts } from './facts.ts'
-import { listVmidsInState, unfinishedStates } from './recovery-records.ts'
+import { listVmidsInState, unfinishedStates } from '../open-work/list.ts'
 import { sha256Hex } from './shared-entries.ts'
 import { selectSharedConfigFileFormat } from '../../bundle/entries/select-format.ts'
 

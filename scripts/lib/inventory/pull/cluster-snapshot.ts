@@ -6,7 +6,7 @@ import { wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/gues
 import { normalizePendingGuestConfig } from '../../../../renderers/shared/guests/view.ts'
 import { restoreTestTagPrefix } from '../../procedures/restore-test/test-guest.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
-import { listVmidsInState, unfinishedStates } from '../../hosts/state/recovery-records.ts'
+import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
 import { indexCoManagedFiles } from '../../hosts/state/setting-drift.ts'
 import type { CoManagedFileManifest } from '../../hosts/state/shared-entries.ts'
 import { filterImportFactsByKind, type ImportFactOfKind } from '../filter-facts.ts'

@@ -1,7 +1,7 @@
 /** The operations of a maintenance that do not concern single guests. Each is idempotent. */
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
 import { requireCommandSuccess } from '../../hosts/command-runner.ts'
-import { maintenanceRecordPath, type MaintenanceRecord } from '../../hosts/state/maintenance-record.ts'
+import { maintenanceRecordPath, type MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { readCephFromMember } from '../upkeep/ceph-waits.ts'
 import type { GuestOperation } from '../upkeep/guest-operations.ts'
 import { runUpdateScriptActionOnHost } from '../upkeep/host-status.ts'

@@ -3,7 +3,7 @@ import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/gu
 import { formatHaResourceId } from '../../proxmox/ha-states.ts'
 import { cacheQueries } from '../../proxmox/pvesh.ts'
 import { querySpareMemoryBytes, rankNodesBySpareMemory } from '../../proxmox/spare-memory.ts'
-import type { MaintenanceRecord } from '../../hosts/state/maintenance-record.ts'
+import { type MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { listGuestsToDrain, listMigrationCandidates, mergeDrainedGuests } from '../upkeep/drain-node.ts'
 import { findMigrationTarget, listHaTargetsByGuest } from '../upkeep/migration-targets.ts'
 import { refuseLackOfMemory } from './refusals.ts'

@@ -8,7 +8,7 @@ import type { Checks } from '../../hosts/operations/checks.ts'
 import type { Dependant } from '../../proxmox/guests/dependants.ts'
 import { isPaused, isStopped } from '../../proxmox/guest-power.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
-import type { MaintenanceRecord } from '../../hosts/state/maintenance-record.ts'
+import { type MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import {
   findCephObstaclesToUpdate,
   isCephMember,
@@ -31,9 +31,11 @@ import {
 } from './node-operations.ts'
 import { emptyGuestPlacement, nameGuest, placeGuests, type GuestPlacement } from './place-guests.ts'
 import type { MaintenancePlan } from './plan.ts'
-import { refuseDisarmedHa, refuseOwnInterruption, refuseUnfinishedUpdate } from './refusals.ts'
+import { refuseDisarmedHa, refuseOwnInterruption } from './refusals.ts'
 import type { MaintenanceRequest } from './request.ts'
 import { listRouterUnits, waitForRouterHandover } from './routers.ts'
+import { listOpenWork } from '../../hosts/open-work/list.ts'
+import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
 
 const defaultHoldHours = 24
 
@@ -49,7 +51,8 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
   const own = facts.get(node)?.maintenance
   const earlier = own?.node === node ? own : undefined
   const runsProxmox = hostRunsProxmox(request, node)
-  await checks.attempt(() => refuseUnfinishedUpdate(request))
+  const intent = { command: 'maintenance start', apply: request.apply, hosts: [node] } as const
+  await checks.attempt(() => refuseOpenWork(listOpenWork(facts, request.target), intent))
   await checks.attempt(() => refuseDisarmedHa(node, facts.get(node)?.ha))
   const placed = runsProxmox ? await checks.attempt(() => placeGuests(request, earlier)) : emptyGuestPlacement
   const guestNodes = await queryCurrentNodeOfEachGuest(request)

@@ -1,5 +1,5 @@
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import type { MaintenanceRecord } from '../../hosts/state/maintenance-record.ts'
+import { type MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import type { GuestOperation } from '../upkeep/guest-operations.ts'
 
 export interface MaintenancePlan {

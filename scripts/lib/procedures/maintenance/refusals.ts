@@ -6,13 +6,6 @@ import type { HostFacts } from '../../hosts/state/facts.ts'
 import { describeOlderTarget } from '../upkeep/node-releases.ts'
 import type { MaintenanceRequest } from './request.ts'
 
-export function refuseUnfinishedUpdate({ facts }: MaintenanceRequest): void {
-  const host = [...facts.values()].find(({ isUpkeepOpen }) => isUpkeepOpen === true)?.host
-  if (host === undefined) return
-  const next = 'run "quorate upkeep --apply" to finish it, then run again'
-  throw createRunRefusedError('maintenance-blocked', `the update of ${host} is unfinished`, host, next)
-}
-
 /** A disarmed HA ignores the request for maintenance mode, and moves no guest (pve-ha-manager 5.2.0, Manager.pm). */
 export function refuseDisarmedHa(node: string, state: HostFacts['ha'] | undefined): void {
   if (state === 'unknown')

@@ -14,17 +14,17 @@ import { createOperationRunner, type OperationRunner } from '../../hosts/operati
 import type { OperationOutcome } from '../../engine/outcome.ts'
 import { toOperationOutcome } from '../../deploy/operations-outcome.ts'
 import { refuseIfStopped } from '../../hosts/stop.ts'
-import type { MaintenanceRecord } from '../../hosts/state/maintenance-record.ts'
+import { type MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { runGuestOperations } from '../upkeep/guest-operations.ts'
 import { planLeftDependantStart } from '../upkeep/migrate-drained-guest.ts'
-import { refuseDuringMaintenance } from '../upkeep/refuse-maintenance.ts'
 import { queryCurrentNodeOfEachGuest } from '../upkeep/survey-updates.ts'
 import { nameGuest } from './place-guests.ts'
 import { planMaintenanceEnd } from './plan-end.ts'
 import { planMaintenanceStart } from './plan-start.ts'
 import type { MaintenancePlan } from './plan.ts'
 import type { MaintenanceRequest } from './request.ts'
-import { findMaintenance } from '../../hosts/state/find-maintenance.ts'
+import { findMaintenance, listOpenWork } from '../../hosts/open-work/list.ts'
+import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
 
 export type MaintenanceAction = 'start' | 'end'
 
@@ -65,7 +65,9 @@ export async function runMaintenance(
   const locateGuests = async () =>
     action === 'start' ? await queryCurrentNodeOfEachGuest({ ...request, without: unreachable }) : {}
   try {
-    if (action === 'start' && before === undefined) refuseDuringMaintenance(facts, target)
+    // A plan would make no sense beside another maintenance.
+    const maintenance = listOpenWork(facts, target).filter(({ kind }) => kind === 'maintenance')
+    refuseOpenWork(maintenance, { command: `maintenance ${action}`, apply, hosts: [node] })
     refuseUnreachableNode(request, action, before)
     const dependantStarts = before !== undefined && facts.has(node) ? await planLeftDependantStart(request, node) : []
     if (apply) await runGuestOperations(request, dependantStarts, runner)

@@ -6,7 +6,7 @@ import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { inspectHaState } from '../../hosts/state/inspect.ts'
 import { bootTimeoutSeconds } from '../upkeep/health-gates.ts'
-import { findMaintenance } from '../../hosts/state/find-maintenance.ts'
+import { findMaintenance } from '../../hosts/open-work/list.ts'
 
 /** Gives a node in maintenance the time to boot. Does not fail, because the run that follows refuses with the reason. */
 export async function waitUntilNodeAnswers(

@@ -6,6 +6,7 @@ import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import type { Operation } from '../../hosts/operations/operation.ts'
 import { isShuttingDown, isStartingUp, requestOnNode, type NodePowerPlan } from './node-program.ts'
 import { findCommonRefusals, listNodesWhere, type PowerSurvey } from './survey-nodes.ts'
+import { chooseAction } from '../../hosts/open-work/rules.ts'
 
 export interface PowerPlan {
   readonly operations: readonly Operation<HostCommandRunner>[]
@@ -61,7 +62,8 @@ export function planStartup(survey: PowerSurvey): PowerPlan {
 function findNodeHeldByMaintenance(survey: PowerSurvey): string | undefined {
   const hasGuestsLeft = ({ phase, problems }: NodePowerPlan) =>
     phase === null && Object.keys(problems).some((key) => key.startsWith('guest '))
-  return listNodesWhere(survey, hasGuestsLeft).find((node) => node === survey.nodeInMaintenance)
+  const skipped = survey.openWork.filter((work) => chooseAction(work, { command: 'startup', apply: true }) === 'skip')
+  return listNodesWhere(survey, hasGuestsLeft).find((node) => skipped.some(({ hosts }) => hosts.includes(node)))
 }
 
 function createRequest(node: string, action: 'shutdown' | 'startup', nodes: readonly string[]) {

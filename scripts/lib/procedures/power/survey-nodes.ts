@@ -3,15 +3,14 @@ import type { Lab } from '../../../../renderers/renderer.ts'
 import { createRunRefusedError, type FailureError } from '../../failure.ts'
 import type { Session } from '../../hosts/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
-import { findMaintenance } from '../../hosts/state/find-maintenance.ts'
+import type { OpenWork } from '../../hosts/open-work/list.ts'
 import { queryPowerPlan, type NodePowerPlan, type NodeWithoutReport } from './node-program.ts'
 
 export interface PowerSurvey {
   readonly lab: Lab
   /** The nodes that the user has named as off. */
   readonly without: readonly string[]
-  readonly nodeInMaintenance: string | undefined
+  readonly openWork: readonly OpenWork[]
   readonly plans: ReadonlyMap<string, NodePowerPlan>
   readonly nodesWithoutReport: ReadonlyMap<string, NodeWithoutReport>
 }
@@ -20,7 +19,7 @@ export async function surveyNodePower(
   session: Session,
   lab: Lab,
   without: readonly string[],
-  facts: ReadonlyMap<string, HostFacts>,
+  openWork: readonly OpenWork[],
 ): Promise<PowerSurvey> {
   const nodes = Object.values(lab.hosts).flatMap(({ name, kind }) =>
     kind === 'node' && !without.includes(name) ? [name] : [],
@@ -33,7 +32,7 @@ export async function surveyNodePower(
   for (const [node, report] of reports)
     if ('cause' in report) nodesWithoutReport.set(node, report)
     else plans.set(node, report)
-  return { lab, without, nodeInMaintenance: findMaintenance(facts, lab.hosts)?.node, plans, nodesWithoutReport }
+  return { lab, without, openWork, plans, nodesWithoutReport }
 }
 
 export function listNodesWhere({ plans }: PowerSurvey, matches: (plan: NodePowerPlan) => boolean): readonly string[] {

@@ -5,7 +5,7 @@ import { FailureError, type Failure } from '../../failure.ts'
 import { kindOf } from '../../proxmox/guest-kinds.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import type { DeploymentLockContext } from '../../hosts/lease/with-lock.ts'
-import { refuseStartInMaintenance } from '../../hosts/state/find-maintenance.ts'
+import type { OpenWork } from '../../hosts/open-work/list.ts'
 import {
   restoreTestTagPrefix,
   destroyRestoreTestGuest,
@@ -15,13 +15,14 @@ import {
 import { findRestorableBackup, type RestoreTestSearch } from './find-backup.ts'
 import { probeRestoredGuest } from './probe-test-guest.ts'
 import { requireRestoredGuestKeepsRunning } from './watch-other-guest.ts'
+import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
 
 export interface RestoreTestRequest extends DeploymentLockContext, RestoreTestSearch {
   readonly target: LabRendering
   readonly apply: boolean
   /** A random value that is unique to this run. */
   readonly token: string
-  readonly nodeInMaintenance?: string | undefined
+  readonly openWork: readonly OpenWork[]
   reportProgress(host: string, detail: string): void
 }
 
@@ -48,7 +49,8 @@ export async function runRestoreTest(request: RestoreTestRequest, host: Host): P
     const clusterGuests = await listClusterGuests(commands, host.guest?.node ?? '')
     const guest = findOriginalGuest(host, clusterGuests, target)
     const backup = await findRestorableBackup(commands, { ...guest, name: host.name }, request)
-    refuseStartInMaintenance(request.nodeInMaintenance, `the restored ${host.name}`, backup.node)
+    const start = { hosts: [backup.node], guest: `the restored ${host.name}` }
+    refuseOpenWork(request.openWork, { command: 'restore-test', apply: request.apply, ...start })
     result = { ...result, backup: backup.volume }
     if (backup.offline.length > 0)
       reportProgress(host.name, `${backup.offline.join(', ')} is offline and may have a newer backup`)

@@ -3,7 +3,6 @@ import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-gu
 import { createRunRefusedError, FailureError } from '../../failure.ts'
 import type { RecoveryRecord } from '../../hosts/client/recovery.ts'
 import { readBackupConfig } from '../../proxmox/backups.ts'
-import { refuseStartInMaintenance } from '../../hosts/state/find-maintenance.ts'
 import { chooseBackup, type ChosenBackup } from './choose-backup.ts'
 import {
   discardEarlierAttempt,
@@ -24,6 +23,7 @@ import {
 } from './restore-volumes.ts'
 import { completeConfig, listGaps, startGuest } from './start-guest.ts'
 import { planRenamingReplicas } from './stale-replicas.ts'
+import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
 
 export interface GuestWhereabouts {
   readonly guest: OrderedGuest
@@ -62,7 +62,7 @@ export async function planGuestRestore(
   }
   const isRestoring = record.state === 'restoring'
   if (isRestoring && isPartialConfig(current)) return await planFromBackup(context, found, offline)
-  refuseStartInMaintenance(context.nodeInMaintenance, guest.name, guest.node)
+  refuseOpenWork(context.openWork, { ...context, hosts: [guest.node], guest: guest.name })
   const config =
     record.backup === undefined ? current : await readBackupConfig(context.commands, guest.node, record.backup)
   const operations = [
@@ -97,7 +97,7 @@ async function planFromBackup(
   })
   // Only the backup's node may be able to read it. The deployment then migrates the guest.
   const guest = { ...lost, node: backup.node }
-  refuseStartInMaintenance(context.nodeInMaintenance, guest.name, guest.node)
+  refuseOpenWork(context.openWork, { ...context, hosts: [guest.node], guest: guest.name })
   // The storages must be online before the survivors are listed, or those would later count as partial volumes.
   const space = await checkRestoreStorages(context, guest, backup)
   const leftovers = await listLeftovers(guest)

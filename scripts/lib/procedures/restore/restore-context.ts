@@ -5,6 +5,7 @@ import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import type { Session } from '../../hosts/session.ts'
 import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
 import type { StopConditions } from '../../hosts/stop.ts'
+import { type OpenWork } from '../../hosts/open-work/list.ts'
 
 export interface RestoreChoices {
   /** Use the newest backup before this time, in milliseconds. */
@@ -27,6 +28,7 @@ export interface RestoreContext extends RestoreChoices, Required<GuestNameHistor
   readonly clock: Clock
   /** The nodes that have answered. */
   readonly nodes: readonly string[]
-  readonly nodeInMaintenance?: string | undefined
+  readonly command: 'restore' | 'rebuild'
+  readonly openWork: readonly OpenWork[]
   readonly reportProgress: (host: string, detail: string) => void
 }

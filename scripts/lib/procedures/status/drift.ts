@@ -20,7 +20,7 @@ import {
 } from '../../hosts/state/boot-units/unit-drift.ts'
 import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
-import type { MaintenanceRecord } from '../../hosts/state/maintenance-record.ts'
+import { type MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import {
   describeUbuntuMismatch,
   findDebianReleaseMismatch,
@@ -58,7 +58,7 @@ import {
   type HealthCheckStatus,
   type LiveGuest,
 } from '../../hosts/state/health-findings.ts'
-import { findMaintenance, listHostsDownForMaintenance } from '../../hosts/state/find-maintenance.ts'
+import { findMaintenance, listHostsDownForMaintenance } from '../../hosts/open-work/list.ts'
 import { hostsToInspect } from '../../bundle/select-hosts.ts'
 import { describeKilledRunLeftovers } from '../../hosts/state/killed-run-leftovers.ts'
 

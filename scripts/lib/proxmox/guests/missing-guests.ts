@@ -5,7 +5,7 @@ import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
 import { createRunRefusedError, FailureError } from '../../failure.ts'
 import type { GuestCreationStatus } from '../../hosts/state/guest-facts.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
-import { listVmidsInState, unfinishedStates } from '../../hosts/state/recovery-records.ts'
+import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
 import { adviseOnLostGuests } from './recovery-advice.ts'
 import type { HostInspectionResults } from '../../hosts/state/survey.ts'
 

@@ -6,7 +6,7 @@ import type { GuestLines } from '../../../../../renderers/shared/guests/kind.ts'
 import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
 import { groupByKey } from '../../../rollout/group-by-key.ts'
 import type { HostFacts } from '../../../hosts/state/facts.ts'
-import { listVmidsInState, unfinishedStates } from '../../../hosts/state/recovery-records.ts'
+import { listVmidsInState, unfinishedStates } from '../../../hosts/open-work/list.ts'
 import {
   emptyVolumeRecord,
   listVolumeRecordPaths,

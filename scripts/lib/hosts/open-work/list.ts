@@ -1,0 +1,229 @@
+/** Finds in the hosts' facts the work that a command has begun and not finished. Pure. */
+import { haResourcesPath } from '../../bundle/guests/withhold-guests.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import type { RecoveryRecord } from '../client/recovery.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { collectStartedRelocations } from '../state/guest-edits.ts'
+import { listDriftedSettings } from '../state/setting-drift.ts'
+import {
+  listHaVmids,
+  parseFailedRun,
+  type FailedDeploymentRecord,
+  type GuestRecovery,
+  type MaintenanceRecord,
+} from './records.ts'
+
+export type OpenWorkKind =
+  'shutdown' | 'maintenance' | 'update' | 'noout' | 'stopped-guests' | 'recovery' | 'relocation' | 'failed-run'
+
+export interface OpenWork {
+  readonly kind: OpenWorkKind
+  /** The hosts that the work is about. */
+  readonly hosts: readonly string[]
+  /** The hosts that have reported its record. */
+  readonly recordedOn: readonly string[]
+  /** The guests that it may have left shut down, by their name in the lab or else by VMID. */
+  readonly down: readonly string[]
+  /** The VMIDs of the guests that HA may ignore until it is finished. */
+  readonly ignoredByHa: readonly number[]
+  readonly what: string
+  /** The command that finishes it. */
+  readonly command: string
+}
+
+type Facts = ReadonlyMap<string, HostFacts>
+
+const deployCommand = 'quorate deploy --apply'
+const upkeepCommand = 'quorate upkeep --apply'
+
+/** In an order in which it can be finished. */
+export function listOpenWork(facts: Facts, target: LabRendering): readonly OpenWork[] {
+  return [
+    ...listShutdown(facts),
+    ...listMaintenance(facts, target),
+    ...[...facts.values()].flatMap((fact) => listWorkOfHost(fact, facts, target)),
+    ...listWorkOfGuests(facts, target),
+    ...listFailedRun(facts),
+  ]
+}
+
+function createEntry(kind: OpenWorkKind, hosts: readonly string[], what: string, command: string): OpenWork {
+  return { kind, hosts, recordedOn: hosts, down: [], ignoredByHa: [], what, command }
+}
+
+function listHostsWhere(facts: Facts, matches: (fact: HostFacts) => boolean): readonly string[] {
+  return [...facts.values()].filter(matches).map(({ host }) => host)
+}
+
+function listShutdown(facts: Facts): readonly OpenWork[] {
+  const hosts = listHostsWhere(facts, ({ isShuttingDown }) => isShuttingDown === true)
+  const what = `a shutdown of the lab is running or has stopped halfway on ${hosts.join(', ')}`
+  return hosts.length === 0 ? [] : [createEntry('shutdown', hosts, what, 'quorate startup --apply')]
+}
+
+function listMaintenance(facts: Facts, target: LabRendering): readonly OpenWork[] {
+  const record = findMaintenance(facts, target.hosts)
+  if (record === undefined) return []
+  const { node, down } = record
+  const entry = createEntry(
+    'maintenance',
+    [node],
+    `${node} is in maintenance`,
+    `quorate maintenance end ${node} --apply`,
+  )
+  const recordedOn = listHostsWhere(facts, ({ maintenance }) => maintenance !== undefined)
+  return [{ ...entry, recordedOn, down, ignoredByHa: listHaVmids(record) }]
+}
+
+function listWorkOfHost(fact: HostFacts, facts: Facts, target: LabRendering): readonly OpenWork[] {
+  const { host, upkeepNoout } = fact
+  const withGuests = (kind: 'update' | 'stopped-guests', what: string, command: string): OpenWork => {
+    const { drained = [], dependants = [], ignoredByHa = [], isDamaged } = fact.recordedGuests?.[kind] ?? {}
+    const staying = drained.filter((vmid) => (locateGuests(facts).get(vmid) ?? host) === host)
+    const down = [...new Set([...staying, ...dependants])].map((vmid) => nameGuest(target, vmid))
+    const entry = createEntry(kind, [host], isDamaged ? `${what}, and its record is damaged` : what, command)
+    return { ...entry, down, ignoredByHa }
+  }
+  const list: OpenWork[] = []
+  if (fact.isUpkeepOpen) list.push(withGuests('update', `the update of ${host} is unfinished`, upkeepCommand))
+  if (upkeepNoout !== undefined) {
+    const what = `on ${host}, upkeep has set noout on ${upkeepNoout.join(', ')}, so Ceph does not rebuild their data while they are down`
+    list.push(createEntry('noout', [host], what, upkeepCommand))
+  }
+  if (fact.hasStoppedGuests) {
+    const what = `${host} has yet to start the guests that were shut down for the restart of a storage server`
+    list.push(withGuests('stopped-guests', what, deployCommand))
+  }
+  return list
+}
+
+/** No command finishes the recovery of a guest that has left the lab. */
+function listWorkOfGuests(facts: Facts, target: LabRendering): readonly OpenWork[] {
+  const list: OpenWork[] = []
+  for (const { vmid, record } of collectRecoveries(facts).values()) {
+    const name = nameGuest(target, vmid)
+    const isDown = unfinishedStates.includes(record.state)
+    if (target.hosts[name] === undefined || !(isDown || record.state === 'started')) continue
+    const entry = isDown
+      ? createEntry('recovery', [name], `the restore of ${name} is not finished`, `quorate restore ${name} --apply`)
+      : createEntry('recovery', [name], `${name} is restored, but not up to date`, deployCommand)
+    list.push({
+      ...entry,
+      recordedOn: listHostsWhere(facts, ({ recoveries = [] }) => recoveries.some((each) => each.vmid === vmid)),
+      down: isDown ? [name] : [],
+      ignoredByHa: isDown && record.pausesHa === true ? [vmid] : [],
+    })
+  }
+  for (const vmid of collectStartedRelocations(facts).keys()) {
+    const name = nameGuest(target, vmid)
+    list.push({
+      ...createEntry('relocation', [name], `the migration or rename of ${name} is not finished`, deployCommand),
+      recordedOn: listHostsWhere(facts, ({ relocations = [] }) => relocations.some((each) => each.vmid === vmid)),
+    })
+  }
+  return list
+}
+
+function listFailedRun(facts: Facts): readonly OpenWork[] {
+  const last = findLastFailedDeployment([...facts.values()])
+  const listHostsWith = (fence: number | undefined) =>
+    listHostsWhere(facts, ({ failedRunRecord: text }) => text !== undefined && parseFailedRun(text)?.fence === fence)
+  if (last !== null) {
+    const what = `the deployment of ${last.commit.slice(0, 7)} failed, and its cause must be corrected`
+    return [createEntry('failed-run', listHostsWith(last.fence), what, deployCommand)]
+  }
+  const damaged = listHostsWith(undefined)
+  const what = `the record of a failed deployment is damaged on ${damaged.join(', ')}, and can be removed there`
+  return damaged.length === 0 ? [] : [createEntry('failed-run', damaged, what, 'rm /var/lib/quorate/failed')]
+}
+
+function nameGuest({ guestOrder = [] }: LabRendering, vmid: number): string {
+  return guestOrder.find((guest) => guest.vmid === vmid)?.name ?? String(vmid)
+}
+
+/** The node of each guest that the inspection has asked about, by VMID. */
+function locateGuests(facts: ReadonlyMap<string, Pick<HostFacts, 'guests'>>): ReadonlyMap<number, string> {
+  const reported = [...facts.values()].flatMap((fact) => fact.guests ?? [])
+  return new Map(reported.flatMap((guest) => (guest.node === null ? [] : [[guest.vmid, guest.node]])))
+}
+
+type MaintenanceFacts = ReadonlyMap<string, Pick<HostFacts, 'maintenance'>>
+
+/** The node's own copy comes first. */
+export function listMaintenanceCopies(facts: MaintenanceFacts, node: string): readonly MaintenanceRecord[] {
+  return [facts.get(node), ...facts.values()].flatMap((fact) =>
+    fact?.maintenance?.node === node ? [fact.maintenance] : [],
+  )
+}
+
+/**
+ * Returns the record of the node among `hosts` that is in maintenance. A node's own copy is written first and removed
+ * last, so the other copies count only while that node does not answer.
+ */
+export function findMaintenance(facts: MaintenanceFacts, hosts: object): MaintenanceRecord | undefined {
+  const copies = [...facts].flatMap(([host, { maintenance }]) =>
+    maintenance !== undefined && Object.hasOwn(hosts, maintenance.node) ? [{ host, maintenance }] : [],
+  )
+  const own = copies.find(({ host, maintenance }) => maintenance.node === host)
+  return (own ?? copies.find(({ maintenance }) => !facts.has(maintenance.node)))?.maintenance
+}
+
+/** Returns the node, and the lab's guests that were stopped with it, are on it, or have yet to be created on it. */
+export function listHostsDownForMaintenance(
+  { node, down }: MaintenanceRecord,
+  facts: ReadonlyMap<string, Pick<HostFacts, 'guests'>>,
+  { hosts, guests = {} }: LabRendering,
+): readonly string[] {
+  const currentNodes = locateGuests(facts)
+  const guestsOnNode = Object.keys(guests).filter(
+    (name) => (currentNodes.get(guests[name]!.vmid) ?? guests[name]!.node) === node,
+  )
+  return [...new Set([node, ...down, ...guestsOnNode])].filter((host) => Object.hasOwn(hosts, host))
+}
+
+/** By VMID. */
+export function collectRecoveries(facts: Facts): ReadonlyMap<number, GuestRecovery> {
+  return new Map([...facts.values()].flatMap(({ recoveries = [] }) => recoveries.map((each) => [each.vmid, each])))
+}
+
+export function listVmidsInState(facts: Facts, states: readonly RecoveryRecord['state'][]): readonly number[] {
+  return [...collectRecoveries(facts).values()].flatMap(({ vmid, record }) =>
+    states.includes(record.state) ? [vmid] : [],
+  )
+}
+
+/** In these states, nothing may start the guest or back it up. */
+export const unfinishedStates: readonly RecoveryRecord['state'][] = ['missing', 'restoring', 'stopped']
+
+/** The record of the last failed run. Returns null if there is none, or if anything has been deployed since. */
+export function findLastFailedDeployment(facts: readonly HostFacts[]): FailedDeploymentRecord | null {
+  const all = facts.flatMap(({ failedRunRecord }) =>
+    failedRunRecord === undefined ? [] : (parseFailedRun(failedRunRecord) ?? []),
+  )
+  const last = all.toSorted((a, b) => b.fence - a.fence)[0]
+  if (last === undefined) return null
+  const fences = facts.flatMap(({ generations }) =>
+    generations.map(({ name }) => Number(name.slice(0, name.indexOf('-')))),
+  )
+  return fences.every((fence) => fence <= last.fence) ? last : null
+}
+
+/** Returns the VMIDs of the guests that HA may ignore until the unfinished work on any of the hosts has ended. */
+export function listIgnoredHaGuests(facts: Facts, maintenance: MaintenanceRecord | undefined): readonly number[] {
+  const records = [...facts.values()].flatMap(({ recordedGuests = {} }) => Object.values(recordedGuests))
+  return [...listHaVmids(maintenance), ...records.flatMap(({ ignoredByHa }) => ignoredByHa)]
+}
+
+/** Keeps the HA state "ignored", which quorate gives the guests that it stops, from counting as drift. */
+export function excuseIgnoredHaGuests(fact: HostFacts, all: Facts): HostFacts {
+  const vmids = listIgnoredHaGuests(all, fact.maintenance)
+  const edits = vmids.length === 0 ? [] : listDriftedSettings(fact, haResourcesPath)
+  const isExcused = edits.every(
+    ({ entry, field, actual }) => vmids.includes(Number(entry)) && field === 'state' && actual === 'ignored',
+  )
+  if (edits.length === 0 || !isExcused) return fact
+  const managed = fact.managed.map((file) =>
+    file.path === haResourcesPath && file.intact === 'edited' ? { ...file, intact: 'yes' as const } : file,
+  )
+  return { ...fact, managed }
+}

@@ -1,0 +1,196 @@
+/** What each command does when it meets each kind of open work, and the one function that refuses a command for it. Pure. */
+import type { FailureCode } from '../../failure-codes.ts'
+import { createRunRefusedError } from '../../failure.ts'
+import type { OpenWork, OpenWorkKind } from './list.ts'
+
+/** The commands that change hosts. The deployments within `restore` and `rebuild` follow the rules of `deploy`. */
+export type ChangingCommand =
+  | 'deploy'
+  | 'upkeep'
+  | 'maintenance start'
+  | 'maintenance end'
+  | 'restore'
+  | 'rebuild'
+  | 'restore-test'
+  | 'replace'
+  | 'release'
+  | 'shutdown'
+  | 'startup'
+
+/** What a command is about to do. It asks when it has inspected the hosts, and again when it has chosen `hosts`. */
+export interface Intent {
+  readonly command: ChangingCommand
+  readonly apply: boolean
+  /** The hosts that it will empty, release, or start `guest` on. */
+  readonly hosts?: readonly string[]
+  readonly guest?: string
+}
+
+/**
+ * - refuse: the command stops, or gives up that one guest.
+ * - skip: it leaves out what the work concerns, and does the rest.
+ * - resume: it continues or undoes the work.
+ * - proceed: it runs as usual.
+ */
+export type OpenWorkAction = 'refuse' | 'skip' | 'resume' | 'proceed'
+
+const conditions = {
+  applying: (_work, { apply }) => apply,
+  planning: (_work, { hosts }) => hosts !== undefined,
+  onItsHost: (work, { hosts = [] }) => hosts.some((host) => work.hosts.includes(host)),
+  onAnotherHost: (work, { hosts = [] }) => hosts.some((host) => !work.hosts.includes(host)),
+  onHostWithRecord: (work, { hosts = [] }) => hosts.some((host) => work.recordedOn.includes(host)),
+  itsHostAnswers: (work) => work.hosts.some((host) => work.recordedOn.includes(host)),
+} satisfies Record<string, (work: OpenWork, intent: Intent) => boolean>
+
+interface ConditionalRule {
+  readonly action: OpenWorkAction
+  readonly when: keyof typeof conditions
+  /** Defaults to "proceed". */
+  readonly otherwise?: OpenWorkAction
+  /** Replaces the failure code of the kind. */
+  readonly code?: FailureCode
+}
+
+type Row = Readonly<Record<OpenWorkKind, OpenWorkAction | ConditionalRule>>
+
+/** Guests may be shut down and HA disarmed, and the nodes may power off at any time. */
+const refuseToApply = { action: 'refuse', when: 'applying' } as const
+const refuseToStartThere = { action: 'refuse', when: 'onItsHost' } as const
+const refuseToDeleteRecord = { action: 'refuse', when: 'onHostWithRecord' } as const
+
+const restoreRow: Row = {
+  maintenance: refuseToStartThere,
+  // The update's health checks may need the lost guest. It drains the node again before it reboots.
+  update: 'proceed',
+  noout: 'proceed',
+  'stopped-guests': 'proceed',
+  recovery: 'resume',
+  relocation: 'proceed',
+  'failed-run': 'proceed',
+  shutdown: refuseToApply,
+}
+
+export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
+  deploy: {
+    maintenance: 'skip',
+    // Only a deployment can correct a file that the new version rejects.
+    update: 'proceed',
+    noout: 'proceed',
+    'stopped-guests': 'resume',
+    // The guest stays out of HA, pools and backup jobs until it runs.
+    recovery: 'skip',
+    relocation: 'resume',
+    // Its plan is refused if it would repeat the failed step unchanged.
+    'failed-run': 'resume',
+    shutdown: refuseToApply,
+  },
+  upkeep: {
+    maintenance: 'refuse',
+    update: 'resume',
+    noout: 'resume',
+    // It starts those that its own migration has left, when it resumes that update.
+    'stopped-guests': 'proceed',
+    recovery: 'proceed',
+    relocation: 'proceed',
+    'failed-run': 'proceed',
+    shutdown: refuseToApply,
+  },
+  'maintenance start': {
+    maintenance: { action: 'refuse', when: 'onAnotherHost', otherwise: 'resume' },
+    // The plan lists this with the other reasons why the node cannot go down.
+    update: { action: 'refuse', when: 'planning', code: 'maintenance-blocked' },
+    noout: 'proceed',
+    // Both `start` and `end` start those that a migration of the same maintenance has left.
+    'stopped-guests': 'proceed',
+    recovery: 'proceed',
+    relocation: 'proceed',
+    'failed-run': 'proceed',
+    shutdown: refuseToApply,
+  },
+  'maintenance end': {
+    maintenance: { action: 'resume', when: 'onItsHost' },
+    // `upkeep` waits for this command.
+    update: 'proceed',
+    noout: 'proceed',
+    'stopped-guests': 'proceed',
+    recovery: 'proceed',
+    relocation: 'proceed',
+    'failed-run': 'proceed',
+    shutdown: refuseToApply,
+  },
+  restore: restoreRow,
+  rebuild: restoreRow,
+  'restore-test': { ...restoreRow, recovery: 'proceed' },
+  replace: {
+    // A replacement must see every node that is on. --without deals with one that is off.
+    maintenance: { action: 'refuse', when: 'itsHostAnswers' },
+    // The work may be waiting for the dead node. The closing deployment does what `deploy` does.
+    update: 'proceed',
+    noout: 'proceed',
+    'stopped-guests': 'resume',
+    recovery: 'skip',
+    relocation: 'resume',
+    'failed-run': 'resume',
+    shutdown: refuseToApply,
+  },
+  release: {
+    // The other nodes' copies are the only record while the node is off.
+    maintenance: refuseToDeleteRecord,
+    // The host script refuses it.
+    update: 'proceed',
+    noout: refuseToDeleteRecord,
+    'stopped-guests': refuseToDeleteRecord,
+    // These two are recorded in /etc/pve, which a release leaves alone.
+    recovery: 'proceed',
+    relocation: 'proceed',
+    'failed-run': 'proceed',
+    shutdown: refuseToApply,
+  },
+  // The power may be about to fail, so nothing holds up a shutdown.
+  shutdown: {
+    maintenance: 'proceed',
+    update: 'proceed',
+    noout: 'proceed',
+    'stopped-guests': 'proceed',
+    recovery: 'proceed',
+    relocation: 'proceed',
+    'failed-run': 'proceed',
+    shutdown: 'resume',
+  },
+  // Every other command waits for this one.
+  startup: {
+    maintenance: 'skip',
+    update: 'proceed',
+    noout: 'proceed',
+    'stopped-guests': 'proceed',
+    recovery: 'proceed',
+    relocation: 'proceed',
+    'failed-run': 'proceed',
+    shutdown: 'resume',
+  },
+}
+
+export function chooseAction(work: OpenWork, intent: Intent): OpenWorkAction {
+  const rule = openWorkRules[intent.command][work.kind]
+  if (typeof rule === 'string') return rule
+  return conditions[rule.when](work, intent) ? rule.action : (rule.otherwise ?? 'proceed')
+}
+
+const failureCodes: Partial<Record<OpenWorkKind, FailureCode>> = {
+  maintenance: 'node-in-maintenance',
+  shutdown: 'shutdown-unfinished',
+}
+
+/** Throws a FailureError (exit 4) for the first entry that the command must wait for. */
+export function refuseOpenWork(list: readonly OpenWork[], intent: Intent): void {
+  const work = list.find((each) => chooseAction(each, intent) === 'refuse')
+  if (work === undefined) return
+  const { kind, command } = work
+  const rule = openWorkRules[intent.command][kind]
+  const code = (typeof rule === 'string' ? undefined : rule.code) ?? failureCodes[kind] ?? 'step-pending'
+  const where = work.hosts.join(', ')
+  const what = intent.guest === undefined ? work.what : `${intent.guest} would start on ${where}, but ${work.what}`
+  const next = kind === 'shutdown' ? `to undo it, run "${command}"` : `run "${command}" first`
+  throw createRunRefusedError(code, what, where, next)
+}

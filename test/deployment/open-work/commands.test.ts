@@ -1,0 +1,71 @@
+/** The commands ask the table of open work, on simulated hosts. */
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { runDeployCommand } from '../../../scripts/commands/deploy.ts'
+import { runMaintenanceCommand } from '../../../scripts/commands/maintenance.ts'
+import { runRebuildCommand } from '../../../scripts/commands/rebuild.ts'
+import { runReleaseHostsCommand } from '../../../scripts/commands/release.ts'
+import { runReplaceNodeCommand } from '../../../scripts/commands/replace.ts'
+import { runBackupRestoreTestCommand } from '../../../scripts/commands/restore-test.ts'
+import { runRestoreCommand } from '../../../scripts/commands/restore.ts'
+import { runShutdownCommand } from '../../../scripts/commands/shutdown.ts'
+import { runStartupCommand } from '../../../scripts/commands/startup.ts'
+import { runHostUpdatesCommand } from '../../../scripts/commands/upkeep.ts'
+import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
+import type { TerminalOutput } from '../../../scripts/cli/terminal.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+import { openWorkRules, type ChangingCommand } from '../../../scripts/lib/hosts/open-work/rules.ts'
+import { recordingTerminal } from '../../tools/recording-terminal.ts'
+import { plainDeployOptions } from '../labs/git-lab.ts'
+import { withBackedUpLab, type RecoveryBench } from '../recovery/recovery-bench.ts'
+
+type Command = (options: never, terminal: TerminalOutput, transport: HostConnectorAndClock) => Promise<number>
+
+const commands: Record<ChangingCommand, readonly [Command, ...positionals: string[]]> = {
+  deploy: [runDeployCommand],
+  upkeep: [runHostUpdatesCommand],
+  'maintenance start': [(...args) => runMaintenanceCommand('start', ...args), 'pve1'],
+  'maintenance end': [(...args) => runMaintenanceCommand('end', ...args), 'pve1'],
+  restore: [runRestoreCommand, 'wiki'],
+  rebuild: [runRebuildCommand],
+  'restore-test': [runBackupRestoreTestCommand, 'wiki'],
+  replace: [runReplaceNodeCommand, 'pve2'],
+  release: [runReleaseHostsCommand, 'pve1', 'pve2'],
+  shutdown: [runShutdownCommand],
+  startup: [runStartupCommand],
+}
+
+/** Returns the exit code, followed by everything that the command has printed or thrown. */
+async function run(bench: RecoveryBench, name: ChangingCommand, apply = false): Promise<string> {
+  const [command, ...positionals] = commands[name]
+  const lab = join(bench.folders.repository, 'lab')
+  const lists = { beside: [], acceptIncomplete: [], createEmpty: [], positionals }
+  const { printed, terminal } = recordingTerminal()
+  const options = { ...plainDeployOptions, ...lists, lab, apply, json: true }
+  const result = await command(options as never, terminal, bench.transport).catch((error: unknown) => {
+    if (!(error instanceof FailureError)) throw error
+    return `${error.exit} ${JSON.stringify(error.failure)}`
+  })
+  return `${result} ${printed.out}${printed.note}`
+}
+
+test('every command obeys its own row of the table', () =>
+  withBackedUpLab(async (bench) => {
+    bench.write('pve1', 'var/lib/quorate/upkeep/noout', 'osd.7\n')
+    for (const name of Object.keys(commands) as ChangingCommand[]) {
+      if (name === 'shutdown') await bench.commit({ 'services/power.yaml': 'switchOn: { nodes: The button }\n' })
+      const row = openWorkRules[name]
+      Object.assign(openWorkRules, { [name]: { ...row, noout: 'refuse' } })
+      const result = await run(bench, name).finally(() => Object.assign(openWorkRules, { [name]: row }))
+      assert.match(result, /^4 [^]*noout on osd\.7/, `${name}: ${result}`)
+    }
+  }))
+
+test('a node is not released while it creates a guest', () =>
+  withBackedUpLab(async (bench) => {
+    bench.write('pve1', 'etc/pve/quorate/guests/110', 'making wiki\n')
+    assert.match(await run(bench, 'release'), /^4 .*step-pending.*creation of wiki/)
+  }))
+
+test.run()
