@@ -47,7 +47,7 @@ verb_inspect() {
   show_relocations
   show_recoveries
   show_guest_files
-  [ ! -s "$S/stopped-guests" ] || record stopped-guests "$(base64 -w0 <"$S/stopped-guests")"
+  [ ! -s "$S/stopped-guests" ] || record stopped-guests "$(base64 -w0 <"$S/stopped-guests" | grep . || echo -)"
   answer_queries
 }
 
@@ -147,7 +147,7 @@ show_rollback_error() {
 show_health() {
   ! is_task_running || record task-running
   [ ! -e "$R/run/quorate-sshd-reduced" ] || sshd -t >/dev/null 2>&1 </dev/null || record sshd-reduced
-  ! is_upkeep_open || record upkeep-open "$(base64 -w0 <"$S/upkeep/note")"
+  ! is_upkeep_open || record upkeep-open "$(base64 -w0 <"$S/upkeep/note" | grep . || echo -)"
   [ ! -e "$R/run/quorate-power/shutdown" ] || record shutting-down
   if [ -f "$R/var/lib/quorate-power/problems.json" ] || [ -f "$R/var/lib/quorate-power/record.json" ] || [ -f "$R/etc/pve/quorate/power/disarmed" ]; then
     record startup-problems "$(timeout 30 python3 -B "$R/etc/quorate/power/main.py" status 2>/dev/null </dev/null | base64 -w0 | grep . || echo -)"

@@ -181,7 +181,7 @@ const hostStatus = {
   leftover: repeatedRecord({ path: nonEmptyField }),
   'sshd-reduced': flag,
   'task-running': flag,
-  'upkeep-open': optionalRecord({ json: optionalLastField(base64TextField) }),
+  'upkeep-open': optionalRecord({ json: base64TextField }),
   'shutting-down': flag,
   'startup-problems': optionalRecord({ lines: base64TextField }),
   'upkeep-noout': optionalRecord({ osds: base64TextField }),
@@ -197,7 +197,7 @@ const hostStatus = {
   relocation: repeatedRecord({ vmid: integerField, kind: nonEmptyField, names: commaListField(anyTextField) }),
   'guest-files': repeatedRecord({ vmid: integerField, header: nonEmptyField }),
   'newer-repository': flag,
-  'stopped-guests': optionalRecord({ json: optionalLastField(base64TextField) }),
+  'stopped-guests': optionalRecord({ json: base64TextField }),
   'other-repository': repeatedRecord({ path: nonEmptyField }),
 }
 

@@ -91,8 +91,8 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
   const { 'upkeep-open': note, 'stopped-guests': stopped } = status
   const upkeepNoout = status['upkeep-noout']?.osds.match(/osd\.\S*/g)
   const recordedGuests = {
-    ...(note !== undefined && { update: parseRecordedGuests('update', note.json ?? '') }),
-    ...(stopped !== undefined && { 'stopped-guests': parseRecordedGuests('stopped-guests', stopped.json ?? '') }),
+    ...(note !== undefined && { update: parseRecordedGuests('update', note.json) }),
+    ...(stopped !== undefined && { 'stopped-guests': parseRecordedGuests('stopped-guests', stopped.json) }),
   }
   return {
     ...((note ?? stopped) !== undefined && { recordedGuests }),
