@@ -1,6 +1,8 @@
 /** Starts, stops, configures and awaits the guests of a cluster, and tells HA what to do with them. */
+import { parsePveSectionsById } from '../../../renderers/shared/formats/parse-pve-sections.ts'
 import type { Clock } from '../clock.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../hosts/command-runner.ts'
+import { readPmxcfsFiles } from '../hosts/read-pmxcfs.ts'
 import { pollUntilNoBlockerRemains } from '../hosts/wait-until-clear.ts'
 import { kindOf, type LocatedGuest } from './guest-kinds.ts'
 import { isPaused, type GuestPower } from './guest-power.ts'
@@ -73,16 +75,28 @@ export class Cluster {
     return pollUntilNoBlockerRemains(this.#clock, seconds, poll, awaited)
   }
 
-  /** Does nothing if an administrator has destroyed the guest, removed it from HA, or told HA to keep it stopped. */
-  async setHaState(vmid: number, state: 'ignored' | 'started'): Promise<void> {
-    const guest = await findClusterGuestByVmid(this.#commands, this.#member, vmid)
-    if (guest === undefined || doesHaKeepStopped(guest)) return
-    const id = formatHaResourceId(guest)
+  /**
+   * Does nothing if an administrator has removed the guest from HA, has destroyed it, or has told HA to keep it stopped.
+   * With `isRestore`, only the first counts: the guest may not exist yet, and it is meant to run again.
+   */
+  async setHaState(vmid: number, state: 'ignored' | 'started', { isRestore = false } = {}): Promise<void> {
+    const guest = isRestore
+      ? await this.readHaResource(vmid)
+      : await findClusterGuestByVmid(this.#commands, this.#member, vmid)
+    if (guest === undefined || (isRestore ? guest.ha === state : doesHaKeepStopped(guest))) return
+    const id = formatHaResourceId({ type: guest.type, vmid })
     const args = ['ha-manager', 'set', id, '--state', state]
     const result = await this.#commands.run(this.#member, args)
     // See update_single_resource_config_inplace in pve-ha-manager 5.2.0, Config.pm.
     if (!`${result.stdout}${result.stderr}`.includes(`no such resource '${id}'`))
       requireCommandSuccess(this.#member, args.join(' '), result)
+  }
+
+  /** `ha` is the requested state. Undefined if HA does not have the guest. */
+  async readHaResource(vmid: number): Promise<Pick<PveClusterGuestSummary, 'type' | 'ha'> | undefined> {
+    const files = await readPmxcfsFiles(this.#commands, this.#member, ['ha/resources.cfg'])
+    const resource = parsePveSectionsById(files.get('ha/resources.cfg') ?? '').get(String(vmid))
+    return resource && { type: resource.type === 'ct' ? 'lxc' : 'qemu', ha: resource.get('state') ?? 'started' }
   }
 
   /** Only queues the request. */

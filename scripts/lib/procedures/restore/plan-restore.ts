@@ -3,14 +3,9 @@ import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-gu
 import { createRunRefusedError, FailureError } from '../../failure.ts'
 import type { RecoveryRecord } from '../../hosts/client/recovery.ts'
 import { readBackupConfig } from '../../proxmox/backups.ts'
+import { Cluster } from '../../proxmox/cluster.ts'
 import { chooseBackup, type ChosenBackup } from './choose-backup.ts'
-import {
-  discardEarlierAttempt,
-  protectBackup,
-  readHaState,
-  restoreBackup,
-  type RestoreOperation,
-} from './restore-backup.ts'
+import { discardEarlierAttempt, protectBackup, restoreBackup, type RestoreOperation } from './restore-backup.ts'
 import type { RestoreContext } from './restore-context.ts'
 import {
   checkRestoreStorages,
@@ -103,11 +98,12 @@ async function planFromBackup(
   const leftovers = await listLeftovers(guest)
   if (!context.beside.includes(guest.name)) refuseSurvivingVolumes(guest, backup, leftovers)
   const others = leftovers.flatMap(({ node, id }) => (node === guest.node ? [id] : []))
+  const resource = await new Cluster(context, guest.node).readHaResource(guest.vmid)
   const record: RecoveryRecord = {
     state: 'restoring',
     isRebuild: earlier?.isRebuild === true && earlier.state !== 'done',
     backup: backup.id,
-    pausesHa: ((await readHaState(context, guest)) ?? 'ignored') !== 'ignored' || earlier?.pausesHa === true,
+    pausesHa: (resource?.ha ?? 'ignored') !== 'ignored' || earlier?.pausesHa === true,
     target: { node: guest.node, storages: space.map(({ storage }) => storage), others },
   }
   const operations = [

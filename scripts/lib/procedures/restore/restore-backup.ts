@@ -1,5 +1,4 @@
 /** The operations that bring a guest's disks and configuration back. They leave it stopped. */
-import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import { FailureError } from '../../failure.ts'
 import { formatGibibytes } from '../../format-bytes.ts'
@@ -9,13 +8,13 @@ import { writeRecoveryRecords, type RecoveryRecord } from '../../hosts/client/re
 import { requireCommandSuccess } from '../../hosts/command-runner.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
 import type { Operation } from '../../hosts/operations/operation.ts'
+import { Cluster } from '../../proxmox/cluster.ts'
 import { formatProtectCommand, formatRestoreCommand } from '../../proxmox/restore-command.ts'
 import { queryPveBwlimitArgs } from '../../proxmox/limits.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import type { ChosenBackup } from './choose-backup.ts'
 import type { RestoreContext } from './restore-context.ts'
 import { removePartialRestore, type RestoreSpace } from './restore-volumes.ts'
-import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 
 export type RestoreOperation = Omit<Operation<RestoreContext>, 'subject' | 'hosts' | 'when'>
 
@@ -66,7 +65,8 @@ export function restoreBackup(
       await writeRecoveryRecords(session, node, [[vmid, record]])
       if ((target.guests?.[name]?.node ?? node) !== node)
         await recordStartedRelocation(session, node, { vmid, isMove: true, names: [] })
-      if (record.pausesHa === true) await setHaState(context, guest, 'ignored')
+      // HA would start the guest as soon as it exists.
+      if (record.pausesHa === true) await new Cluster(context, node).setHaState(vmid, 'ignored', { isRestore: true })
       const limit = await queryPveBwlimitArgs(commands, node)
       // A restore from Proxmox Backup Server ignores the limit (pve-container 6.1.10, Create.pm; qemu-server 9.2.6).
       const speed = backup.isBackupServer
@@ -106,25 +106,4 @@ function createProgressReporter(
         )
     }
   }
-}
-
-/** Undefined if HA does not have the guest. */
-export async function readHaState(
-  { commands }: Pick<RestoreContext, 'commands'>,
-  { node, vmid }: OrderedGuest,
-): Promise<string | undefined> {
-  const text = (await readPmxcfsFiles(commands, node, ['ha/resources.cfg'])).get('ha/resources.cfg') ?? ''
-  const resource = parsePveSectionsById(text).get(String(vmid))
-  return resource && (resource.get('state') ?? 'started')
-}
-
-/** HA would start the guest as soon as it exists. Does nothing if a deployment has taken it out of HA. */
-export async function setHaState(
-  context: Pick<RestoreContext, 'commands'>,
-  guest: OrderedGuest,
-  state: string,
-): Promise<void> {
-  if (((await readHaState(context, guest)) ?? state) === state) return
-  const args = ['ha-manager', 'set', `${guest.tool === 'pct' ? 'ct' : 'vm'}:${guest.vmid}`, '--state', state]
-  requireCommandSuccess(guest.node, args.join(' '), await context.commands.run(guest.node, args))
 }

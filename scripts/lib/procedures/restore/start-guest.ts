@@ -23,7 +23,7 @@ import { listBindMounts } from '../../proxmox/backup-volumes.ts'
 import { queryGuestPower } from '../../proxmox/guest-power.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
-import { setHaState, type RestoreOperation } from './restore-backup.ts'
+import type { RestoreOperation } from './restore-backup.ts'
 import type { RestoreContext } from './restore-context.ts'
 import { listSurvivingSharedDisks } from './restore-volumes.ts'
 import { refuseUnavailableDevices } from '../../deploy/refusals/refuse-unsafe-passthrough.ts'
@@ -112,7 +112,7 @@ export function startGuest(guest: OrderedGuest, config: Config, record: Recovery
       context.reportProgress(name, `starting on ${node}`)
       if (!isRunning && !isTemplate) await new Cluster(context, node).start(guest, `starting ${name}`)
       await waitUntilUsable(context, guest)
-      if (record.pausesHa === true) await setHaState(context, guest, 'started')
+      if (record.pausesHa === true) await new Cluster(context, node).setHaState(vmid, 'started', { isRestore: true })
       await writeRecoveryRecords(session, node, [[vmid, { ...record, state: 'started' }]])
     },
   }
