@@ -19,6 +19,9 @@ import { openWorkRules, type ChangingCommand } from '../../../scripts/lib/hosts/
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
 import { plainDeployOptions } from '../labs/git-lab.ts'
 import { withBackedUpLab, type RecoveryBench } from '../recovery/recovery-bench.ts'
+import { runStatusCommand } from '../../../scripts/commands/status.ts'
+import { type LabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
+import { assertContract } from '../../contracts/contract.ts'
 
 type Command = (options: never, terminal: TerminalOutput, transport: HostConnectorAndClock) => Promise<number>
 
@@ -66,6 +69,31 @@ test('a node is not released while it creates a guest', () =>
   withBackedUpLab(async (bench) => {
     bench.write('pve1', 'etc/pve/quorate/guests/110', 'making wiki\n')
     assert.match(await run(bench, 'release'), /^4 .*step-pending.*creation of wiki/)
+  }))
+
+test('status lists the open work once, with the command that finishes it, and keeps its older keys', () =>
+  withBackedUpLab(async (bench) => {
+    const lab = join(bench.folders.repository, 'lab')
+    const runStatus = async (json: boolean) => {
+      const { printed, terminal } = recordingTerminal()
+      const options = { ...plainDeployOptions, lab, host: ['pve1'], json }
+      return { exit: await runStatusCommand(options, terminal, bench.transport), out: printed.out }
+    }
+    bench.write('pve1', 'var/lib/quorate/upkeep/note', '{"turn":{"guests":[110],"isCleared":true}}')
+    bench.write('pve1', 'var/lib/quorate/stopped-guests', '[{')
+    const { exit, out } = await runStatus(false)
+    assert.equal([exit, out.match(/is unfinished/g)?.length], [0, 1], out)
+    assert.match(out, 'pve1 is unfinished · may be down: wiki\n  to finish it, run "quorate upkeep --apply"\n')
+    assert.match(out, 'its record is damaged\n  to finish it, run "quorate deploy --apply"\n')
+    const document = JSON.parse((await runStatus(true)).out) as LabDriftStatus
+    assertContract('status', document)
+    assert.equal(
+      document.openWork?.map(({ kind }) => kind),
+      ['update', 'stopped-guests'],
+    )
+    assert.match(document.hosts['pve1']!.troubles!.join(), 'its update is unfinished')
+    bench.write('pve1', 'var/lib/quorate/maintenance', '{')
+    assert.match((await runStatus(false)).out, '! the record of a maintenance is damaged on pve1')
   }))
 
 test.run()

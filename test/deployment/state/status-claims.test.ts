@@ -12,6 +12,8 @@ import { buildStatusJsonOutput } from '../../../scripts/commands/status.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { renderBackupLab } from '../labs/backup-lab.ts'
+import { listOpenWork } from '../../../scripts/lib/hosts/open-work/list.ts'
+import { maintenanceRecord } from '../maintenance/record.ts'
 
 const test = suite('the claims of status')
 const { rendering } = renderBackupLab({})
@@ -169,6 +171,10 @@ test('a node in maintenance is not called safe to power off while the table has 
   const since = new Date(now).toISOString()
   const more = {
     maintenance: { node: 'pve1', state: 'active', since, alertsHeldUntil: since, hosts: ['pve1'] },
+    openWork: listOpenWork(
+      new Map([['pve1', { host: 'pve1', maintenance: maintenanceRecord } as HostFacts]]),
+      rendering,
+    ),
   } as const
   assert.match((await queryStatus({ more })).text, /! not safe to power off .*: 110\n/)
   assert.match((await queryStatus({ more, guests: [{ ...wiki, node: 'pve2' }] })).text, '\n  safe to power off')

@@ -11,6 +11,8 @@ import {
   type FailedDeploymentRecord,
   type GuestRecovery,
   type MaintenanceRecord,
+  DamagedMaintenanceError,
+  maintenanceRecordPath,
 } from './records.ts'
 
 export type OpenWorkKind =
@@ -73,6 +75,19 @@ function listMaintenance(facts: Facts, target: LabRendering): readonly OpenWork[
   )
   const recordedOn = listHostsWhere(facts, ({ maintenance }) => maintenance !== undefined)
   return [{ ...entry, recordedOn, down, ignoredByHa: listHaVmids(record) }]
+}
+
+/** A host with such a record has no facts. The entry is needed only if no other node has a copy. */
+export function listDamagedMaintenance(inspection: {
+  readonly facts: Facts
+  readonly reachableErrors: ReadonlyMap<string, Error>
+}): readonly OpenWork[] {
+  const errors = [...inspection.reachableErrors]
+  const hosts = errors.flatMap(([host, error]) => (error instanceof DamagedMaintenanceError ? [host] : []))
+  if (hosts.length === 0 || [...inspection.facts.values()].some(({ maintenance }) => maintenance !== undefined))
+    return []
+  const what = `the record of a maintenance is damaged on ${hosts.join(', ')}; remove it there only if no node is in maintenance`
+  return [createEntry('maintenance', hosts, what, `rm ${maintenanceRecordPath}`)]
 }
 
 function listWorkOfHost(fact: HostFacts, facts: Facts, target: LabRendering): readonly OpenWork[] {

@@ -1,5 +1,5 @@
 /** Decodes the records of open work that an inspection returns. Older releases have written them too. Pure. */
-import { createMalformedHostReplyError } from '../malformed-reply.ts'
+import { createMalformedHostReplyError, MalformedHostReplyError } from '../malformed-reply.ts'
 import type { HostStatusReply } from '../client/inspection.ts'
 import { recoveryStates, type RecoveryRecord } from '../client/recovery.ts'
 import { type Sha256 } from '../../bundle/rendering.ts'
@@ -41,6 +41,8 @@ export interface MaintenanceRecord {
   readonly nooutOsds: readonly string[]
 }
 
+export class DamagedMaintenanceError extends MalformedHostReplyError {}
+
 export function parseMaintenanceRecord(host: string, text: string): MaintenanceRecord {
   try {
     const record = JSON.parse(text) as MaintenanceRecord
@@ -56,7 +58,8 @@ export function parseMaintenanceRecord(host: string, text: string): MaintenanceR
     return record
   } catch (error) {
     const next = `replace the file on ${host} with its copy from another node, or remove it if no node is in maintenance`
-    throw createMalformedHostReplyError(host, `${maintenanceRecordPath} is damaged`, error, next)
+    const { failure, exit } = createMalformedHostReplyError(host, `${maintenanceRecordPath} is damaged`, error, next)
+    throw new DamagedMaintenanceError(failure, exit, { cause: error })
   }
 }
 

@@ -15,7 +15,7 @@ export function describeHostProblems(status: HostStatusReply): readonly string[]
     ...(nooutOsds === undefined
       ? []
       : [
-          `upkeep has set noout on ${nooutOsds}, so Ceph does not rebuild their data while they are down; run "quorate upkeep --apply" to remove the flag once they are up`,
+          `${nooutPrefix} ${nooutOsds}, so Ceph does not rebuild their data while they are down; run "quorate upkeep --apply" to remove the flag once they are up`,
         ]),
     ...(pin === undefined ? [] : [describeKernelPin(pin.pinned, pin.failed)]),
     ...(status.troubles?.lines.split('\n').filter((line) => line !== '') ?? []),
@@ -24,6 +24,13 @@ export function describeHostProblems(status: HostStatusReply): readonly string[]
       .map(({ path }) => describeLeftoverFile(path)),
   ]
 }
+
+/** Whether the list of open work says the same. `status --json` has both. */
+export function isAboutOpenWork(problem: string): boolean {
+  return [sentences['upkeep-open'], sentences['shutting-down'], nooutPrefix].some((text) => problem.startsWith(text))
+}
+
+const nooutPrefix = 'upkeep has set noout on'
 
 const sentences = {
   'sshd-reduced':

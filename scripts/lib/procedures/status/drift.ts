@@ -58,7 +58,13 @@ import {
   type HealthCheckStatus,
   type LiveGuest,
 } from '../../hosts/state/health-findings.ts'
-import { findMaintenance, listHostsDownForMaintenance } from '../../hosts/open-work/list.ts'
+import {
+  findMaintenance,
+  listHostsDownForMaintenance,
+  listDamagedMaintenance,
+  listOpenWork,
+  type OpenWork,
+} from '../../hosts/open-work/list.ts'
 import { hostsToInspect } from '../../bundle/select-hosts.ts'
 import { describeKilledRunLeftovers } from '../../hosts/state/killed-run-leftovers.ts'
 
@@ -114,6 +120,8 @@ export interface LabDriftStatus extends DriftDetails {
   readonly hosts: Readonly<Record<string, HostDriftStatus>>
   /** Absent unless a node is in maintenance. */
   readonly maintenance?: MaintenanceStatus
+  /** Absent if there is none. */
+  readonly openWork?: readonly OpenWork[]
   /** The guests in `hosts` that are stopped on purpose, with their pending changes. Absent if there are none. */
   readonly stoppedGuests?: Readonly<Record<string, StoppedGuestStatus>>
   /** The guests with `os: other`, as their nodes report them. Absent if there are none. */
@@ -194,6 +202,10 @@ export async function queryLabDriftStatus(
       const commit = outdatedHosts?.get(host)
       return [host, commit === undefined ? state : { ...state, behind: commit }] as const
     })
+    // Only all hosts together can tell whether anything has been deployed since a failed run.
+    const openWork = [...listOpenWork(inspected.facts, rendering), ...listDamagedMaintenance(all)].filter(
+      ({ kind }) => selected === null || kind !== 'failed-run',
+    )
     const status = {
       format: 1,
       lab: rendering.lab,
@@ -204,6 +216,7 @@ export async function queryLabDriftStatus(
       ...(guests.length === 0 ? {} : { guests }),
       ...toStoppedGuestsKey(stoppedGuests),
       ...describeMaintenance(inspected, rendering),
+      ...(openWork.length === 0 ? {} : { openWork }),
       ...describeDrift(inspected.facts, rendering),
     } as const
     if (others.length === 0) return status

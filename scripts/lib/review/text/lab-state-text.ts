@@ -13,6 +13,8 @@ import { abbreviateFingerprint } from '../../proxmox/backup-keys.ts'
 import { describePausedPruning, type PausedJob } from '../../proxmox/cluster/config/paused-jobs.ts'
 import { formatUtcMinute } from './maintenance-text.ts'
 import { formatPendingChanges } from './stopped-guests-text.ts'
+import { type OpenWork } from '../../hosts/open-work/list.ts'
+import { isAboutOpenWork } from '../../hosts/state/host-problems.ts'
 
 export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed', missing: 'removed' } as const
 
@@ -135,6 +137,7 @@ export function formatLabStatus(
     disks = [],
     missingGuests = [],
     maintenance,
+    openWork = [],
     pausedPruning = [],
     stoppedGuests = {},
   }: LabDriftStatus,
@@ -148,7 +151,9 @@ export function formatLabStatus(
     ...(state.nextBoot ?? []).map(
       (subject) => `${' '.repeat(width)}  ! has not booted with the change to ${sanitizeForDisplay(subject)} yet`,
     ),
-    ...formatTroubles(state).map((text) => `${' '.repeat(width)}  ! ${sanitizeForDisplay(text)}`),
+    ...formatTroubles(state)
+      .filter((text) => !isAboutOpenWork(text))
+      .map((text) => `${' '.repeat(width)}  ! ${sanitizeForDisplay(text)}`),
     ...state.pending.filter(isLongNote).map((text) => `${' '.repeat(width)}  ${sanitizeForDisplay(text)}`),
   ])
   const others = Object.entries(otherGuests)
@@ -158,7 +163,11 @@ export function formatLabStatus(
     ...lines,
     ...others,
     ...formatPendingChanges(stoppedGuests),
-    ...(maintenance === undefined ? [] : formatMaintenance(maintenance, guests, now)),
+    ...openWork.flatMap((work) =>
+      work.kind === 'maintenance' && maintenance !== undefined
+        ? formatMaintenance(work, maintenance, guests, now)
+        : formatOpenWork(work),
+    ),
     ...formatGuests(guests, otherGuests, now),
     ...missingGuests.map((name) => `! ${describeMissingGuest(name)}`),
     ...disks.map(({ what, next }) => sanitizeForDisplay(`! ${what}; ${next}`)),
@@ -177,15 +186,26 @@ export function formatTroubles({ troubles = [], healthCheck }: HostDriftStatus):
   return troubles.map((text) => (healthCheck?.findings.includes(text) === true ? `${text} (checked ${age} ago)` : text))
 }
 
+function formatOpenWork({ what, down, ignoredByHa, command }: OpenWork): readonly string[] {
+  const facts = [what, ...formatList('may be down', down), ...formatList('ignored by HA', ignoredByHa)]
+  return [`! ${facts.join(' · ')}`, `  to finish it, run "${command}"`].map(sanitizeForDisplay)
+}
+
+function formatList(label: string, items: readonly (string | number)[]): readonly string[] {
+  return items.length === 0 ? [] : [`${label}: ${items.join(', ')}`]
+}
+
 function formatMaintenance(
+  { command, ignoredByHa }: OpenWork,
   { node, state, since, alertsHeldUntil, hosts }: MaintenanceStatus,
   guests: readonly GuestOverview[],
   now: number,
 ): readonly string[] {
-  const [start, end] = [`"quorate maintenance start ${node} --apply"`, `"quorate maintenance end ${node} --apply"`]
+  const [start, end] = [`"quorate maintenance start ${node} --apply"`, `"${command}"`]
   const facts = [
     `${node} for ${formatAge(now - Date.parse(since))}`,
-    ...(hosts.length === 1 ? [] : [`down with it: ${hosts.slice(1).join(', ')}`]),
+    ...formatList('down with it', hosts.slice(1)),
+    ...formatList('ignored by HA', ignoredByHa),
     `alerts ${now < Date.parse(alertsHeldUntil) ? 'are' : 'were'} held back until ${formatUtcMinute(alertsHeldUntil)}`,
   ]
   const running = guests.filter((guest) => guest.node === node && guest.state === 'running').map(({ vmid }) => vmid)
@@ -194,7 +214,7 @@ function formatMaintenance(
     active:
       running.length === 0
         ? `safe to power off; ${end} brings it back`
-        : `! not safe to power off until you have shut down or migrated these guests: ${running.join(', ')}`,
+        : `! not safe to power off until you have shut down or migrated these guests: ${running.join(', ')}\n  ${end} ends the maintenance`,
     ending: `! not safe to power off; run ${end} to finish the end`,
   }
   return [`maintenance: ${facts.join(' · ')}`, `  ${advice[state]}`]

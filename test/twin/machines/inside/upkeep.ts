@@ -59,7 +59,7 @@ await publish(nodes, '2.0', 'exit 1', ':')
 assert.match((await quorate('upkeep')).out, 'quorate-sample 1.0 → 2.0')
 assert.match((await quorate('upkeep --apply')).out, /^pve3 +unfinished/m)
 assert.is(await versions(), '1.0 1.0 2.0')
-assert.match((await quorate('status --host pve3')).out, 'its update is unfinished')
+assert.match((await quorate('status --host pve3')).out, 'the update of pve3 is unfinished')
 
 // The next version restarts corosync and requests a reboot. The run is killed while dpkg runs on pve2, and so is dpkg.
 await publish(
