@@ -95,7 +95,7 @@ const expected: Record<ChangingCommand, string> = {
   'maintenance end': 'RR. ... ... ... ... ... ... X.X',
   restore: 'XX. ... ... ... RRR ... ... X.X',
   rebuild: 'XX. ... ... ... RRR ... ... X.X',
-  'restore-test': 'XX. ... ... ... ... ... ... X.X',
+  'restore-test': 'XX. XX. ... ... ... ... ... X.X',
   replace: 'XXX ... ... RRR SSS RRR RRR X.X',
   release: 'XX. ... XX. XX. ... ... ... X.X',
   shutdown: '... ... ... ... ... ... ... RRR',

@@ -121,7 +121,8 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
   },
   restore: restoreRow,
   rebuild: restoreRow,
-  'restore-test': { ...restoreRow, recovery: 'proceed' },
+  // Unlike a restore, a test can wait until the node has been rebooted.
+  'restore-test': { ...restoreRow, update: refuseToStartThere, recovery: 'proceed' },
   replace: {
     // A replacement must see every node that is on. --without deals with one that is off.
     maintenance: { action: 'refuse', when: 'itsHostAnswers' },
