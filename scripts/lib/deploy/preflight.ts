@@ -65,7 +65,7 @@ interface PreflightContexts {
     readonly facts: ReadonlyMap<string, HostFacts>
     /** What to do about a clone that is behind the hosts. Defaults to the advice for `deploy`. */
     readonly pullAdvice?: string
-    /** Null if the command only reads. */
+    /** Null if the command only reads, or if `facts` leaves out hosts that may have open work. */
     readonly command: ChangingCommand | null
   }
   readonly membership: { readonly run: DeploymentRun; readonly facts: ReadonlyMap<string, HostFacts> }

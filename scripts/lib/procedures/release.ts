@@ -121,12 +121,11 @@ async function planRelease(
   const ownership = { ...request, target: rendering, report: () => {} }
   await refuseIfPreflightCheckFails('ownership', {
     request: ownership,
-    command: 'release',
+    command: null,
     facts: new Map(notInHistory.map(({ host, fact }) => [host, fact])),
     pullAdvice: 'run "git pull" and try again',
   })
-  const openWork = listOpenWork(facts, rendering).filter(({ kind }) => kind !== 'shutdown')
-  refuseOpenWork(openWork, { command: 'release', apply: request.apply, hosts })
+  refuseOpenWork(listOpenWork(facts, rendering), { command: 'release', apply: request.apply, hosts })
   for (const fact of released) refuseUnfinishedCreation(fact, rendering)
   const statelessNodes = nodes.filter((node) => facts.get(node)?.fence === 0)
   const preview = async (host: string) => {

@@ -65,6 +65,14 @@ test('every command obeys its own row of the table', () =>
     }
   }))
 
+test('no host is released during a shutdown, or while its update is unfinished', () =>
+  withBackedUpLab(async (bench) => {
+    bench.write('pve2', 'var/lib/quorate/upkeep/note', '{"turn":{}}')
+    assert.match(await run(bench, 'release'), /^4 .*host-refused.*update of pve2/)
+    bench.write('pve2', 'run/quorate-power/shutdown', '')
+    assert.match(await run(bench, 'release', true), /^4 .*shutdown-unfinished/)
+  }))
+
 test('a node is not released while it creates a guest', () =>
   withBackedUpLab(async (bench) => {
     bench.write('pve1', 'etc/pve/quorate/guests/110', 'making wiki\n')

@@ -97,7 +97,7 @@ const expected: Record<ChangingCommand, string> = {
   rebuild: 'XX. ... ... ... RRR ... ... X.X',
   'restore-test': 'XX. XX. ... ... ... ... ... X.X',
   replace: 'XXX ... ... RRR SSS RRR RRR X.X',
-  release: 'XX. ... XX. XX. ... ... ... X.X',
+  release: 'XX. XX. XX. XX. ... ... ... X.X',
   shutdown: '... ... ... ... ... ... ... RRR',
   startup: 'SSS ... ... ... ... ... ... RRR',
 }
@@ -110,6 +110,7 @@ const listIntents = (command: ChangingCommand): readonly Intent[] => [
 const codes: Readonly<Record<string, string>> = {
   maintenance: 'node-in-maintenance',
   shutdown: 'shutdown-unfinished',
+  'release, update': 'host-refused',
   'maintenance start, update': 'maintenance-blocked',
 }
 

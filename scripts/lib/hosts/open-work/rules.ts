@@ -138,8 +138,8 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
   release: {
     // The other nodes' copies are the only record while the node is off.
     maintenance: refuseToDeleteRecord,
-    // The host script refuses it.
-    update: 'proceed',
+    // The host script would refuse it too, but only after the other hosts have been released.
+    update: { ...refuseToDeleteRecord, code: 'host-refused' },
     noout: refuseToDeleteRecord,
     'stopped-guests': refuseToDeleteRecord,
     // These two are recorded in /etc/pve, which a release leaves alone.
