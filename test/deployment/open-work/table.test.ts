@@ -139,6 +139,12 @@ test('a node in maintenance that is off holds up a release of the others, but no
   assert.is(findRefusal(work, { command: 'replace', apply: true }), null)
 })
 
+test('a lost guest can be restored on a node whose maintenance has begun to end', () => {
+  const work = list({ maintenance: { ...maintenanceRecord, state: 'ending' } })
+  for (const command of ['restore', 'rebuild'] as const)
+    assert.is(findRefusal(work, { command, apply: true, hosts: ['pve1'] }), null, command)
+})
+
 test('all kinds can be finished one after another, so that no pair or cycle of them waits for each other', () => {
   let open = [...kinds.flatMap((kind) => list(records[kind])), ...list(recovery('{"state":"started"}'))]
   const canFinish = (work: OpenWork) => {

@@ -31,6 +31,8 @@ export interface OpenWork {
   readonly what: string
   /** The command that finishes it. */
   readonly command: string
+  /** Set for a maintenance whose end has begun, so that its node is no longer safe to power off. */
+  readonly isEnding?: true
 }
 
 type Facts = ReadonlyMap<string, HostFacts>
@@ -74,7 +76,15 @@ function listMaintenance(facts: Facts, target: LabRendering): readonly OpenWork[
     `quorate maintenance end ${node} --apply`,
   )
   const recordedOn = listHostsWhere(facts, ({ maintenance }) => maintenance !== undefined)
-  return [{ ...entry, recordedOn, down, ignoredByHa: listHaVmids(record) }]
+  return [
+    {
+      ...entry,
+      recordedOn,
+      down,
+      ignoredByHa: listHaVmids(record),
+      ...(record.state === 'ending' && { isEnding: true }),
+    },
+  ]
 }
 
 /** A host with such a record has no facts. The entry is needed only if no other node has a copy. */

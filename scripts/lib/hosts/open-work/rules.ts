@@ -38,6 +38,8 @@ const conditions = {
   applying: (_work, { apply }) => apply,
   planning: (_work, { hosts }) => hosts !== undefined,
   onItsHost: (work, { hosts = [] }) => hosts.some((host) => work.hosts.includes(host)),
+  onItsHostUntilEnding: (work, { hosts = [] }) =>
+    work.isEnding !== true && hosts.some((host) => work.hosts.includes(host)),
   onAnotherHost: (work, { hosts = [] }) => hosts.some((host) => !work.hosts.includes(host)),
   onHostWithRecord: (work, { hosts = [] }) => hosts.some((host) => work.recordedOn.includes(host)),
   itsHostAnswers: (work) => work.hosts.some((host) => work.recordedOn.includes(host)),
@@ -60,7 +62,8 @@ const refuseToStartThere = { action: 'refuse', when: 'onItsHost' } as const
 const refuseToDeleteRecord = { action: 'refuse', when: 'onHostWithRecord' } as const
 
 const restoreRow: Row = {
-  maintenance: refuseToStartThere,
+  // `maintenance end` waits for the storage of a server that may be the lost guest.
+  maintenance: { action: 'refuse', when: 'onItsHostUntilEnding' },
   // The update's health checks may need the lost guest. It drains the node again before it reboots.
   update: 'proceed',
   noout: 'proceed',
