@@ -185,4 +185,13 @@ test('a guest that joins HA before it is shut down for its storage runs again af
   assert.is(describeGuest(cluster, 'app'), 'app running on pve3 started')
 })
 
+test('a resumed update stops the dependants of a storage server that has stopped meanwhile', async () => {
+  const cluster = createClusterDouble()
+  cluster.setup.stuck.add('cache')
+  assert.ok((await cluster.update()).failure)
+  cluster.setup.stuck.clear()
+  changeGuest(cluster, 'nas', { status: 'stopped' })
+  assert.equal([(await cluster.update()).failure, describeGuest(cluster, 'app')], [null, 'app running on pve3'])
+})
+
 test.run()

@@ -193,13 +193,16 @@ export async function drainNode(
   const isStillRunningHere = (guest: PveClusterGuestSummary) =>
     guest.node === node && !isStopped(guest) && guest.ha === '' && guests.includes(guest.vmid)
   await waitForKnownGuestStatus(request, node)
-  const running = (await listGuestsOnNode(request.commands, node)).filter(isStillRunningHere)
+  const here = await listGuestsOnNode(request.commands, node)
+  const running = here.filter(isStillRunningHere)
+  // A storage server that has stopped meanwhile may have left its dependants running.
+  const stopped = here.filter((guest) => isStopped(guest) && guests.includes(guest.vmid)).map(({ vmid }) => vmid)
   refuseStuckVms(running)
   const stayingVmids = new Set(running.map(({ vmid }) => vmid))
   const movable = listMigrationCandidates(request, running, unmovable)
   await runGuestOperations(request, [
     ...movable.map((guest) => migrateAway(guest, (hasMoved) => hasMoved && stayingVmids.delete(guest.vmid))),
-    planDependantShutdown(node, () => [...stayingVmids], { recorded: dependants, save: saveDependants }),
+    planDependantShutdown(node, () => [...stayingVmids, ...stopped], { recorded: dependants, save: saveDependants }),
     shutDownGuests(node, stayingVmids),
   ])
   await waitUntilNoGuestMatches(request, node, `guests are still running on ${node}`, 60, isStillRunningHere)
