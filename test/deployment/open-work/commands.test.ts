@@ -104,4 +104,14 @@ test('status lists the open work once, with the command that finishes it, and ke
     assert.match((await runStatus(false)).out, '! the record of a maintenance is damaged on pve1')
   }))
 
+test('status says that a stopped guest must be started before a deployment can finish its work', () =>
+  withBackedUpLab(async (bench) => {
+    bench.write('pve1', 'etc/pve/quorate/recovery/110', '{"state":"started"}\n')
+    bench.sh('pve1', 'pct stop 110')
+    const { printed, terminal } = recordingTerminal()
+    const options = { ...plainDeployOptions, lab: join(bench.folders.repository, 'lab'), host: [] }
+    await runStatusCommand(options, terminal, bench.transport)
+    assert.match(printed.out, 'wiki is restored, but not up to date; start the guest first')
+  }))
+
 test.run()

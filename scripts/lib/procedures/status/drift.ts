@@ -203,9 +203,14 @@ export async function queryLabDriftStatus(
       return [host, commit === undefined ? state : { ...state, behind: commit }] as const
     })
     // Only all hosts together can tell whether anything has been deployed since a failed run.
-    const openWork = [...listOpenWork(inspected.facts, rendering), ...listDamagedMaintenance(all)].filter(
-      ({ kind }) => selected === null || kind !== 'failed-run',
-    )
+    const openWork = [...listOpenWork(inspected.facts, rendering), ...listDamagedMaintenance(all)]
+      .filter(({ kind }) => selected === null || kind !== 'failed-run')
+      .map((work) =>
+        // A deployment passes over a stopped guest.
+        work.down.length === 0 && work.hosts.some((host) => inspected.stopped.has(host))
+          ? { ...work, what: `${work.what}; start the guest first` }
+          : work,
+      )
     const status = {
       format: 1,
       lab: rendering.lab,
