@@ -188,8 +188,8 @@ send_copy() {
   fi
 }
 
-# $1 DISK@BOOT, whose name is $snapshot. Proxmox VE takes a dataset of this name for nobody's disk. ZFS receives a snapshot whole
-# or not at all.
+# $1 DISK@BOOT, whose name is $snapshot. Proxmox VE ignores datasets named quorate-rescued-*. A receive is atomic, so a copy that
+# exists is complete.
 copy_aside() {
   disk=${1%@*}
   aside=${disk%/*}/quorate-rescued-${1#*@}-${disk##*/}
@@ -205,6 +205,7 @@ copy_aside() {
     while_retrying send_copy "$snapshot" "$aside" || return 1
   fi
   # A zvol stays writable, because the file systems in it must replay their journals. Its snapshot keeps the original.
+  # The data is saved even if this fails, and health.py then prints the command.
   case ${disk##*/} in subvol-*) zfs set readonly=on acltype=posixacl xattr=sa "$aside" || true ;; esac
 }
 
