@@ -146,7 +146,7 @@ def parse_pool_storages(text: str, node: str) -> Storages:
     for kind, name, body in re.findall(sections, re.sub(r"(?m)^[ \t]*#.*\n?", "", text), re.M):
         storage = {**dict(re.findall(r"^[ \t]+(\S+)[ \t]*(.*?)\s*?$", body, re.M)), "type": kind}
         is_here = node in re.split(r"[,;\s]+", storage.get("nodes") or node)
-        if is_here and storage.get("disable", "0") == "0" and is_for_guests(storage):
+        if is_here and storage.get("disable", "0") in ("0", "no", "off", "false") and is_for_guests(storage):
             storages[name] = storage
     return storages
 

@@ -76,6 +76,7 @@ const cases: readonly (readonly [string, Outputs, problem: string, upkeep: 'wait
   ['a missing dataset', { pvesh: inactive }, 'degraded the storage vms', 'continues'],
   ['a storage of other nodes', withStorage('zfspool: far\n\tpool far\n\tnodes pve10,pve2\n'), '', 'continues'],
   ['a disabled storage', withStorage('zfspool: off\n# old\n\tdisable\n\tpool off\n'), '', 'continues'],
+  ['a storage with "disable no"', withStorage('zfspool: on\n\tdisable no\n\tpool on\n'), 'degraded on', 'waits'],
   [
     'a storage that is enabled again',
     withStorage('zfspool: on\n\tdisable 0\n\tnodes pve2,pve1\n\tpool on'),
