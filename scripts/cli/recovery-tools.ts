@@ -10,7 +10,7 @@ import { toRecoveryExitCode, type RecoveryOutcome, type RecoveryTools } from '..
 import type { RestoreChoices } from '../lib/procedures/restore/restore-context.ts'
 import { surveyGuests } from '../lib/procedures/restore/survey-guests.ts'
 import { listOpenWork } from '../lib/hosts/open-work/list.ts'
-import { createCliUsageError, FailureError, type ExitCode } from '../lib/failure.ts'
+import { usageError, FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatRecoveryOutcome } from '../lib/review/text/recovery-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 import { openGuestNameHistory } from './git-history.ts'
@@ -128,21 +128,17 @@ function describeHowToResume(command: 'restore' | 'rebuild', skipped: readonly s
 
 export function refuseUnknownGuests({ guestOrder }: LabRendering, names: readonly string[], where: string): void {
   if (guestOrder === undefined)
-    throw createCliUsageError(
-      'usage',
-      'the lab has no services/proxmox.yaml',
-      where,
-      'add that file, with the storage that has the backups',
-    )
+    throw usageError('usage', where, {
+      what: 'the lab has no services/proxmox.yaml',
+      next: 'add that file, with the storage that has the backups',
+    })
   const known = guestOrder.map(({ name }) => name)
   const unknown = names.find((name) => !known.includes(name))
   if (unknown !== undefined)
-    throw createCliUsageError(
-      'unknown-host',
-      `"${unknown}" is not a Proxmox VE guest of the lab`,
-      where,
-      formatDidYouMeanHelp(unknown, known, 'guest'),
-    )
+    throw usageError('unknown-host', where, {
+      what: `"${unknown}" is not a Proxmox VE guest of the lab`,
+      next: formatDidYouMeanHelp(unknown, known, 'guest'),
+    })
 }
 
 /** A time without a zone is local, even if it is only a date. */
@@ -150,10 +146,8 @@ function parseTime(text: string): number {
   const [, date, time = '00:00'] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d.*))?$/.exec(text) ?? []
   const ms = Date.parse(`${date}T${time}`)
   if (date !== undefined && !Number.isNaN(ms) && new Date(date).toISOString().startsWith(date)) return ms
-  throw createCliUsageError(
-    'usage',
-    `"${text}" is not a time`,
-    '--before',
-    'write it as 2026-12-24, 2026-12-24T18:00 or 2026-12-24T18:00Z',
-  )
+  throw usageError('usage', '--before', {
+    what: `"${text}" is not a time`,
+    next: 'write it as 2026-12-24, 2026-12-24T18:00 or 2026-12-24T18:00Z',
+  })
 }

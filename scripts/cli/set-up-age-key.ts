@@ -4,7 +4,7 @@ import { dirname, relative } from 'node:path'
 import { createTerminalPrompter, type PromptInputStream } from './prompts.ts'
 import type { TerminalOutput } from './terminal.ts'
 import { findAgeIdentities } from '../lib/secrets/identities.ts'
-import { FailureError } from '../lib/failure.ts'
+import { failed } from '../lib/failure.ts'
 import { findAgeIdentitySources } from '../lib/secrets/age-identities.ts'
 import {
   addFirstRecipient,
@@ -77,7 +77,7 @@ function newKeyPath(): string {
   if (first !== undefined) return first.path
   const what = 'there is no folder for the age key, because HOME is not set'
   const next = 'set HOME or SOPS_AGE_KEY_FILE, then try again'
-  throw new FailureError({ code: 'usage', what, where: 'secrets keygen', now: 'no key was created', next }, 2)
+  throw failed('usage', 'secrets keygen', { what, now: 'no key was created', next, exit: 2 })
 }
 
 export function formatKeygenResult(result: KeygenResult, location: SecretsFileLocation): string {

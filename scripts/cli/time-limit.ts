@@ -1,6 +1,6 @@
 /** Reads --time-limit. */
 import type { Clock } from '../lib/clock.ts'
-import { createCliUsageError } from '../lib/failure.ts'
+import { usageError } from '../lib/failure.ts'
 
 export interface TimeLimitOptions {
   /** Minutes, as the user wrote them. Absent or empty if there is no limit. */
@@ -11,10 +11,8 @@ export interface TimeLimitOptions {
 export function parseTimeLimit({ timeLimit = '' }: TimeLimitOptions, clock: Clock): { readonly stopAt?: number } {
   if (timeLimit === '') return {}
   if (/^[1-9]\d{0,5}$/.test(timeLimit)) return { stopAt: clock.now() + Number(timeLimit) * 60_000 }
-  throw createCliUsageError(
-    'usage',
-    `${JSON.stringify(timeLimit)} is not a number of minutes`,
-    '--time-limit or QUORATE_TIME_LIMIT',
-    'use a whole number, for example --time-limit 240',
-  )
+  throw usageError('usage', '--time-limit or QUORATE_TIME_LIMIT', {
+    what: `${JSON.stringify(timeLimit)} is not a number of minutes`,
+    next: 'use a whole number, for example --time-limit 240',
+  })
 }

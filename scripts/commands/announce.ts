@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { DeployOutcome } from '../lib/engine/outcome.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { failed, FailureError, type ExitCode } from '../lib/failure.ts'
 import { reportDeploymentToGitHub, type GitHubReportTarget } from '../lib/review/github/announce-deployment.ts'
 import { findJsonOutputSchemaViolation, type JsonOutputSchemaName } from '../lib/review/validate-document.ts'
 import { deploymentSummaryMarkdown, type DeploymentReportContext } from '../lib/review/github/deployment-report.ts'
@@ -149,16 +149,11 @@ async function readOutcome(file: string, terminal: TerminalOutput): Promise<Depl
 async function readDocument<Document>(file: string, name: JsonOutputSchemaName): Promise<Document> {
   const failure = (what: string) => {
     const next = 'check the log of the run that wrote the file'
-    return new FailureError(
-      {
-        code: 'malformed-document',
-        what: truncateTextWithOmittedCount(sanitizeForDisplay(what), 300),
-        where: file,
-        now: 'nothing was sent',
-        next,
-      },
-      4,
-    )
+    return failed('malformed-document', file, {
+      what: truncateTextWithOmittedCount(sanitizeForDisplay(what), 300),
+      now: 'nothing was sent',
+      next,
+    })
   }
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
     throw failure(`the file cannot be read: ${error instanceof Error ? error.message : ''}`)
@@ -209,5 +204,5 @@ function parseCommitHash(option: string, hash: string | undefined): string | nul
 }
 
 function usageError(what: string, next: string): FailureError {
-  return new FailureError({ code: 'usage', what, where: 'announce', now: 'nothing was sent', next }, 2)
+  return failed('usage', 'announce', { what, now: 'nothing was sent', next, exit: 2 })
 }

@@ -14,7 +14,7 @@ import { measurePlanPeakBytes } from '../lib/bench/plan-memory.ts'
 import { planBenchmarkRollouts } from '../lib/bench/rollout-estimates.ts'
 import { timeBenchmarkRollouts, type RolloutFigures } from '../lib/bench/rollout-times.ts'
 import { stopExternalPrograms } from '../lib/bench/run-program.ts'
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { failed, type ExitCode } from '../lib/failure.ts'
 import { formatBenchmarkReport, formatRolloutFigures } from '../lib/review/text/bench-text.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 
@@ -87,14 +87,10 @@ function formatElapsed(ms: number): string {
 function parseIntegerOption(option: string, text: string, min: number, max: number): number {
   const number = Number(text)
   if (/^\d+$/.test(text) && number >= min && number <= max) return number
-  throw new FailureError(
-    {
-      code: 'usage',
-      what: `${option} ${JSON.stringify(text)} is not an integer from ${min} to ${max}`,
-      where: option,
-      now: 'nothing was measured',
-      next: `use a number in that range, for example ${option} ${Math.max(min, 3)}`,
-    },
-    2,
-  )
+  throw failed('usage', option, {
+    what: `${option} ${JSON.stringify(text)} is not an integer from ${min} to ${max}`,
+    now: 'nothing was measured',
+    next: `use a number in that range, for example ${option} ${Math.max(min, 3)}`,
+    exit: 2,
+  })
 }

@@ -3,7 +3,7 @@
  */
 import { existsSync } from 'node:fs'
 import { isCodeOrBuildFilePath, isKnownHostsOrSopsConfig } from '../lib/bundle/revisions/code-changes.ts'
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { failed, type FailureError, type ExitCode } from '../lib/failure.ts'
 import { reviewCommentBody } from '../lib/review/markdown/review-comment.ts'
 import { isSafeLinkUrl, isValidGitHubRepositoryName } from '../lib/review/github/url-validation.ts'
 import { findCommentIndexByMarker } from '../lib/review/github/comment-marker.ts'
@@ -138,7 +138,7 @@ async function writeRunOutputs(
   if (triggeringRun === null) {
     const what = "--find-runs works only in a workflow that a pull request's run has started"
     const next = 'omit --find-runs, or use the event "workflow_run"'
-    throw new FailureError({ code: 'usage', what, where: 'comment', now: 'nothing was sent', next }, 2)
+    throw failed('usage', 'comment', { what, now: 'nothing was sent', next, exit: 2 })
   }
   const { repository, github } = connect(options, event, environment)
   const isOff = environment['QUORATE_REHEARSAL']?.toLowerCase() === 'false'
@@ -236,5 +236,5 @@ function validateArtifactUrl(url: string | null): string | null {
 
 function usageError(what: string): FailureError {
   const next = 'add --repository OWNER/NAME --pull-request NUMBER, or run this command in a pull request workflow'
-  return new FailureError({ code: 'usage', what, where: 'comment', now: 'nothing was sent', next }, 2)
+  return failed('usage', 'comment', { what, now: 'nothing was sent', next, exit: 2 })
 }

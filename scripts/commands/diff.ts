@@ -4,7 +4,7 @@ import { describeRenamedHosts } from '../lib/analysis/renamed-hosts.ts'
 import { listChangedSecuritySensitiveFiles } from '../lib/bundle/revisions/code-changes.ts'
 import { buildLineDiffsForFileChanges } from '../lib/bundle/diff.ts'
 import { commitsSinceDeployment } from '../lib/bundle/revisions/since-deployed.ts'
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { failed, type ExitCode } from '../lib/failure.ts'
 import { formatFileDiffsAsMarkdown } from '../lib/review/markdown/changes-markdown.ts'
 import { formatFileDiffs } from '../lib/review/text/changes-text.ts'
 import { formatNetworkReachabilityDiff } from '../lib/review/text/reachability-text.ts'
@@ -94,8 +94,5 @@ function renderDiagram(marks: TopologyDiff): string {
   if (text !== null) return text
   const what = `${marks.hosts.length} hosts are too many for a diagram`
   const next = 'omit --format mermaid, or use "quorate site", which draws labs of any size'
-  throw new FailureError(
-    { code: 'too-many-hosts', what, where: '--format mermaid', now: 'nothing was printed', next },
-    2,
-  )
+  throw failed('too-many-hosts', '--format mermaid', { what, now: 'nothing was printed', next, exit: 2 })
 }

@@ -5,7 +5,7 @@ import { buildSchemaDocs, type SchemaKeyDoc } from '../lib/definition/schema/key
 import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import { assembleLabJsonSchema } from '../lib/definition/schema/schema.ts'
 import { searchKeys } from '../lib/definition/schema/search-keys.ts'
-import { FailureError, type ExitCode, createCliUsageError } from '../lib/failure.ts'
+import { usageError, failed, type ExitCode } from '../lib/failure.ts'
 import { formatSchemaKeyDocumentation, formatExplainCommandTopics } from '../lib/review/text/explanation-text.ts'
 import { formatKeyMatches } from '../lib/review/text/key-search-text.ts'
 import { findRepoRoot } from '../lib/roots.ts'
@@ -88,12 +88,10 @@ function lookUp(name: string, topics: readonly SchemaKeyDoc[], file: ReturnType<
   const matches = name.includes('.') ? [] : searchKeys(name, all)
   if (matches.length > 0 || guest !== undefined) return { isExact: false, keys: matches, guest }
   if (file === 'invalid')
-    throw createCliUsageError(
-      'unknown-name',
-      `the settings of ${name} have errors`,
-      `guests/${name}.yaml`,
-      'run "quorate check" to see them',
-    )
+    throw usageError('unknown-name', `guests/${name}.yaml`, {
+      what: `the settings of ${name} have errors`,
+      next: 'run "quorate check" to see them',
+    })
   const suggestion = closestNameByEditDistance(
     name,
     all.map(({ key }) => stripNamePlaceholders(key)),
@@ -103,7 +101,7 @@ function lookUp(name: string, topics: readonly SchemaKeyDoc[], file: ReturnType<
       ? 'run "quorate explain" to list all files and services'
       : `did you mean "quorate explain ${suggestion}"?`
   const what = `there is no lab file, service or key named ${JSON.stringify(name)}`
-  throw new FailureError({ code: 'unknown-name', what, where: 'command line', now: 'nothing was printed', next }, 2)
+  throw failed('unknown-name', 'command line', { what, now: 'nothing was printed', next, exit: 2 })
 }
 
 /** NAME is the placeholder for a user-chosen name, and may be omitted from a key. */

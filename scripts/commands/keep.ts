@@ -7,7 +7,7 @@ import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { failed, FailureError, type ExitCode } from '../lib/failure.ts'
 import { nodesDueForBackup, saveNodeBackup, listNodeBackups } from '../lib/inventory/node-backups/backup-folder.ts'
 import { downloadNodeBackup } from '../lib/inventory/node-backups/download-backup.ts'
 import { findRepoRoot } from '../lib/roots.ts'
@@ -78,17 +78,12 @@ export async function runNodeBackupCommand(
 function combineFailures(failures: readonly FailureError[]): FailureError {
   const distinct = (key: 'what' | 'where' | 'next') => [...new Set(failures.map(({ failure }) => failure[key]))]
   const [what, where, next] = [distinct('what').join('; '), distinct('where').join(', '), distinct('next').join('; ')]
-  return new FailureError(
-    {
-      code: failures[0]?.failure.code ?? 'node-backup-failed',
-      what,
-      where,
-      now: 'earlier backups of these nodes are unchanged',
-      next,
-    },
-    4,
-    { cause: failures[0] },
-  )
+  return failed(failures[0]?.failure.code ?? 'node-backup-failed', where, {
+    what,
+    now: 'earlier backups of these nodes are unchanged',
+    next,
+    cause: failures[0],
+  })
 }
 
 /** Builds the --json output of `quorate keep`. */

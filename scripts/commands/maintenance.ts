@@ -20,7 +20,7 @@ import { detectCephForUpdate } from '../lib/procedures/upkeep/ceph-access.ts'
 import { addLiveStorageUsers } from '../lib/proxmox/storage-users.ts'
 import { inspectHaState } from '../lib/hosts/state/inspect.ts'
 import { listDebianReleases } from '../lib/procedures/upkeep/node-releases.ts'
-import { createCliUsageError, FailureError, type ExitCode } from '../lib/failure.ts'
+import { usageError, FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatMaintenanceReport, type MaintenanceReport } from '../lib/review/text/maintenance-text.ts'
 import { createGroupHealthCheck } from '../lib/engine/step/group-health-check.ts'
 
@@ -56,8 +56,7 @@ export async function runMaintenanceCommand(
   )
   refuseUnknownHostNames(target, [node], `quorate maintenance ${action}`)
   refuseUnknownHostNames(target, without, '--without')
-  const refuse = (what: string, next: string) =>
-    createCliUsageError('usage', what, `quorate maintenance ${action}`, next)
+  const refuse = (what: string, next: string) => usageError('usage', `quorate maintenance ${action}`, { what, next })
   if (target.hosts[node]?.kind !== 'node') throw refuse(`${node} is a guest`, 'name a node')
   if (without.includes(node)) throw refuse(`${node} is also listed in --without`, `omit ${node} from --without`)
   const deployerHosts = await findHostsThisProcessDependsOn(omitNodesOfGuests(target), transport)
@@ -139,7 +138,7 @@ function parseAlertHold({ holdAlerts }: MaintenanceCommandOptions): { readonly h
   if (holdAlerts === undefined) return {}
   if (/^\d{1,4}$/.test(holdAlerts)) return { holdAlertsHours: Number(holdAlerts) }
   const what = `${JSON.stringify(holdAlerts)} is not a number of hours`
-  throw createCliUsageError('usage', what, '--hold-alerts', 'use a whole number, for example --hold-alerts 72')
+  throw usageError('usage', '--hold-alerts', { what, next: 'use a whole number, for example --hold-alerts 72' })
 }
 
 /** A guest that runs quorate may have left its node in the lab, so only the cluster can tell which node it needs. */

@@ -6,7 +6,7 @@ import { printResult } from '../cli/print-result.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { testNotifyTargets, type NodeNotifyResult } from '../lib/hosts/test-notify-targets.ts'
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { failed, type FailureError, type ExitCode } from '../lib/failure.ts'
 import { listNotifyTargets } from '../../renderers/shared/model/notify-targets.ts'
 
 /** Returns 4 if a node cannot be asked, or a target does not accept the message. */
@@ -42,7 +42,7 @@ export async function runNotifyCommand(
 }
 
 function usageError(what: string, next: string): FailureError {
-  return new FailureError({ code: 'usage', what, where: 'quorate notify', now: 'nothing was sent', next }, 2)
+  return failed('usage', 'quorate notify', { what, now: 'nothing was sent', next, exit: 2 })
 }
 
 function formatResult({ node, targets, failure }: NodeNotifyResult): readonly string[] {

@@ -6,7 +6,7 @@ import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { loadValidLabOrThrow } from '../lib/bundle/load-lab.ts'
 import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
-import { createCliUsageError, type ExitCode } from '../lib/failure.ts'
+import { usageError, type ExitCode } from '../lib/failure.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import { sshConnectorAndClock } from '../cli/host-transport.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
@@ -73,17 +73,15 @@ function selectProfiles(
       names.length === 0
         ? 'add it under "peers:" in services/wireguard.yaml'
         : formatDidYouMeanHelp(name, names, 'peer')
-    throw createCliUsageError('unknown-name', `the lab has no peer "${name}"`, 'peer', next)
+    throw usageError('unknown-name', 'peer', { what: `the lab has no peer "${name}"`, next })
   }
   const known = own.map(({ node }) => node)
   const unknown = nodes.find((node) => !known.includes(node))
   if (unknown !== undefined)
-    throw createCliUsageError(
-      'unknown-host',
-      `"${unknown}" is not a node of the lab`,
-      '--host',
-      formatDidYouMeanHelp(unknown, known, 'node'),
-    )
+    throw usageError('unknown-host', '--host', {
+      what: `"${unknown}" is not a node of the lab`,
+      next: formatDidYouMeanHelp(unknown, known, 'node'),
+    })
   return own.filter(({ node }) => nodes.length === 0 || nodes.includes(node))
 }
 

@@ -9,7 +9,7 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
 import type { HostFacts } from '../lib/hosts/state/facts.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
-import { createCliUsageError, createRunRefusedError, type ExitCode } from '../lib/failure.ts'
+import { usageError, refused, type ExitCode } from '../lib/failure.ts'
 import { resolveLabFolderAndSchemaPaths } from '../lib/inventory/lab-location.ts'
 import { planPull } from '../lib/inventory/pull/plan-pull.ts'
 import { loadImportReaders } from '../lib/inventory/readers.ts'
@@ -38,12 +38,10 @@ export async function runPullCommand(
   )
   const [service] = await loadImportReaders(renderers.filter((each) => each.guestOrder !== undefined))
   if (service === undefined || target.guestOrder === undefined)
-    throw createCliUsageError(
-      'usage',
-      'the lab has no services/proxmox.yaml',
-      'quorate pull',
-      'add that file, with the line  version: 9',
-    )
+    throw usageError('usage', 'quorate pull', {
+      what: 'the lab has no services/proxmox.yaml',
+      next: 'add that file, with the line  version: 9',
+    })
   const without = Object.keys(target.hosts).filter((host) => !runsProxmox(target.hosts[host]))
   const facts = await onHosts((_lock, _session, found) => Promise.resolve(found), { apply: false, without })
   refuseUnsettledNodes([...facts.values()])
@@ -84,20 +82,16 @@ export async function runPullCommand(
 function refuseUnsettledNodes(nodes: readonly HostFacts[]): void {
   const busy = nodes.find(({ lease, managed }) => lease !== null || managed.some(({ intact }) => intact === 'pending'))
   if (busy !== undefined)
-    throw createRunRefusedError(
-      'pull-unsafe',
-      `a run is in progress on ${busy.host}, or was interrupted`,
-      busy.host,
-      'wait for it, or finish it with "quorate deploy --apply"; then pull again',
-    )
+    throw refused('pull-unsafe', busy.host, {
+      what: `a run is in progress on ${busy.host}, or was interrupted`,
+      next: 'wait for it, or finish it with "quorate deploy --apply"; then pull again',
+    })
   const empty = nodes.find(({ managed }) =>
     managed.some(({ path, intact }) => intact === 'missing' && /^\/etc\/pve\/(?:user|storage)\.cfg$/.test(path)),
   )
   if (empty !== undefined)
-    throw createRunRefusedError(
-      'pull-unsafe',
-      `files are missing in /etc/pve on ${empty.host}`,
-      empty.host,
-      'check "systemctl status pve-cluster" there, and run "quorate drift"',
-    )
+    throw refused('pull-unsafe', empty.host, {
+      what: `files are missing in /etc/pve on ${empty.host}`,
+      next: 'check "systemctl status pve-cluster" there, and run "quorate drift"',
+    })
 }

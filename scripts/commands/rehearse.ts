@@ -5,7 +5,7 @@ import { delimiter, join, resolve } from 'node:path'
 import { spawnSync } from 'node:child_process'
 import { analyzeFailureScenarios } from '../lib/analysis/analyze-failures.ts'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { failed, FailureError, type ExitCode } from '../lib/failure.ts'
 import type { FailureCode } from '../lib/failure-codes.ts'
 import { createDeployProgressFormatter } from '../lib/review/text/deployment-text.ts'
 import { rehearsalReportMarkdown } from '../lib/review/markdown/rehearsal-markdown.ts'
@@ -230,5 +230,5 @@ async function isInstalled(program: string): Promise<boolean> {
 }
 
 function rehearsalError(code: FailureCode, what: string, next: string, exit: ExitCode): FailureError {
-  return new FailureError({ code, what, where: 'rehearse', now: 'no real host was touched', next }, exit)
+  return failed(code, 'rehearse', { what, now: 'no real host was touched', next, exit })
 }

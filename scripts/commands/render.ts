@@ -5,7 +5,7 @@ import { renderLabOrThrow } from '../lib/bundle/load-lab.ts'
 import { restrictRenderingToHosts } from '../lib/bundle/select-hosts.ts'
 import { writeHostBundlesToFolder } from '../lib/bundle/write-bundles.ts'
 import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { failed, type ExitCode } from '../lib/failure.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
@@ -32,13 +32,9 @@ export async function runRenderCommand(options: RenderCommandOptions, terminal: 
   return 0
 }
 
-const missingOutputError = new FailureError(
-  {
-    code: 'usage',
-    what: 'no output folder was given',
-    where: 'command line',
-    now: 'nothing was written',
-    next: 'add --out DIR, or --json to print one document on standard output',
-  },
-  2,
-)
+const missingOutputError = failed('usage', 'command line', {
+  what: 'no output folder was given',
+  now: 'nothing was written',
+  next: 'add --out DIR, or --json to print one document on standard output',
+  exit: 2,
+})

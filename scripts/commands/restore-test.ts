@@ -12,7 +12,7 @@ import { runRestoreTest, type RestoreTestResult } from '../lib/procedures/restor
 import { findStopReason, type StopReason } from '../lib/hosts/stop.ts'
 import { listOpenWork } from '../lib/hosts/open-work/list.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
-import { FailureError, type ExitCode, type Failure } from '../lib/failure.ts'
+import { failed, type ExitCode, type Failure } from '../lib/failure.ts'
 import { sshConnectorAndClock } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
@@ -37,10 +37,7 @@ export async function runBackupRestoreTestCommand(
   const node = hosts.find(({ guest }) => guest === null)
   if (hosts.length === 0 || node !== undefined) {
     const what = node === undefined ? 'no guest has "backup" in its file' : `${node.name} is a node, not a guest`
-    throw new FailureError(
-      { code: 'usage', what, where: 'quorate restore-test', now: 'nothing was restored', next: 'name a guest' },
-      2,
-    )
+    throw failed('usage', 'quorate restore-test', { what, now: 'nothing was restored', next: 'name a guest', exit: 2 })
   }
   const guests: RestoreTestResult[] = []
   await onHosts(async (context, _session, facts) => {

@@ -3,7 +3,7 @@ import { sshConnectorAndClock, type HostConnectorAndClock } from '../cli/host-tr
 import { loadRecoveryTools, refuseUnknownGuests, type RecoveryCommandOptions } from '../cli/recovery-tools.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { restoreAndDeploy } from '../lib/procedures/restore/recovery.ts'
-import { createCliUsageError, type ExitCode } from '../lib/failure.ts'
+import { usageError, type ExitCode } from '../lib/failure.ts'
 
 export interface RestoreCommandOptions extends RecoveryCommandOptions {
   /** Positional arguments: the guests. */
@@ -16,12 +16,10 @@ export async function runRestoreCommand(
   transport: HostConnectorAndClock = sshConnectorAndClock,
 ): Promise<ExitCode> {
   if (options.backup !== undefined && (options.positionals.length > 1 || options.before !== undefined))
-    throw createCliUsageError(
-      'usage',
-      '--backup selects one backup of one guest',
-      '--backup',
-      'name only one guest, and omit --before',
-    )
+    throw usageError('usage', '--backup', {
+      what: '--backup selects one backup of one guest',
+      next: 'name only one guest, and omit --before',
+    })
   const tools = await loadRecoveryTools('restore', options, terminal, transport)
   refuseUnknownGuests(tools.target, options.positionals, 'quorate restore')
   return tools.finish(await restoreAndDeploy(tools, options.positionals, options))

@@ -5,7 +5,7 @@ import type { SecretFormat } from '../../renderers/renderer.ts'
 import type { PromptInputStream } from '../cli/prompts.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { requireDeclaredSecret, setSecretInSopsFile } from '../lib/secrets/set-secret.ts'
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { failed, type ExitCode } from '../lib/failure.ts'
 import { formatSetSecretCommandLine } from '../lib/secrets/audit.ts'
 import { formatLabOption } from '../lib/secrets/first-recipient.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'
@@ -55,7 +55,7 @@ function requireGeneratable(id: string, lab: LabSecretsReport): void {
   if (format !== undefined && !isSet(id, lab)) return
   const what = format === undefined ? `"${id}" cannot be generated` : `"${id}" already has a value`
   const next = `${format === undefined ? 'set it: ' : replaceAdvice[format]}${formatSetSecretCommandLine(id)}${formatLabOption(dirname(lab.file))}`
-  throw new FailureError({ code: 'usage', what, where: 'secrets generate', now: 'nothing was changed', next }, 2)
+  throw failed('usage', 'secrets generate', { what, now: 'nothing was changed', next, exit: 2 })
 }
 
 const replaceAdvice: Readonly<Record<SecretFormat, string>> = {

@@ -3,7 +3,7 @@ import { copyFile, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { createSopsFailureError } from '../lib/secrets/set-secret.ts'
 import { runSops } from '../lib/secrets/sops-program.ts'
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { failed, type FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatBackupKeyCaution } from '../lib/secrets/audit.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
@@ -54,16 +54,10 @@ function formatSuccess(file: string, recipientCount: number | null, caution: str
 
 function noSecretsError(where: string): FailureError {
   const what = 'there is no secrets.yaml'
-  return new FailureError(
-    { code: 'secret-missing', what, where, now: 'nothing was changed', next: 'set a secret first' },
-    1,
-  )
+  return failed('secret-missing', where, { what, now: 'nothing was changed', next: 'set a secret first', exit: 1 })
 }
 
 function invalidRuleError(where: string, fault: string): FailureError {
   const next = 'fix the file so that the recipients can be determined, then try again'
-  return new FailureError(
-    { code: 'recipients-unusable', what: `${where} ${fault}`, where, now: 'nothing was changed', next },
-    1,
-  )
+  return failed('recipients-unusable', where, { what: `${where} ${fault}`, now: 'nothing was changed', next, exit: 1 })
 }

@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers'
 import { isBackupKeySecret } from '../../renderers/shared/model/backup-key.ts'
 import { createRedactingTerminal } from '../cli/redacting-terminal.ts'
 import { requireDeclaredSecret, setSecretInSopsFile } from '../lib/secrets/set-secret.ts'
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { failed, type FailureError, type ExitCode } from '../lib/failure.ts'
 import { inspectLabSecrets } from '../lib/secrets/lab-secrets.ts'
 import { promptWithoutEcho, type PromptInputStream } from '../cli/prompts.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
@@ -53,5 +53,5 @@ function stripTrailingNewline(value: string): string {
 function missingValueError(id: string): FailureError {
   const what = `no value for "${id}" was given on standard input`
   const next = `type the value at the prompt, or pipe it in: npx --no-install quorate secrets set ${id} <FILE`
-  return new FailureError({ code: 'usage', what, where: 'secrets set', now: 'nothing was changed', next }, 2)
+  return failed('usage', 'secrets set', { what, now: 'nothing was changed', next, exit: 2 })
 }

@@ -6,7 +6,7 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import { estimateShutdown } from '../lib/procedures/power/estimate-power.ts'
 import { planShutdown } from '../lib/procedures/power/plan-power.ts'
 import { judgeShutdown } from '../lib/procedures/power/power-outcome.ts'
-import { createCliUsageError, createRunRefusedError, type ExitCode } from '../lib/failure.ts'
+import { refused, usageError, type ExitCode } from '../lib/failure.ts'
 import { formatShutdownPlan } from '../lib/review/text/power-text.ts'
 
 export async function runShutdownCommand(
@@ -19,11 +19,11 @@ export async function runShutdownCommand(
   if (!Object.hasOwn(lab.services, 'power')) {
     const what = 'the lab does not say how its nodes are switched on from outside'
     const next = 'describe that in services/power.yaml ("quorate explain power"), and run "quorate deploy --apply"'
-    throw createRunRefusedError('power-not-deployed', what, 'quorate shutdown', next)
+    throw refused('power-not-deployed', 'quorate shutdown', { what, next })
   }
   if (options.apply && options.confirm !== lab.name) {
     const what = "switching the lab off needs the lab's name as a confirmation"
-    throw createCliUsageError('usage', what, '--confirm', `read the dry run, and then add --confirm ${lab.name}`)
+    throw usageError('usage', '--confirm', { what, next: `read the dry run, and then add --confirm ${lab.name}` })
   }
   const own = await findHostsThisProcessDependsOn(target, transport)
   const isRouteStopped = own.length > 0 || target.guestOrder?.some(({ role }) => role === 'router') === true

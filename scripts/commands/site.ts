@@ -8,7 +8,7 @@ import { unusedAcceptanceRule } from '../lib/definition/accepted-warnings.ts'
 import { describeCurrentRevision } from '../lib/bundle/revisions/current-revision.ts'
 import { loadValidLabOrThrow } from '../lib/bundle/load-lab.ts'
 import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { failed, type ExitCode } from '../lib/failure.ts'
 import { buildLabRequirementReports } from '../lib/review/text/requirements-text.ts'
 import { readPullRequestReviewJsonFiles } from '../lib/review/github/review-folder.ts'
 import { findRepoRoot } from '../lib/roots.ts'
@@ -73,13 +73,9 @@ async function queryLiveState(options: DocsSiteCommandOptions, terminal: Termina
   return { at, state: await queryHostsDeploymentStatus({ ...options, host: [] }, terminal) }
 }
 
-const missingOutputError = new FailureError(
-  {
-    code: 'usage',
-    what: 'no output folder was given',
-    where: 'command line',
-    now: 'nothing was written',
-    next: 'add --out DIR',
-  },
-  2,
-)
+const missingOutputError = failed('usage', 'command line', {
+  what: 'no output folder was given',
+  now: 'nothing was written',
+  next: 'add --out DIR',
+  exit: 2,
+})

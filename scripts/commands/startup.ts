@@ -6,7 +6,7 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import { estimateStartup } from '../lib/procedures/power/estimate-power.ts'
 import { planStartup } from '../lib/procedures/power/plan-power.ts'
 import { judgeStartup } from '../lib/procedures/power/power-outcome.ts'
-import { createCliUsageError, type ExitCode } from '../lib/failure.ts'
+import { usageError, type ExitCode } from '../lib/failure.ts'
 import { formatStartupPlan } from '../lib/review/text/power-text.ts'
 
 export async function runStartupCommand(
@@ -17,7 +17,7 @@ export async function runStartupCommand(
   const context = await loadHostMaintenanceContext('startup', options, terminal, transport)
   if (!['power', 'ups'].some((service) => Object.hasOwn(context.lab.services, service))) {
     const what = 'the lab has no services/power.yaml, so quorate has not shut it down'
-    throw createCliUsageError('usage', what, 'quorate startup', 'see the state of the lab with "quorate status"')
+    throw usageError('usage', 'quorate startup', { what, next: 'see the state of the lab with "quorate status"' })
   }
   const command: PowerCommand = {
     plan: planStartup,

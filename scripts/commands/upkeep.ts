@@ -10,7 +10,7 @@ import type { RollingUpdateOutcome } from '../lib/procedures/upkeep/rolling-upda
 import { updateWithoutStoppedGuests } from '../lib/procedures/upkeep/skip-stopped-guests.ts'
 import { createUnitObstacleCheck } from '../lib/procedures/upkeep/unit-obstacles.ts'
 import { isInMaintenanceWindow } from '../lib/procedures/upkeep/maintenance-window.ts'
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { usageError, FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatPasteableConfigSnippets } from '../lib/review/text/snippets-text.ts'
 import { formatHostUpdateRunOutcome } from '../lib/review/text/upkeep-text.ts'
 import { findHostsThisProcessDependsOn, sshConnectorAndClock } from '../cli/host-transport.ts'
@@ -49,16 +49,10 @@ export async function runHostUpdatesCommand(
   const window = lab.upkeep?.window
   if (options.unattended && window === undefined) {
     const next = 'add a window to lab.yaml, for example upkeep: { window: Sun 03:00-05:00 }'
-    throw new FailureError(
-      {
-        code: 'usage',
-        what: '--unattended needs a maintenance window, but the lab has none',
-        where: 'lab.yaml',
-        now: 'no host was contacted',
-        next,
-      },
-      2,
-    )
+    throw usageError('usage', 'lab.yaml', {
+      what: '--unattended needs a maintenance window, but the lab has none',
+      next,
+    })
   }
   if (options.unattended && !isInMaintenanceWindow(window, transport.clock.now())) {
     terminal.note(`no host was contacted, because it is outside the maintenance window (${window} UTC)\n`)

@@ -44,27 +44,26 @@ export class FailureError extends Error {
 /** The text for `Failure.now` if the run fails before it changes anything. */
 export const nothingChangedMessage = 'nothing was changed on any host'
 
-/** Creates the error for a run that is refused before its first step. */
-export function createRunRefusedError(
-  code: FailureCode,
-  what: string,
-  where: string,
-  next: string,
-  exit: ExitCode = 4,
-): FailureError {
-  return new FailureError({ code, what, where, now: nothingChangedMessage, next }, exit)
+interface FailureDetails extends Pick<Failure, 'what' | 'now' | 'next'> {
+  readonly exit?: ExitCode
+  readonly cause?: unknown
+  readonly host?: string
 }
 
-/** Creates the error for invalid arguments to a command that would have contacted hosts. */
-export function createCliUsageError(
-  code: FailureCode,
-  what: string,
-  where: string,
-  next: string,
-  cause?: unknown,
-): FailureError {
-  const options = cause === undefined ? undefined : { cause }
-  return new FailureError({ code, what, where, now: 'no host was contacted', next }, 2, options)
+/** Creates the error that ends a run. The exit code is 4 unless `details` has another. */
+export function failed(code: FailureCode, where: string, details: FailureDetails): FailureError {
+  const { what, now, next, exit = 4, ...options } = details
+  return new FailureError({ code, what, where, now, next }, exit, options)
+}
+
+/** For a run that is refused before it changes anything. */
+export function refused(code: FailureCode, where: string, details: Omit<FailureDetails, 'now'>): FailureError {
+  return failed(code, where, { ...details, now: nothingChangedMessage })
+}
+
+/** For invalid arguments to a command that would have contacted hosts. */
+export function usageError(code: FailureCode, where: string, details: Omit<FailureDetails, 'now'>): FailureError {
+  return failed(code, where, { exit: 2, ...details, now: 'no host was contacted' })
 }
 
 export function nullForFailure(error: unknown): null {

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createTwoFilesPatch } from 'diff'
-import { FailureError } from '../../lib/failure.ts'
+import { failed, type FailureError } from '../../lib/failure.ts'
 import { quoratePackageRoot } from '../../lib/roots.ts'
 
 /** Marks a folder as created by the demo, so that the next run may empty it. */
@@ -64,14 +64,10 @@ function changedLines(before: string, after: string): string {
 }
 
 function foreignFolderError(folder: string, file: string): FailureError {
-  return new FailureError(
-    {
-      code: 'folder-not-empty',
-      what: `the demo would delete everything in this folder, which contains other files such as "${file}"`,
-      where: folder,
-      now: 'nothing was changed',
-      next: 'choose another folder: quorate demo --folder DIR',
-    },
-    2,
-  )
+  return failed('folder-not-empty', folder, {
+    what: `the demo would delete everything in this folder, which contains other files such as "${file}"`,
+    now: 'nothing was changed',
+    next: 'choose another folder: quorate demo --folder DIR',
+    exit: 2,
+  })
 }

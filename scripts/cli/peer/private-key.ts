@@ -4,7 +4,7 @@ import { dirname, resolve, sep } from 'node:path'
 import type { ClientProfile } from '../../../renderers/renderer.ts'
 import { isX25519Key } from '../../lib/bundle/text.ts'
 import { createSecretSource } from '../../lib/secrets/sources.ts'
-import { createCliUsageError } from '../../lib/failure.ts'
+import { usageError } from '../../lib/failure.ts'
 
 /** Returns null without --private-key. Throws a FailureError (exit 2) unless the key is that of the profile's device. */
 export function readDevicePrivateKey(
@@ -15,14 +15,14 @@ export function readDevicePrivateKey(
   if (file === undefined) return null
   if (isX25519Key(file)) {
     const what = 'the option takes the name of a file, but was given a key'
-    throw createCliUsageError('usage', what, '--private-key', 'save the key in a file outside the repository')
+    throw usageError('usage', '--private-key', { what, next: 'save the key in a file outside the repository' })
   }
   const key = readKeyFile(file)
   refuseInsideRepository(file, '--private-key', repoRoot)
   if (out !== undefined) refuseInsideRepository(out, '--out', repoRoot)
   if (createSecretSource(() => key).value(client, 'x25519-key-pair', 'public') === publicKey) return key
   const next = `use the file from which  wg pubkey  prints ${publicKey}`
-  throw createCliUsageError('usage', `${file} does not contain the private key of ${client}`, '--private-key', next)
+  throw usageError('usage', '--private-key', { what: `${file} does not contain the private key of ${client}`, next })
 }
 
 function readKeyFile(file: string): string {
@@ -30,14 +30,14 @@ function readKeyFile(file: string): string {
     return readFileSync(file, 'utf8').trim()
   } catch (error) {
     const what = `${file} cannot be read (${(error as NodeJS.ErrnoException).code})`
-    throw createCliUsageError('file-unreadable', what, '--private-key', 'name the file that  wg genkey  wrote')
+    throw usageError('file-unreadable', '--private-key', { what, next: 'name the file that  wg genkey  wrote' })
   }
 }
 
 function refuseInsideRepository(path: string, option: string, repoRoot: string): void {
   if (!`${resolveNearestExisting(resolve(path))}${sep}`.startsWith(`${realpathSync(repoRoot)}${sep}`)) return
   const what = `${path} is inside the repository, where a private key could be committed`
-  throw createCliUsageError('unsafe-path', what, option, `use a path outside ${repoRoot}`)
+  throw usageError('unsafe-path', option, { what, next: `use a path outside ${repoRoot}` })
 }
 
 /** Follows symbolic links. */

@@ -1,7 +1,7 @@
 /** Writes a device's profiles to a folder. */
 import { lstatSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { FailureError } from '../../lib/failure.ts'
+import { failed, FailureError } from '../../lib/failure.ts'
 
 export interface FilledProfile {
   readonly node: string
@@ -19,7 +19,7 @@ export function writeProfileFiles(folder: string, profiles: readonly FilledProfi
     if (existing !== undefined) {
       const what = `${existing.file} already exists`
       const next = "choose another folder; an old profile may have the only copy of the device's private key"
-      throw new FailureError({ code: 'folder-not-empty', what, where: '--out', now: 'no file was written', next }, 2)
+      throw failed('folder-not-empty', '--out', { what, now: 'no file was written', next, exit: 2 })
     }
     mkdirSync(folder, { recursive: true, mode: 0o700 })
     for (const { file, text } of files) writeFileSync(file, text ?? '', { flag: 'wx', mode: 0o600 })
@@ -27,7 +27,7 @@ export function writeProfileFiles(folder: string, profiles: readonly FilledProfi
     if (error instanceof FailureError) throw error
     const what = `the profiles cannot be written to ${folder} (${(error as NodeJS.ErrnoException).code})`
     const [now, next] = ['the folder may have some of them', 'choose a folder that you can write to']
-    throw new FailureError({ code: 'file-unwritable', what, where: '--out', now, next }, 2)
+    throw failed('file-unwritable', '--out', { what, now, next, exit: 2 })
   }
   return files.map(({ node, file }) => ({ node, file, text: null }))
 }

@@ -3,7 +3,7 @@ import type { Json } from '../../../renderers/shared/model/lab.ts'
 import { formatDidYouMeanHelp } from '../../../renderers/shared/did-you-mean.ts'
 import { nextFreeIpInSubnet } from '../definition/ip-address.ts'
 import type { PartiallyResolvedLab } from '../definition/resolve/draft.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 
 /**
@@ -113,5 +113,5 @@ function numbersUnderKey(value: Json, key: string): readonly number[] {
 }
 
 function nextFreeError(code: FailureCode, what: string, next: string): FailureError {
-  return new FailureError({ code, what, where: 'next', now: 'nothing was changed', next }, 2)
+  return failed(code, 'next', { what, now: 'nothing was changed', next, exit: 2 })
 }

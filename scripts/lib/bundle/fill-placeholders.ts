@@ -1,7 +1,7 @@
 /** Replaces a text's placeholders with their values, in memory, when a step is staged. */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import type { Id, SecretPlaceholder, SecretKind, FileContent } from '../../../renderers/renderer.ts'
-import { FailureError } from '../failure.ts'
+import { failed } from '../failure.ts'
 import { isPemPlaceholder, isX25519Key, maxSecretBytes } from './text.ts'
 
 /** Provides the values of secrets. */
@@ -41,16 +41,11 @@ export function fillSecretAndSerialPlaceholders(
 function formatSerial(id: Id, serials: Readonly<Record<Id, number>>): string {
   const serial = Object.hasOwn(serials, id) ? serials[id] : undefined
   if (serial !== undefined && Number.isSafeInteger(serial) && serial > 0) return String(serial)
-  throw new FailureError(
-    {
-      code: 'serial-unknown',
-      what: `the next serial number of "${id}" is ${serial === undefined ? 'unknown' : `not a positive integer: ${serial}`}`,
-      where: `serial ${id}`,
-      now: 'the file was not written',
-      next: `make sure that the hosts of "${id}" are reachable, then try again`,
-    },
-    4,
-  )
+  throw failed('serial-unknown', `serial ${id}`, {
+    what: `the next serial number of "${id}" is ${serial === undefined ? 'unknown' : `not a positive integer: ${serial}`}`,
+    now: 'the file was not written',
+    next: `make sure that the hosts of "${id}" are reachable, then try again`,
+  })
 }
 
 /** A PEM value ends with exactly one newline, regardless of what follows it in the template. */
@@ -63,15 +58,15 @@ function formatSecret(placeholder: SecretPlaceholder, value: string, after: File
 function requireValidSecret(placeholder: SecretPlaceholder, value: string): string {
   const problem = secretValueProblem(placeholder, value)
   if (problem === null) return value
-  throw new FailureError(
+  throw failed(
+    'secret-invalid',
+    `secret ${placeholder.secret} (${placeholder.kind}${placeholder.half === 'whole' ? '' : `, ${placeholder.half} key`})`,
     {
-      code: 'secret-invalid',
       what: `the value of the secret "${placeholder.secret}" ${problem} (value not shown)`,
-      where: `secret ${placeholder.secret} (${placeholder.kind}${placeholder.half === 'whole' ? '' : `, ${placeholder.half} key`})`,
       now: 'the secret was not written to any file',
       next: `set another value for "${placeholder.secret}" in the lab's secrets.yaml`,
+      exit: 1,
     },
-    1,
   )
 }
 

@@ -10,7 +10,7 @@ import {
 } from '../definition/format-problems.ts'
 import { vrrpPasswordLengthErrors } from '../definition/secrets-file.ts'
 import { readLabSourceFiles, type LabSourceFile } from '../definition/read-sources.ts'
-import { FailureError } from '../failure.ts'
+import { failed } from '../failure.ts'
 import { listRenderedAvailabilityGroups } from './list-groups.ts'
 import { renderLab } from './render.ts'
 import type { LabRendering } from './rendering.ts'
@@ -90,14 +90,10 @@ export async function loadValidLabOrThrow(
   if (rendering !== null && definition.lab !== null) return { sources, lab: definition.lab, rendering, definition }
   const errors = definition.problems.filter(({ severity }) => severity === 'error')
   report.show?.(errors)
-  throw new FailureError(
-    {
-      code: 'lab-invalid',
-      what: `the lab has ${formatErrorAndWarningCounts(errors)}`,
-      where: labFolder,
-      now: 'nothing was rendered or changed',
-      next: 'fix the errors above, then try again',
-    },
-    1,
-  )
+  throw failed('lab-invalid', labFolder, {
+    what: `the lab has ${formatErrorAndWarningCounts(errors)}`,
+    now: 'nothing was rendered or changed',
+    next: 'fix the errors above, then try again',
+    exit: 1,
+  })
 }

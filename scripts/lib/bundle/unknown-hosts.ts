@@ -1,5 +1,5 @@
 import { formatDidYouMeanHelp } from '../../../renderers/shared/did-you-mean.ts'
-import { createCliUsageError, FailureError } from '../failure.ts'
+import { failed, usageError } from '../failure.ts'
 import type { LabRendering } from './rendering.ts'
 
 /**
@@ -15,7 +15,7 @@ export function refuseUnknownHostNames(
   const unknown = names.find((name) => !Object.hasOwn(hosts, name))
   if (unknown === undefined) return
   const next = formatDidYouMeanHelp(unknown, Object.keys(hosts), 'host')
-  throw new FailureError({ code: 'unknown-host', what: `"${unknown}" is not a host of the lab`, where, now, next }, 2)
+  throw failed('unknown-host', where, { what: `"${unknown}" is not a host of the lab`, now, next, exit: 2 })
 }
 
 /** Throws a FailureError (exit 2) for the first name of a guest with `os: other`. `command` needs a login. */
@@ -28,7 +28,7 @@ export function refuseOtherGuestNames(
   if (guest === undefined) return
   const what = `${guest} has "os: other", so quorate never connects to it`
   const next = `omit ${guest} or, if it runs Debian or Ubuntu, change "os" in guests/${guest}.yaml first`
-  throw new FailureError({ code: 'guest-not-managed', what, where: command, now: 'no host was contacted', next }, 2)
+  throw usageError('guest-not-managed', command, { what, next })
 }
 
 /** Throws a FailureError (exit 2) for the first name of --create-empty that quorate cannot create. */
@@ -40,5 +40,5 @@ export function refuseUncreatableGuests(
   const name = names.find((each) => guests[each] === undefined || guests[each].existing === true)
   if (name === undefined) return
   const next = 'give the guest a source under "create" in its file, or create it by hand'
-  throw createCliUsageError('usage', `the lab does not say how to create ${name}`, '--create-empty', next)
+  throw usageError('usage', '--create-empty', { what: `the lab does not say how to create ${name}`, next })
 }

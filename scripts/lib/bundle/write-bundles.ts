@@ -4,7 +4,7 @@
  */
 import { mkdir, readdir, readFile, realpath, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { isSafeFilePath } from './file-rules.ts'
 import { sortKeysDeep } from './canonical.ts'
@@ -77,8 +77,10 @@ function isHostName(name: string): boolean {
 }
 
 function writeError(code: FailureCode, what: string, where: string): FailureError {
-  return new FailureError(
-    { code, what, where, now: 'nothing was written', next: 'specify a new or empty folder with --out DIR' },
-    2,
-  )
+  return failed(code, where, {
+    what,
+    now: 'nothing was written',
+    next: 'specify a new or empty folder with --out DIR',
+    exit: 2,
+  })
 }

@@ -6,7 +6,7 @@ import { basename, join, relative, resolve, sep } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { BuildOptions, Plugin } from 'esbuild'
 import type { Renderer } from '../../../renderers/renderer.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import { quoratePackageRoot } from '../roots.ts'
 
 /**
@@ -52,17 +52,13 @@ async function loadEsbuild(registry: string) {
   try {
     return (await import('esbuild')).build
   } catch (error) {
-    throw new FailureError(
-      {
-        code: 'renderers-unusable',
-        what: 'custom renderers require esbuild, which is not installed',
-        where: registry,
-        now: 'nothing was read or changed',
-        next: 'npm install --save-dev esbuild',
-      },
-      2,
-      { cause: error },
-    )
+    throw failed('renderers-unusable', registry, {
+      what: 'custom renderers require esbuild, which is not installed',
+      now: 'nothing was read or changed',
+      next: 'npm install --save-dev esbuild',
+      exit: 2,
+      cause: error,
+    })
   }
 }
 
@@ -87,17 +83,13 @@ async function importBuilt(built: string, registry: string): Promise<unknown> {
 }
 
 function registryError(registry: string, reason: string, cause?: unknown): FailureError {
-  return new FailureError(
-    {
-      code: 'renderers-unusable',
-      what: `the renderer registry cannot be loaded: ${reason}`,
-      where: registry,
-      now: 'nothing was rendered or changed',
-      next: "fix the registry; see quorate's docs/add-a-service.md for an example",
-    },
-    1,
-    { cause },
-  )
+  return failed('renderers-unusable', registry, {
+    what: `the renderer registry cannot be loaded: ${reason}`,
+    now: 'nothing was rendered or changed',
+    next: "fix the registry; see quorate's docs/add-a-service.md for an example",
+    exit: 1,
+    cause,
+  })
 }
 
 /**

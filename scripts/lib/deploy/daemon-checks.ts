@@ -18,7 +18,7 @@ import {
 } from '../../../renderers/renderer.ts'
 import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import type { ManagedFileMetadata, ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import script from './as-host.sh'
@@ -90,7 +90,7 @@ function rethrowDiskError(error: unknown): never {
 
 function checkFailure(code: FailureCode, what: string, next: string, cause?: Error): FailureError {
   const now = 'the files were rendered, but not all of them were checked'
-  return new FailureError({ code, what, where: 'check --daemons', now, next }, 4, { cause })
+  return failed(code, 'check --daemons', { what, now, next, cause })
 }
 
 function secretsUsedByHosts(hosts: readonly string[], rendering: LabRendering): LabRendering['secrets'] {

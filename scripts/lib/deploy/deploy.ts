@@ -13,7 +13,7 @@ import { reportPlan } from './report-plan.ts'
 import { createDeploymentRun, type DeploymentRun, type LockedDeploymentRun } from '../engine/run.ts'
 import { listSkippedHosts, lockHostsAndStartDeployment, inspectHostsBeforeLocking } from './start.ts'
 import { trackDeploymentTimeByActivity } from '../engine/time-spent.ts'
-import { createRunRefusedError, FailureError } from '../failure.ts'
+import { refused, FailureError } from '../failure.ts'
 import { readStoppedDependants } from '../proxmox/guests/dependants-record.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
 import { inspectAfterKilledRun } from '../engine/after-failure/wait-for-killed-run.ts'
@@ -114,7 +114,7 @@ async function inspectOrStartDependants(
     if (!run.apply) {
       const what = `an earlier run has shut down ${names} for the restart of a storage server`
       const next = `"quorate deploy --apply" starts ${names} first; to see the plan now, add --without ${stopped.join(' ')}`
-      throw createRunRefusedError('dependant-not-started', what, names, next)
+      throw refused('dependant-not-started', names, { what, next })
     }
     await resumeWithoutGuests({ ...run, without: [...listSkippedHosts(run), ...stopped] }, kinds)
     return await inspectHostsBeforeLocking(run, checks)

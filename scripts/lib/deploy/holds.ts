@@ -14,7 +14,7 @@ import {
 import { reportDeploymentWarningsOnce } from '../engine/report-warnings.ts'
 import type { DeploymentRun } from '../engine/run.ts'
 import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
-import { createRunRefusedError } from '../failure.ts'
+import { refused } from '../failure.ts'
 import { listBackups } from '../proxmox/backups.ts'
 import { cacheQueries, type PveQueryRunner } from '../proxmox/pvesh.ts'
 import { readStorageConfig } from '../proxmox/read-files.ts'
@@ -142,12 +142,10 @@ export function refuseUnreachableRestoredGuests(
       : []
   })
   if (names.length === 0) return
-  throw createRunRefusedError(
-    'guest-incomplete',
-    `the restore of ${names.join(', ')} is not finished`,
-    names.join(', '),
-    `run "quorate restore ${names.join(' ')}" to see what is left, or deploy with --without ${names.join(' ')}`,
-  )
+  throw refused('guest-incomplete', names.join(', '), {
+    what: `the restore of ${names.join(', ')} is not finished`,
+    next: `run "quorate restore ${names.join(' ')}" to see what is left, or deploy with --without ${names.join(' ')}`,
+  })
 }
 
 /** The command whose rules for open work the run follows. */
@@ -178,7 +176,11 @@ export function skipHostsInMaintenance(run: DeploymentRun, inspection: HostInspe
 export function refuseNewMaintenance({ target, progress }: DeploymentRun, { facts }: HostInspectionResults): void {
   const node = findMaintenance(facts, target.hosts)?.node
   if (node === undefined || node === progress.maintenance?.node || !facts.has(node)) return
-  throw createRunRefusedError('node-in-maintenance', `${node} has just gone into maintenance`, node, 'deploy again', 5)
+  throw refused('node-in-maintenance', node, {
+    what: `${node} has just gone into maintenance`,
+    next: 'deploy again',
+    exit: 5,
+  })
 }
 
 /** The node would come back with settings that the others no longer accept, and could not be reached to correct them. */
@@ -198,12 +200,10 @@ export function refuseClusterChangesInMaintenance(
     ...(membershipPlan === null ? [] : [membershipPlan.service]),
   ])
   if (changed.size === 0) return
-  throw createRunRefusedError(
-    'node-in-maintenance',
-    `${[...changed].join(', ')} cannot be changed while ${node} is in maintenance, because ${node} might not be able to rejoin`,
-    node,
-    `run "quorate maintenance end ${node} --apply" first, or undo that change; if ${node} will not come back, add --without ${node}`,
-  )
+  throw refused('node-in-maintenance', node, {
+    what: `${[...changed].join(', ')} cannot be changed while ${node} is in maintenance, because ${node} might not be able to rejoin`,
+    next: `run "quorate maintenance end ${node} --apply" first, or undo that change; if ${node} will not come back, add --without ${node}`,
+  })
 }
 
 /** A VPN provides a network on top of another one. */

@@ -12,7 +12,7 @@ import {
   tryRenderLabAtGitRevision,
   type RevisionRenderRequest,
 } from '../bundle/revisions/render-revision.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { partitionHostsForSeparateDeploys } from '../rollout/ordering/partition-hosts.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
@@ -60,10 +60,10 @@ export async function restrictToIndependentHostCells(
     )
   })
   if (unfinished !== null) {
-    const failed = await tryRenderLabAtGitRevision({ ...renderRequest, revision: unfinished })
+    const failedTarget = await tryRenderLabAtGitRevision({ ...renderRequest, revision: unfinished })
     const isSplit = (cell: readonly string[]) =>
       new Set(cell.filter((host) => Object.hasOwn(target.hosts, host)).map((host) => wanted.includes(host))).size > 1
-    if (failed === null || listCells(failed, target, renderers).some(isSplit)) {
+    if (failedTarget === null || listCells(failedTarget, target, renderers).some(isSplit)) {
       const what = `the deployment of ${unfinished.slice(0, 7)} is unfinished, and may have connected these cells with other hosts`
       throw cellsError('deployment-held', what, 'deploy to all hosts', 4)
     }
@@ -91,5 +91,5 @@ function listCells(
 }
 
 function cellsError(code: FailureCode, what: string, next: string, exit: 2 | 4): FailureError {
-  return new FailureError({ code, what, where: '--cells', now: 'no host was contacted', next }, exit)
+  return failed(code, '--cells', { what, now: 'no host was contacted', next, exit })
 }

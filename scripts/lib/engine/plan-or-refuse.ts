@@ -1,7 +1,7 @@
 import type { FileChange } from '../bundle/file-change.ts'
 import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import { createRunRefusedError } from '../failure.ts'
+import { refused } from '../failure.ts'
 import { planRollout, type RolloutPlannerResult } from '../rollout/plan.ts'
 import type { RolloutPlannerOptions } from '../rollout/planner-options.ts'
 import { acceptAllOutagesHint } from '../rollout/refusals.ts'
@@ -60,12 +60,10 @@ export function planSafeRolloutOrThrow(
   const starts = [...(request.progress.stoppedGuests ?? [])].flatMap(([name, guest]) =>
     members.includes(name) ? [`${adviseToStart(name, guest)} and deploy again`] : [],
   )
-  throw createRunRefusedError(
-    'no-safe-order',
-    `no safe order exists: ${result.refusals.map(({ why }) => why).join('; ')}`,
-    result.refusals.map(({ part, host }) => `${part} on ${host}`).join(', '),
-    [...starts, describeAlternatives(result.refusals)].join('; or '),
-  )
+  throw refused('no-safe-order', result.refusals.map(({ part, host }) => `${part} on ${host}`).join(', '), {
+    what: `no safe order exists: ${result.refusals.map(({ why }) => why).join('; ')}`,
+    next: [...starts, describeAlternatives(result.refusals)].join('; or '),
+  })
 }
 
 /** Combines all --accept-outage hints into one command, because accepting only one of the outages would not help. */

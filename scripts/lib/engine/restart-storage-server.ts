@@ -3,7 +3,7 @@
  * until the step is confirmed or rolled back, because a rollback restarts the server again.
  */
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
-import { FailureError, createRunRefusedError } from '../failure.ts'
+import { refused, FailureError } from '../failure.ts'
 import type { Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import type { MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
@@ -164,7 +164,7 @@ async function requireHealthy(
   const until = run.clock.now() + healthSeconds * 1000 * timeoutFactor(run.session)
   const problem = await waitUntilGroupsStayHealthy(run, { groups, lost: state.lost, until })
   if (problem !== null)
-    throw createRunRefusedError(problem.code, `${what}: ${problem.why}`, server, 'fix that, then deploy again')
+    throw refused(problem.code, server, { what: `${what}: ${problem.why}`, next: 'fix that, then deploy again' })
 }
 
 function toNotStarted({ failure: { code, what, next }, exit }: FailureError): RolloutStepResult {

@@ -4,7 +4,7 @@
  */
 import { findStorageDependants, listStorageUsers } from '../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import { createRunRefusedError, FailureError } from '../failure.ts'
+import { refused, FailureError } from '../failure.ts'
 import type { GroupHealthCheckSpec } from '../hosts/groups/group-health.ts'
 import { buildRestartedGuestHealthCheck } from '../hosts/groups/restarted-guest.ts'
 import { queryHostNetworkSockets } from '../hosts/client/traffic.ts'
@@ -43,7 +43,7 @@ export async function refuseUnstoppableDependants(
   const deployerGuest = dependants.find(({ addresses }) => addresses.includes(client))
   if (deployerGuest === undefined) return
   const what = `${deployerGuest.name} must be shut down while ${server} restarts, but quorate connects from ${deployerGuest.name}`
-  throw createRunRefusedError('dependant-not-stopped', what, server, 'deploy with --postpone-restarts')
+  throw refused('dependant-not-stopped', server, { what, next: 'deploy with --postpone-restarts' })
 }
 
 /**

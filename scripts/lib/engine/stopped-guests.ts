@@ -1,5 +1,5 @@
 /** Lets a deployment continue without the guests that are stopped on purpose. */
-import { createRunRefusedError } from '../failure.ts'
+import { refused } from '../failure.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { listPendingChanges } from '../proxmox/guests/pending-changes.ts'
 import { adviseToStart, findStoppedGuests, listUninspectedGroupMembers } from '../proxmox/guests/stopped-guests.ts'
@@ -40,11 +40,9 @@ export function refuseLockstepWithoutStoppedGuests(
   for (const [name, guest] of progress.stoppedGuests ?? []) {
     const change = guest.status.pendingChanges.find(({ service, kind }) => kind !== 'new' && services.has(service))
     if (change === undefined) continue
-    throw createRunRefusedError(
-      'no-safe-order',
-      `${change.service} must change on all its hosts together, but ${name} is stopped, and would start with settings that conflict with the new ones`,
-      name,
-      `${adviseToStart(name, guest)} and deploy again; if it will not be started with its old files, remove it from the lab, or add --without ${name}`,
-    )
+    throw refused('no-safe-order', name, {
+      what: `${change.service} must change on all its hosts together, but ${name} is stopped, and would start with settings that conflict with the new ones`,
+      next: `${adviseToStart(name, guest)} and deploy again; if it will not be started with its old files, remove it from the lab, or add --without ${name}`,
+    })
   }
 }

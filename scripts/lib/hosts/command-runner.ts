@@ -1,5 +1,5 @@
 /** Runs host commands that are not part of a step and may take hours. */
-import { FailureError, type Failure } from '../failure.ts'
+import { failed, FailureError, type Failure } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import type { Clock } from '../clock.ts'
 import { truncateOutput } from './truncate-output.ts'
@@ -106,7 +106,7 @@ export function requireCommandSuccess(host: string, what: string, result: Comman
 }
 
 function unfinishedTaskError(code: FailureCode, host: string, what: string): FailureError {
-  return new FailureError({ code, what, where: host, ...adviseOnUnfinishedTask(host) }, 4)
+  return failed(code, host, { what, ...adviseOnUnfinishedTask(host) })
 }
 
 function adviseOnUnfinishedTask(host: string): Pick<Failure, 'now' | 'next'> {

@@ -2,7 +2,7 @@
  * Calls the host script. A shell on the host reads the required script parts, the call and its input from stdin, so
  * none of them appears in process arguments.
  */
-import { FailureError } from '../failure.ts'
+import { failed } from '../failure.ts'
 import { truncateOutput } from './truncate-output.ts'
 import { setScriptTimeoutFactor, hostScriptSectionsForCommand } from '../host-script/host-script.ts'
 import type { RemoteHostConnection } from '../ssh/remote.ts'
@@ -43,16 +43,11 @@ export async function callHostScript(
   )
   const lines = result.stdout.split('\n').filter((line) => line !== '')
   if (lines.at(-1) !== 'end') {
-    throw new FailureError(
-      {
-        code: 'reply-truncated',
-        what: `the response from ${host} to "${verb}" was cut off (${result.exit === null ? 'killed by a signal' : `exit ${result.exit}`}): ${stderrExcerpt(result.stderr)}`,
-        where: host,
-        now: 'it is not known how far the command got',
-        next: 'run again; quorate first finishes or rolls back any interrupted work',
-      },
-      4,
-    )
+    throw failed('reply-truncated', host, {
+      what: `the response from ${host} to "${verb}" was cut off (${result.exit === null ? 'killed by a signal' : `exit ${result.exit}`}): ${stderrExcerpt(result.stderr)}`,
+      now: 'it is not known how far the command got',
+      next: 'run again; quorate first finishes or rolls back any interrupted work',
+    })
   }
   const records = lines.slice(0, -1).map((line) => line.split('\t'))
   const refusal = records.find((record) => record[0] === 'refused')

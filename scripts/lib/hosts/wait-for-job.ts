@@ -1,6 +1,6 @@
 /** Waits for a background job on a host. See host-script/job.sh. */
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
-import { FailureError, type Failure } from '../failure.ts'
+import { failed, FailureError, type Failure } from '../failure.ts'
 import type { Clock } from '../clock.ts'
 import { HostRefusedCallError } from './host-refusal.ts'
 import { describeJobProgress } from './job-progress.ts'
@@ -85,5 +85,5 @@ function unreachableHostError(
   cause: FailureError,
 ): FailureError {
   const what = `${host} stopped responding while quorate waited for it to ${activity}: ${cause.failure.what}`
-  return new FailureError({ code: cause.failure.code, what, where: host, ...ifUnreachable }, 4, { cause })
+  return failed(cause.failure.code, host, { what, ...ifUnreachable, cause })
 }

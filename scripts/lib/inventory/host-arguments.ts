@@ -3,7 +3,7 @@ import type { PerHost } from '../../../renderers/renderer.ts'
 import type { SshRoute } from '../bundle/rendering.ts'
 import { isPrivateAddress } from '../../../renderers/shared/network/subnet.ts'
 import { parseIpAddress } from '../definition/ip-address.ts'
-import { FailureError } from '../failure.ts'
+import { usageError, type FailureError } from '../failure.ts'
 
 /**
  * Accepts "pve1=198.51.100.11", or a DNS name such as "pve1.example.net", which names the host pve1. Hosts with private
@@ -11,11 +11,12 @@ import { FailureError } from '../failure.ts'
  * Throws a FailureError (exit 2) for an invalid or duplicate host.
  */
 export function parseImportHostArguments(args: readonly string[], user: string, port: number): PerHost<SshRoute> {
-  if (!Number.isInteger(port) || port < 1 || port > 65_535) throw usageError('--port must be a number from 1 to 65535')
-  if (!/^[a-z_][a-z0-9._-]{0,31}$/.test(user)) throw usageError('--user is not a valid user name')
+  if (!Number.isInteger(port) || port < 1 || port > 65_535)
+    throw argumentError('--port must be a number from 1 to 65535')
+  if (!/^[a-z_][a-z0-9._-]{0,31}$/.test(user)) throw argumentError('--user is not a valid user name')
   const hosts = args.map(parseHostArgument)
   const duplicate = hosts.find(({ name }, index) => hosts.findIndex((other) => other.name === name) !== index)
-  if (duplicate !== undefined) throw usageError(`"${duplicate.name}" is listed twice`)
+  if (duplicate !== undefined) throw argumentError(`"${duplicate.name}" is listed twice`)
   const publicHosts = hosts.filter(({ address }) => !needsJumpHost(address)).map(({ name }) => name)
   return Object.fromEntries(
     hosts.map(({ name, address }) => {
@@ -32,14 +33,14 @@ function parseHostArgument(arg: string): { readonly name: string; readonly addre
   const isAddress =
     parseIpAddress(address)?.prefix === null || /^(?![\d.]*$)[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?$/.test(address)
   if (isName && isAddress) return { name, address }
-  throw usageError(`${JSON.stringify(arg)} is not a valid host`)
+  throw argumentError(`${JSON.stringify(arg)} is not a valid host`)
 }
 
 function needsJumpHost(address: string): boolean {
   return parseIpAddress(address) !== null && isPrivateAddress(address)
 }
 
-function usageError(what: string): FailureError {
+function argumentError(what: string): FailureError {
   const next = 'list each host once as NAME=ADDRESS, for example pve1=198.51.100.11'
-  return new FailureError({ code: 'usage', what, where: 'import', now: 'no host was contacted', next }, 2)
+  return usageError('usage', 'import', { what, next })
 }

@@ -5,7 +5,7 @@ import { isSafeFilePath } from '../bundle/file-rules.ts'
 import { formatHostScriptCall, decodeBase64Text } from '../hosts/script-call.ts'
 import type { RemoteHostConnection } from '../ssh/remote.ts'
 import { rootShellCommand } from '../ssh/root-shell.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import { matchesPathGlob } from './path-glob.ts'
 import script from './read-host.sh'
 
@@ -90,14 +90,9 @@ function decodeText(bytes: Uint8Array): string | null {
 }
 
 function incompleteResponseError(host: string, exit: number | null): FailureError {
-  return new FailureError(
-    {
-      code: 'malformed-reply',
-      what: `the response from ${host} is incomplete or malformed (${exit === null ? 'killed by a signal' : `exit ${exit}`})`,
-      where: host,
-      now: 'nothing was changed on the host, and nothing was written locally',
-      next: 'make sure that the SSH user can run sh, stat and base64 on the host, then try again',
-    },
-    4,
-  )
+  return failed('malformed-reply', host, {
+    what: `the response from ${host} is incomplete or malformed (${exit === null ? 'killed by a signal' : `exit ${exit}`})`,
+    now: 'nothing was changed on the host, and nothing was written locally',
+    next: 'make sure that the SSH user can run sh, stat and base64 on the host, then try again',
+  })
 }

@@ -3,7 +3,7 @@ import { chmod, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 
 import { basename, dirname, join } from 'node:path'
 import { isSafeFilePath } from '../bundle/file-rules.ts'
 import type { LabSourceFile } from '../definition/read-sources.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 
 /** The only file that may already exist, because host keys are pinned before any host is contacted. */
 const knownHostsName = 'known_hosts'
@@ -50,14 +50,10 @@ export async function writeNewLabFolder(folder: string, sources: readonly LabSou
 
 function folderInUseError(folder: string, reason: string): FailureError {
   const next = 'specify a new or empty folder with --out DIR'
-  return new FailureError(
-    {
-      code: 'file-unwritable',
-      what: `the lab cannot be written to ${folder}, because ${reason}`,
-      where: folder,
-      now: 'nothing was written',
-      next,
-    },
-    2,
-  )
+  return failed('file-unwritable', folder, {
+    what: `the lab cannot be written to ${folder}, because ${reason}`,
+    now: 'nothing was written',
+    next,
+    exit: 2,
+  })
 }

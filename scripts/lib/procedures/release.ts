@@ -4,7 +4,7 @@
 import { type HostOwnershipCheckRequest, refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
 import { findHostsAheadOfCheckout } from '../deploy/refusals/refuse-stale-checkout.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import { createRunRefusedError, FailureError, type Failure, type ExitCode, nothingChangedMessage } from '../failure.ts'
+import { refused, FailureError, type Failure, type ExitCode } from '../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
 import {
@@ -207,10 +207,7 @@ function refuseUnreachable(
     ),
     ...(lost.length === 0 ? [] : [lostAdvice]),
   ].join('; ')
-  throw new FailureError(
-    { code: 'host-unreachable', what: reasons.join('; '), where: 'inspect', now: nothingChangedMessage, next },
-    4,
-  )
+  throw refused('host-unreachable', 'inspect', { what: reasons.join('; '), next })
 }
 
 function refuseUnfinished(facts: readonly HostFacts[]): void {
@@ -225,16 +222,7 @@ function refuseUnfinished(facts: readonly HostFacts[]): void {
   if (leased?.lease === undefined || leased.lease === null) return
   const { owner, run, leftSeconds } = leased.lease
   const what = `${owner} is deploying and holds the lock on ${leased.host} (${run}) for another ${leftSeconds} s`
-  throw new FailureError(
-    {
-      code: 'lease-held',
-      what,
-      where: leased.host,
-      now: nothingChangedMessage,
-      next: 'wait for that run to finish and run again',
-    },
-    5,
-  )
+  throw refused('lease-held', leased.host, { what, next: 'wait for that run to finish and run again', exit: 5 })
 }
 
 function refuseUnfinishedCreation({ host, guests = [] }: HostFacts, { guestOrder }: LabRendering): void {
@@ -243,17 +231,14 @@ function refuseUnfinishedCreation({ host, guests = [] }: HostFacts, { guestOrder
   )
   if (guest === undefined) return
   const what = `${host} has the only record of the unfinished creation of ${guest.name}`
-  throw createRunRefusedError('step-pending', what, host, 'run "quorate deploy --apply" first')
+  throw refused('step-pending', host, { what, next: 'run "quorate deploy --apply" first' })
 }
 
 function unfinishedStepError(what: string, where: string, isStuck = false): FailureError {
   const next = isStuck
     ? 'run "quorate deploy --apply" with the last commit that worked, which ends the rollback or says what to repair; then run again'
     : 'wait for the active run to finish; if it was killed, "quorate deploy --apply" finishes or rolls back its work'
-  return new FailureError(
-    { code: 'step-pending', what: `a step is unfinished: ${what}`, where, now: nothingChangedMessage, next },
-    5,
-  )
+  return refused('step-pending', where, { what: `a step is unfinished: ${what}`, next, exit: 5 })
 }
 
 /**
@@ -271,14 +256,8 @@ function refuseFenceLoss(nodes: readonly string[], statelessNodes: readonly stri
   )
     return
   const remaining = nodes.filter((node) => !releasedNodes.includes(node))
-  throw new FailureError(
-    {
-      code: 'lease-no-majority',
-      what: `without ${releasedNodes.join(', ')}, only ${remaining.length} of ${nodes.length} nodes would know which run was the latest, and a new run could start without contacting ${remaining.join(' or ')}`,
-      where: hosts.join(', '),
-      now: nothingChangedMessage,
-      next: `first remove previously released nodes from the lab, or release all nodes at once: quorate release ${nodes.join(' ')} --apply`,
-    },
-    4,
-  )
+  throw refused('lease-no-majority', hosts.join(', '), {
+    what: `without ${releasedNodes.join(', ')}, only ${remaining.length} of ${nodes.length} nodes would know which run was the latest, and a new run could start without contacting ${remaining.join(' or ')}`,
+    next: `first remove previously released nodes from the lab, or release all nodes at once: quorate release ${nodes.join(' ')} --apply`,
+  })
 }

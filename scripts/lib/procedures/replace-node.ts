@@ -1,7 +1,7 @@
 /** Removes a permanently failed node from its cluster, so that a new server can join under the same name. */
 import { refuseRemovingNodesWithCephDaemons } from '../proxmox/cluster/ceph-daemons.ts'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
-import { createRunRefusedError, FailureError, nothingChangedMessage } from '../failure.ts'
+import { refused, FailureError } from '../failure.ts'
 import { inspectHost } from '../hosts/state/inspect.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
 import { defaultDeployOptions, type DeployRequest } from '../engine/request.ts'
@@ -184,25 +184,17 @@ async function refuseUnreachable(session: Session, node: string): Promise<void> 
     await inspectHost(node, session)
   } catch (error) {
     if (!(error instanceof FailureError) || error.exit === 5) throw error
-    throw new FailureError(
-      {
-        code: error.failure.code,
-        what: `the new server for ${node} cannot be inspected: ${error.failure.what}`,
-        where: node,
-        now: nothingChangedMessage,
-        next: `install Proxmox VE on it with the host name ${node}, write its address in nodes/${node}.yaml, pin its host key (quorate trust ${node}=SHA256:… --replace ${node}), and run again`,
-      },
-      4,
-      { cause: error },
-    )
+    throw refused(error.failure.code, node, {
+      what: `the new server for ${node} cannot be inspected: ${error.failure.what}`,
+      next: `install Proxmox VE on it with the host name ${node}, write its address in nodes/${node}.yaml, pin its host key (quorate trust ${node}=SHA256:… --replace ${node}), and run again`,
+      cause: error,
+    })
   }
 }
 
 function notConfirmedOffError(node: string): FailureError {
-  return createRunRefusedError(
-    'replace-unconfirmed',
-    `you have not confirmed that the old ${node} is permanently off; if it ever booted from its old disks again, it could break the cluster`,
-    node,
-    "power it off (on site or in your provider's console), make sure that it stays off, and run again with --off-for-good",
-  )
+  return refused('replace-unconfirmed', node, {
+    what: `you have not confirmed that the old ${node} is permanently off; if it ever booted from its old disks again, it could break the cluster`,
+    next: "power it off (on site or in your provider's console), make sure that it stays off, and run again with --off-for-good",
+  })
 }

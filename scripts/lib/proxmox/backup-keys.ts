@@ -3,7 +3,7 @@ import { createHash, pbkdf2Sync } from 'node:crypto'
 import { replacedBackupKeyPath } from '../../../renderers/shared/model/backup-key.ts'
 import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import type { LabRendering, ManagedFileMetadata } from '../bundle/rendering.ts'
-import { createRunRefusedError, type FailureError } from '../failure.ts'
+import { refused, type FailureError } from '../failure.ts'
 import keyFunctions from '../host-script/backup-keys.sh'
 import { requireCommandSuccess } from '../hosts/command-runner.ts'
 import type { PveQueryRunner } from './pvesh.ts'
@@ -90,10 +90,8 @@ export function createMissingKeyError(
   alternative = '',
 ): FailureError {
   const short = abbreviateFingerprint(keyFingerprint)
-  return createRunRefusedError(
-    'backup-unusable',
-    `${id} needs the encryption key ${short}, which the storage "${id.split(':')[0]}" does not have`,
-    where,
-    `follow "Restore with an old key" in quorate's docs/backups.md; a key that quorate has replaced is in ${replacedBackupKeyPath('FINGERPRINT')} on the nodes, and in the git history of secrets.yaml${alternative}`,
-  )
+  return refused('backup-unusable', where, {
+    what: `${id} needs the encryption key ${short}, which the storage "${id.split(':')[0]}" does not have`,
+    next: `follow "Restore with an old key" in quorate's docs/backups.md; a key that quorate has replaced is in ${replacedBackupKeyPath('FINGERPRINT')} on the nodes, and in the git history of secrets.yaml${alternative}`,
+  })
 }

@@ -1,6 +1,6 @@
 /** Migrates a guest, and waits until it has arrived. Based on pve-ha-manager 5.2.0 (Manager.pm, Resources/). */
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import type { Clock } from '../clock.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../hosts/command-runner.ts'
@@ -145,5 +145,5 @@ async function waitOrThrow(
 function migrationError(code: FailureCode, { guest, name }: GuestMigration, what: string): FailureError {
   const now = 'the run stopped at this migration; guests that have already migrated stay on their new nodes'
   const next = `check the task log of ${guest.node}, fix the problem and run again${code === 'guest-relocation-timeout' ? `; ${ifOnlyTooSlow}` : ''}`
-  return new FailureError({ code, what, where: name, now, next }, 4)
+  return failed(code, name, { what, now, next })
 }

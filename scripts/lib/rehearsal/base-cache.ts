@@ -7,7 +7,7 @@ import { chmod, mkdir, readdir, readFile, rename, rm, stat, utimes, writeFile } 
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { compareStringsByCodeUnit, canonicalJson, sha256 } from '../bundle/canonical.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import type { SshKeyPair } from '../simulator/ssh-server.ts'
 import type { RehearsalRequest } from './request.ts'
 
@@ -78,17 +78,12 @@ export async function discardCachedRehearsalBaseline(path: string, cause: unknow
   await rm(path, { recursive: true, force: true })
   const reason = cause instanceof Error ? cause.message : String(cause)
   const next = 'run the rehearsal again, which redeploys the base revision'
-  return new FailureError(
-    {
-      code: 'kept-base-unusable',
-      what: `the cached base cannot be used: ${reason}`,
-      where: 'cached base',
-      now: 'the cached base was removed',
-      next,
-    },
-    4,
-    { cause },
-  )
+  return failed('kept-base-unusable', 'cached base', {
+    what: `the cached base cannot be used: ${reason}`,
+    now: 'the cached base was removed',
+    next,
+    cause,
+  })
 }
 
 /**

@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import type { BaseRevisionComparison } from '../bundle/revisions/compare-with-base.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { openGitRepository } from '../bundle/revisions/git.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { findRepoRoot } from '../roots.ts'
 import { omitGuestProbesAndDeviceChecks } from './omit-guest-checks.ts'
@@ -110,42 +110,28 @@ function rejectExternalVoters(revisions: readonly LabRendering[]): void {
   const voters = groups.flatMap(({ id: group, members }) => members.map(({ id, host }) => ({ group, id, host })))
   const external = voters.find(({ host }) => host === '')
   if (external === undefined) return
-  throw new FailureError(
-    {
-      code: 'rehearsal-unsupported',
-      what: `${external.group} needs ${external.id}, which a rehearsal cannot provide because it is not on a host that quorate manages`,
-      where: 'rehearse',
-      now: 'no real host was touched, and nothing was built',
-      next: 'this lab cannot be rehearsed; "quorate plan" shows the rollout, and a deployment still checks each step and rolls it back if it fails',
-    },
-    4,
-  )
+  throw failed('rehearsal-unsupported', 'rehearse', {
+    what: `${external.group} needs ${external.id}, which a rehearsal cannot provide because it is not on a host that quorate manages`,
+    now: 'no real host was touched, and nothing was built',
+    next: 'this lab cannot be rehearsed; "quorate plan" shows the rollout, and a deployment still checks each step and rolls it back if it fails',
+  })
 }
 
 function emptyBaseFailure(): FailureError {
-  return new FailureError(
-    {
-      code: 'usage',
-      what: 'several faults need a base revision to redeploy between them, but the base revision is empty',
-      where: '--fault',
-      now: 'nothing was built',
-      next: 'specify only one fault, or a base revision that deploys something',
-    },
-    2,
-  )
+  return failed('usage', '--fault', {
+    what: 'several faults need a base revision to redeploy between them, but the base revision is empty',
+    now: 'nothing was built',
+    next: 'specify only one fault, or a base revision that deploys something',
+    exit: 2,
+  })
 }
 
 function unwiredHostFailure(host: string): FailureError {
-  return new FailureError(
-    {
-      code: 'revision-unrenderable',
-      what: `the network setup of "${host}" is unknown, because the host exists only in the base revision, which another version of quorate rendered`,
-      where: 'rehearse',
-      now: 'no real host was touched',
-      next: 'choose a base revision that uses this version of quorate',
-    },
-    4,
-  )
+  return failed('revision-unrenderable', 'rehearse', {
+    what: `the network setup of "${host}" is unknown, because the host exists only in the base revision, which another version of quorate rendered`,
+    now: 'no real host was touched',
+    next: 'choose a base revision that uses this version of quorate',
+  })
 }
 
 /** A rehearsal connects such guests to bridges of its own. See `RehearsalGuestNic.routedFrom`. */

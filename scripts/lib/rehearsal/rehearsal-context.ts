@@ -7,7 +7,7 @@ import type { Group } from '../../../renderers/renderer.ts'
 import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { DeployEvent } from '../hosts/event.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import { runProcessOrThrow } from './run-process.ts'
 import { startRehearsalDeploySubprocess, type RehearsalDeploySubprocess } from './deployer-process.ts'
 import type { RehearsalRequest, RehearsalProgressListener } from './request.ts'
@@ -193,16 +193,11 @@ export async function deployRehearsalBaseline({
 
 function baseFailure(what: string, reason: string): FailureError {
   const next = 'rehearse the base revision itself (pass an earlier commit to --base) and fix the errors that it shows'
-  return new FailureError(
-    {
-      code: 'rehearsal-base-failed',
-      what: `the base revision ${what}: ${reason}`,
-      where: 'rehearse',
-      now: 'no real host was touched',
-      next,
-    },
-    4,
-  )
+  return failed('rehearsal-base-failed', 'rehearse', {
+    what: `the base revision ${what}: ${reason}`,
+    now: 'no real host was touched',
+    next,
+  })
 }
 
 /** Creates the private mounts that `createRehearsalEnvironment` needs. `folder` will hold the machines' files. */

@@ -1,6 +1,6 @@
 /** Runs the programs that are used to build a rehearsal environment. */
 import { spawn } from 'node:child_process'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 
 export interface ProcessResult {
   readonly exit: number | null
@@ -44,9 +44,5 @@ export async function runProcessOrThrow(argv: readonly string[], input = ''): Pr
 function setupFailure(argv: readonly string[], reason: string, cause?: unknown): FailureError {
   const what = `the rehearsal hosts cannot be built: ${argv.slice(0, 6).join(' ')}: ${reason}`
   const next = 'fix the reported error and run the command again; --debug shows more details'
-  return new FailureError(
-    { code: 'rehearsal-setup-failed', what, where: argv[0] ?? '', now: 'no real host was touched', next },
-    4,
-    { cause },
-  )
+  return failed('rehearsal-setup-failed', argv[0] ?? '', { what, now: 'no real host was touched', next, cause })
 }

@@ -1,6 +1,6 @@
 /** Collects the settings of a new lab from command-line options or interactive prompts. */
 import type { Renderer } from '../../../renderers/renderer.ts'
-import { FailureError } from '../failure.ts'
+import { failed, FailureError } from '../failure.ts'
 import { isProxmoxPlatform, type InitWizardAnswers } from './answers.ts'
 import type { AnswersFromServers } from './answers-from-servers.ts'
 import { findFirstInitAnswerError } from './lab-files.ts'
@@ -139,13 +139,9 @@ function tryAnswer(
   }
 }
 
-const noTerminalError = new FailureError(
-  {
-    code: 'usage',
-    what: 'no node was specified, and there is no terminal to prompt for one',
-    where: '--node',
-    now: 'nothing was written',
-    next: 'specify each node: --node pve1=198.51.100.11/24 --node pve2=…; "quorate init --help" lists the other options',
-  },
-  2,
-)
+const noTerminalError = failed('usage', '--node', {
+  what: 'no node was specified, and there is no terminal to prompt for one',
+  now: 'nothing was written',
+  next: 'specify each node: --node pve1=198.51.100.11/24 --node pve2=…; "quorate init --help" lists the other options',
+  exit: 2,
+})

@@ -8,7 +8,7 @@ import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { FailureError } from '../failure.ts'
+import { failed } from '../failure.ts'
 import { quoratePackageRoot } from '../roots.ts'
 
 /**
@@ -29,13 +29,7 @@ export async function packQuorateTarball(): Promise<Readonly<Record<string, Uint
     const { stderr = '', message } = error as Error & { readonly stderr?: string }
     const what = `quorate cannot be packaged for the new repository: ${stderr.trim() || message}`
     const next = 'check that "npm --version" works; in a checkout of quorate, run npm ci'
-    throw new FailureError(
-      { code: 'pack-failed', what, where: quoratePackageRoot, now: 'nothing was written', next },
-      2,
-      {
-        cause: error,
-      },
-    )
+    throw failed('pack-failed', quoratePackageRoot, { what, now: 'nothing was written', next, exit: 2, cause: error })
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

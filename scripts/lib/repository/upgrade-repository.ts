@@ -14,7 +14,7 @@ import {
   type LabFormatMigration,
 } from '../definition/format-migrations.ts'
 import { readLabSourceFiles } from '../definition/read-sources.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import { quoratePackageRoot } from '../roots.ts'
 import {
   checksumsPath,
@@ -146,13 +146,13 @@ async function readIfExists(file: string): Promise<string | null> {
 function formatTooNewError(where: string, { from, to }: Pick<LabFormatMigrationResult, 'from' | 'to'>): FailureError {
   const what = `the lab's files are in format ${from}, but this version of quorate supports only formats up to ${to}`
   const next = 'install the version listed in package.json: npm ci'
-  return new FailureError({ code: 'lab-format-newer', what, where, now: 'nothing was written', next }, 2)
+  return failed('lab-format-newer', where, { what, now: 'nothing was written', next, exit: 2 })
 }
 
 function unreadableFilesError(where: string, unread: readonly string[]): FailureError {
   const what = `${unread.join(', ')} cannot be read, and so cannot be converted to the new format`
   const next = 'run "npx --no-install quorate check" with the older version, fix the errors, then try again'
-  return new FailureError({ code: 'lab-invalid', what, where, now: 'nothing was written', next }, 1)
+  return failed('lab-invalid', where, { what, now: 'nothing was written', next, exit: 1 })
 }
 
 async function requireCommitted(repoRoot: string, all: readonly string[]): Promise<void> {
@@ -163,14 +163,10 @@ async function requireCommitted(repoRoot: string, all: readonly string[]): Promi
   const [first, ...more] = git === null || commit === null ? files : await git.unrecoverableFiles(commit, files)
   if (first === undefined) return
   const others = more.length === 0 ? '' : ` and ${more.length} more`
-  throw new FailureError(
-    {
-      code: 'uncommitted-changes',
-      what: `the upgrade would overwrite uncommitted changes in ${first}${others}`,
-      where: repoRoot,
-      now: 'nothing was written',
-      next: 'commit first, so that you can review the upgrade with "git diff" and undo it with "git restore"; a file that git ignores needs "git add --force"',
-    },
-    2,
-  )
+  throw failed('uncommitted-changes', repoRoot, {
+    what: `the upgrade would overwrite uncommitted changes in ${first}${others}`,
+    now: 'nothing was written',
+    next: 'commit first, so that you can review the upgrade with "git diff" and undo it with "git restore"; a file that git ignores needs "git add --force"',
+    exit: 2,
+  })
 }

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { openGitRepository, initGitRepository } from '../bundle/revisions/git.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 
 /**
@@ -96,5 +96,5 @@ async function listFolder(folder: string): Promise<readonly string[] | null> {
 }
 
 function writeError(code: FailureCode, what: string, where: string, next: string, cause?: unknown): FailureError {
-  return new FailureError({ code, what, where, now: 'nothing was written', next }, 2, { cause })
+  return failed(code, where, { what, now: 'nothing was written', next, exit: 2, cause })
 }

@@ -6,7 +6,7 @@ import { execFile } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
-import { FailureError } from '../failure.ts'
+import { failed } from '../failure.ts'
 import { decryptSopsDataKey } from './data-key.ts'
 import { decryptSopsFile } from './decrypt-file.ts'
 import { installSopsHelp, notAnAgeRecipientError, missingAgeIdentityError } from './errors.ts'
@@ -83,10 +83,7 @@ function sopsDecryptError(
   const next = isSopsMissing
     ? `${installSopsHelp} on the machine that you deploy from, or encrypt the secrets for an age recipient`
     : `check that this works on the machine that you deploy from: sops --decrypt ${where}`
-  return new FailureError(
-    { code: isSopsMissing ? 'sops-unavailable' : 'sops-failed', what, where, now: 'no host was changed', next },
-    4,
-  )
+  return failed(isSopsMissing ? 'sops-unavailable' : 'sops-failed', where, { what, now: 'no host was changed', next })
 }
 
 function flattenValues(value: unknown, path: readonly string[]): Map<Id, string> {

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path'
 import { secretsFileName } from '../definition/secrets-file.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import { findSopsCreationRule, type SopsCreationRule } from './creation-rule.ts'
 import type { AgeIdentity } from './data-key.ts'
 
@@ -39,29 +39,21 @@ export async function createAgeEncrypter(
 }
 
 function keyGroupsError(file: string, groupCount: number): FailureError {
-  return new FailureError(
-    {
-      code: 'recipients-unusable',
-      what: `${file} requires ${groupCount} key groups together to decrypt the lab's secrets, but a node backup can be decrypted with any single recipient's key`,
-      where: file,
-      now: 'no host was contacted, and nothing was written',
-      next: `list the recipients for node backups in the first entry of creation_rules, { path_regex: 'keep\\.age$', age: 'age1…,age1…' }, then try again`,
-    },
-    2,
-  )
+  return failed('recipients-unusable', file, {
+    what: `${file} requires ${groupCount} key groups together to decrypt the lab's secrets, but a node backup can be decrypted with any single recipient's key`,
+    now: 'no host was contacted, and nothing was written',
+    next: `list the recipients for node backups in the first entry of creation_rules, { path_regex: 'keep\\.age$', age: 'age1…,age1…' }, then try again`,
+    exit: 2,
+  })
 }
 
 function noRecipientsError(file: string, reason: string): FailureError {
-  return new FailureError(
-    {
-      code: 'recipients-unusable',
-      what: `there are no usable recipients to encrypt the node backups for: ${reason}`,
-      where: file,
-      now: 'no host was contacted, and nothing was written',
-      next: 'list valid public keys (age1…) in .sops.yaml, then try again; to create yours and add it, run: npx --no-install quorate secrets keygen',
-    },
-    2,
-  )
+  return failed('recipients-unusable', file, {
+    what: `there are no usable recipients to encrypt the node backups for: ${reason}`,
+    now: 'no host was contacted, and nothing was written',
+    next: 'list valid public keys (age1…) in .sops.yaml, then try again; to create yours and add it, run: npx --no-install quorate secrets keygen',
+    exit: 2,
+  })
 }
 
 /** Returns null if no identity fits or the file is damaged. The library's error is dropped, because it may quote an identity. */

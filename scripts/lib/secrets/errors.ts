@@ -2,7 +2,7 @@
  * The errors for a SOPS file that cannot be used. They never contain a value, an identity, or a message from a library
  * that has seen either.
  */
-import { FailureError } from '../failure.ts'
+import { failed, FailureError } from '../failure.ts'
 
 const now = 'no host was changed'
 
@@ -27,16 +27,11 @@ function stripLineNumber(at: string): string {
 
 export function invalidSopsFileError(at: string, reason: string): FailureError {
   const what = `the secrets file is corrupt or was not written by SOPS: ${reason}`
-  return new FailureError(
-    {
-      code: 'secrets-malformed',
-      what,
-      where: at,
-      now,
-      next: 'restore a version that SOPS wrote; if there is none, move the file out of the repository and set every secret again: quorate secrets set NAME',
-    },
-    4,
-  )
+  return failed('secrets-malformed', at, {
+    what,
+    now,
+    next: 'restore a version that SOPS wrote; if there is none, move the file out of the repository and set every secret again: quorate secrets set NAME',
+  })
 }
 
 /** `searched` lists the locations that were checked. */
@@ -47,7 +42,7 @@ export function missingAgeIdentityError(
 ): FailureError {
   const what = `no age identity was found to decrypt the secrets (looked in ${searched.join(', ')})`
   const next = `put the identity (AGE-SECRET-KEY-1…) of one of these recipients in one of those locations: ${formatRecipients(recipients)}`
-  return new FailureError({ code: 'age-identity-missing', what, where: file, now, next }, 4)
+  return failed('age-identity-missing', file, { what, now, next })
 }
 
 /** `publicKeys` are those of the identities that were found. */
@@ -63,21 +58,21 @@ export function notAnAgeRecipientError(
   const what = `the age ${identitiesText} cannot decrypt the secrets, which are encrypted for ${formatRecipients(recipients)}`
   const next =
     'use the identity of one of these recipients, or ask its owner to add your public key to .sops.yaml and run "quorate secrets rotate"'
-  return new FailureError({ code: 'age-identity-rejected', what, where: file, now, next }, 4)
+  return failed('age-identity-rejected', file, { what, now, next })
 }
 
 export function malformedAgeIdentityError(location: string): FailureError {
   const what = 'an age identity is malformed (value not shown)'
   const next =
     'write one complete identity (AGE-SECRET-KEY-1…) per line, in upper case; lines that start with # are ignored'
-  return new FailureError({ code: 'age-identity-malformed', what, where: location, now, next }, 4)
+  return failed('age-identity-malformed', location, { what, now, next })
 }
 
 export function ageKeyCommandFailedError(reason: string): FailureError {
   const what = `the command in SOPS_AGE_KEY_CMD did not return an age identity: ${reason}`
   const next =
     'run the command manually and check that it prints identities (AGE-SECRET-KEY-1…), one per line; quorate runs it without a shell'
-  return new FailureError({ code: 'age-command-failed', what, where: 'SOPS_AGE_KEY_CMD', now, next }, 4)
+  return failed('age-command-failed', 'SOPS_AGE_KEY_CMD', { what, now, next })
 }
 
 export function damagedSopsDataKeyError(file: string, recipient: string): TamperedSecretsError {
@@ -92,7 +87,7 @@ export function unencryptedSecretError(at: string, id: string): FailureError {
   const what = `the secret "${id}" is not encrypted (value not shown)`
   const next =
     'treat the value as leaked; undo the edit, because sops cannot open the file either, and set a new value: quorate secrets set NAME'
-  return new FailureError({ code: 'secret-unencrypted', what, where: at, now, next }, 4)
+  return failed('secret-unencrypted', at, { what, now, next })
 }
 
 export function malformedSecretError(at: string, id: string): TamperedSecretsError {
@@ -106,7 +101,7 @@ export function malformedSecretError(at: string, id: string): TamperedSecretsErr
 export function nonUtf8SecretError(at: string, id: string): FailureError {
   const what = `the secret "${id}" is not UTF-8 text, so it cannot be written to a configuration file`
   const next = 'store it as text, for example in base64, and decode it where it is used'
-  return new FailureError({ code: 'secret-invalid', what, where: at, now, next }, 4)
+  return failed('secret-invalid', at, { what, now, next })
 }
 
 /** `origin` is the secret to which the value originally belonged. */

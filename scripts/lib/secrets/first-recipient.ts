@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, sep } from 'node:path'
 import { setYamlValues } from '../definition/yaml/edit-yaml.ts'
 import { formatYaml } from '../definition/yaml/format-yaml.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import { quoteShellWord } from '../quote-shell-word.ts'
 import { findSopsCreationRuleIndex, type SopsCreationRule } from './creation-rule.ts'
 
@@ -64,7 +64,7 @@ export async function addFirstRecipient(location: SecretsFileLocation, recipient
   } catch (error) {
     const what = `the public key cannot be added: ${(error as Error).message}`
     const next = `add it by hand, in the rule for ${path}: age: ${recipient}`
-    throw new FailureError({ code: 'file-unwritable', what, where: config, now: 'your age key exists', next }, 4)
+    throw failed('file-unwritable', config, { what, now: 'your age key exists', next })
   }
   return relative(repoRoot, config)
 }
@@ -77,5 +77,5 @@ export function formatSopsConfig(path: string, recipients: readonly string[]): s
 }
 
 function recipientsError(where: string, what: string, next: string): FailureError {
-  return new FailureError({ code: 'recipients-unusable', what, where, now: 'nothing was changed', next }, 4)
+  return failed('recipients-unusable', where, { what, now: 'nothing was changed', next })
 }

@@ -6,7 +6,7 @@ import type { Problem } from '../definition/problem.ts'
 import { loadServiceRenderers } from '../definition/load-renderers.ts'
 import { secretsFileName } from '../definition/secrets-file.ts'
 import { readLabSourceFiles } from '../definition/read-sources.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import { findRepoRoot } from '../roots.ts'
 import { addLabOptionToHelp } from './add-lab-option.ts'
 import { auditSecrets, type DeclaredSecrets, type SecretsAuditInput } from './audit.ts'
@@ -55,5 +55,5 @@ export async function inspectLabSecrets(labFolder: string): Promise<LabSecretsRe
 function invalidLabError(where: string): FailureError {
   const what = 'the lab has errors, so quorate cannot tell which secrets it needs'
   const next = 'fix the errors that "quorate check" reports, then try again'
-  return new FailureError({ code: 'lab-invalid', what, where, now: 'nothing was changed', next }, 1)
+  return failed('lab-invalid', where, { what, now: 'nothing was changed', next, exit: 1 })
 }

@@ -1,7 +1,7 @@
 /** Searches the output of a run for leaked secrets. */
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import { createSecretMasker, type SecretValueToMask } from './mask.ts'
 
 /** A stream or file that a run wrote. */
@@ -44,16 +44,11 @@ export function findSecretLeak(
   if (first === undefined) return null
   const more = locations.length > maxListedLocations ? `, and ${locations.length - maxListedLocations} more` : ''
   const isSingle = others.length === 0
-  return new FailureError(
-    {
-      code: 'secret-leaked',
-      what: `${isSingle ? `the secret "${first}" appears` : `${ids.length} secrets appear`} in the output of this run`,
-      where: `${locations.slice(0, maxListedLocations).join(', ')}${more}`,
-      now: 'the hosts are in the state shown above; anyone with access to this output can read the secret',
-      next: `delete this output, set ${isSingle ? `a new value (quorate secrets set ${first})` : 'new values'}, deploy, and report this as a bug in quorate`,
-    },
-    4,
-  )
+  return failed('secret-leaked', `${locations.slice(0, maxListedLocations).join(', ')}${more}`, {
+    what: `${isSingle ? `the secret "${first}" appears` : `${ids.length} secrets appear`} in the output of this run`,
+    now: 'the hosts are in the state shown above; anyone with access to this output can read the secret',
+    next: `delete this output, set ${isSingle ? `a new value (quorate secrets set ${first})` : 'new values'}, deploy, and report this as a bug in quorate`,
+  })
 }
 
 function sortedUnique(ids: readonly string[]): readonly string[] {

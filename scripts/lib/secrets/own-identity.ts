@@ -1,7 +1,7 @@
 /** Returns the user's age key, and generates one where SOPS looks for it if there is none. */
 import { mkdir, open, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { FailureError } from '../failure.ts'
+import { failed } from '../failure.ts'
 import type { AgeIdentity } from './data-key.ts'
 import { malformedAgeIdentityError } from './errors.ts'
 
@@ -35,7 +35,7 @@ export async function generateAgeIdentityFile(path: string): Promise<string> {
     const next = exists
       ? 'add the public key of that file to .sops.yaml by hand, or set SOPS_AGE_KEY_FILE to a new path and try again'
       : 'set SOPS_AGE_KEY_FILE to a path that you can write, then try again'
-    throw new FailureError({ code: 'file-unwritable', what, where: path, now: 'no key was created', next }, 4)
+    throw failed('file-unwritable', path, { what, now: 'no key was created', next })
   }
   return recipient
 }

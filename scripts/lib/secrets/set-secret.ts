@@ -6,7 +6,7 @@ import { formatDidYouMeanHelp } from '../../../renderers/shared/did-you-mean.ts'
 import { fillSecretAndSerialPlaceholders } from '../bundle/fill-placeholders.ts'
 import { readSecretsMetadata } from '../definition/secrets-file.ts'
 import { parseYaml } from '../definition/yaml/parse-yaml.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import type { DeclaredSecrets } from './audit.ts'
 import { requireSopsRecipients } from './first-recipient.ts'
 import type { LabSecretsReport } from './lab-secrets.ts'
@@ -23,15 +23,12 @@ export function requireDeclaredSecret(id: Id, declared: DeclaredSecrets): void {
     const help =
       'let the deployment generate the key, or change the lab so that the key is no longer generated on its host'
     const problem = `the key "${id}" is generated automatically on ${madeOn}`
-    throw new FailureError(
-      { code: 'usage', what: problem, where: 'secrets set', now: 'nothing was changed', next: help },
-      2,
-    )
+    throw failed('usage', 'secrets set', { what: problem, now: 'nothing was changed', next: help, exit: 2 })
   }
   if (Object.hasOwn(declared, id)) return
   const next = formatDidYouMeanHelp(id, Object.keys(declared), 'secret')
   const what = `nothing in the lab uses a secret "${id}"`
-  throw new FailureError({ code: 'secret-unused', what, where: 'secrets set', now: 'nothing was changed', next }, 2)
+  throw failed('secret-unused', 'secrets set', { what, now: 'nothing was changed', next, exit: 2 })
 }
 
 /**
@@ -110,7 +107,7 @@ function plaintextError(id: Id, where: string, unsupportedReason: string | null)
       : `quorate cannot tell whether the secret "${id}" would be encrypted, because the file ${unsupportedReason}`
   const next =
     'remove the rules (encrypted_…, unencrypted_…) from .sops.yaml; if the file exists, then run "sops decrypt --in-place" and "sops encrypt --in-place" on it'
-  return new FailureError({ code: 'secret-unencrypted', what, where, now: 'nothing was changed', next }, 4)
+  return failed('secret-unencrypted', where, { what, now: 'nothing was changed', next })
 }
 
 /** `action` is a phrase such as "set the secret". `errorExcerpt` is the output of sops, with secrets masked. */
@@ -121,5 +118,5 @@ export function createSopsFailureError(
   next: string,
 ): FailureError {
   const what = `sops failed to ${action}: ${errorExcerpt || 'it gave no reason'}`
-  return new FailureError({ code: 'sops-failed', what, where, now: 'the file was not changed', next }, 4)
+  return failed('sops-failed', where, { what, now: 'the file was not changed', next })
 }

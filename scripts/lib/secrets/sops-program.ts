@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import { formatRestoreSecretsHelp } from './errors.ts'
 import { installSopsHelp } from './errors.ts'
 import { maskSecrets } from './mask.ts'
@@ -60,5 +60,5 @@ function sopsStartError({ code }: NodeJS.ErrnoException): FailureError {
   const missing = code === 'ENOENT'
   const what = missing ? 'the program "sops" is not installed' : `the program "sops" cannot be started: ${code}`
   const next = missing ? `${installSopsHelp}, and run this again` : 'check that sops is executable by your user'
-  return new FailureError({ code: 'sops-unavailable', what, where: 'sops', now: 'nothing was changed', next }, 4)
+  return failed('sops-unavailable', 'sops', { what, now: 'nothing was changed', next })
 }

@@ -19,7 +19,7 @@ import type { SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { secretsFileName } from '../definition/secrets-file.ts'
 import { isX25519Key } from '../bundle/text.ts'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import { requireSecretFormat } from './secret-format.ts'
 import { formatGenerateSecretsHelp, formatSetSecretCommandLine } from './audit.ts'
 import type { SecretValueToMask } from './mask.ts'
@@ -143,10 +143,12 @@ function exportRsaKey(id: Id, pem: string, half: KeyHalf): string {
   }
   const what = `the secret "${id}" is not an RSA private key of at least 2048 bits in PEM format; its value is not shown`
   const next = `generate a new key (openssl genrsa -traditional 2048) and set "${id}"`
-  throw new FailureError(
-    { code: 'secret-invalid', what, where: `${secretsFileName}: ${id}`, now: 'no file was written with it', next },
-    1,
-  )
+  throw failed('secret-invalid', `${secretsFileName}: ${id}`, {
+    what,
+    now: 'no file was written with it',
+    next,
+    exit: 1,
+  })
 }
 
 /** RFC 7638: the hash of the public key's members, in this order and without spaces. */
@@ -169,5 +171,5 @@ function unsetSecretsError(ids: readonly Id[], file: string, declared: LabRender
   const next =
     formatGenerateSecretsHelp(ids, declared) ??
     `set ${ids.length === 1 ? 'it' : 'each'}: ${formatSetSecretCommandLine(ids.length === 1 ? ids[0]! : 'NAME')}`
-  return new FailureError({ code: 'secret-missing', what, where: file, now: 'no host was changed', next }, 1)
+  return failed('secret-missing', file, { what, now: 'no host was changed', next, exit: 1 })
 }

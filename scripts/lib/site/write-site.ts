@@ -3,7 +3,7 @@ import type { Dirent } from 'node:fs'
 import { randomUUID } from 'node:crypto'
 import { mkdir, readdir, readFile, realpath, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { FailureError } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import type { DocsSiteHtmlFile } from './page-layout.ts'
 
@@ -87,5 +87,5 @@ function writeError(where: string, cause: unknown): FailureError {
 }
 
 function siteError(code: FailureCode, what: string, where: string, next: string, cause?: unknown): FailureError {
-  return new FailureError({ code, what, where, now: 'the folder is unchanged', next }, 2, { cause })
+  return failed(code, where, { what, now: 'the folder is unchanged', next, exit: 2, cause })
 }

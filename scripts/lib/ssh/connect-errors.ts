@@ -2,7 +2,7 @@
 import type { SshRoute } from '../bundle/rendering.ts'
 import { describeSshAddress, isPlaceholderAddress } from '../bundle/ssh-route.ts'
 import { HostRespondedButUnusableError } from './reachable-host-error.ts'
-import { FailureError } from '../failure.ts'
+import { failed, FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { formatKnownHostsEndpoint, sshKeyFingerprint } from './known-hosts.ts'
 import { sshRetryLaterHint } from './refusal-banner.ts'
@@ -145,18 +145,13 @@ export function hostUnreachableError(
       4,
     )
   const isThrottled = causes.some(({ failure }) => failure.code === 'ssh-throttled')
-  return new FailureError(
-    {
-      code: isThrottled ? 'ssh-throttled' : 'host-unreachable',
-      what,
-      where,
-      now: 'the current state of the host is unknown',
-      next: isThrottled
-        ? sshRetryLaterHint
-        : `check that ${host} is up and its sshd is responding; if it is permanently lost, deploy and upkeep can skip it with --without ${host} (after a node, also list its guests)`,
-    },
-    4,
-  )
+  return failed(isThrottled ? 'ssh-throttled' : 'host-unreachable', where, {
+    what,
+    now: 'the current state of the host is unknown',
+    next: isThrottled
+      ? sshRetryLaterHint
+      : `check that ${host} is up and its sshd is responding; if it is permanently lost, deploy and upkeep can skip it with --without ${host} (after a node, also list its guests)`,
+  })
 }
 
 /** The hint shown for an error that concerns several SSH host keys. */

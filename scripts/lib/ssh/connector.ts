@@ -2,7 +2,7 @@
 import type { OrderedSshRoute } from './routes.ts'
 import type { SshConnectOptions, SshHostConnector } from './remote.ts'
 import { createSshLoginThrottle } from './login-throttle.ts'
-import { FailureError } from '../failure.ts'
+import { failed, FailureError } from '../failure.ts'
 import { HostRespondedButUnusableError } from './reachable-host-error.ts'
 import { SshdTemporaryRejectionError, hostUnreachableError } from './connect-errors.ts'
 import { listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-endpoint.ts'
@@ -83,11 +83,7 @@ export async function withHostSocketDialer<T>(
 function noLoginError(host: string): FailureError {
   const what = `${host} has "os: other", so quorate never connects to it`
   const next = `if it runs Debian or Ubuntu, change "os" in guests/${host}.yaml`
-  return new FailureError(
-    { code: 'guest-not-managed', what, where: host, now: 'nothing was sent to this host', next },
-    4,
-    { host },
-  )
+  return failed('guest-not-managed', host, { what, now: 'nothing was sent to this host', next, host })
 }
 
 function connectToNode(node: string, route: OrderedSshRoute, options: SshRunOptions): Promise<SshConnection> {

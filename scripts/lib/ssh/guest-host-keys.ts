@@ -1,6 +1,6 @@
 /** Reads the SSH host keys of a quorate-created guest from its node, so that the user does not need to pin them. */
 import type { SshRoute } from '../bundle/rendering.ts'
-import { FailureError, nothingChangedMessage } from '../failure.ts'
+import { failed, FailureError, nothingChangedMessage } from '../failure.ts'
 import { parseKnownHosts, type KnownHosts } from './known-hosts.ts'
 import type { RemoteHostConnection } from './remote.ts'
 import { rootShellCommand } from './root-shell.ts'
@@ -49,15 +49,10 @@ export async function queryGuestHostKeys(
   }
   const keys = lines.flatMap(([word, type, key]) => (word === 'key' ? [`* ${type} ${key}`] : []))
   if (keys.length > 0) return { kind: 'keys', knownHosts: parseKnownHosts(keys.join('\n')) }
-  throw new FailureError(
-    {
-      code: 'host-key-unavailable',
-      what: `${node} cannot read the SSH host key of ${host}: ${details.join(' ').trim() || 'no reason given'}`,
-      where: host,
-      now: 'nothing was sent to this host',
-      next: `check that ${host} is running; on ${node}: ${tool} status ${vmid}`,
-    },
-    4,
-    { host },
-  )
+  throw failed('host-key-unavailable', host, {
+    what: `${node} cannot read the SSH host key of ${host}: ${details.join(' ').trim() || 'no reason given'}`,
+    now: 'nothing was sent to this host',
+    next: `check that ${host} is running; on ${node}: ${tool} status ${vmid}`,
+    host,
+  })
 }

@@ -2,7 +2,7 @@
 import { isIPv4 } from 'node:net'
 import { isPlaceholderAddress } from '../bundle/ssh-route.ts'
 import type { SshRoute } from '../bundle/rendering.ts'
-import { FailureError, nothingChangedMessage } from '../failure.ts'
+import { refused, type FailureError } from '../failure.ts'
 import { sshEndpointUnreachableError } from './connect-errors.ts'
 import type { SocketDialer } from './login.ts'
 import { rootShellCommand } from './root-shell.ts'
@@ -63,15 +63,9 @@ async function forwardToAny(
 }
 
 function guestIsElsewhereError(host: string, node: string, owner: string): FailureError {
-  return new FailureError(
-    {
-      code: 'guest-unreachable',
-      what: `${host} is on ${owner}, and can only be reached through that node`,
-      where: node,
-      now: nothingChangedMessage,
-      next: `check that ${owner} is reachable`,
-    },
-    4,
-    { host: node },
-  )
+  return refused('guest-unreachable', node, {
+    what: `${host} is on ${owner}, and can only be reached through that node`,
+    next: `check that ${owner} is reachable`,
+    host: node,
+  })
 }

@@ -5,7 +5,7 @@ import { collectChecks } from '../../../scripts/lib/hosts/operations/checks.ts'
 import { describeStateAfterFailure } from '../../../scripts/lib/hosts/operations/describe-changes.ts'
 import type { Operation } from '../../../scripts/lib/hosts/operations/operation.ts'
 import { createOperationRunner, type OperationRunner } from '../../../scripts/lib/hosts/operations/runner.ts'
-import { createRunRefusedError, nothingChangedMessage } from '../../../scripts/lib/failure.ts'
+import { refused, nothingChangedMessage } from '../../../scripts/lib/failure.ts'
 import type { FailureCode } from '../../../scripts/lib/failure-codes.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 
@@ -29,7 +29,7 @@ function operation(kind: string, subject: string, more: Partial<Operation<string
   }
 }
 
-const refusal = (code: FailureCode, what: string = code) => createRunRefusedError(code, what, 'n1', 'try again')
+const refusal = (code: FailureCode, what: string = code) => refused(code, 'n1', { what, next: 'try again' })
 const fail = () => Promise.reject(refusal('command-failed'))
 const statuses = (runner: OperationRunner) => runner.listRecords().map(({ subject, status }) => `${subject} ${status}`)
 

@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Lab, Renderer } from '../../../../renderers/renderer.ts'
 import { loadServiceRenderers } from '../../definition/load-renderers.ts'
-import { createCliUsageError, FailureError } from '../../failure.ts'
+import { usageError, type FailureError } from '../../failure.ts'
 import { quoratePackageRoot, findRepoRoot } from '../../roots.ts'
 import { doLabFilesMatchCommit } from './matches-commit.ts'
 import { listRenderedFileChanges } from '../compare.ts'
@@ -78,12 +78,10 @@ export async function loadRevisionToDeploy(
         renderers,
         revisionRequest: buildRevisionRequest(rendering.lab),
       }
-    throw createCliUsageError(
-      'revision-unrenderable',
-      `there is nothing to deploy at ${options.at}: ${note}`,
-      '--at',
-      'specify a commit that contains the lab',
-    )
+    throw usageError('revision-unrenderable', '--at', {
+      what: `there is nothing to deploy at ${options.at}: ${note}`,
+      next: 'specify a commit that contains the lab',
+    })
   }
   const { rendering, sources, lab: current } = await loadValidLabOrThrow(lab, repoRoot, renderers, report)
   const revisionRequest = buildRevisionRequest(rendering.lab)
@@ -135,5 +133,5 @@ async function refuseUncommittedChanges(
 function notCommittedError(what: string, where: string): FailureError {
   const next =
     'commit first, or deploy a specific commit with "quorate deploy --apply --at REV" (--at HEAD ignores uncommitted changes)'
-  return createCliUsageError('rendering-differs', what, where, next)
+  return usageError('rendering-differs', where, { what, next })
 }

@@ -2,7 +2,7 @@
 import { realpath } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import type { SimpleGit } from 'simple-git'
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 
 export interface GitRepository {
@@ -338,9 +338,7 @@ async function moveDeployed(git: SimpleGit, to: string, from: string | null): Pr
     }
     const what = `git could not update ${lastDeployedCommitGitRef}: ${error instanceof Error ? error.message.trim() : String(error)}`
     const next = `fix the error that git reports, then run: git update-ref ${lastDeployedCommitGitRef} ${to}`
-    throw new FailureError({ code: 'git-failed', what, where: 'git', now: `all hosts are at ${to}`, next }, 4, {
-      cause: error,
-    })
+    throw failed('git-failed', 'git', { what, now: `all hosts are at ${to}`, next, cause: error })
   }
 }
 
@@ -421,5 +419,5 @@ async function changedAnywhere(git: SimpleGit, commit: string): Promise<readonly
 }
 
 function gitError(code: FailureCode, what: string, next: string, cause?: unknown): FailureError {
-  return new FailureError({ code, what, where: 'git', now: 'nothing was compared', next }, 2, { cause })
+  return failed(code, 'git', { what, now: 'nothing was compared', next, exit: 2, cause })
 }

@@ -8,7 +8,7 @@ import { cp, mkdir, mkdtemp, readFile, rename, rm, symlink } from 'node:fs/promi
 import { tmpdir } from 'node:os'
 import { isAbsolute, join, normalize } from 'node:path'
 import { promisify } from 'node:util'
-import { FailureError } from '../../failure.ts'
+import { failed, FailureError } from '../../failure.ts'
 import { sha256 } from '../canonical.ts'
 import type { LabRendering } from '../rendering.ts'
 import { isRecord } from '../../definition/is-record.ts'
@@ -168,15 +168,11 @@ function renderError(
   cause?: unknown,
 ): FailureError {
   const where = `revision ${commit.slice(0, 7)}`
-  return new FailureError(
-    {
-      code: 'revision-unrenderable',
-      what: `${where} cannot be rendered: ${what}`,
-      where,
-      now: 'nothing was compared',
-      next,
-    },
-    1,
-    { cause },
-  )
+  return failed('revision-unrenderable', where, {
+    what: `${where} cannot be rendered: ${what}`,
+    now: 'nothing was compared',
+    next,
+    exit: 1,
+    cause,
+  })
 }

@@ -1,6 +1,6 @@
 /** Attaches the volumes of the lab's detached disks again, before a step would create those disks empty. */
 import { describeDiskPlace } from '../../bundle/guests/guest-disks.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { quoteShellWord } from '../../quote-shell-word.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
@@ -37,7 +37,7 @@ export const detachedDisks: OperationKind = {
           if (facts.has(node) && !progress.operations.hasStarted(operation)) return
           const why = facts.has(node) ? 'is still detached' : `cannot be attached without ${node}`
           const next = `attach it on ${node}, and deploy again: ${tool} set ${vmid} ${repair.options[0]} ${quoteShellWord(tool === 'pct' ? `${repair.volume},mp=${place}` : repair.volume)}`
-          throw createRunRefusedError('hardware-conflict', `${describeDiskPlace(place)} of ${name} ${why}`, name, next)
+          throw refused('hardware-conflict', name, { what: `${describeDiskPlace(place)} of ${name} ${why}`, next })
         },
         run: ({ commands }) =>
           new Cluster({ commands, clock }, node).configure(

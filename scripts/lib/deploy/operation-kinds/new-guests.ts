@@ -3,7 +3,7 @@
  * after the rollout.
  */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import { createRunRefusedError, FailureError, nothingChangedMessage } from '../../failure.ts'
+import { refused, FailureError, nothingChangedMessage } from '../../failure.ts'
 import { createLookupOfGuestsNeededByWrites } from '../../rollout/steps/new-guests.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
@@ -143,12 +143,7 @@ function protectEarlierBackups(state: RolloutState, creation: DeployOperation): 
 function requireNodeInRun({ facts }: RolloutState, host: string, { node }: GuestCreationPlan): void {
   if (facts.has(node)) return
   const what = `${host} should be created on ${node}, which is not part of this run`
-  throw createRunRefusedError(
-    'node-excluded',
-    what,
-    host,
-    `bring ${node} back online, or assign ${host} to another node`,
-  )
+  throw refused('node-excluded', host, { what, next: `bring ${node} back online, or assign ${host} to another node` })
 }
 
 /** If an earlier run started to create the guest on some node, that node is used. */

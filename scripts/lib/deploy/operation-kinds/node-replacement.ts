@@ -1,6 +1,6 @@
 /** The operations of `quorate replace`, which make room in the cluster for a node's new server. */
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { exportQdeviceCertificates, importQdeviceCertificates } from '../../hosts/client/proxmox-cluster.ts'
 import type { Operation } from '../../hosts/operations/operation.ts'
@@ -64,14 +64,9 @@ async function requireQuorumWithoutNode(
 ): Promise<void> {
   const reason = await waitForStableQuorum(run.session, run.clock, onlineNodes, 0, quorumTimeoutMs)
   if (reason === null) return
-  throw new FailureError(
-    {
-      code: 'cluster-not-quorate',
-      what: `${node} was removed from the cluster, but ${onlineNodes.join(', ')} did not reach quorum within ${(quorumTimeoutMs * timeoutFactor(run.session)) / 1000} s: ${reason}`,
-      where: onlineNodes.join(', '),
-      now: 'the new server has not joined',
-      next: `check "corosync-cfgtool -s" and "journalctl -u corosync" on each node; once all nodes see each other, run quorate replace again to resume; ${ifOnlyTooSlow}`,
-    },
-    4,
-  )
+  throw failed('cluster-not-quorate', onlineNodes.join(', '), {
+    what: `${node} was removed from the cluster, but ${onlineNodes.join(', ')} did not reach quorum within ${(quorumTimeoutMs * timeoutFactor(run.session)) / 1000} s: ${reason}`,
+    now: 'the new server has not joined',
+    next: `check "corosync-cfgtool -s" and "journalctl -u corosync" on each node; once all nodes see each other, run quorate replace again to resume; ${ifOnlyTooSlow}`,
+  })
 }

@@ -1,5 +1,5 @@
 /** Pauses the pruning of backup jobs that move to another place, and resumes it once that place has been listed. */
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { replaceJobsFile, writeFormerJobs } from '../../hosts/client/backup-jobs.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
@@ -93,12 +93,10 @@ function resumePausedJobs(
         return 'nothing-to-do'
       }
       if (losses.length > 0)
-        throw createRunRefusedError(
-          'cluster-config-unsafe',
-          `pruning stays paused, because ${losses.map(({ what }) => what).join('; ')}`,
-          node,
-          adviseOnPveConfigProblems(losses),
-        )
+        throw refused('cluster-config-unsafe', node, {
+          what: `pruning stays paused, because ${losses.map(({ what }) => what).join('; ')}`,
+          next: adviseOnPveConfigProblems(losses),
+        })
       await resumeJobs(run.session, node, ({ id }) => paused.includes(id))
       return {}
     },

@@ -4,7 +4,7 @@
  */
 import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
 import { estimateRelocation } from '../../hosts/operations/durations.ts'
 import type { OperationEffect } from '../../hosts/operations/operation.ts'
@@ -68,12 +68,10 @@ async function addUsersOfRelocatedGuests({ session, target }: DeploymentRun, fac
 async function requireLoginForRename({ session, progress }: DeploymentRun, host: string): Promise<void> {
   const stopped = progress.stoppedGuests?.get(host)
   if (stopped === undefined) return void (await runBatchedHostCommands(host, session, [['true']]))
-  throw createRunRefusedError(
-    'guest-rename-refused',
-    `${host} is stopped, and under a new name cloud-init would replace its SSH host keys at its next start`,
-    host,
-    `${adviseToStart(host, stopped)} and deploy again, or undo the rename`,
-  )
+  throw refused('guest-rename-refused', host, {
+    what: `${host} is stopped, and under a new name cloud-init would replace its SSH host keys at its next start`,
+    next: `${adviseToStart(host, stopped)} and deploy again, or undo the rename`,
+  })
 }
 
 function addDependants(lab: LabRendering, operation: DeployOperation): DeployOperation {

@@ -3,7 +3,7 @@ import { isAccountEntryName } from '../../bundle/entries/accounts.ts'
 import { fillEntrySecrets } from '../../bundle/entries/entry-secrets.ts'
 import { pveTokenCfgFormat } from '../../bundle/entries/token-format.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import { FailureError, nothingChangedMessage } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import {
   findPveAccountProblems,
   listPveAccountWarnings,
@@ -45,7 +45,7 @@ export async function refusePveAccountConflicts(
       const what = problems.map((problem) => problem.what).join('; ')
       const next = `${problems.map(({ fix }) => fix).join('; ')}; then deploy again`
       const where = `${node}:${userCfg}`
-      throw new FailureError({ code: 'account-conflict', what, where, now: nothingChangedMessage, next }, 4)
+      throw refused('account-conflict', where, { what, next })
     }
     reportDeploymentWarningsOnce(run, listPveAccountWarnings(change))
   }

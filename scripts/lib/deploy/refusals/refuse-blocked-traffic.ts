@@ -2,7 +2,7 @@
  * Refuses firewall changes that would drop traffic only after the rollback timer is gone. Probes miss these, because
  * established connections keep working.
  */
-import { FailureError, type ExitCode, type Failure, nothingChangedMessage } from '../../failure.ts'
+import { FailureError, nothingChangedMessage, type ExitCode, type Failure } from '../../failure.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { checkFirewallClosesPortsInUse, type FirewallPortClosureCheck } from '../traffic/check-closed-ports.ts'

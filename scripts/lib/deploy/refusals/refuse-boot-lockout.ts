@@ -1,7 +1,7 @@
 /** Refuses a change that disables or masks the last unit that provides SSH or the network. */
 import { accessProvidedByUnit, accessProviderUnits } from '../../../../renderers/shared/boot/essential-units.ts'
 import { listSystemctlCalls, type SystemctlCall } from '../../../../renderers/shared/boot/systemctl-calls.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import type { StepChangesOnHost } from '../../rollout/rollout.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
@@ -42,12 +42,10 @@ export async function refuseLockoutAtNextBoot(
   const lockedOut = results.filter(({ losses }) => losses.length > 0)
   if (lockedOut.length > 0) {
     const hosts = lockedOut.map(({ host }) => host).join(', ')
-    throw createRunRefusedError(
-      'ssh-lockout',
-      `quorate would be locked out of ${hosts} after the next boot, because this change turns off ${[...new Set(lockedOut.flatMap(({ losses }) => losses))].join('; ')}`,
-      hosts,
-      'keep the unit enabled, or enable its replacement in the same change with "{ unit: NAME, do: enable }". If the action is in "onRemove", first deploy the item without it. If a unit that quorate does not know takes over, disable the old one on the host first',
-    )
+    throw refused('ssh-lockout', hosts, {
+      what: `quorate would be locked out of ${hosts} after the next boot, because this change turns off ${[...new Set(lockedOut.flatMap(({ losses }) => losses))].join('; ')}`,
+      next: 'keep the unit enabled, or enable its replacement in the same change with "{ unit: NAME, do: enable }". If the action is in "onRemove", first deploy the item without it. If a unit that quorate does not know takes over, disable the old one on the host first',
+    })
   }
   reportDeploymentWarningsOnce(
     run,

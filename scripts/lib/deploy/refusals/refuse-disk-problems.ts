@@ -2,7 +2,7 @@
 import { findOtherOwner } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { isConfigOfGuest, wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { listAttachedDisks } from '../../bundle/guests/guest-disks.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import { findDiskProblems } from '../../proxmox/guests/disks/disk-problems.ts'
 import { listGuestHardwareStates } from '../../proxmox/guests/disks/guest-state.ts'
@@ -21,8 +21,8 @@ export function refuseDiskProblems(
   const guests = listGuestHardwareStates(facts, target)
   const problems = findDiskProblems(guests)
   const inRun = problems.filter(({ guest }) => changing.has(wildcardNodeInGuestConfigPath(guest.path)))
-  const refused = inRun.filter(({ isBlocking }) => isBlocking === true)
-  const settled = [...refused, ...inRun.filter(({ repair }) => repair !== undefined && run.override.length > 0)]
+  const blocking = inRun.filter(({ isBlocking }) => isBlocking === true)
+  const settled = [...blocking, ...inRun.filter(({ repair }) => repair !== undefined && run.override.length > 0)]
   const isLeaving = (owner: number) =>
     assessment.changes.some(({ path }) => isConfigOfGuest(path, owner)) &&
     target.guestOrder?.some(({ vmid }) => vmid === owner) !== true
@@ -36,11 +36,9 @@ export function refuseDiskProblems(
     ...problems.flatMap((problem) => (settled.includes(problem) ? [] : [`${problem.what}; ${problem.next}`])),
     ...lent,
   ])
-  if (refused.length === 0) return
-  throw createRunRefusedError(
-    'hardware-conflict',
-    refused.map(({ what }) => what).join('; '),
-    [...new Set(refused.map(({ guest }) => guest.name))].join(', '),
-    [...new Set(refused.map(({ next }) => next))].join('; '),
-  )
+  if (blocking.length === 0) return
+  throw refused('hardware-conflict', [...new Set(blocking.map(({ guest }) => guest.name))].join(', '), {
+    what: blocking.map(({ what }) => what).join('; '),
+    next: [...new Set(blocking.map(({ next }) => next))].join('; '),
+  })
 }

@@ -1,7 +1,7 @@
 /** Refuses hardware for which a guest's slot or mount point is already in use. */
 import { findLargerDisks } from '../../bundle/guests/keep-guest-disks.ts'
 import { listAttachedDisks } from '../../bundle/guests/guest-disks.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { findDiskProblems } from '../../proxmox/guests/disks/disk-problems.ts'
 import { listGuestHardwareStates, type GuestHardwareState } from '../../proxmox/guests/disks/guest-state.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
@@ -52,7 +52,7 @@ export function refuseGuestHardwareConflict({
     // Such a disk has a refusal of its own, or is attached again before the run is planned once more.
     if (findDiskProblems([state]).some(({ isBlocking, repair }) => isBlocking === true || repair !== undefined))
       continue
-    throw createRunRefusedError('hardware-conflict', `${name} ${conflict.what}`, name, conflict.next)
+    throw refused('hardware-conflict', name, { what: `${name} ${conflict.what}`, next: conflict.next })
   }
   return warnings
 }

@@ -1,6 +1,6 @@
 /** Refuses a change that would remove the deployer's SSH key from the last file that authorizes it. */
 import type { SshRoute, LabRendering } from '../../bundle/rendering.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
@@ -34,12 +34,10 @@ export async function refuseSshKeyLockout(session: Session, target: LabRendering
   const first = lost[0]
   if (first === undefined) return
   const names = lost.map(({ host }) => host).join(', ')
-  throw createRunRefusedError(
-    'ssh-lockout',
-    `quorate would lose SSH access to ${names}, because this change removes its key from ${first.path}, the only file that has it`,
-    lost.map(({ host, path }) => `${host}:${path}`).join(', '),
-    'keep that key in the lab; to replace it, add the new key and deploy, then remove the old key and deploy with "--identity NEW-KEY"',
-  )
+  throw refused('ssh-lockout', lost.map(({ host, path }) => `${host}:${path}`).join(', '), {
+    what: `quorate would lose SSH access to ${names}, because this change removes its key from ${first.path}, the only file that has it`,
+    next: 'keep that key in the lab; to replace it, add the new key and deploy, then remove the old key and deploy with "--identity NEW-KEY"',
+  })
 }
 
 function targetFileText(target: LabRendering, host: string, path: string): string | null {

@@ -7,7 +7,7 @@ import {
 } from '../../../../renderers/shared/boot/kernel-command-line.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
@@ -46,17 +46,15 @@ export async function refuseLostRootParameter(
   const found = perHost.flat()
   const fatal = found.filter(({ isFatal }) => isFatal)
   if (fatal.length > 0) {
-    throw createRunRefusedError(
-      'boot-would-fail',
-      fatal
+    throw refused('boot-would-fail', fatal.map(({ host, path }) => `${host}:${path}`).join(', '), {
+      what: fatal
         .map(
           ({ host, path, before }) =>
             `${host} would not boot, because this change to ${path} removes ${before} from the kernel command line`,
         )
         .join('; '),
-      fatal.map(({ host, path }) => `${host}:${path}`).join(', '),
-      `keep root= in the lab's file; in GRUB's settings, append with GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX …". If the host boots without root=, make the same edit on the host first`,
-    )
+      next: `keep root= in the lab's file; in GRUB's settings, append with GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX …". If the host boots without root=, make the same edit on the host first`,
+    })
   }
   reportDeploymentWarningsOnce(
     run,

@@ -4,7 +4,7 @@
  */
 import { isConfigOfGuest, isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
-import { createRunRefusedError, type ExitCode } from '../../failure.ts'
+import { refused, type ExitCode } from '../../failure.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import { listGuestHardwareStates } from '../../proxmox/guests/disks/guest-state.ts'
@@ -45,13 +45,7 @@ export async function refuseNewGuestWithMissingPaths(run: Run, state: RolloutSta
 }
 
 function refusePath(name: string, { what, next }: PathProblem, exit: ExitCode): never {
-  throw createRunRefusedError(
-    'guest-path-missing',
-    `${name} cannot start while ${what}`,
-    `guests/${name}.yaml`,
-    next,
-    exit,
-  )
+  throw refused('guest-path-missing', `guests/${name}.yaml`, { what: `${name} cannot start while ${what}`, next, exit })
 }
 
 function changesGuest({ writes }: GuestStep, vmid: number): boolean {

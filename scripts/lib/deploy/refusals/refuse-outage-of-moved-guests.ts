@@ -1,4 +1,4 @@
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { omitNewGuestsFromGroup } from '../../rollout/probed-guest-groups.ts'
 import { findGroupsAtRiskOnAnyNode, isProbedMemberInterrupted } from '../../hosts/groups/moved-members.ts'
 import { createHostCommandRunner } from '../../hosts/command-runner.ts'
@@ -29,12 +29,10 @@ export async function refuseOutageOfMovedGuests(
         return isLost || isProbedMemberInterrupted(member, node, step) ? [`${member.host} on ${node}`] : []
       })
       if (members.length - down.length >= minimum) continue
-      throw createRunRefusedError(
-        'group-below-minimum',
-        `in step ${step.id}, ${id} would drop to ${members.length - down.length}, below its minimum of ${minimum}, without ${down.join(', ')}`,
-        id,
-        `migrate the guests back to their nodes, or add --accept-outage ${id}`,
-      )
+      throw refused('group-below-minimum', id, {
+        what: `in step ${step.id}, ${id} would drop to ${members.length - down.length}, below its minimum of ${minimum}, without ${down.join(', ')}`,
+        next: `migrate the guests back to their nodes, or add --accept-outage ${id}`,
+      })
     }
   }
 }

@@ -2,7 +2,7 @@
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import type { GuestLines } from '../../../../renderers/shared/guests/kind.ts'
 import { findBalloonFault, findOptionFault } from '../../../../renderers/shared/guests/option-faults.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 
 /** `actual` is empty for a new guest. A value that the guest already has is never sent, so it may stay. */
 export function refuseRejectedOptions(
@@ -19,5 +19,5 @@ export function refuseRejectedOptions(
     setsMemory ? findBalloonFault(name, new Map([...actual, ...wanted])) : null,
   ].find((each) => each !== null && each.kind !== 'unknown')
   if (fault == null) return
-  throw createRunRefusedError('hardware-conflict', `${name} cannot get an option: ${fault.message}`, name, fault.help)
+  throw refused('hardware-conflict', name, { what: `${name} cannot get an option: ${fault.message}`, next: fault.help })
 }

@@ -6,7 +6,7 @@ import { canonicalJson } from '../../bundle/canonical.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
 import type { LabRendering, ServicePartManifest } from '../../bundle/rendering.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { abbreviateFileList, findRepeatedChanges, nameFile } from '../../engine/after-failure/failed-files.ts'
@@ -44,7 +44,7 @@ export async function refuseRepeatedFailure(run: DeploymentRun, state: RolloutSt
       held: { unfinished: record.commit, deployed: hold.deployed, carries: hold.carries },
     }
   const next = `correct or revert that change, commit, and deploy again; if the cause was elsewhere and is fixed, run "quorate deploy --apply --at ${commit.slice(0, 7)}"`
-  throw createRunRefusedError('deployment-held', what, files, next)
+  throw refused('deployment-held', files, { what, next })
 }
 
 const listChanges = ({ writes }: Step): readonly FileChange[] => writes.flatMap(({ changes }) => changes)

@@ -1,6 +1,6 @@
 /** Detects hosts at a commit that the checkout does not contain, usually because of a forgotten "git pull". */
 import { unshallowAdvice } from '../../bundle/revisions/git.ts'
-import { FailureError, nothingChangedMessage } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { abbreviateHostList } from '../../hosts/host-selection.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { readLastCommit } from '../host-commits.ts'
@@ -58,10 +58,6 @@ export async function refuseStaleGitCheckout(
   const what = describeHostsAheadOfCheckout(changing)
   const next = (await isShallowClone?.()) === true ? `${unshallowAdvice} and try again` : pullAdvice
   const where = changing.map(({ host }) => host)
-  if (apply)
-    throw new FailureError(
-      { code: 'hosts-ahead', what, where: abbreviateHostList(where), now: nothingChangedMessage, next },
-      4,
-    )
+  if (apply) throw refused('hosts-ahead', abbreviateHostList(where), { what, next })
   report({ kind: 'waiting', detail: `${what}, so --apply would refuse to start (${next})` })
 }

@@ -3,7 +3,7 @@ import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path
 import { bootDiskSlot, firstDiskKind } from '../../../../renderers/shared/guests/disks.ts'
 import { parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 
 /**
@@ -25,12 +25,10 @@ export function refuseGuestStorageMismatch({
     const actual = new RegExp(`^(?:rootfs|${slot}): ([^:\n]+):`, 'm').exec(facts.get(node)?.texts[old.path] ?? '')?.[1]
     if (actual === undefined || actual === storage) continue
     const what = `the replication of ${host} would be changed for the storage ${storage}, but its disk is on ${actual}`
-    throw createRunRefusedError(
-      'storage-mismatch',
+    throw refused('storage-mismatch', host, {
       what,
-      host,
-      `write  storage: ${actual}  under "create" in guests/${host}.yaml`,
-    )
+      next: `write  storage: ${actual}  under "create" in guests/${host}.yaml`,
+    })
   }
 }
 

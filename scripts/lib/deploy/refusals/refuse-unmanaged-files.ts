@@ -1,7 +1,7 @@
 /** Stops a run that would overwrite edited or unmanaged files without permission, and shows those files. */
 import { isSamePathIgnoringGuestNode } from '../../../../renderers/shared/guests/config-path.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { FailureError, nothingChangedMessage } from '../../failure.ts'
+import { failed, nothingChangedMessage, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { PendingFileChangeAssessment } from '../../hosts/state/assess.ts'
 import { findDiskProblems } from '../../proxmox/guests/disks/disk-problems.ts'
@@ -259,5 +259,5 @@ function refusalError(
   next: string,
   exit: 2 | 4,
 ): FailureError {
-  return new FailureError({ code, what, where, now, next }, exit)
+  return failed(code, where, { what, now, next, exit })
 }

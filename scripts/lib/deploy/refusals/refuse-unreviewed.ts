@@ -1,5 +1,5 @@
 import { listRenderedFileChanges } from '../../bundle/compare.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import type { TargetVsHostsComparison } from '../compare-with-hosts.ts'
 import { planSafeRolloutOrThrow, type RolloutPlannerInput } from '../../engine/plan-or-refuse.ts'
@@ -39,12 +39,11 @@ export function refuseUnreviewedRollout(
     .map(({ id, part, writes }) => `${id} ${part} on ${writes.map(({ host }) => host).join(', ')}`)
   const node = request.progress.maintenance?.node
   const dryRun = 'review the dry run, and deploy with the digest that "quorate deploy --json" prints as "rollout"'
-  throw createRunRefusedError(
-    'rollout-not-reviewed',
-    `this is not the rollout that was reviewed: ${rollout.digest.slice(0, 12)} instead of ${reviewed.slice(0, 12)}; its steps are: ${steps.join('; ') || 'none'}`,
-    '--reviewed',
-    node === undefined
-      ? `review "quorate plan" again, and deploy with the whole digest that "quorate plan --json" prints; if a guest is stopped or an earlier run has skipped hosts, ${dryRun}`
-      : `"quorate plan" does not know that ${node} is in maintenance, so ${dryRun}`,
-  )
+  throw refused('rollout-not-reviewed', '--reviewed', {
+    what: `this is not the rollout that was reviewed: ${rollout.digest.slice(0, 12)} instead of ${reviewed.slice(0, 12)}; its steps are: ${steps.join('; ') || 'none'}`,
+    next:
+      node === undefined
+        ? `review "quorate plan" again, and deploy with the whole digest that "quorate plan --json" prints; if a guest is stopped or an earlier run has skipped hosts, ${dryRun}`
+        : `"quorate plan" does not know that ${node} is in maintenance, so ${dryRun}`,
+  })
 }

@@ -1,5 +1,5 @@
 import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { createHostCommandRunner } from '../../hosts/command-runner.ts'
 import { queryNodeDevices, type NodeDevices } from '../../proxmox/guests/passthrough/node-devices.ts'
 import { findPassthroughProblems } from '../../proxmox/guests/passthrough/passthrough-problems.ts'
@@ -50,5 +50,5 @@ export function refuseUnavailableDevices(
   ]
   if (problem === undefined) return
   const what = `${guest} cannot get its devices on ${node}: ${problem.what}`
-  throw createRunRefusedError('passthrough-unsafe', what, `guests/${guest}.yaml`, problem.next)
+  throw refused('passthrough-unsafe', `guests/${guest}.yaml`, { what, next: problem.next })
 }

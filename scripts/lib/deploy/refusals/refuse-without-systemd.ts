@@ -1,5 +1,5 @@
 /** Refuses hosts that could not roll back a step on their own. */
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 
@@ -13,10 +13,8 @@ export function refuseHostsWithoutSystemd(facts: ReadonlyMap<string, HostFacts>,
   if (unsupported.length === 0) return
   const names = unsupported.join(', ')
   const isSingle = unsupported.length === 1
-  throw createRunRefusedError(
-    'host-unsupported',
-    `${names} ${isSingle ? 'does' : 'do'} not run systemd, which the rollback timer requires`,
-    names,
-    `boot ${isSingle ? 'it' : 'them'} with systemd as the init system (on Debian: apt-get install systemd-sysv, then reboot) and deploy again`,
-  )
+  throw refused('host-unsupported', names, {
+    what: `${names} ${isSingle ? 'does' : 'do'} not run systemd, which the rollback timer requires`,
+    next: `boot ${isSingle ? 'it' : 'them'} with systemd as the init system (on Debian: apt-get install systemd-sysv, then reboot) and deploy again`,
+  })
 }

@@ -3,7 +3,7 @@
  * resolves to.
  */
 import { formatTextWithPlaceholderNames } from '../../bundle/text.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { ClusterMembershipPlan } from '../../proxmox/cluster/plan-membership.ts'
 import { parsePmxcfsMembersFile, readPmxcfsMembersFile } from '../../proxmox/cluster/members-file.ts'
@@ -29,17 +29,15 @@ export async function refuseHostNameMismatch(
   })
   const mismatched = hostNames.filter(({ host, name }) => name !== host)
   if (mismatched.length === 0) return
-  throw createRunRefusedError(
-    'node-identity-mismatch',
-    mismatched
+  throw refused('node-identity-mismatch', mismatched.map(({ host }) => host).join(', '), {
+    what: mismatched
       .map(
         ({ host, name }) =>
           `${host} has the host name ${JSON.stringify(name)} and would join the cluster under that name`,
       )
       .join('; '),
-    mismatched.map(({ host }) => host).join(', '),
-    "rename the node in the lab, or, if the server has no guests, write the lab's name for it in /etc/hostname and /etc/hosts and reboot it",
-  )
+    next: "rename the node in the lab, or, if the server has no guests, write the lab's name for it in /etc/hostname and /etc/hosts and reboot it",
+  })
 }
 
 /**
@@ -80,10 +78,8 @@ export async function refuseNodeAddressChange(
   })
   const moved = found.flat()
   if (moved.length === 0) return
-  throw createRunRefusedError(
-    'node-identity-mismatch',
-    `${moved.map(({ what }) => what).join('; ')}; the other nodes would not use the new address until after a reboot`,
-    moved.map(({ host }) => host).join(', '),
-    `in services/hosts.yaml, specify the network of the current addresses, or add --accept-outage ${moved.map(({ host }) => `address@${host}`).join(' ')} and then run "systemctl restart pve-cluster" on each node`,
-  )
+  throw refused('node-identity-mismatch', moved.map(({ host }) => host).join(', '), {
+    what: `${moved.map(({ what }) => what).join('; ')}; the other nodes would not use the new address until after a reboot`,
+    next: `in services/hosts.yaml, specify the network of the current addresses, or add --accept-outage ${moved.map(({ host }) => `address@${host}`).join(' ')} and then run "systemctl restart pve-cluster" on each node`,
+  })
 }

@@ -3,7 +3,7 @@
  */
 import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
 import { kindOf } from '../../proxmox/guest-kinds.ts'
@@ -144,5 +144,5 @@ async function waitOrFail(
 
 function stoppedError(code: FailureCode, host: string, what: string, advice: string | null): FailureError {
   const next = advice === null ? `fix the problem and deploy again; ${ifOnlyTooSlow}` : `${advice}; then deploy again`
-  return new FailureError({ code, what, where: host, now: `the run stopped at ${host}`, next }, 4)
+  return failed(code, host, { what, now: `the run stopped at ${host}`, next })
 }

@@ -1,6 +1,6 @@
 /** Decides which guests are migrated or renamed, and whether that is safe. */
 import { findRestartBlocker, findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { findGuestRenameRefusals } from '../../rollout/rename-refusals.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import { uncollectedChecks, type Checks } from '../../hosts/operations/checks.ts'
@@ -48,7 +48,7 @@ export async function planGuestMigrationsAndRenames(
   const [refusal] =
     renames.size === 0 ? [] : findGuestRenameRefusals(renames, deployedLab(run, facts).hosts, run.renderers)
   if (refusal !== undefined)
-    throw createRunRefusedError('guest-rename-refused', refusal.why, refusal.host, refusal.waysOut.join('; or '))
+    throw refused('guest-rename-refused', refusal.host, { what: refusal.why, next: refusal.waysOut.join('; or ') })
   if (run.relocatesGuests !== true) return []
   const commands = createHostCommandRunner(run.session, run.clock, () => Promise.resolve())
   const edits = await addUnfinishedRenames(commands, facts, run, findRenamedOrMovedGuests(facts, run.target))
@@ -62,12 +62,10 @@ export async function planGuestMigrationsAndRenames(
       ? await findClusterGuestByVmid(commands, node, edit.guest.vmid)
       : undefined
     if (live === undefined)
-      throw createRunRefusedError(
-        'node-excluded',
-        `${host} cannot be migrated or renamed without ${node} and ${guest.node}`,
-        host,
-        'bring the nodes back online, or undo the change',
-      )
+      throw refused('node-excluded', host, {
+        what: `${host} cannot be migrated or renamed without ${node} and ${guest.node}`,
+        next: 'bring the nodes back online, or undo the change',
+      })
     const relocation = applyRestartPolicy(run, edit, live)
     refuseOutage(run, facts, relocation)
     if (!relocation.needsMove) return relocation
@@ -104,12 +102,10 @@ function applyRestartPolicy(
   const { host, guest, node } = edit
   const takesNewName = edit.needsRename && run.target.hosts[host]?.os !== 'other'
   if (guest.tool === 'qm' && takesNewName && live.hasUnknownStatus === true)
-    throw createRunRefusedError(
-      'guest-status-unknown',
-      `Proxmox VE does not know whether ${host} is running, so quorate cannot reboot it for its new name`,
-      host,
-      `run "systemctl restart pvestatd" on ${node}, and deploy again`,
-    )
+    throw refused('guest-status-unknown', host, {
+      what: `Proxmox VE does not know whether ${host} is running, so quorate cannot reboot it for its new name`,
+      next: `run "systemctl restart pvestatd" on ${node}, and deploy again`,
+    })
   const restarts = live.isRunning && (guest.tool === 'pct' ? edit.needsMove : takesNewName)
   const isHeld = restarts && (guest.keepsRunning === true || findRestartBlocker(run.target, host) !== undefined)
   if (!restarts || (run.postponeRestarts !== true && !isHeld)) return { ...edit, live, restarts }
@@ -135,10 +131,8 @@ function refuseOutage(
   const belowMin = margins.filter(({ group, during, needs }) => during < needs && !run.acceptOutage.includes(group))
   if (belowMin.length === 0) return
   const groups = belowMin.map(({ group }) => group).join(' ')
-  throw createRunRefusedError(
-    'group-below-minimum',
-    `restarting ${host} would take ${groups} below its minimum`,
-    host,
-    `to accept the outage, add --accept-outage ${groups}`,
-  )
+  throw refused('group-below-minimum', host, {
+    what: `restarting ${host} would take ${groups} below its minimum`,
+    next: `to accept the outage, add --accept-outage ${groups}`,
+  })
 }

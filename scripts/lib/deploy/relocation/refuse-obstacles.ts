@@ -1,5 +1,5 @@
 /** Refuses a migration that Proxmox VE would reject or that would not fit on the target node. */
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
@@ -44,7 +44,7 @@ export async function refuseObstacles(
   if (obstacles.length === 0) return found
   const { host, guest } = relocation
   const what = `${host} cannot migrate to ${guest.node}: ${obstacles.map((each) => each.what).join('; ')}`
-  throw createRunRefusedError('guest-migration-blocked', what, host, adviseNextStep(relocation, obstacles))
+  throw refused('guest-migration-blocked', host, { what, next: adviseNextStep(relocation, obstacles) })
 }
 
 /** The obstacles that are removed on the nodes, or go away by themselves. */

@@ -1,5 +1,5 @@
 /** Finishes or rolls back what a killed run left on the hosts. Requires the lease and a raised fencing number. */
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import { rearmHaAfterKilledRun } from '../step/proxmox-ha/rearm.ts'
 import type { HostFacts, HostConfigGeneration, ConfigGenerationState } from '../../hosts/state/facts.ts'
 import { describeActionFailure, describeIncompleteRollback } from '../step/roll-back-step.ts'
@@ -65,16 +65,11 @@ function decidePreparedGeneration(
 ): RecoveryAction {
   if (states.some((state) => state === 'confirmed' || state === 'done')) return 'confirm'
   if (states.some((state) => state !== 'prepared')) return 'revert'
-  throw new FailureError(
-    {
-      code: 'step-undecidable',
-      what: `${host} is waiting for the result of a step from a killed run, but the host that decides the result is unavailable`,
-      where: host,
-      now: `generation ${name} is prepared on ${host}, and its units are stopped`,
-      next: 'bring the missing host back online and run again',
-    },
-    4,
-  )
+  throw failed('step-undecidable', host, {
+    what: `${host} is waiting for the result of a step from a killed run, but the host that decides the result is unavailable`,
+    now: `generation ${name} is prepared on ${host}, and its units are stopped`,
+    next: 'bring the missing host back online and run again',
+  })
 }
 
 async function recoverGeneration(
@@ -85,16 +80,11 @@ async function recoverGeneration(
 ): Promise<void> {
   const result = await runRecoveryAction(session, { host, generation: name }, action)
   if (result?.kind === 'stuck') {
-    throw new FailureError(
-      {
-        code: 'rollback-stuck',
-        what: `${host} cannot roll back the changes of an earlier run: ${result.problem}`,
-        where: host,
-        now: `${describeHostWithStuckRollback(result)}; ${describeRollbackRetries(host, result)}`,
-        next: stuckRollbackRemedy(host, result),
-      },
-      4,
-    )
+    throw failed('rollback-stuck', host, {
+      what: `${host} cannot roll back the changes of an earlier run: ${result.problem}`,
+      now: `${describeHostWithStuckRollback(result)}; ${describeRollbackRetries(host, result)}`,
+      next: stuckRollbackRemedy(host, result),
+    })
   }
   const actionText = { discard: 'discarded', revert: 'rolled back', settle: 'finished', confirm: 'finished' }[action]
   const exceptions = result === null ? null : describeIncompleteRollback(host, result)

@@ -1,7 +1,7 @@
 /** Waits for what a killed run has set in motion, because the next run may start only seconds after the kill. */
 import pLimit from 'p-limit'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { FailureError, nothingChangedMessage } from '../../failure.ts'
+import { refused, FailureError, nothingChangedMessage } from '../../failure.ts'
 import type { DeployLeaseHolder } from '../../hosts/client/lease.ts'
 import { pollUntil } from '../../hosts/poll-until.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -137,5 +137,5 @@ export async function waitForTasksOfKilledRun(
   const { host } = busy
   const what = `${task} is still running on ${host}`
   const next = `deploy again when it has finished; /var/lib/quorate/task/log on ${host} shows its progress`
-  throw new FailureError({ code: 'host-busy', what, where: host, now: nothingChangedMessage, next }, 5)
+  throw refused('host-busy', host, { what, next, exit: 5 })
 }

@@ -1,5 +1,5 @@
 /** Arms the timers that make each host roll back a step automatically unless it is confirmed in time. */
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import type { LockstepSwitchoverPlan } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { PreparedRolloutStep } from './job.ts'
@@ -35,14 +35,10 @@ export async function armLockstepRollbackTimers(
   const elapsedSeconds = (clock.now() - startedAt) / 1000
   const maxSeconds = apartSeconds * timeoutFactor(session) + ((clock.pace ?? 1) - 1) * 0.8
   if (elapsedSeconds <= maxSeconds) return
-  throw new FailureError(
-    {
-      code: 'timer-skew',
-      what: `the hosts' rollback timers were armed ${elapsedSeconds.toFixed(1)} s apart, but the hosts must roll back within ${maxSeconds} s of each other (too slow; ${timeoutAdvice})`,
-      where: 'arming',
-      now: 'no file was installed',
-      next: 'find out why the connections are slow and run again',
-    },
-    3,
-  )
+  throw failed('timer-skew', 'arming', {
+    what: `the hosts' rollback timers were armed ${elapsedSeconds.toFixed(1)} s apart, but the hosts must roll back within ${maxSeconds} s of each other (too slow; ${timeoutAdvice})`,
+    now: 'no file was installed',
+    next: 'find out why the connections are slow and run again',
+    exit: 3,
+  })
 }

@@ -5,7 +5,7 @@
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import { type SshEndpoint, listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
 import type { HostConfigBundle, SshRoute } from '../../bundle/rendering.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import type { Rollout, StepChangesOnHost } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
@@ -54,12 +54,10 @@ export async function refuseLoginsThatSshdWouldReject(
       const hosts = all.filter((item) => item[key] === text).map(({ host }) => host)
       return `on ${hosts.join(', ')}: ${text}`
     })
-  throw createRunRefusedError(
-    'ssh-lockout',
-    `the lab changes how quorate logs in, but no step of this rollout reconfigures sshd; ${groupHostsByText('what').join('; ')}`,
-    [...new Set(all.map(({ host }) => host))].join(', '),
-    `${groupHostsByText('fix').join('; ')}; then deploy again`,
-  )
+  throw refused('ssh-lockout', [...new Set(all.map(({ host }) => host))].join(', '), {
+    what: `the lab changes how quorate logs in, but no step of this rollout reconfigures sshd; ${groupHostsByText('what').join('; ')}`,
+    next: `${groupHostsByText('fix').join('; ')}; then deploy again`,
+  })
 }
 
 function changesSshd({ changes }: StepChangesOnHost): boolean {

@@ -7,7 +7,7 @@ import {
   listSshRouteEndpoints,
   formatSshEndpoints,
 } from '../../bundle/ssh-endpoint.ts'
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Rollout, Step, SshAccessChange } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -176,5 +176,5 @@ function describeLoginFailure(host: string, endpoints: readonly SshEndpoint[], r
 }
 
 function sshAccessError(code: FailureCode, host: string, what: string, next: string): FailureError {
-  return new FailureError({ code, what, where: host, now: 'this change was not applied', next }, 4)
+  return failed(code, host, { what, now: 'this change was not applied', next })
 }

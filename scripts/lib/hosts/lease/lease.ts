@@ -1,6 +1,6 @@
 /** Allows one deployment at a time, using a lease on a majority of the nodes and a fencing number on every host. */
 import pLimit from 'p-limit'
-import { createRunRefusedError, FailureError, nothingChangedMessage } from '../../failure.ts'
+import { refused, FailureError, nothingChangedMessage } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { Session } from '../session.ts'
 import { maxConcurrentHosts } from '../state/survey.ts'
@@ -54,21 +54,19 @@ export async function takeDeployLeaseOnMajority(
     await take(sorted[triedCount++]!)
   const limit = pLimit(maxConcurrentHosts)
   await mapConcurrently(sorted.slice(triedCount), (node) => limit(take, node))
-  const [refused] = refusals
-  if (refused !== undefined) {
-    const { node, denial } = refused
+  const [firstRefusal] = refusals
+  if (firstRefusal !== undefined) {
+    const { node, denial } = firstRefusal
     await releaseDeployLeaseOnNodes(session, lockedNodes, holder)
     if (denial.kind === 'timer-pending') return { kind: 'wait', host: node, seconds: denial.seconds }
     throw denialError(node, denial)
   }
   if (lockedNodes.length >= needed) return { kind: 'held', hosts: lockedNodes.toSorted(), fence: fence + 1 }
   await releaseDeployLeaseOnNodes(session, lockedNodes, holder)
-  throw createRunRefusedError(
-    'lease-no-majority',
-    `the lock was acquired on only ${lockedNodes.length} of ${sorted.length} nodes, but ${needed} are needed (${unreachable.join('; ')})`,
-    'lock',
-    'bring the nodes back online first, because without a majority two deployments could run at the same time',
-  )
+  throw refused('lease-no-majority', 'lock', {
+    what: `the lock was acquired on only ${lockedNodes.length} of ${sorted.length} nodes, but ${needed} are needed (${unreachable.join('; ')})`,
+    next: 'bring the nodes back online first, because without a majority two deployments could run at the same time',
+  })
 }
 
 /**

@@ -2,7 +2,7 @@
  * Waits for the lease of a killed run to expire. Nothing on a host says whether the holder is alive, but a live holder
  * renews its lease, or releases it, long before it expires.
  */
-import { createRunRefusedError, nothingChangedMessage } from '../../failure.ts'
+import { refused, nothingChangedMessage } from '../../failure.ts'
 import type { Clock } from '../../clock.ts'
 import type { DeployEventListener } from '../event.ts'
 import type { DeployLeaseHolder } from '../client/lease.ts'
@@ -61,7 +61,7 @@ export async function takeDeployLeaseOnceExpired(
   if (result.kind === 'held') await releaseDeployLeaseOnNodes(session, result.hosts, holder)
   const { node, lease } = last.held
   const what = `${lease.owner} held the lock on ${node} when this run started (${lease.run}), and has just released it`
-  throw createRunRefusedError('lease-held', what, node, 'run again', 5)
+  throw refused('lease-held', node, { what, next: 'run again', exit: 5 })
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Runs other work on the hosts under the deployment lock, so that it never overlaps with a deployment. */
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { failed, FailureError } from '../../failure.ts'
 import type { Clock } from '../../clock.ts'
 import { createHostCommandRunner, waitForHostTask, type HostCommandRunner } from '../command-runner.ts'
 import { inspectHost } from '../state/inspect.ts'
@@ -66,5 +66,5 @@ export async function withDeploymentLock<T>(
 function unfinishedDeploymentError(host: string): FailureError {
   const what = `a deployment is unfinished on ${host}`
   const next = 'run "quorate deploy --apply" to finish it or roll it back, then run again'
-  return new FailureError({ code: 'step-pending', what, where: host, now: 'nothing was changed on this host', next }, 4)
+  return failed('step-pending', host, { what, now: 'nothing was changed on this host', next })
 }

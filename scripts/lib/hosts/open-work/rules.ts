@@ -1,6 +1,6 @@
 /** What each command does when it meets each kind of open work, and the one function that refuses a command for it. Pure. */
 import type { FailureCode } from '../../failure-codes.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import type { OpenWork, OpenWorkKind } from './list.ts'
 
 /** The commands that change hosts. The deployments within `restore` and `rebuild` follow the rules of `deploy`. */
@@ -196,5 +196,5 @@ export function refuseOpenWork(list: readonly OpenWork[], intent: Intent): void 
   const where = work.hosts.join(', ')
   const what = intent.guest === undefined ? work.what : `${intent.guest} would start on ${where}, but ${work.what}`
   const next = kind === 'shutdown' ? `to undo it, run "${command}"` : `run "${command}" first`
-  throw createRunRefusedError(code, what, where, next)
+  throw refused(code, where, { what, next })
 }

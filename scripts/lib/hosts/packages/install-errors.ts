@@ -1,5 +1,5 @@
 /** Builds the errors for packages that could not be installed, with apt's output and a suggested fix. */
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { truncateOutput } from '../truncate-output.ts'
 import { describeAptSourceErrors } from './apt-source-errors.ts'
@@ -107,5 +107,5 @@ function manualInstallCommand(host: string, wanted: readonly string[]): string {
 }
 
 function installError(code: FailureCode, host: string, what: string, hostState: string, next: string): FailureError {
-  return new FailureError({ code, what, where: host, now: hostState, next: `${next}; then deploy again` }, 4)
+  return failed(code, host, { what, now: hostState, next: `${next}; then deploy again` })
 }

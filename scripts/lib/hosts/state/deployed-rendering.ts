@@ -1,7 +1,7 @@
 /** Rebuilds the deployed state as a rendering from the hosts' manifests, for comparison and planning. */
 import type { Group, GroupMember } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import type { HostFacts } from './facts.ts'
 import { isServicePartOfGroupMember, buildMidRolloutGroupMember } from './intermediate-member.ts'
 
@@ -27,22 +27,18 @@ function refuseOtherLabName(
   const [old, ...others] = new Set(deployed.map(({ manifest }) => manifest.lab))
   if (old === undefined || old === lab || others.length > 0) return
   const hosts = deployed.map(({ host }) => host)
-  throw createRunRefusedError(
-    'foreign-lab',
-    `${hosts.join(', ')} ${hosts.length === 1 ? 'belongs' : 'belong'} to the lab "${old}", but this lab is called "${lab}"`,
-    'lab.yaml: name',
-    `if "${old}" is the old name of this lab, run quorate release ${hosts.join(' ')} --apply, then quorate deploy --apply, which adopts the hosts as they are; otherwise, correct the hosts' addresses`,
-  )
+  throw refused('foreign-lab', 'lab.yaml: name', {
+    what: `${hosts.join(', ')} ${hosts.length === 1 ? 'belongs' : 'belong'} to the lab "${old}", but this lab is called "${lab}"`,
+    next: `if "${old}" is the old name of this lab, run quorate release ${hosts.join(' ')} --apply, then quorate deploy --apply, which adopts the hosts as they are; otherwise, correct the hosts' addresses`,
+  })
 }
 
 function validateManifest(lab: string, host: string, manifest: HostConfigBundle): HostConfigBundle {
   if (manifest.format === 1 && manifest.host === host && manifest.lab === lab) return manifest
-  throw createRunRefusedError(
-    'foreign-manifest',
-    `${host} has a manifest for host "${manifest.host}" in lab "${manifest.lab}" (format ${String(manifest.format)}), not for "${host}" in "${lab}"`,
-    `${host}:/var/lib/quorate/manifest.json`,
-    'check that the address belongs to the right host, and whether another lab or a newer version of quorate deploys to it',
-  )
+  throw refused('foreign-manifest', `${host}:/var/lib/quorate/manifest.json`, {
+    what: `${host} has a manifest for host "${manifest.host}" in lab "${manifest.lab}" (format ${String(manifest.format)}), not for "${host}" in "${lab}"`,
+    next: 'check that the address belongs to the right host, and whether another lab or a newer version of quorate deploys to it',
+  })
 }
 
 /**

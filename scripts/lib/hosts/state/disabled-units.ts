@@ -1,7 +1,7 @@
 /** Finds units on adopted hosts that were started by hand and would not start at the next boot. */
 import type { HostEffect } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { FailureError, nothingChangedMessage } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import type { AdoptedExistingFile } from './adopted.ts'
 import { runBatchedHostCommands } from '../probe.ts'
@@ -34,18 +34,12 @@ export async function refuseDisabledAdoptedUnits(
   })
   const disabled = (await Promise.all(queries)).flat()
   if (disabled.length === 0) return
-  throw new FailureError(
-    {
-      code: 'unit-disabled',
-      what: disabled
-        .map(({ host, unit }) => `${unit} is not enabled on ${host}, so it would not start after a reboot`)
-        .join('; '),
-      where: [...new Set(disabled.map(({ host }) => host))].join(', '),
-      now: nothingChangedMessage,
-      next: disabled.map(({ host, unit }) => `on ${host}: systemctl enable --now ${unit}`).join('; '),
-    },
-    4,
-  )
+  throw refused('unit-disabled', [...new Set(disabled.map(({ host }) => host))].join(', '), {
+    what: disabled
+      .map(({ host, unit }) => `${unit} is not enabled on ${host}, so it would not start after a reboot`)
+      .join('; '),
+    next: disabled.map(({ host, unit }) => `on ${host}: systemctl enable --now ${unit}`).join('; '),
+  })
 }
 
 function enabledUnits(effects: readonly Pick<HostEffect, 'acts'>[]): ReadonlySet<string> {

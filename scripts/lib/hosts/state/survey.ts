@@ -2,7 +2,7 @@
 import pLimit from 'p-limit'
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { FailureError, type Failure, nothingChangedMessage } from '../../failure.ts'
+import { FailureError, nothingChangedMessage, type Failure } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { isCoManagedFile, recheckDriftInCoManagedFiles } from './shared-entries.ts'
 import { applyHaGroupConversionToFacts } from './converted-ha-groups.ts'

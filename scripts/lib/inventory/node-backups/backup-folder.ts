@@ -1,7 +1,7 @@
 /** Manages the folder of node backups. Each file name contains the node and the time of the backup. */
 import { mkdir, open, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 
 export interface NodeBackupFile {
   readonly node: string
@@ -77,16 +77,12 @@ async function withFolderError<T>(folder: string, exit: 2 | 4, action: () => Pro
   try {
     return await action()
   } catch (error) {
-    throw new FailureError(
-      {
-        code: 'file-unwritable',
-        what: `node backups cannot be saved in ${folder}: ${error instanceof Error ? error.message : String(error)}`,
-        where: folder,
-        now: 'existing backups are unchanged',
-        next: 'free up disk space, or specify a writable folder with --to, then try again',
-      },
+    throw failed('file-unwritable', folder, {
+      what: `node backups cannot be saved in ${folder}: ${error instanceof Error ? error.message : String(error)}`,
+      now: 'existing backups are unchanged',
+      next: 'free up disk space, or specify a writable folder with --to, then try again',
       exit,
-      { cause: error },
-    )
+      cause: error,
+    })
   }
 }

@@ -2,7 +2,7 @@
 import { formatHostScriptCall, decodeBase64Text } from '../../hosts/script-call.ts'
 import type { RemoteHostConnection } from '../../ssh/remote.ts'
 import { rootShellCommand } from '../../ssh/root-shell.ts'
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import script from './keep-host.sh'
 import { retryIfTooSlow } from '../../ssh/too-slow.ts'
 
@@ -27,14 +27,9 @@ export async function downloadNodeBackup(name: string, remote: RemoteHostConnect
     kind === 'refused'
       ? decodeBase64Text(base64)
       : `the response was incomplete (${exit === null ? 'killed by a signal' : `exit ${exit}`})`
-  throw new FailureError(
-    {
-      code: 'node-backup-failed',
-      what: `the backup of ${name} failed: ${reason}`,
-      where: name,
-      now: 'nothing was changed on the node, and its existing backups are unchanged',
-      next: 'fix the reported problem, then run quorate keep again',
-    },
-    4,
-  )
+  throw failed('node-backup-failed', name, {
+    what: `the backup of ${name} failed: ${reason}`,
+    now: 'nothing was changed on the node, and its existing backups are unchanged',
+    next: 'fix the reported problem, then run quorate keep again',
+  })
 }

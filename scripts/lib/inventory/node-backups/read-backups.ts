@@ -5,7 +5,7 @@ import { join, posix } from 'node:path'
 import { parseTarGzip } from 'nanotar'
 import type { NodeArchive } from '../../procedures/restore/node-files.ts'
 import { findAgeIdentities } from '../../secrets/identities.ts'
-import { createCliUsageError } from '../../failure.ts'
+import { usageError } from '../../failure.ts'
 import { decryptNodeBackup } from '../../secrets/encrypt-backups.ts'
 import { listNodeBackups } from './backup-folder.ts'
 
@@ -18,12 +18,10 @@ export async function readNewestNodeBackups(
   const all = existsSync(folder) ? await listNodeBackups(folder) : []
   const newest = all.filter((file) => nodes.includes(file.node) && file === all.find(({ node }) => node === file.node))
   if (newest.length === 0)
-    throw createCliUsageError(
-      'node-backup-unreadable',
-      `${folder} has no backup of ${nodes.join(', ')}`,
-      '--from',
-      'name the folder that "quorate keep --to" wrote to',
-    )
+    throw usageError('node-backup-unreadable', '--from', {
+      what: `${folder} has no backup of ${nodes.join(', ')}`,
+      next: 'name the folder that "quorate keep --to" wrote to',
+    })
   const { identities: found, searched, queryKeyCommand } = await findAgeIdentities()
   const identities = [...found]
   for (const recipient of recipients) identities.push(...((await queryKeyCommand?.(recipient)) ?? []))
@@ -32,7 +30,10 @@ export async function readNewestNodeBackups(
       const archive = await decryptNodeBackup(await readFile(join(folder, name)), identities)
       if (archive === null) {
         const next = `provide an age key for which it was encrypted (searched: ${searched.join(', ')}); if it is damaged, move it out of the folder`
-        throw createCliUsageError('node-backup-unreadable', `${join(folder, name)} cannot be decrypted`, '--from', next)
+        throw usageError('node-backup-unreadable', '--from', {
+          what: `${join(folder, name)} cannot be decrypted`,
+          next,
+        })
       }
       const files = (await parseTarGzip(archive, { filter: ({ type }) => type === 'file' })).map(
         ({ name: path, data, attrs }) => ({

@@ -15,7 +15,7 @@ import {
   listDriftedSettings,
   listSettingDifferences,
 } from '../../hosts/state/setting-drift.ts'
-import { createCliUsageError } from '../../failure.ts'
+import { usageError } from '../../failure.ts'
 import type { ScannedHost } from '../scan-host.ts'
 import { mayContainSecret } from '../secrets/detect-secrets.ts'
 import { findAccountEdit } from './account-edits.ts'
@@ -72,12 +72,10 @@ function findVmids({ lab }: WorkingTree, { guests }: ClusterSnapshot, word: stri
   const vmids = all.flatMap(({ name, vmid }) => (name === word || String(vmid) === word ? [vmid] : []))
   if (vmids.length > 0) return vmids
   const help = formatDidYouMeanHelp(word, [...new Set(all.map(({ name }) => name))], 'guest')
-  throw createCliUsageError(
-    'unknown-host',
-    `neither the lab nor its nodes have a guest "${word}"`,
-    'quorate pull',
-    help,
-  )
+  throw usageError('unknown-host', 'quorate pull', {
+    what: `neither the lab nor its nodes have a guest "${word}"`,
+    next: help,
+  })
 }
 
 function pullServiceFile(

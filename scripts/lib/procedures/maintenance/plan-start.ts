@@ -1,5 +1,5 @@
 /** Plans the operations that empty a node, from what the hosts report and what an earlier run has recorded. */
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { adviseOnCephObstacles } from '../../proxmox/ceph/may-stop.ts'
@@ -197,7 +197,7 @@ async function refuseCephOutage(request: MaintenanceRequest, reading: CephReadin
   const obstacles = await findCephObstaclesToUpdate(request, reading, node, { isRepair: true })
   if (obstacles.length === 0) return
   const what = `it is not safe to interrupt Ceph on ${node}: ${obstacles.map(({ why }) => why).join('; ')}`
-  throw createRunRefusedError('ceph-not-ready', what, node, adviseOnCephObstacles(obstacles, command))
+  throw refused('ceph-not-ready', node, { what, next: adviseOnCephObstacles(obstacles, command) })
 }
 
 interface DrainSurvey {

@@ -1,12 +1,6 @@
 /** Starts or ends the maintenance of a node: plan, check, execute, and derive the outcome from what ran. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import {
-  createRunRefusedError,
-  FailureError,
-  nothingChangedMessage,
-  type ExitCode,
-  type Failure,
-} from '../../failure.ts'
+import { refused, FailureError, nothingChangedMessage, type ExitCode, type Failure } from '../../failure.ts'
 import { addDurations, type DurationEstimate } from '../../rollout/typical-times.ts'
 import { collectChecks } from '../../hosts/operations/checks.ts'
 import type { OperationRecord } from '../../hosts/operations/operation.ts'
@@ -141,7 +135,7 @@ function refuseUnreachableNode(
 ): void {
   if (facts.has(node) || (action === 'start' && record?.state === 'active' && holdAlertsHours === undefined)) return
   const next = `power on ${node}, wait until "quorate status --host ${node}" reaches it, and run again`
-  throw createRunRefusedError('host-unreachable', `${node} does not answer`, node, next)
+  throw refused('host-unreachable', node, { what: `${node} does not answer`, next })
 }
 
 function describeUnfinishedMaintenance(node: string, action: MaintenanceAction): string {

@@ -1,6 +1,6 @@
 /** The operations of `quorate shutdown` and `quorate startup`, and their refusals. The nodes do the work. Pure. */
 import { findSwitchOnText } from '../../../../renderers/shared/model/power-program.ts'
-import { createRunRefusedError, type FailureError } from '../../failure.ts'
+import { refused, type FailureError } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import type { Operation } from '../../hosts/operations/operation.ts'
@@ -47,12 +47,12 @@ export function planStartup(survey: PowerSurvey): PowerPlan {
     }))
   const busy = listNodesWhere(survey, (plan) => isShuttingDown(plan) && plan.phase !== 'joined').join(', ')
   const next = 'wait until the lab is off, and switch it on; "quorate shutdown --apply" follows the progress'
-  const refusals = busy === '' ? [] : [createRunRefusedError('power-blocked', `${busy} is shutting down`, busy, next)]
+  const refusals = busy === '' ? [] : [refused('power-blocked', busy, { what: `${busy} is shutting down`, next })]
   // The other nodes go ahead, because the end of the maintenance may have to wait for their startup.
   if (held !== undefined && operations.length === 0) {
     const what = `the remaining guests would start on ${held}, which is in maintenance`
     refusals.push(
-      createRunRefusedError('node-in-maintenance', what, held, `run "quorate maintenance end ${held} --apply" first`),
+      refused('node-in-maintenance', held, { what, next: `run "quorate maintenance end ${held} --apply" first` }),
     )
   }
   return { operations, refusals: [...refusals, ...findCommonRefusals(survey)] }
@@ -82,7 +82,7 @@ function createRequest(node: string, action: 'shutdown' | 'startup', nodes: read
 function findShutdownRefusals(survey: PowerSurvey): readonly FailureError[] {
   const { lab, plans } = survey
   const describeRefusal = (nodes: readonly string[], what: (names: string) => string, next: string) =>
-    nodes.length === 0 ? [] : [createRunRefusedError('power-blocked', what(nodes.join(', ')), nodes.join(', '), next)]
+    nodes.length === 0 ? [] : [refused('power-blocked', nodes.join(', '), { what: what(nodes.join(', ')), next })]
   return [
     ...describeRefusal(
       [...plans.keys()].filter((node) => findSwitchOnText(lab, node) === undefined),

@@ -1,6 +1,6 @@
 /** Asks every node what a shutdown or a startup would do there. */
 import type { Lab } from '../../../../renderers/renderer.ts'
-import { createRunRefusedError, type FailureError } from '../../failure.ts'
+import { refused, type FailureError } from '../../failure.ts'
 import type { Session } from '../../hosts/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { OpenWork } from '../../hosts/open-work/list.ts'
@@ -45,32 +45,32 @@ export function findCommonRefusals(survey: PowerSurvey): readonly FailureError[]
   const refusals = [...nodesWithoutReport].map(([node, { cause, why }]) => {
     if (cause === 'not-deployed') {
       const what = `${node} cannot run the program of services/power.yaml: ${why}`
-      return createRunRefusedError('power-not-deployed', what, node, 'run "quorate deploy --apply" first')
+      return refused('power-not-deployed', node, { what, next: 'run "quorate deploy --apply" first' })
     }
     const next =
       plans.size === 0
         ? 'if the lab was shut down, it is off now; otherwise check the network and the nodes'
         : `run again when it answers; if it is off, add --without ${node}`
-    return createRunRefusedError('host-unreachable', `${node} does not answer: ${why}`, node, next)
+    return refused('host-unreachable', node, { what: `${node} does not answer: ${why}`, next })
   })
   const onBattery = listNodesWhere(survey, ({ isOnBattery }) => isOnBattery).join(', ')
   if (onBattery !== '') {
     const next = 'the nodes shut down by themselves in time; run again when mains power is back'
-    refusals.push(createRunRefusedError('on-battery', `the UPS is on battery for ${onBattery}`, onBattery, next))
+    refusals.push(refused('on-battery', onBattery, { what: `the UPS is on battery for ${onBattery}`, next }))
   }
   const withoutQuorum = listNodesWhere(survey, ({ hasQuorum }) => !hasQuorum).join(', ')
   if (withoutQuorum !== '') {
     const next =
       'switch on the other nodes and check their links, because quorate never forces a quorum; then run again'
     refusals.push(
-      createRunRefusedError('cluster-not-quorate', `there is no quorum on ${withoutQuorum}`, withoutQuorum, next),
+      refused('cluster-not-quorate', withoutQuorum, { what: `there is no quorum on ${withoutQuorum}`, next }),
     )
   }
   const excluded = new Set([...plans.values()].flatMap(({ onlinePeers }) => onlinePeers))
   for (const node of [...excluded].filter((peer) => !plans.has(peer) && !nodesWithoutReport.has(peer))) {
     const what = `${node} is online in the cluster, so it cannot be left out`
     const next = survey.without.includes(node) ? `omit ${node} from --without` : 'add it to the lab, and deploy first'
-    refusals.push(createRunRefusedError('power-blocked', what, node, next))
+    refusals.push(refused('power-blocked', node, { what, next }))
   }
   return refusals
 }

@@ -4,7 +4,7 @@
  */
 import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { kindOf } from '../../proxmox/guest-kinds.ts'
 import { createMissingKeyError, markBackupsWithoutKey } from '../../proxmox/backup-keys.ts'
@@ -50,7 +50,7 @@ export async function findRestorableBackup(
   const [newest] = await findGuestBackups(commands, owner, withVmid, search)
   const { id: volume = '', node = guest.node } = newest ?? {}
   const refusal = (code: FailureCode, what: string, next: string) =>
-    new FailureError({ code, what, where: node, now: 'nothing was restored', next }, 4)
+    failed(code, node, { what, now: 'nothing was restored', next })
   if (newest?.lacksKey === true) throw createMissingKeyError(newest, node)
   const unlisted = volume === '' ? await findUnlistedStorages(commands, catalog, nodes) : []
   if (unlisted.length > 0)

@@ -4,7 +4,7 @@
  */
 import type { Host, Probe } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import { formatPingCommand, runInGuest } from '../../proxmox/guests.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
@@ -54,16 +54,11 @@ export async function probeRestoredGuest(
       `the guest restored from the backup of ${host.name}`,
     )
     if (why !== null)
-      throw new FailureError(
-        {
-          code: 'restore-unhealthy',
-          what: why,
-          where: `the guest restored from the backup of ${host.name}`,
-          now: 'the restored guest was removed',
-          next: `${next}; ${ifOnlyTooSlow}`,
-        },
-        4,
-      )
+      throw failed('restore-unhealthy', `the guest restored from the backup of ${host.name}`, {
+        what: why,
+        now: 'the restored guest was removed',
+        next: `${next}; ${ifOnlyTooSlow}`,
+      })
   }
   const run = formatPingCommand(testGuest)
   const bootProbe = { title: 'it boots', run, exit: [0], withinSeconds: bootTimeoutSeconds }

@@ -1,7 +1,7 @@
 /** Tests that the newest backup of a guest can be restored, that it boots, and that its services work. */
 import { isManagedHost, type Host } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { FailureError, type Failure } from '../../failure.ts'
+import { failed, FailureError, type Failure } from '../../failure.ts'
 import { kindOf } from '../../proxmox/guest-kinds.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import type { DeploymentLockContext } from '../../hosts/lease/with-lock.ts'
@@ -95,27 +95,17 @@ function findOriginalGuest(
   if (leftover !== undefined) {
     const { tool } = kindOf(leftover)
     const next = `if you no longer need it: ${tool} stop ${leftover.vmid}; ${tool} destroy ${leftover.vmid}`
-    throw new FailureError(
-      {
-        code: 'restore-unsafe',
-        what: `guest ${leftover.vmid} is left over from an earlier restore test`,
-        where: leftover.node,
-        now,
-        next,
-      },
-      4,
-    )
+    throw failed('restore-unsafe', leftover.node, {
+      what: `guest ${leftover.vmid} is left over from an earlier restore test`,
+      now,
+      next,
+    })
   }
   const guest = clusterGuests.find(({ vmid, node }) => vmid === host.guest?.vmid && hosts[node]?.kind === 'node')
   if (guest !== undefined) return guest
-  throw new FailureError(
-    {
-      code: 'guest-missing',
-      what: `${host.name} does not exist on any node of the lab`,
-      where: host.name,
-      now,
-      next: 'run "quorate status"',
-    },
-    4,
-  )
+  throw failed('guest-missing', host.name, {
+    what: `${host.name} does not exist on any node of the lab`,
+    now,
+    next: 'run "quorate status"',
+  })
 }

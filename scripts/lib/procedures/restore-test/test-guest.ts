@@ -4,7 +4,7 @@
  */
 import { parseGuestConfig, type GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { driveKeyPattern } from '../../../../renderers/shared/guests/disks.ts'
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import { formatTestRestoreCommand } from '../../proxmox/restore-command.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { pmxcfsGuestPath } from '../../proxmox/read-files.ts'
@@ -123,14 +123,9 @@ function onConfigFile(guest: RestoreTestGuest, script: string): readonly string[
 }
 
 function testGuestError(testGuest: RestoreTestGuest, what: string, now: string): FailureError {
-  return new FailureError(
-    {
-      code: 'restore-unsafe',
-      what,
-      where: testGuest.node,
-      now,
-      next: `check whether someone else is working on guest ${testGuest.vmid}, then run again`,
-    },
-    4,
-  )
+  return failed('restore-unsafe', testGuest.node, {
+    what,
+    now,
+    next: `check whether someone else is working on guest ${testGuest.vmid}, then run again`,
+  })
 }

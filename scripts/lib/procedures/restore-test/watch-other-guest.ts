@@ -1,5 +1,5 @@
 /** Checks a restored guest with `os: other` from outside. No command is run in it, and its console is left alone. */
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
 import type { DeploymentLockContext } from '../../hosts/lease/with-lock.ts'
@@ -28,5 +28,5 @@ export async function requireRestoredGuestKeepsRunning(
   if (what === null) return
   const where = `the guest restored from the backup of ${name}`
   const next = 'check that the original guest can boot, and that the backup includes its first disk'
-  throw new FailureError({ code: 'restore-unhealthy', what, where, now: 'the restored guest was removed', next }, 4)
+  throw failed('restore-unhealthy', where, { what, now: 'the restored guest was removed', next })
 }

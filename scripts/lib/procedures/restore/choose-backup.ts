@@ -1,7 +1,7 @@
 /** Chooses the backup to restore a guest from. Changes nothing. */
 import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
-import { createRunRefusedError, FailureError } from '../../failure.ts'
+import { refused, FailureError } from '../../failure.ts'
 import { formatGibibytes } from '../../format-bytes.ts'
 import { createMissingKeyError, markBackupsWithoutKey } from '../../proxmox/backup-keys.ts'
 import {
@@ -69,12 +69,10 @@ function refuseUnreadableStorage(
     ? `mount the share or start its server, check "pvesm status" on ${node}, and run again`
     : `if the nodes were reinstalled, run "quorate rebuild", with --from if the lab does not define that storage; otherwise add or enable the storage and run again`
   const other = backups[0] === undefined ? '' : `; or ${adviseOnOtherBackup(name, backups[0])}`
-  throw createRunRefusedError(
-    'backup-storage-unreadable',
-    `not all backups of ${name} can be listed: ${problems.join('; ')}`,
-    name,
-    fix + other,
-  )
+  throw refused('backup-storage-unreadable', name, {
+    what: `not all backups of ${name} can be listed: ${problems.join('; ')}`,
+    next: fix + other,
+  })
 }
 
 type MarkedBackup = StoredBackup & { readonly lacksKey: boolean }
@@ -99,7 +97,7 @@ async function readConfigIfIntact(
       })
   if (typeof result !== 'string') return result
   const next = `check the storage and its encryption key, or ${adviseOnOtherBackup(name, previous ?? backup)}`
-  throw createRunRefusedError('backup-unusable', `the newest backup of ${name} may be damaged: ${result}`, name, next)
+  throw refused('backup-unusable', name, { what: `the newest backup of ${name} may be damaged: ${result}`, next })
 }
 
 /** That is what the backup of an emptied guest looks like. Sizes compare only within a storage and a compression. */
@@ -107,12 +105,10 @@ function refuseShrunkenBackup({ name }: OrderedGuest, backup: StoredBackup, olde
   const format = ({ id, storage }: StoredBackup) => `${storage} ${/\.\w+$/.exec(id)?.[0]}`
   const previous = older.find((each) => format(each) === format(backup))
   if (previous === undefined || backup.sizeBytes * 2 >= previous.sizeBytes) return
-  throw createRunRefusedError(
-    'backup-unusable',
-    `the newest backup of ${name} has ${formatGibibytes(backup.sizeBytes)}, but the one before it has ${formatGibibytes(previous.sizeBytes)}`,
-    name,
-    `for the larger one, ${adviseOnOtherBackup(name, previous)}; for the newest, ${adviseOnOtherBackup(name, backup)}`,
-  )
+  throw refused('backup-unusable', name, {
+    what: `the newest backup of ${name} has ${formatGibibytes(backup.sizeBytes)}, but the one before it has ${formatGibibytes(previous.sizeBytes)}`,
+    next: `for the larger one, ${adviseOnOtherBackup(name, previous)}; for the newest, ${adviseOnOtherBackup(name, backup)}`,
+  })
 }
 
 function backupNotFoundError(
@@ -142,7 +138,7 @@ function backupNotFoundError(
       ? `to give it up, create it again by hand or delete guests/${name}.yaml`
       : `to start again without the data, add --create-empty ${name} to "quorate rebuild" or "quorate deploy"`,
   ]
-  return createRunRefusedError('backup-not-found', what + doubt, name, remedies.join('; '))
+  return refused('backup-not-found', name, { what: what + doubt, next: remedies.join('; ') })
 }
 
 function adviseOnOtherBackup(name: string, { id }: StoredBackup): string {

@@ -1,6 +1,6 @@
 /** Plans what is left to do for one lost guest. Changes nothing, and throws a FailureError to refuse. */
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
-import { createRunRefusedError, FailureError } from '../../failure.ts'
+import { refused, FailureError } from '../../failure.ts'
 import type { RecoveryRecord } from '../../hosts/client/recovery.ts'
 import { readBackupConfig } from '../../proxmox/backups.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
@@ -48,12 +48,10 @@ export async function planGuestRestore(
   const current = await readGuestConfig(context.commands, guest)
   if (current === null || (record?.state !== 'restoring' && record?.state !== 'stopped')) {
     const next = `to look into a backup, restore it under another VMID in the web interface; to check it, run "quorate restore-test ${guest.name}"`
-    throw createRunRefusedError(
-      'guest-exists',
-      `${guest.node} has a guest with VMID ${guest.vmid}, and a restore never overwrites one`,
-      guest.name,
+    throw refused('guest-exists', guest.name, {
+      what: `${guest.node} has a guest with VMID ${guest.vmid}, and a restore never overwrites one`,
       next,
-    )
+    })
   }
   const isRestoring = record.state === 'restoring'
   if (isRestoring && isPartialConfig(current)) return await planFromBackup(context, found, offline)
@@ -77,7 +75,7 @@ function refuseUnreachableNode({ nodes }: RestoreContext, found: GuestWhereabout
           `${name} is not missing, but on ${node}, which does not answer`,
           `run "quorate replace ${node}" if it is lost for good`,
         ]
-  throw createRunRefusedError('host-unreachable', what, name, `bring ${node} back online, or ${other}`)
+  throw refused('host-unreachable', name, { what, next: `bring ${node} back online, or ${other}` })
 }
 
 async function planFromBackup(

@@ -1,5 +1,5 @@
 /** Takes freshly installed nodes to the running lab, with deployments before and after the guests' restore. */
-import { createRunRefusedError, type ExitCode } from '../../failure.ts'
+import { refused, type ExitCode } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { writeRecoveryRecords } from '../../hosts/client/recovery.ts'
 import type { Operation } from '../../hosts/operations/operation.ts'
@@ -28,12 +28,10 @@ export async function rebuildLab(tools: RecoveryTools, request: RebuildRequest):
   if (request.apply && !request.offForGood) {
     const what =
       "you have not confirmed that the old servers are permanently off; two copies of the lab would share addresses and prune each other's backups"
-    throw createRunRefusedError(
-      'replace-unconfirmed',
+    throw refused('replace-unconfirmed', 'quorate rebuild', {
       what,
-      'quorate rebuild',
-      'make sure that they stay off, and run again with --off-for-good; to test the backups, use "quorate restore-test"',
-    )
+      next: 'make sure that they stay off, and run again with --off-for-good; to test the backups, use "quorate restore-test"',
+    })
   }
   const deployment = await tools.deploy(listUnrestored(first), [])
   // Once the cluster is up, a problem in one restored guest must not keep the others down.

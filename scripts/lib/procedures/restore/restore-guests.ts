@@ -1,5 +1,5 @@
 /** Restores guests one at a time, in the lab's order. A failure stops only the guests that need the failed one. */
-import { createRunRefusedError, FailureError, type Failure } from '../../failure.ts'
+import { refused, FailureError, type Failure } from '../../failure.ts'
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
 import { estimateRunDuration } from '../../hosts/operations/estimate-duration.ts'
 import type { OperationRecord } from '../../hosts/operations/operation.ts'
@@ -149,7 +149,7 @@ function isAlreadyRestored({ backup }: RestoreContext, found: GuestWhereabouts):
 function refuseMissingDependencies(name: string, needed: readonly string[]): void {
   if (needed.length === 0) return
   const next = `bring ${needed.join(', ')} back first, and run again`
-  throw createRunRefusedError('guest-dependency-missing', `${name} needs ${needed.join(', ')}`, name, next)
+  throw refused('guest-dependency-missing', name, { what: `${name} needs ${needed.join(', ')}`, next })
 }
 
 function describePlan({

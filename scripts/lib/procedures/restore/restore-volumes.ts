@@ -5,7 +5,7 @@ import {
   type GuestConfigSetting,
 } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { formatGibibytes } from '../../format-bytes.ts'
 import type { RecoveryRecord } from '../../hosts/client/recovery.ts'
 import { requireCommandSuccess } from '../../hosts/command-runner.ts'
@@ -42,23 +42,16 @@ export async function checkRestoreStorages(
     const found = storages.find(({ id, content }) => id === storage && content.includes(kindOf({ tool }).content))
     if (found?.isActive === true) return { storage, neededBytes, freeBytes: found.freeBytes || 0 }
     const what = `${name} needs the storage "${storage}", which is ${found === undefined ? 'not defined for its disks' : 'offline'} on ${node}`
-    throw createRunRefusedError(
-      'storage-unavailable',
+    throw refused('storage-unavailable', name, {
       what,
-      name,
-      `${adviseOnStorage(found?.type)}, and run again; ${otherStorageAdvice}`,
-    )
+      next: `${adviseOnStorage(found?.type)}, and run again; ${otherStorageAdvice}`,
+    })
   })
   const freeBytes = space.reduce((sum, each, index) => sum + (needs[index]!.getsData ? each.freeBytes : 0), 0)
   // Proxmox Backup Server reports the full size of a VM's disks, and not that of its data.
   if (space.length === 0 || backup.sizeBytes <= freeBytes || backup.id.includes(':backup/vm/')) return space
   const what = `the backup of ${name} has ${formatGibibytes(backup.sizeBytes)}, but only ${formatGibibytes(freeBytes)} are free on ${node}`
-  throw createRunRefusedError(
-    'restore-no-capacity',
-    what,
-    name,
-    `enlarge the storage and run again, ${otherStorageAdvice}`,
-  )
+  throw refused('restore-no-capacity', name, { what, next: `enlarge the storage and run again, ${otherStorageAdvice}` })
 }
 
 function adviseOnStorage(type: string | undefined): string {
@@ -128,12 +121,10 @@ export function refuseSurvivingVolumes(
           `to use them, run on ${node}: pvesm extractconfig ${backup.id} >${path} && ${tool} start ${vmid}`,
           `to restore the backup beside them, add --beside ${name}; replicas on other nodes are kept under another name`,
         ]
-  throw createRunRefusedError(
-    'guest-conflict',
-    `volumes of ${name} have survived, and may be newer than its backups, or stale replicas: ${leftovers.map((each) => `${each.id} on ${each.node}`).join(', ')}`,
-    name,
-    remedies.join('; '),
-  )
+  throw refused('guest-conflict', name, {
+    what: `volumes of ${name} have survived, and may be newer than its backups, or stale replicas: ${leftovers.map((each) => `${each.id} on ${each.node}`).join(', ')}`,
+    next: remedies.join('; '),
+  })
 }
 
 /** Null if the guest's node does not have it. */

@@ -7,7 +7,7 @@ import { listMovedNics } from '../../../../renderers/shared/guests/nic-aliases.t
 import { normalizeGuestConfig } from '../../../../renderers/shared/guests/view.ts'
 import { listLabDiskKeys } from '../../bundle/guests/guest-disks.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { markGuestsAsCreated, writeVendorFiles } from '../../hosts/client/proxmox-guests.ts'
 import { configureRestoredGuest, writeRecoveryRecords, type RecoveryRecord } from '../../hosts/client/recovery.ts'
@@ -129,7 +129,7 @@ async function refuseGaps(
     .map(({ id }) => `; until then, keep ${vmid} out of the backup job ${id}, which is not part of the lab`)
   const what = `${name} stays stopped, without onboot, HA or backups: ${gaps.join('; ')}`
   const next = `provide what is missing and run again; to start it as it is, or once you have filled its disks, add --accept-incomplete ${name}${otherJobs.join('')}`
-  throw createRunRefusedError('guest-incomplete', what, name, next)
+  throw refused('guest-incomplete', name, { what, next })
 }
 
 async function refuseAddressInUse(
@@ -139,12 +139,7 @@ async function refuseAddressInUse(
   for (const address of addresses) {
     if ((await commands.query(node, ['ping', '-c', '1', '-W', '2', address])).exit !== 0) continue
     const next = `switch off the machine that has this address, which may be the old ${name}, and run again`
-    throw createRunRefusedError(
-      'address-in-use',
-      `${name} was not started, because ${address} already answers`,
-      name,
-      next,
-    )
+    throw refused('address-in-use', name, { what: `${name} was not started, because ${address} already answers`, next })
   }
 }
 
@@ -186,7 +181,7 @@ async function waitUntilUsable(
       problem.next === null
         ? `check its console on ${node}; if its host key is not known, pin it with "quorate trust ${name}"; then run again; ${ifOnlyTooSlow}`
         : `${problem.next}; then run again`
-    throw createRunRefusedError('guest-unreachable', `${name} is running, but unreachable: ${problem.what}`, name, next)
+    throw refused('guest-unreachable', name, { what: `${name} is running, but unreachable: ${problem.what}`, next })
   }
   if (serves.length === 0) return
   await pollUntilNoBlockerRemains(

@@ -1,6 +1,6 @@
 /** Finds out which guests the nodes have, and how far the recovery of the others has got. Changes nothing. */
 import { runsProxmox } from '../../../../renderers/renderer.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
@@ -49,10 +49,8 @@ export function needsRestore({ node, record }: GuestWhereabouts): boolean {
 
 export function refuseForeignGuests({ foreign }: GuestSurvey): void {
   if (foreign.length === 0) return
-  throw createRunRefusedError(
-    'node-has-guests',
-    `a rebuild needs freshly installed nodes, but these have guests: ${foreign.map(({ vmid, node }) => `${vmid} on ${node}`).join(', ')}`,
-    [...new Set(foreign.map(({ node }) => node))].join(', '),
-    'for single guests run "quorate restore GUEST", for a dead node "quorate replace NODE", and to test the backups "quorate restore-test"',
-  )
+  throw refused('node-has-guests', [...new Set(foreign.map(({ node }) => node))].join(', '), {
+    what: `a rebuild needs freshly installed nodes, but these have guests: ${foreign.map(({ vmid, node }) => `${vmid} on ${node}`).join(', ')}`,
+    next: 'for single guests run "quorate restore GUEST", for a dead node "quorate replace NODE", and to test the backups "quorate restore-test"',
+  })
 }

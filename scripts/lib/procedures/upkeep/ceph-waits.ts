@@ -1,5 +1,5 @@
 /** Waits until Ceph can spare a node's daemons, and until they are back. Does nothing for a host that is not a member. */
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import {
   adviseOnCephObstacles,
   findObstaclesToStoppingCephNodes,
@@ -118,16 +118,11 @@ export async function waitUntilCephCanSpareNode(
     },
   })
   if (isOver) return reading
-  throw new FailureError(
-    {
-      code: 'ceph-not-ready',
-      what: `it is not safe to interrupt Ceph on ${host}: ${reason}`,
-      where: host,
-      now: 'the run stopped before it interrupted the node',
-      next: `${adviseOnCephObstacles(obstacles, request.command ?? 'upkeep')}; ${ifOnlyTooSlow}`,
-    },
-    4,
-  )
+  throw failed('ceph-not-ready', host, {
+    what: `it is not safe to interrupt Ceph on ${host}: ${reason}`,
+    now: 'the run stopped before it interrupted the node',
+    next: `${adviseOnCephObstacles(obstacles, request.command ?? 'upkeep')}; ${ifOnlyTooSlow}`,
+  })
 }
 
 /**
@@ -177,16 +172,11 @@ export async function requireCephDaemonsUp(
     .map(({ outage }) => outage)
   if (outages.every((outage) => isCephOutageAccepted(outage, request.acceptOutage))) return
   const flag = outages.includes('ceph.data') ? '; noout stays set while the OSDs are down' : ''
-  throw new FailureError(
-    {
-      code: 'ceph-not-recovered',
-      what: `Ceph does not report ${missing.join(', ')} on ${host} as up after ${(daemonStartSeconds * timeoutFactor(request.target, host)) / 60} min${flag}`,
-      where: host,
-      now: 'no other node was interrupted',
-      next: `check "ceph status" and "journalctl -b -u 'ceph-*'" on ${host}, and run "quorate ${request.command ?? 'upkeep'} --apply" again; to give up a failed disk, first run "ceph osd out ID"; to continue without these daemons, although Ceph may then stop while another node is updated, add --accept-outage ${outages.join(' ')}; ${ifOnlyTooSlow}`,
-    },
-    4,
-  )
+  throw failed('ceph-not-recovered', host, {
+    what: `Ceph does not report ${missing.join(', ')} on ${host} as up after ${(daemonStartSeconds * timeoutFactor(request.target, host)) / 60} min${flag}`,
+    now: 'no other node was interrupted',
+    next: `check "ceph status" and "journalctl -b -u 'ceph-*'" on ${host}, and run "quorate ${request.command ?? 'upkeep'} --apply" again; to give up a failed disk, first run "ceph osd out ID"; to continue without these daemons, although Ceph may then stop while another node is updated, add --accept-outage ${outages.join(' ')}; ${ifOnlyTooSlow}`,
+  })
 }
 
 /** An OSD that was marked out or removed, and a monitor that was removed, are not expected back. */

@@ -1,7 +1,7 @@
 /** The health checks that must pass before the update of a host may continue. */
 import type { Group } from '../../../../renderers/renderer.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
 import { requireCommandSuccess } from '../../hosts/command-runner.ts'
@@ -46,7 +46,7 @@ export async function pollUpdateConditionOrThrow(
 }
 
 export function rollingUpdateAbortedError(code: FailureCode, what: string, next = adviseToRunAgain()): FailureError {
-  return new FailureError({ code, what, where: 'upkeep', now: 'the run stopped at this point', next }, 4)
+  return failed(code, 'upkeep', { what, now: 'the run stopped at this point', next })
 }
 
 /** Some pools cannot be repaired soon, or only with an update, so --accept-outage HOST skips them. */

@@ -1,5 +1,5 @@
 /** Updates and reboots the hosts one at a time. The run stops at the first host that fails. */
-import { FailureError, type ExitCode, type Failure } from '../../failure.ts'
+import { failed, FailureError, type ExitCode, type Failure } from '../../failure.ts'
 import { refuseIfStopped } from '../../hosts/stop.ts'
 import { addCephFindingsToSurveys, addCephNotesToPlan } from './ceph-findings.ts'
 import { removeLeftoverNoout, removeNooutAfterFailure, removeNooutFromNode } from './ceph-noout.ts'
@@ -289,14 +289,9 @@ function throwIfRefused(plans: readonly HostUpdatePlan[]): void {
   if (first === undefined) return
   const what = `${first.host} cannot be updated: ${first.notes.join('; ')}`
   const where = [first, ...more].map(({ host }) => host).join(', ')
-  throw new FailureError(
-    {
-      code: 'upkeep-blocked',
-      what,
-      where,
-      now: 'nothing was installed on these hosts',
-      next: 'fix the problem, or select the other hosts with --only',
-    },
-    4,
-  )
+  throw failed('upkeep-blocked', where, {
+    what,
+    now: 'nothing was installed on these hosts',
+    next: 'fix the problem, or select the other hosts with --only',
+  })
 }

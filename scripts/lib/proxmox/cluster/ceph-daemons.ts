@@ -1,5 +1,5 @@
 /** Keeps a node in its cluster while Ceph still counts on its monitor or OSDs. */
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import type { CephCandidate } from '../ceph/members.ts'
 import { readCephCluster } from '../ceph/read-cluster.ts'
 import { selectCephDaemonsOnNodes, type CephReport } from '../ceph/report.ts'
@@ -21,23 +21,19 @@ export async function refuseRemovingNodesWithCephDaemons(
   if (reading.kind === 'no-answer') {
     const names = nodes.join(', ')
     const what = `${names} cannot ${action} until Ceph confirms that no monitor or OSD is left there. ${reading.why}`
-    throw createRunRefusedError(
-      'node-has-ceph-daemons',
+    throw refused('node-has-ceph-daemons', names, {
       what,
-      names,
-      'restore the quorum of the monitors, so that "ceph status" answers, and run again',
-    )
+      next: 'restore the quorum of the monitors, so that "ceph status" answers, and run again',
+    })
   }
   for (const node of nodes) {
     const { daemons, steps } = describeRemoval(reading.report, node)
     if (daemons.length === 0) continue
     const what = `${node} cannot ${action}, because Ceph still lists ${daemons.join(', ')} there`
-    throw createRunRefusedError(
-      'node-has-ceph-daemons',
+    throw refused('node-has-ceph-daemons', node, {
       what,
-      node,
-      `on another Ceph node: ${steps.join('; ')}; then run again`,
-    )
+      next: `on another Ceph node: ${steps.join('; ')}; then run again`,
+    })
   }
 }
 

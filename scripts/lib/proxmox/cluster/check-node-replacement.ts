@@ -1,5 +1,5 @@
 /** Checks whether a new server can replace a permanently dead node. Pure. */
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { parsePmxcfsMembersFile } from './members-file.ts'
 
@@ -33,78 +33,59 @@ export function checkNodeCanBeReplaced(
   const pve = facts.get(node)?.pve ?? null
   if (pve === null) {
     const next = `install Proxmox VE on it with the host name ${node} and run again`
-    throw createRunRefusedError(
-      'host-unsupported',
-      `Proxmox VE is not installed on the new server for ${node}`,
-      node,
-      next,
-    )
+    throw refused('host-unsupported', node, { what: `Proxmox VE is not installed on the new server for ${node}`, next })
   }
   const clustered = [...facts.values()].filter((each) => each.host !== node && (each.pve?.cluster ?? null) !== null)
   const onlineNodes = clustered.map(({ host }) => host)
   const names = onlineNodes.join(', ')
   if (onlineNodes.length === 0)
-    throw createRunRefusedError(
-      'cluster-mismatch',
-      'no other node is in a cluster',
-      node,
-      'run "quorate deploy --apply" to create a cluster from all nodes',
-    )
+    throw refused('cluster-mismatch', node, {
+      what: 'no other node is in a cluster',
+      next: 'run "quorate deploy --apply" to create a cluster from all nodes',
+    })
   if (new Set(clustered.map((each) => each.pve?.cluster)).size > 1)
-    throw createRunRefusedError(
-      'cluster-mismatch',
-      `${names} are in different clusters`,
-      names,
-      'keep one cluster and reinstall the nodes of the other',
-    )
+    throw refused('cluster-mismatch', names, {
+      what: `${names} are in different clusters`,
+      next: 'keep one cluster and reinstall the nodes of the other',
+    })
   const memberFiles = onlineNodes.map((host) => parsePmxcfsMembersFile(members.get(host)))
   if (!memberFiles.every(({ isQuorate }) => isQuorate))
-    throw createRunRefusedError(
-      'cluster-not-quorate',
-      `${names} ${onlineNodes.length === 1 ? 'has' : 'have'} no quorum`,
-      names,
-      "restore the quorum as described in quorate's docs/quorum-lost.md, then run again",
-    )
+    throw refused('cluster-not-quorate', names, {
+      what: `${names} ${onlineNodes.length === 1 ? 'has' : 'have'} no quorum`,
+      next: "restore the quorum as described in quorate's docs/quorum-lost.md, then run again",
+    })
   if (pve.cluster !== null) {
     if (pve.cluster !== clustered[0]?.pve?.cluster)
-      throw createRunRefusedError(
-        'cluster-mismatch',
-        `the new server for ${node} is in another cluster`,
-        node,
-        'reinstall the server and run again',
-      )
+      throw refused('cluster-mismatch', node, {
+        what: `the new server for ${node} is in another cluster`,
+        next: 'reinstall the server and run again',
+      })
     if (isReplacementRecorded) return { node, onlineNodes, state: 'joined' }
     const next = `specify the node that is permanently lost, or power off ${node} and set up a new server in its place`
-    throw createRunRefusedError(
-      'node-still-running',
-      `${node} is in the cluster and reachable, so there is nothing to replace`,
-      node,
+    throw refused('node-still-running', node, {
+      what: `${node} is in the cluster and reachable, so there is nothing to replace`,
       next,
-    )
+    })
   }
   if (memberFiles.some(({ online }) => online.includes(node))) {
     const next = "power off the old server permanently (on site or in your provider's console) and run again"
-    throw createRunRefusedError(
-      'node-still-running',
-      `the old ${node} is still running: corosync on ${names} reports it as online`,
-      node,
+    throw refused('node-still-running', node, {
+      what: `the old ${node} is still running: corosync on ${names} reports it as online`,
       next,
-    )
+    })
   }
   const { name } = parsePmxcfsMembersFile(members.get(node))
   if (name !== node) {
     const next = `reinstall the server with the host name ${node}, because Proxmox VE cannot rename a node`
-    throw createRunRefusedError(
-      'node-identity-mismatch',
-      `the new server for ${node} has the host name ${JSON.stringify(name)} and would join under that name`,
-      node,
+    throw refused('node-identity-mismatch', node, {
+      what: `the new server for ${node} has the host name ${JSON.stringify(name)} and would join under that name`,
       next,
-    )
+    })
   }
   if (Object.keys(pve.guests).length > 0) {
     const next =
       'back up the guests, remove them from the server and run again; Proxmox VE does not let a node with guests join a cluster'
-    throw createRunRefusedError('node-has-guests', `the new server for ${node} already has guests`, node, next)
+    throw refused('node-has-guests', node, { what: `the new server for ${node} already has guests`, next })
   }
   const listed = new Set(clustered.flatMap((each) => each.pve?.nodes ?? []))
   if (!listed.has(node)) return { node, onlineNodes, state: 'free' }
@@ -120,10 +101,8 @@ function refuseQuorumLoss(node: string, onlineNodes: readonly string[], listed: 
   const needed = listed === 2 ? 1 : Math.floor(listed / 2) + 1
   if (onlineNodes.length >= needed) return
   const names = onlineNodes.join(', ')
-  throw createRunRefusedError(
-    'quorum-at-risk',
-    `of the ${listed - 1} other nodes, only ${names} ${onlineNodes.length === 1 ? 'is' : 'are'} online, so the cluster would lose its quorum without the old ${node} and no node could join`,
-    names,
-    `bring the other nodes back online first; at least ${needed} must be online`,
-  )
+  throw refused('quorum-at-risk', names, {
+    what: `of the ${listed - 1} other nodes, only ${names} ${onlineNodes.length === 1 ? 'is' : 'are'} online, so the cluster would lose its quorum without the old ${node} and no node could join`,
+    next: `bring the other nodes back online first; at least ${needed} must be online`,
+  })
 }

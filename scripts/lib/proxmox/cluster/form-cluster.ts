@@ -1,5 +1,5 @@
 /** Forms a Proxmox VE cluster. One node creates it, and the others join one at a time. */
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployEventListener } from '../../hosts/event.ts'
 import { inspectHost } from '../../hosts/state/inspect.ts'
@@ -73,16 +73,11 @@ async function createCluster(tools: ClusterJoinContext, { cluster, peer }: Clust
   // Check the result, because pvecm exits with 0 even if its task failed.
   const { pve } = await inspectHost(peer.host, session)
   if (pve === null || pve.cluster === null) {
-    throw new FailureError(
-      {
-        code: 'cluster-create-failed',
-        what: `${peer.host} failed to create the cluster "${cluster.name}": ${output}`,
-        where: peer.host,
-        now: 'no other node has joined',
-        next: `fix the error that pvecm reported on ${peer.host}, then run quorate deploy again to resume${status === 'running' ? `; ${ifOnlyTooSlow}` : ''}`,
-      },
-      4,
-    )
+    throw failed('cluster-create-failed', peer.host, {
+      what: `${peer.host} failed to create the cluster "${cluster.name}": ${output}`,
+      now: 'no other node has joined',
+      next: `fix the error that pvecm reported on ${peer.host}, then run quorate deploy again to resume${status === 'running' ? `; ${ifOnlyTooSlow}` : ''}`,
+    })
   }
   await requireStableQuorum(tools, [peer.host], 0)
   await finalizePvecmCreateOrJoin(session, peer.host)
@@ -103,16 +98,11 @@ function addLinkPriorities(args: readonly string[], { links }: ClusterMembership
 async function requireWritablePmxcfs(tools: ClusterJoinContext, members: readonly string[]): Promise<void> {
   const readOnlyNodes = await findReadOnlyPmxcfsNodes(tools, members)
   if (readOnlyNodes.size === 0) return
-  throw new FailureError(
-    {
-      code: 'pmxcfs-unavailable',
-      what: [...readOnlyNodes].map(([node, reason]) => `/etc/pve is not writable on ${node}: ${reason}`).join('; '),
-      where: [...readOnlyNodes.keys()].join(', '),
-      now: 'no further node was added',
-      next: `check "pvecm status" and "systemctl status pve-cluster corosync" there, then run quorate deploy again to resume; ${ifOnlyTooSlow}`,
-    },
-    4,
-  )
+  throw failed('pmxcfs-unavailable', [...readOnlyNodes.keys()].join(', '), {
+    what: [...readOnlyNodes].map(([node, reason]) => `/etc/pve is not writable on ${node}: ${reason}`).join('; '),
+    now: 'no further node was added',
+    next: `check "pvecm status" and "systemctl status pve-cluster corosync" there, then run quorate deploy again to resume; ${ifOnlyTooSlow}`,
+  })
 }
 
 async function requireStableQuorum(
@@ -122,14 +112,9 @@ async function requireStableQuorum(
 ): Promise<void> {
   const reason = await waitForStableQuorum(tools.session, tools.clock, members, otherNodeCount, quorumTimeoutMs)
   if (reason === null) return await requireWritablePmxcfs(tools, members)
-  throw new FailureError(
-    {
-      code: 'cluster-not-quorate',
-      what: `${members.join(', ')} are in one cluster but did not reach quorum within ${(quorumTimeoutMs * timeoutFactor(tools.session)) / 1000} s: ${reason}`,
-      where: members.join(', '),
-      now: 'no further node was added',
-      next: `check "corosync-cfgtool -s" and "journalctl -u corosync" on each node; once all nodes see each other, run quorate deploy again to resume; ${ifOnlyTooSlow}`,
-    },
-    4,
-  )
+  throw failed('cluster-not-quorate', members.join(', '), {
+    what: `${members.join(', ')} are in one cluster but did not reach quorum within ${(quorumTimeoutMs * timeoutFactor(tools.session)) / 1000} s: ${reason}`,
+    now: 'no further node was added',
+    next: `check "corosync-cfgtool -s" and "journalctl -u corosync" on each node; once all nodes see each other, run quorate deploy again to resume; ${ifOnlyTooSlow}`,
+  })
 }

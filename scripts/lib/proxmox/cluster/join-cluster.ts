@@ -1,6 +1,6 @@
 /** Joins one node to a Proxmox VE cluster, and rolls the join back if it fails. */
 import type { ProxmoxClusterMember } from '../../../../renderers/renderer.ts'
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { Clock } from '../../clock.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import { afterAttempts, pollUntil } from '../../hosts/poll-until.ts'
@@ -41,16 +41,11 @@ export async function joinProxmoxCluster(
   if (status === 'running') throw joinTimeoutError(node.host, peer.host)
   if (!isPvecmJoinSuccessOutput(output)) {
     await leaveProxmoxCluster({ session, clock }, node.host, { peer: peer.host, members, role: 'joined' })
-    throw new FailureError(
-      {
-        code: 'cluster-join-failed',
-        what: `${node.host} failed to join the cluster of ${peer.host}: ${output}`,
-        where: node.host,
-        now: `${node.host} is still a standalone node; ${members.join(', ')} ${members.length === 1 ? 'is' : 'are'} in the cluster`,
-        next: `fix the error that pvecm reported on ${node.host}, then run quorate deploy again to resume`,
-      },
-      4,
-    )
+    throw failed('cluster-join-failed', node.host, {
+      what: `${node.host} failed to join the cluster of ${peer.host}: ${output}`,
+      now: `${node.host} is still a standalone node; ${members.join(', ')} ${members.length === 1 ? 'is' : 'are'} in the cluster`,
+      next: `fix the error that pvecm reported on ${node.host}, then run quorate deploy again to resume`,
+    })
   }
   await clearJoinHostKeys(session, node.host)
 }
@@ -103,16 +98,11 @@ async function setUpRootLogin(
   if (result.exit === 0) return
   const output = result.exit === 124 ? describeTimeout(result) : (result.stderr.trim().split('\n').at(-1) ?? '')
   await clearJoinHostKeys(session, node)
-  throw new FailureError(
-    {
-      code: 'cluster-login-failed',
-      what: `root on ${node} cannot log in to ${peer} (${address}), which Proxmox VE requires for joining: ${output}`,
-      where: node,
-      now: `${node} is still a standalone node`,
-      next: `allow root to log in to ${peer} with a key at ${address} port 22 (PermitRootLogin, AllowUsers, firewall), then run quorate deploy again`,
-    },
-    4,
-  )
+  throw failed('cluster-login-failed', node, {
+    what: `root on ${node} cannot log in to ${peer} (${address}), which Proxmox VE requires for joining: ${output}`,
+    now: `${node} is still a standalone node`,
+    next: `allow root to log in to ${peer} with a key at ${address} port 22 (PermitRootLogin, AllowUsers, firewall), then run quorate deploy again`,
+  })
 }
 
 const keyFiles = ['ed25519', 'ecdsa', 'rsa'].map((kind) => `/etc/ssh/ssh_host_${kind}_key.pub`)
@@ -131,14 +121,9 @@ async function clearJoinHostKeys(session: Session, node: string): Promise<void> 
 }
 
 function joinTimeoutError(node: string, peer: string): FailureError {
-  return new FailureError(
-    {
-      code: 'cluster-join-timeout',
-      what: `${node} has not finished joining the cluster of ${peer} in time`,
-      where: node,
-      now: `the join continues in the background on ${node} (quorate-cluster.service); ${peer} may have no quorum until it finishes`,
-      next: `check /var/lib/quorate/move.log on ${node}, then run quorate deploy again, which waits for the join to finish or rolls it back; ${ifOnlyTooSlow}`,
-    },
-    4,
-  )
+  return failed('cluster-join-timeout', node, {
+    what: `${node} has not finished joining the cluster of ${peer} in time`,
+    now: `the join continues in the background on ${node} (quorate-cluster.service); ${peer} may have no quorum until it finishes`,
+    next: `check /var/lib/quorate/move.log on ${node}, then run quorate deploy again, which waits for the join to finish or rolls it back; ${ifOnlyTooSlow}`,
+  })
 }

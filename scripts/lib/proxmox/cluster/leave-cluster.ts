@@ -2,7 +2,7 @@
  * Removes a node from its cluster. A node that leaves, or whose join failed, is cleaned up on both sides. A permanently
  * dead node is removed only on the remaining members.
  */
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import type { Clock } from '../../clock.ts'
 import { inspectHost, inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import { afterAttempts, pollUntil } from '../../hosts/poll-until.ts'
@@ -111,14 +111,9 @@ async function runPvecmWithRetries(
     pauseMs: retryDelayMs,
   })
   if (lastOutput === null) return
-  throw new FailureError(
-    {
-      code: 'cluster-leave-failed',
-      what: `pvecm ${args.join(' ')} failed on ${peer}: ${lastOutput}`,
-      where: peer,
-      now,
-      next: `on ${peer}: pvecm ${args.join(' ')}; then run quorate again`,
-    },
-    4,
-  )
+  throw failed('cluster-leave-failed', peer, {
+    what: `pvecm ${args.join(' ')} failed on ${peer}: ${lastOutput}`,
+    now,
+    next: `on ${peer}: pvecm ${args.join(' ')}; then run quorate again`,
+  })
 }

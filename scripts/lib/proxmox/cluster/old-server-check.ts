@@ -2,7 +2,7 @@
  * Detects that a supposedly dead server is still up. Its corosync may be stopped or disconnected while its guests keep
  * running.
  */
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
 import type { CommandResult } from '../../hosts/probe-failure.ts'
@@ -36,12 +36,10 @@ export async function refuseIfReplacedNodeStillRuns(
   })
   const [first] = (await Promise.all(attempts)).flat()
   if (first === undefined) return
-  throw createRunRefusedError(
-    'node-still-running',
-    `the old ${node} is still running: ${first.peer} reached it at ${first.address} and recognised its SSH host key`,
-    first.address,
-    `if the server can be repaired, start its corosync again (check "journalctl -u corosync" there); otherwise power it off permanently (on site or in your provider's console) and run again`,
-  )
+  throw refused('node-still-running', first.address, {
+    what: `the old ${node} is still running: ${first.peer} reached it at ${first.address} and recognised its SSH host key`,
+    next: `if the server can be repaired, start its corosync again (check "journalctl -u corosync" there); otherwise power it off permanently (on site or in your provider's console) and run again`,
+  })
 }
 
 /** Returns the ringN_addr values of one node in corosync.conf. */

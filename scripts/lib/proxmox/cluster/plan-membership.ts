@@ -5,7 +5,7 @@
 import { disarmAnyHaVersionAdvice } from '../disarm-advice.ts'
 import type { ProxmoxClusterMember, ProxmoxCluster, Renderer } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { createRunRefusedError, FailureError } from '../../failure.ts'
+import { refused, type FailureError } from '../../failure.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import type { PveNodeClusterFacts } from '../../hosts/state/pve-facts.ts'
 import type { SettingsKeptOnClusterJoin } from './join-settings.ts'
@@ -75,13 +75,11 @@ export function refusePartialClusterJoinOrLeave(plan: ClusterMembershipPlan | nu
   const excluded = affected.filter((host) => !only.includes(host))
   if (excluded.length === 0) return
   const names = excluded.join(', ')
-  throw createRunRefusedError(
-    'node-excluded',
-    `${names} would join or leave the cluster, but --only excludes ${excluded.length === 1 ? 'it' : 'them'}`,
-    '--only',
-    `deploy without --only, or add ${names} to it`,
-    2,
-  )
+  throw refused('node-excluded', '--only', {
+    what: `${names} would join or leave the cluster, but --only excludes ${excluded.length === 1 ? 'it' : 'them'}`,
+    next: `deploy without --only, or add ${names} to it`,
+    exit: 2,
+  })
 }
 
 /**
@@ -102,22 +100,18 @@ function findLeavingNodes(
   const unreachable = removed.filter((host) => !facts.has(host))
   if (unreachable.length > 0) {
     const names = unreachable.join(', ')
-    throw createRunRefusedError(
-      'node-excluded',
-      `${names} would leave the cluster but cannot be contacted, and a removed node must never come back online with its old corosync configuration`,
-      names,
-      `after powering off ${names} permanently, run on ${peer}: ${unreachable.map((host) => `pvecm delnode ${host}`).join('; ')}; then run quorate deploy ${unreachable.map((host) => `--without ${host}`).join(' ')} --apply. If the remaining nodes lack quorum, first run "pvecm expected N" with their number of votes`,
-    )
+    throw refused('node-excluded', names, {
+      what: `${names} would leave the cluster but cannot be contacted, and a removed node must never come back online with its old corosync configuration`,
+      next: `after powering off ${names} permanently, run on ${peer}: ${unreachable.map((host) => `pvecm delnode ${host}`).join('; ')}; then run quorate deploy ${unreachable.map((host) => `--without ${host}`).join(' ')} --apply. If the remaining nodes lack quorum, first run "pvecm expected N" with their number of votes`,
+    })
   }
   const nodesWithGuests = removed.filter((host) => (facts.get(host)?.pve?.guests[host] ?? 0) > 0)
   if (nodesWithGuests.length > 0) {
     const names = nodesWithGuests.join(', ')
-    throw createRunRefusedError(
-      'node-has-guests',
-      `${names} would leave the cluster but still ${nodesWithGuests.length === 1 ? 'has' : 'have'} guests, which would end up outside the cluster`,
-      names,
-      `migrate the guests to another node (qm migrate, pct migrate), remove any replication job to ${names} that is not the lab's (pvesr delete), and run quorate deploy again`,
-    )
+    throw refused('node-has-guests', names, {
+      what: `${names} would leave the cluster but still ${nodesWithGuests.length === 1 ? 'has' : 'have'} guests, which would end up outside the cluster`,
+      next: `migrate the guests to another node (qm migrate, pct migrate), remove any replication job to ${names} that is not the lab's (pvesr delete), and run quorate deploy again`,
+    })
   }
   return removed
 }
@@ -215,48 +209,40 @@ function refuseUninspectedNodes(
   const missing = nodes.filter(({ host }) => !known.includes(host))
   if (missing.length === 0) return
   const names = missing.map(({ host }) => host).join(', ')
-  throw createRunRefusedError(
-    'node-excluded',
-    `${names} should be in the cluster, but ${missing.length === 1 ? 'was' : 'were'} not contacted or ${missing.length === 1 ? 'does' : 'do'} not run Proxmox VE`,
-    names,
-    'include all nodes in this run, or remove the nodes that no longer exist from the lab',
-  )
+  throw refused('node-excluded', names, {
+    what: `${names} should be in the cluster, but ${missing.length === 1 ? 'was' : 'were'} not contacted or ${missing.length === 1 ? 'does' : 'do'} not run Proxmox VE`,
+    next: 'include all nodes in this run, or remove the nodes that no longer exist from the lab',
+  })
 }
 
 function refuseUnreadyNodes(nodeStates: readonly NodeState[], existingMembers: readonly NodeState[]): void {
   const down = nodeStates.filter(({ isMounted }) => !isMounted)
   if (down.length > 0) {
     const names = formatNodeNames(down)
-    throw createRunRefusedError(
-      'pmxcfs-unavailable',
-      `/etc/pve is not mounted on ${names}`,
-      names,
-      `on ${names}: systemctl start pve-cluster`,
-    )
+    throw refused('pmxcfs-unavailable', names, {
+      what: `/etc/pve is not mounted on ${names}`,
+      next: `on ${names}: systemctl start pve-cluster`,
+    })
   }
   const clusters = new Set(existingMembers.map(({ cluster }) => cluster))
   if (clusters.size > 1) {
     const descriptions = existingMembers
       .map(({ member, nodes }) => `${member.host} with ${nodes.join(', ')}`)
       .join('; ')
-    throw createRunRefusedError(
-      'cluster-mismatch',
-      `the nodes are in different clusters (${descriptions}), and a node cannot move to another cluster`,
-      formatNodeNames(existingMembers),
-      'keep one cluster and reinstall the nodes of the other',
-    )
+    throw refused('cluster-mismatch', formatNodeNames(existingMembers), {
+      what: `the nodes are in different clusters (${descriptions}), and a node cannot move to another cluster`,
+      next: 'keep one cluster and reinstall the nodes of the other',
+    })
   }
   // A corosync.conf was written by hand into the /etc/pve of a standalone node. After its next restart the node would
   // expect the listed members and lack quorum.
   const withStrayConf = nodeStates.filter(({ cluster, nodes }) => cluster === null && nodes.length > 0)
   if (withStrayConf.length > 0) {
     const names = formatNodeNames(withStrayConf)
-    throw createRunRefusedError(
-      'cluster-mismatch',
-      `${names} ${withStrayConf.length === 1 ? 'is not in a cluster but has' : 'are not in a cluster but have'} a corosync.conf in /etc/pve that lists ${withStrayConf[0]?.nodes.join(', ')}, so /etc/pve would be read-only after the next restart`,
-      names,
-      `on ${names}, before anything restarts there: rm /etc/pve/corosync.conf`,
-    )
+    throw refused('cluster-mismatch', names, {
+      what: `${names} ${withStrayConf.length === 1 ? 'is not in a cluster but has' : 'are not in a cluster but have'} a corosync.conf in /etc/pve that lists ${withStrayConf[0]?.nodes.join(', ')}, so /etc/pve would be read-only after the next restart`,
+      next: `on ${names}, before anything restarts there: rm /etc/pve/corosync.conf`,
+    })
   }
 }
 
@@ -271,12 +257,10 @@ function refuseFencingRisk(
   const ha = facts.get(member.host)?.ha
   if (existingMembers.length > 0 && nodes.length > 1) return
   if (ha === undefined || ha === 'none' || ha === 'idle' || ha === 'disarmed') return
-  throw createRunRefusedError(
-    'quorum-at-risk',
-    `HA is ${ha} on ${member.host}, which has no quorum while the second node joins, and the watchdog resets a node after a minute without quorum`,
-    member.host,
-    `disarm HA on ${member.host} until the nodes have joined: ${disarmAnyHaVersionAdvice}`,
-  )
+  throw refused('quorum-at-risk', member.host, {
+    what: `HA is ${ha} on ${member.host}, which has no quorum while the second node joins, and the watchdog resets a node after a minute without quorum`,
+    next: `disarm HA on ${member.host} until the nodes have joined: ${disarmAnyHaVersionAdvice}`,
+  })
 }
 
 /**
@@ -288,12 +272,10 @@ function refuseQuorumLoss(existingMembers: readonly NodeState[], joins: readonly
   if (listed < 2 || joins.length === 0) return
   const needed = Math.floor((listed + 1) / 2) + 1
   if (existingMembers.length >= needed) return
-  throw createRunRefusedError(
-    'quorum-at-risk',
-    `only ${existingMembers.length} of ${listed} nodes are online, but the cluster needs ${needed} to keep its quorum while ${joins[0]?.member.host} joins`,
-    formatNodeNames(existingMembers),
-    'bring the missing nodes back online first',
-  )
+  throw refused('quorum-at-risk', formatNodeNames(existingMembers), {
+    what: `only ${existingMembers.length} of ${listed} nodes are online, but the cluster needs ${needed} to keep its quorum while ${joins[0]?.member.host} joins`,
+    next: 'bring the missing nodes back online first',
+  })
 }
 
 /** Source: PVE/API2/ClusterConfig.pm, create. */
@@ -301,12 +283,10 @@ const maxClusterNameLength = 15
 
 function refuseLongClusterName({ name }: ProxmoxCluster): void {
   if (name.length <= maxClusterNameLength) return
-  throw createRunRefusedError(
-    'cluster-name-invalid',
-    `the cluster name "${name}" has ${name.length} characters, but Proxmox VE allows at most ${maxClusterNameLength}`,
-    'services/corosync.yaml',
-    'set "cluster" to a shorter name',
-  )
+  throw refused('cluster-name-invalid', 'services/corosync.yaml', {
+    what: `the cluster name "${name}" has ${name.length} characters, but Proxmox VE allows at most ${maxClusterNameLength}`,
+    next: 'set "cluster" to a shorter name',
+  })
 }
 
 function nodesHaveGuestsError(
@@ -320,12 +300,10 @@ function nodesHaveGuestsError(
   const restore = inLab.length === 0 ? '' : ` ("quorate restore ${inLab.map(({ name }) => name).join(' ')} --apply")`
   const names = formatNodeNames(nodesWithGuests)
   const counts = nodesWithGuests.map((node) => `${countGuests(node)} on ${node.member.host}`).join(', ')
-  return createRunRefusedError(
-    'node-has-guests',
-    `${names} cannot join the cluster of ${first.member.host}: Proxmox VE does not accept a node that has guests (${counts}), because joining replaces the node's /etc/pve`,
-    names,
-    `back up these guests with all their disks, remove them from the node, run "${deploy}", and restore them after the node has joined${restore}`,
-  )
+  return refused('node-has-guests', names, {
+    what: `${names} cannot join the cluster of ${first.member.host}: Proxmox VE does not accept a node that has guests (${counts}), because joining replaces the node's /etc/pve`,
+    next: `back up these guests with all their disks, remove them from the node, run "${deploy}", and restore them after the node has joined${restore}`,
+  })
 }
 
 /** Counts the guests in the node's entire /etc/pve, as pvecm does. */

@@ -1,5 +1,5 @@
 /** Completes or rolls back a "pvecm create" or "pvecm add" that a killed run left behind. */
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { DeployEventListener } from '../../hosts/event.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { inspectHost } from '../../hosts/state/inspect.ts'
@@ -64,14 +64,9 @@ async function recoverNode(
 }
 
 function jobStillRunningError(host: string): FailureError {
-  return new FailureError(
-    {
-      code: 'host-busy',
-      what: `${host} is still creating or joining a cluster for an earlier run`,
-      where: host,
-      now: 'the job continues in the background (quorate-cluster.service); nothing else was changed',
-      next: `check /var/lib/quorate/move.log on ${host}; if you stop the job with "systemctl stop quorate-cluster", the next run rolls it back`,
-    },
-    4,
-  )
+  return failed('host-busy', host, {
+    what: `${host} is still creating or joining a cluster for an earlier run`,
+    now: 'the job continues in the background (quorate-cluster.service); nothing else was changed',
+    next: `check /var/lib/quorate/move.log on ${host}; if you stop the job with "systemctl stop quorate-cluster", the next run rolls it back`,
+  })
 }

@@ -1,5 +1,5 @@
 /** Handles a new or reinstalled server that has the name of a node that the cluster still lists. */
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Renderer } from '../../../../renderers/renderer.ts'
@@ -26,12 +26,10 @@ export function refuseReinstalledClusterNode(
   )
   if (reinstalled === undefined) return
   const others = clustered.map(({ host }) => host)
-  throw createRunRefusedError(
-    'node-needs-replace',
-    `${others.join(', ')} ${others.length === 1 ? 'lists' : 'list'} ${reinstalled.host} as a member, but that server is not in a cluster, so it is new or was reinstalled`,
-    reinstalled.host,
-    `if the old server is permanently gone: quorate replace ${reinstalled.host}`,
-  )
+  throw refused('node-needs-replace', reinstalled.host, {
+    what: `${others.join(', ')} ${others.length === 1 ? 'lists' : 'list'} ${reinstalled.host} as a member, but that server is not in a cluster, so it is new or was reinstalled`,
+    next: `if the old server is permanently gone: quorate replace ${reinstalled.host}`,
+  })
 }
 
 /** Predicts what the other nodes will report once the node has been deleted from the cluster. */

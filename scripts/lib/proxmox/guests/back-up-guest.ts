@@ -1,5 +1,5 @@
 /** Backs up a guest immediately, before a change that cannot be rolled back. */
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
 import { backupJobStorage, coversGuest } from '../cluster/config/backup-coverage.ts'
 import { queryPveBwlimitArgs } from '../limits.ts'
@@ -33,7 +33,7 @@ export async function findBackupJob(commands: HostCommandRunner, node: string, v
   if (guest === undefined || job === undefined) {
     const what = `no backup job covers guest ${vmid}, so quorate does not know which storage to use`
     const next = "first deploy  backup: daily  in the guest's file, or omit --backup-first"
-    throw createRunRefusedError('backup-job-missing', what, node, next)
+    throw refused('backup-job-missing', node, { what, next })
   }
   return { guest, job: { id: job.id, storage: backupJobStorage(job) } }
 }

@@ -1,6 +1,6 @@
 /** Creates a guest on its node and starts it. For a managed guest, waits until it is reachable over SSH. */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Clock } from '../../clock.ts'
 import type { DeployEventListener } from '../../hosts/event.ts'
@@ -167,5 +167,5 @@ async function waitForSsh(tools: GuestCreationContext, host: string, guest: Gues
 }
 
 function guestError(code: FailureCode, host: string, what: string, now: string, next: string): FailureError {
-  return new FailureError({ code, what, where: host, now, next }, 4)
+  return failed(code, host, { what, now, next })
 }

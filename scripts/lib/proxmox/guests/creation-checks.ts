@@ -4,7 +4,7 @@ import { describeGuestKeyWithoutArticle, isDiskKey, parseGuestLines } from '../.
 import { normalizeGuestConfig } from '../../../../renderers/shared/guests/view.ts'
 import { findLargerDisks, parseMebibytes } from '../../bundle/guests/keep-guest-disks.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { isBackupVolume } from '../backups.ts'
 import { listClusterGuests } from '../guests.ts'
 import type { PveQueryRunner } from '../pvesh.ts'
@@ -83,12 +83,10 @@ async function refuseLeftoverVolumes(
   if (volumes.length === 0) return
   const volumeList =
     volumes.length > 3 ? `${volumes.slice(0, 3).join(', ')} and ${volumes.length - 3} more` : volumes.join(', ')
-  throw createRunRefusedError(
-    'guest-conflict',
-    `${host} would get VMID ${vmid}, but an earlier guest with that VMID left ${volumeList} behind`,
-    host,
-    `if ${host} is new, give it another VMID in guests/${host}.yaml (quorate next vmid); if it is lost, ${adviseOnLostGuests([host], { canCreate: volumes.every(isBackupVolume) })}`,
-  )
+  throw refused('guest-conflict', host, {
+    what: `${host} would get VMID ${vmid}, but an earlier guest with that VMID left ${volumeList} behind`,
+    next: `if ${host} is new, give it another VMID in guests/${host}.yaml (quorate next vmid); if it is lost, ${adviseOnLostGuests([host], { canCreate: volumes.every(isBackupVolume) })}`,
+  })
 }
 
 async function refuseUnreadableBackups(
@@ -98,12 +96,10 @@ async function refuseUnreadableBackups(
   storage: string,
 ): Promise<void> {
   if ((await listNodeStorages(commands, node)).some(({ id, isActive }) => id === storage && isActive)) return
-  throw createRunRefusedError(
-    'backup-storage-unreadable',
-    `${node} cannot read the backup storage "${storage}", so quorate cannot tell whether ${host} is new or lost`,
-    host,
-    `bring the storage online (pvesm status) and deploy again; if ${host} is lost, ${adviseOnLostGuests([host])}`,
-  )
+  throw refused('backup-storage-unreadable', host, {
+    what: `${node} cannot read the backup storage "${storage}", so quorate cannot tell whether ${host} is new or lost`,
+    next: `bring the storage online (pvesm status) and deploy again; if ${host} is lost, ${adviseOnLostGuests([host])}`,
+  })
 }
 
 /** Proxmox VE would create the VM, fail to shrink the disk, and exit with 0. */
@@ -115,12 +111,10 @@ async function refuseLargeImage(
   if (image === undefined) return
   const gibibytes = Math.ceil((await queryImageSizeBytes(commands, node, image.volume)) / 2 ** 30)
   if (gibibytes <= image.diskGiB) return
-  throw createRunRefusedError(
-    'guest-create-failed',
-    `the image ${image.volume} needs ${gibibytes} GiB, but the disk of ${host} has only ${image.diskGiB} GiB`,
-    host,
-    `write  disk: ${gibibytes}GiB  or more under "create" in guests/${host}.yaml`,
-  )
+  throw refused('guest-create-failed', host, {
+    what: `the image ${image.volume} needs ${gibibytes} GiB, but the disk of ${host} has only ${image.diskGiB} GiB`,
+    next: `write  disk: ${gibibytes}GiB  or more under "create" in guests/${host}.yaml`,
+  })
 }
 
 /** A clone gets the disks of its template, and they cannot shrink. The creation reports a template that is missing. */
@@ -136,23 +130,19 @@ async function refuseLargeTemplate(
   const [disk] = findLargerDisks(`${settings.join('\n')}\n`, normalizeGuestConfig(config))
   if (disk === undefined) return
   const label = describeGuestKeyWithoutArticle(disk.key)
-  throw createRunRefusedError(
-    'guest-create-failed',
-    `the ${label} of ${host} would have ${disk.wanted}iB, but that of template ${clone.source} has ${disk.size}iB, and a disk cannot shrink`,
-    host,
-    `write  disk: ${Math.ceil(parseMebibytes(disk.size) / 1024)}GiB  or more for that disk in guests/${host}.yaml`,
-  )
+  throw refused('guest-create-failed', host, {
+    what: `the ${label} of ${host} would have ${disk.wanted}iB, but that of template ${clone.source} has ${disk.size}iB, and a disk cannot shrink`,
+    next: `write  disk: ${Math.ceil(parseMebibytes(disk.size) / 1024)}GiB  or more for that disk in guests/${host}.yaml`,
+  })
 }
 
 function refuseExcludedVendorNodes(host: string, { vendorData }: GuestCreationPlan, hostsInRun: RunHosts): void {
   const excluded = (vendorData?.nodes ?? []).filter((node) => !hostsInRun.has(node)).join(', ')
   if (excluded === '') return
-  throw createRunRefusedError(
-    'node-excluded',
-    `${host} needs its cloud-init data on every node, but this run does not include ${excluded}`,
-    host,
-    `deploy again once ${excluded} can be included, or remove "cloudInit" from guests/${host}.yaml`,
-  )
+  throw refused('node-excluded', host, {
+    what: `${host} needs its cloud-init data on every node, but this run does not include ${excluded}`,
+    next: `deploy again once ${excluded} can be included, or remove "cloudInit" from guests/${host}.yaml`,
+  })
 }
 
 /** The query also mounts a network storage, so that no file is written below its empty mount point. */
@@ -172,5 +162,5 @@ async function refuseUnsuitableStorage(
           `run on ${node}, then deploy again: pvesm set ${storage} --content ${[...contents, content].join(',')}`,
         ]
   const what = `${host} needs the storage "${storage}" on ${node}, which ${problem}`
-  throw createRunRefusedError('guest-create-failed', what, host, next)
+  throw refused('guest-create-failed', host, { what, next })
 }

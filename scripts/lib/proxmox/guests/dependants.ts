@@ -4,7 +4,7 @@
  */
 import { findStorageDependants, listStorageUsers, type StorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { FailureError } from '../../failure.ts'
+import { failed, FailureError } from '../../failure.ts'
 import type { Clock } from '../../clock.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
@@ -83,7 +83,7 @@ export async function listRunningDependants(
   if (blocker === null) return running
   const what = `${subject} cannot be shut down: ${blocker}`
   const next = 'wait until that has ended, or fix it, and run again'
-  throw new FailureError({ code: 'dependant-not-stopped', what, where: node, now: 'no guest was shut down', next }, 3)
+  throw failed('dependant-not-stopped', node, { what, now: 'no guest was shut down', next, exit: 3 })
 }
 
 /** Returns both lists as one, in the order in which the guests start. Only a record knows that HA managed a guest. */
@@ -110,16 +110,12 @@ export async function stopDependants(
     const problem = await stopDependant(tools, dependant.node ?? node, dependant)
     if (problem === null) continue
     const { name } = dependant
-    throw new FailureError(
-      {
-        code: 'dependant-not-stopped',
-        what: `${name} did not shut down: ${problem}`,
-        where: name,
-        now: `${name} was not stopped by force, and the server of its storage was not restarted`,
-        next: `shut down ${name} yourself, run again, and start it afterwards`,
-      },
-      3,
-    )
+    throw failed('dependant-not-stopped', name, {
+      what: `${name} did not shut down: ${problem}`,
+      now: `${name} was not stopped by force, and the server of its storage was not restarted`,
+      next: `shut down ${name} yourself, run again, and start it afterwards`,
+      exit: 3,
+    })
   }
 }
 
@@ -143,16 +139,11 @@ export async function startDependants(
   if (problems.size === 0) return
   const names = [...problems.keys()].join(', ')
   const ignored = dependants.filter(({ name, isHa }) => isHa && problems.has(name)).map(({ name }) => name)
-  throw new FailureError(
-    {
-      code: 'dependant-not-started',
-      what: [...problems].map(([name, problem]) => `${name} was not started again: ${problem}`).join('; '),
-      where: names,
-      now: `still shut down: ${names}${ignored.length === 0 ? '' : `; HA ignores ${ignored.join(', ')}`}`,
-      next: `fix that and run again, which starts ${names}; ${ifOnlyTooSlow}`,
-    },
-    4,
-  )
+  throw failed('dependant-not-started', names, {
+    what: [...problems].map(([name, problem]) => `${name} was not started again: ${problem}`).join('; '),
+    now: `still shut down: ${names}${ignored.length === 0 ? '' : `; HA ignores ${ignored.join(', ')}`}`,
+    next: `fix that and run again, which starts ${names}; ${ifOnlyTooSlow}`,
+  })
 }
 
 async function stopDependant(tools: DependantTools, node: string, dependant: Dependant): Promise<string | null> {

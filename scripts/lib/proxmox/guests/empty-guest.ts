@@ -1,6 +1,6 @@
 /** Prepares the creation of an empty guest in place of one that may be lost. */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import { createRunRefusedError } from '../../failure.ts'
+import { refused } from '../../failure.ts'
 import { writeRecoveryRecords, type RecoveryRecord } from '../../hosts/client/recovery.ts'
 import type { Session } from '../../hosts/session.ts'
 import { isLabBackupJob, listJobsCoveringGuest } from '../cluster/config/backup-coverage.ts'
@@ -16,12 +16,10 @@ export async function prepareEmptyGuest(
 ): Promise<readonly string[]> {
   const jobs = listJobsCoveringGuest(await readPveConfigFiles(session, node), String(vmid), node)
   if (isHeld && jobs.some((job) => isLabBackupJob(target, job)))
-    throw createRunRefusedError(
-      'cluster-config-unsafe',
-      `the lab's backup job still covers VMID ${vmid}, so an empty ${host} could prune the earlier backups`,
-      host,
-      `deploy without --only; if you added ${vmid} to that job by hand, remove it first`,
-    )
+    throw refused('cluster-config-unsafe', host, {
+      what: `the lab's backup job still covers VMID ${vmid}, so an empty ${host} could prune the earlier backups`,
+      next: `deploy without --only; if you added ${vmid} to that job by hand, remove it first`,
+    })
   await writeRecoveryRecords(session, node, [[vmid, { state: isHeld ? 'empty' : 'done', isRebuild }]])
   return jobs
     .filter((job) => !isLabBackupJob(target, job))

@@ -2,7 +2,7 @@
 import type { GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
 import { formatIncompleteGuestRemoval } from '../../../../renderers/shared/formats/guest-commands.ts'
 import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
-import { createRunRefusedError, FailureError } from '../../failure.ts'
+import { refused, type FailureError } from '../../failure.ts'
 import type { GuestCreationStatus } from '../../hosts/state/guest-facts.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
@@ -144,12 +144,10 @@ function identityChangedError(changed: readonly DeclaredGuest[], previousRoutes:
     return `${host} is ${formatGuestLabel(previous)} and cannot be changed to ${formatGuestLabel(guest)}`
   })
   const names = changed.map(({ host }) => host).join(', ')
-  return createRunRefusedError(
-    'guest-conflict',
-    messages.join('; '),
-    names,
-    'restore the previous VMID and type, or use a different name to create a new guest alongside the old one',
-  )
+  return refused('guest-conflict', names, {
+    what: messages.join('; '),
+    next: 'restore the previous VMID and type, or use a different name to create a new guest alongside the old one',
+  })
 }
 
 /**
@@ -171,12 +169,10 @@ export function isNamedAs(name: string | null | undefined, vmid: number, labName
 function existenceUnknownError(undetermined: readonly DeclaredGuest[]): FailureError {
   const nodes = [...new Set(undetermined.map(({ guest }) => guest.node))].join(', ')
   const names = undetermined.map(({ host }) => host).join(', ')
-  return createRunRefusedError(
-    'pmxcfs-unavailable',
-    `${names} cannot be reached and may not exist; quorate cannot check, because /etc/pve is not mounted on ${nodes}`,
-    nodes,
-    `on ${nodes}: systemctl status pve-cluster; once the service is running, deploy again`,
-  )
+  return refused('pmxcfs-unavailable', nodes, {
+    what: `${names} cannot be reached and may not exist; quorate cannot check, because /etc/pve is not mounted on ${nodes}`,
+    next: `on ${nodes}: systemctl status pve-cluster; once the service is running, deploy again`,
+  })
 }
 
 function missingExistingGuestsError(missing: readonly DeclaredGuest[]): FailureError {
@@ -187,22 +183,18 @@ function missingExistingGuestsError(missing: readonly DeclaredGuest[]): FailureE
     missing.map(({ host }) => host),
     { canCreate: false },
   )
-  return createRunRefusedError(
-    'guest-missing',
-    `${messages.join('; ')}, and quorate never creates such a guest`,
-    missing.map(({ host }) => host).join(', '),
-    `check "vmid" and "type", or replace "existing" with a source to create it from; if it was lost, ${restore}`,
-  )
+  return refused('guest-missing', missing.map(({ host }) => host).join(', '), {
+    what: `${messages.join('; ')}, and quorate never creates such a guest`,
+    next: `check "vmid" and "type", or replace "existing" with a source to create it from; if it was lost, ${restore}`,
+  })
 }
 
 function lostGuestsError(lost: readonly DeclaredGuest[]): FailureError {
   const names = lost.map(({ host }) => host).join(', ')
-  return createRunRefusedError(
-    'guest-missing',
-    `${lost.map(({ host, guest }) => `${host} (${formatGuestLabel(guest)})`).join(', ')} no longer ${lost.length === 1 ? 'exists' : 'exist'} on any node, and quorate does not replace a lost guest with an empty one`,
-    names,
-    adviseOnLostGuests(lost.map(({ host }) => host)),
-  )
+  return refused('guest-missing', names, {
+    what: `${lost.map(({ host, guest }) => `${host} (${formatGuestLabel(guest)})`).join(', ')} no longer ${lost.length === 1 ? 'exists' : 'exist'} on any node, and quorate does not replace a lost guest with an empty one`,
+    next: adviseOnLostGuests(lost.map(({ host }) => host)),
+  })
 }
 
 /**
@@ -224,12 +216,10 @@ function vmidTakenError(conflicting: readonly DeclaredGuest[]): FailureError {
     ({ host, guest, fact }) =>
       `${host} should be ${formatGuestLabel(guest)}, but that VMID belongs to ${fact?.name === undefined || fact.name === null ? 'an unnamed guest' : `"${fact.name}"`} on ${fact?.node}`,
   )
-  return createRunRefusedError(
-    'guest-conflict',
-    messages.join('; '),
-    names,
-    `give ${names} another VMID in guests/${conflicting[0]?.host}.yaml (quorate next vmid), or, if it is the same guest, rename it on its node to match the lab`,
-  )
+  return refused('guest-conflict', names, {
+    what: messages.join('; '),
+    next: `give ${names} another VMID in guests/${conflicting[0]?.host}.yaml (quorate next vmid), or, if it is the same guest, rename it on its node to match the lab`,
+  })
 }
 
 function halfCreatedError(halfCreated: readonly DeclaredGuest[]): FailureError {
@@ -237,12 +227,10 @@ function halfCreatedError(halfCreated: readonly DeclaredGuest[]): FailureError {
   const commands = halfCreated.map(
     ({ guest, fact }) => `on ${fact?.node}: ${formatIncompleteGuestRemoval(guest, guest.clone !== undefined)}`,
   )
-  return createRunRefusedError(
-    'guest-half-created',
-    `the creation of ${names} is incomplete, because the node went down in the middle of it`,
-    names,
-    `remove the incomplete guest, which has never been used, and all disks with its VMID, ${commands.join('; ')}; then deploy again`,
-  )
+  return refused('guest-half-created', names, {
+    what: `the creation of ${names} is incomplete, because the node went down in the middle of it`,
+    next: `remove the incomplete guest, which has never been used, and all disks with its VMID, ${commands.join('; ')}; then deploy again`,
+  })
 }
 
 export function formatGuestLabel({ tool, vmid }: Pick<GuestCreationPlan, 'tool' | 'vmid'>): string {
@@ -260,12 +248,10 @@ function refuseManualPackages(uncreated: readonly DeclaredGuest[], { hosts, pack
     return names.length === 0 ? [] : [{ host, names: [...new Set(names)].toSorted() }]
   })
   if (needingPackages.length === 0) return
-  throw createRunRefusedError(
-    'prerequisite-missing',
-    needingPackages.map(({ host, names }) => `${host} would be created and needs ${names.join(', ')}`).join('; '),
-    needingPackages.map(({ host }) => host).join(', '),
-    'write  packages: install  in lab.yaml and deploy again',
-  )
+  throw refused('prerequisite-missing', needingPackages.map(({ host }) => host).join(', '), {
+    what: needingPackages.map(({ host, names }) => `${host} would be created and needs ${names.join(', ')}`).join('; '),
+    next: 'write  packages: install  in lab.yaml and deploy again',
+  })
 }
 
 /** Returns the facts to assume for a guest that does not exist yet. */

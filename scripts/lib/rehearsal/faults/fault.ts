@@ -1,6 +1,6 @@
 /** Defines the faults that a rehearsal can inject, and when they occur. */
 import type { RolloutStepPhase } from '../../hosts/event.ts'
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { SystemdUnitFaultName } from './unit-fault.ts'
 
 /**
@@ -102,10 +102,7 @@ export function describeFaultInjectionTiming({ step, phase }: Pick<RehearsalFaul
 }
 
 function invalidFaultFailure(text: string, reason: string, next: string): FailureError {
-  return new FailureError(
-    { code: 'usage', what: `${reason} (${text})`, where: '--fault', now: 'nothing was built', next },
-    2,
-  )
+  return failed('usage', '--fault', { what: `${reason} (${text})`, now: 'nothing was built', next, exit: 2 })
 }
 
 /**

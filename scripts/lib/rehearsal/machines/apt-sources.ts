@@ -6,7 +6,7 @@ import { access, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defaultDebianRelease, type DebianRelease } from '../../../../renderers/shared/model/lab.ts'
 import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import { debianCodenames } from '../debian-codenames.ts'
 
 export interface RehearsalImageAptSources {
@@ -135,14 +135,9 @@ async function readSourceFiles(root: string): Promise<readonly { readonly path: 
 }
 
 function missingKeyringFailure(suite: string, key: string): FailureError {
-  return new FailureError(
-    {
-      code: 'sandbox-unavailable',
-      what: `the lab's hosts run Debian (${suite}), but this machine lacks ${key}, which is needed to verify Debian packages`,
-      where: 'rehearse',
-      now: 'nothing was built',
-      next: 'apt-get install debian-archive-keyring',
-    },
-    4,
-  )
+  return failed('sandbox-unavailable', 'rehearse', {
+    what: `the lab's hosts run Debian (${suite}), but this machine lacks ${key}, which is needed to verify Debian packages`,
+    now: 'nothing was built',
+    next: 'apt-get install debian-archive-keyring',
+  })
 }

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, rmdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import type { RehearsalMachineFile } from './initial-files.ts'
 import { runProcessOrThrow, runProcess, type ProcessResult } from '../run-process.ts'
 import { nestedGuestNspawnArgs, prepareCgroupV2ForNspawn, type NestedGuestNspawnSettings } from './nested-guests.ts'
@@ -147,16 +147,11 @@ export async function createRehearsalMachine(options: RehearsalMachineOptions): 
       if (init !== null && (await isSystemd(init))) return
       await sleep(50)
     }
-    throw new FailureError(
-      {
-        code: 'rehearsal-setup-failed',
-        what: `the rehearsal host ${name} failed to boot: ${consoleOutput.trim().split('\n').slice(-5).join(' | ') || 'no console output'}`,
-        where: `rehearsal host ${name}`,
-        now: 'no real host was touched',
-        next: 'check that systemd-nspawn works on this machine (root, cgroups, overlayfs)',
-      },
-      4,
-    )
+    throw failed('rehearsal-setup-failed', `rehearsal host ${name}`, {
+      what: `the rehearsal host ${name} failed to boot: ${consoleOutput.trim().split('\n').slice(-5).join(' | ') || 'no console output'}`,
+      now: 'no real host was touched',
+      next: 'check that systemd-nspawn works on this machine (root, cgroups, overlayfs)',
+    })
   }
 
   const nsenterPrefix = () => {

@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import { removeCgroupInAllHierarchies } from './machine.ts'
 
 /** Stored on disk while a rehearsal runs, so that the next rehearsal can clean up if this one is killed. */
@@ -172,17 +172,12 @@ async function recordInnerPid(sandbox: RehearsalSandbox, outer: number): Promise
 }
 
 function isolationFailure(error: Error): FailureError {
-  return new FailureError(
-    {
-      code: 'sandbox-unavailable',
-      what: `the rehearsal hosts cannot be isolated from this machine: ${error.message}`,
-      where: 'setpriv',
-      now: 'nothing was built',
-      next: 'apt-get install util-linux',
-    },
-    4,
-    { cause: error },
-  )
+  return failed('sandbox-unavailable', 'setpriv', {
+    what: `the rehearsal hosts cannot be isolated from this machine: ${error.message}`,
+    now: 'nothing was built',
+    next: 'apt-get install util-linux',
+    cause: error,
+  })
 }
 
 async function writeRecord({ folder, ...rest }: RehearsalSandbox, inside: number): Promise<void> {

@@ -14,7 +14,7 @@ import {
   subnetOfInterfaceAddress,
 } from '../../definition/ip-address.ts'
 import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import { listInheritedGateways, nodeBridgeName } from '../../../../renderers/shared/network/guest-networks.ts'
 import { buildSshRoute, isPlaceholderAddress } from '../../bundle/ssh-route.ts'
 
@@ -228,16 +228,11 @@ function externalAddresses(
 ): Pick<RehearsalNetworkTopology, 'deployerUplink' | 'internetAddress'> {
   const conflict = inUse.find((subnet) => reservedSubnets.some((reserved) => doSubnetsOverlap(subnet, reserved)))
   if (conflict !== undefined)
-    throw new FailureError(
-      {
-        code: 'rehearsal-unsupported',
-        what: `the lab uses ${conflict}, but rehearsals reserve ${reservedSubnets.join(' and ')}`,
-        where: 'rehearse',
-        now: 'no real host was touched, and nothing was built',
-        next: 'this lab cannot be rehearsed while it uses these addresses, which are reserved for benchmarking network devices (RFC 2544, RFC 5180) and are not routed on the internet',
-      },
-      4,
-    )
+    throw failed('rehearsal-unsupported', 'rehearse', {
+      what: `the lab uses ${conflict}, but rehearsals reserve ${reservedSubnets.join(' and ')}`,
+      now: 'no real host was touched, and nothing was built',
+      next: 'this lab cannot be rehearsed while it uses these addresses, which are reserved for benchmarking network devices (RFC 2544, RFC 5180) and are not routed on the internet',
+    })
   return {
     deployerUplink: { addresses: ['198.18.0.2/30', '2001:2::2/64'], gateways: ['198.18.0.1/30', '2001:2::1/64'] },
     internetAddress: '198.18.255.1',

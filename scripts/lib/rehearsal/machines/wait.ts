@@ -1,7 +1,7 @@
 /** Waits for machines to boot. Each function throws a FailureError (exit 4) after `ms` milliseconds. */
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import type { RehearsalMachine } from './machine.ts'
 
 /** Waits for systemd to finish booting, because sshd starts long before the Proxmox VE daemons. */
@@ -42,16 +42,11 @@ export async function pollRehearsalConditionOrThrow(
   const deadline = performance.now() + ms
   while (!(await check())) {
     if (performance.now() > deadline) {
-      throw new FailureError(
-        {
-          code: 'rehearsal-setup-failed',
-          what: `timed out after ${ms / 1000} s waiting for ${what}`,
-          where: 'rehearse',
-          now: 'no real host was touched',
-          next: 'run again with --keep to inspect the rehearsal hosts',
-        },
-        4,
-      )
+      throw failed('rehearsal-setup-failed', 'rehearse', {
+        what: `timed out after ${ms / 1000} s waiting for ${what}`,
+        now: 'no real host was touched',
+        next: 'run again with --keep to inspect the rehearsal hosts',
+      })
     }
     await sleep(100)
   }

@@ -4,7 +4,7 @@
  */
 import { chmod, mkdir, readdir, realpath, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { RehearsalMachineFile } from './initial-files.ts'
 
 /**
@@ -50,5 +50,5 @@ async function ensureDirectoryInside(root: string, path: string): Promise<string
 function escapingLinkFailure(path: string): FailureError {
   const what = `${path} passes through a symbolic link that points outside the image`
   const next = 'replace the link in the image with a directory or a relative link'
-  return new FailureError({ code: 'unsafe-path', what, where: 'rehearse', now: 'no real host was touched', next }, 4)
+  return failed('unsafe-path', 'rehearse', { what, now: 'no real host was touched', next })
 }

@@ -1,6 +1,6 @@
 /** Adapts a rehearsal so that its Proxmox VE nodes boot from a node image instead of using test doubles. */
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import {
   ensureRootfsImageForEachHost,
   rehearsalImageAptPackages,
@@ -75,8 +75,5 @@ function isProxmoxNode({ kind, platform }: HostConfigBundle): boolean {
 
 function noProxmoxNodeFailure(): FailureError {
   const what = 'a node image cannot be used, because the lab has no Proxmox VE node'
-  return new FailureError(
-    { code: 'usage', what, where: '--node-image', now: 'nothing was built', next: 'omit --node-image' },
-    2,
-  )
+  return failed('usage', '--node-image', { what, now: 'nothing was built', next: 'omit --node-image', exit: 2 })
 }

@@ -22,7 +22,7 @@ import {
   createSshConnectorFromCliOptions,
   parseKnownHostsFile,
 } from '../../ssh/trust/access.ts'
-import { createCliUsageError } from '../../failure.ts'
+import { usageError } from '../../failure.ts'
 import type { ServerFacts } from './facts.ts'
 import { parseServerReport } from './parse-report.ts'
 import script from './report-facts.sh'
@@ -100,7 +100,11 @@ async function readUserKnownHosts(given: string | undefined): Promise<Omit<HostK
   const text = await readFile(file, 'latin1').catch((error: NodeJS.ErrnoException) => {
     if (given === undefined && error.code === 'ENOENT') return ''
     const next = 'specify a readable file with --known-hosts'
-    throw createCliUsageError('known-hosts-unreadable', `the file cannot be read: ${error.message}`, file, next, error)
+    throw usageError('known-hosts-unreadable', file, {
+      what: `the file cannot be read: ${error.message}`,
+      next,
+      cause: error,
+    })
   })
   return { knownHosts: parseKnownHostsFile(text, file), file }
 }

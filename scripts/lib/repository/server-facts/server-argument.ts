@@ -6,7 +6,7 @@ import { formatUntrustedValueForMessage } from '../../definition/display-value.t
 import { parseIpAddress } from '../../definition/ip-address.ts'
 import { parseSshKeyFingerprint } from '../../ssh/trust/fingerprints.ts'
 import type { UserSshConfig } from '../../ssh/user-config.ts'
-import { createCliUsageError } from '../../failure.ts'
+import { usageError } from '../../failure.ts'
 
 export interface ServerArgument {
   /** The argument without the fingerprint, for messages. */
@@ -24,12 +24,10 @@ export function parseServerArgument(text: string): ServerArgument {
   const ip = parseIpAddress(host)
   const isAddress = ip?.prefix === null || /^(?![\d.]*$)[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?$/.test(host)
   if (!isAddress || !/^[a-z_][a-z0-9._-]{0,31}$/.test(user) || port < 1 || port > 65_535)
-    throw createCliUsageError(
-      'usage',
-      `${formatUntrustedValueForMessage(label)} is not a valid server`,
-      '--server',
-      'write [USER@]ADDRESS[:PORT], for example 198.51.100.11 or admin@[2001:db8::11]:2222',
-    )
+    throw usageError('usage', '--server', {
+      what: `${formatUntrustedValueForMessage(label)} is not a valid server`,
+      next: 'write [USER@]ADDRESS[:PORT], for example 198.51.100.11 or admin@[2001:db8::11]:2222',
+    })
   return {
     label,
     host: ip?.ip ?? host,

@@ -2,11 +2,11 @@
 import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 
 export function serverError(code: FailureCode, { address }: SshEndpoint, what: string, next: string): FailureError {
   const now = 'nothing was changed on any server, and nothing was written'
-  return new FailureError({ code, what: sanitizeForDisplay(what), where: address, now, next }, 4)
+  return failed(code, address, { what: sanitizeForDisplay(what), now, next })
 }
 
 /** `reason` is a clause such as "its address is on the bond bond0". */

@@ -1,5 +1,5 @@
 /** Reports the result of a deployment to GitHub. */
-import { FailureError } from '../../failure.ts'
+import { failed, FailureError } from '../../failure.ts'
 import { findCommentIndexByMarker } from './comment-marker.ts'
 import {
   deploymentIssueClosingComment,
@@ -187,16 +187,11 @@ async function recordDeployment(
   const id = getNestedProperty(await github.create(listing, request, findCreated), 'id')
   if (!Number.isSafeInteger(id)) {
     const what = 'GitHub did not return the ID of the deployment that it created'
-    throw new FailureError(
-      {
-        code: 'github-malformed-reply',
-        what,
-        where: repository,
-        now: 'the deployment has no status on GitHub',
-        next: 'run the command again',
-      },
-      4,
-    )
+    throw failed('github-malformed-reply', repository, {
+      what,
+      now: 'the deployment has no status on GitHub',
+      next: 'run the command again',
+    })
   }
   const state = isDeploymentSuccessful(status) ? 'success' : status.kind === 'unknown' ? 'error' : 'failure'
   const link = run === null ? {} : { log_url: run }

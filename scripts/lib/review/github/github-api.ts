@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { truncateTextWithOmittedCount } from '../markdown/markdown.ts'
 
@@ -238,21 +238,13 @@ function requireSecureOrigin(url: string): string {
 }
 
 function environmentError(what: string, next: string): FailureError {
-  return new FailureError(
-    { code: 'github-misconfigured', what, where: 'environment', now: 'nothing was sent', next },
-    2,
-  )
+  return failed('github-misconfigured', 'environment', { what, now: 'nothing was sent', next, exit: 2 })
 }
 
 function apiError(code: FailureCode, what: string, where: string, next: string): FailureError {
-  return new FailureError(
-    {
-      code,
-      what,
-      where,
-      now: 'if this request was a write, it may have taken effect; otherwise it changed nothing',
-      next,
-    },
-    4,
-  )
+  return failed(code, where, {
+    what,
+    now: 'if this request was a write, it may have taken effect; otherwise it changed nothing',
+    next,
+  })
 }

@@ -2,7 +2,7 @@
  * Determines the pull request that a workflow run belongs to. After a fork's run, GitHub is queried by commit, because
  * the fork's output is untrusted.
  */
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import type { GitHubClient } from './github-api.ts'
 import { manualRunInputNames, type ManualRunInputs } from './manual-run.ts'
 
@@ -126,10 +126,7 @@ export async function findPullRequestForWorkflowRun(
   if (numbers.length > 1) {
     const what = `${numbers.length} open pull requests have ${run.head} as their latest commit: ${numbers.join(', ')}`
     const next = 'close all but one, or choose one with --pull-request NUMBER'
-    throw new FailureError(
-      { code: 'pull-request-ambiguous', what, where: repository, now: 'nothing was sent', next },
-      4,
-    )
+    throw failed('pull-request-ambiguous', repository, { what, now: 'nothing was sent', next })
   }
   return numbers[0] === undefined ? null : { number: numbers[0], head: run.head }
 }
@@ -139,10 +136,7 @@ export async function fetchPullRequest(number: number, repository: string, githu
   const head = asCommitHash(getNestedProperty(await github.get(`/repos/${repository}/pulls/${number}`), 'head', 'sha'))
   if (head !== null) return { number, head }
   const what = `GitHub did not return the latest commit of pull request ${number}`
-  throw new FailureError(
-    { code: 'github-malformed-reply', what, where: repository, now: 'nothing was sent', next: 'run the command again' },
-    4,
-  )
+  throw failed('github-malformed-reply', repository, { what, now: 'nothing was sent', next: 'run the command again' })
 }
 
 /**

@@ -2,7 +2,7 @@
  * Finds the review and the rehearsal of a pull request's latest push. They are separate workflow runs, which end in
  * either order, so the comment is built from what GitHub says now and not from the run that has just ended.
  */
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import { rehearsalJobStates, type RehearsalJob } from '../review-data.ts'
 import type { GitHubClient } from './github-api.ts'
 import {
@@ -82,7 +82,7 @@ export function parseReviewRuns(text: string): ReviewRuns {
     return { head, url, rehearsalJob: { state, url: asLinkUrl(getNestedProperty(json, 'rehearsalJob', 'url')) } }
   const what = '--runs does not name a commit, the https URL of its review and the state of its rehearsal'
   const next = 'pass the step output "runs" of "quorate comment --find-runs", or omit --runs'
-  throw new FailureError({ code: 'usage', what, where: 'comment', now: 'nothing was sent', next }, 2)
+  throw failed('usage', 'comment', { what, now: 'nothing was sent', next, exit: 2 })
 }
 
 function asLinkUrl(value: unknown): string | null {

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { SshRoute } from '../../bundle/rendering.ts'
-import { createCliUsageError } from '../../failure.ts'
+import { usageError } from '../../failure.ts'
 import { parseKnownHosts, type KnownHosts } from '../known-hosts.ts'
 import type { SshHostConnector, SshConnectOptions } from '../remote.ts'
 import { findUnsupportedKeyKind, privateKeyHasPassphrase } from '../private-key.ts'
@@ -59,15 +59,13 @@ async function readKnownHosts(options: SshAccessOptions): Promise<KnownHosts> {
   const file = knownHostsPath(options)
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'
-    throw createCliUsageError(
-      isMissing ? 'known-hosts-missing' : 'known-hosts-unreadable',
-      isMissing
+    throw usageError(isMissing ? 'known-hosts-missing' : 'known-hosts-unreadable', file, {
+      what: isMissing
         ? `no SSH host keys are pinned yet, because ${file} does not exist`
         : `the pinned host keys cannot be read: ${errorMessage(error)}`,
-      file,
-      'run "quorate trust" to see the keys of all hosts and pin those that you have verified',
-      error,
-    )
+      next: 'run "quorate trust" to see the keys of all hosts and pin those that you have verified',
+      cause: error,
+    })
   })
   return parseKnownHostsFile(text, file)
 }
@@ -77,7 +75,11 @@ export function parseKnownHostsFile(text: string, file: string): KnownHosts {
   try {
     return parseKnownHosts(text)
   } catch (error) {
-    throw createCliUsageError('known-hosts-malformed', errorMessage(error), file, 'fix or remove that line', error)
+    throw usageError('known-hosts-malformed', file, {
+      what: errorMessage(error),
+      next: 'fix or remove that line',
+      cause: error,
+    })
   }
 }
 
@@ -87,38 +89,30 @@ async function loadIdentity(
 ): Promise<SshConnectOptions['identity']> {
   if (identity === undefined) return { agent: agent ?? '' }
   const privateKey = await readFile(identity, 'utf8').catch((error: unknown) => {
-    throw createCliUsageError(
-      'ssh-key-unreadable',
-      `the key cannot be read: ${errorMessage(error)}`,
-      identity,
-      'specify a readable file',
-      error,
-    )
+    throw usageError('ssh-key-unreadable', identity, {
+      what: `the key cannot be read: ${errorMessage(error)}`,
+      next: 'specify a readable file',
+      cause: error,
+    })
   })
   const kind = findUnsupportedKeyKind(privateKey)
   if (kind !== null)
-    throw createCliUsageError(
-      'ssh-key-unsupported',
-      describeUnsupportedKey('this file', kind),
-      identity,
-      supportedKeyAdvice,
-    )
+    throw usageError('ssh-key-unsupported', identity, {
+      what: describeUnsupportedKey('this file', kind),
+      next: supportedKeyAdvice,
+    })
   if (!/^-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(privateKey)) {
-    throw createCliUsageError(
-      'ssh-key-invalid',
-      'this file is not a private key',
-      identity,
-      'specify the private key, not the file that ends in .pub',
-    )
+    throw usageError('ssh-key-invalid', identity, {
+      what: 'this file is not a private key',
+      next: 'specify the private key, not the file that ends in .pub',
+    })
   }
   if (privateKeyHasPassphrase(privateKey)) {
     const next = `add the key to an ssh-agent (ssh-add ${identity}) and omit --identity, or specify a key without a passphrase`
-    throw createCliUsageError(
-      'ssh-key-encrypted',
-      'the key has a passphrase, and quorate does not prompt for passphrases',
-      identity,
+    throw usageError('ssh-key-encrypted', identity, {
+      what: 'the key has a passphrase, and quorate does not prompt for passphrases',
       next,
-    )
+    })
   }
   return { privateKey, file: identity }
 }

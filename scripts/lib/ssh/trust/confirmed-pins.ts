@@ -1,5 +1,5 @@
 /** Determines which keys to pin for a host after the user has checked a fingerprint on the host's console. */
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import {
   includesSshPublicKey,
@@ -98,5 +98,5 @@ function formatKeys(keys: readonly Buffer[]): string {
 }
 
 function trustError(code: FailureCode, host: string, what: string, next: string): FailureError {
-  return new FailureError({ code, what, where: host, now: nothingPinned, next }, 4)
+  return failed(code, host, { what, now: nothingPinned, next })
 }

@@ -1,5 +1,5 @@
 /** Parses the fingerprints that the user confirmed, given as HOST=FINGERPRINT arguments or in a file. */
-import { FailureError } from '../../failure.ts'
+import { usageError } from '../../failure.ts'
 
 /** The fingerprints of each host, in the order given. */
 export type ConfirmedFingerprints = ReadonlyMap<string, readonly string[]>
@@ -16,7 +16,7 @@ export function parseSshKeyFingerprint(text: string, where: string): string {
   const what = isMd5 ? 'this is an MD5 fingerprint, which can be forged' : 'this is not a fingerprint'
   const keygen = `ssh-keygen ${isMd5 ? '-E sha256 ' : ''}-lf /etc/ssh/ssh_host_ed25519_key.pub`
   const next = `run "${keygen}" on the host's console and copy the fingerprint ("SHA256:" followed by 43 characters)`
-  throw new FailureError({ code: 'usage', what, where, now: 'no host was contacted', next }, 2)
+  throw usageError('usage', where, { what, next })
 }
 
 /** Each argument is HOST or HOST=FINGERPRINT. Returns all named hosts and their fingerprints. */

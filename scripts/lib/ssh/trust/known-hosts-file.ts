@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { open, readFile, realpath, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { FailureError, type Failure } from '../../failure.ts'
+import { failed, usageError, FailureError, type Failure } from '../../failure.ts'
 
 export interface KnownHostsFile {
   /** One character per byte, which preserves comments in any encoding. Empty if the file does not exist yet. */
@@ -50,10 +50,7 @@ async function replaceFile(file: string, before: string, text: string): Promise<
     await handle.close()
     if ((await readLatin1(file)) !== before) {
       const what = 'another process wrote the file at the same time'
-      throw new FailureError(
-        { code: 'concurrent-change', what, where: file, now: 'quorate did not change the file', next: 'run again' },
-        4,
-      )
+      throw failed('concurrent-change', file, { what, now: 'quorate did not change the file', next: 'run again' })
     }
     await rename(temporary, file)
   } finally {
@@ -67,11 +64,7 @@ async function readLatin1(file: string): Promise<string> {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return ''
     const what = `the pinned host keys cannot be read: ${errorMessage(error)}`
     const next = 'specify a readable file'
-    throw new FailureError(
-      { code: 'known-hosts-unreadable', what, where: file, now: 'no host was contacted', next },
-      2,
-      { cause: error },
-    )
+    throw usageError('known-hosts-unreadable', file, { what, next, cause: error })
   })
 }
 

@@ -1,5 +1,5 @@
 /** Computes the new known_hosts from the fingerprints that the user confirmed. */
-import { FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import { planHostKeyPinChanges, type HostKeyPinChange } from './confirmed-pins.ts'
 import { compareScannedWithPinnedKeys } from './host-keys.ts'
 import { findKeysInUserKnownHosts } from './user-known-hosts.ts'
@@ -36,12 +36,11 @@ export function pinHostKeys(
   } catch (error) {
     const what = error instanceof Error ? error.message : String(error)
     const next = 'remove that line manually, or list the other hosts in it individually, and run again'
-    throw new FailureError(
-      { code: 'known-hosts-malformed', what, where: 'known_hosts', now: 'nothing was pinned for any host', next },
-      4,
-      {
-        cause: error,
-      },
-    )
+    throw failed('known-hosts-malformed', 'known_hosts', {
+      what,
+      now: 'nothing was pinned for any host',
+      next,
+      cause: error,
+    })
   }
 }

@@ -1,7 +1,7 @@
 /** Determines from the command line which hosts' keys to show or pin. */
 import { readFile } from 'node:fs/promises'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { createCliUsageError } from '../../failure.ts'
+import { usageError } from '../../failure.ts'
 import { parseKnownHostsFile } from './access.ts'
 import {
   parseFingerprintArgs,
@@ -54,12 +54,10 @@ export async function parseHostKeyTrustRequest(
   const from = file === undefined ? null : { known: parseKnownHostsFile(await readTextFile(file), file), file }
   const unconfirmed = [...(confirmed.size === 0 ? [] : requested), ...replace].find((host) => !confirmed.has(host))
   if (unconfirmed !== undefined && from === null)
-    throw createCliUsageError(
-      'usage',
-      `no fingerprint was given for ${unconfirmed}`,
-      unconfirmed,
-      `write ${unconfirmed}=SHA256:…, or omit ${unconfirmed}`,
-    )
+    throw usageError('usage', unconfirmed, {
+      what: `no fingerprint was given for ${unconfirmed}`,
+      next: `write ${unconfirmed}=SHA256:…, or omit ${unconfirmed}`,
+    })
   // A guest that quorate creates needs no pin, because its node reports its keys.
   const needingPins = hostsToInspect(rendering).filter((host) => rendering.hosts[host]?.way.guest === undefined)
   const optional = device === undefined || requested.length > 0 || needingPins.includes(device) ? [] : [device]
@@ -71,12 +69,15 @@ function singleHostFingerprint(fingerprint: string, args: readonly string[]): Co
   if (host !== undefined && args.length === 1 && !host.includes('='))
     return new Map([[host, [parseSshKeyFingerprint(fingerprint, '--fingerprint')]]])
   const next = 'specify exactly one host; for several hosts: quorate trust HOST=SHA256:… HOST=SHA256:…'
-  throw createCliUsageError('usage', '--fingerprint applies to exactly one host', '--fingerprint', next)
+  throw usageError('usage', '--fingerprint', { what: '--fingerprint applies to exactly one host', next })
 }
 
 async function readTextFile(file: string): Promise<string> {
   return await readFile(file, 'latin1').catch((error: unknown) => {
     const reason = error instanceof Error ? error.message : String(error)
-    throw createCliUsageError('file-unreadable', `the file cannot be read: ${reason}`, file, 'specify a readable file')
+    throw usageError('file-unreadable', file, {
+      what: `the file cannot be read: ${reason}`,
+      next: 'specify a readable file',
+    })
   })
 }

@@ -1,5 +1,5 @@
 /** Looks up a host's keys in the user's own known_hosts. */
-import { FailureError } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import { sshKeyFingerprint, formatKnownHostsEndpoint, type KnownHosts } from '../known-hosts.ts'
 import type { SshKeyScanResult } from '../key-scan.ts'
 
@@ -27,8 +27,5 @@ export function findKeysInUserKnownHosts(
 function keyMismatchError(host: string, endpoint: string, presented: readonly Buffer[], file: string): FailureError {
   const what = `${host} (${endpoint}) presents ${presented.map(sshKeyFingerprint).join(', ')}, but ${file} has a different key for it; either the host was reinstalled, or this is a man-in-the-middle attack`
   const next = `run "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the console of ${host} and pin the fingerprint that it prints: quorate trust ${host}=SHA256:…`
-  return new FailureError(
-    { code: 'host-key-changed', what, where: host, now: 'nothing was pinned for any host', next },
-    4,
-  )
+  return failed('host-key-changed', host, { what, now: 'nothing was pinned for any host', next })
 }

@@ -10,7 +10,7 @@ import {
   findHostGeneratedKeyPairId,
 } from '../../../bundle/host-generated-keys.ts'
 import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
-import { createRunRefusedError } from '../../../failure.ts'
+import { refused } from '../../../failure.ts'
 import { isHostSelectedByOnlyOption } from '../../../hosts/host-selection.ts'
 import { emptySecretSource } from '../../../hosts/state/assess.ts'
 import { parseHostKeyPairRecords } from '../../../hosts/state/key-pairs.ts'
@@ -107,7 +107,7 @@ function existingKey({ id, host, found, deployed }: RequiredKeyPair, facts: Read
   if (half !== undefined && more.length === 0) return [[id, { publicHalf: half, hash: '' }] as const]
   const what = `${host} is skipped, and ${half === undefined ? 'no other host has' : 'its peers disagree about'} its public key "${id}"`
   const next = `bring ${host} back online, or remove it from the lab if it is permanently lost`
-  throw createRunRefusedError('generated-key-unknown', what, host, next, 4)
+  throw refused('generated-key-unknown', host, { what, next })
 }
 
 export async function generateMissingKeys(
@@ -190,18 +190,16 @@ function formatRsaPublicPem(publicHalf: string): string {
 function refuseInvalidAcceptKey({ acceptKey, only }: KeyPairRequest, changed: readonly RequiredKeyPair[]): void {
   if (acceptKey.length > 0 && only.length > 0) {
     const next = 'omit --only, because every host that has the old public key must get the new one'
-    throw createRunRefusedError('usage', 'a new key cannot be accepted on only some hosts', '--accept-key', next, 2)
+    throw refused('usage', '--accept-key', { what: 'a new key cannot be accepted on only some hosts', next, exit: 2 })
   }
   const unnecessary = acceptKey.filter((id) => !changed.some((pair) => pair.id === id))
   if (unnecessary.length === 0) return
   const next = 'omit --accept-key, which is needed only if a key differs from the deployed one'
-  throw createRunRefusedError(
-    'usage',
-    `there is no changed key to accept for ${unnecessary.join(', ')}`,
-    '--accept-key',
+  throw refused('usage', '--accept-key', {
+    what: `there is no changed key to accept for ${unnecessary.join(', ')}`,
     next,
-    2,
-  )
+    exit: 2,
+  })
 }
 
 function refuseChangedKeys(changed: readonly RequiredKeyPair[]): void {
@@ -217,7 +215,7 @@ function refuseChangedKeys(changed: readonly RequiredKeyPair[]): void {
   const locations = changed.map(({ id, host }) => `${host}:/var/lib/quorate/keys/${id}.pem`)
   const accepted = changed.map(({ id }) => `--accept-key ${id}`).join(' ')
   const next = `find out why. If the host was reinstalled, or you removed the key to get a new one, deploy with  ${accepted}; otherwise, another machine may be impersonating the host, or the file must be restored from a backup`
-  throw createRunRefusedError('generated-key-changed', what.join('; '), locations.join(', '), next, 4)
+  throw refused('generated-key-changed', locations.join(', '), { what: what.join('; '), next })
 }
 
 /** The fingerprint in the form "SHA256:…". */

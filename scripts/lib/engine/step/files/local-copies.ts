@@ -3,7 +3,7 @@
  * of a file that pmxcfs distributes.
  */
 import type { HostAction, NodeLocalCopy } from '../../../../../renderers/renderer.ts'
-import { FailureError } from '../../../failure.ts'
+import { failed, type FailureError } from '../../../failure.ts'
 import { findBundleFileByPath } from '../../../hosts/state/bundle-lookup.ts'
 import { inspectFilesOnHost } from '../../../hosts/state/inspect.ts'
 import type { Session } from '../../../hosts/session.ts'
@@ -105,14 +105,9 @@ async function stageLocalCopies(
 }
 
 function copyMismatchError(host: string, path: string, shared: string): FailureError {
-  return new FailureError(
-    {
-      code: 'shared-file-differs',
-      what: `${path} on ${host} differs from ${shared}`,
-      where: `${host}:${path}`,
-      now: 'the step was not started',
-      next: `find out why pmxcfs has not copied the file on ${host} ("journalctl -u pve-cluster" reports if the local file is newer), make the two files identical, and run again`,
-    },
-    4,
-  )
+  return failed('shared-file-differs', `${host}:${path}`, {
+    what: `${path} on ${host} differs from ${shared}`,
+    now: 'the step was not started',
+    next: `find out why pmxcfs has not copied the file on ${host} ("journalctl -u pve-cluster" reports if the local file is newer), make the two files identical, and run again`,
+  })
 }

@@ -36,7 +36,7 @@ import { buildDesiredFile, type DesiredFile } from '../../../hosts/state/desired
 import type { ManagedFileMetadata } from '../../../bundle/rendering.ts'
 import { findBundleFileByPath, findBundleServicePartById } from '../../../hosts/state/bundle-lookup.ts'
 import { isPmxcfsPath } from '../../../proxmox/cluster/predict-joined-facts.ts'
-import { FailureError } from '../../../failure.ts'
+import { failed, type FailureError } from '../../../failure.ts'
 import { buildActionNotes } from '../action-notes.ts'
 import { addBootUnitActions } from '../enable-at-boot.ts'
 import { addFirstStartUnitActions } from '../first-start.ts'
@@ -307,14 +307,9 @@ function expectedContent(state: RolloutState, { host, path }: FileChange, fresh:
 }
 
 function concurrentChangeError(host: string, path: string): FailureError {
-  return new FailureError(
-    {
-      code: 'concurrent-change',
-      what: `someone changed ${path} on ${host} during the rollout`,
-      where: `${host}:${path}`,
-      now: 'the step was not started',
-      next: 'run "quorate drift" to see what changed, then run again',
-    },
-    4,
-  )
+  return failed('concurrent-change', `${host}:${path}`, {
+    what: `someone changed ${path} on ${host} during the rollout`,
+    now: 'the step was not started',
+    next: 'run "quorate drift" to see what changed, then run again',
+  })
 }

@@ -1,5 +1,5 @@
 import type { Probe } from '../../../../../renderers/renderer.ts'
-import { FailureError } from '../../../failure.ts'
+import { failed, type FailureError } from '../../../failure.ts'
 import { runConfigCheckersOnStagedFiles, runProbeCommands } from '../../../hosts/client/commands.ts'
 import { HostRefusedCallError } from '../../../hosts/host-refusal.ts'
 import type { CommandResult } from '../../../hosts/probe-failure.ts'
@@ -47,14 +47,10 @@ export async function validateStagedFiles(
 }
 
 function validationError(host: string, reason: string): FailureError {
-  return new FailureError(
-    {
-      code: 'validation-failed',
-      what: `the new files failed validation on ${host}: ${reason}`,
-      where: host,
-      now: 'the files were uploaded but not installed',
-      next: 'fix the reported problem in the lab and deploy again',
-    },
-    3,
-  )
+  return failed('validation-failed', host, {
+    what: `the new files failed validation on ${host}: ${reason}`,
+    now: 'the files were uploaded but not installed',
+    next: 'fix the reported problem in the lab and deploy again',
+    exit: 3,
+  })
 }

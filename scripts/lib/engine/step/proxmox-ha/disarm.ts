@@ -3,7 +3,7 @@
  * result.
  */
 import { cephReturnSeconds } from '../../../proxmox/ceph/step-guard.ts'
-import { FailureError, type Failure } from '../../../failure.ts'
+import { failed, FailureError, type Failure } from '../../../failure.ts'
 import type { FailureCode } from '../../../failure-codes.ts'
 import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
@@ -123,7 +123,7 @@ function refuseUnknownHaState(facts: readonly HostHaState[]): void {
   const reasons = [...new Set(unknown.map(({ why }) => why ?? '"ha-manager status" failed'))]
   const what = `the HA state on ${names} could not be read (${reasons.join('; ')}), and this step takes too long to run while HA is armed`
   const next = `deploy again when "ha-manager status" works on ${names}`
-  throw new FailureError({ code: 'ha-state-unknown', what, where: 'gate', now: 'the step was not started', next }, 4)
+  throw failed('ha-state-unknown', 'gate', { what, now: 'the step was not started', next })
 }
 
 /**
@@ -234,9 +234,13 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
           adviseAfter(error),
         )
       }
-      const failed = await disarm(totalSeconds - rearmLeadSeconds + disarmSeconds)
-      if (failed !== null)
-        throw haArmedError('ha-disarm-failed', `${why}; HA could not be disarmed for the step: ${failed}`, disarmAdvice)
+      const problem = await disarm(totalSeconds - rearmLeadSeconds + disarmSeconds)
+      if (problem !== null)
+        throw haArmedError(
+          'ha-disarm-failed',
+          `${why}; HA could not be disarmed for the step: ${problem}`,
+          disarmAdvice,
+        )
       const notDisarmed = await waitUntilDisarmed()
       if (notDisarmed.length > 0) {
         const states = notDisarmed
@@ -285,5 +289,5 @@ function adviseAfter({ failure }: FailureError): string {
 }
 
 function haArmedError(code: FailureCode, what: string, next = disarmAnyHaVersionAdvice): FailureError {
-  return new FailureError({ code, what, where: 'gate', now: 'the step was not started', next }, 4)
+  return failed(code, 'gate', { what, now: 'the step was not started', next })
 }

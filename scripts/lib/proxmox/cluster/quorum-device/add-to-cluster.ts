@@ -3,7 +3,7 @@
  * majority of the votes, so the cluster stays quorate even if the device never votes.
  */
 import type { QuorumDevice } from '../../../../../renderers/renderer.ts'
-import { createRunRefusedError, FailureError } from '../../../failure.ts'
+import { refused, failed, FailureError } from '../../../failure.ts'
 import { controlQdeviceOnNode } from '../../../hosts/client/quorum-device.ts'
 import { runBatchedHostCommands } from '../../../hosts/probe.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
@@ -20,12 +20,10 @@ export async function refuseIncompleteCluster(run: QuorumDeviceContext, { nodes 
   const complete = new RegExp(String.raw`^Nodes:\s+${nodes.length}\s*$[^]*^Quorate:\s+Yes`, 'm')
   const names = (await findNodesNotMatching(run, nodes, quorumStatus, complete)).join(', ')
   if (names === '') return
-  throw createRunRefusedError(
-    'cluster-not-quorate',
-    `the quorum device can only be added while all nodes are in the cluster, but corosync on ${names} does not see them all`,
-    names,
-    'check "corosync-quorumtool -s" on each node; once all nodes see each other, deploy again',
-  )
+  throw refused('cluster-not-quorate', names, {
+    what: `the quorum device can only be added while all nodes are in the cluster, but corosync on ${names} does not see them all`,
+    next: 'check "corosync-quorumtool -s" on each node; once all nodes see each other, deploy again',
+  })
 }
 
 /** Can be repeated after an interruption. If the device does not vote, undoes its own edit and throws a FailureError. */
@@ -41,16 +39,11 @@ export async function addQuorumDeviceToCluster(run: QuorumDeviceContext, device:
     await editCorosyncConf(run, device, 'remove')
     for (const node of nodes) await controlQdeviceOnNode(session, node, 'record')
   }
-  throw new FailureError(
-    {
-      code: 'quorum-device-setup-failed',
-      what: reason,
-      where: host,
-      now: `${hasEdited ? 'the device was removed from corosync.conf again' : 'the device is in corosync.conf'}; no step was started`,
-      next: `check that the nodes reach ${address} on TCP port 5403, and "journalctl -u corosync-qdevice" on a node; then deploy again; ${ifOnlyTooSlow}`,
-    },
-    4,
-  )
+  throw failed('quorum-device-setup-failed', host, {
+    what: reason,
+    now: `${hasEdited ? 'the device was removed from corosync.conf again' : 'the device is in corosync.conf'}; no step was started`,
+    next: `check that the nodes reach ${address} on TCP port 5403, and "journalctl -u corosync-qdevice" on a node; then deploy again; ${ifOnlyTooSlow}`,
+  })
 }
 
 /** pmxcfs distributes the file and reloads corosync. Without it, every node gets the file before the reload. */

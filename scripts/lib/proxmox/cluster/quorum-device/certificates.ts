@@ -2,7 +2,7 @@
  * Starts corosync-qnetd on the quorum device, and gives every node the cluster's certificate. The deployer relays the
  * request and the reply, so the nodes and the device need no SSH access to each other.
  */
-import { FailureError } from '../../../failure.ts'
+import { failed, FailureError } from '../../../failure.ts'
 import { quorumDeviceSshRoute } from '../../../bundle/quorum-device.ts'
 import { exportQdeviceCertificates, importQdeviceCertificates } from '../../../hosts/client/proxmox-cluster.ts'
 import {
@@ -121,15 +121,10 @@ function setupFailedError({ target }: QuorumDeviceContext, { device }: QuorumDev
     isRefusal && cause.reason === 'name'
       ? 'set "cluster" in services/corosync.yaml to another name, and deploy again'
       : `${remedy}, and deploy again. Or run these commands on this machine, and then deploy again:\n${commands.join(' &&\n')}`
-  return new FailureError(
-    {
-      code: 'quorum-device-setup-failed',
-      what: `the quorum device cannot be set up: ${cause.failure.what}`,
-      where: host,
-      now: `${nodes[0]} has a certificate request, and no step was started`,
-      next,
-    },
-    4,
-    { cause },
-  )
+  return failed('quorum-device-setup-failed', host, {
+    what: `the quorum device cannot be set up: ${cause.failure.what}`,
+    now: `${nodes[0]} has a certificate request, and no step was started`,
+    next,
+    cause,
+  })
 }
