@@ -15,8 +15,8 @@ import {
   type StoppedGuest,
 } from '../lib/proxmox/guests/stopped-guests.ts'
 import { inspectLabHosts } from '../lib/hosts/state/inspect-lab.ts'
-import type { HostFacts } from '../lib/hosts/state/facts.ts'
 import { inspectHostsConcurrently } from '../lib/hosts/state/survey.ts'
+import type { LabFacts } from '../lib/hosts/state/facts.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
 import type { SshAccessOptions } from '../lib/ssh/trust/access.ts'
 import { findRepoRoot } from '../lib/roots.ts'
@@ -63,7 +63,7 @@ export async function loadHostMaintenanceContext(
     work: (
       context: DeploymentLockContext,
       session: Session,
-      facts: ReadonlyMap<string, HostFacts>,
+      facts: LabFacts,
       stopped: ReadonlyMap<string, StoppedGuest>,
     ) => Promise<T>,
     { apply, without = [] }: HostWorkScope = options,

@@ -19,7 +19,7 @@ import {
   type PendingFileChangeAssessment,
 } from '../hosts/state/assess.ts'
 import { keepEquivalentHandWrittenFiles } from '../hosts/state/equivalent-files.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
 import { rebuildDeployedStateFromManifests } from '../hosts/state/deployed-rendering.ts'
 import { refreshServicePartRemovalRules } from '../hosts/state/removal-rules.ts'
 import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
@@ -39,7 +39,7 @@ export interface DeployedAndTargetState {
 
 export interface TargetVsHostsComparison extends DeployedAndTargetState {
   /** The hosts' facts, as predicted for the time after the joining nodes have become cluster members. */
-  readonly facts: ReadonlyMap<string, HostFacts>
+  readonly facts: LabFacts
   /** All file changes between `before` and `target`, including files that turn out to be up to date on the host. */
   readonly allChanges: readonly FileChange[]
   readonly assessment: PendingFileChangeAssessment
@@ -51,7 +51,7 @@ export interface TargetVsHostsComparison extends DeployedAndTargetState {
 
 export function resolveDeployedAndTargetState(
   run: Pick<DeploymentRun, 'target' | 'renderers' | 'only'>,
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
 ): DeployedAndTargetState {
   const deployed = rebuildDeployedStateFromManifests(run.target.lab, facts.values())
   const target = limitTargetToSelectedHosts(run, deployed, facts.keys())
@@ -61,7 +61,7 @@ export function resolveDeployedAndTargetState(
 
 export async function compareTargetWithHostFiles(
   run: Pick<DeploymentRun, 'renderers' | 'secrets' | 'without' | 'override' | 'session'>,
-  inspected: ReadonlyMap<string, HostFacts>,
+  inspected: LabFacts,
   scope: DeployedAndTargetState,
 ): Promise<TargetVsHostsComparison> {
   const { before, target, membershipPlan } = scope
@@ -100,7 +100,7 @@ function mayRemoveFile(facts: HostFacts | undefined, path: string): boolean {
   return facts?.createdFiles?.includes(path) === true || isFileMissing(facts, path)
 }
 
-function readSerials(facts: ReadonlyMap<string, HostFacts>, target: LabRendering): TargetVsHostsComparison['serials'] {
+function readSerials(facts: LabFacts, target: LabRendering): TargetVsHostsComparison['serials'] {
   return highestDeployedSerialNumbers(
     facts,
     Object.fromEntries(Object.entries(fileSerialNumbersByPath(target)).map(([path, { id }]) => [path, id])),

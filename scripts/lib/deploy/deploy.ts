@@ -15,11 +15,11 @@ import { listSkippedHosts, lockHostsAndStartDeployment, inspectHostsBeforeLockin
 import { trackDeploymentTimeByActivity } from '../engine/time-spent.ts'
 import { refused, FailureError } from '../failure.ts'
 import { readStoppedDependants } from '../proxmox/guests/dependants-record.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
 import { inspectAfterKilledRun } from '../engine/after-failure/wait-for-killed-run.ts'
 import type { OperationKind } from '../engine/operation-kind.ts'
 import { createQueryRunner } from '../hosts/command-runner.ts'
 import { nameCommand } from './holds.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
 
 const nothingToDo = 'nothing to do, so nothing was written'
 
@@ -91,17 +91,11 @@ async function deployWithLease(run: LockedDeploymentRun, describeTime: () => str
  * Like `inspectHostsBeforeLocking`. A run must log in to the guests that it manages, so if those that an earlier run
  * left shut down do not answer, it first finishes that run under a lease.
  */
-function inspectHostsAfterStartingDependants(
-  run: DeploymentRun,
-  kinds: readonly OperationKind[],
-): Promise<ReadonlyMap<string, HostFacts>> {
+function inspectHostsAfterStartingDependants(run: DeploymentRun, kinds: readonly OperationKind[]): Promise<LabFacts> {
   return inspectAfterKilledRun(run, () => inspectOrStartDependants(run, kinds))
 }
 
-async function inspectOrStartDependants(
-  run: DeploymentRun,
-  kinds: readonly OperationKind[],
-): Promise<ReadonlyMap<string, HostFacts>> {
+async function inspectOrStartDependants(run: DeploymentRun, kinds: readonly OperationKind[]): Promise<LabFacts> {
   const { checks } = run.progress
   try {
     const facts = await inspectHostsBeforeLocking(run, checks)
@@ -124,7 +118,7 @@ async function inspectOrStartDependants(
 }
 
 /** The rollback of a step starts a guest that the step's reboot has left stopped. */
-function mayHaveInterruptedReboot({ progress }: DeploymentRun, facts: ReadonlyMap<string, HostFacts>): boolean {
+function mayHaveInterruptedReboot({ progress }: DeploymentRun, facts: LabFacts): boolean {
   const states = [...facts.values()].flatMap(({ pve, generations }) => (pve === null ? [] : generations))
   return (
     (progress.stoppedGuests?.size ?? 0) > 0 && states.some(({ state }) => state === 'armed' || state === 'reverting')

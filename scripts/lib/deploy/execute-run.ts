@@ -4,7 +4,6 @@ import type { MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
 import { createHostCommandRunner } from '../hosts/command-runner.ts'
 import type { OperationTiming } from '../hosts/operations/operation.ts'
 import type { RunFailureWithExitCode } from '../engine/outcome.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
 import { rollBackConfirmedSteps } from '../engine/after-failure/roll-back-earlier-steps.ts'
 import { exitInfoForPendingManualSteps } from '../engine/exit-code.ts'
@@ -16,15 +15,14 @@ import { addStoppedDependantsToFailure, createDependantsWrapper } from '../engin
 import type { LockedDeploymentRun } from '../engine/run.ts'
 import { isStop } from '../hosts/stop.ts'
 import { executeRollout } from '../engine/waves.ts'
-
-type Facts = ReadonlyMap<string, HostFacts>
+import type { LabFacts } from '../hosts/state/facts.ts'
 
 export function createLockedContext(run: LockedDeploymentRun): LockedContext {
   return { run, commands: createHostCommandRunner(run.session, run.clock, run.keepLease) }
 }
 
 /** Finishes or rolls back what earlier runs left behind. Returns the hosts' facts after that. */
-export async function resumeEarlierRuns(context: LockedContext, kinds: readonly OperationKind[]): Promise<Facts> {
+export async function resumeEarlierRuns(context: LockedContext, kinds: readonly OperationKind[]): Promise<LabFacts> {
   const { run } = context
   const operations = await planResumption({ run, facts: run.facts }, kinds)
   if (operations.length === 0) return run.facts
@@ -39,7 +37,7 @@ export async function resumeEarlierRuns(context: LockedContext, kinds: readonly 
  */
 export async function prepareRollout(
   context: LockedContext,
-  facts: Facts,
+  facts: LabFacts,
   kinds: readonly OperationKind[],
 ): Promise<RunPlan> {
   const { run } = context

@@ -1,7 +1,6 @@
 /** Leaves out of a run what must wait for a recovery, a maintenance or a major upgrade, and says so. */
 import { withholdHaStates, backupJobsPath, withholdGuests } from '../bundle/guests/withhold-guests.ts'
 import { holdHaFiles } from '../proxmox/cluster/major-upgrade-hold.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
 import {
   listIgnoredHaGuests,
   findMaintenance,
@@ -22,6 +21,7 @@ import { isStorageOnRootFileSystem } from '../proxmox/storage-folders.ts'
 import { findBundleFileByPath } from '../hosts/state/bundle-lookup.ts'
 import { applyRecoveriesToFacts } from '../hosts/state/recovering-guests.ts'
 import type { HostInspectionResults } from '../hosts/state/survey.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
 import { createQueryRunner } from '../hosts/command-runner.ts'
 import type { Group } from '../../../renderers/renderer.ts'
 import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
@@ -29,12 +29,10 @@ import { abbreviateHostList } from '../hosts/host-selection.ts'
 import type { TargetVsHostsComparison } from './compare-with-hosts.ts'
 import { chooseAction, refuseOpenWork, type ChangingCommand } from '../hosts/open-work/rules.ts'
 
-type Facts = ReadonlyMap<string, HostFacts>
-
 export async function applyHolds(
   unrestricted: DeploymentRun,
-  inspected: Facts,
-): Promise<{ readonly run: DeploymentRun; readonly facts: Facts }> {
+  inspected: LabFacts,
+): Promise<{ readonly run: DeploymentRun; readonly facts: LabFacts }> {
   const run = await applyGuestHolds(unrestricted, inspected)
   const absent = Object.keys(run.target.hosts).filter((host) => !inspected.has(host))
   // With the lab's state, HA would start a guest that quorate has shut down.
@@ -60,7 +58,7 @@ type HoldingRun = Pick<
  * Keeps guests out of backup jobs, HA and pools while their recovery is unfinished or their backups could do harm, and
  * notes their VMIDs in the run's progress.
  */
-async function applyGuestHolds<Run extends HoldingRun>(run: Run, facts: Facts): Promise<Run> {
+async function applyGuestHolds<Run extends HoldingRun>(run: Run, facts: LabFacts): Promise<Run> {
   const { target, acceptLoss = [], unrestoredVmids = [] } = run
   const recreated = listRecreatedVmids(run, facts)
   const unfinished = [...unrestoredVmids, ...listVmidsInState(facts, unfinishedStates)].filter(
@@ -92,7 +90,7 @@ async function applyGuestHolds<Run extends HoldingRun>(run: Run, facts: Facts): 
 async function findPruningRisk(
   commands: PveQueryRunner,
   { target }: Pick<HoldingRun, 'target'>,
-  facts: Facts,
+  facts: LabFacts,
   { vmid, node, backup }: OrderedGuest,
 ): Promise<string | null> {
   if (backup === undefined) return null
@@ -114,7 +112,7 @@ async function findPruningRisk(
 /** The guests of --create-empty that no node has. */
 function listRecreatedVmids(
   { target, createEmpty = [] }: Pick<HoldingRun, 'target' | 'createEmpty'>,
-  facts: Facts,
+  facts: LabFacts,
 ): readonly number[] {
   const exists = (vmid: number) =>
     [...facts.values()].some(({ guests }) => guests?.some((each) => each.vmid === vmid && each.node !== null))
@@ -122,7 +120,7 @@ function listRecreatedVmids(
 }
 
 /** Destroying a guest takes it out of its pool and jobs, which is not drift if this run creates it again. */
-export function excuseRecreatedGuests(run: Pick<HoldingRun, 'target' | 'createEmpty'>, facts: Facts): Facts {
+export function excuseRecreatedGuests(run: Pick<HoldingRun, 'target' | 'createEmpty'>, facts: LabFacts): LabFacts {
   const recreated = listRecreatedVmids(run, facts)
   return recreated.length === 0
     ? facts

@@ -14,11 +14,11 @@ import {
   markGroupChangesAppliedByHand,
   markKeptFileSecretsUpToDate,
 } from '../hosts/state/assumed-state.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
 import { readLiveGuestSettings } from '../hosts/state/live-guest-settings.ts'
 import { findPartsAwaitingPackages, listFailedParts, listUnfinishedGuests } from './retried-work.ts'
 import { findUnmanagedRunningServiceParts } from '../hosts/state/running-parts.ts'
 import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
 import {
   compareTargetWithHostFiles,
@@ -35,7 +35,7 @@ import { createQueryRunner } from '../hosts/command-runner.ts'
  * Collects the refusals of the preflight checks in the run's progress, so the result is safe only if there are none.
  * Throws a FailureError if there is no rollout to check.
  */
-export async function planDeployment(run: DeploymentRun, facts: ReadonlyMap<string, HostFacts>): Promise<RolloutState> {
+export async function planDeployment(run: DeploymentRun, facts: LabFacts): Promise<RolloutState> {
   const { checks } = run.progress
   const scope = resolveDeployedAndTargetState(run, facts)
   await refuseIfPreflightCheckFails('options', { run, membershipPlan: scope.membershipPlan }, checks)
@@ -71,7 +71,7 @@ export async function planDeployment(run: DeploymentRun, facts: ReadonlyMap<stri
 /** Asks the nodes only if the configuration of an existing guest changes, because no other step restarts a guest. */
 async function addUsersOfChangingGuests(
   { session }: Pick<DeploymentRun, 'session'>,
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   { target, assessment }: TargetVsHostsComparison,
 ): Promise<LabRendering> {
   const vmids = assessment.changes.flatMap(({ path }) => parseGuestConfigPath(path)?.vmid ?? [])
@@ -142,10 +142,7 @@ function toPlannerInput(
  * A host whose update was interrupted is not deployed last, because its groups stay unhealthy until the host has the
  * corrected files.
  */
-function hostsToDeployLast(
-  { deployLast }: Pick<DeploymentRun, 'deployLast'>,
-  facts: ReadonlyMap<string, HostFacts>,
-): readonly string[] {
+function hostsToDeployLast({ deployLast }: Pick<DeploymentRun, 'deployLast'>, facts: LabFacts): readonly string[] {
   const others = [...facts.values()].filter(({ isUpkeepOpen }) => isUpkeepOpen !== true).map(({ host }) => host)
   return others.length === facts.size ? deployLast : others
 }

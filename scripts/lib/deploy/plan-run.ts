@@ -1,5 +1,4 @@
 /** Plans a whole run, its rollout and its operations, and runs every check. Changes nothing. */
-import type { HostFacts } from '../hosts/state/facts.ts'
 import { loadHostKeyPairs } from '../engine/step/files/generated-keys.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
 import { applyHolds } from './holds.ts'
@@ -7,6 +6,7 @@ import type { DeployOperation, OperationKind, ResumeInput, ResumeOperation } fro
 import { planDeployment } from './plan-deployment.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
 import { findStaleHostManifests } from '../engine/record-manifests.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
 
 export interface RunPlan {
   readonly state: RolloutState
@@ -28,7 +28,7 @@ export async function planResumption(
  */
 export async function planAndCheckRun(
   run: ResumeInput['run'],
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   kinds: readonly OperationKind[],
   unfinished: readonly ResumeOperation[] = [],
 ): Promise<RunPlan> {

@@ -2,7 +2,7 @@
  * Plans a run without taking the lease. That is enough for a dry run, for a refused run, and for a run that finds
  * everything up to date.
  */
-import type { HostFacts } from '../hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
 import { loadHostKeyPairs } from '../engine/step/files/generated-keys.ts'
 import { applyHolds } from './holds.ts'
 import type { OperationKind } from '../engine/operation-kind.ts'
@@ -10,15 +10,13 @@ import { planAndCheckRun, planResumption, type RunPlan } from './plan-run.ts'
 import { isHostManifestUpToDate } from '../engine/record-manifests.ts'
 import type { DeploymentRun } from '../engine/run.ts'
 
-type Facts = ReadonlyMap<string, HostFacts>
-
 /**
  * Returns null if something must be written or another run may be active, because the hosts' facts are then reliable
  * only under the lease. Throws a FailureError if the run must not continue.
  */
 export async function tryPlanWithoutDeployLease(
   run: DeploymentRun,
-  facts: Facts,
+  facts: LabFacts,
   kinds: readonly OperationKind[],
 ): Promise<RunPlan | null> {
   const unfinished = await planResumption({ run, facts }, kinds)
@@ -32,7 +30,7 @@ export async function tryPlanWithoutDeployLease(
 }
 
 /** A cheap sign that there may be nothing to do. A refusal of the keys is left to the plan. */
-async function areManifestsUpToDate(run: DeploymentRun, facts: Facts): Promise<boolean> {
+async function areManifestsUpToDate(run: DeploymentRun, facts: LabFacts): Promise<boolean> {
   const withKeys = await run.progress.checks.attempt(() => applyHolds(loadHostKeyPairs(run, facts), facts))
   if (withKeys === undefined) return true
   return [...facts.values()].every((fact) => isHostManifestUpToDate(fact, withKeys.run.target.hosts[fact.host]))

@@ -14,8 +14,8 @@ import { refuseReinstalledClusterNode } from '../proxmox/cluster/replacement-ser
 import { attachDiskKind } from './operation-kinds/detached-disks.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { refuseDisabledAdoptedUnits } from '../hosts/state/disabled-units.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
 import { rebuildDeployedStateFromManifests } from '../hosts/state/deployed-rendering.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
 import { refuseLoginsThatSshdWouldReject } from '../engine/step/sshd-prerequisites.ts'
 import { refuseUnreachableNewSshEndpoints, refuseEndpointsWithoutPinnedKeys } from '../engine/step/verify-ssh-access.ts'
@@ -62,13 +62,13 @@ export type HostOwnershipCheckRequest = Pick<
 interface PreflightContexts {
   readonly ownership: {
     readonly request: HostOwnershipCheckRequest
-    readonly facts: ReadonlyMap<string, HostFacts>
+    readonly facts: LabFacts
     /** What to do about a clone that is behind the hosts. Defaults to the advice for `deploy`. */
     readonly pullAdvice?: string
     /** Null if the command only reads, or if `facts` leaves out hosts that may have open work. */
     readonly command: ChangingCommand | null
   }
-  readonly membership: { readonly run: DeploymentRun; readonly facts: ReadonlyMap<string, HostFacts> }
+  readonly membership: { readonly run: DeploymentRun; readonly facts: LabFacts }
   readonly options: { readonly run: DeploymentRun; readonly membershipPlan: ClusterMembershipPlan | null }
   readonly files: { readonly run: DeploymentRun; readonly comparison: TargetVsHostsComparison }
   readonly rollout: {

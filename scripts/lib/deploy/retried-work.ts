@@ -7,14 +7,12 @@ import { planQuorumDeviceSetup } from '../proxmox/cluster/quorum-device/plan-set
 import type { DeployRequest } from '../engine/request.ts'
 import { findLastFailedDeployment } from '../hosts/open-work/list.ts'
 import { findRepeatedChanges } from '../engine/after-failure/failed-files.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
-
-type Facts = ReadonlyMap<string, HostFacts>
+import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
 
 /** The parts whose files another commit has failed to deploy. The failed commit itself has no correction to wait for. */
 export function listFailedParts(
   { commit }: Pick<DeployRequest, 'commit'>,
-  facts: Facts,
+  facts: LabFacts,
   changes: readonly FileChange[],
 ): readonly string[] {
   const record = findLastFailedDeployment([...facts.values()])
@@ -24,7 +22,10 @@ export function listFailedParts(
 }
 
 /** The guests that an earlier run tried to create. */
-export function listUnfinishedGuests(facts: Facts, { guests = {} }: Pick<LabRendering, 'guests'>): readonly string[] {
+export function listUnfinishedGuests(
+  facts: LabFacts,
+  { guests = {} }: Pick<LabRendering, 'guests'>,
+): readonly string[] {
   const statuses = [...facts.values()].flatMap((fact) => fact.guests ?? [])
   const begun = new Set(
     statuses.flatMap(({ vmid, recordedState, hasCreationFailed }) =>
@@ -42,7 +43,7 @@ export function listUnfinishedGuests(facts: Facts, { guests = {} }: Pick<LabRend
  */
 export function findPartsAwaitingPackages(
   run: Pick<DeployRequest, 'target' | 'only'>,
-  facts: Facts,
+  facts: LabFacts,
   changes: readonly FileChange[],
 ): ReadonlyMap<string, readonly string[]> {
   const { target } = run

@@ -10,7 +10,6 @@ import { assumeQdeviceCertificatesCopied, predictFactsAfterNodeRemoval } from '.
 import { assumeQuorumDeviceSetUp } from '../proxmox/cluster/quorum-device/plan-setup.ts'
 import { dedupeFilesSharedByPmxcfs } from '../hosts/state/pmxcfs-sharing.ts'
 import { describeGuestChangeNeedingRestart } from '../hosts/state/guest-options.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
 import { keepDeployLeaseAlive } from '../hosts/lease/keep-lease.ts'
 import { fenceOutOlderDeployRuns } from '../hosts/lease/lease.ts'
 import type { DeployLeaseHolder } from '../hosts/client/lease.ts'
@@ -41,12 +40,13 @@ import { inspectLabHosts } from '../hosts/state/inspect-lab.ts'
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import { hostsToInspect } from '../bundle/select-hosts.ts'
 import { describeKilledRunLeftovers } from '../hosts/state/killed-run-leftovers.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
 export async function inspectHostsBeforeLocking(
   run: DeploymentRun,
   checks: Checks = uncollectedChecks,
-): Promise<ReadonlyMap<string, HostFacts>> {
+): Promise<LabFacts> {
   const { apply, removedNode, report, target } = run
   const inspected = await inspectAndCheckHosts(run, 'first', checks)
   const first = removedNode === undefined ? inspected : predictFactsAfterNodeRemoval(inspected, removedNode)
@@ -129,7 +129,7 @@ async function inspectAndCheckHosts(
   run: DeploymentRun,
   time: 'first' | 'again',
   checks: Checks = uncollectedChecks,
-): Promise<ReadonlyMap<string, HostFacts>> {
+): Promise<LabFacts> {
   const { session, target, previousRoutes = {}, progress, report } = run
   const inspect = (hosts: readonly string[]) => inspectHostsConcurrently(session, target, hosts)
   const found = await inspectLabHosts(
@@ -150,8 +150,7 @@ async function inspectAndCheckHosts(
     { ...run, without, previousRoutes },
   )
   const inspection = time === 'first' ? await skipStoppedGuests(run, existing, without) : existing
-  const count = (facts: ReadonlyMap<string, HostFacts>) =>
-    dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).length
+  const count = (facts: LabFacts) => dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).length
   const driftCount = count(inspection.facts)
   const hasChanged = inspection.unreachable.size > 0 || driftCount !== count(progress.facts)
   progress.facts = inspection.facts
@@ -170,6 +169,6 @@ async function inspectAndCheckHosts(
   return facts
 }
 
-function hasUnitDrift(run: Pick<DeploymentRun, 'target' | 'only'>, facts: ReadonlyMap<string, HostFacts>): boolean {
+function hasUnitDrift(run: Pick<DeploymentRun, 'target' | 'only'>, facts: LabFacts): boolean {
   return [...facts.values()].some((fact) => findSelectedUnitBootProblems(run, fact).some(({ isDrift }) => isDrift))
 }

@@ -2,9 +2,9 @@
 import type { HostCommandRunner } from '../hosts/command-runner.ts'
 import type { CollectedChecks } from '../hosts/operations/checks.ts'
 import type { Operation, OperationDescription } from '../hosts/operations/operation.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
 import type { RolloutState } from './step/rollout-state.ts'
 import type { DeploymentRun, LockedDeploymentRun } from './run.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
 
 export interface LockedContext {
   readonly run: LockedDeploymentRun
@@ -22,7 +22,7 @@ export type DeployOperation = Operation<DeployContext>
 export interface ResumeInput {
   /** Has `keepLease` only if it holds the lease. */
   readonly run: DeploymentRun & Partial<Pick<LockedDeploymentRun, 'keepLease'>>
-  readonly facts: ReadonlyMap<string, HostFacts>
+  readonly facts: LabFacts
 }
 
 export interface PlanInput extends ResumeInput {

@@ -7,8 +7,8 @@ import type { RolloutPlannerOptions } from '../rollout/planner-options.ts'
 import { acceptAllOutagesHint } from '../rollout/refusals.ts'
 import type { RolloutPlanRefusal } from '../rollout/rollout.ts'
 import { adviseToStart } from '../proxmox/guests/stopped-guests.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
 import { pmxcfsInstanceIdsByHost } from '../hosts/state/pmxcfs-sharing.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
 import type { DeploymentRun } from './run.ts'
 
 export interface RolloutPlannerInput {
@@ -35,7 +35,7 @@ type PlanningRun = Pick<DeploymentRun, 'renderers' | 'without' | 'acceptOutage' 
 /** The observations without which a rollout, or its rollback, would write to the wrong nodes or start a guest. */
 export function observeHosts(
   { progress }: Pick<DeploymentRun, 'progress'>,
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
 ): RolloutPlannerInput['observed'] {
   return { pmxcfsByHost: pmxcfsInstanceIdsByHost(facts), stoppedGuests: [...(progress.stoppedGuests?.keys() ?? [])] }
 }

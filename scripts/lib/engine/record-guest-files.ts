@@ -12,22 +12,21 @@ import {
 import { listGuestHardwareStates } from '../proxmox/guests/disks/guest-state.ts'
 import { learnVolumes } from '../proxmox/guests/disks/locate-disk.ts'
 import { formatVolumeRecord } from '../hosts/state/volume-record.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
 import {
   collectGuestFilesHeaders,
   findNodeWithGuestConfig,
   listGuestVmids,
   summarizeGuestFiles,
 } from '../hosts/state/guest-files.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
 import type { RolloutState } from './step/rollout-state.ts'
 import { reportDeploymentWarningsOnce } from './report-warnings.ts'
 import type { DeploymentRun } from './run.ts'
 
-type Facts = ReadonlyMap<string, HostFacts>
 type NodeUpdate = (GuestFilesUpdate | VolumeRecordUpdate) & { readonly node: string }
 
 /** Returns the records of stopped guests that must be written even if the run changes nothing else. */
-export async function planStoppedGuestRecords(run: DeploymentRun, facts: Facts): Promise<readonly NodeUpdate[]> {
+export async function planStoppedGuestRecords(run: DeploymentRun, facts: LabFacts): Promise<readonly NodeUpdate[]> {
   const { target, commit, clock, renderers, progress } = run
   const updates: NodeUpdate[] = []
   for (const [name, { node, vmid, deployed, isRecorded, status }] of progress.stoppedGuests ?? []) {
@@ -84,7 +83,7 @@ export async function writeGuestRecords(run: DeploymentRun, updates: readonly No
 }
 
 /** `facts` have the manifests after the rollout. */
-export function listUpdatesOfInspectedGuests(run: DeploymentRun, facts: Facts): readonly NodeUpdate[] {
+export function listUpdatesOfInspectedGuests(run: DeploymentRun, facts: LabFacts): readonly NodeUpdate[] {
   const { target, renderers, progress } = run
   const [headers, vmids] = [collectGuestFilesHeaders(facts), listGuestVmids(target)]
   const managed = new Set([...vmids].flatMap(([name, vmid]) => (target.hosts[name]?.os === 'other' ? [] : [vmid])))

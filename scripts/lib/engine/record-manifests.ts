@@ -5,7 +5,7 @@ import type { HostConfigBundle } from '../bundle/rendering.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { isCoManagedFile, currentCoManagedFileOnHost } from '../hosts/state/shared-entries.ts'
 import { isFileUpToDate, highestDeployedSerialNumbers } from '../hosts/state/assess.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
 import { formatConfigGenerationName } from './step/generation-name.ts'
 import type { DeploymentRun } from './run.ts'
 import type { Session } from '../hosts/session.ts'
@@ -23,7 +23,7 @@ import { pruneOldFileGenerations, recordUnchangedGeneration } from '../hosts/cli
 export async function updateHostManifests(
   { session, progress }: Pick<DeploymentRun, 'progress' | 'session'>,
   state: RolloutState,
-): Promise<ReadonlyMap<string, HostFacts>> {
+): Promise<LabFacts> {
   const written = new Set(state.rollout.waves.flat().flatMap(({ writes }) => writes.map(({ host }) => host)))
   const all = [...state.facts.values()]
   // Without a step or a new guest, nothing has changed since the inspection. A new guest without files has nothing to
@@ -64,10 +64,7 @@ interface StaleManifest {
 }
 
 /** Finds the hosts whose manifest needs an update although none of their files has to change. */
-export function findStaleHostManifests(
-  state: RolloutState,
-  facts: ReadonlyMap<string, HostFacts>,
-): readonly StaleManifest[] {
+export function findStaleHostManifests(state: RolloutState, facts: LabFacts): readonly StaleManifest[] {
   const live = highestDeployedSerialNumbers(
     facts,
     Object.fromEntries(Object.entries(state.serialPaths).map(([path, { id }]) => [path, id])),
@@ -96,7 +93,7 @@ const matchedBundles = new WeakMap<HostFacts, HostConfigBundle>()
 /** The bundle's files that are up to date on disk but not in the host's list of managed files. */
 function findUnrecordedFiles(
   state: RolloutState,
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   fact: HostFacts,
   bundle: HostConfigBundle,
   live: Readonly<Record<string, number>>,

@@ -13,7 +13,7 @@ import type { DeployRequest } from './request.ts'
 import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
 import type { AdoptedExistingFile } from '../hosts/state/adopted.ts'
 import type { ManualFileEditDiff } from '../hosts/state/manual-edits.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
 import type { RolloutStepResult } from './step/step-result.ts'
 import type { RolloutStepContext } from './step/context.ts'
 import { refuseIfStopped } from '../hosts/stop.ts'
@@ -25,9 +25,9 @@ export interface DeploymentRun extends DeployRequest, RolloutStepContext {
 /** A run that holds the lease and may write to the hosts. */
 export interface LockedDeploymentRun extends DeploymentRun {
   /** The hosts' facts, read after all other runs were locked out. */
-  readonly facts: ReadonlyMap<string, HostFacts>
+  readonly facts: LabFacts
   /** Reads the hosts' facts again. Throws a FailureError if the run must not continue. */
-  inspectHosts(): Promise<ReadonlyMap<string, HostFacts>>
+  inspectHosts(): Promise<LabFacts>
   /** Renews the lease. Throws a FailureError (exit 5) if another run holds it. */
   keepLease(): Promise<void>
   release(): Promise<void>
@@ -42,7 +42,7 @@ export type DeploymentOutcomeInput = Pick<
 >
 
 export interface DeploymentRunProgress {
-  facts: ReadonlyMap<string, HostFacts>
+  facts: LabFacts
   rollout: Rollout | null
   readonly checks: CollectedChecks
   readonly operations: OperationRunner

@@ -6,7 +6,7 @@ import { findHostsAheadOfCheckout } from '../deploy/refusals/refuse-stale-checko
 import type { LabRendering } from '../bundle/rendering.ts'
 import { refused, FailureError, type Failure, type ExitCode } from '../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
 import {
   releaseDeployLeaseOnNodes,
   fenceOutOlderDeployRuns,
@@ -176,11 +176,7 @@ async function releaseUnderLease(session: Session, request: UnmanageHostsRequest
   }
 }
 
-async function previewHostRelease(
-  session: Session,
-  host: string,
-  facts: ReadonlyMap<string, HostFacts>,
-): Promise<UnmanagedHostResult> {
+async function previewHostRelease(session: Session, host: string, facts: LabFacts): Promise<UnmanagedHostResult> {
   const { hasState, kept } = await previewHostStateRemoval(session, host)
   const files = (facts.get(host)?.managed ?? []).map(({ path }) => path)
   return { outcome: hasState ? 'held' : 'nothing', files, kept }

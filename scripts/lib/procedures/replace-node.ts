@@ -3,13 +3,13 @@ import { refuseRemovingNodesWithCephDaemons } from '../proxmox/cluster/ceph-daem
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { refused, FailureError } from '../failure.ts'
 import { inspectHost } from '../hosts/state/inspect.ts'
-import type { HostFacts } from '../hosts/state/facts.ts'
 import { defaultDeployOptions, type DeployRequest } from '../engine/request.ts'
 import type { Session } from '../hosts/session.ts'
 import { findChangedKeyPairs } from '../engine/step/files/generated-keys.ts'
 import { createDeploymentRun, type DeploymentRun } from '../engine/run.ts'
 import { inspectHostsBeforeLocking, lockHostsAndStartDeployment } from '../deploy/start.ts'
 import { inspectHostsConcurrently } from '../hosts/state/survey.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
 import { readPmxcfsMembersFile } from '../proxmox/cluster/members-file.ts'
 import type { GuestNameHistory } from '../bundle/revisions/earlier-guest-names.ts'
 import { planDeadNodeGuestRescue, type DeadNodeGuestRescuePlan } from '../proxmox/cluster/rescue-guests.ts'
@@ -109,12 +109,7 @@ function openReplacementRun(request: NodeReplacementRequest, without: readonly s
   })
 }
 
-async function inspectReplacement(
-  session: Session,
-  node: string,
-  facts: ReadonlyMap<string, HostFacts>,
-  request: NodeReplacementRequest,
-) {
+async function inspectReplacement(session: Session, node: string, facts: LabFacts, request: NodeReplacementRequest) {
   const { target, apply, isOldServerOff } = request
   await refuseIfPreflightCheckFails('ownership', {
     request,

@@ -9,7 +9,7 @@ import {
   refusePartialClusterJoinOrLeave,
 } from '../../../scripts/lib/proxmox/cluster/plan-membership.ts'
 import type { PveNodeClusterFacts } from '../../../scripts/lib/hosts/state/pve-facts.ts'
-import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { renderInitLab } from '../labs/new-lab.ts'
 
@@ -31,7 +31,7 @@ const inside = (...members: readonly string[]): PveNodeClusterFacts => ({ ...alo
 type FactsByNode = Readonly<Record<string, PveNodeClusterFacts | null>>
 
 /** Builds the facts that the hosts report about themselves and about HA. */
-function facts(reported: FactsByNode, ha: HostFacts['ha'] = 'none'): ReadonlyMap<string, HostFacts> {
+function facts(reported: FactsByNode, ha: HostFacts['ha'] = 'none'): LabFacts {
   return new Map(Object.entries(reported).map(([host, pve]) => [host, { host, pve, ha } as HostFacts]))
 }
 

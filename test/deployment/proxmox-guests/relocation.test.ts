@@ -11,7 +11,7 @@ import { queryMigrationObstacles, refuseObstacles } from '../../../scripts/lib/d
 import { createHostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
 import type { DeploymentRun } from '../../../scripts/lib/engine/run.ts'
 import { findRenamedOrMovedGuests, applyGuestRenamesToFacts } from '../../../scripts/lib/hosts/state/guest-edits.ts'
-import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { applyMergePatch, type LabValues } from '../../settings/lab-files.ts'
 import { renderLabValues } from '../../settings/state.ts'
 import { docker, everydayLab, planEdit, wiki } from '../../review/everyday-lab.ts'
@@ -28,7 +28,7 @@ const edited = (edit: LabValues) => renderLabValues(applyMergePatch(everydayLab,
 const moved = edited({ [wiki]: { node: 'pve2' } })
 
 /** Builds the facts of hosts that have `held` deployed, with wiki running on `node`. */
-function factsOf(held: LabRendering, target: LabRendering, node = 'pve1'): ReadonlyMap<string, HostFacts> {
+function factsOf(held: LabRendering, target: LabRendering, node = 'pve1'): LabFacts {
   const guests = [{ vmid: 110, recordedState: 'made', recordedName: 'wiki', name: 'wiki', node, tool: 'pct' }]
   const all = Object.values(held.hosts).map((manifest) => {
     const host = manifest.host === 'wiki' && !('wiki' in target.hosts) ? 'docs' : manifest.host

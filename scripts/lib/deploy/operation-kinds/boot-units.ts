@@ -13,7 +13,7 @@ import {
   findSelectedUnitBootProblems,
   type UnitBootProblem,
 } from '../../hosts/state/boot-units/unit-drift.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 
 type RepairingRun = Pick<DeploymentRun, 'target' | 'only' | 'session' | 'report' | 'progress'>
 
@@ -89,7 +89,7 @@ function findRepairableProblems(run: RepairingRun, fact: HostFacts): readonly Un
   return findSelectedUnitBootProblems(run, fact).filter(({ repairs }) => repairs.length > 0)
 }
 
-function warnAboutUnrepairableUnits(run: RepairingRun, facts: ReadonlyMap<string, HostFacts>): void {
+function warnAboutUnrepairableUnits(run: RepairingRun, facts: LabFacts): void {
   const warnings = [...facts.values()].flatMap((fact) =>
     findSelectedUnitBootProblems(run, fact)
       .filter(({ repairs }) => repairs.length === 0)

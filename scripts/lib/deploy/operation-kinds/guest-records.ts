@@ -6,7 +6,7 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { markGuestsAsCreated } from '../../hosts/client/proxmox-guests.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 
 export const guestRecords: OperationKind = {
   plan: ({ run, facts }) =>
@@ -25,7 +25,7 @@ export const guestRecords: OperationKind = {
 
 /** Returns, by node, the VMID and name of each guest that has no record yet or is recorded under an old name. */
 function findGuestsWithoutCreationRecord(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   { guests = {} }: Pick<LabRendering, 'guests'>,
 ): ReadonlyMap<string, readonly (readonly [vmid: number, name: string])[]> {
   const found = Object.entries(guests).flatMap(([name, { vmid }]) => {

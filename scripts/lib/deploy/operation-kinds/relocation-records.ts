@@ -5,11 +5,11 @@
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { recordStartedRelocation, removeRelocationRecords } from '../../hosts/client/proxmox-guests.ts'
 import type { DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import { collectStartedRelocations, type GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 
 export function planRelocationRecords(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   edits: readonly GuestRenameOrMove[],
 ): readonly DeployOperation[] {
   const started = collectStartedRelocations(facts)

@@ -17,16 +17,14 @@ import { addLiveStorageUsers } from '../../proxmox/storage-users.ts'
 import type { DeployContext, DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import { refuseUnstoppableDependants } from '../../engine/stopped-dependants.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import {
   collectGuestRenames,
   collectStartedRelocations,
   findRenamedOrMovedGuests,
 } from '../../hosts/state/guest-edits.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 import { planRelocationRecords } from './relocation-records.ts'
 import { createQueryRunner } from '../../hosts/command-runner.ts'
-
-type Facts = ReadonlyMap<string, HostFacts>
 
 export const relocations: OperationKind = {
   async plan({ run: requested, facts, state, checks }) {
@@ -55,7 +53,7 @@ export const relocations: OperationKind = {
 }
 
 /** Asks the nodes only if a guest may have to move or to get a new name. */
-async function addUsersOfRelocatedGuests({ session, target }: DeploymentRun, facts: Facts): Promise<LabRendering> {
+async function addUsersOfRelocatedGuests({ session, target }: DeploymentRun, facts: LabFacts): Promise<LabRendering> {
   const count =
     findRenamedOrMovedGuests(facts, target).length +
     collectGuestRenames(facts).size +
@@ -85,7 +83,11 @@ function addDependants(lab: LabRendering, operation: DeployOperation): DeployOpe
   }
 }
 
-function relocateBeforeRollout(lab: LabRendering, facts: Facts, relocation: GuestMigrationOrRename): DeployOperation {
+function relocateBeforeRollout(
+  lab: LabRendering,
+  facts: LabFacts,
+  relocation: GuestMigrationOrRename,
+): DeployOperation {
   return {
     ...describeOperation(relocation),
     kind: 'relocate-guest',
@@ -98,7 +100,7 @@ function relocateBeforeRollout(lab: LabRendering, facts: Facts, relocation: Gues
 
 function migrateAfterRollout(
   lab: LabRendering,
-  facts: Facts,
+  facts: LabFacts,
   move: GuestMigrationOrRename,
   waitsFor: readonly string[],
 ): DeployOperation {
@@ -114,7 +116,7 @@ function migrateAfterRollout(
 
 async function checkAgainAndMigrate(
   { run, commands, state }: DeployContext,
-  facts: Facts,
+  facts: LabFacts,
   planned: GuestMigrationOrRename,
 ): Promise<OperationEffect<DeployContext> | void> {
   const live = (await findClusterGuestByVmid(commands, planned.node, planned.guest.vmid)) ?? planned.live

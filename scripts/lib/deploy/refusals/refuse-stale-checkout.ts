@@ -2,10 +2,10 @@
 import { unshallowAdvice } from '../../bundle/revisions/git.ts'
 import { refused } from '../../failure.ts'
 import { abbreviateHostList } from '../../hosts/host-selection.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import { readLastCommit } from '../host-commits.ts'
 import { isHostManifestUpToDate } from '../../engine/record-manifests.ts'
 import type { DeployRequest } from '../../engine/request.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 
 /** The commit deployed on a host. */
 export interface HostDeployedCommit {
@@ -40,7 +40,7 @@ export function describeHostsAheadOfCheckout(newer: readonly HostDeployedCommit[
  * run only reports it. Hosts that are already up to date are ignored, whatever their commit.
  */
 export async function refuseStaleGitCheckout(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   {
     target,
     apply,

@@ -13,7 +13,6 @@ import {
   hostsSharingPmxcfs,
 } from '../../hosts/state/pmxcfs-sharing.ts'
 import { diffManualEdits, type ManualFileEditDiff, type ManuallyEditedFile } from '../../hosts/state/manual-edits.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import type { TargetVsHostsComparison } from '../compare-with-hosts.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
@@ -28,6 +27,7 @@ import {
   listSettingDifferences,
 } from '../../hosts/state/setting-drift.ts'
 import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 
 type UnmanagedCheckInput = Pick<TargetVsHostsComparison, 'facts' | 'target' | 'assessment' | 'membershipPlan'>
 
@@ -84,7 +84,7 @@ export function refuseOverrideOnUnselectedHost(request: Pick<DeployRequest, 'ove
 }
 
 function findBlockingFiles(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   target: LabRendering,
   { drifted, upToDateFiles, foreign, exposed }: PendingFileChangeAssessment,
   run: Pick<DeployRequest, 'override' | 'only' | 'adopt'>,
@@ -174,11 +174,7 @@ async function suggestUnblockedHosts(
  * Finds the hosts that were never deployed to and that do not already run all their services. A group cannot become
  * healthy without those hosts.
  */
-async function findIdleHosts(
-  session: Session,
-  facts: ReadonlyMap<string, HostFacts>,
-  target: LabRendering,
-): Promise<readonly string[]> {
+async function findIdleHosts(session: Session, facts: LabFacts, target: LabRendering): Promise<readonly string[]> {
   const neverDeployed = new Map([...facts].filter(([, { manifest }]) => manifest === null))
   const running = await findUnmanagedRunningServiceParts(session, neverDeployed, target)
   return [...neverDeployed.keys()].filter(

@@ -18,8 +18,8 @@ import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
 import type { LockedDeploymentRun, DeploymentRun } from '../../engine/run.ts'
 import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
 import { rebuildDeployedStateFromManifests } from '../../hosts/state/deployed-rendering.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 import { withDependantsStopped } from '../../engine/stopped-dependants.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { createGroupHealthCheck } from '../../engine/step/group-health-check.ts'
@@ -33,9 +33,8 @@ export interface GuestMigrationOrRename extends GuestRenameOrMove {
 
 type RelocatingRun = Pick<DeploymentRun, 'target' | 'without' | 'acceptOutage' | 'session' | 'clock' | 'report'> &
   Partial<Pick<LockedDeploymentRun, 'keepLease'>>
-type AllFacts = ReadonlyMap<string, HostFacts>
 
-export function deployedLab({ target }: Pick<DeploymentRun, 'target'>, facts: AllFacts) {
+export function deployedLab({ target }: Pick<DeploymentRun, 'target'>, facts: LabFacts) {
   return rebuildDeployedStateFromManifests(target.lab, facts.values())
 }
 
@@ -45,7 +44,7 @@ export function migrateCommand({ guest }: GuestRenameOrMove): readonly string[] 
 
 export function listGroupMargins(
   run: Pick<DeploymentRun, 'target' | 'without'>,
-  facts: AllFacts,
+  facts: LabFacts,
   { host, node, restarts }: GuestRenameOrMove & { readonly restarts?: boolean },
 ) {
   // The guests that use its storage do not notice a live migration.
@@ -72,7 +71,7 @@ function describeRelocation({ guest, node, needsMove, needsRename, restarts }: G
 export async function migrateOrRenameGuest(
   run: RelocatingRun,
   commands: HostCommandRunner,
-  facts: AllFacts,
+  facts: LabFacts,
   relocation: GuestMigrationOrRename,
 ): Promise<void> {
   const { host, guest, node, needsMove, needsRename, restarts, live } = relocation

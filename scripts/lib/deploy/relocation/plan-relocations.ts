@@ -10,8 +10,8 @@ import { findClusterGuestByVmid, type PveClusterGuestSummary } from '../../proxm
 import { addUnfinishedRenames } from './unfinished-renames.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { LockedDeploymentRun, DeploymentRun } from '../../engine/run.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import { findRenamedOrMovedGuests, collectGuestRenames, type GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 import { deployedLab, listGroupMargins, migrateCommand, type GuestMigrationOrRename } from './migrate-and-rename.ts'
 import { refuseObstacles } from './refuse-obstacles.ts'
 import type { MigrationObstacleKind } from '../../proxmox/guests/mobility/migration-precheck.ts'
@@ -32,7 +32,6 @@ type MaybeLockedRun = Pick<
   | 'progress'
 > &
   Partial<Pick<LockedDeploymentRun, 'keepLease'>>
-type AllFacts = ReadonlyMap<string, HostFacts>
 
 /**
  * Changes nothing. Refuses (exit 4) each migration or rename that is not safe. `rollout` may remove obstacles, such as
@@ -40,7 +39,7 @@ type AllFacts = ReadonlyMap<string, HostFacts>
  */
 export async function planGuestMigrationsAndRenames(
   run: MaybeLockedRun,
-  facts: AllFacts,
+  facts: LabFacts,
   rollout: Pick<Rollout, 'waves'> = { waves: [] },
   checks: Checks = uncollectedChecks,
 ): Promise<readonly GuestMigrationOrRename[]> {
@@ -123,7 +122,7 @@ function applyRestartPolicy(
 
 function refuseOutage(
   run: Pick<DeploymentRun, 'target' | 'without' | 'acceptOutage'>,
-  facts: AllFacts,
+  facts: LabFacts,
   relocation: GuestMigrationOrRename,
 ): void {
   const { host, restarts } = relocation

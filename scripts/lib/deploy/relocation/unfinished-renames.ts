@@ -4,12 +4,12 @@
  */
 import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { DeployRequest } from '../../engine/request.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import {
   collectStartedRelocations,
   collectGuestRenames,
   type GuestRenameOrMove,
 } from '../../hosts/state/guest-edits.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 import { pmxcfsGuestPath } from '../../proxmox/read-files.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
@@ -17,7 +17,7 @@ import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 /** Returns `edits`, with a rename for each such VM. Renaming a VM again changes nothing but reboots it. */
 export async function addUnfinishedRenames(
   commands: PveQueryRunner,
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   { target: { guests = {}, hosts }, without }: Pick<DeployRequest, 'target' | 'without'>,
   edits: readonly GuestRenameOrMove[],
 ): Promise<readonly GuestRenameOrMove[]> {

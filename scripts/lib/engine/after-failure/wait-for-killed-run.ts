@@ -5,14 +5,12 @@ import { refused, FailureError, nothingChangedMessage } from '../../failure.ts'
 import type { DeployLeaseHolder } from '../../hosts/client/lease.ts'
 import { pollUntil } from '../../hosts/poll-until.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import { inspectHost } from '../../hosts/state/inspect.ts'
 import { maxConcurrentHosts } from '../../hosts/state/survey.ts'
 import { createRenewalDetector, takeDeployLeaseOnceExpired, type WaitingRun } from '../../hosts/lease/wait-for-lease.ts'
 import type { DeploymentRun } from '../run.ts'
 import { findStopReason, refuseIfStopped } from '../../hosts/stop.ts'
-
-type Facts = ReadonlyMap<string, HostFacts>
 
 /** Enough for a guest to reboot, and for a host to roll back a step that has locked quorate out. */
 const maxUnreachableSeconds = 180
@@ -46,7 +44,7 @@ export async function takeLeaseAfterKilledRun(
  * Repeats `inspect` while a host is unreachable, if the other hosts show that a run may have been killed in the middle
  * of a step. That step may be rebooting the host, or may have cut it off until the rollback.
  */
-export async function inspectAfterKilledRun(run: DeploymentRun, inspect: () => Promise<Facts>): Promise<Facts> {
+export async function inspectAfterKilledRun(run: DeploymentRun, inspect: () => Promise<LabFacts>): Promise<LabFacts> {
   const { clock, progress, session } = run
   const isRenewed = createRenewalDetector(clock)
   let deadline: number | undefined
@@ -115,7 +113,7 @@ function isRollingBack({ generations }: HostFacts): boolean {
  */
 export async function waitForTasksOfKilledRun(
   run: WaitingRun,
-  facts: Facts,
+  facts: LabFacts,
   keepLease: () => Promise<void>,
 ): Promise<boolean> {
   const { session, clock } = run

@@ -10,7 +10,7 @@ import type { HostConfigBundle, LabRendering, SshRoute } from '../../bundle/rend
 import type { RunningServicePartsByHost } from '../../hosts/state/running-parts.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { FileSerialNumber, DesiredFile } from '../../hosts/state/desired-file.ts'
-import type { DeployedCommitRecord, HostFacts } from '../../hosts/state/facts.ts'
+import type { DeployedCommitRecord, LabFacts } from '../../hosts/state/facts.ts'
 import { isServicePartOfGroupMember } from '../../hosts/state/intermediate-member.ts'
 import type { RolloutProgressLookup } from '../../hosts/groups/rollout-progress.ts'
 import type { CoManagedFileWrite } from './files/co-managed-write.ts'
@@ -42,7 +42,7 @@ export interface RolloutState {
   /** The files that contain a serial number, by path. */
   readonly serialPaths: Readonly<Record<string, FileSerialNumber>>
   /** Each host's facts from before this pass. */
-  readonly facts: ReadonlyMap<string, HostFacts>
+  readonly facts: LabFacts
   /** The files that are already correct and only need to be recorded, by host. */
   readonly upToDateFiles: Readonly<Record<string, readonly DesiredFile[]>>
   readonly lost: ReadonlySet<string>

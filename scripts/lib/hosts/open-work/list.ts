@@ -2,7 +2,7 @@
 import { haResourcesPath } from '../../bundle/guests/withhold-guests.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { RecoveryRecord } from '../client/recovery.ts'
-import type { HostFacts } from '../state/facts.ts'
+import type { HostFacts, LabFacts } from '../state/facts.ts'
 import { collectStartedRelocations } from '../state/guest-edits.ts'
 import { listDriftedSettings } from '../state/setting-drift.ts'
 import {
@@ -35,13 +35,11 @@ export interface OpenWork {
   readonly isEnding?: true
 }
 
-type Facts = ReadonlyMap<string, HostFacts>
-
 const deployCommand = 'quorate deploy --apply'
 const upkeepCommand = 'quorate upkeep --apply'
 
 /** In an order in which it can be finished. */
-export function listOpenWork(facts: Facts, target: LabRendering): readonly OpenWork[] {
+export function listOpenWork(facts: LabFacts, target: LabRendering): readonly OpenWork[] {
   return [
     ...listShutdown(facts),
     ...listMaintenance(facts, target),
@@ -55,17 +53,17 @@ function createEntry(kind: OpenWorkKind, hosts: readonly string[], what: string,
   return { kind, hosts, recordedOn: hosts, down: [], ignoredByHa: [], what, command }
 }
 
-function listHostsWhere(facts: Facts, matches: (fact: HostFacts) => boolean): readonly string[] {
+function listHostsWhere(facts: LabFacts, matches: (fact: HostFacts) => boolean): readonly string[] {
   return [...facts.values()].filter(matches).map(({ host }) => host)
 }
 
-function listShutdown(facts: Facts): readonly OpenWork[] {
+function listShutdown(facts: LabFacts): readonly OpenWork[] {
   const hosts = listHostsWhere(facts, ({ isShuttingDown }) => isShuttingDown === true)
   const what = `a shutdown of the lab is running or has stopped halfway on ${hosts.join(', ')}`
   return hosts.length === 0 ? [] : [createEntry('shutdown', hosts, what, 'quorate startup --apply')]
 }
 
-function listMaintenance(facts: Facts, target: LabRendering): readonly OpenWork[] {
+function listMaintenance(facts: LabFacts, target: LabRendering): readonly OpenWork[] {
   const record = findMaintenance(facts, target.hosts)
   if (record === undefined) return []
   const { node, down } = record
@@ -89,7 +87,7 @@ function listMaintenance(facts: Facts, target: LabRendering): readonly OpenWork[
 
 /** A host with such a record has no facts. The entry is needed only if no other node has a copy. */
 export function listDamagedMaintenance(inspection: {
-  readonly facts: Facts
+  readonly facts: LabFacts
   readonly reachableErrors: ReadonlyMap<string, Error>
 }): readonly OpenWork[] {
   const errors = [...inspection.reachableErrors]
@@ -100,7 +98,7 @@ export function listDamagedMaintenance(inspection: {
   return [createEntry('maintenance', hosts, what, `rm ${maintenanceRecordPath}`)]
 }
 
-function listWorkOfHost(fact: HostFacts, facts: Facts, target: LabRendering): readonly OpenWork[] {
+function listWorkOfHost(fact: HostFacts, facts: LabFacts, target: LabRendering): readonly OpenWork[] {
   const { host, upkeepNoout } = fact
   const withGuests = (kind: 'update' | 'stopped-guests', what: string, command: string): OpenWork => {
     const { drained = [], dependants = [], ignoredByHa = [], isDamaged } = fact.recordedGuests?.[kind] ?? {}
@@ -123,7 +121,7 @@ function listWorkOfHost(fact: HostFacts, facts: Facts, target: LabRendering): re
 }
 
 /** No command finishes the recovery of a guest that has left the lab. */
-function listWorkOfGuests(facts: Facts, target: LabRendering): readonly OpenWork[] {
+function listWorkOfGuests(facts: LabFacts, target: LabRendering): readonly OpenWork[] {
   const list: OpenWork[] = []
   for (const { vmid, record } of collectRecoveries(facts).values()) {
     const name = nameGuest(target, vmid)
@@ -149,7 +147,7 @@ function listWorkOfGuests(facts: Facts, target: LabRendering): readonly OpenWork
   return list
 }
 
-function listFailedRun(facts: Facts): readonly OpenWork[] {
+function listFailedRun(facts: LabFacts): readonly OpenWork[] {
   const last = findLastFailedDeployment([...facts.values()])
   const listHostsWith = (fence: number | undefined) =>
     listHostsWhere(facts, ({ failedRunRecord: text }) => text !== undefined && parseFailedRun(text)?.fence === fence)
@@ -207,11 +205,11 @@ export function listHostsDownForMaintenance(
 }
 
 /** By VMID. */
-export function collectRecoveries(facts: Facts): ReadonlyMap<number, GuestRecovery> {
+export function collectRecoveries(facts: LabFacts): ReadonlyMap<number, GuestRecovery> {
   return new Map([...facts.values()].flatMap(({ recoveries = [] }) => recoveries.map((each) => [each.vmid, each])))
 }
 
-export function listVmidsInState(facts: Facts, states: readonly RecoveryRecord['state'][]): readonly number[] {
+export function listVmidsInState(facts: LabFacts, states: readonly RecoveryRecord['state'][]): readonly number[] {
   return [...collectRecoveries(facts).values()].flatMap(({ vmid, record }) =>
     states.includes(record.state) ? [vmid] : [],
   )
@@ -234,13 +232,13 @@ export function findLastFailedDeployment(facts: readonly HostFacts[]): FailedDep
 }
 
 /** Returns the VMIDs of the guests that HA may ignore until the unfinished work on any of the hosts has ended. */
-export function listIgnoredHaGuests(facts: Facts, maintenance: MaintenanceRecord | undefined): readonly number[] {
+export function listIgnoredHaGuests(facts: LabFacts, maintenance: MaintenanceRecord | undefined): readonly number[] {
   const records = [...facts.values()].flatMap(({ recordedGuests = {} }) => Object.values(recordedGuests))
   return [...listHaVmids(maintenance), ...records.flatMap(({ ignoredByHa }) => ignoredByHa)]
 }
 
 /** Keeps the HA state "ignored", which quorate gives the guests that it stops, from counting as drift. */
-export function excuseIgnoredHaGuests(fact: HostFacts, all: Facts): HostFacts {
+export function excuseIgnoredHaGuests(fact: HostFacts, all: LabFacts): HostFacts {
   const vmids = listIgnoredHaGuests(all, fact.maintenance)
   const edits = vmids.length === 0 ? [] : listDriftedSettings(fact, haResourcesPath)
   const isExcused = edits.every(

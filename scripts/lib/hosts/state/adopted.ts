@@ -1,7 +1,7 @@
 /** Files that existed before quorate managed them and are adopted unchanged. */
 import { isCoManagedFile } from './shared-entries.ts'
 import type { PendingFileChangeAssessment } from './assess.ts'
-import type { HostFacts } from './facts.ts'
+import type { LabFacts } from './facts.ts'
 
 export interface AdoptedExistingFile {
   readonly host: string
@@ -12,7 +12,7 @@ export interface AdoptedExistingFile {
 
 /** Returns the existing files that quorate never wrote and does not need to write. */
 export function findExistingFilesToAdopt(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   { upToDateFiles }: Pick<PendingFileChangeAssessment, 'upToDateFiles'>,
 ): readonly AdoptedExistingFile[] {
   return Object.entries(upToDateFiles).flatMap(([host, files]) => {

@@ -11,7 +11,7 @@ import {
 } from './shared-entries.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
 import { hostsSharingPmxcfs, pmxcfsInstanceId } from './pmxcfs-sharing.ts'
-import type { HostFacts, ManagedFileStatus } from './facts.ts'
+import type { HostFacts, ManagedFileStatus, LabFacts } from './facts.ts'
 import { buildDesiredFile, type DesiredFile } from './desired-file.ts'
 
 export interface PendingFileChangeAssessment {
@@ -41,7 +41,7 @@ export interface FileDrift {
  * hash, which covers no secret values.
  */
 export function checkChangesAgainstHostState(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   target: LabRendering,
   changes: readonly FileChange[],
   secrets: SecretValueProvider | null,
@@ -108,7 +108,7 @@ function isReportedUpToDate({ managed }: HostFacts, { path, renderHash }: Manage
  * Returns all files that differ from what quorate wrote. A file on pmxcfs is intact if any node that shares it reports
  * it intact.
  */
-export function findDriftedFiles(facts: ReadonlyMap<string, HostFacts>): readonly FileDrift[] {
+export function findDriftedFiles(facts: LabFacts): readonly FileDrift[] {
   const all = [...facts.values()].flatMap((fact) => fact.managed.map((file) => ({ fact, file })))
   const storeKey = ({ fact, file }: (typeof all)[number]) => `${pmxcfsInstanceId(fact)} ${file.path}`
   const intactShared = new Set(all.filter(({ file }) => file.store === 'pmxcfs' && file.intact === 'yes').map(storeKey))
@@ -130,10 +130,7 @@ export function isFileMissing(facts: HostFacts | undefined, path: string): boole
 }
 
 /** The highest value of each serial number on any host. */
-export function highestDeployedSerialNumbers(
-  facts: ReadonlyMap<string, HostFacts>,
-  ids: Readonly<Record<string, Id>>,
-): Record<Id, number> {
+export function highestDeployedSerialNumbers(facts: LabFacts, ids: Readonly<Record<string, Id>>): Record<Id, number> {
   const numbers: Record<Id, number> = {}
   for (const { serials } of facts.values()) {
     for (const [path, number] of Object.entries(serials)) {
@@ -152,25 +149,21 @@ export function isFileUpToDate(host: HostFacts, wanted: DesiredFile): boolean {
 }
 
 /** Whether writing the file would overwrite content that quorate does not manage. */
-export function wouldOverwriteUnmanagedFile(
-  facts: ReadonlyMap<string, HostFacts>,
-  file: ManagedFileMetadata,
-  host: string,
-): boolean {
+export function wouldOverwriteUnmanagedFile(facts: LabFacts, file: ManagedFileMetadata, host: string): boolean {
   if (isCoManagedFile(file))
     return findConflictingUnmanagedEntries(file, currentCoManagedFileOnHost(facts, host, file)).length > 0
   return !isManaged(facts, file, host)
 }
 
 /** Whether the file is still as pvecm left it when quorate created the cluster or joined a node. */
-export function isWrittenByPvecm(facts: ReadonlyMap<string, HostFacts>, host: string, path: string): boolean {
+export function isWrittenByPvecm(facts: LabFacts, host: string, path: string): boolean {
   return hostsSharingPmxcfs(facts, host).some(({ paths, pve }) => {
     const onDisk = facts.get(host)?.paths[path] ?? paths[path]
     return onDisk?.kind === 'file' && pve?.confHashAfterJoin === onDisk.content
   })
 }
 
-function isManaged(facts: ReadonlyMap<string, HostFacts>, file: ManagedFileMetadata, host: string): boolean {
+function isManaged(facts: LabFacts, file: ManagedFileMetadata, host: string): boolean {
   const manages = (managed: readonly ManagedFileStatus[]) => managed.some((item) => item.path === file.path)
   if (file.store === 'pmxcfs') {
     return (
@@ -185,7 +178,7 @@ function isManaged(facts: ReadonlyMap<string, HostFacts>, file: ManagedFileMetad
  * its own entries.
  */
 function newlyCreatedFileChanges(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   target: LabRendering,
   changes: readonly FileChange[],
 ): readonly FileChange[] {
@@ -212,7 +205,7 @@ function rewriteChange(host: string, part: ServicePartManifest, file: ManagedFil
 }
 
 function overrideChanges(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   target: LabRendering,
   changes: readonly FileChange[],
   drifted: readonly FileDrift[],

@@ -14,7 +14,7 @@ import {
 } from './assess.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
 import { inspectFilesOnHost } from './inspect.ts'
-import type { HostFacts, InspectedPathState } from './facts.ts'
+import type { InspectedPathState, LabFacts } from './facts.ts'
 import type { Session } from '../session.ts'
 import { buildDesiredFile, type DesiredFile } from './desired-file.ts'
 
@@ -33,7 +33,7 @@ type Serials = Parameters<typeof buildDesiredFile>[3]
  */
 export async function keepEquivalentHandWrittenFiles(
   session: Session,
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   target: LabRendering,
   assessment: PendingFileChangeAssessment,
   secrets: SecretValueProvider | null,
@@ -66,7 +66,7 @@ function hostPath({ host, path }: FileChange): string {
 
 /** Returns null for a file that quorate wrote itself, because a difference then means that the lab changed. */
 function toCandidate(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   target: LabRendering,
   { host, path, ...rest }: FileChange,
   secrets: SecretValueProvider | null,
@@ -90,7 +90,7 @@ function toCandidate(
 }
 
 /** Includes files that were adopted by a run that ended before it wrote the manifest. */
-function isHandWritten(facts: ReadonlyMap<string, HostFacts>, file: ManagedFileMetadata, host: string): boolean {
+function isHandWritten(facts: LabFacts, file: ManagedFileMetadata, host: string): boolean {
   const record = facts.get(host)?.managed.find(({ path }) => path === file.path)
   if (record === undefined) return wouldOverwriteUnmanagedFile(facts, file, host)
   return record.intact === 'edited' || (record.intact === 'yes' && record.renderHash === file.renderHash)

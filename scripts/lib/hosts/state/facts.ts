@@ -12,6 +12,9 @@ import type { HealthCheckStatus } from './health-findings.ts'
 import type { MaintenanceRecord, GuestRecovery, RecordedGuests } from '../open-work/records.ts'
 import type { PveNodeClusterFacts } from './pve-facts.ts'
 
+/** The facts of the hosts that answered an inspection, by host. */
+export type LabFacts = ReadonlyMap<string, HostFacts>
+
 export interface HostFacts {
   readonly host: string
   /** The host's root folder, which is "/" except on simulated hosts. */

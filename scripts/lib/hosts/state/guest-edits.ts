@@ -7,7 +7,7 @@ import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config
 import { renameGuestsInBundle, type GuestRenames } from '../../bundle/guests/guest-renames.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { StartedRelocation } from '../client/proxmox-guests.ts'
-import type { HostFacts } from './facts.ts'
+import type { HostFacts, LabFacts } from './facts.ts'
 
 export interface GuestRenameOrMove {
   readonly host: string
@@ -19,12 +19,10 @@ export interface GuestRenameOrMove {
   readonly needsMove: boolean
 }
 
-type AllFacts = ReadonlyMap<string, HostFacts>
-
 /**
  * Each guest's node and name at the last deployment, by VMID. After a killed run, a guest may be recorded on two nodes.
  */
-function listDeployed(facts: AllFacts): ReadonlyMap<number, readonly { node: string; name: string }[]> {
+function listDeployed(facts: LabFacts): ReadonlyMap<number, readonly { node: string; name: string }[]> {
   const found = new Map<number, { node: string; name: string }[]>()
   for (const { id, files } of [...facts.values()].flatMap(({ manifest }) => manifest?.parts ?? [])) {
     const [, name] = id.split('.guest.')
@@ -36,7 +34,7 @@ function listDeployed(facts: AllFacts): ReadonlyMap<number, readonly { node: str
 }
 
 /** The facts as if renamed guests had always had their new names. */
-export function applyGuestRenamesToFacts(facts: AllFacts, { guests = {}, hosts }: LabRendering): AllFacts {
+export function applyGuestRenamesToFacts(facts: LabFacts, { guests = {}, hosts }: LabRendering): LabFacts {
   const deployed = listDeployed(facts)
   const renames: GuestRenames = new Map([
     ...Object.entries(guests).flatMap(([host, { vmid }]) =>
@@ -52,17 +50,17 @@ export function applyGuestRenamesToFacts(facts: AllFacts, { guests = {}, hosts }
   return new Map([...facts].map(([host, fact]) => [host, renamed(fact)]))
 }
 
-export function collectGuestRenames(facts: AllFacts): GuestRenames {
+export function collectGuestRenames(facts: LabFacts): GuestRenames {
   return [...facts.values()].find(({ renames }) => renames !== undefined)?.renames ?? new Map()
 }
 
 /** By VMID. */
-export function collectStartedRelocations(facts: AllFacts): ReadonlyMap<number, StartedRelocation> {
+export function collectStartedRelocations(facts: LabFacts): ReadonlyMap<number, StartedRelocation> {
   return new Map([...facts.values()].flatMap(({ relocations = [] }) => relocations.map((each) => [each.vmid, each])))
 }
 
 /** Ignores guests that HA or an administrator migrated, as long as their "node" in the lab is unchanged. */
-export function findRenamedOrMovedGuests(facts: AllFacts, { guests = {} }: LabRendering): readonly GuestRenameOrMove[] {
+export function findRenamedOrMovedGuests(facts: LabFacts, { guests = {} }: LabRendering): readonly GuestRenameOrMove[] {
   const deployed = listDeployed(facts)
   const newNames = new Set(collectGuestRenames(facts).values())
   const started = collectStartedRelocations(facts)

@@ -4,12 +4,10 @@ import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
 import { computeShortDigest, type GuestFiles, type GuestFilesHeader } from '../client/guest-files.ts'
 import type { Session } from '../session.ts'
-import type { HostFacts } from './facts.ts'
 import { nullForFailure } from '../../failure.ts'
 import { readPmxcfsFiles } from '../read-pmxcfs.ts'
 import { createQueryRunner } from '../command-runner.ts'
-
-type Facts = ReadonlyMap<string, HostFacts>
+import type { LabFacts } from './facts.ts'
 
 /** The VMIDs of the lab's guests on Proxmox VE, by name. */
 export function listGuestVmids({ guestOrder, guestVmids = {} }: LabRendering): ReadonlyMap<string, number> {
@@ -17,7 +15,7 @@ export function listGuestVmids({ guestOrder, guestVmids = {} }: LabRendering): R
 }
 
 /** Returns the guest's node in the lab if it has answered, and otherwise another node of that cluster. */
-export function findNodeWithGuestConfig(facts: Facts, { way }: HostConfigBundle): string | undefined {
+export function findNodeWithGuestConfig(facts: LabFacts, { way }: HostConfigBundle): string | undefined {
   const [labNode = ''] = way.via
   if (facts.get(labNode)?.pve?.isMounted === true) return labNode
   return [...facts.values()].find(({ pve }) => pve?.isMounted === true && pve.nodes.includes(labNode))?.host
@@ -25,7 +23,7 @@ export function findNodeWithGuestConfig(facts: Facts, { way }: HostConfigBundle)
 
 /** By VMID, each record's header and a node that has the record. */
 export function collectGuestFilesHeaders(
-  facts: Facts,
+  facts: LabFacts,
 ): ReadonlyMap<number, GuestFilesHeader & { readonly node: string }> {
   const headers = new Map<number, GuestFilesHeader & { readonly node: string }>()
   for (const { host, guestFiles = [] } of facts.values())
@@ -34,7 +32,7 @@ export function collectGuestFilesHeaders(
 }
 
 /** The guests that have managed files according to the nodes, even if the lab gives them none any more. */
-export function listGuestsWithRecordedFiles(facts: Facts, target: LabRendering): readonly string[] {
+export function listGuestsWithRecordedFiles(facts: LabFacts, target: LabRendering): readonly string[] {
   const headers = collectGuestFilesHeaders(facts)
   return [...listGuestVmids(target)].flatMap(([name, vmid]) => (headers.has(vmid) ? [name] : []))
 }
@@ -62,7 +60,7 @@ export function summarizeGuestFiles(
 export async function readGuestFiles(
   session: Session,
   target: LabRendering,
-  facts: Facts,
+  facts: LabFacts,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, GuestFiles>> {
   const found = new Map<string, GuestFiles>()

@@ -2,10 +2,10 @@
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
 import type { Session } from '../session.ts'
-import type { HostFacts } from './facts.ts'
 import { applyGuestRenamesToFacts } from './guest-edits.ts'
 import { collectGuestFilesHeaders, listGuestsWithRecordedFiles, listGuestVmids, readGuestFiles } from './guest-files.ts'
 import type { HostInspectionResults } from './survey.ts'
+import type { LabFacts } from './facts.ts'
 import { hostsToInspect } from '../../bundle/select-hosts.ts'
 
 /**
@@ -66,10 +66,7 @@ function mergeResults(
   }
 }
 
-function addMissedDeployments(
-  facts: ReadonlyMap<string, HostFacts>,
-  target: LabRendering,
-): ReadonlyMap<string, HostFacts> {
+function addMissedDeployments(facts: LabFacts, target: LabRendering): LabFacts {
   const [headers, vmids] = [collectGuestFilesHeaders(facts), listGuestVmids(target)]
   return new Map(
     [...facts].map(([host, fact]) => {

@@ -6,17 +6,17 @@ import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
 import { haveSameManagedFields } from '../../bundle/entries/merge-entry.ts'
 import { findFileInHostBundle } from '../../bundle/file-index.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { HostFacts } from './facts.ts'
 import {
   currentCoManagedFileOnHost,
   deployedAndDesiredEntryTexts,
   isFileCreatedByOtherProgram,
 } from './shared-entries.ts'
+import type { LabFacts } from './facts.ts'
 import { selectSharedConfigFileFormat } from '../../bundle/entries/select-format.ts'
 
 /** Returns "key: value" lines by path. A value that means the same as the lab's is spelled as in the lab. */
 export function readLiveGuestSettings(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   { hosts }: Pick<LabRendering, 'hosts'>,
   changes: readonly FileChange[],
 ): Readonly<Record<string, readonly string[]>> {

@@ -16,7 +16,7 @@ import {
 } from './shared-entries.ts'
 import type { FileDrift } from './assess.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
-import type { HostFacts } from './facts.ts'
+import type { HostFacts, LabFacts } from './facts.ts'
 import { maskSecrets } from '../../secrets/mask.ts'
 import type { Session } from '../session.ts'
 import { readLiveAndDeployedFiles } from '../client/inspection.ts'
@@ -59,7 +59,7 @@ interface HostContents {
  */
 export async function diffManualEdits(
   session: Session,
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   target: LabRendering,
   files: readonly ManuallyEditedFile[],
   secrets: SecretValueProvider | null,
@@ -113,7 +113,7 @@ function fileSides(
  * deployment would keep.
  */
 function narrowToManagedEntries(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   { host, path, kind }: ManuallyEditedFile,
   sides: FileSides,
   answer: HostContents,

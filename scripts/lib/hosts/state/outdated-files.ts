@@ -2,7 +2,7 @@
 import { listRenderedFileChanges } from '../../bundle/compare.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { findDriftedFiles } from './assess.ts'
-import type { HostFacts } from './facts.ts'
+import type { HostFacts, LabFacts } from './facts.ts'
 
 /** A file that differs from the lab. `service` is null if no service owns it any more. */
 export interface OutdatedFile {
@@ -12,10 +12,7 @@ export interface OutdatedFile {
 }
 
 /** Returns the files that have to be added, changed or removed, and those that were edited on the host. */
-export function findOutdatedFiles(
-  facts: ReadonlyMap<string, HostFacts>,
-  target: LabRendering,
-): readonly OutdatedFile[] {
+export function findOutdatedFiles(facts: LabFacts, target: LabRendering): readonly OutdatedFile[] {
   const deployed = Object.fromEntries(
     [...facts].flatMap(([host, { manifest }]) => (manifest ? [[host, manifest]] : [])),
   )

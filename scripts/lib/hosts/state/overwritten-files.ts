@@ -6,14 +6,14 @@ import { isCoManagedFile } from './shared-entries.ts'
 import { findDriftedFiles, wouldOverwriteUnmanagedFile } from './assess.ts'
 import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
-import type { HostFacts } from './facts.ts'
+import type { LabFacts } from './facts.ts'
 
 /**
  * Returns the files of these steps that were adopted or had been edited by hand, as sorted "host:path". `facts` is the
  * hosts' state before the rollout, and `target` the desired state.
  */
 export function overwrittenUnmanagedFiles(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   target: PerHost<HostConfigBundle>,
   steps: readonly Step[],
 ): readonly string[] {
@@ -27,12 +27,7 @@ export function overwrittenUnmanagedFiles(
 }
 
 /** A file on pmxcfs is managed if any node that shares it has it on record. */
-function isAdopted(
-  facts: ReadonlyMap<string, HostFacts>,
-  bundle: HostConfigBundle | undefined,
-  host: string,
-  path: string,
-): boolean {
+function isAdopted(facts: LabFacts, bundle: HostConfigBundle | undefined, host: string, path: string): boolean {
   const file = bundle === undefined ? null : findBundleFileByPath(bundle, path)
   if (file !== null && isCoManagedFile(file)) return wouldOverwriteUnmanagedFile(facts, file, host)
   const pathKind = facts.get(host)?.paths[path]?.kind ?? 'absent'

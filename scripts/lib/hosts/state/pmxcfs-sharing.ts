@@ -1,6 +1,6 @@
 /** Determines which hosts share /etc/pve. The members of a cluster share one, and a standalone node has its own. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import type { HostFacts } from './facts.ts'
+import type { HostFacts, LabFacts } from './facts.ts'
 
 /** Returns the same ID for all hosts that share /etc/pve. */
 export function pmxcfsInstanceId({ host, pve }: HostFacts): string {
@@ -8,7 +8,7 @@ export function pmxcfsInstanceId({ host, pve }: HostFacts): string {
 }
 
 /** The result includes the host itself. */
-export function hostsSharingPmxcfs(facts: ReadonlyMap<string, HostFacts>, host: string): readonly HostFacts[] {
+export function hostsSharingPmxcfs(facts: LabFacts, host: string): readonly HostFacts[] {
   const hostFacts = facts.get(host)
   return hostFacts === undefined
     ? []
@@ -17,7 +17,7 @@ export function hostsSharingPmxcfs(facts: ReadonlyMap<string, HostFacts>, host: 
 
 /** Keeps the first occurrence of each file. A path under /etc/pve is the same file on all nodes that share it. */
 export function dedupeFilesSharedByPmxcfs<T extends { readonly host: string; readonly path: string }>(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   files: readonly T[],
 ): readonly T[] {
   const seen = new Set<string>()
@@ -31,13 +31,13 @@ export function dedupeFilesSharedByPmxcfs<T extends { readonly host: string; rea
 
 /** Returns the same ID for all host and path pairs that refer to the same file. */
 export function clusterWideFileIdentity(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   { host, path }: { readonly host: string; readonly path: string },
 ): string {
   const fact = facts.get(host)
   return fact !== undefined && path.startsWith('/etc/pve/') ? `${pmxcfsInstanceId(fact)} ${path}` : `${host}:${path}`
 }
 
-export function pmxcfsInstanceIdsByHost(facts: ReadonlyMap<string, HostFacts>): PerHost<string> {
+export function pmxcfsInstanceIdsByHost(facts: LabFacts): PerHost<string> {
   return Object.fromEntries([...facts].map(([host, fact]) => [host, pmxcfsInstanceId(fact)]))
 }

@@ -3,7 +3,7 @@
  * parts.
  */
 import type { ServicePartManifest, LabRendering } from '../../bundle/rendering.ts'
-import type { HostFacts } from './facts.ts'
+import type { HostFacts, LabFacts } from './facts.ts'
 import { runProbesAndListFailures } from '../probe.ts'
 import type { Session } from '../session.ts'
 
@@ -16,7 +16,7 @@ export type RunningServicePartsByHost = ReadonlyMap<string, ReadonlySet<string>>
  */
 export async function findUnmanagedRunningServiceParts(
   session: Session,
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   target: LabRendering,
 ): Promise<RunningServicePartsByHost> {
   const existing = [...facts.values()].filter(({ isUncreated }) => isUncreated !== true)

@@ -5,7 +5,7 @@ import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
 import { isSameFieldValue } from '../../bundle/entries/merge-entry.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import type { FileDrift } from './assess.ts'
-import type { HostFacts } from './facts.ts'
+import type { HostFacts, LabFacts } from './facts.ts'
 import {
   currentCoManagedFileOnHost,
   isCoManagedFile,
@@ -78,11 +78,7 @@ export function compareDriftWithLab(
 }
 
 /** Whether deploying the target keeps every edit of the file, as it does once they have been copied into the lab. */
-export function areEditsKept(
-  facts: ReadonlyMap<string, HostFacts>,
-  { hosts }: LabRendering,
-  { host, path }: FileDrift,
-): boolean {
+export function areEditsKept(facts: LabFacts, { hosts }: LabRendering, { host, path }: FileDrift): boolean {
   const [deployed, drifted] = [findDeployedFile(facts.get(host), path), listDriftedSettings(facts.get(host), path)]
   // An edit of a secret would not be among the drifted settings.
   if (deployed === undefined || drifted.length === 0 || Object.keys(deployed.secrets).length > 0) return false

@@ -20,7 +20,7 @@ import { renameConvertedHaRules } from './rename-converted-rules.ts'
 import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
 import { inspectFilesOnHost } from './inspect.ts'
-import type { HostFacts, ManagedFileStatus } from './facts.ts'
+import type { HostFacts, ManagedFileStatus, LabFacts } from './facts.ts'
 import type { Session } from '../session.ts'
 import { isSamePathIgnoringGuestNode } from '../../../../renderers/shared/guests/config-path.ts'
 import { parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
@@ -72,7 +72,7 @@ export function mergeEntriesIntoCoManagedFile(
 }
 
 export function currentCoManagedFileOnHost(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   host: string,
   file: ManagedFileMetadata,
 ): CoManagedFileOnHost {

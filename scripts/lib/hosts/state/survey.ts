@@ -14,7 +14,7 @@ import { applyRecoveriesToFacts } from './recovering-guests.ts'
 import { applyGuestRenamesToFacts } from './guest-edits.ts'
 import { excuseIgnoredHaGuests } from '../open-work/list.ts'
 import { emptyHostInspectionQuery, inspectHost, type HostInspectionQuery } from './inspect.ts'
-import type { HostFacts } from './facts.ts'
+import type { HostFacts, LabFacts } from './facts.ts'
 import { HostRefusedCallError } from '../host-refusal.ts'
 import type { Session } from '../session.ts'
 import { canLockWithout } from '../lease/majority.ts'
@@ -23,7 +23,7 @@ import { findFileSerialNumber, type FileSerialNumber } from './desired-file.ts'
 import { UntrustedSshHostKeyError, pinHostKeysHint } from '../../ssh/connect-errors.ts'
 
 export interface HostInspectionResults {
-  readonly facts: ReadonlyMap<string, HostFacts>
+  readonly facts: LabFacts
   /** Hosts that could not be inspected, with the reason. */
   readonly unreachable: ReadonlyMap<string, string>
   /**
@@ -142,7 +142,7 @@ export function refuseHostsNotReadyToDeploy(
 }
 
 /** The checks of hosts that have answered. */
-export const hostReadinessChecks: readonly ((facts: ReadonlyMap<string, HostFacts>, target: LabRendering) => void)[] = [
+export const hostReadinessChecks: readonly ((facts: LabFacts, target: LabRendering) => void)[] = [
   refusePendingNetworkChanges,
   refuseMissingPrerequisites,
   refuseFullDisks,
@@ -174,7 +174,7 @@ export function refuseUnreachableHosts(
     )
 }
 
-function refusePendingNetworkChanges(facts: ReadonlyMap<string, HostFacts>): void {
+function refusePendingNetworkChanges(facts: LabFacts): void {
   const waiting = [...facts.values()]
     .filter(({ hasPendingNetworkChange }) => hasPendingNetworkChange)
     .map(({ host }) => host)
@@ -192,7 +192,7 @@ function refusePendingNetworkChanges(facts: ReadonlyMap<string, HostFacts>): voi
   }
 }
 
-function refuseMissingPrerequisites(facts: ReadonlyMap<string, HostFacts>, target: LabRendering): void {
+function refuseMissingPrerequisites(facts: LabFacts, target: LabRendering): void {
   // Skip hosts that are about to get packages, because those may provide the other missing paths.
   const missing = [...facts.values()]
     .filter((item) => packagesToInstall(item, target).length === 0)
@@ -205,7 +205,7 @@ function refuseMissingPrerequisites(facts: ReadonlyMap<string, HostFacts>, targe
     )
 }
 
-function refuseFullDisks(facts: ReadonlyMap<string, HostFacts>): void {
+function refuseFullDisks(facts: LabFacts): void {
   const full = [...facts.values()].filter(({ freeKib }) => freeKib < minFreeKib)
   if (full.length > 0) {
     throw unreadyError(

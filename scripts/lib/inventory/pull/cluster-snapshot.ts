@@ -5,10 +5,10 @@ import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse
 import { wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { normalizePendingGuestConfig } from '../../../../renderers/shared/guests/view.ts'
 import { restoreTestTagPrefix } from '../../procedures/restore-test/test-guest.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
 import { indexCoManagedFiles } from '../../hosts/state/setting-drift.ts'
 import type { CoManagedFileManifest } from '../../hosts/state/shared-entries.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 import { filterImportFactsByKind, type ImportFactOfKind } from '../filter-facts.ts'
 import type { ScannedHost } from '../scan-host.ts'
 
@@ -39,7 +39,7 @@ export interface ClusterSnapshot {
 export function takeClusterSnapshot(
   reader: ImportReader,
   nodes: readonly ScannedHost[],
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
 ): ClusterSnapshot {
   const read = (host: string, path: string) => nodes.find(({ name }) => name === host)?.files[path]?.text ?? ''
   const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)

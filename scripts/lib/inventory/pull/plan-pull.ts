@@ -7,7 +7,6 @@ import { getSchemaValidator } from '../../definition/schema/schema-validator.ts'
 import { describeDiskDrift } from '../../proxmox/guests/disks/disk-problems.ts'
 import { findDriftedFiles } from '../../hosts/state/assess.ts'
 import { describeSettingDifference, describeSubject, labKeysByField } from '../../hosts/state/describe-setting.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import { dedupeFilesSharedByPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'
 import {
   areEditsKept,
@@ -15,6 +14,7 @@ import {
   listDriftedSettings,
   listSettingDifferences,
 } from '../../hosts/state/setting-drift.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 import { usageError } from '../../failure.ts'
 import type { ScannedHost } from '../scan-host.ts'
 import { mayContainSecret } from '../secrets/detect-secrets.ts'
@@ -31,7 +31,7 @@ export interface PullInput extends Omit<EditingContext, 'texts'> {
   readonly tree: WorkingTree
   readonly reader: ImportReader
   readonly nodes: readonly ScannedHost[]
-  readonly facts: ReadonlyMap<string, HostFacts>
+  readonly facts: LabFacts
   /** The names or VMIDs of the guests to limit the pull to. */
   readonly guests: readonly string[]
 }

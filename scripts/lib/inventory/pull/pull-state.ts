@@ -1,12 +1,12 @@
 /** What a pull has collected so far. */
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import type { ClusterSnapshot } from './cluster-snapshot.ts'
 import type { LabEdit, PullObstacle } from './lab-edit.ts'
 import { applyEdits, type EditingContext, type WorkingTree } from './working-tree.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 
 export interface PullState {
   readonly cluster: ClusterSnapshot
-  readonly facts: ReadonlyMap<string, HostFacts>
+  readonly facts: LabFacts
   /** The VMIDs that the pull is limited to, or null. */
   readonly selectedVmids: readonly number[] | null
   tree: WorkingTree

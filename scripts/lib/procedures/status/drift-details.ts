@@ -4,10 +4,10 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { describeDiskDrift, type DiskDrift } from '../../proxmox/guests/disks/disk-problems.ts'
 import { findDriftedFiles } from '../../hosts/state/assess.ts'
 import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import { listPausedJobs, type PausedJob } from '../../proxmox/cluster/config/paused-jobs.ts'
 import { dedupeFilesSharedByPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'
 import { compareDriftWithLab, indexCoManagedFiles, type SettingDifference } from '../../hosts/state/setting-drift.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 
 /** Each key is absent if its list would be empty. */
 export interface DriftDetails {
@@ -25,7 +25,7 @@ export interface DriftDetails {
   readonly pausedPruning?: readonly PausedJob[]
 }
 
-export function describeDrift(facts: ReadonlyMap<string, HostFacts>, lab: LabRendering): DriftDetails {
+export function describeDrift(facts: LabFacts, lab: LabRendering): DriftDetails {
   const labFiles = indexCoManagedFiles(Object.values(lab.hosts))
   const settings = dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).flatMap(({ host, path }) =>
     compareDriftWithLab(facts.get(host), path, labFiles).map((each) => ({

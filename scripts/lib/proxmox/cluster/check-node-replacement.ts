@@ -1,7 +1,7 @@
 /** Checks whether a new server can replace a permanently dead node. Pure. */
 import { refused } from '../../failure.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import { parsePmxcfsMembersFile } from './members-file.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 
 export interface ReplacedNodeMembership {
   readonly node: string
@@ -15,7 +15,7 @@ export interface ReplacedNodeMembership {
 }
 
 export interface NodeReplacementFacts {
-  readonly facts: ReadonlyMap<string, HostFacts>
+  readonly facts: LabFacts
   /** By host, the contents of /etc/pve/.members. */
   readonly members: ReadonlyMap<string, string>
   /** Whether an earlier run has recorded that this node is being replaced. */

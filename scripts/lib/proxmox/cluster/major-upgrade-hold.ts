@@ -1,7 +1,7 @@
 /** Keeps a run from writing HA files during a major upgrade of Proxmox VE, because 8 reads groups and 9 reads rules. Pure. */
 import type { HostConfigBundle, LabRendering, ServicePartManifest } from '../../bundle/rendering.ts'
 import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
 import {
   haGroupsPath,
@@ -11,19 +11,17 @@ import {
   isHaPart,
 } from '../../hosts/state/converted-ha-groups.ts'
 
-type Facts = ReadonlyMap<string, HostFacts>
-
 export interface HaFileHold {
   /** Has the deployed HA files in place of the lab's. */
   readonly target: LabRendering
   /** Without drift in those files, because no run could repair it now. */
-  readonly facts: Facts
+  readonly facts: LabFacts
   /** The reason and the next step, by node. Empty if nothing is held. */
   readonly reasons: ReadonlyMap<string, string>
 }
 
 /** `absent` are the hosts that the run continues without. Their version is unknown. */
-export function holdHaFiles(target: LabRendering, facts: Facts, absent: readonly string[] = []): HaFileHold {
+export function holdHaFiles(target: LabRendering, facts: LabFacts, absent: readonly string[] = []): HaFileHold {
   const nodes = [...facts.values()].filter(({ pveVersion }) => pveVersion !== undefined)
   const reasons = new Map<string, string>()
   for (const id of new Set(nodes.map(pmxcfsInstanceId))) {

@@ -6,8 +6,8 @@ import { disarmAnyHaVersionAdvice } from '../disarm-advice.ts'
 import type { ProxmoxClusterMember, ProxmoxCluster, Renderer } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { refused, type FailureError } from '../../failure.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import type { PveNodeClusterFacts } from '../../hosts/state/pve-facts.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 import type { SettingsKeptOnClusterJoin } from './join-settings.ts'
 
 export interface ClusterMembershipPlan {
@@ -41,7 +41,7 @@ export function planClusterMembership(
   before: LabRendering,
   target: LabRendering,
   renderers: readonly Renderer[],
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
 ): ClusterMembershipPlan | null {
   for (const renderer of renderers) {
     const cluster = renderedCluster(target, renderer)
@@ -90,7 +90,7 @@ function findLeavingNodes(
   old: ProxmoxCluster | null,
   { nodes }: ProxmoxCluster,
   nodeStates: readonly NodeState[],
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
 ): readonly string[] {
   const listed = new Set(nodeStates.flatMap((node) => (node.cluster === null ? [] : node.nodes)))
   const removed = (old?.nodes ?? []).flatMap(({ host }) =>
@@ -125,7 +125,7 @@ export function servicesWithClusterChangeDone(
   before: LabRendering,
   target: LabRendering,
   renderers: readonly Renderer[],
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
 ): readonly string[] {
   return renderers.flatMap((renderer) => {
     const [old, next] = [renderedCluster(before, renderer), renderedCluster(target, renderer)]
@@ -143,7 +143,7 @@ export function listRemovedClusterMembers(
   before: LabRendering,
   target: LabRendering,
   renderers: readonly Renderer[],
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
 ): readonly string[] {
   const listed = new Set([...facts.values()].flatMap(({ pve }) => pve?.nodes ?? []))
   return renderers.flatMap((renderer) => {
@@ -172,7 +172,7 @@ function planJoinOrder(
   cluster: ProxmoxCluster,
   nodeStates: readonly NodeState[],
   outside: readonly NodeState[],
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   target: LabRendering,
 ): Pick<ClusterMembershipPlan, 'founder' | 'peer' | 'existingMembers' | 'joiningNodes'> {
   const existingMembers = nodeStates.filter((node) => node.cluster !== null)
@@ -249,11 +249,7 @@ function refuseUnreadyNodes(nodeStates: readonly NodeState[], existingMembers: r
 /**
  * Refuses if HA is active. While the second node joins, the first node has only one of two votes, so HA could fence it.
  */
-function refuseFencingRisk(
-  { member, nodes }: NodeState,
-  existingMembers: readonly NodeState[],
-  facts: ReadonlyMap<string, HostFacts>,
-) {
+function refuseFencingRisk({ member, nodes }: NodeState, existingMembers: readonly NodeState[], facts: LabFacts) {
   const ha = facts.get(member.host)?.ha
   if (existingMembers.length > 0 && nodes.length > 1) return
   if (ha === undefined || ha === 'none' || ha === 'idle' || ha === 'disarmed') return

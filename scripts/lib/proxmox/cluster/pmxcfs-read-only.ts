@@ -2,9 +2,9 @@
 import type { Clock } from '../../clock.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import type { Session } from '../../hosts/session.ts'
 import { hostsSharingPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../hosts/poll-until.ts'
 
@@ -14,10 +14,7 @@ const membersPath = '/etc/pve/.members'
 const corosyncConfPath = '/etc/pve/corosync.conf'
 
 /** Returns the nodes that receive what the `writers` write to /etc/pve. */
-export function nodesSharingPmxcfs(
-  facts: ReadonlyMap<string, HostFacts>,
-  writers: readonly string[],
-): readonly string[] {
+export function nodesSharingPmxcfs(facts: LabFacts, writers: readonly string[]): readonly string[] {
   const all = writers.flatMap((host) => hostsSharingPmxcfs(facts, host)).filter(({ pve }) => pve !== null)
   // If pmxcfs is not mounted on any of the nodes, there is nothing to check.
   return all.some(({ pve }) => pve?.isMounted === true) ? [...new Set(all.map(({ host }) => host))] : []

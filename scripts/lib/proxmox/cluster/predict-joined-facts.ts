@@ -2,14 +2,14 @@
  * Predicts what the hosts will report once their cluster is formed. A joining node replaces its own /etc/pve with the
  * cluster's.
  */
-import type { HostFacts } from '../../hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import type { ClusterMembershipPlan } from './plan-membership.ts'
 
 /** Used to plan a rollout before the cluster has been formed. */
 export function predictHostFactsAfterClusterJoin(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   membershipPlan: ClusterMembershipPlan | null,
-): ReadonlyMap<string, HostFacts> {
+): LabFacts {
   if (membershipPlan === null) return facts
   const peerFacts = facts.get(membershipPlan.peer.host)
   if (peerFacts?.pve === null || peerFacts === undefined) return facts

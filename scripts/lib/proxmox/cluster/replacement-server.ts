@@ -1,6 +1,6 @@
 /** Handles a new or reinstalled server that has the name of a node that the cluster still lists. */
 import { refused } from '../../failure.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Renderer } from '../../../../renderers/renderer.ts'
 
@@ -10,7 +10,7 @@ import type { Renderer } from '../../../../renderers/renderer.ts'
  * are recovered before this check.
  */
 export function refuseReinstalledClusterNode(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   { target, renderers }: { readonly target: LabRendering; readonly renderers: readonly Renderer[] },
 ): void {
   const clustered = [...facts.values()].filter(({ pve }) => pve !== null && pve.cluster !== null)
@@ -33,10 +33,7 @@ export function refuseReinstalledClusterNode(
 }
 
 /** Predicts what the other nodes will report once the node has been deleted from the cluster. */
-export function predictFactsAfterNodeRemoval(
-  facts: ReadonlyMap<string, HostFacts>,
-  removedNode: string,
-): ReadonlyMap<string, HostFacts> {
+export function predictFactsAfterNodeRemoval(facts: LabFacts, removedNode: string): LabFacts {
   const entries = [...facts].map(([host, fact]): readonly [string, HostFacts] => {
     if (fact.pve === null) return [host, fact]
     return [host, { ...fact, pve: { ...fact.pve, nodes: fact.pve.nodes.filter((node) => node !== removedNode) } }]
@@ -48,10 +45,7 @@ export function predictFactsAfterNodeRemoval(
  * If another cluster member has the quorum device's certificates, treats them as present on the new server too, because
  * `replace` copies them there.
  */
-export function assumeQdeviceCertificatesCopied(
-  facts: ReadonlyMap<string, HostFacts>,
-  node: string | undefined,
-): ReadonlyMap<string, HostFacts> {
+export function assumeQdeviceCertificatesCopied(facts: LabFacts, node: string | undefined): LabFacts {
   const nodeFacts = facts.get(node ?? '')
   const isCertificate = (path: string) => path.startsWith('/etc/corosync/qdevice/net/nssdb/')
   const hasSource = [...facts.values()].some(

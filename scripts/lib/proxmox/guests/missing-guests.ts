@@ -4,7 +4,7 @@ import { formatIncompleteGuestRemoval } from '../../../../renderers/shared/forma
 import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
 import { refused, type FailureError } from '../../failure.ts'
 import type { GuestCreationStatus } from '../../hosts/state/guest-facts.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
 import { adviseOnLostGuests } from './recovery-advice.ts'
 import type { HostInspectionResults } from '../../hosts/state/survey.ts'
@@ -201,10 +201,7 @@ function lostGuestsError(lost: readonly DeclaredGuest[]): FailureError {
  * Returns the guests that exist on a node and need not be created or started, whether or not anything has been deployed
  * to them.
  */
-export function listExistingGuests(
-  facts: ReadonlyMap<string, HostFacts>,
-  { guests = {} }: LabRendering,
-): readonly string[] {
+export function listExistingGuests(facts: LabFacts, { guests = {} }: LabRendering): readonly string[] {
   const all = [...facts.values()].flatMap((each) => each.guests ?? [])
   const vmids = new Set(all.filter((fact) => fact.node !== null && !isCreationUnfinished(fact)).map(({ vmid }) => vmid))
   return Object.entries(guests).flatMap(([host, { vmid }]) => (vmids.has(vmid) ? [host] : []))

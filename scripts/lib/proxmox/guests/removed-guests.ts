@@ -4,7 +4,7 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { PveQueryRunner } from '../pvesh.ts'
 import { readGuestStorageUses, type ConfiguredGuest } from '../storage-users.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import { describeLentVolume, listLentVolumes } from './disks/lent-volumes.ts'
 import { formatGuestLabel, isNamedAs } from './missing-guests.ts'
 import { nullForFailure } from '../../failure.ts'
@@ -12,7 +12,7 @@ import { nullForFailure } from '../../failure.ts'
 /** Returns the notes by node. Asks only the nodes that have such a guest. */
 export async function queryRemovedGuests(
   commands: PveQueryRunner,
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   lab: LabRendering,
 ): Promise<ReadonlyMap<string, readonly string[]>> {
   const nodes = [...facts.values()].filter((fact) => describeRemovedGuests(fact, lab, null).length > 0)

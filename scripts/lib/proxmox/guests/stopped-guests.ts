@@ -14,10 +14,10 @@ import { adviseOnHaltedVm, isStopped, queryGuestPower } from '../guest-power.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../guests.ts'
 import { describeHaError, formatHaResourceId } from '../ha-states.ts'
 import { cacheQueries, type PveQueryRunner } from '../pvesh.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
 import { findMaintenance, listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
 import { findNodeWithGuestConfig, listGuestVmids } from '../../hosts/state/guest-files.ts'
 import type { HostInspectionResults } from '../../hosts/state/survey.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 import { readStoppedDependants } from './dependants-record.ts'
 import { isCreationUnfinished } from './missing-guests.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
@@ -40,8 +40,6 @@ interface Objection {
   readonly why: string
   readonly remedy: string
 }
-
-type Facts = ReadonlyMap<string, HostFacts>
 
 /** pct and qm need a second of processor time to start. */
 const maxConcurrentQueries = 4
@@ -112,7 +110,7 @@ function isMentioned({ hosts }: LabRendering, name: string, text: string): boole
 /** `node` is any node of the guest's cluster. Returns null if the guest does not exist. */
 async function examineGuest(
   commands: PveQueryRunner,
-  facts: Facts,
+  facts: LabFacts,
   target: LabRendering,
   { name, vmid, node }: { readonly name: string; readonly vmid: number; readonly node: string },
 ): Promise<StoppedGuest | Objection | null> {
@@ -152,7 +150,7 @@ async function examineGuest(
 /** quorate has stopped these guests itself, or has yet to finish them. */
 async function findOwnReasonToStart(
   commands: PveQueryRunner,
-  facts: Facts,
+  facts: LabFacts,
   target: LabRendering,
   name: string,
   vmid: number,

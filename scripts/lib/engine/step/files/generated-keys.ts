@@ -14,7 +14,7 @@ import { refused } from '../../../failure.ts'
 import { isHostSelectedByOnlyOption } from '../../../hosts/host-selection.ts'
 import { emptySecretSource } from '../../../hosts/state/assess.ts'
 import { parseHostKeyPairRecords } from '../../../hosts/state/key-pairs.ts'
-import type { HostFacts, KeyPairGeneratedOnHost } from '../../../hosts/state/facts.ts'
+import type { HostFacts, KeyPairGeneratedOnHost, LabFacts } from '../../../hosts/state/facts.ts'
 import { sshKeyFingerprint } from '../../../ssh/known-hosts.ts'
 import type { DeployRequest } from '../../request.ts'
 import type { RolloutStepContext } from '../context.ts'
@@ -41,7 +41,7 @@ type KeyPairRequest = Pick<DeployRequest, 'target' | 'secrets' | 'only' | 'accep
  * - a host's key is missing or differs from the deployed one, and the user has not accepted that
  * - the public key of a lost host is unknown
  */
-export function loadHostKeyPairs<R extends KeyPairRequest>(run: R, facts: ReadonlyMap<string, HostFacts>): R {
+export function loadHostKeyPairs<R extends KeyPairRequest>(run: R, facts: LabFacts): R {
   const required = listRequiredKeyPairs(run, facts)
   const changed = required.filter((pair) => facts.has(pair.host) && differsFromDeployed(pair))
   refuseInvalidAcceptKey(run, changed)
@@ -51,28 +51,18 @@ export function loadHostKeyPairs<R extends KeyPairRequest>(run: R, facts: Readon
   return { ...run, target: pinPublicKeys(run.target, keys), secrets: addKeysToSecrets(run, keys) }
 }
 
-export function listMissingKeyPairs(
-  request: KeyPairRequest,
-  facts: ReadonlyMap<string, HostFacts>,
-): readonly RequiredKeyPair[] {
+export function listMissingKeyPairs(request: KeyPairRequest, facts: LabFacts): readonly RequiredKeyPair[] {
   return listRequiredKeyPairs(request, facts).filter(({ host, found }) => facts.has(host) && found === null)
 }
 
 /** The host's key pairs that differ from the deployed ones. The user must accept them to continue. */
-export function findChangedKeyPairs(
-  host: string,
-  request: KeyPairRequest,
-  facts: ReadonlyMap<string, HostFacts>,
-): readonly Id[] {
+export function findChangedKeyPairs(host: string, request: KeyPairRequest, facts: LabFacts): readonly Id[] {
   return listRequiredKeyPairs(request, facts).flatMap((pair) =>
     pair.host === host && differsFromDeployed(pair) ? [pair.id] : [],
   )
 }
 
-function listRequiredKeyPairs(
-  request: KeyPairRequest,
-  facts: ReadonlyMap<string, HostFacts>,
-): readonly RequiredKeyPair[] {
+function listRequiredKeyPairs(request: KeyPairRequest, facts: LabFacts): readonly RequiredKeyPair[] {
   const { target } = request
   const all = Object.keys(target.secrets).filter((id) => target.secrets[id]?.madeOn !== undefined)
   if (all.length === 0) return []
@@ -101,7 +91,7 @@ function differsFromDeployed({ found, deployed }: RequiredKeyPair): boolean {
 }
 
 /** Returns null if the key does not exist yet. For a lost host, uses the public key that is deployed on its peers. */
-function existingKey({ id, host, found, deployed }: RequiredKeyPair, facts: ReadonlyMap<string, HostFacts>) {
+function existingKey({ id, host, found, deployed }: RequiredKeyPair, facts: LabFacts) {
   if (facts.has(host)) return found === null ? null : [[id, found] as const]
   const [half, ...more] = deployed
   if (half !== undefined && more.length === 0) return [[id, { publicHalf: half, hash: '' }] as const]
@@ -114,7 +104,7 @@ export async function generateMissingKeys(
   { session, report, target }: Pick<DeployRequest, 'target'> & Pick<RolloutStepContext, 'session' | 'report'>,
   host: string,
   missing: readonly RequiredKeyPair[],
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
 ): Promise<void> {
   const requests = missing.map(({ id }): KeyPairGenerationRequest => ({
     id,

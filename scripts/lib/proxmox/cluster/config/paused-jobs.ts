@@ -3,8 +3,8 @@ import { readPauseTime } from '../../../../../renderers/shared/formats/paused-pr
 import { backupJobsPath } from '../../../bundle/guests/withhold-guests.ts'
 import { backupJobStorage, parseBackupJobs } from './backup-coverage.ts'
 import { findBundleFileByPath } from '../../../hosts/state/bundle-lookup.ts'
-import type { HostFacts } from '../../../hosts/state/facts.ts'
 import { pmxcfsInstanceId } from '../../../hosts/state/pmxcfs-sharing.ts'
+import type { LabFacts } from '../../../hosts/state/facts.ts'
 
 export interface PausedJob {
   /** A node that has the job. */
@@ -14,7 +14,7 @@ export interface PausedJob {
 }
 
 /** The facts must have the text of jobs.cfg. */
-export function listPausedJobs(facts: ReadonlyMap<string, HostFacts>): readonly PausedJob[] {
+export function listPausedJobs(facts: LabFacts): readonly PausedJob[] {
   const found = new Map<string, PausedJob>()
   for (const fact of facts.values()) {
     const { host, manifest, texts } = fact

@@ -1,7 +1,7 @@
 /** Decides from the nodes' facts what a run must do to set up the quorum device. Pure. */
 import type { QuorumDevice } from '../../../../../renderers/renderer.ts'
 import { type HostSelection, isHostSelectedByOnlyOption } from '../../../hosts/host-selection.ts'
-import type { HostFacts } from '../../../hosts/state/facts.ts'
+import type { LabFacts } from '../../../hosts/state/facts.ts'
 
 export interface QuorumDeviceSetup {
   readonly device: QuorumDevice
@@ -16,10 +16,7 @@ export interface QuorumDeviceSetup {
 const isCertificate = (path: string) => path.startsWith('/etc/corosync/qdevice/net/nssdb/')
 
 /** Returns null if there is nothing to do, or if the run does not include every node of the cluster. */
-export function planQuorumDeviceSetup(
-  facts: ReadonlyMap<string, HostFacts>,
-  request: HostSelection,
-): QuorumDeviceSetup | null {
+export function planQuorumDeviceSetup(facts: LabFacts, request: HostSelection): QuorumDeviceSetup | null {
   const device = request.target.quorumDevice
   if (device === undefined) return null
   const nodes = device.nodes.flatMap((node) => (isHostSelectedByOnlyOption(request, node) && facts.get(node)) || [])
@@ -36,10 +33,7 @@ export function planQuorumDeviceSetup(
 }
 
 /** Returns the facts as they will be after the setup, so that missing certificates do not stop the run. */
-export function assumeQuorumDeviceSetUp(
-  facts: ReadonlyMap<string, HostFacts>,
-  request: HostSelection,
-): ReadonlyMap<string, HostFacts> {
+export function assumeQuorumDeviceSetUp(facts: LabFacts, request: HostSelection): LabFacts {
   if (planQuorumDeviceSetup(facts, request) === null) return facts
   return new Map(
     [...facts].map(([host, fact]) => [host, { ...fact, missing: fact.missing.filter((path) => !isCertificate(path)) }]),

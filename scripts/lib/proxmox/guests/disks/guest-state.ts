@@ -5,7 +5,6 @@ import { parseGuestLines } from '../../../../../renderers/shared/guests/keys.ts'
 import type { GuestLines } from '../../../../../renderers/shared/guests/kind.ts'
 import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
 import { groupByKey } from '../../../rollout/group-by-key.ts'
-import type { HostFacts } from '../../../hosts/state/facts.ts'
 import { listVmidsInState, unfinishedStates } from '../../../hosts/open-work/list.ts'
 import {
   emptyVolumeRecord,
@@ -14,6 +13,7 @@ import {
   parseVolumeRecord,
   type VolumeRecord,
 } from '../../../hosts/state/volume-record.ts'
+import type { LabFacts } from '../../../hosts/state/facts.ts'
 
 export interface GuestHardwareState extends Pick<GuestCreationPlan, 'tool' | 'vmid' | 'storage' | 'namedIn'> {
   readonly name: string
@@ -32,7 +32,7 @@ export interface GuestHardwareState extends Pick<GuestCreationPlan, 'tool' | 'vm
 
 /** Covers the existing guests with `create` whose configuration is among the facts. One that is losing it wants nothing. */
 export function listGuestHardwareStates(
-  facts: ReadonlyMap<string, HostFacts>,
+  facts: LabFacts,
   target: Pick<LabRendering, 'guests' | 'hosts'>,
   before: readonly HostConfigBundle[] = [...facts.values()].flatMap(({ manifest }) => manifest ?? []),
 ): readonly GuestHardwareState[] {
