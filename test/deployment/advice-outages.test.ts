@@ -5,7 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { useAndClose } from '../tools/closing.ts'
 import { buildGitLabFiles, startGitLab } from './labs/git-lab.ts'
-import { createFakeUpkeepHosts } from './upkeep/upkeep-hosts.ts'
+import { createFakeUpkeepHosts } from './maintenance/cluster-double.ts'
 
 const listSuggestedOutages = (text: string) => [...new Set(text.match(/(?<=--accept-outage )[^\s;]+/g))]
 
@@ -34,12 +34,12 @@ test('a port in use is closed with the suggested --accept-outage, and the next r
 
 for (const without of [[], ['pve3']])
   test(`upkeep reboots every node with the suggested --accept-outage, without [${without.join()}]`, async () => {
-    const { run, guests, state } = createFakeUpkeepHosts({ corosync: '2', 'linux-image-2': '2', tinc: '2' })
+    const { run, guests, done } = createFakeUpkeepHosts({ corosync: '2', 'linux-image-2': '2', tinc: '2' })
     if (without.length === 0) guests[1]!.node = 'pve1'
     const acceptOutage = listSuggestedOutages(JSON.stringify((await run({ without })).failure).replaceAll('"', ' '))
     assert.not.equal(acceptOutage, [])
     assert.equal((await run({ without, acceptOutage })).failure, null)
-    assert.is(state.done.filter((line) => line.includes(' restart ')).length, 3 - without.length)
+    assert.is(done.filter((line) => line.includes(' restart ')).length, 3 - without.length)
   })
 
 test('once the package sources no longer remove a service, upkeep does not reuse its earlier package plan', async () => {

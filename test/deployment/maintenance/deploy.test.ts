@@ -10,7 +10,7 @@ import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { hostFilePath, startTestBench } from '../bench.ts'
 import { guestLabFiles, renderGuestLab } from '../labs/guest-lab.ts'
-import { upkeepDemoLab } from '../upkeep/upkeep-hosts.ts'
+import { upkeepDemoLab } from './cluster-double.ts'
 import { maintenanceRecord as record } from './record.ts'
 
 const corosync = 'cluster: guests\nlinks: [public]\n'

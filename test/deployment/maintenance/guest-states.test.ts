@@ -4,8 +4,7 @@ import * as assert from 'uvu/assert'
 import { toGuestState } from '../../../scripts/lib/proxmox/guests/other-guest-status.ts'
 import { listClusterGuests } from '../../../scripts/lib/proxmox/guests.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
-import { createFakeUpkeepHosts } from '../upkeep/upkeep-hosts.ts'
-import { createClusterDouble } from './cluster-double.ts'
+import { createClusterDouble, createFakeUpkeepHosts } from './cluster-double.ts'
 
 function createCluster(name: string, status: string) {
   const cluster = createClusterDouble()

@@ -48,8 +48,9 @@ test('start drains a node, which stays drained after a reboot, and end restores 
   assertFailure((await cluster.run('end')).failure, 'host-unreachable', ['pve1'])
   assert.is(cluster.changes.length, count)
   cluster.setup.off.clear()
-  cluster.setup.replicationFailures = 3
+  cluster.setup.failingReplication.add('app')
   await expectState(cluster, 'end', initialState)
+  assert.is(cluster.setup.failingReplication.size, 0)
   assert.equal((await cluster.run('end')).operations, [])
 })
 

@@ -1,13 +1,9 @@
 /** Transcripts of `quorate upkeep`. */
 import { test } from 'uvu'
-import { createClusterDouble } from '../maintenance/cluster-double.ts'
-import { createFakeUpkeepHosts } from '../upkeep/upkeep-hosts.ts'
+import { createClusterDouble, createFakeUpkeepHosts } from '../maintenance/cluster-double.ts'
 import { storageServerFiles, withCluster } from './cluster-hosts.ts'
 
-function createOutdatedHosts() {
-  const { hosts, commands } = createFakeUpkeepHosts({ corosync: '2', 'linux-image-2': '2', tinc: '2' })
-  return { hosts, commands: { query: commands.query, run: commands.query } }
-}
+const createOutdatedHosts = () => createFakeUpkeepHosts({ corosync: '2', 'linux-image-2': '2', tinc: '2' })
 
 test('a rolling update of packages and kernels matches its transcript', () =>
   withCluster({}, createOutdatedHosts().commands, async ({ run, compareWith }) => {

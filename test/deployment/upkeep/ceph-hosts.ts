@@ -11,7 +11,8 @@ import type { RollingUpdateRequest } from '../../../scripts/lib/procedures/upkee
 import { simulatedProgramsFolder } from '../../../scripts/lib/simulator/lab.ts'
 import { installSimulatedCeph } from '../labs/simulated-ceph.ts'
 import { askReply, createScriptedHosts } from '../scripted-hosts.ts'
-import { createFakeUpkeepHosts, SimulatedKillError, upkeepDemoLab } from './upkeep-hosts.ts'
+import { SimulatedKillError } from '../labs/memory-cluster.ts'
+import { createFakeUpkeepHosts, upkeepDemoLab } from '../maintenance/cluster-double.ts'
 
 const nodes = ['pve1', 'pve2', 'pve3']
 const reportScript = `R=$QUORATE_ROOT; state=$R/var/lib/quorate/upkeep; report() { echo "$1 $2"; }\n${cephDaemons.text}\nreport_ceph`
@@ -66,7 +67,7 @@ export function createCephUpkeepHosts(archive: Record<string, string>, members =
       return { ...result, stdout: `${result.stdout}\n${ask(host, ['sh', '-c', reportScript]).stdout}` }
     },
     async run(host, argv) {
-      if ((fake.state.writesLeft -= 1) < 0) throw new SimulatedKillError()
+      if ((fake.setup.writesLeft -= 1) < 0) throw new SimulatedKillError()
       const verb = argv[0] === 'sh' ? argv[4] : undefined
       if (argv[0] === 'systemctl' && argv[1] === 'restart')
         return interrupt(host, `${host} ${/ceph-(\w+)/.exec(argv[2]!)?.[1]}`, argv.slice(2))

@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert'
 import type { RollingUpdateOutcome } from '../../../scripts/lib/procedures/upkeep/rolling-update.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { createCephUpkeepHosts } from './ceph-hosts.ts'
-import { SimulatedKillError } from './upkeep-hosts.ts'
+import { SimulatedKillError } from '../labs/memory-cluster.ts'
 
 const withHosts = (
   archive: Record<string, string>,
@@ -41,14 +41,14 @@ test('a failed run lists the daemons that were not restarted', () =>
   }))
 
 test('a run that is killed after failing to set noout does not later remove a manually set flag', () =>
-  withHosts(kernel, async ({ run, ceph, state }) => {
+  withHosts(kernel, async ({ run, ceph, setup }) => {
     const options = { only: ['pve1'], postponeRestarts: true }
     ceph.hang('osd set-group')
     const reportProgress = (_host: string, detail: string) => {
-      if (detail.startsWith('setting noout')) state.writesLeft = 1
+      if (detail.startsWith('setting noout')) setup.writesLeft = 1
     }
     await run({ ...options, reportProgress }).catch((error: unknown) => assert.instance(error, SimulatedKillError))
-    state.writesLeft = Infinity
+    setup.writesLeft = Infinity
     ceph.stopHanging()
     ceph.setNoout('osd.0')
     const outcome = await run(options)

@@ -8,7 +8,7 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 import { sampleCases } from '../../tools/cases.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { createCephUpkeepHosts } from './ceph-hosts.ts'
-import { SimulatedKillError } from './upkeep-hosts.ts'
+import { SimulatedKillError } from '../labs/memory-cluster.ts'
 
 type CephHosts = ReturnType<typeof createCephUpkeepHosts>
 const withHosts = (archive: Record<string, string>, act: (hosts: CephHosts) => Promise<void>, members?: string[]) =>
@@ -51,7 +51,7 @@ test('a node reboots only after the previous one has recovered, and progress is 
   }))
 
 test('no node is updated while an OSD is down, Ceph does not answer or a check is not accepted', () =>
-  withHosts(kernel, async ({ run, ceph, state }) => {
+  withHosts(kernel, async ({ run, ceph, done }) => {
     ceph.breakDaemon('osd.0')
     assert.match((await run({ apply: false })).hosts[2]!.notes.join(), /cannot start.*osd\.4, osd\.5/)
     assertFailure((await run()).failure, 'ceph-not-ready', ['pve3', 'OSD_DOWN'])
@@ -61,7 +61,7 @@ test('no node is updated while an OSD is down, Ceph does not answer or a check i
     ceph.stopHanging()
     ceph.addCheck('OSD_NEARFULL')
     assertFailure((await run()).failure, 'ceph-not-ready', ['OSD_NEARFULL'])
-    assert.equal([state.done, ceph.listNoout()], [[], []])
+    assert.equal([done, ceph.listNoout()], [[], []])
     assert.is((await run({ only: ['pve3'] }, ['OSD_NEARFULL'])).hosts[2]?.state, 'updated')
   }))
 
@@ -79,10 +79,10 @@ test('noout stays on an OSD that does not come back, and manually set flags are 
 test('a new major release is refused before anything is installed, except on a client', () =>
   withHosts(
     { 'ceph-common': '20.2.0' },
-    async ({ run, state }) => {
+    async ({ run, done }) => {
       assertFailure((await run()).failure, 'upkeep-blocked', ['pve2', 'new major release of Ceph'])
-      assert.equal(state.done, [])
-      assert.equal([(await run({ only: ['pve3'] })).failure, state.done], [null, ['pve3 install all']])
+      assert.equal(done, [])
+      assert.equal([(await run({ only: ['pve3'] })).failure, done], [null, ['pve3 install all']])
     },
     ['pve1', 'pve2'],
   ))
@@ -97,10 +97,10 @@ test('Ceph daemons are not restarted into a manually installed major release', (
 test('after a run that was killed at any command, the next run keeps the order and leaves no noout', async () => {
   const archive = { ...minorUpdate, ...kernel }
   const afterKill = (writes: number) => async (hosts: CephHosts) => {
-    const { run, state, ceph, interruptions, root } = hosts
-    state.writesLeft = writes
+    const { run, setup, ceph, interruptions, root } = hosts
+    setup.writesLeft = writes
     assert.instance(await run().catch((error: unknown) => error), SimulatedKillError)
-    state.writesLeft = Infinity
+    setup.writesLeft = Infinity
     assert.equal([(await run()).failure, ceph.listNoout()], [null, []], `after ${writes}`)
     assert.equal(interruptions.slice(0, restarts.length), restarts, `after ${writes}`)
     assert.equal(interruptions.slice(restarts.length).toSorted(), reboots.toSorted(), `after ${writes}`)
@@ -108,8 +108,8 @@ test('after a run that was killed at any command, the next run keeps the order a
   }
   /** For each command of a complete run, whether a flag is set before it. */
   const isFlagged: boolean[] = []
-  await withHosts(archive, async ({ run, state, ceph, interruptions }) => {
-    Object.defineProperty(state, 'writesLeft', {
+  await withHosts(archive, async ({ run, setup, ceph, interruptions }) => {
+    Object.defineProperty(setup, 'writesLeft', {
       get: () => 1,
       set() {
         isFlagged.push(ceph.listNoout().length > 0)

@@ -6,7 +6,8 @@ import type { RollingUpdateRequest } from '../../../scripts/lib/procedures/upkee
 import type { LabValues } from '../../settings/lab-files.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { renderGuestGroupLab } from '../labs/guest-group-lab.ts'
-import { createFakeUpkeepHosts } from './upkeep-hosts.ts'
+import { createGuest } from '../labs/memory-cluster.ts'
+import { createFakeUpkeepHosts } from '../maintenance/cluster-double.ts'
 
 interface ClusterSetup {
   readonly edit?: LabValues
@@ -33,17 +34,12 @@ function createCluster({
 }: ClusterSetup = {}) {
   const fake = createFakeUpkeepHosts({ 'linux-image-2': '2' })
   const { lab, rendering } = renderGuestGroupLab(edit)
-  const { guests, state } = fake
-  const members = [1, 2, 3].map((id) => ({
-    vmid: 100 + id,
-    type: 'qemu',
-    node: `pve${id}`,
-    status: 'running',
-    hastate: isHa && id === 1 ? 'started' : '',
-  }))
+  const { guests, setup } = fake
+  const members = [1, 2, 3].map((id) =>
+    createGuest(`cp${id}`, 100 + id, `pve${id}`, { type: 'qemu', hastate: isHa && id === 1 ? 'started' : '' }),
+  )
   guests.splice(0, guests.length, ...members)
-  state.jobs = [{ id: '101-0', guest: 101, target: 'pve2', last_sync: 1, fail_count: 0 }]
-  if (hasCeph) state.jobs = []
+  setup.replicated = hasCeph ? [] : ['cp1']
   const storages = hasCeph ? 'rbd: vms\n\tpool vms\n\nzfspool: tank\n\tpool tank\n' : ''
   const booting = new Map<number, number>()
   const isUp = ({ vmid, status }: (typeof members)[number]) => status === 'running' && (booting.get(vmid) ?? 0) <= 0
@@ -68,7 +64,6 @@ function createCluster({
         return reply(JSON.stringify([{ upid: 'UPID:1', type: 'qmigrate', status: migrationError }]))
       }
     }
-    if (args[1] === 'set') members[0]!.hastate = args[4]!
     if (args[1] === 'crm-command' && args[4] === 'pve1' && members[0]!.hastate === 'started')
       members[0]!.node = args[3] === 'enable' ? 'pve2' : 'pve1'
     if (line.includes('stopall')) booting.set(Number(args.at(-1)), 3)

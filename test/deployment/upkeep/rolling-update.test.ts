@@ -13,7 +13,8 @@ import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { startFakeGithub } from '../../review/fake-github.ts'
-import { upkeepDemoLab, SimulatedKillError, sundayNightMs, createFakeUpkeepHosts } from './upkeep-hosts.ts'
+import { SimulatedKillError, sundayNightMs } from '../labs/memory-cluster.ts'
+import { createFakeUpkeepHosts, upkeepDemoLab } from '../maintenance/cluster-double.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 
@@ -27,8 +28,8 @@ const states = ({ hosts }: RollingUpdateOutcome) =>
     .join(' ')
 
 test('a dry run lists the pending updates, security first, and writes nothing', async () => {
-  const { run, state } = createFakeUpkeepHosts(everything)
-  state.writesLeft = 0
+  const { run, setup } = createFakeUpkeepHosts(everything)
+  setup.writesLeft = 0
   const outcome = await run({ apply: false })
   assertContract('upkeep', outcome)
   assert.match(
@@ -42,10 +43,10 @@ test('a dry run lists the pending updates, security first, and writes nothing', 
 })
 
 test('an unhealthy pool stops the update of its node, and the suggested option continues it', async () => {
-  const { run, hosts, state } = createFakeUpkeepHosts(everything)
+  const { run, hosts, done } = createFakeUpkeepHosts(everything)
   hosts['pve3']!.says['look'] = 'busy storage: the pool tank has damaged data'
   assertFailure((await run()).failure, 'upkeep-blocked', ['tank has damaged data', 'add --accept-outage pve3'])
-  assert.equal(state.done, [])
+  assert.equal(done, [])
   assert.is((await run({ acceptOutage: ['pve3'] })).failure, null)
 })
 
@@ -82,10 +83,10 @@ test("plan and upkeep agree on what an interruption of a node's VPNs affects", a
 })
 
 test('the active router is updated last, tinc and corosync separately, and a replicated guest migrates away and back', async () => {
-  const { run, state } = createFakeUpkeepHosts(everything)
+  const { run, done } = createFakeUpkeepHosts(everything)
   assert.is(states(await run()), 'updated updated updated')
   const moves = (to: string) => `pct migrate 111 ${to} --restart --bwlimit 10240`
-  assert.equal(state.done.slice(7), [
+  assert.equal(done.slice(7), [
     'pve2 restart 2',
     'pve1 install tinc',
     'pve1 install corosync',
@@ -98,11 +99,11 @@ test('the active router is updated last, tinc and corosync separately, and a rep
 
 test('after a kill before any command, the next run leaves each node rebooted once and each guest as it was', async () => {
   for (let writes = 0; ; writes += 1) {
-    const { run, state, hosts, guests } = createFakeUpkeepHosts(everything)
+    const { run, setup, hosts, guests } = createFakeUpkeepHosts(everything)
     const before = structuredClone(guests)
-    state.writesLeft = writes
+    setup.writesLeft = writes
     if (!((await run().catch((error: unknown) => error)) instanceof SimulatedKillError)) return assert.ok(writes > 50)
-    state.writesLeft = Infinity
+    setup.writesLeft = Infinity
     assert.is((await run()).failure, null, `after ${writes}`)
     assert.equal(guests, before)
     for (const { has, boot, isPinned, note } of ['pve1', 'pve2', 'pve3'].map((name) => hosts[name]!))
@@ -142,9 +143,9 @@ test('a kernel that fails to boot leaves the old one pinned, and is not installe
 })
 
 test('a postponed reboot leaves the running kernel and the names of the NICs pinned', async () => {
-  const { run, hosts, state } = createFakeUpkeepHosts(everything)
+  const { run, hosts, pinnedPorts } = createFakeUpkeepHosts(everything)
   await run({ postponeRestarts: true, only: ['pve3'] })
-  assert.equal([hosts['pve3']?.isPinned, hosts['pve3']?.boot, state.pinnedPorts.length], [true, 0, 1])
+  assert.equal([hosts['pve3']?.isPinned, hosts['pve3']?.boot, pinnedPorts.length], [true, 0, 1])
   await run({ only: ['pve3'] })
   assert.equal([hosts['pve3']?.isPinned, hosts['pve3']?.kernel], [false, '2'])
 })
@@ -159,14 +160,14 @@ test('a host is not rebooted if its update leaves a unit that would not start at
 })
 
 test('a package source that returns 401 stops the run before any host is updated', async () => {
-  const { run, hosts, state } = createFakeUpkeepHosts(everything)
+  const { run, hosts, done } = createFakeUpkeepHosts(everything)
   const refusal = 'E: Failed to fetch https://example.org/InRelease  401  Unauthorized'
   hosts['pve1']!.says = { fetch: refusal, pending_now: refusal }
   for (const apply of [false, true]) {
     const { failure } = await run({ apply })
     assert.match(JSON.stringify(failure), /"on pve1: a package source returns 401.*repository: no-subscription/)
   }
-  assert.equal(state.done, [])
+  assert.equal(done, [])
 })
 
 test('a held security update, a kept configuration file and a missing Proxmox source are reported', async () => {
@@ -185,10 +186,11 @@ test('a held security update, a kept configuration file and a missing Proxmox so
 })
 
 test('an HA guest is not moved while its replication fails', async () => {
-  const { run, state } = createFakeUpkeepHosts(everything)
-  state.jobs.push({ id: '110-0', guest: 110, target: 'pve3', last_sync: 1, fail_count: 2 })
+  const { run, setup, done } = createFakeUpkeepHosts(everything)
+  setup.replicated.push('web')
+  setup.failingReplication.add('web')
   assert.match((await run({ only: ['pve1'] })).failure?.what ?? '', /HA guests on pve1 cannot be migrated.*110-0/)
-  assert.equal(state.done, [])
+  assert.equal(done, [])
 })
 
 test('a node is not rebooted without a fallback to its old kernel, or if quorate itself runs on it', async () => {
@@ -203,7 +205,7 @@ test('unlimited migrations, a release upgrade, a removed service or a group belo
   const together = createFakeUpkeepHosts(everything)
   together.guests[1]!.node = 'pve1'
   const unlimited = createFakeUpkeepHosts(everything)
-  unlimited.state.bwlimit = ''
+  unlimited.setup.bwlimit = ''
   const cases = [
     [unlimited, { only: ['pve1'] }, 'at full speed'],
     [createFakeUpkeepHosts({ 'base-files': '14' }), {}, 'is a release upgrade'],
@@ -211,9 +213,9 @@ test('unlimited migrations, a release upgrade, a removed service or a group belo
     [createFakeUpkeepHosts(everything), { without: ['pve3'] }, 'corosync would drop to 1'],
     [together, {}, 'dnsmasq would drop to 0'],
   ] as const
-  for (const [{ run, state }, more, why] of cases) {
+  for (const [{ run, done }, more, why] of cases) {
     assert.match((await run(more)).failure?.what ?? '', why)
-    assert.equal(state.done, [])
+    assert.equal(done, [])
   }
 })
 
@@ -236,7 +238,7 @@ test('a maintenance window may span midnight and the end of the week', () => {
 })
 
 test('a program without a package is updated in its own host order, which --only cannot bypass', async () => {
-  const { run, state } = createFakeUpkeepHosts({})
+  const { run, done } = createFakeUpkeepHosts({})
   const programs = [
     {
       name: 'program',
@@ -249,7 +251,7 @@ test('a program without a package is updated in its own host order, which --only
   ]
   await run({ programs, only: ['dns2'] })
   await run({ programs })
-  assert.equal(state.done, ['pve1 program 2', 'dns2 program 2'])
+  assert.equal(done, ['pve1 program 2', 'dns2 program 2'])
 })
 
 test('exactly one GitHub issue is open while updates are pending', () =>

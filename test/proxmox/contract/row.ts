@@ -8,9 +8,10 @@
  * - rehearsal: the nodes of `quorate rehearse` (scripts/lib/rehearsal/machines/proxmox-doubles.ts)
  * - guests: HA, replication and backups in tests (test/twin/machines/inside/pve-guests.py)
  * - fencing: arming and disarming HA in tests (test/deployment/labs/ha-lab.ts)
+ * - memory: the cluster of upkeep's and maintenance's tests (test/deployment/labs/memory-cluster.ts); its test selects the rows
  * - zfs: ZFS on nodes with the real Proxmox VE programs (scripts/lib/rehearsal/proxmox/zfs.py); only for the rows in rows/zfs.ts
  */
-export type DoubleName = 'simulated' | 'rehearsal' | 'guests' | 'fencing' | 'zfs'
+export type DoubleName = 'simulated' | 'rehearsal' | 'guests' | 'fencing' | 'memory' | 'zfs'
 export type NodeName = 'pve1' | 'pve2'
 
 /** The two sets of test doubles that are part of the product. */
