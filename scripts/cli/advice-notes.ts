@@ -1,5 +1,5 @@
 /** Says what the suggested commands need in this lab: its folder, or a root shell. */
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { FailureError, reworded, type ExitCode } from '../lib/failure.ts'
 import { formatLabOption } from '../lib/secrets/first-recipient.ts'
 import { sshConnectorAndClock, type HostConnectorAndClock } from './host-transport.ts'
 import type { TerminalOutput } from './terminal.ts'
@@ -40,9 +40,9 @@ export async function runWithAdviceNotes(
     return exit
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
-    const { failure, exit } = error
+    const { failure } = error
     collectNotes(`${failure.what}; ${failure.next}`)
     if (notes.size === 0) throw error
-    throw new FailureError({ ...failure, next: [failure.next, ...notes].join('; ') }, exit, { cause: error })
+    throw reworded(error, { next: [failure.next, ...notes].join('; ') })
   }
 }

@@ -7,7 +7,7 @@ import { followNodes, type FollowedNode } from '../lib/procedures/power/follow-n
 import type { PowerPlan } from '../lib/procedures/power/plan-power.ts'
 import type { PowerResult } from '../lib/procedures/power/power-outcome.ts'
 import { surveyNodePower, type PowerSurvey } from '../lib/procedures/power/survey-nodes.ts'
-import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { FailureError, reworded, type ExitCode } from '../lib/failure.ts'
 import { formatDurationEstimate } from '../lib/review/text/duration-text.ts'
 import { formatPowerResults } from '../lib/review/text/power-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
@@ -79,7 +79,7 @@ export async function runPowerCommand(
   const error = await run.catch((thrown: unknown) => {
     if (!(thrown instanceof FailureError)) throw thrown
     const hasStarted = result.failure === null && runner.listRecords().some((operation) => runner.hasStarted(operation))
-    return hasStarted ? new FailureError({ ...thrown.failure, now: command.afterFailedRequest }, thrown.exit) : thrown
+    return hasStarted ? reworded(thrown, { now: command.afterFailedRequest }) : thrown
   })
   if (options.json) {
     const plans = [...(survey?.plans ?? [])]

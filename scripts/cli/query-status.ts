@@ -7,7 +7,7 @@ import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import type { SecretsReader } from '../lib/procedures/restore/rebuild-readiness.ts'
-import { FailureError } from '../lib/failure.ts'
+import { nullForFailure } from '../lib/failure.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import { openGitHistory } from './git-history.ts'
 import { sshConnectorAndClock } from './host-transport.ts'
@@ -48,8 +48,5 @@ export async function queryHostsDeploymentStatus(
 /** `status` needs no age key, but uses one to identify a backup key that is not deployed yet. */
 async function tryReadSecrets(lab: string, { secrets }: LabRendering): ReturnType<SecretsReader> {
   const { loadSopsSecrets } = await import('../lib/secrets/sources.ts')
-  return await loadSopsSecrets(lab, secrets).catch((error: unknown) => {
-    if (!(error instanceof FailureError)) throw error
-    return null
-  })
+  return await loadSopsSecrets(lab, secrets).catch(nullForFailure)
 }

@@ -19,7 +19,7 @@ import { openGitRepository, type GitRepository } from '../lib/bundle/revisions/g
 import { codePathsAffectingRendering } from '../lib/bundle/revisions/render-revision.ts'
 import { isInvalidLabError } from '../lib/bundle/revisions/render-with-own-version.ts'
 import { findUndeployedBase, type UndeployedBase } from '../lib/bundle/revisions/undeployed-base.ts'
-import { FailureError } from '../lib/failure.ts'
+import { FailureError, nullForFailure } from '../lib/failure.ts'
 import { formatNeverDeployedWarning, formatUndeployedBase } from '../lib/review/text/deployed-commit-text.ts'
 
 export interface ReviewComparison {
@@ -178,8 +178,7 @@ async function tryCompare(lab: WorkingTreeLab, commit: string): Promise<Candidat
     const sides = await compareLoadedLab(lab, commit, silent)
     return sides.base.note === null ? toCandidate(sides) : null
   } catch (error) {
-    if (error instanceof FailureError) return null
-    throw error
+    return nullForFailure(error)
   }
 }
 

@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { DeployOutcome } from '../lib/engine/outcome.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
-import { failed, FailureError, type ExitCode } from '../lib/failure.ts'
+import { asFailure, failed, type FailureError, type ExitCode } from '../lib/failure.ts'
 import { reportDeploymentToGitHub, type GitHubReportTarget } from '../lib/review/github/announce-deployment.ts'
 import { findJsonOutputSchemaViolation, type JsonOutputSchemaName } from '../lib/review/validate-document.ts'
 import { deploymentSummaryMarkdown, type DeploymentReportContext } from '../lib/review/github/deployment-report.ts'
@@ -140,8 +140,7 @@ async function readOutcome(file: string, terminal: TerminalOutput): Promise<Depl
   try {
     return await readDocument<DeployOutcome>(file, 'outcome')
   } catch (error) {
-    if (!(error instanceof FailureError)) throw error
-    terminal.note(`the deployment left no usable outcome file: ${error.failure.what}\n`)
+    terminal.note(`the deployment left no usable outcome file: ${asFailure(error).failure.what}\n`)
     return null
   }
 }

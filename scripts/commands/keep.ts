@@ -7,7 +7,7 @@ import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
-import { failed, FailureError, type ExitCode } from '../lib/failure.ts'
+import { asFailure, failed, type FailureError, type ExitCode } from '../lib/failure.ts'
 import { nodesDueForBackup, saveNodeBackup, listNodeBackups } from '../lib/inventory/node-backups/backup-folder.ts'
 import { downloadNodeBackup } from '../lib/inventory/node-backups/download-backup.ts'
 import { findRepoRoot } from '../lib/roots.ts'
@@ -59,8 +59,7 @@ export async function runNodeBackupCommand(
       const archive = await downloadNodeBackup(host, remote).finally(() => remote.close())
       saved[host] = await saveNodeBackup(folder, host, transport.clock.now(), await encrypt(archive), copies)
     } catch (error) {
-      if (!(error instanceof FailureError)) throw error
-      failures.push(error)
+      failures.push(asFailure(error))
     }
   }
   const document = buildNodeBackupJsonOutput(

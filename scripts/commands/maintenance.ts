@@ -20,7 +20,7 @@ import { detectCephForUpdate } from '../lib/procedures/upkeep/ceph-access.ts'
 import { addLiveStorageUsers } from '../lib/proxmox/storage-users.ts'
 import { inspectHaState } from '../lib/hosts/state/inspect.ts'
 import { listDebianReleases } from '../lib/procedures/upkeep/node-releases.ts'
-import { usageError, FailureError, type ExitCode } from '../lib/failure.ts'
+import { asFailure, FailureError, usageError, type ExitCode } from '../lib/failure.ts'
 import { formatMaintenanceReport, type MaintenanceReport } from '../lib/review/text/maintenance-text.ts'
 import { createGroupHealthCheck } from '../lib/engine/step/group-health-check.ts'
 
@@ -103,8 +103,7 @@ export async function runMaintenanceCommand(
     })
   const outcome = await (action === 'end' && apply ? waitForNode().then(run) : run()).catch(
     (error: unknown): MaintenanceOutcome => {
-      if (!(error instanceof FailureError)) throw error
-      const { failure, exit } = error
+      const { failure, exit } = asFailure(error)
       return {
         operations: [],
         state: null,

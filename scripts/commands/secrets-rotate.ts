@@ -3,7 +3,7 @@ import { copyFile, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { createSopsFailureError } from '../lib/secrets/set-secret.ts'
 import { runSops } from '../lib/secrets/sops-program.ts'
-import { failed, type FailureError, type ExitCode } from '../lib/failure.ts'
+import { failed, type ExitCode } from '../lib/failure.ts'
 import { formatBackupKeyCaution } from '../lib/secrets/audit.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
@@ -14,8 +14,20 @@ export async function runSecretsRotateCommand(options: LabCommandOptions, termin
   const lab = await inspectLabSecrets(resolve(options.lab))
   const { file, rule } = lab
   const displayPath = relative(lab.repoRoot, file)
-  if (lab.text === null) throw noSecretsError(displayPath)
-  if (rule !== null && rule.problem !== null) throw invalidRuleError(rule.file, rule.problem)
+  if (lab.text === null)
+    throw failed('secret-missing', displayPath, {
+      what: 'there is no secrets.yaml',
+      now: 'nothing was changed',
+      next: 'set a secret first',
+      exit: 1,
+    })
+  if (rule !== null && rule.problem !== null)
+    throw failed('recipients-unusable', rule.file, {
+      what: `${rule.file} ${rule.problem}`,
+      now: 'nothing was changed',
+      next: 'fix the file so that the recipients can be determined, then try again',
+      exit: 1,
+    })
   // Back up first, so that a full disk cannot prevent a restore. The backup is encrypted like the file itself.
   const backup = join(dirname(file), `.${basename(file)}.before`)
   await copyFile(file, backup)
@@ -50,14 +62,4 @@ function formatSuccess(file: string, recipientCount: number | null, caution: str
     'Former recipients still know the old values, so change any secret that they should no longer have.\n' +
     (caution === null ? '' : `But ${caution}.\n`)
   )
-}
-
-function noSecretsError(where: string): FailureError {
-  const what = 'there is no secrets.yaml'
-  return failed('secret-missing', where, { what, now: 'nothing was changed', next: 'set a secret first', exit: 1 })
-}
-
-function invalidRuleError(where: string, fault: string): FailureError {
-  const next = 'fix the file so that the recipients can be determined, then try again'
-  return failed('recipients-unusable', where, { what: `${where} ${fault}`, now: 'nothing was changed', next, exit: 1 })
 }

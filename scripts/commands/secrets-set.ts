@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers'
 import { isBackupKeySecret } from '../../renderers/shared/model/backup-key.ts'
 import { createRedactingTerminal } from '../cli/redacting-terminal.ts'
 import { requireDeclaredSecret, setSecretInSopsFile } from '../lib/secrets/set-secret.ts'
-import { failed, type FailureError, type ExitCode } from '../lib/failure.ts'
+import { failed, type ExitCode } from '../lib/failure.ts'
 import { inspectLabSecrets } from '../lib/secrets/lab-secrets.ts'
 import { promptWithoutEcho, type PromptInputStream } from '../cli/prompts.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
@@ -28,7 +28,13 @@ export async function runSecretsSetCommand(
   const value = isInteractive
     ? await promptWithoutEcho(`value of ${id} (input is hidden): `, keyboard, redacted)
     : await text(keyboard)
-  if (value.trim() === '') throw missingValueError(id)
+  if (value.trim() === '')
+    throw failed('usage', 'secrets set', {
+      what: `no value for "${id}" was given on standard input`,
+      now: 'nothing was changed',
+      next: `type the value at the prompt, or pipe it in: npx --no-install quorate secrets set ${id} <FILE`,
+      exit: 2,
+    })
   redacted.maskSecrets([{ id, value }])
   await setSecretInSopsFile(lab, id, stripTrailingNewline(value))
   const file = relative(lab.repoRoot, lab.file)
@@ -48,10 +54,4 @@ export async function runSecretsSetCommand(
 function stripTrailingNewline(value: string): string {
   const line = value.replace(/\r?\n$/, '')
   return line.includes('\n') ? value : line
-}
-
-function missingValueError(id: string): FailureError {
-  const what = `no value for "${id}" was given on standard input`
-  const next = `type the value at the prompt, or pipe it in: npx --no-install quorate secrets set ${id} <FILE`
-  return failed('usage', 'secrets set', { what, now: 'nothing was changed', next, exit: 2 })
 }

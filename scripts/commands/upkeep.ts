@@ -10,7 +10,7 @@ import type { RollingUpdateOutcome } from '../lib/procedures/upkeep/rolling-upda
 import { updateWithoutStoppedGuests } from '../lib/procedures/upkeep/skip-stopped-guests.ts'
 import { createUnitObstacleCheck } from '../lib/procedures/upkeep/unit-obstacles.ts'
 import { isInMaintenanceWindow } from '../lib/procedures/upkeep/maintenance-window.ts'
-import { usageError, FailureError, type ExitCode } from '../lib/failure.ts'
+import { asFailure, FailureError, usageError, type ExitCode } from '../lib/failure.ts'
 import { formatPasteableConfigSnippets } from '../lib/review/text/snippets-text.ts'
 import { formatHostUpdateRunOutcome } from '../lib/review/text/upkeep-text.ts'
 import { findHostsThisProcessDependsOn, sshConnectorAndClock } from '../cli/host-transport.ts'
@@ -93,8 +93,8 @@ export async function runHostUpdatesCommand(
   }).catch((error: unknown): RollingUpdateOutcome => {
     // Return an outcome even if another run holds the lock, because the GitHub workflow needs the JSON output for its
     // report.
-    if (!(error instanceof FailureError)) throw error
-    return { format: 1, lab: lab.name, hosts: [], failure: error.failure, exit: error.exit }
+    const { failure, exit } = asFailure(error)
+    return { format: 1, lab: lab.name, hosts: [], failure, exit }
   })
   terminal.out(options.json ? `${JSON.stringify(outcome, null, 2)}\n` : formatHostUpdateRunOutcome(outcome))
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)

@@ -48,12 +48,14 @@ interface FailureDetails extends Pick<Failure, 'what' | 'now' | 'next'> {
   readonly exit?: ExitCode
   readonly cause?: unknown
   readonly host?: string
+  /** For a failure that callers tell apart with `instanceof`. */
+  readonly errorClass?: typeof FailureError
 }
 
 /** Creates the error that ends a run. The exit code is 4 unless `details` has another. */
 export function failed(code: FailureCode, where: string, details: FailureDetails): FailureError {
-  const { what, now, next, exit = 4, ...options } = details
-  return new FailureError({ code, what, where, now, next }, exit, options)
+  const { what, now, next, exit = 4, errorClass = FailureError, ...options } = details
+  return new errorClass({ code, what, where, now, next }, exit, options)
 }
 
 /** For a run that is refused before it changes anything. */
@@ -66,7 +68,30 @@ export function usageError(code: FailureCode, where: string, details: Omit<Failu
   return failed(code, where, { exit: 2, ...details, now: 'no host was contacted' })
 }
 
-export function nullForFailure(error: unknown): null {
-  if (error instanceof FailureError) return null
+/**
+ * The same failure in other words, with the same exit code and host, and with `error` as its cause. The result belongs
+ * to no subclass, so reword a failure only after the code that tests for one.
+ */
+export function reworded(error: FailureError, words: Partial<Omit<Failure, 'code'>>): FailureError {
+  const { failure, exit, host } = error
+  return new FailureError({ ...failure, ...words }, exit, { cause: error, ...(host !== undefined && { host }) })
+}
+
+/** For `catch`. Rethrows a bug, but not the loss of the lease, so the caller must only read, undo or end the run. */
+export function asFailure(error: unknown): FailureError {
+  if (error instanceof FailureError) return error
   throw error
+}
+
+/** Like `asFailure`, if the failure itself is of no interest. */
+export function nullForFailure(error: unknown): null {
+  asFailure(error)
+  return null
+}
+
+/** For a `catch` after which the run continues. Rethrows a bug, and the loss of the lease. */
+export function reasonOf(error: unknown): string {
+  const { failure, exit } = asFailure(error)
+  if (exit === 5) throw error
+  return failure.what
 }

@@ -13,7 +13,7 @@ import type { GuardTable } from './resolve-table.ts'
 const tested: GuardTable['tested'] = {
   'deployment/ceph/deploy': [
     ['createCephStepGuard', 'a step is refused if Ceph has broken'],
-    ['refuseStepsThatCephCannotSpare', 'a run is refused before any change if Ceph is degraded'],
+    ['refuseStepsThatCephCannotSpare: «throw refusal»', 'a run is refused before any change if Ceph is degraded'],
     ['createCephStepScheduler', 'the time limit ends the wait'],
     ['preflightChecks: refuseStepsThatCephCannotSpare', 'a run is refused before any change if Ceph is degraded'],
   ],
@@ -502,7 +502,7 @@ const tested: GuardTable['tested'] = {
     ['refuseUnacceptedOutageRisks', 'HA is not enabled in a cluster that has no record of 14 stable days'],
   ],
   'deployment/proxmox-guests/guest-sources': [
-    ['createAndStartGuest: notInstalledError', 'a managed VM with an ISO is started'],
+    ['createAndStartGuest: guest-not-installed', 'a managed VM with an ISO is started'],
     ['refuseLargeTemplate', 'a clone needs a template'],
     ['refuseExcludedVendorNodes', 'a VM with cloud-init data is created only once'],
     ['addUncreatedGuestsToHostSurvey: missingExistingGuestsError', 'a guest with existing: true is never created'],
@@ -583,7 +583,7 @@ const tested: GuardTable['tested'] = {
   'deployment/proxmox-guests/storage-server-restarts': [
     ['refuseUnstoppableDependants', 'the dry run lists the operations'],
     ['readStoppedDependants', 'after a killed run'],
-    ['withDependantsStopped: new FailureError', 'while a container that serves storage migrates'],
+    ['withDependantsStopped: reworded', 'while a container that serves storage migrates'],
     ['requireHealthy', 'a group with a dependant must be healthy'],
     ['inspectOrStartDependants: dependant-not-started', 'after a killed run'],
   ],
@@ -635,13 +635,13 @@ const tested: GuardTable['tested'] = {
     ['createCluster', 'no node joins if pvecm exits with'],
     ['requireWritablePmxcfs', 'no node joins while /etc/pve is read-only'],
     ['requireStableQuorum', 'no node joins a new cluster that'],
-    ['joinProxmoxCluster: joinTimeoutError', 'a join that is still running after'],
+    ['joinProxmoxCluster: cluster-join-timeout', 'a join that is still running after'],
     ['joinProxmoxCluster: cluster-join-failed', 'a join that pvecm does not confirm'],
     ['setUpRootLogin', 'a node does not join if root'],
     ['refuseIfReplacedNodeStillRuns', 'a node is not replaced while the'],
     ['inspectReplacement: refuseIfPreflightCheckFails', 'not replaced from a clone that is behind'],
     ['planNodeReplacement: refuseUnreachable', 'a node is not replaced if the'],
-    ['inspectReplacement: notConfirmedOffError', 'a node is not replaced without --off-for-good'],
+    ['inspectReplacement: replace-unconfirmed', 'a node is not replaced without --off-for-good'],
     ['prepareNodeReplacement', 'a replacement stops if the remaining nodes'],
     ['inspectReplacement: refuseIfReplacedNodeStillRuns', 'a node is not replaced while the'],
     ['refuseUnreachable: cannot be inspected', 'a node is not replaced if the'],
@@ -794,7 +794,7 @@ const tested: GuardTable['tested'] = {
     ['restrictToIndependentHostCells: unknown-host', "a cell's run contacts no host if the deployed commit is unknown"],
   ],
   'deployment/run/corrections': [
-    ['createAndInspectGuest: new FailureError', 'a new guest gets its corrected gateway'],
+    ['createAndInspectGuest: reworded', 'a new guest gets its corrected gateway'],
     ['finishInterruptedInstallation', 'a package that cannot be configured is removed'],
   ],
   'deployment/run/failure-reports': [

@@ -1,4 +1,4 @@
-import { FailureError } from '../../lib/failure.ts'
+import { FailureError, reworded } from '../../lib/failure.ts'
 import { type RegisterCliCommand, addLabFolderCliOption } from './add-command.ts'
 
 /** Registers the `secrets` commands. `check` needs no key. Only `edit` and `rotate` always need sops. */
@@ -67,9 +67,7 @@ function withLabOptionInErrors(add: RegisterCliCommand): RegisterCliCommand {
           if (!(error instanceof FailureError) || error.failure.next.includes(' --lab ')) throw error
           const { addLabOptionToHelp } = await import('../../lib/secrets/add-lab-option.ts')
           const next = addLabOptionToHelp(error.failure.next, options.lab)
-          throw next === error.failure.next
-            ? error
-            : new FailureError({ ...error.failure, next }, error.exit, { cause: error })
+          throw next === error.failure.next ? error : reworded(error, { next })
         })
     })
 }

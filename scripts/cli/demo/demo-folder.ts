@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createTwoFilesPatch } from 'diff'
-import { failed, type FailureError } from '../../lib/failure.ts'
+import { failed } from '../../lib/failure.ts'
 import { quoratePackageRoot } from '../../lib/roots.ts'
 
 /** Marks a folder as created by the demo, so that the next run may empty it. */
@@ -25,8 +25,14 @@ export async function resetDemoFolder(
   from: string = join(quoratePackageRoot, 'docs/examples/demo'),
 ): Promise<string> {
   await mkdir(folder, { recursive: true })
-  const entries = await readdir(folder)
-  if (entries.length > 0 && !entries.includes(markerFile)) throw foreignFolderError(folder, entries.toSorted()[0] ?? '')
+  const entries = (await readdir(folder)).toSorted()
+  if (entries.length > 0 && !entries.includes(markerFile))
+    throw failed('folder-not-empty', folder, {
+      what: `the demo would delete everything in this folder, which contains other files such as "${entries[0]}"`,
+      now: 'nothing was changed',
+      next: 'choose another folder: quorate demo --folder DIR',
+      exit: 2,
+    })
   // A simulated node that was left without quorum has a read-only /etc/pve.
   spawnSync('chmod', ['-R', 'u+rwX', folder])
   for (const name of entries.filter((entry) => entry !== markerFile)) await rm(join(folder, name), { recursive: true })
@@ -61,13 +67,4 @@ function changedLines(before: string, after: string): string {
     .filter((line) => /^[-+](?!--|\+\+)/.test(line))
     .map((line) => `  ${line}\n`)
     .join('')
-}
-
-function foreignFolderError(folder: string, file: string): FailureError {
-  return failed('folder-not-empty', folder, {
-    what: `the demo would delete everything in this folder, which contains other files such as "${file}"`,
-    now: 'nothing was changed',
-    next: 'choose another folder: quorate demo --folder DIR',
-    exit: 2,
-  })
 }

@@ -1,7 +1,7 @@
 /** Reads the files of a lab's folder as text. */
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
-import { FailureError, type Failure } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import { sanitizeForDisplay } from './display-value.ts'
 
 export interface LabSourceFile {
@@ -127,17 +127,15 @@ function isLab(folder: string): boolean {
 
 function noLabError(labFolder: string): FailureError {
   const nearbyLab = findNearbyLab(labFolder)
-  const failure: Failure = {
-    code: 'lab-not-found',
+  return failed('lab-not-found', labFolder, {
     what: `there is no lab in ${labFolder}`,
-    where: labFolder,
     now: 'nothing was read',
     next:
       nearbyLab === null
         ? 'specify the folder that contains lab.yaml with --lab DIR, or create a new lab with "quorate init DIR"'
         : `there is a lab in ${nearbyLab}: run this command in ${dirname(nearbyLab)}, or add --lab ${nearbyLab}`,
-  }
-  return new FailureError(failure, 2)
+    exit: 2,
+  })
 }
 
 /**

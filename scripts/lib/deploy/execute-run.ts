@@ -1,5 +1,5 @@
 /** Carries out a run that holds the lease: its operations, and the rollout between them. */
-import { FailureError } from '../failure.ts'
+import { asFailure } from '../failure.ts'
 import type { MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
 import { createHostCommandRunner } from '../hosts/command-runner.ts'
 import type { OperationTiming } from '../hosts/operations/operation.ts'
@@ -116,6 +116,6 @@ function selectOperations(operations: readonly DeployOperation[], timing: Operat
 }
 
 export function toRunFailure(error: unknown): RunFailureWithExitCode {
-  if (!(error instanceof FailureError)) throw error
-  return { failure: error.failure, exit: error.exit }
+  const { failure, exit } = asFailure(error)
+  return { failure, exit }
 }

@@ -1,6 +1,6 @@
 /** Applies Ceph's gate to a deployment. The cluster decides which nodes are members, whatever the lab says. */
 import pLimit from 'p-limit'
-import { FailureError, nothingChangedMessage } from '../failure.ts'
+import { nothingChangedMessage } from '../failure.ts'
 import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
 import { compareCephWithLab } from '../proxmox/ceph/compare-with-lab.ts'
 import { findDeclaredCephCluster, listCephCandidates } from '../proxmox/ceph/lab-settings.ts'
@@ -42,9 +42,9 @@ export async function refuseStepsThatCephCannotSpare(
   for (const touched of new Map(sets.filter(({ length }) => length > 0).map((set) => [set.join(), set])).values()) {
     const obstacles = await findObstaclesToStoppingCephNodes(run.session, reading, touched, acceptance(run))
     if (obstacles.length === 0) continue
-    const failure = cephRefusal(touched, obstacles, nothingChangedMessage)
-    if (!run.progress.isRollback) throw new FailureError(failure, 4)
-    reportDeploymentWarningsOnce(run, [`${failure.what}. The run continues because it is a rollback`])
+    const refusal = cephRefusal(touched, obstacles, nothingChangedMessage)
+    if (!run.progress.isRollback) throw refusal
+    reportDeploymentWarningsOnce(run, [`${refusal.failure.what}. The run continues because it is a rollback`])
   }
 }
 

@@ -1,6 +1,6 @@
 /** Keeps the nodes' records of the guests' files and volumes up to date, and notes there which deployment a stopped guest has missed. */
 import { listLabDiskKeys } from '../bundle/guests/guest-disks.ts'
-import { FailureError } from '../failure.ts'
+import { reasonOf } from '../failure.ts'
 import { groupByKey } from '../rollout/group-by-key.ts'
 import { abbreviateHostList, isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
 import {
@@ -73,10 +73,9 @@ export async function writeGuestRecords(run: DeploymentRun, updates: readonly No
     try {
       await writeGuestFiles(run.session, node, onNode)
     } catch (error) {
-      if (!(error instanceof FailureError) || error.exit === 5) throw error
       const vmids = abbreviateHostList([...new Set(onNode.map(({ vmid }) => String(vmid)))])
       reportDeploymentWarningsOnce(run, [
-        `${node} could not record the files of guest ${vmids} (${error.failure.what}); until a later deployment does, the pending changes of a stopped guest may be wrong, and a detached disk must be attached by hand`,
+        `${node} could not record the files of guest ${vmids} (${reasonOf(error)}); until a later deployment does, the pending changes of a stopped guest may be wrong, and a detached disk must be attached by hand`,
       ])
     }
   }

@@ -3,7 +3,7 @@
  * until the step is confirmed or rolled back, because a rollback restarts the server again.
  */
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
-import { refused, FailureError } from '../failure.ts'
+import { asFailure, FailureError, refused } from '../failure.ts'
 import type { Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import type { MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
@@ -98,7 +98,7 @@ export function createDependantsWrapper(context: DeployContext): StepWrapper {
       const when = isCleanup ? 'after-rollback' : operation.when
       return context.run.progress.operations
         .run([{ ...operation, kind, when }], { ...context, state: current })
-        .then(() => null, toFailure)
+        .then(() => null, asFailure)
     }
     const refusal = await attempt(planDependantsStop(step), state)
     const result = refusal === null ? await execute(omitDependants(state, step)) : toNotStarted(refusal)
@@ -129,7 +129,7 @@ export async function addStoppedDependantsToFailure(
     .filter(({ id, dependants }) => dependants && run.progress.stepResults.has(id))
   const names = new Set<string>()
   for (const step of steps) {
-    const recorded = await readStoppedDependants(commands, describeServerRestart(step).node).catch(toFailure)
+    const recorded = await readStoppedDependants(commands, describeServerRestart(step).node).catch(asFailure)
     for (const name of recorded instanceof FailureError ? step.dependants! : recorded.map((each) => each.name))
       names.add(name)
   }
@@ -169,11 +169,6 @@ async function requireHealthy(
 
 function toNotStarted({ failure: { code, what, next }, exit }: FailureError): RolloutStepResult {
   return { kind: 'not-started', code, why: what, faults: [], exit, next }
-}
-
-function toFailure(error: unknown): FailureError {
-  if (!(error instanceof FailureError)) throw error
-  return error
 }
 
 function listNames(guests: readonly { readonly name: string }[]): string {

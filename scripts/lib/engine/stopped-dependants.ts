@@ -4,7 +4,7 @@
  */
 import { findStorageDependants, listStorageUsers } from '../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import { refused, FailureError } from '../failure.ts'
+import { asFailure, FailureError, refused, reworded } from '../failure.ts'
 import type { GroupHealthCheckSpec } from '../hosts/groups/group-health.ts'
 import { buildRestartedGuestHealthCheck } from '../hosts/groups/restarted-guest.ts'
 import { queryHostNetworkSockets } from '../hosts/client/traffic.ts'
@@ -116,9 +116,9 @@ export async function withDependantsStopped(
     await restart()
   } catch (error) {
     if (error instanceof FailureError && error.exit !== 5)
-      await startRecordedDependants(context, node).catch((later: unknown) => {
-        if (!(later instanceof FailureError)) throw later
-        throw new FailureError({ ...later.failure, what: `${error.failure.what}; ${later.failure.what}` }, later.exit)
+      await startRecordedDependants(context, node).catch((thrown: unknown) => {
+        const later = asFailure(thrown)
+        throw reworded(later, { what: `${error.failure.what}; ${later.failure.what}` })
       })
     throw error
   }

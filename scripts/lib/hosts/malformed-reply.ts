@@ -1,4 +1,5 @@
 import { HostRespondedButUnusableError } from '../ssh/reachable-host-error.ts'
+import { failed } from '../failure.ts'
 
 export class MalformedHostReplyError extends HostRespondedButUnusableError {}
 
@@ -9,15 +10,11 @@ export function createMalformedHostReplyError(
   cause?: unknown,
   next?: string,
 ): MalformedHostReplyError {
-  return new MalformedHostReplyError(
-    {
-      code: 'malformed-reply',
-      what: `cannot parse the response from ${host}: ${what}`,
-      where: host,
-      now: 'the state of the host is unknown',
-      next: next ?? `check that /, /run and /var/lib/quorate are not full on ${host}`,
-    },
-    4,
-    { cause },
-  )
+  return failed('malformed-reply', host, {
+    what: `cannot parse the response from ${host}: ${what}`,
+    now: 'the state of the host is unknown',
+    next: next ?? `check that /, /run and /var/lib/quorate are not full on ${host}`,
+    cause,
+    errorClass: MalformedHostReplyError,
+  })
 }

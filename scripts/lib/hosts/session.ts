@@ -1,5 +1,5 @@
 /** The SSH connections of one run. Each host has one, which is opened on first use and reopened after it is lost. */
-import { FailureError } from '../failure.ts'
+import { asFailure, type FailureError } from '../failure.ts'
 import { type SshEndpoint, intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../bundle/ssh-endpoint.ts'
 import type { Clock } from '../clock.ts'
 import { callHostScript } from './script-call.ts'
@@ -166,8 +166,7 @@ export function openMultiHostSshSession(
         connection.close()
         return null
       } catch (error) {
-        if (error instanceof FailureError) return error
-        throw error
+        return asFailure(error)
       }
     },
     setFence: (number) => (fence = number),

@@ -1,5 +1,5 @@
 /** Decides whether a run must stop early. A run asks before it starts more work, and finishes what is in progress. */
-import { FailureError, type Failure } from '../failure.ts'
+import { failed, type Failure } from '../failure.ts'
 import type { Clock } from '../clock.ts'
 
 export interface StopConditions {
@@ -32,5 +32,5 @@ export function refuseIfStopped(
 ): void {
   const reason = findStopReason(run)
   if (reason !== null)
-    throw new FailureError({ ...reason, where, now, next: 'to continue, run the same command again' }, 4)
+    throw failed(reason.code, where, { what: reason.what, now, next: 'to continue, run the same command again' })
 }

@@ -1,7 +1,7 @@
 /** Asks hosts about the tasks of their parts. See `PartTask`. */
 import type { PartTask } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../bundle/rendering.ts'
-import { FailureError } from '../failure.ts'
+import { asFailure } from '../failure.ts'
 import { runReadOnlyHostCommand } from './client/commands.ts'
 import type { CommandResult } from './probe-failure.ts'
 import type { Session } from './session.ts'
@@ -46,6 +46,5 @@ export function describeTaskResult({ exit, stdout, stderr }: CommandResult): str
 
 /** Turns a lost connection into a failed command, so that the other hosts still get their turn. */
 export function toFailedResult(error: unknown): CommandResult {
-  if (!(error instanceof FailureError)) throw error
-  return { exit: 255, stdout: error.failure.what, stderr: '' }
+  return { exit: 255, stdout: asFailure(error).failure.what, stderr: '' }
 }

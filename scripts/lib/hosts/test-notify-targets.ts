@@ -1,6 +1,6 @@
 /** Asks a node to send a test message to its alert targets. */
 import { notifyFolder } from '../../../renderers/shared/model/notify-targets.ts'
-import { FailureError, type Failure } from '../failure.ts'
+import { asFailure, FailureError, type Failure } from '../failure.ts'
 import { runReadOnlyHostCommand } from './client/commands.ts'
 import type { Session } from './session.ts'
 
@@ -28,9 +28,7 @@ export async function testNotifyTargets(
   send: boolean,
 ): Promise<NodeNotifyResult> {
   const command = ['python3', '-B', `${notifyFolder}/main.py`, send ? 'test' : 'list']
-  const result = await runReadOnlyHostCommand(session, node, command, timeoutSeconds, { retry: !send }).catch(
-    (error: unknown) => (error instanceof FailureError ? error : Promise.reject(error as Error)),
-  )
+  const result = await runReadOnlyHostCommand(session, node, command, timeoutSeconds, { retry: !send }).catch(asFailure)
   if (result instanceof FailureError)
     return { node, targets: [], failure: { what: result.failure.what, next: result.failure.next } }
   const targets = result.exit === 0 ? parseTargets(result.stdout) : null

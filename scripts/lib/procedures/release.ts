@@ -4,7 +4,7 @@
 import { type HostOwnershipCheckRequest, refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
 import { findHostsAheadOfCheckout } from '../deploy/refusals/refuse-stale-checkout.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import { refused, FailureError, type Failure, type ExitCode } from '../failure.ts'
+import { asFailure, refused, type FailureError, type ExitCode, type Failure } from '../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
 import {
@@ -169,8 +169,8 @@ async function releaseUnderLease(session: Session, request: UnmanageHostsRequest
     }
     return { hosts: Object.fromEntries(results), failure: null, exit: 0 as const }
   } catch (error) {
-    if (!(error instanceof FailureError)) throw error
-    return { hosts: Object.fromEntries(results), failure: error.failure, exit: error.exit }
+    const { failure, exit } = asFailure(error)
+    return { hosts: Object.fromEntries(results), failure, exit }
   } finally {
     await releaseDeployLeaseOnNodes(session, leased, holder)
   }

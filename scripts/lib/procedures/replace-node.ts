@@ -1,7 +1,7 @@
 /** Removes a permanently failed node from its cluster, so that a new server can join under the same name. */
 import { refuseRemovingNodesWithCephDaemons } from '../proxmox/cluster/ceph-daemons.ts'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
-import { refused, FailureError } from '../failure.ts'
+import { asFailure, FailureError, refused, reworded } from '../failure.ts'
 import { inspectHost } from '../hosts/state/inspect.ts'
 import { defaultDeployOptions, type DeployRequest } from '../engine/request.ts'
 import type { Session } from '../hosts/session.ts'
@@ -20,7 +20,7 @@ import { refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
 import { killedRun } from '../deploy/operation-kinds/killed-run.ts'
 import { planReplacementOperations } from '../deploy/operation-kinds/node-replacement.ts'
 import { describeStateAfterFailure } from '../hosts/operations/describe-changes.ts'
-import { createLockedContext, resumeEarlierRuns, toRunFailure } from '../deploy/execute-run.ts'
+import { createLockedContext, resumeEarlierRuns } from '../deploy/execute-run.ts'
 
 type SharedRequestKeys =
   'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
@@ -88,10 +88,10 @@ export async function prepareNodeReplacement(
     } finally {
       await lockedRun.release()
     }
-  } catch (error) {
-    const { failure, exit } = toRunFailure(error)
-    const now = describeStateAfterFailure(failure.now, run.progress.operations.listRecords(), false)
-    throw new FailureError({ ...failure, now }, exit, { cause: error })
+  } catch (thrown) {
+    const error = asFailure(thrown)
+    const now = describeStateAfterFailure(error.failure.now, run.progress.operations.listRecords(), false)
+    throw reworded(error, { now })
   } finally {
     session.close()
   }
@@ -133,7 +133,11 @@ async function inspectReplacement(session: Session, node: string, facts: LabFact
   if (membership.state !== 'joined')
     await refuseRemovingNodesWithCephDaemons(session, [...facts.values()], [node], 'be replaced')
   const rescue = await planDeadNodeGuestRescue(session, membership, replacedEntries, request)
-  if (apply && membership.state === 'taken' && !isOldServerOff) throw notConfirmedOffError(node)
+  if (apply && membership.state === 'taken' && !isOldServerOff)
+    throw refused('replace-unconfirmed', node, {
+      what: `you have not confirmed that the old ${node} is permanently off; if it ever booted from its old disks again, it could break the cluster`,
+      next: "power it off (on site or in your provider's console), make sure that it stays off, and run again with --off-for-good",
+    })
   return { membership, ...rescue }
 }
 
@@ -185,11 +189,4 @@ async function refuseUnreachable(session: Session, node: string): Promise<void> 
       cause: error,
     })
   }
-}
-
-function notConfirmedOffError(node: string): FailureError {
-  return refused('replace-unconfirmed', node, {
-    what: `you have not confirmed that the old ${node} is permanently off; if it ever booted from its old disks again, it could break the cluster`,
-    next: "power it off (on site or in your provider's console), make sure that it stays off, and run again with --off-for-good",
-  })
 }

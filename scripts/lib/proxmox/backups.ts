@@ -2,7 +2,7 @@
 import { parseGuestConfig, type GuestConfigSetting } from '../../../renderers/shared/formats/parse-guest-config.ts'
 import type { PveConfigFileSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
 import { isSharedStorageSection, isStorageOnNode } from '../../../renderers/shared/formats/parse-storage-cfg.ts'
-import { FailureError } from '../failure.ts'
+import { asFailure, FailureError } from '../failure.ts'
 import { requireCommandSuccess } from '../hosts/command-runner.ts'
 import { truncateOutput } from '../hosts/truncate-output.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
@@ -126,8 +126,7 @@ export async function listBackupsOnStorage(
     )
     return lists.flat()
   } catch (error) {
-    if (!(error instanceof FailureError)) throw error
-    return error.failure.what
+    return asFailure(error).failure.what
   }
 }
 

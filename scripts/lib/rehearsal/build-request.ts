@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import type { BaseRevisionComparison } from '../bundle/revisions/compare-with-base.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { openGitRepository } from '../bundle/revisions/git.ts'
-import { failed, type FailureError } from '../failure.ts'
+import { failed } from '../failure.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { findRepoRoot } from '../roots.ts'
 import { omitGuestProbesAndDeviceChecks } from './omit-guest-checks.ts'
@@ -63,12 +63,22 @@ export async function buildRehearsalRequest(
   const topology = buildRehearsalNetworkTopology(labs)
   const wiredHosts = new Set([...topology.nodes, ...topology.guests].map(({ name }) => name))
   const unwiredHost = Object.keys(before.hosts).find((host) => !wiredHosts.has(host))
-  if (unwiredHost !== undefined) throw unwiredHostFailure(unwiredHost)
+  if (unwiredHost !== undefined)
+    throw failed('revision-unrenderable', 'rehearse', {
+      what: `the network setup of "${unwiredHost}" is unknown, because the host exists only in the base revision, which another version of quorate rendered`,
+      now: 'no real host was touched',
+      next: 'choose a base revision that uses this version of quorate',
+    })
   rejectExternalVoters([before, after])
   const nodes = topology.nodes.map(({ name }) => name)
   const faults = options.fault.map((text) => parseFaultInjectionCliOption(text, nodes))
   if (faults.length > 1 && Object.values(before.hosts).every(({ parts }) => parts.length === 0))
-    throw emptyBaseFailure()
+    throw failed('usage', '--fault', {
+      what: 'several faults need a base revision to redeploy between them, but the base revision is empty',
+      now: 'nothing was built',
+      next: 'specify only one fault, or a base revision that deploys something',
+      exit: 2,
+    })
   const device = revisions.after.quorumDevice ?? revisions.before.quorumDevice
   const cache = { folder, onBuild: onImageBuild }
   const [machines, git] = await Promise.all([
@@ -114,23 +124,6 @@ function rejectExternalVoters(revisions: readonly LabRendering[]): void {
     what: `${external.group} needs ${external.id}, which a rehearsal cannot provide because it is not on a host that quorate manages`,
     now: 'no real host was touched, and nothing was built',
     next: 'this lab cannot be rehearsed; "quorate plan" shows the rollout, and a deployment still checks each step and rolls it back if it fails',
-  })
-}
-
-function emptyBaseFailure(): FailureError {
-  return failed('usage', '--fault', {
-    what: 'several faults need a base revision to redeploy between them, but the base revision is empty',
-    now: 'nothing was built',
-    next: 'specify only one fault, or a base revision that deploys something',
-    exit: 2,
-  })
-}
-
-function unwiredHostFailure(host: string): FailureError {
-  return failed('revision-unrenderable', 'rehearse', {
-    what: `the network setup of "${host}" is unknown, because the host exists only in the base revision, which another version of quorate rendered`,
-    now: 'no real host was touched',
-    next: 'choose a base revision that uses this version of quorate',
   })
 }
 

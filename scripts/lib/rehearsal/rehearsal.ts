@@ -3,7 +3,7 @@
  * that users or quorums depend on.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { FailureError } from '../failure.ts'
+import { FailureError, reworded } from '../failure.ts'
 import { testPowerLossNodeByNode } from './faults/inject.ts'
 import { buildRehearsalReport } from './build-report.ts'
 import type { RehearsalReport } from './report.ts'
@@ -92,7 +92,7 @@ function nodesToCheckForLoad({ topology, faults }: RehearsalRequest): readonly s
 
 function withLoadExplanation(error: unknown, busy: string | null): unknown {
   if (busy === null || !(error instanceof FailureError)) return error
-  const { failure, exit } = error
+  const { failure } = error
   const [first = '', ...found] = addCpuOverloadCaveatToFindings([failure.what], busy)
-  return new FailureError({ ...failure, what: first, now: `${found.join('')}; ${failure.now}` }, exit, { cause: error })
+  return reworded(error, { what: first, now: `${found.join('')}; ${failure.now}` })
 }

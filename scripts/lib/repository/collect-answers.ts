@@ -1,6 +1,6 @@
 /** Collects the settings of a new lab from command-line options or interactive prompts. */
 import type { Renderer } from '../../../renderers/renderer.ts'
-import { failed, FailureError } from '../failure.ts'
+import { asFailure, failed } from '../failure.ts'
 import { isProxmoxPlatform, type InitWizardAnswers } from './answers.ts'
 import type { AnswersFromServers } from './answers-from-servers.ts'
 import { findFirstInitAnswerError } from './lab-files.ts'
@@ -134,8 +134,8 @@ function tryAnswer(
   try {
     return [applyAnswer(answers, text), '']
   } catch (error) {
-    if (!(error instanceof FailureError)) throw error
-    return [answers, `  ${error.failure.what}\n  ${error.failure.next}\n`]
+    const { what, next } = asFailure(error).failure
+    return [answers, `  ${what}\n  ${next}\n`]
   }
 }
 

@@ -14,7 +14,7 @@ import {
   type LabFormatMigration,
 } from '../definition/format-migrations.ts'
 import { readLabSourceFiles } from '../definition/read-sources.ts'
-import { failed, type FailureError } from '../failure.ts'
+import { failed } from '../failure.ts'
 import { quoratePackageRoot } from '../roots.ts'
 import {
   checksumsPath,
@@ -48,8 +48,20 @@ export async function upgradeLabRepoToInstalledVersion(
   all: readonly LabFormatMigration[] = labFormatMigrations,
 ): Promise<LabRepoUpgradeResult> {
   const { sources, invalidFiles, ...format } = migrateLabFilesToCurrentFormat(readLabSourceFiles(labFolder), all)
-  if (format.from > format.to) throw formatTooNewError(labFolder, format)
-  if (invalidFiles.length > 0) throw unreadableFilesError(labFolder, invalidFiles)
+  if (format.from > format.to)
+    throw failed('lab-format-newer', labFolder, {
+      what: `the lab's files are in format ${format.from}, but this version of quorate supports only formats up to ${format.to}`,
+      now: 'nothing was written',
+      next: 'install the version listed in package.json: npm ci',
+      exit: 2,
+    })
+  if (invalidFiles.length > 0)
+    throw failed('lab-invalid', labFolder, {
+      what: `${invalidFiles.join(', ')} cannot be read, and so cannot be converted to the new format`,
+      now: 'nothing was written',
+      next: 'run "npx --no-install quorate check" with the older version, fix the errors, then try again',
+      exit: 1,
+    })
   const lab = relative(repoRoot, labFolder).split(sep).join('/')
   const workflows = await outdatedWorkflows(repoRoot, readUpkeepWindow(labFolder))
   const texts = new Map([
@@ -141,18 +153,6 @@ async function readIfExists(file: string): Promise<string | null> {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
     throw error
   }
-}
-
-function formatTooNewError(where: string, { from, to }: Pick<LabFormatMigrationResult, 'from' | 'to'>): FailureError {
-  const what = `the lab's files are in format ${from}, but this version of quorate supports only formats up to ${to}`
-  const next = 'install the version listed in package.json: npm ci'
-  return failed('lab-format-newer', where, { what, now: 'nothing was written', next, exit: 2 })
-}
-
-function unreadableFilesError(where: string, unread: readonly string[]): FailureError {
-  const what = `${unread.join(', ')} cannot be read, and so cannot be converted to the new format`
-  const next = 'run "npx --no-install quorate check" with the older version, fix the errors, then try again'
-  return failed('lab-invalid', where, { what, now: 'nothing was written', next, exit: 1 })
 }
 
 async function requireCommitted(repoRoot: string, all: readonly string[]): Promise<void> {

@@ -9,7 +9,7 @@ import {
   secretsFileName,
   type SecretsFileMetadata,
 } from '../definition/secrets-file.ts'
-import { FailureError } from '../failure.ts'
+import { asFailure } from '../failure.ts'
 import { parseSopsFile, type SopsFile } from './sops-file.ts'
 import type { SopsCreationRule } from './creation-rule.ts'
 
@@ -141,8 +141,7 @@ function metadataFindings(
   try {
     return recipientFindings(parseSopsFile(text, file), rule, caution)
   } catch (error) {
-    if (!(error instanceof FailureError)) throw error
-    const { what, next } = error.failure
+    const { what, next } = asFailure(error).failure
     return [keyErrorFinding('secrets-not-sops', metadataPath, what, next)]
   }
 }

@@ -23,7 +23,13 @@ export async function findNodeBackupSopsRule(lab: string, repoRoot: string): Pro
 export async function createAgeEncrypter(
   rule: SopsCreationRule | null,
 ): Promise<(bytes: Uint8Array) => Promise<Uint8Array>> {
-  if (rule?.groupThreshold !== undefined) throw keyGroupsError(rule.file, rule.groupThreshold)
+  if (rule?.groupThreshold !== undefined)
+    throw failed('recipients-unusable', rule.file, {
+      what: `${rule.file} requires ${rule.groupThreshold} key groups together to decrypt the lab's secrets, but a node backup can be decrypted with any single recipient's key`,
+      now: 'no host was contacted, and nothing was written',
+      next: `list the recipients for node backups in the first entry of creation_rules, { path_regex: 'keep\\.age$', age: 'age1…,age1…' }, then try again`,
+      exit: 2,
+    })
   const { Encrypter } = await import('age-encryption')
   const encrypter = new Encrypter()
   if (rule === null || rule.problem !== null || rule.recipients.length === 0)
@@ -36,15 +42,6 @@ export async function createAgeEncrypter(
     }
   }
   return async (bytes) => await encrypter.encrypt(bytes)
-}
-
-function keyGroupsError(file: string, groupCount: number): FailureError {
-  return failed('recipients-unusable', file, {
-    what: `${file} requires ${groupCount} key groups together to decrypt the lab's secrets, but a node backup can be decrypted with any single recipient's key`,
-    now: 'no host was contacted, and nothing was written',
-    next: `list the recipients for node backups in the first entry of creation_rules, { path_regex: 'keep\\.age$', age: 'age1…,age1…' }, then try again`,
-    exit: 2,
-  })
 }
 
 function noRecipientsError(file: string, reason: string): FailureError {

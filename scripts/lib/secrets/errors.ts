@@ -21,6 +21,15 @@ export function formatRestoreSecretsHelp(at: string): string {
   return `check who changed the file (git log -p -- ${stripLineNumber(at)}) and restore the last version that decrypts; edit it only with sops`
 }
 
+function tamperedError(at: string, what: string): TamperedSecretsError {
+  return failed('secrets-tampered', at, {
+    what,
+    now,
+    next: formatRestoreSecretsHelp(at),
+    errorClass: TamperedSecretsError,
+  })
+}
+
 function stripLineNumber(at: string): string {
   return at.replace(/:\d+$/, '')
 }
@@ -77,10 +86,7 @@ export function ageKeyCommandFailedError(reason: string): FailureError {
 
 export function damagedSopsDataKeyError(file: string, recipient: string): TamperedSecretsError {
   const what = `the data key for ${shortenRecipient(recipient)} in the "sops" section of the secrets file was modified or truncated`
-  return new TamperedSecretsError(
-    { code: 'secrets-tampered', what, where: file, now, next: formatRestoreSecretsHelp(file) },
-    4,
-  )
+  return tamperedError(file, what)
 }
 
 export function unencryptedSecretError(at: string, id: string): FailureError {
@@ -92,10 +98,7 @@ export function unencryptedSecretError(at: string, id: string): FailureError {
 
 export function malformedSecretError(at: string, id: string): TamperedSecretsError {
   const what = `the value of the secret "${id}" was modified and is not in the format that SOPS writes`
-  return new TamperedSecretsError(
-    { code: 'secrets-tampered', what, where: at, now, next: formatRestoreSecretsHelp(at) },
-    4,
-  )
+  return tamperedError(at, what)
 }
 
 export function nonUtf8SecretError(at: string, id: string): FailureError {
@@ -110,37 +113,25 @@ export function tamperedSecretValueError(at: string, id: string, origin: string 
     origin === null
       ? `the secret "${id}" cannot be decrypted with the file's key, because its value or name was modified`
       : `the secret "${id}" has the value of "${origin}", which was moved or copied without sops`
-  return new TamperedSecretsError(
-    { code: 'secrets-tampered', what, where: at, now, next: formatRestoreSecretsHelp(at) },
-    4,
-  )
+  return tamperedError(at, what)
 }
 
 export function missingSopsMacError(at: string): TamperedSecretsError {
   const what =
     'the secrets file has no MAC, so quorate cannot verify that no secret was removed or replaced with an old value'
-  return new TamperedSecretsError(
-    { code: 'secrets-tampered', what, where: at, now, next: formatRestoreSecretsHelp(at) },
-    4,
-  )
+  return tamperedError(at, what)
 }
 
 export function modifiedSopsMacError(at: string): TamperedSecretsError {
   const what =
     'the MAC of the secrets file cannot be decrypted, because "mac" or "lastmodified" was modified or truncated'
-  return new TamperedSecretsError(
-    { code: 'secrets-tampered', what, where: at, now, next: formatRestoreSecretsHelp(at) },
-    4,
-  )
+  return tamperedError(at, what)
 }
 
 export function sopsMacMismatchError(at: string): TamperedSecretsError {
   const what =
     'the secrets do not match their MAC, because a secret was added, removed, moved or replaced with an old value'
-  return new TamperedSecretsError(
-    { code: 'secrets-tampered', what, where: at, now, next: formatRestoreSecretsHelp(at) },
-    4,
-  )
+  return tamperedError(at, what)
 }
 
 function formatRecipients(recipients: readonly string[]): string {

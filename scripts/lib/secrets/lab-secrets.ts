@@ -6,7 +6,7 @@ import type { Problem } from '../definition/problem.ts'
 import { loadServiceRenderers } from '../definition/load-renderers.ts'
 import { secretsFileName } from '../definition/secrets-file.ts'
 import { readLabSourceFiles } from '../definition/read-sources.ts'
-import { failed, type FailureError } from '../failure.ts'
+import { failed } from '../failure.ts'
 import { findRepoRoot } from '../roots.ts'
 import { addLabOptionToHelp } from './add-lab-option.ts'
 import { auditSecrets, type DeclaredSecrets, type SecretsAuditInput } from './audit.ts'
@@ -38,7 +38,13 @@ export async function inspectLabSecrets(labFolder: string): Promise<LabSecretsRe
     labPath,
     renderers,
   )
-  if (withoutSecrets.lab === null) throw invalidLabError(labFolder)
+  if (withoutSecrets.lab === null)
+    throw failed('lab-invalid', labFolder, {
+      what: 'the lab has errors, so quorate cannot tell which secrets it needs',
+      now: 'nothing was changed',
+      next: 'fix the errors that "quorate check" reports, then try again',
+      exit: 1,
+    })
   const declared = renderLab(withoutSecrets.lab, renderers, {}).rendering.secrets
   const parsed = parseAndValidateLab(sources, labPath, renderers)
   const text = sources.find(({ path }) => path === secretsFileName)?.text ?? null
@@ -50,10 +56,4 @@ export async function inspectLabSecrets(labFolder: string): Promise<LabSecretsRe
     .filter((problem) => problem.file === reportedPath)
     .map((problem) => ({ ...problem, help: addLabOptionToHelp(problem.help, labFolder) }))
   return { ...found, lab: withoutSecrets.lab.name, repoRoot, file, declared, problems: secretProblems }
-}
-
-function invalidLabError(where: string): FailureError {
-  const what = 'the lab has errors, so quorate cannot tell which secrets it needs'
-  const next = 'fix the errors that "quorate check" reports, then try again'
-  return failed('lab-invalid', where, { what, now: 'nothing was changed', next, exit: 1 })
 }

@@ -42,33 +42,27 @@ export function createSshLoginError(host: string, address: string, user: string,
   const { level } = error as { level?: string }
   const text = errorMessageOrCode(error)
   if (level === 'client-authentication' || level === 'agent' || text.includes('authentication methods failed')) {
-    return new HostRespondedButUnusableError(
-      {
-        code: 'ssh-login-refused',
-        what:
-          level === 'agent'
-            ? `the ssh-agent did not sign the login to ${host} (${describeSshAddress(address)}): ${text}`
-            : `${host} (${describeSshAddress(address)}) refuses the key for ${user}`,
-        where: host,
-        now: 'nothing was changed on this host',
-        next: `${level === 'agent' ? 'unlock the agent and confirm its request' : `add the public key to ~${user}/.ssh/authorized_keys on ${host}`}, or specify another key with --identity`,
-      },
-      4,
-      { cause: error, host },
-    )
+    return failed('ssh-login-refused', host, {
+      what:
+        level === 'agent'
+          ? `the ssh-agent did not sign the login to ${host} (${describeSshAddress(address)}): ${text}`
+          : `${host} (${describeSshAddress(address)}) refuses the key for ${user}`,
+      now: 'nothing was changed on this host',
+      next: `${level === 'agent' ? 'unlock the agent and confirm its request' : `add the public key to ~${user}/.ssh/authorized_keys on ${host}`}, or specify another key with --identity`,
+      cause: error,
+      host,
+      errorClass: HostRespondedButUnusableError,
+    })
   }
   if (text.includes('Too many authentication failures')) {
-    return new HostRespondedButUnusableError(
-      {
-        code: 'ssh-too-many-keys',
-        what: `${host} (${describeSshAddress(address)}) rejected the first keys offered for ${user} and allows no more attempts (MaxAuthTries in its sshd_config)`,
-        where: host,
-        now: 'nothing was changed on this host',
-        next: 'specify the right key with --identity FILE or with IdentityFile in ~/.ssh/config, or remove other keys from the ssh-agent: ssh-add -d FILE',
-      },
-      4,
-      { cause: error, host },
-    )
+    return failed('ssh-too-many-keys', host, {
+      what: `${host} (${describeSshAddress(address)}) rejected the first keys offered for ${user} and allows no more attempts (MaxAuthTries in its sshd_config)`,
+      now: 'nothing was changed on this host',
+      next: 'specify the right key with --identity FILE or with IdentityFile in ~/.ssh/config, or remove other keys from the ssh-agent: ssh-add -d FILE',
+      cause: error,
+      host,
+      errorClass: HostRespondedButUnusableError,
+    })
   }
   return sshEndpointUnreachableError(host, address, text, error)
 }
@@ -140,10 +134,12 @@ export function hostUnreachableError(
   const where = `${host} (${route.addresses.map(describeSshAddress).join(', ')})`
   const code = causes.find((cause) => cause instanceof UntrustedSshHostKeyError)?.failure.code
   if (code !== undefined)
-    return new UntrustedSshHostKeyError(
-      { code, what, where, now: 'nothing was sent to this host', next: pinHostKeysHint },
-      4,
-    )
+    return failed(code, where, {
+      what,
+      now: 'nothing was sent to this host',
+      next: pinHostKeysHint,
+      errorClass: UntrustedSshHostKeyError,
+    })
   const isThrottled = causes.some(({ failure }) => failure.code === 'ssh-throttled')
   return failed(isThrottled ? 'ssh-throttled' : 'host-unreachable', where, {
     what,

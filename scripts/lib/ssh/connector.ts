@@ -54,7 +54,13 @@ export async function withHostSocketDialer<T>(
   options: SshRunOptions,
   use: (dial: SocketDialer, disconnect: () => void, node: JumpNode | null) => Promise<T>,
 ): Promise<T> {
-  if (route.noLogin === true) throw noLoginError(host)
+  if (route.noLogin === true)
+    throw failed('guest-not-managed', host, {
+      what: `${host} has "os: other", so quorate never connects to it`,
+      now: 'nothing was sent to this host',
+      next: `if it runs Debian or Ubuntu, change "os" in guests/${host}.yaml`,
+      host,
+    })
   if (route.via.length === 0)
     return withProxyJump(host, route, options, (dial, disconnect) => use(dial, disconnect, null))
   const tried: string[] = []
@@ -78,12 +84,6 @@ export async function withHostSocketDialer<T>(
     }
   }
   throw hostUnreachableError(host, route, tried.join('; '), causes)
-}
-
-function noLoginError(host: string): FailureError {
-  const what = `${host} has "os: other", so quorate never connects to it`
-  const next = `if it runs Debian or Ubuntu, change "os" in guests/${host}.yaml`
-  return failed('guest-not-managed', host, { what, now: 'nothing was sent to this host', next, host })
 }
 
 function connectToNode(node: string, route: OrderedSshRoute, options: SshRunOptions): Promise<SshConnection> {

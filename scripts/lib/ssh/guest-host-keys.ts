@@ -1,6 +1,6 @@
 /** Reads the SSH host keys of a quorate-created guest from its node, so that the user does not need to pin them. */
 import type { SshRoute } from '../bundle/rendering.ts'
-import { failed, FailureError, nothingChangedMessage } from '../failure.ts'
+import { failed, FailureError, refused } from '../failure.ts'
 import { parseKnownHosts, type KnownHosts } from './known-hosts.ts'
 import type { RemoteHostConnection } from './remote.ts'
 import { rootShellCommand } from './root-shell.ts'
@@ -35,17 +35,12 @@ export async function queryGuestHostKeys(
   const [[kind = '', ...details] = []] = lines
   if (kind === 'elsewhere') return { kind, node: details[0] ?? '' }
   if (kind === 'absent') {
-    throw new GuestNotCreatedError(
-      {
-        code: 'guest-not-created',
-        what: `${host} does not exist yet`,
-        where: host,
-        now: nothingChangedMessage,
-        next: 'run "quorate deploy --apply" to create it',
-      },
-      4,
-      { host },
-    )
+    throw refused('guest-not-created', host, {
+      what: `${host} does not exist yet`,
+      next: 'run "quorate deploy --apply" to create it',
+      host,
+      errorClass: GuestNotCreatedError,
+    })
   }
   const keys = lines.flatMap(([word, type, key]) => (word === 'key' ? [`* ${type} ${key}`] : []))
   if (keys.length > 0) return { kind: 'keys', knownHosts: parseKnownHosts(keys.join('\n')) }

@@ -2,7 +2,7 @@
 import { isIPv4 } from 'node:net'
 import { isPlaceholderAddress } from '../bundle/ssh-route.ts'
 import type { SshRoute } from '../bundle/rendering.ts'
-import { refused, type FailureError } from '../failure.ts'
+import { refused } from '../failure.ts'
 import { sshEndpointUnreachableError } from './connect-errors.ts'
 import type { SocketDialer } from './login.ts'
 import { rootShellCommand } from './root-shell.ts'
@@ -28,7 +28,12 @@ export async function createGuestDialer(
   const locate = `${locateFunctions[through]} ${vmid}`
   const { stdout } = await connection.exec(...run(locate), locateTimeoutMs)
   const [place = '', owner = ''] = stdout.split(/\s+/)
-  if (place === 'elsewhere') throw guestIsElsewhereError(host, node, owner)
+  if (place === 'elsewhere')
+    throw refused('guest-unreachable', node, {
+      what: `${host} is on ${owner}, and can only be reached through that node`,
+      next: `check that ${owner} is reachable`,
+      host: node,
+    })
   if (place !== 'local') return forward
   if (through === 'agent') {
     const reported = [...stdout.matchAll(/^address (\S+)$/gm)].map(([, ip = '']) => ip).filter((ip) => isIPv4(ip))
@@ -60,12 +65,4 @@ async function forwardToAny(
   }
   const socket = forward(first, port)
   return await (others.length === 0 ? socket : socket.catch(() => forwardToAny(host, vmid, others, port, forward)))
-}
-
-function guestIsElsewhereError(host: string, node: string, owner: string): FailureError {
-  return refused('guest-unreachable', node, {
-    what: `${host} is on ${owner}, and can only be reached through that node`,
-    next: `check that ${owner} is reachable`,
-    host: node,
-  })
 }

@@ -1,5 +1,5 @@
 /** Explains a failed login by the user's keys that quorate could not offer. */
-import { FailureError } from '../failure.ts'
+import { failed, usageError, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { memoize, type SshLoginKeys } from './login-keys.ts'
 import { findUnsupportedKeyKind, listAgentKeyLines, privateKeyHasPassphrase, readPublicKey } from './private-key.ts'
@@ -24,16 +24,21 @@ export async function missingLoginKeyError(keys: SshLoginKeys, host?: string): P
   const skipped = await findSkippedKeys(keys)
   const agents = keys.agents.map((socket) => `the ssh-agent at ${socket} has no keys or is not running`)
   const reasons = skipped.length > 0 ? skipped.map(({ what }) => what) : agents
-  const failure = {
-    code: skipped[0]?.code ?? 'ssh-key-missing',
+  const code = skipped[0]?.code ?? 'ssh-key-missing'
+  const words = {
     what: [`there is no SSH key to log in ${host === undefined ? '' : `to ${host} `}with`, ...reasons].join('; '),
     next:
       skipped[0]?.next ??
       'specify a private key with --identity FILE or with IdentityFile in ~/.ssh/config, or add it to an ssh-agent',
   }
   return host === undefined
-    ? new FailureError({ ...failure, where: '--identity', now: 'no host was contacted' }, 2)
-    : new HostRespondedButUnusableError({ ...failure, where: host, now: 'nothing was sent to this host' }, 4, { host })
+    ? usageError(code, '--identity', words)
+    : failed(code, host, {
+        ...words,
+        now: 'nothing was sent to this host',
+        host,
+        errorClass: HostRespondedButUnusableError,
+      })
 }
 
 export async function explainRefusedLogin(refusal: FailureError, keys: SshLoginKeys): Promise<FailureError> {

@@ -1,5 +1,5 @@
 /** Reaches a host through the jump hosts that the user's SSH configuration names for it. */
-import { FailureError } from '../failure.ts'
+import { failed, FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { resolveJumpHosts, type JumpHost } from './jump-hosts.ts'
 import { formatKnownHostsEndpoint } from './known-hosts.ts'
@@ -116,14 +116,10 @@ function explainJumpFailure(
 }
 
 function jumpHostError(code: FailureCode, host: string, what: string, next: string, { file }: UserSshConfig) {
-  return new JumpHostError(
-    {
-      code,
-      what: `${what} (ProxyJump in ${file})`,
-      where: host,
-      now: `${host} was not contacted`,
-      next: `${next}; QUORATE_SSH_CONFIG=none makes quorate ignore ${file}`,
-    },
-    4,
-  )
+  return failed(code, host, {
+    what: `${what} (ProxyJump in ${file})`,
+    now: `${host} was not contacted`,
+    next: `${next}; QUORATE_SSH_CONFIG=none makes quorate ignore ${file}`,
+    errorClass: JumpHostError,
+  })
 }

@@ -5,6 +5,7 @@
 import { HostRespondedButUnusableError } from './reachable-host-error.ts'
 import type { RemoteHostConnection, ShellScriptFragment } from './remote.ts'
 import { rootShellCommand } from './root-shell.ts'
+import { failed } from '../failure.ts'
 
 const marker = '<quorate-output>'
 
@@ -24,15 +25,11 @@ export async function probeSftp(connection: RemoteHostConnection): Promise<void>
 
 export function loginShellOutputError(host: string, user: string, greeting: string): HostRespondedButUnusableError {
   const excerpt = JSON.stringify((greeting.trim() || greeting).slice(0, 60)).replaceAll(/\p{C}/gu, '?')
-  return new HostRespondedButUnusableError(
-    {
-      code: 'ssh-shell-output',
-      what: `the login shell of ${user} on ${host} prints text in non-interactive sessions (${excerpt}), which breaks file uploads over SFTP`,
-      where: host,
-      now: 'nothing was uploaded to this host',
-      next: `on ${host}, make the shell's startup files (such as ~${user}/.bashrc) print only in interactive sessions; "ssh ${user}@${host} true" must produce no output`,
-    },
-    4,
-    { host },
-  )
+  return failed('ssh-shell-output', host, {
+    what: `the login shell of ${user} on ${host} prints text in non-interactive sessions (${excerpt}), which breaks file uploads over SFTP`,
+    now: 'nothing was uploaded to this host',
+    next: `on ${host}, make the shell's startup files (such as ~${user}/.bashrc) print only in interactive sessions; "ssh ${user}@${host} true" must produce no output`,
+    host,
+    errorClass: HostRespondedButUnusableError,
+  })
 }

@@ -1,5 +1,5 @@
 /** Errors and advice for a host that is reachable but exceeds a time limit. */
-import { FailureError } from '../failure.ts'
+import { FailureError, reworded } from '../failure.ts'
 import { HostRespondedButUnusableError } from './reachable-host-error.ts'
 
 /** Part of the description of a timeout, because many callers pass on only the description. */
@@ -38,7 +38,8 @@ export function queryWithoutLab<T>(query: () => Promise<T>): Promise<T> {
   return retryIfTooSlow(query).catch((error: unknown) => {
     if (!(error instanceof FailureError)) throw error
     const reword = (text: string) => replaceTimeoutAdvice(text, 'run again when the host is less busy')
-    const failure = { ...error.failure, what: reword(error.failure.what), next: reword(error.failure.next) }
-    return Promise.reject(failure.what === error.failure.what ? error : new FailureError(failure, error.exit))
+    const words = { what: reword(error.failure.what), next: reword(error.failure.next) }
+    if (words.what === error.failure.what) throw error
+    return Promise.reject(reworded(error, words))
   })
 }

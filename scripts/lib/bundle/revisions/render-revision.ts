@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join, posix } from 'node:path'
-import { FailureError } from '../../failure.ts'
+import { nullForFailure } from '../../failure.ts'
 import { openGitRepository, type GitRepository } from './git.ts'
 import { renderWorktreeWithItsQuorateVersion } from './render-with-own-version.ts'
 import { emptyLabDesiredState } from '../render.ts'
@@ -78,8 +78,7 @@ export async function tryRenderLabAtGitRevision(request: RevisionRenderRequest):
     const { rendering, note } = await renderLabAtGitRevision({ ...request, useRunningVersion: true })
     return note === null ? rendering : null
   } catch (error) {
-    if (error instanceof FailureError) return null
-    throw error
+    return nullForFailure(error)
   }
 }
 

@@ -1,5 +1,5 @@
 /** Stops and starts the guests that need the storage of a restarting guest, and starts those that an earlier run left. */
-import { FailureError } from '../../failure.ts'
+import { reasonOf } from '../../failure.ts'
 import { mergeSameHostStepsInWave } from '../../rollout/steps/merge-steps.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import type { LockedContext, OperationKind, ResumeInput } from '../../engine/operation-kind.ts'
@@ -14,8 +14,7 @@ export const dependants: OperationKind = {
       // This deployment may be the one that repairs the storage server, so a failure must not stop it.
       run: (context) =>
         startLeftGuests(context, node, { storageSeconds: 120 }).catch((error: unknown) => {
-          if (!(error instanceof FailureError) || error.exit === 5) throw error
-          context.run.report({ kind: 'waiting', detail: `${error.failure.what}; trying again after the steps` })
+          context.run.report({ kind: 'waiting', detail: `${reasonOf(error)}; trying again after the steps` })
           return 'nothing-to-do' as const
         }),
     })),

@@ -2,7 +2,7 @@
  * The systemd units of a new package are held back (kept disabled) until their files are deployed. At the end of a run,
  * this removes the units that a step has started from the host's list of held-back units.
  */
-import { FailureError } from '../../failure.ts'
+import { nullForFailure } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
@@ -59,9 +59,7 @@ async function reconcileNewlyInstalledUnits(
   await mapConcurrently(hosts, async (host) => {
     const installedUnits = progress.installed.flatMap((entry) => (entry.host === host ? entry.heldBack : []))
     const disable = findUnitsNotStartedByRollout(host, installedUnits, progress)
-    await updateUnitsDisabledUntilDeployed(session, host, { disable }).catch((error: unknown) => {
-      if (!(error instanceof FailureError)) throw error
-    })
+    await updateUnitsDisabledUntilDeployed(session, host, { disable }).catch(nullForFailure)
   })
   return hosts.length > 0
 }

@@ -3,7 +3,7 @@
  * after the rollout.
  */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import { refused, FailureError, nothingChangedMessage } from '../../failure.ts'
+import { FailureError, nothingChangedMessage, refused, reworded } from '../../failure.ts'
 import { createLookupOfGuestsNeededByWrites } from '../../rollout/steps/new-guests.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
@@ -198,6 +198,6 @@ async function createAndInspectGuest(
     if (!isRunning) throw error
     const detail = error.failure.now === nothingChangedMessage ? '' : `; ${error.failure.now}`
     const now = `${formatGuestLabel(guest)} is running on ${guest.node} without its files${detail}`
-    throw new FailureError({ ...error.failure, now }, error.exit)
+    throw reworded(error, { now })
   }
 }

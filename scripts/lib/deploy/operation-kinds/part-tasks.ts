@@ -1,6 +1,6 @@
 /** Runs the tasks of parts after the last step. See `PartTask`. */
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import { FailureError, type Failure } from '../../failure.ts'
+import { failed, type FailureError, type Failure } from '../../failure.ts'
 import { groupByKey } from '../../rollout/group-by-key.ts'
 import { variableTime } from '../../rollout/typical-times.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
@@ -68,7 +68,7 @@ async function runPartTasks(
     if (failure !== null) failures.push(failure)
   }
   const [first] = failures
-  if (first !== undefined) throw new FailureError(combineFailures(first, failures), 4)
+  if (first !== undefined) throw combineFailures(first, failures)
 }
 
 function listBundlesWithTasks(run: Pick<DeploymentRun, 'target' | 'without' | 'only'>): readonly HostConfigBundle[] {
@@ -110,8 +110,8 @@ async function runTaskOnHosts(hosts: readonly PartTaskStatus[], attempt: TaskAtt
     if (exit === exitCodes.postponed && hasExit(exitCodes.done) && !hasExit(exitCodes.failsEverywhere))
       results.set(status, await attempt(status, 'retry'))
   }
-  const failed = [...results].filter(([, { exit }]) => exit !== exitCodes.done)
-  const [first, result] = failed.find(([, { exit }]) => exit !== exitCodes.postponed) ?? failed[0] ?? []
+  const undone = [...results].filter(([, { exit }]) => exit !== exitCodes.done)
+  const [first, result] = undone.find(([, { exit }]) => exit !== exitCodes.postponed) ?? undone[0] ?? []
   if (first === undefined || result === undefined) return null
   const unfinished = hosts.filter((status) => results.get(status)?.exit !== exitCodes.done)
   const what = `${first.task.title} failed on ${first.host}: ${describeTaskResult(result)}`
@@ -129,7 +129,7 @@ function taskFailure(unfinished: readonly PartTaskStatus[], what: string, next: 
   return { code: 'task-failed', what, where, now, next }
 }
 
-function combineFailures(first: Failure, failures: readonly Failure[]): Failure {
+function combineFailures(first: Failure, failures: readonly Failure[]): FailureError {
   const join = (field: 'what' | 'where' | 'next') => [...new Set(failures.map((failure) => failure[field]))].join('; ')
-  return { ...first, what: join('what'), where: join('where'), next: join('next') }
+  return failed(first.code, join('where'), { what: join('what'), now: first.now, next: join('next') })
 }

@@ -1,7 +1,7 @@
 /** Runs the checks of a run's new guests before the first change. */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
-import { FailureError } from '../../failure.ts'
+import { asFailure } from '../../failure.ts'
 import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
 import type { CollectedChecks } from '../../hosts/operations/checks.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
@@ -38,8 +38,7 @@ export async function checkNewGuests(
           await check()
         } catch (error) {
           havePassed = false
-          if (!(error instanceof FailureError)) throw error
-          const { code, what } = error.failure
+          const { code, what } = asFailure(error).failure
           if (!mayResolve || (!needsStorage && code !== 'command-failed')) throw error
           checks.addUnchecked(`${what}, but the steps may resolve that`)
         }

@@ -2,7 +2,7 @@
  * Refuses firewall changes that would drop traffic only after the rollback timer is gone. Probes miss these, because
  * established connections keep working.
  */
-import { FailureError, nothingChangedMessage, type ExitCode, type Failure } from '../../failure.ts'
+import { refused, type ExitCode } from '../../failure.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { checkFirewallClosesPortsInUse, type FirewallPortClosureCheck } from '../traffic/check-closed-ports.ts'
@@ -52,14 +52,11 @@ function refuseFindings(
   const blockers = all.flatMap((findings) => findings.blockers)
   if (blockers.length === 0) return
   const ids = [...new Set(blockers.flatMap((blocker) => blocker.ids))].join(' ')
-  const failure: Failure = {
-    code: 'traffic-blocked',
+  throw refused('traffic-blocked', [...new Set(blockers.flatMap(({ hosts }) => hosts))].join(', '), {
     what: blockers.map(({ what }) => what).join('; '),
-    where: [...new Set(blockers.flatMap(({ hosts }) => hosts))].join(', '),
-    now: nothingChangedMessage,
     next: `${blockers.map(({ fix }) => fix).join('; ')}; then deploy again. To deploy anyway, add --accept-outage ${ids}`,
-  }
-  throw new FailureError(failure, exit)
+    exit,
+  })
 }
 
 function recordNotices(run: Pick<DeploymentRun, 'progress' | 'report'>, findings: FirewallCheckFindings): void {

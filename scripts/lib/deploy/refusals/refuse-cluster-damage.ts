@@ -2,7 +2,7 @@
  * Checks before the first step whether a run would destroy anything in a Proxmox VE cluster, or write configuration
  * that its API would reject.
  */
-import { FailureError, type Failure } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import {
   adviseOnPveConfigProblems,
@@ -140,12 +140,9 @@ async function checkJoins(
 }
 
 function toFailure(objections: readonly PveConfigProblem[], nodes: readonly string[]): FailureError {
-  const failure: Failure = {
-    code: 'cluster-config-unsafe',
+  return failed('cluster-config-unsafe', [...new Set(nodes)].join(', '), {
     what: objections.map(({ what }) => what).join('; '),
-    where: [...new Set(nodes)].join(', '),
     now: 'no step was started',
     next: adviseOnPveConfigProblems(objections),
-  }
-  return new FailureError(failure, 4)
+  })
 }

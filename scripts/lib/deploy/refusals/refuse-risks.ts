@@ -1,7 +1,7 @@
 /** Refuses risks that the lab introduces for the first time and that the hosts are not ready for. */
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { listServicePartRisks } from '../../bundle/risks.ts'
-import { FailureError, type Failure } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
@@ -22,13 +22,10 @@ export async function refuseUnacceptedOutageRisks(
     const [answer] = await runBatchedHostCommands(host, session, [unless.run])
     const why = describeProbeFailure(unless, answer as CommandResult, 'the check')
     if (why === null) return
-    const failure: Failure = {
-      code: 'risk-not-accepted',
+    throw failed('risk-not-accepted', host, {
       what: `${what}; on ${host}, quorate ${why}`,
-      where: host,
       now: 'no step was started',
       next: `deploy this once ${unless.title}, or accept the risk with --accept-outage ${id}`,
-    }
-    throw new FailureError(failure, 4)
+    })
   })
 }

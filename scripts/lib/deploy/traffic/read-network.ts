@@ -1,6 +1,6 @@
 /** Queries hosts for their sockets and addresses. */
 import pLimit from 'p-limit'
-import { FailureError } from '../../failure.ts'
+import { reasonOf } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { Session } from '../../hosts/session.ts'
 import { maxConcurrentHosts } from '../../hosts/state/survey.ts'
@@ -48,8 +48,7 @@ export async function queryEachHost<T>(
     } catch (error) {
       if (error instanceof HostNetworkQueryError) unreadable.set(host, error.message)
       else if (error instanceof HostRefusedCallError) unreadable.set(host, error.detail)
-      else if (error instanceof FailureError && error.exit !== 5) unreadable.set(host, error.failure.what)
-      else throw error
+      else unreadable.set(host, reasonOf(error))
     }
   }
   await mapConcurrently(hosts, (host) => limit(queryHost, host))

@@ -5,7 +5,7 @@ import { parseGuestKey, parseGuestLines } from '../../../../renderers/shared/gue
 import { macKind, nicKind } from '../../../../renderers/shared/guests/nics.ts'
 import { listSshRouteEndpoints, hasGuestSshAddressBeenRemoved, type SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { nullForFailure } from '../../failure.ts'
 import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
 import type { GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
 import { disableHostKeyRegeneration, saveVmSshHostKeysOnNode } from '../../proxmox/guests/vm-host-keys.ts'
@@ -67,11 +67,7 @@ export async function restartFailedGuestUnits(
   { host, newEndpoints, units }: RestartedOrReaddressedGuest,
 ): Promise<void> {
   if (newEndpoints.length === 0 || units.length === 0) return
-  await runChangingHostCommand(session, host, ['sh', '-c', restartFailedScript, 'sh', ...units]).catch(
-    (error: unknown) => {
-      if (!(error instanceof FailureError)) throw error
-    },
-  )
+  await runChangingHostCommand(session, host, ['sh', '-c', restartFailedScript, 'sh', ...units]).catch(nullForFailure)
 }
 
 /**

@@ -2,7 +2,7 @@
  * Decides whether a step may start: all its groups must be healthy, and none, especially no quorum, may fall below its
  * minimum.
  */
-import { FailureError, type Failure } from '../../failure.ts'
+import { failed, FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { isProbedGuestGroup } from '../../rollout/probed-guest-groups.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -27,14 +27,8 @@ export class UnhealthyAvailabilityGroupError extends FailureError {
   readonly faults: readonly string[]
 
   constructor({ text, faults }: ProbeFailureDiagnosis) {
-    super(
-      gateFailure(
-        'group-unhealthy',
-        `it is not safe to start: ${text}`,
-        'restore the health of the group, then deploy again',
-      ),
-      4,
-    )
+    const next = 'restore the health of the group, then deploy again'
+    super(gateError('group-unhealthy', `it is not safe to start: ${text}`, next).failure, 4)
     this.faults = faults
   }
 }
@@ -118,9 +112,5 @@ function recheckMinimum(
 }
 
 function gateError(code: FailureCode, what: string, next: string): FailureError {
-  return new FailureError(gateFailure(code, what, next), 4)
-}
-
-function gateFailure(code: FailureCode, what: string, next: string): Failure {
-  return { code, what, where: 'gate', now: 'the step was not started', next }
+  return failed(code, 'gate', { what, now: 'the step was not started', next })
 }

@@ -1,5 +1,5 @@
 /** Rolls back a step on its hosts. The deployer requests the rollback, and unreachable hosts rely on their timers. */
-import { FailureError } from '../../failure.ts'
+import { FailureError, nullForFailure } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { inspectHost } from '../../hosts/state/inspect.ts'
 import type { ConfigGenerationState } from '../../hosts/state/facts.ts'
@@ -227,8 +227,7 @@ export async function readConfigGenerationState(
     const facts = await inspectHost(host, session)
     return facts.generations.find(({ name }) => name === generation)?.state ?? 'open'
   } catch (error) {
-    if (error instanceof FailureError) return null
-    throw error
+    return nullForFailure(error)
   }
 }
 

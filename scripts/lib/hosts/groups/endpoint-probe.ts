@@ -3,7 +3,7 @@
  * cannot make another run a command.
  */
 import type { GuestEndpoint, Probe } from '../../../../renderers/renderer.ts'
-import { FailureError } from '../../failure.ts'
+import { asFailure, FailureError } from '../../failure.ts'
 import { describeProbeFailure, type CommandResult } from '../probe-failure.ts'
 import { runBatchedHostCommands } from '../probe.ts'
 import type { Session } from '../session.ts'
@@ -89,10 +89,7 @@ export async function probeGuestEndpoints(
     queriedNodes.add(node)
     const probes = endpoints.map((endpoint) => buildGuestEndpointProbe(endpoint, node))
     const commands = probes.map(({ run }) => run)
-    const results = await runBatchedHostCommands(node, session, commands).catch((error: unknown) => {
-      if (!(error instanceof FailureError)) throw error
-      return error
-    })
+    const results = await runBatchedHostCommands(node, session, commands).catch(asFailure)
     if (results instanceof FailureError) {
       health = { node, fault: results.failure.what }
       continue

@@ -9,7 +9,7 @@ import type {
   Probe,
 } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { asFailure } from '../../failure.ts'
 import { isGroupWithoutFiles, omitNewGuestsFromGroup } from '../../rollout/probed-guest-groups.ts'
 import { probeGuestEndpoints } from './endpoint-probe.ts'
 import { updatePeerAddressProbes } from './peer-address-probes.ts'
@@ -216,8 +216,8 @@ export async function probeAvailabilityGroupHealth(
         const isFinal = failed.some((each) => each.isFinal)
         return { member, fault: faults.length > 0 ? faults.join('; ') : null, reportedValues, pauses, passed, isFinal }
       } catch (error) {
-        if (!(error instanceof FailureError)) throw error
-        return { member, fault: error.failure.what, reportedValues: null, unreachable: error.failure.what }
+        const { what } = asFailure(error).failure
+        return { member, fault: what, reportedValues: null, unreachable: what }
       }
     }),
   )

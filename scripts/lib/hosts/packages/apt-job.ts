@@ -1,5 +1,5 @@
 /** Starts an apt job in its own systemd unit on a host, and follows its log until it ends. */
-import { FailureError, type Failure } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import type { DeployEventListener } from '../event.ts'
 import { HostRefusedCallError } from '../host-refusal.ts'
 import { queryAptJob, startAptJob, type AptJob, type AptJobResult } from '../client/packages.ts'
@@ -63,7 +63,12 @@ export async function waitForAptJob(tools: PackageInstallContext, host: string):
       next: `check that ${host} is reachable and deploy again; quorate first finishes the interrupted job`,
     },
   })
-  if (result === null) throw aptTimeoutError(host, hours)
+  if (result === null)
+    throw failed('command-timeout', host, {
+      what: `apt has been running on ${host} for ${hours} hours`,
+      now: stillRunning,
+      next: `check /var/lib/quorate/packages/log and "systemctl status quorate-packages" on ${host}, end the process that hangs, and deploy again`,
+    })
   return { ...result, log }
 }
 
@@ -82,15 +87,4 @@ function isWaitNotice(line: string): boolean {
 /** Filters out the boilerplate that apt prints on every call. */
 function isWorthReporting(line: string): boolean {
   return line.trim() !== '' && !/^(?:Reading |Building |\(Reading |Selecting |Hit:|Inst |Conf |source-file )/.test(line)
-}
-
-function aptTimeoutError(host: string, hours: number): FailureError {
-  const failure: Failure = {
-    code: 'command-timeout',
-    what: `apt has been running on ${host} for ${hours} hours`,
-    where: host,
-    now: stillRunning,
-    next: `check /var/lib/quorate/packages/log and "systemctl status quorate-packages" on ${host}, end the process that hangs, and deploy again`,
-  }
-  return new FailureError(failure, 4)
 }

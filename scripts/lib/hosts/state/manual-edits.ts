@@ -6,7 +6,7 @@ import { unifiedDiff } from '../../bundle/diff.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
 import { listSecretPlaceholders, formatTextWithPlaceholderNames } from '../../bundle/text.ts'
-import { FailureError } from '../../failure.ts'
+import { nullForFailure } from '../../failure.ts'
 import {
   mergeEntriesIntoCoManagedFile,
   isCoManagedFile,
@@ -230,7 +230,6 @@ function secretValuesToMask(
     for (const { secret, kind, half } of placeholders) secrets.value(secret, kind, half)
     return secrets.usedValues()
   } catch (error) {
-    if (error instanceof FailureError) return null
-    throw error
+    return nullForFailure(error)
   }
 }

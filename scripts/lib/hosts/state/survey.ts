@@ -2,7 +2,7 @@
 import pLimit from 'p-limit'
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { FailureError, nothingChangedMessage, type Failure } from '../../failure.ts'
+import { reasonOf, refused, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { isCoManagedFile, recheckDriftInCoManagedFiles } from './shared-entries.ts'
 import { applyHaGroupConversionToFacts } from './converted-ha-groups.ts'
@@ -58,8 +58,7 @@ export async function inspectHostsConcurrently(
           const fact = releaseDepartedGuests(inspected, target)
           facts.set(host, await recheckDriftInCoManagedFiles(session, fact))
         } catch (error) {
-          if (!(error instanceof FailureError) || error.exit === 5) throw error
-          unreachable.set(host, error.failure.what)
+          unreachable.set(host, reasonOf(error))
           if (error instanceof HostRespondedButUnusableError) reachableErrors.set(host, error)
         }
       }),
@@ -264,14 +263,10 @@ function unreadyError(
   alternative = '',
   verb = 'deploy',
 ): FailureError {
-  const failure: Failure = {
-    code,
+  return refused(code, [...new Set(problems.map(({ host }) => host))].join(', '), {
     what: problems.map(({ what }) => what).join('; '),
-    where: [...new Set(problems.map(({ host }) => host))].join(', '),
-    now: nothingChangedMessage,
     next: `${[...new Set(remedies)].join('; ')}; then ${verb} again${alternative}`,
-  }
-  return new FailureError(failure, 4)
+  })
 }
 
 function joinNames(hosts: readonly string[]): string {

@@ -3,7 +3,7 @@
  */
 import type { ImportedSecret, Id } from '../../../../renderers/renderer.ts'
 import { setSecretInSopsFile } from '../../secrets/set-secret.ts'
-import { FailureError } from '../../failure.ts'
+import { asFailure } from '../../failure.ts'
 import { inspectLabSecrets } from '../../secrets/lab-secrets.ts'
 
 export interface SecretImportResult {
@@ -27,8 +27,7 @@ export async function encryptImportedSecrets(
       await setSecretInSopsFile(await inspectLabSecrets(labFolder), secret.id, secret.value)
       encrypted.push(secret.id)
     } catch (error) {
-      if (!(error instanceof FailureError)) throw error
-      unset.push({ secret, why: error.failure.what })
+      unset.push({ secret, why: asFailure(error).failure.what })
     }
   }
   return { encrypted, unset }

@@ -1,6 +1,13 @@
 /** Starts or ends the maintenance of a node: plan, check, execute, and derive the outcome from what ran. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import { refused, FailureError, nothingChangedMessage, type ExitCode, type Failure } from '../../failure.ts'
+import {
+  asFailure,
+  nothingChangedMessage,
+  refused,
+  type FailureError,
+  type ExitCode,
+  type Failure,
+} from '../../failure.ts'
 import { addDurations, type DurationEstimate } from '../../rollout/typical-times.ts'
 import { collectChecks } from '../../hosts/operations/checks.ts'
 import type { OperationRecord } from '../../hosts/operations/operation.ts'
@@ -76,8 +83,8 @@ export async function runMaintenance(
       guestNodes = await locateGuests()
     }
   } catch (thrown) {
-    if (!(thrown instanceof FailureError)) throw thrown
-    error = checks.refusals[0] ?? thrown
+    const failure = asFailure(thrown)
+    error = checks.refusals[0] ?? failure
   }
   const operations = runner.listRecords().map(toOperationOutcome)
   const hasBegun = operations.some(({ outcome }) => outcome !== 'not-started')

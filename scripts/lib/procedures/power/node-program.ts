@@ -1,6 +1,6 @@
 /** Calls the program that services/power.yaml puts on the nodes. See renderers/shared/power/program/main.py. */
 import { powerFolder } from '../../../../renderers/shared/model/power-program.ts'
-import { FailureError } from '../../failure.ts'
+import { asFailure } from '../../failure.ts'
 import { runReadOnlyHostCommand } from '../../hosts/client/commands.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
 import type { Session } from '../../hosts/session.ts'
@@ -94,9 +94,9 @@ async function queryReport<Report>(
     const lastLine = truncateOutput(stderr.trim().split('\n').at(-1) || `exit ${exit}`, 200)
     return (report as Report | null) ?? { cause: 'not-deployed', why: lastLine }
   } catch (error) {
-    if (!(error instanceof FailureError)) throw error
+    const why = asFailure(error).failure.what
     session.reconnect(node)
-    return { cause: 'unreachable', why: error.failure.what }
+    return { cause: 'unreachable', why }
   }
 }
 

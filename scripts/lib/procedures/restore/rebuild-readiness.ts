@@ -8,7 +8,7 @@ import { backupKeyPath } from '../../../../renderers/shared/model/backup-key.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { asFailure } from '../../failure.ts'
 import { fingerprintLabKey, queryBackupKeys, readsBackup } from '../../proxmox/backup-keys.ts'
 import { findUnlistedStorages, listBackups, type StoredBackup } from '../../proxmox/backups.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
@@ -107,8 +107,7 @@ export async function queryRebuildEvidence(
       hasFailedQuery: catalog.unreadable.length > 0,
     }
   } catch (error) {
-    if (!(error instanceof FailureError)) throw error
-    return knowNothingElse(error.failure.what)
+    return knowNothingElse(asFailure(error).failure.what)
   }
 }
 

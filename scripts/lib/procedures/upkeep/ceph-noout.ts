@@ -2,7 +2,7 @@
  * Sets and removes noout on the OSDs of one node. The node records which flags are quorate's in
  * /var/lib/quorate/upkeep/noout, and no other flag is ever removed.
  */
-import { FailureError } from '../../failure.ts'
+import { asFailure } from '../../failure.ts'
 import type { CephReading } from '../../proxmox/ceph/read-cluster.ts'
 import { isCephMember, readCephFromMember, waitForCephDaemons } from './ceph-waits.ts'
 import {
@@ -109,11 +109,8 @@ export async function removeLeftoverNoout(request: RollingUpdateRequest): Promis
 export async function removeNooutAfterFailure(request: RollingUpdateRequest): Promise<void> {
   for (const host of listReachableCephMembers(request))
     await removeNooutFromNode(request, host).catch((error: unknown) => {
-      if (!(error instanceof FailureError)) throw error
-      request.reportProgress(
-        host,
-        `noout may still be set, and the next run removes it or says how to: ${error.failure.what}`,
-      )
+      const { what } = asFailure(error).failure
+      request.reportProgress(host, `noout may still be set, and the next run removes it or says how to: ${what}`)
     })
 }
 

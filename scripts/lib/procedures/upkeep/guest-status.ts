@@ -1,5 +1,5 @@
 /** Waits until the status of a node's guests is known, and explains why a guest did not start, stop or migrate. */
-import { FailureError } from '../../failure.ts'
+import { nullForFailure } from '../../failure.ts'
 import { adviseOnHaltedVm, isStopped, isStuck, queryGuestPower } from '../../proxmox/guest-power.ts'
 import { listClusterGuests, queryNewestGuestTask, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
@@ -57,9 +57,7 @@ export async function describeFailedGuestTasks(
 ): Promise<readonly string[]> {
   const errors: string[] = []
   for (const guest of guests.slice(0, maxDescribedGuests)) {
-    const task = await queryNewestGuestTask(commands, guest).catch((error: unknown) => {
-      if (!(error instanceof FailureError)) throw error
-    })
+    const task = await queryNewestGuestTask(commands, guest).catch(nullForFailure)
     if (task?.error != null)
       errors.push(`the task ${task.type} of ${guest.vmid} failed: ${truncateOutput(task.error, 200)}`)
   }

@@ -278,10 +278,8 @@ function refuseSourceErrors(surveys: readonly HostPendingUpdatesReport[]): void 
     (each) => `on ${hostsWith(each).join(', ')}: ${each}`,
   )
   const next = `${[...new Set(failures.map((each) => each.next))].join('; ')}; then run again`
-  throw new FailureError(
-    { ...failures[0], what: what.join('; '), where: failures.map(({ where }) => where).join(', '), next },
-    4,
-  )
+  const where = failures.map((each) => each.where).join(', ')
+  throw failed(failures[0].code, where, { what: what.join('; '), now: failures[0].now, next })
 }
 
 function throwIfRefused(plans: readonly HostUpdatePlan[]): void {

@@ -2,7 +2,7 @@
  * Opens new connections between Ceph's nodes. A firewall lets established connections continue, so Ceph can look
  * healthy until a daemon next connects.
  */
-import { FailureError } from '../../failure.ts'
+import { nullForFailure } from '../../failure.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
 import type { CephDaemon, CephEndpoint, CephReport } from './report.ts'
@@ -82,11 +82,8 @@ async function connectFrom(
   if (listeners.length === 0) return []
   const target = ({ ip, port }: CephEndpoint) => `${ip}/${port}`
   const command = ['python3', '-I', '-c', connectProgram, ...new Set(listeners.map(target))]
-  const [result] = await runBatchedHostCommands(source, session, [command]).catch((error: unknown) => {
-    if (!(error instanceof FailureError)) throw error
-    return []
-  })
-  const open = new Set(result?.stdout.split(/\s+/))
+  const results = await runBatchedHostCommands(source, session, [command]).catch(nullForFailure)
+  const open = new Set(results?.[0]?.stdout.split(/\s+/))
   return listeners.map((listener) => [
     `${source} ${listener.key}`,
     open.has(target(listener))

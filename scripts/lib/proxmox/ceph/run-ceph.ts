@@ -1,5 +1,5 @@
 /** Runs the `ceph` program with time limits. Without a quorum of monitors it would wait for minutes. */
-import { FailureError } from '../../failure.ts'
+import { asFailure } from '../../failure.ts'
 import { runReadOnlyHostCommand } from '../../hosts/client/commands.ts'
 import { hasTimedOut, describeTimeout, type CommandResult } from '../../hosts/probe-failure.ts'
 import type { Session } from '../../hosts/session.ts'
@@ -34,8 +34,7 @@ export async function runCeph(
     'json',
   ]
   const result = await runReadOnlyHostCommand(session, host, argv, commandSeconds, options).catch((error: unknown) => {
-    if (!(error instanceof FailureError)) throw error
-    return { exit: unreachableExit, stdout: '', stderr: error.failure.what }
+    return { exit: unreachableExit, stdout: '', stderr: asFailure(error).failure.what }
   })
   return { ...result, host, command: ['ceph', ...args].join(' ') }
 }

@@ -1,5 +1,5 @@
 /** Asks Ceph before a step that touches some of its nodes, and checks afterwards that Ceph is back. */
-import { FailureError, type Failure } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { Clock } from '../../clock.ts'
 import type { DeployEventListener } from '../../hosts/event.ts'
 import type { Session } from '../../hosts/session.ts'
@@ -85,7 +85,7 @@ export function createCephStepGuard(
           await context.onPoll()
         },
       })
-      if (obstacles.length > 0) throw new FailureError(cephRefusal(touched, obstacles, 'the step was not started'), 4)
+      if (obstacles.length > 0) throw cephRefusal(touched, obstacles, 'the step was not started')
       before = reading.kind === 'answered' ? await takeSnapshot(reading.report) : null
       const isAccepted = context.acceptOutage.some((id) => /^ceph(\.|$)/.test(id))
       return isAccepted ? 'a Ceph outage is accepted' : `Ceph can spare ${touched.join(', ')}`
@@ -107,12 +107,10 @@ export function createCephStepGuard(
   }
 }
 
-export function cephRefusal(nodes: readonly string[], obstacles: readonly CephObstacle[], now: string): Failure {
-  return {
-    code: 'ceph-not-ready',
+export function cephRefusal(nodes: readonly string[], obstacles: readonly CephObstacle[], now: string): FailureError {
+  return failed('ceph-not-ready', nodes.join(', '), {
     what: `it is not safe to interrupt Ceph on ${nodes.join(', ')}: ${obstacles.map(({ why }) => why).join('; ')}`,
-    where: nodes.join(', '),
     now,
     next: adviseOnCephObstacles(obstacles, 'deploy'),
-  }
+  })
 }

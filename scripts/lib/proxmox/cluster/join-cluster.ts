@@ -1,6 +1,6 @@
 /** Joins one node to a Proxmox VE cluster, and rolls the join back if it fails. */
 import type { ProxmoxClusterMember } from '../../../../renderers/renderer.ts'
-import { failed, type FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import type { Clock } from '../../clock.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import { afterAttempts, pollUntil } from '../../hosts/poll-until.ts'
@@ -38,7 +38,12 @@ export async function joinProxmoxCluster(
   await setUpRootLogin({ session, clock }, node.host, peer.host, address)
   await startPvecmCreateOrJoin(session, node.host, ['pvecm', 'add', address, '--use_ssh', '1', ...pvecmNodeArgs(node)])
   const { status, output } = await waitForPvecmCreateOrJoin(session, clock, node.host, keepLease)
-  if (status === 'running') throw joinTimeoutError(node.host, peer.host)
+  if (status === 'running')
+    throw failed('cluster-join-timeout', node.host, {
+      what: `${node.host} has not finished joining the cluster of ${peer.host} in time`,
+      now: `the join continues in the background on ${node.host} (quorate-cluster.service); ${peer.host} may have no quorum until it finishes`,
+      next: `check /var/lib/quorate/move.log on ${node.host}, then run quorate deploy again, which waits for the join to finish or rolls it back; ${ifOnlyTooSlow}`,
+    })
   if (!isPvecmJoinSuccessOutput(output)) {
     await leaveProxmoxCluster({ session, clock }, node.host, { peer: peer.host, members, role: 'joined' })
     throw failed('cluster-join-failed', node.host, {
@@ -118,12 +123,4 @@ async function readHostKeys(session: Session, host: string): Promise<readonly (r
 
 async function clearJoinHostKeys(session: Session, node: string): Promise<void> {
   await setKnownHostsForClusterJoin(session, node, [])
-}
-
-function joinTimeoutError(node: string, peer: string): FailureError {
-  return failed('cluster-join-timeout', node, {
-    what: `${node} has not finished joining the cluster of ${peer} in time`,
-    now: `the join continues in the background on ${node} (quorate-cluster.service); ${peer} may have no quorum until it finishes`,
-    next: `check /var/lib/quorate/move.log on ${node}, then run quorate deploy again, which waits for the join to finish or rolls it back; ${ifOnlyTooSlow}`,
-  })
 }

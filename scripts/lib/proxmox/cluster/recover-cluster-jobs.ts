@@ -1,5 +1,5 @@
 /** Completes or rolls back a "pvecm create" or "pvecm add" that a killed run left behind. */
-import { failed, type FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import type { DeployEventListener } from '../../hosts/event.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { inspectHost } from '../../hosts/state/inspect.ts'
@@ -29,7 +29,12 @@ async function recoverNode(
 ): Promise<void> {
   const { session, clock, report, keepLease } = tools
   const { status, output } = await waitForPvecmCreateOrJoin(session, clock, host, keepLease)
-  if (status === 'running') throw jobStillRunningError(host)
+  if (status === 'running')
+    throw failed('host-busy', host, {
+      what: `${host} is still creating or joining a cluster for an earlier run`,
+      now: 'the job continues in the background (quorate-cluster.service); nothing else was changed',
+      next: `check /var/lib/quorate/move.log on ${host}; if you stop the job with "systemctl stop quorate-cluster", the next run rolls it back`,
+    })
   const { pve } = await inspectHost(host, session)
   if (pve === null) return
   const others = facts.filter((each) => each.host !== host && each.pve?.cluster !== null && each.pve !== null)
@@ -61,12 +66,4 @@ async function recoverNode(
       ? 'finished joining the cluster, which an earlier run had started'
       : 'failed to join the cluster and is a standalone node again',
   )
-}
-
-function jobStillRunningError(host: string): FailureError {
-  return failed('host-busy', host, {
-    what: `${host} is still creating or joining a cluster for an earlier run`,
-    now: 'the job continues in the background (quorate-cluster.service); nothing else was changed',
-    next: `check /var/lib/quorate/move.log on ${host}; if you stop the job with "systemctl stop quorate-cluster", the next run rolls it back`,
-  })
 }

@@ -1,7 +1,6 @@
 /** Creates a guest on its node and starts it. For a managed guest, waits until it is reachable over SSH. */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import { failed, type FailureError } from '../../failure.ts'
-import type { FailureCode } from '../../failure-codes.ts'
 import type { Clock } from '../../clock.ts'
 import type { DeployEventListener } from '../../hosts/event.ts'
 import type { Session } from '../../hosts/session.ts'
@@ -73,7 +72,12 @@ export async function createAndStartGuest(
     report({ kind: 'guest', host, detail: `running on ${node}${install}` })
     return
   }
-  if (guest.installer !== undefined) throw notInstalledError(host, guest)
+  if (guest.installer !== undefined)
+    throw failed('guest-not-installed', host, {
+      what: `${host} was created with an empty disk, so quorate cannot log in to it yet`,
+      now: `${formatGuestLabel(guest)} is running its installer on ${guest.node}`,
+      next: `install the system on the console in the web interface, with the address from guests/${host}.yaml, an SSH server, qemu-guest-agent, and the deployer's key in /root/.ssh/authorized_keys; then deploy again`,
+    })
   await waitForSsh(tools, host, guest)
   await (guest.tool === 'qm' ? prepareNewVm(tools, host) : disableSshSocket(session, host))
   report({ kind: 'guest', host, detail: `reachable after ${Math.round((tools.clock.now() - startedAt) / 1000)} s` })
@@ -84,16 +88,6 @@ async function prepareNewVm(tools: GuestCreationContext, host: string): Promise<
   if (await installGuestAgent(tools, host)) return
   const detail = 'has no guest agent yet; until it reboots, it tries to install qemu-guest-agent every 30 minutes'
   tools.report({ kind: 'guest', host, detail })
-}
-
-function notInstalledError(host: string, guest: GuestCreationPlan): FailureError {
-  return guestError(
-    'guest-not-installed',
-    host,
-    `${host} was created with an empty disk, so quorate cannot log in to it yet`,
-    `${formatGuestLabel(guest)} is running its installer on ${guest.node}`,
-    `install the system on the console in the web interface, with the address from guests/${host}.yaml, an SSH server, qemu-guest-agent, and the deployer's key in /root/.ssh/authorized_keys; then deploy again`,
-  )
 }
 
 /** Stops a new guest to which the run has deployed nothing. The guest is not deleted. */
@@ -128,7 +122,7 @@ async function waitForCreation(tools: GuestCreationContext, host: string, guest:
   if (status.state === 'running') {
     const what = `${node} is still creating ${host} after ${limitMs / 60_000} minutes`
     const next = `check /var/lib/quorate/making/${vmid}.log on ${node}, ${retryAdvice}; ${ifOnlyTooSlow}`
-    throw guestError('guest-create-timeout', host, what, 'the creation continues in the background', next)
+    throw failed('guest-create-timeout', host, { what, now: 'the creation continues in the background', next })
   }
   const interruption = status.state === 'broken' ? 'the job was killed, or the node rebooted; its last output: ' : ''
   if (status.state !== 0) throw creationFailedError(host, guest, interruption + status.output.trim(), status.guest)
@@ -142,7 +136,7 @@ function creationFailedError(
 ): FailureError {
   const what = `${guest.node} failed to create ${host} (${formatGuestLabel(guest)}): ${output}; ${describeGuestState(guest, found)}`
   const next = `fix the problem in guests/${host}.yaml or on ${guest.node}, then deploy again${found?.node == null ? '' : `; ${startOverAdvice}`}`
-  return guestError('guest-create-failed', host, what, `nothing was deployed to ${host}`, next)
+  return failed('guest-create-failed', host, { what, now: `nothing was deployed to ${host}`, next })
 }
 
 function describeGuestState(guest: GuestCreationPlan, fact: GuestCreationRecord | undefined): string {
@@ -163,9 +157,9 @@ async function waitForSsh(tools: GuestCreationContext, host: string, guest: Gues
     problem.next === null
       ? `correct the network settings in guests/${host}.yaml, or ${openConsole}${pin}; then deploy again; ${startOverAdvice}; ${ifOnlyTooSlow}`
       : `${problem.next}; then deploy again; to ${openConsole}; ${startOverAdvice}`
-  throw guestError('guest-unreachable', host, `${host} was created but is unreachable: ${problem.what}`, now, next)
-}
-
-function guestError(code: FailureCode, host: string, what: string, now: string, next: string): FailureError {
-  return failed(code, host, { what, now, next })
+  throw failed('guest-unreachable', host, {
+    what: `${host} was created but is unreachable: ${problem.what}`,
+    now,
+    next,
+  })
 }

@@ -4,7 +4,7 @@
  */
 import { findStorageDependants, listStorageUsers, type StorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { failed, FailureError } from '../../failure.ts'
+import { failed, reasonOf } from '../../failure.ts'
 import type { Clock } from '../../clock.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
@@ -129,10 +129,7 @@ export async function startDependants(
   const problems = new Map<string, string>()
   for (const dependant of dependants) {
     const seconds = problems.size === 0 ? storageSeconds : Math.min(storageSeconds, 60)
-    const problem = await startDependant(tools, dependant.node ?? node, dependant, seconds).catch((error: unknown) => {
-      if (!(error instanceof FailureError) || error.exit === 5) throw error
-      return error.failure.what
-    })
+    const problem = await startDependant(tools, dependant.node ?? node, dependant, seconds).catch(reasonOf)
     if (problem === null) await onStarted?.(dependant)
     else problems.set(dependant.name, problem)
   }

@@ -6,7 +6,7 @@ import pLimit from 'p-limit'
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { reasonOf } from '../../failure.ts'
 import { isProbedGuestGroup } from '../../rollout/probed-guest-groups.ts'
 import type { Session } from '../../hosts/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -139,9 +139,8 @@ async function examineGuest(
       (await findHaRequest(commands, name, guest))
     return objection ?? { node: guest.node, vmid, tool }
   } catch (error) {
-    if (!(error instanceof FailureError) || error.exit === 5) throw error
     return {
-      why: `${queried} cannot tell whether ${name} is stopped: ${error.failure.what}`,
+      why: `${queried} cannot tell whether ${name} is stopped: ${reasonOf(error)}`,
       remedy: `fix the error that ${queried} reports, or start ${name}`,
     }
   }

@@ -6,7 +6,7 @@ import { access, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defaultDebianRelease, type DebianRelease } from '../../../../renderers/shared/model/lab.ts'
 import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
-import { failed, type FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import { debianCodenames } from '../debian-codenames.ts'
 
 export interface RehearsalImageAptSources {
@@ -66,7 +66,12 @@ function retargetSource({ options, uri, suite, components }: AptSource, from: st
 /** The fallback for a machine that has no Debian sources. */
 async function officialDebianSources(suite: string, root: string): Promise<readonly string[]> {
   const key = join(root, keyring)
-  if (!(await exists(key))) throw missingKeyringFailure(suite, key)
+  if (!(await exists(key)))
+    throw failed('sandbox-unavailable', 'rehearse', {
+      what: `the lab's hosts run Debian (${suite}), but this machine lacks ${key}, which is needed to verify Debian packages`,
+      now: 'nothing was built',
+      next: 'apt-get install debian-archive-keyring',
+    })
   const from = (folder: string, name: string) => `deb [signed-by=${key}] http://deb.debian.org/${folder} ${name} main`
   return [from('debian', suite), from('debian', `${suite}-updates`), from('debian-security', `${suite}-security`)]
 }
@@ -132,12 +137,4 @@ async function readSourceFiles(root: string): Promise<readonly { readonly path: 
     .filter((path) => /\.(list|sources)$/.test(path))
     .map(async (path) => ({ path, text: await readFile(path, 'utf8').catch(() => null) }))
   return (await Promise.all(read)).flatMap(({ path, text }) => (text === null ? [] : [{ path, text }]))
-}
-
-function missingKeyringFailure(suite: string, key: string): FailureError {
-  return failed('sandbox-unavailable', 'rehearse', {
-    what: `the lab's hosts run Debian (${suite}), but this machine lacks ${key}, which is needed to verify Debian packages`,
-    now: 'nothing was built',
-    next: 'apt-get install debian-archive-keyring',
-  })
 }

@@ -4,7 +4,7 @@
  */
 import { chmod, mkdir, readdir, realpath, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { failed, type FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import type { RehearsalMachineFile } from './initial-files.ts'
 
 /**
@@ -42,13 +42,12 @@ async function ensureDirectoryInside(root: string, path: string): Promise<string
       if (error.code !== 'EEXIST') throw error
     })
     directory = await realpath(join(directory, name)).catch(() => '')
-    if (!directory.startsWith(`${realRoot}/`)) throw escapingLinkFailure(path)
+    if (!directory.startsWith(`${realRoot}/`))
+      throw failed('unsafe-path', 'rehearse', {
+        what: `${path} passes through a symbolic link that points outside the image`,
+        now: 'no real host was touched',
+        next: 'replace the link in the image with a directory or a relative link',
+      })
   }
   return directory
-}
-
-function escapingLinkFailure(path: string): FailureError {
-  const what = `${path} passes through a symbolic link that points outside the image`
-  const next = 'replace the link in the image with a directory or a relative link'
-  return failed('unsafe-path', 'rehearse', { what, now: 'no real host was touched', next })
 }

@@ -1,6 +1,6 @@
 /** Adapts a rehearsal so that its Proxmox VE nodes boot from a node image instead of using test doubles. */
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { failed, type FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import {
   ensureRootfsImageForEachHost,
   rehearsalImageAptPackages,
@@ -29,7 +29,13 @@ export async function usePveNodeImageInRehearsal(
 ): Promise<Machines & Pick<RehearsalRequest, 'images' | 'realNodes' | 'uncreatedVms'>> {
   const bundles = [machines.before, machines.after].flatMap(({ hosts }) => Object.values(hosts))
   const nodes = bundles.filter(isProxmoxNode)
-  if (nodes.length === 0) throw noProxmoxNodeFailure()
+  if (nodes.length === 0)
+    throw failed('usage', '--node-image', {
+      what: 'a node image cannot be used, because the lab has no Proxmox VE node',
+      now: 'nothing was built',
+      next: 'omit --node-image',
+      exit: 2,
+    })
   const image = await inspectPveNodeRootfsImage(path, requiredServicePackages(nodes))
   const before = adaptGuestsForRealPveRehearsal(machines.before, image.missing)
   const after = adaptGuestsForRealPveRehearsal(machines.after, image.missing)
@@ -71,9 +77,4 @@ export async function usePveNodeImageInRehearsal(
 
 function isProxmoxNode({ kind, platform }: HostConfigBundle): boolean {
   return kind === 'node' && platform === 'proxmox'
-}
-
-function noProxmoxNodeFailure(): FailureError {
-  const what = 'a node image cannot be used, because the lab has no Proxmox VE node'
-  return failed('usage', '--node-image', { what, now: 'nothing was built', next: 'omit --node-image', exit: 2 })
 }

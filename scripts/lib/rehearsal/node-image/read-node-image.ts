@@ -4,7 +4,7 @@
  */
 import { lstat, readFile, realpath } from 'node:fs/promises'
 import { join } from 'node:path'
-import { FailureError, type Failure } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { RehearsalRootfsImage } from '../machines/image.ts'
 
 export interface PveNodeRootfsImage extends RehearsalRootfsImage {
@@ -62,12 +62,10 @@ function installedPackages(dpkgStatus: string): readonly string[] {
 }
 
 function unusableImageFailure(path: string, what: string, next: string): FailureError {
-  const failure: Failure = {
-    code: 'node-image-invalid',
+  return failed('node-image-invalid', '--node-image', {
     what: `the node image ${path} ${what}`,
-    where: '--node-image',
     now: 'nothing was built',
     next,
-  }
-  return new FailureError(failure, 2)
+    exit: 2,
+  })
 }

@@ -1,5 +1,5 @@
 /** Reports the result of a deployment to GitHub. */
-import { failed, FailureError } from '../../failure.ts'
+import { asFailure, failed, type FailureError } from '../../failure.ts'
 import { findCommentIndexByMarker } from './comment-marker.ts'
 import {
   deploymentIssueClosingComment,
@@ -76,8 +76,7 @@ export async function reportDeploymentToGitHub(
       const line = await task()
       if (line !== null) log(line)
     } catch (error) {
-      if (!(error instanceof FailureError)) throw error
-      failures.push(error)
+      failures.push(asFailure(error))
     }
   }
   if (failures[0] !== undefined) throw failures[0]

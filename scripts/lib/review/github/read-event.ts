@@ -1,6 +1,6 @@
 /** Reads the event that started a workflow run. */
 import { readFile } from 'node:fs/promises'
-import { FailureError, type Failure } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import { parseGitHubWorkflowEvent, type GitHubWorkflowEvent } from './pull-request.ts'
 
 /** `path` is the value of GITHUB_EVENT_PATH. Outside a workflow, the event is empty. */
@@ -9,13 +9,11 @@ export async function readGitHubWorkflowEvent(path: string | undefined): Promise
   try {
     return parseGitHubWorkflowEvent(JSON.parse(await readFile(path, 'utf8')))
   } catch (error) {
-    const failure: Failure = {
-      code: 'file-unreadable',
+    throw failed('file-unreadable', path, {
       what: `the workflow's event file cannot be read: ${error instanceof Error ? error.message : ''}`,
-      where: path,
       now: 'nothing was sent',
       next: 'run this command in a workflow, or unset GITHUB_EVENT_PATH and add --repository and --pull-request',
-    }
-    throw new FailureError(failure, 4, { cause: error })
+      cause: error,
+    })
   }
 }

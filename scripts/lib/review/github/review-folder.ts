@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import type { CommitsSinceDeployment } from '../../bundle/revisions/since-deployed.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { Problem } from '../../definition/problem.ts'
-import { FailureError, type Failure } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { RolloutPlan } from '../../rollout/rollout.ts'
 import type { RehearsalReport } from '../../rehearsal/report.ts'
 import { findJsonOutputSchemaViolation, type JsonOutputSchemaName } from '../validate-document.ts'
@@ -92,12 +92,10 @@ async function readRegularFile(file: string): Promise<string | null> {
 }
 
 function unreadableError(file: string, reason: string, cause?: unknown): FailureError {
-  const failure: Failure = {
-    code: 'malformed-document',
+  return failed('malformed-document', file, {
     what: `the review cannot be read: ${reason}`,
-    where: file,
     now: 'nothing was sent',
     next: 'see the log of the run that wrote the file; it is the --json output of check, diff, plan or rehearse',
-  }
-  return new FailureError(failure, 4, { cause })
+    cause,
+  })
 }

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { open, readFile, realpath, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { failed, usageError, FailureError, type Failure } from '../../failure.ts'
+import { failed, FailureError, usageError } from '../../failure.ts'
 
 export interface KnownHostsFile {
   /** One character per byte, which preserves comments in any encoding. Empty if the file does not exist yet. */
@@ -23,13 +23,10 @@ export async function openKnownHostsFile(path: string): Promise<KnownHostsFile> 
         await replaceFile(file, text, next)
       } catch (error) {
         if (error instanceof FailureError) throw error
-        const failure: Omit<Failure, 'next'> = {
-          code: 'known-hosts-unwritable',
+        throw failed('known-hosts-unwritable', path, {
           what: `the pinned host keys cannot be written: ${errorMessage(error)}`,
-          where: path,
           now: 'the file was not changed',
-        }
-        throw new FailureError({ ...failure, next: 'specify a writable file with --known-hosts' }, 4, {
+          next: 'specify a writable file with --known-hosts',
           cause: error,
         })
       }

@@ -1,5 +1,5 @@
 /** Looks up a host's keys in the user's own known_hosts. */
-import { failed, type FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import { sshKeyFingerprint, formatKnownHostsEndpoint, type KnownHosts } from '../known-hosts.ts'
 import type { SshKeyScanResult } from '../key-scan.ts'
 
@@ -18,14 +18,12 @@ export function findKeysInUserKnownHosts(
       (key) => pinned.checkKey(key) === 'known' || known.keysFor(host, port).checkKey(key) === 'known',
     )
     if (keys.length > 0 && trusted.length === 0 && pinned.keys.length > 0)
-      throw keyMismatchError(host, formatKnownHostsEndpoint(address, port), keys, file)
+      throw failed('host-key-changed', host, {
+        what: `${host} (${formatKnownHostsEndpoint(address, port)}) presents ${keys.map(sshKeyFingerprint).join(', ')}, but ${file} has a different key for it; either the host was reinstalled, or this is a man-in-the-middle attack`,
+        now: 'nothing was pinned for any host',
+        next: `run "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the console of ${host} and pin the fingerprint that it prints: quorate trust ${host}=SHA256:…`,
+      })
     return trusted.map(sshKeyFingerprint)
   })
   return [...new Set(found)]
-}
-
-function keyMismatchError(host: string, endpoint: string, presented: readonly Buffer[], file: string): FailureError {
-  const what = `${host} (${endpoint}) presents ${presented.map(sshKeyFingerprint).join(', ')}, but ${file} has a different key for it; either the host was reinstalled, or this is a man-in-the-middle attack`
-  const next = `run "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the console of ${host} and pin the fingerprint that it prints: quorate trust ${host}=SHA256:…`
-  return failed('host-key-changed', host, { what, now: 'nothing was pinned for any host', next })
 }

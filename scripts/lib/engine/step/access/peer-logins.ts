@@ -2,7 +2,7 @@
 import { isIP } from 'node:net'
 import { isSshdPath } from '../../../../../renderers/shared/access-paths.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
-import { FailureError } from '../../../failure.ts'
+import { asFailure } from '../../../failure.ts'
 import type { StepChangesOnHost } from '../../../rollout/rollout.ts'
 import { runBatchedHostCommands } from '../../../hosts/probe.ts'
 import type { Session } from '../../../hosts/session.ts'
@@ -129,7 +129,6 @@ async function testPeerLogin(session: Session, { peer, commands }: PeerLogin): P
     if (results.some(({ exit }) => exit === 0)) return null
     return truncateOutput(results[0]?.stderr.trim().split('\n').at(-1) || `ssh exited with ${results[0]?.exit}`, 200)
   } catch (error) {
-    if (!(error instanceof FailureError)) throw error
-    return error.failure.what
+    return asFailure(error).failure.what
   }
 }

@@ -3,7 +3,7 @@
  * of a file that pmxcfs distributes.
  */
 import type { HostAction, NodeLocalCopy } from '../../../../../renderers/renderer.ts'
-import { failed, type FailureError } from '../../../failure.ts'
+import { failed } from '../../../failure.ts'
 import { findBundleFileByPath } from '../../../hosts/state/bundle-lookup.ts'
 import { inspectFilesOnHost } from '../../../hosts/state/inspect.ts'
 import type { Session } from '../../../hosts/session.ts'
@@ -82,7 +82,12 @@ async function stageLocalCopies(
   )
   const files = local.map(({ file, copy }): StagedFile => {
     const fact = paths[copy.path]
-    if (fact?.kind !== 'file' || fact.content !== file.expectedHash) throw copyMismatchError(host, copy.path, file.path)
+    if (fact?.kind !== 'file' || fact.content !== file.expectedHash)
+      throw failed('shared-file-differs', `${host}:${copy.path}`, {
+        what: `${copy.path} on ${host} differs from ${file.path}`,
+        now: 'the step was not started',
+        next: `find out why pmxcfs has not copied the file on ${host} ("journalctl -u pve-cluster" reports if the local file is newer), make the two files identical, and run again`,
+      })
     const { path, mode, owner } = copy
     const hash = file.hash === '-' ? null : file.hash
     return {
@@ -102,12 +107,4 @@ async function stageLocalCopies(
     files,
     copyRestoreActions: [...new Map(actions.map((action: HostAction) => [JSON.stringify(action), action])).values()],
   }
-}
-
-function copyMismatchError(host: string, path: string, shared: string): FailureError {
-  return failed('shared-file-differs', `${host}:${path}`, {
-    what: `${path} on ${host} differs from ${shared}`,
-    now: 'the step was not started',
-    next: `find out why pmxcfs has not copied the file on ${host} ("journalctl -u pve-cluster" reports if the local file is newer), make the two files identical, and run again`,
-  })
 }

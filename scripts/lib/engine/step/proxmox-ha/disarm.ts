@@ -3,11 +3,11 @@
  * result.
  */
 import { cephReturnSeconds } from '../../../proxmox/ceph/step-guard.ts'
-import { failed, FailureError, type Failure } from '../../../failure.ts'
+import { failed, FailureError, nullForFailure, type Failure } from '../../../failure.ts'
 import type { FailureCode } from '../../../failure-codes.ts'
 import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
-import { rearmHa, haStillDisarmedFailure } from './rearm.ts'
+import { rearmHa, haStillDisarmedError } from './rearm.ts'
 import { pruneCheckSeconds } from '../../../proxmox/cluster/config/prune-check.ts'
 import { estimatePveApiReadBackSeconds } from '../../../proxmox/cluster/config/api-read-back.ts'
 import { estimateGuestReconfigureSeconds } from '../../../hosts/state/guest-options.ts'
@@ -261,11 +261,7 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
     async close(): Promise<HaRearmResult | null> {
       if (autoRearmAt === null) return null
       if (!isDisarmRequested) {
-        await mapConcurrently(haHosts, (host) =>
-          cancelHaRearm(session, host, name).catch((error: unknown) => {
-            if (!(error instanceof FailureError)) throw error
-          }),
-        )
+        await mapConcurrently(haHosts, (host) => cancelHaRearm(session, host, name).catch(nullForFailure))
         return null
       }
       const why = await rearmHa(context, name, haHosts)
@@ -274,7 +270,7 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
         return { kind: 'armed-again' }
       }
       const seconds = Math.max(0, Math.ceil((autoRearmAt - clock.now()) / 1000))
-      return { kind: 'disarmed', failure: haStillDisarmedFailure(why, haHosts, `within ${seconds} s`) }
+      return { kind: 'disarmed', failure: haStillDisarmedError(why, haHosts, seconds).failure }
     },
   }
 }

@@ -1,5 +1,5 @@
 /** Determines on which nodes a lost quorum could currently trigger a watchdog reset. */
-import { FailureError } from '../../../failure.ts'
+import { asFailure } from '../../../failure.ts'
 import { inspectHaState } from '../../../hosts/state/inspect.ts'
 import type { HostFacts } from '../../../hosts/state/facts.ts'
 import type { Session } from '../../../hosts/session.ts'
@@ -19,8 +19,7 @@ export function readCurrentHaStates(session: Session, hosts: readonly string[]):
       try {
         return await inspectHaState(host, session)
       } catch (error) {
-        if (!(error instanceof FailureError)) throw error
-        return { host, ha: 'unknown', canDisarm: false, why: error.failure.what }
+        return { host, ha: 'unknown', canDisarm: false, why: asFailure(error).failure.what }
       }
     }),
   )

@@ -1,5 +1,5 @@
 /** Rearms HA after it was disarmed for a step, and verifies that it is armed. */
-import { FailureError, type Failure } from '../../../failure.ts'
+import { asFailure, failed, type FailureError } from '../../../failure.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
 import type { HostFacts } from '../../../hosts/state/facts.ts'
 import type { RolloutStepContext } from '../context.ts'
@@ -33,8 +33,7 @@ export async function rearmHa(
       faults.delete(host)
       return true
     } catch (error) {
-      if (!(error instanceof FailureError)) throw error
-      faults.set(host, error)
+      faults.set(host, asFailure(error))
       return false
     }
   }
@@ -63,14 +62,12 @@ export async function rearmHa(
 }
 
 /** The failure that a run reports if it leaves HA disarmed. */
-export function haStillDisarmedFailure(reason: string, hosts: readonly string[], when: string): Failure {
-  return {
-    code: 'ha-left-disarmed',
+export function haStillDisarmedError(reason: string, hosts: readonly string[], seconds: number): FailureError {
+  return failed('ha-left-disarmed', hosts.join(', '), {
     what: `HA was disarmed and could not be rearmed: ${reason}`,
-    where: hosts.join(', '),
-    now: `while HA is disarmed, no guest is recovered and no node is fenced anywhere in the cluster; ${hosts.join(', ')} will rearm it automatically ${when}, retrying every 10 s until that succeeds`,
+    now: `while HA is disarmed, no guest is recovered and no node is fenced anywhere in the cluster; ${hosts.join(', ')} will rearm it automatically within ${seconds} s, retrying every 10 s until that succeeds`,
     next: 'check "ha-manager status"; if HA is not armed, run "ha-manager crm-command arm-ha" on a node that has quorum',
-  }
+  })
 }
 
 /**
@@ -88,7 +85,7 @@ export async function rearmHaAfterKilledRun(
     const reason = await rearmHa(context, step, hosts)
     if (reason !== null) {
       const seconds = Math.max(...stepEntries.map(({ leftSeconds }) => leftSeconds))
-      throw new FailureError(haStillDisarmedFailure(reason, hosts, `within ${seconds} s`), 4)
+      throw haStillDisarmedError(reason, hosts, seconds)
     }
     for (const host of hosts)
       context.report({

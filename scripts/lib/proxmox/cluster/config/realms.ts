@@ -4,7 +4,7 @@ import {
   parsePveSectionsById,
   type PveConfigFileSection,
 } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
-import { FailureError } from '../../../failure.ts'
+import { asFailure } from '../../../failure.ts'
 import type { HostCommandRunner } from '../../../hosts/command-runner.ts'
 import { truncateOutput } from '../../../hosts/truncate-output.ts'
 import type { PveConfigChange, PveConfigProblem } from './config-files.ts'
@@ -65,7 +65,7 @@ export async function syncRealm(
   ]
   const output = await commands.run(node, argv).then(
     ({ stdout }) => stdout,
-    (error: unknown) => (error instanceof FailureError ? error.failure.what : Promise.reject(error as Error)),
+    (error: unknown) => asFailure(error).failure.what,
   )
   // pvesh exits 0 even if its task fails.
   if (/^successfully updated /m.test(output)) return null

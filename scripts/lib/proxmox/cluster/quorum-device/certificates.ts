@@ -2,7 +2,7 @@
  * Starts corosync-qnetd on the quorum device, and gives every node the cluster's certificate. The deployer relays the
  * request and the reply, so the nodes and the device need no SSH access to each other.
  */
-import { failed, FailureError } from '../../../failure.ts'
+import { asFailure, failed, FailureError } from '../../../failure.ts'
 import { quorumDeviceSshRoute } from '../../../bundle/quorum-device.ts'
 import { exportQdeviceCertificates, importQdeviceCertificates } from '../../../hosts/client/proxmox-cluster.ts'
 import {
@@ -102,8 +102,7 @@ async function tryOnDevice<T>(
   try {
     return await use(session)
   } catch (error) {
-    if (error instanceof FailureError) return error
-    throw error
+    return asFailure(error)
   } finally {
     session.close()
   }

@@ -1,0 +1,48 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { failed, FailureError, reasonOf, asFailure, reworded } from '../../scripts/lib/failure.ts'
+import { readSourceTree } from './source-tree.ts'
+
+const sources = readSourceTree('scripts', /\.ts$/)
+
+function listFilesWith(pattern: RegExp): readonly string[] {
+  return sources.filter(({ text }) => pattern.test(text)).map(({ path }) => path)
+}
+
+test('a failure is created by the functions of failure.ts, unless an outcome has recorded it', () => {
+  const constructorCall = /new FailureError\((?!\w+\.failure,)/
+  assert.match('throw new FailureError({ code, what }, 4)', constructorCall)
+  assert.not.match('throw new FailureError(outcome.failure, outcome.exit)', constructorCall)
+  const allowed = [
+    'scripts/lib/failure.ts',
+    'scripts/lib/hosts/command-runner.ts',
+    'scripts/lib/hosts/lease/keep-lease.ts',
+  ]
+  assert.equal(
+    listFilesWith(constructorCall).filter((path) => !allowed.includes(path)),
+    [],
+  )
+})
+
+const words = { what: 'it broke', now: 'it is broken', next: 'repair it' }
+
+test('a reworded failure keeps its code, its exit code, its host and its cause', () => {
+  const original = failed('lease-lost', 'pve1', { ...words, exit: 5, host: 'pve1' })
+  const { failure, exit, host, cause } = reworded(original, { now: 'it is gone' })
+  assert.equal(failure, { code: 'lease-lost', where: 'pve1', ...words, now: 'it is gone' })
+  assert.equal([exit, host], [5, 'pve1'])
+  assert.is(cause, original)
+})
+
+test('a catch lets a bug through, and reasonOf also the loss of the lease', () => {
+  const lost = failed('lease-lost', 'pve1', { ...words, exit: 5 })
+  for (const handle of [asFailure, reasonOf]) assert.throws(() => handle(new TypeError('a bug')), /a bug/)
+  assert.is(asFailure(lost), lost)
+  assert.throws(
+    () => reasonOf(lost),
+    (error: unknown) => error instanceof FailureError && error.exit === 5,
+  )
+  assert.is(reasonOf(failed('command-failed', 'pve1', words)), 'it broke')
+})
+
+test.run()
