@@ -14,6 +14,7 @@ import { readLabAtRevision } from '../lib/bundle/revisions/base-lab.ts'
 import type { Rollout } from '../lib/rollout/rollout.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 import type { TerminalOutput } from './terminal.ts'
+import { printJson } from './print-result.ts'
 
 interface OutputOptions {
   readonly json: boolean
@@ -65,7 +66,7 @@ export async function createDeployProgressPrinter(
 
 function printDeployOutcome(outcome: DeployOutcome, options: OutputOptions, terminal: TerminalOutput): void {
   const { json, apply, deferFailure = (print) => print(outcome.exit) } = options
-  if (json) terminal.out(`${JSON.stringify(sortKeysDeep(outcome), null, 2)}\n`)
+  if (json) printJson(terminal, sortKeysDeep(outcome))
   else if (outcome.failure === null) terminal.out(formatDeploymentOutcome(outcome, apply))
   const { failure } = outcome
   if (failure === null) return

@@ -14,6 +14,7 @@ import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 import type { HostMaintenanceCommandOptions, loadHostMaintenanceContext } from './maintenance-context.ts'
 import type { TerminalOutput } from './terminal.ts'
 import { listOpenWork } from '../lib/hosts/open-work/list.ts'
+import { printJson } from './print-result.ts'
 
 export type PowerCommandOptions = HostMaintenanceCommandOptions & { readonly without: readonly string[] }
 
@@ -95,7 +96,7 @@ export async function runPowerCommand(
       failure: error?.failure ?? null,
       exit: error?.exit ?? 0,
     }
-    terminal.out(`${JSON.stringify(document, null, 2)}\n`)
+    printJson(terminal, document)
   }
   if (error !== undefined) throw error
   return 0

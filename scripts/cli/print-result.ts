@@ -1,17 +1,35 @@
+/**
+ * Prints what a command returns, as text or as a JSON document. These are functions over `out` and `note`, and not
+ * methods of the terminal, so that no document can bypass a terminal that wraps another, for example to mask secrets.
+ */
 import type { ExitCode } from '../lib/failure.ts'
 import type { TerminalOutput } from './terminal.ts'
 
 /**
- * Prints a command's result, and returns `exit`. `json` is the document, or null if none was asked for. A document
- * often goes to a file, so a command that fails also prints its text on standard error, where a log shows it.
+ * Prints a command's result, and returns `exit`. `document` is false if none was asked for. A document often goes to a
+ * file, so a command that fails also prints its text on standard error, where a log shows it.
  */
 export function printResult(
   terminal: TerminalOutput,
-  exit: ExitCode,
-  json: string | null,
+  document: object | false,
   formatText: () => string,
+  exit: ExitCode = 0,
 ): ExitCode {
-  terminal.out(json ?? formatText())
-  if (json !== null && exit !== 0) terminal.note(formatText())
+  terminal.out(document ? formatJson(document) : formatText())
+  if (document && exit !== 0) terminal.note(formatText())
   return exit
+}
+
+/** For a command that prints its text as it goes, or elsewhere. */
+export function printJson(terminal: TerminalOutput, document: object): void {
+  terminal.out(formatJson(document))
+}
+
+/** For the documents that have always been printed on one line. */
+export function printJsonLine(terminal: TerminalOutput, document: object): void {
+  terminal.out(`${JSON.stringify(document)}\n`)
+}
+
+export function formatJson(document: object): string {
+  return `${JSON.stringify(document, null, 2)}\n`
 }

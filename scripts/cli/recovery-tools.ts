@@ -109,9 +109,8 @@ export async function loadRecoveryTools(
       const isPlan = !options.apply && exit === 0
       const outcome = isPlan ? { ...result, estimate: estimateRecovery(target.lab, result.guests, estimates) } : result
       const document = sortKeysDeep({ format: 1, lab: target.lab, exit, ...outcome })
-      return printResult(terminal, exit, options.json ? `${JSON.stringify(document, null, 2)}\n` : null, () =>
-        formatRecoveryOutcome(outcome, { command, apply: options.apply, now: Date.now() }),
-      )
+      const formatText = () => formatRecoveryOutcome(outcome, { command, apply: options.apply, now: Date.now() })
+      return printResult(terminal, options.json && document, formatText, exit)
     },
   }
 }

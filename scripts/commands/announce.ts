@@ -26,6 +26,7 @@ import type { RollingUpdateOutcome } from '../lib/procedures/upkeep/rolling-upda
 import { doesRevertHelp } from '../lib/review/github/next-steps.ts'
 import { setStepFlag } from '../cli/workflow-step.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
+import { printJsonLine } from '../cli/print-result.ts'
 
 export interface AnnounceCommandOptions {
   /** File with the output of `deploy --json`. */
@@ -65,7 +66,7 @@ export async function runAnnounceCommand(
     : options.drift === undefined
       ? reportDeployment(options, terminal, environment, log)
       : reportDrift(options, options.drift, environment, log))
-  if (options.json) terminal.out(`${JSON.stringify({ format: 1, told: announcements, body })}\n`)
+  if (options.json) printJsonLine(terminal, { format: 1, told: announcements, body })
   else if (options.dryRun) terminal.out(body)
   return 0
 }

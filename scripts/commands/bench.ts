@@ -12,11 +12,12 @@ import { benchmarkDeployPreviews } from '../lib/bench/preview-times.ts'
 import type { BenchReport } from '../lib/bench/report.ts'
 import { measurePlanPeakBytes } from '../lib/bench/plan-memory.ts'
 import { planBenchmarkRollouts } from '../lib/bench/rollout-estimates.ts'
-import { timeBenchmarkRollouts, type RolloutFigures } from '../lib/bench/rollout-times.ts'
+import { timeBenchmarkRollouts } from '../lib/bench/rollout-times.ts'
 import { stopExternalPrograms } from '../lib/bench/run-program.ts'
 import { failed, type ExitCode } from '../lib/failure.ts'
 import { formatBenchmarkReport, formatRolloutFigures } from '../lib/review/text/bench-text.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
+import { printResult } from '../cli/print-result.ts'
 
 export interface BenchCommandOptions {
   readonly hosts: string
@@ -41,8 +42,9 @@ export async function runBenchCommand(options: BenchCommandOptions, terminal: Te
   const { rollouts, notMeasured } = await timeBenchmarkRollouts(await planBenchmarkRollouts(), note)
   if (options.rollouts) {
     for (const what of notMeasured) terminal.note(`Not measured: ${what}\n`)
-    terminal.out(options.json ? formatJson(rollouts) : formatRolloutFigures(rollouts, terminal.columns))
-    return 0
+    return printResult(terminal, options.json && sortKeysDeep(rollouts), () =>
+      formatRolloutFigures(rollouts, terminal.columns),
+    )
   }
   note('measuring size, startup time and memory\n')
   const size = await measureInstallSizeAndStartupTime(runs)
@@ -70,12 +72,9 @@ export async function runBenchCommand(options: BenchCommandOptions, terminal: Te
       ...notMeasured,
     ],
   }
-  terminal.out(options.json ? formatJson(report) : formatBenchmarkReport(report, terminal.columns))
-  return 0
-}
-
-function formatJson(value: BenchReport | readonly RolloutFigures[]): string {
-  return `${JSON.stringify(sortKeysDeep(value), null, 2)}\n`
+  return printResult(terminal, options.json && sortKeysDeep(report), () =>
+    formatBenchmarkReport(report, terminal.columns),
+  )
 }
 
 /** Formats as minutes and seconds, for example "2:05". */

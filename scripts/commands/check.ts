@@ -49,7 +49,8 @@ export async function runCheckCommand(options: CheckCommandOptions, terminal: Te
       `${formatSummary(definition)}${formatLabRequirementsStatus(requirements ?? [])}${formatServiceRecommendations(advice)}`,
       terminal.wrapColumns ?? Infinity,
     )
-  printResult(terminal, exit, options.json ? formatJson(definition, requirements) : null, formatText)
+  const document = { format: 1, lab: definition.lab?.name ?? null, files: definition.files, problems, requirements }
+  printResult(terminal, options.json && document, formatText, exit)
   terminal.show?.(problems)
   return exit
 }
@@ -91,13 +92,6 @@ async function daemonCheckFindings(
   if (!daemons && !requireCheckers) return []
   const { runDaemonConfigCheckersLocally } = await import('../lib/deploy/daemon-checks.ts')
   return await runDaemonConfigCheckersLocally(lab, rendering, requireCheckers)
-}
-
-function formatJson(
-  { lab, files, problems }: LabDefinitionWithProblems,
-  requirements: CheckResult['requirements'],
-): string {
-  return `${JSON.stringify({ format: 1, lab: lab?.name ?? null, files, problems, requirements }, null, 2)}\n`
 }
 
 function formatSummary({ lab, files, problems, warnings, acceptances }: LabDefinitionWithProblems): string {

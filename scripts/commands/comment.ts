@@ -27,6 +27,7 @@ import type { PullRequestReviewCommentData, RehearsalJob } from '../lib/review/r
 import { formatReviewVerdict } from '../lib/review/verdict.ts'
 import { setGitHubActionsStepOutputs } from '../lib/review/github/workflow-commands.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
+import { printJsonLine } from '../cli/print-result.ts'
 
 export interface PullRequestCommentOptions {
   /**
@@ -71,7 +72,8 @@ export async function runPullRequestCommentCommand(
   if (options.dryRun) {
     const head = event.pullRequest?.head ?? event.triggeringRun?.head ?? null
     const body = reviewCommentBody({ ...review, head, artifact }, null)
-    terminal.out(options.json ? formatJson({ action: 'printed', number: null, url: null, body }) : body)
+    if (options.json) printDocument(terminal, { action: 'printed', number: null, url: null, body })
+    else terminal.out(body)
     await writeStepOutputs(environment, review, null)
     return 0
   }
@@ -81,7 +83,7 @@ export async function runPullRequestCommentCommand(
     terminal.note(
       'no comment was posted, because this commit is not the head of an open pull request; a later push gets its own review\n',
     )
-    if (options.json) terminal.out(formatJson({ action: 'none', number: null, url: null, body: null }))
+    if (options.json) printDocument(terminal, { action: 'none', number: null, url: null, body: null })
     if (event.isMergeGroup) await writeStepOutputs(environment, review, null)
     return 0
   }
@@ -97,7 +99,7 @@ export async function runPullRequestCommentCommand(
     (before) => (body = reviewCommentBody({ ...review, code, head, artifact }, before)),
   )
   terminal.note(`${describePostedComment(posted, author)}\n`)
-  if (options.json) terminal.out(formatJson({ action: posted.action, number, url: posted.url, body }))
+  if (options.json) printDocument(terminal, { action: posted.action, number, url: posted.url, body })
   await writeStepOutputs(environment, { ...review, code }, posted.url)
   return 0
 }
@@ -148,7 +150,7 @@ async function writeRunOutputs(
       ? 'there is nothing to post, because the branch has no open pull request or the review of its latest push has not ended\n'
       : `the review of ${found.runs.head.slice(0, 7)} has ended; rehearsal: ${found.runs.rehearsalJob.state}\n`,
   )
-  if (options.json) terminal.out(formatJson({ action: 'none', number: null, url: null, body: null }))
+  if (options.json) printDocument(terminal, { action: 'none', number: null, url: null, body: null })
   if ((environment['GITHUB_OUTPUT'] ?? '') === '') return 0
   await setGitHubActionsStepOutputs({
     review: String(found?.reviewId ?? ''),
@@ -194,8 +196,8 @@ interface CommentResult {
   readonly body: string | null
 }
 
-function formatJson(content: CommentResult): string {
-  return `${JSON.stringify({ format: 1, ...content })}\n`
+function printDocument(terminal: TerminalOutput, content: CommentResult): void {
+  printJsonLine(terminal, { format: 1, ...content })
 }
 
 function describePostedComment({ action, url, author }: PostedGitHubComment, expected: string): string {

@@ -12,6 +12,7 @@ import { listExplainCommandTopics } from '../lib/definition/schema/explain-topic
 import type { ExitCode } from '../lib/failure.ts'
 import { quoratePackageRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
+import { printJsonLine } from '../cli/print-result.ts'
 
 export interface ShellCompletionCommandOptions {
   /** Positional argument: the shell. */
@@ -28,7 +29,8 @@ export async function runShellCompletionCommand(
   // The argument parser has already rejected any other value.
   const [shell] = options.positionals as [keyof typeof completionScriptGenerators]
   const script = completionScriptGenerators[shell](buildShellCompletionSpecs(program).map(withExplainTopics))
-  terminal.out(options.json ? `${JSON.stringify({ format: 1, shell, script })}\n` : script)
+  if (options.json) printJsonLine(terminal, { format: 1, shell, script })
+  else terminal.out(script)
   return 0
 }
 

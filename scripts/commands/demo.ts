@@ -9,6 +9,7 @@ import { compareLabWithBaseRevision } from '../lib/bundle/revisions/compare-with
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
+import { printJson } from '../cli/print-result.ts'
 
 export interface DemoCommandOptions {
   /** Output folder for the lab, the bundles, the plan and the report. */
@@ -38,7 +39,7 @@ export async function runDemoCommand(options: DemoCommandOptions, terminal: Term
   if (!context.verbose) print('Add --verbose to see the diffs, the plan and every phase of every step.\n')
   await writeFile(join(folder, 'report.txt'), report)
   const outcomes = { ...deployments, asTold: isAsExpected }
-  if (options.json) terminal.out(`${JSON.stringify(sortKeysDeep({ format: 1, folder, outcomes }), null, 2)}\n`)
+  if (options.json) printJson(terminal, sortKeysDeep({ format: 1, folder, outcomes }))
   return isAsExpected ? 0 : 4
 }
 

@@ -5,6 +5,7 @@ import { createRedactingTerminal } from '../cli/redacting-terminal.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { DeployOutcome } from '../lib/engine/outcome.ts'
 import { FailureError, type ExitCode } from '../lib/failure.ts'
+import { printJson } from '../cli/print-result.ts'
 
 /**
  * In a workflow, --json also prints an outcome for an error before any host is contacted, such as a missing secret.
@@ -31,7 +32,7 @@ export async function runDeployCommand(
         steps: [],
         failure,
       }
-      terminal.out(`${JSON.stringify(outcome, null, 2)}\n`)
+      printJson(terminal, outcome)
     }
     throw error
   }

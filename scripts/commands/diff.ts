@@ -18,6 +18,7 @@ import type { Renderer } from '../../renderers/renderer.ts'
 import type { ValidLab } from '../lib/bundle/load-lab.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import type { KnownWarning } from '../lib/review/introduced-problems.ts'
+import { printJsonLine } from '../cli/print-result.ts'
 
 export interface DiffCommandOptions extends LabCommandOptions {
   /** The revision to compare with. Defaults to the merge base with the main branch. */
@@ -53,7 +54,7 @@ export async function runDiffCommand(options: DiffCommandOptions, terminal: Term
       undeployedBase: undeployed,
       unsetSecrets: unsetSecrets.length === 0 ? undefined : unsetSecrets,
     }
-    terminal.out(`${JSON.stringify(document)}\n`)
+    printJsonLine(terminal, document)
     return 0
   }
   if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))

@@ -18,8 +18,8 @@ export async function runDriftCommand(
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const state = await queryHostsDeploymentStatus(options, terminal, false, transport)
-  const json = options.json ? `${JSON.stringify(sortKeysDeep(buildDriftJsonOutput(state)), null, 2)}\n` : null
-  return printResult(terminal, toDriftExitCode(state), json, () => formatDriftReport(state))
+  const document = options.json && sortKeysDeep(buildDriftJsonOutput(state))
+  return printResult(terminal, document, () => formatDriftReport(state), toDriftExitCode(state))
 }
 
 function toDriftExitCode(state: LabDriftStatus): ExitCode {

@@ -21,6 +21,7 @@ import {
 import { guestDefaultsFile } from '../lib/definition/guest-defaults/read-defaults.ts'
 import { parseLabFiles } from '../lib/definition/parse-lab-files.ts'
 import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
+import { printJson } from '../cli/print-result.ts'
 
 export interface ExplainCommandOptions extends LabCommandOptions {
   /** Positional arguments. Each is a path, such as "nodes" or "haproxy.backends.port", a guest, or a word to search for. */
@@ -40,8 +41,7 @@ export async function runExplainCommand(
   const results = positionals.map((word) => lookUp(word, topics, readGuest(resolve(lab), word, renderers)))
   const explanations = positionals.length === 0 ? topics : results.flatMap(({ keys }) => keys)
   const guests = results.flatMap(({ guest }) => guest ?? [])
-  if (json)
-    terminal.out(`${JSON.stringify({ format: 1, explanations, ...(guests.length > 0 && { guests }) }, null, 2)}\n`)
+  if (json) printJson(terminal, { format: 1, explanations, ...(guests.length > 0 && { guests }) })
   else if (positionals.length === 0) terminal.out(formatExplainCommandTopics(topics, terminal.columns))
   else terminal.out(results.map((result) => formatLookup(result, terminal.columns)).join('\n'))
   return 0

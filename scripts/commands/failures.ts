@@ -17,6 +17,7 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { wrapLines } from '../lib/wrap-lines.ts'
 import type { FailureImpact } from '../lib/analysis/failure-impact.ts'
+import { printResult } from '../cli/print-result.ts'
 
 export type FailureAnalysisCommandOptions = LabCommandOptions
 
@@ -30,20 +31,17 @@ export async function runFailureAnalysisCommand(
   const renderers = await loadServiceRenderers(repoRoot)
   const { lab, rendering, definition } = await loadValidLabOrThrow(folder, repoRoot, renderers, terminal)
   const impacts = analyzeFailureScenarios(lab, rendering, renderers)
-  terminal.out(
-    options.json
-      ? `${JSON.stringify(sortKeysDeep(failuresDocument(lab.name, impacts, definition)), null, 2)}\n`
-      : wrapLines(
-          formatFailureAnalysis(
-            impacts,
-            collectFaultToleranceSuggestions(impacts, definition.locate),
-            terminal.columns,
-            terminal.wrapColumns,
-          ),
-          terminal.wrapColumns ?? Infinity,
-        ),
+  return printResult(terminal, options.json && sortKeysDeep(failuresDocument(lab.name, impacts, definition)), () =>
+    wrapLines(
+      formatFailureAnalysis(
+        impacts,
+        collectFaultToleranceSuggestions(impacts, definition.locate),
+        terminal.columns,
+        terminal.wrapColumns,
+      ),
+      terminal.wrapColumns ?? Infinity,
+    ),
   )
-  return 0
 }
 
 /** Builds the --json output. Format 1 uses the keys "mend" for a fix and "away" for what is down. */

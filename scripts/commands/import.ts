@@ -74,7 +74,5 @@ export async function runImportCommand(options: ImportCommandOptions, terminal: 
   }
   const document = buildImportJsonOutput(relative('', lab), stripped.inventory, secrets)
   const exit = isImportedLabDeployable(document) ? 0 : 1
-  return printResult(redacted, exit, options.json ? `${JSON.stringify(document, null, 2)}\n` : null, () =>
-    formatLabImportReport(document, terminal.colour),
-  )
+  return printResult(redacted, options.json && document, () => formatLabImportReport(document, terminal.colour), exit)
 }

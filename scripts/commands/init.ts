@@ -28,6 +28,7 @@ import { quoratePackageRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { pluralize } from '../lib/plural.ts'
 import { quoteShellWord } from '../lib/quote-shell-word.ts'
+import { printJson } from '../cli/print-result.ts'
 
 export interface InitCommandOptions extends InitCommandOptionValues {
   /** Positional argument: the folder. */
@@ -66,7 +67,7 @@ export async function runInitCommand(
     const git = await writeNewLabRepository(folder, files)
     const paths = Object.keys(files).toSorted()
     const count = pluralize(paths.length, 'file')
-    if (options.json) terminal.out(`${JSON.stringify({ format: 1, folder, git, files: paths }, null, 2)}\n`)
+    if (options.json) printJson(terminal, { format: 1, folder, git, files: paths })
     else
       terminal.out(
         `created ${count} in ${folder}${git === 'there' && ci === 'none' ? '' : gitStatusNotes[git]}\n\n${describeNewLab(answers)}\n${nextSteps(folderArg)}`,

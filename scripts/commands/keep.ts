@@ -15,6 +15,7 @@ import { findNodeBackupSopsRule, createAgeEncrypter } from '../lib/secrets/encry
 import { sshConnectorAndClock, type HostConnectorAndClock } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
+import { printResult } from '../cli/print-result.ts'
 
 export interface NodeBackupCommandOptions extends HostCommandOptions {
   /** Destination folder for the backups. */
@@ -69,7 +70,7 @@ export async function runNodeBackupCommand(
     { ...newestBackupPerNode(existing), ...saved },
     Object.keys(saved),
   )
-  terminal.out(options.json ? `${JSON.stringify(sortKeysDeep(document), null, 2)}\n` : formatNodeBackups(document))
+  printResult(terminal, options.json && sortKeysDeep(document), () => formatNodeBackups(document))
   if (failures.length > 0) throw combineFailures(failures)
   return 0
 }

@@ -23,6 +23,7 @@ import { listDebianReleases } from '../lib/procedures/upkeep/node-releases.ts'
 import { asFailure, FailureError, usageError, type ExitCode } from '../lib/failure.ts'
 import { formatMaintenanceReport, type MaintenanceReport } from '../lib/review/text/maintenance-text.ts'
 import { createGroupHealthCheck } from '../lib/engine/step/group-health-check.ts'
+import { printResult } from '../cli/print-result.ts'
 
 export interface MaintenanceCommandOptions extends HostMaintenanceCommandOptions {
   /** Positional argument: the node. */
@@ -128,7 +129,7 @@ export async function runMaintenanceCommand(
     secondFailures,
     withoutUps,
   }
-  terminal.out(options.json ? `${JSON.stringify(report, null, 2)}\n` : formatMaintenanceReport(report))
+  printResult(terminal, options.json && report, () => formatMaintenanceReport(report))
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
   return 0
 }

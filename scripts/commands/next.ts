@@ -9,6 +9,7 @@ import type { ExitCode } from '../lib/failure.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
+import { printJsonLine } from '../cli/print-result.ts'
 
 export interface NextFreeValueCommandOptions extends LabCommandOptions {
   /** Positional arguments: what to find ("address", "vmid", "vrid", "port"), then the network or service. */
@@ -27,7 +28,8 @@ export async function runNextFreeValueCommand(
   // The argument parser has already rejected any other value.
   const [what, scope] = positionals as [keyof typeof finders, string?]
   const free = finders[what](draft, scope)
-  terminal.out(json ? `${JSON.stringify({ format: 1, what, of: scope ?? null, free })}\n` : `${free.join('\n')}\n`)
+  if (json) printJsonLine(terminal, { format: 1, what, of: scope ?? null, free })
+  else terminal.out(`${free.join('\n')}\n`)
   return 0
 }
 

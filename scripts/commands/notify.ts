@@ -38,7 +38,7 @@ export async function runNotifyCommand(
   const exit = nodes.every(({ failure, targets }) => failure === null && targets.every(({ sent }) => sent !== false))
     ? 0
     : 4
-  return printResult(terminal, exit, options.json ? `${JSON.stringify(document, null, 2)}\n` : null, () => `${text}\n`)
+  return printResult(terminal, options.json && document, () => `${text}\n`, exit)
 }
 
 function usageError(what: string, next: string): FailureError {

@@ -14,6 +14,7 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import { readNodePublicKeys } from '../cli/peer/node-keys.ts'
 import { readDevicePrivateKey } from '../cli/peer/private-key.ts'
 import { writeProfileFiles, type FilledProfile } from '../cli/peer/profile-files.ts'
+import { printJson } from '../cli/print-result.ts'
 
 export interface PeerProfilesCommandOptions extends HostCommandOptions {
   /** The peer's name. */
@@ -52,7 +53,7 @@ export async function runPeerProfilesCommand(
   const profiles = options.out === undefined ? filled : writeProfileFiles(options.out, filled)
   if (options.json) {
     const document = { format: 1, lab: lab.name, peer: options.positionals[0], profiles, missing }
-    terminal.out(`${JSON.stringify(sortKeysDeep(document), null, 2)}\n`)
+    printJson(terminal, sortKeysDeep(document))
   } else if (options.out === undefined) terminal.out(profiles.map(({ text }) => text).join('\n'))
   else terminal.out(profiles.map(({ file }) => `${file}\n`).join(''))
   for (const { node, reason } of missing)

@@ -47,11 +47,11 @@ export async function runPlanCommand(options: PlanCommandOptions, output: Termin
     to: await describeCurrentRevision(findRepoRoot(options.lab)),
     lines: createChangedLineCounter(before, after),
   }
-  const document = () => buildPlanJsonOutput(result, before.hosts, after, effects, edits)
-  const json = options.json || options.format === 'json' ? `${JSON.stringify(document(), null, 2)}\n` : null
-  return printResult(output, result.kind === 'rollout' ? 0 : 4, json, () =>
+  const isJson = options.json || options.format === 'json'
+  const document = isJson && buildPlanJsonOutput(result, before.hosts, after, effects, edits)
+  const formatText = () =>
     options.format === 'mermaid' && result.kind === 'rollout'
       ? rolloutMermaidDiagram(result.rollout)
-      : formatRolloutPlan(result, { ...textOptions, effects, edits }),
-  )
+      : formatRolloutPlan(result, { ...textOptions, effects, edits })
+  return printResult(output, document, formatText, result.kind === 'rollout' ? 0 : 4)
 }

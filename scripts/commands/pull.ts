@@ -73,9 +73,7 @@ export async function runPullCommand(
   }
   const document = buildPullDocument(lab.name, plan, options.apply)
   const exit = plan.conflicts.length + plan.left.length > 0 ? 1 : 0
-  return printResult(terminal, exit, options.json ? `${JSON.stringify(document, null, 2)}\n` : null, () =>
-    formatPullReport(document),
-  )
+  return printResult(terminal, options.json && document, () => formatPullReport(document), exit)
 }
 
 /** A step that may still be rolled back would look like an edit, and an unmounted /etc/pve like a deletion. */

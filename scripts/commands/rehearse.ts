@@ -27,7 +27,7 @@ import type { RehearsalRequest } from '../lib/rehearsal/request.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { compareLabForReview } from '../cli/review-comparison.ts'
-import { printResult } from '../cli/print-result.ts'
+import { formatJson, printResult } from '../cli/print-result.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { whileWaiting } from '../lib/waits.ts'
 import type { RehearsalSubprocessMessage } from '../cli/rehearse/subprocess-message.ts'
@@ -167,19 +167,15 @@ async function truncateReportFile(file: string): Promise<void> {
 }
 
 function printReport(report: RehearsalReport, options: RehearseCommandOptions, terminal: TerminalOutput): void {
-  if (options.report !== undefined) writeFileSync(options.report, formatJson(report))
-  const json = options.json || options.format === 'json' ? formatJson(report) : null
-  printResult(terminal, report.well ? 0 : 3, json, () =>
-    options.format === 'markdown' ? rehearsalReportMarkdown(report) : formatRehearsalReport(report, terminal.columns),
-  )
+  const document = sortKeysDeep(report)
+  if (options.report !== undefined) writeFileSync(options.report, formatJson(document))
+  const formatText = () =>
+    options.format === 'markdown' ? rehearsalReportMarkdown(report) : formatRehearsalReport(report, terminal.columns)
+  printResult(terminal, (options.json || options.format === 'json') && document, formatText, report.well ? 0 : 3)
   if (options.keep)
     terminal.note(
       'the rehearsal hosts are still running: open a shell with "quorate rehearse --shell HOST", or press Ctrl-C here to stop them\n',
     )
-}
-
-function formatJson(report: RehearsalReport): string {
-  return `${JSON.stringify(sortKeysDeep(report), null, 2)}\n`
 }
 
 function toExitCode({ lastMessage, aborted }: RehearsalRunResult): ExitCode {

@@ -15,6 +15,7 @@ import { findRepoRoot } from '../lib/roots.ts'
 import { createGitAncestryCheck } from '../cli/git-history.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
+import { printResult } from '../cli/print-result.ts'
 
 export interface ReleaseHostsCommandOptions extends HostCommandOptions {
   readonly apply: boolean
@@ -52,11 +53,7 @@ export async function runReleaseHostsCommand(
   })
   const nodes = options.positionals.filter((host) => rendering.hosts[host]?.kind === 'node')
   const document = buildHostReleaseJsonOutput(rendering.lab, outcome)
-  terminal.out(
-    options.json
-      ? `${JSON.stringify(sortKeysDeep(document), null, 2)}\n`
-      : formatHostsReleasedFromManagement(outcome, nodes),
-  )
+  printResult(terminal, options.json && sortKeysDeep(document), () => formatHostsReleasedFromManagement(outcome, nodes))
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
   return outcome.exit
 }

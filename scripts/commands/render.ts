@@ -9,6 +9,7 @@ import { failed, type ExitCode } from '../lib/failure.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
+import { printJsonLine } from '../cli/print-result.ts'
 
 export interface RenderCommandOptions extends LabCommandOptions {
   /** Output folder. */
@@ -28,7 +29,7 @@ export async function runRenderCommand(options: RenderCommandOptions, terminal: 
     const files = await writeHostBundlesToFolder(rendering, resolve(options.out))
     terminal.note(`wrote ${files} files for ${Object.keys(rendering.hosts).length} hosts to ${options.out}\n`)
   }
-  if (options.json) terminal.out(`${JSON.stringify(sortKeysDeep(rendering))}\n`)
+  if (options.json) printJsonLine(terminal, sortKeysDeep(rendering))
   return 0
 }
 

@@ -21,6 +21,7 @@ import { planReplacementOperations } from '../lib/deploy/operation-kinds/node-re
 import { estimateRunDuration } from '../lib/hosts/operations/estimate-duration.ts'
 import { addDurations } from '../lib/rollout/typical-times.ts'
 import { deployLab, type DeployCommandOptions } from '../cli/deploy-lab.ts'
+import { printResult } from '../cli/print-result.ts'
 
 type SharedOptionNames =
   | 'lab'
@@ -81,9 +82,7 @@ export async function runReplaceNodeCommand(
   const print = (deployment: ExitCode | null) => {
     const estimate = deployment === null ? addDurations(estimates) : undefined
     const document = buildNodeReplacementJsonOutput(target.lab, replacement, deployment, estimate)
-    terminal.out(
-      options.json ? `${JSON.stringify(sortKeysDeep(document), null, 2)}\n` : formatNodeReplacementReport(document),
-    )
+    printResult(terminal, options.json && sortKeysDeep(document), () => formatNodeReplacementReport(document))
   }
   // Do not remove a node from the cluster until a dry run shows that the new server can be deployed to.
   const needsDryRun = !options.apply || membership.state === 'taken'

@@ -53,12 +53,7 @@ export async function runBackupRestoreTestCommand(
   const lines = [...guests.flatMap(formatRestoreResult), ...formatDurationLines(estimate)]
   const document = { format: 1, lab: lab.name, guests, estimate }
   const exit = guests.every(({ failure }) => failure === null) ? 0 : 4
-  return printResult(
-    terminal,
-    exit,
-    options.json ? `${JSON.stringify(document, null, 2)}\n` : null,
-    () => `${lines.map(sanitizeForDisplay).join('\n')}\n`,
-  )
+  return printResult(terminal, options.json && document, () => `${lines.map(sanitizeForDisplay).join('\n')}\n`, exit)
 }
 
 function estimateTests(guests: readonly RestoreTestResult[]): DurationEstimate {

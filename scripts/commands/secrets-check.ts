@@ -17,9 +17,7 @@ export async function runSecretsCheckCommand(options: LabCommandOptions, termina
   const secrets = await inspectLabSecrets(resolve(options.lab))
   const document = buildSecretsCheckJsonOutput(secrets)
   const exit = secrets.problems.some(({ severity }) => severity === 'error') ? 1 : 0
-  return printResult(terminal, exit, options.json ? `${JSON.stringify(document, null, 2)}\n` : null, () =>
-    formatText(secrets, terminal.colour),
-  )
+  return printResult(terminal, options.json && document, () => formatText(secrets, terminal.colour), exit)
 }
 
 export function buildSecretsCheckJsonOutput({ lab, declared, metadata, rule, problems }: LabSecretsReport) {

@@ -11,6 +11,7 @@ import type { PromptInputStream } from '../cli/prompts.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { offerFirstAgeKey } from '../cli/set-up-age-key.ts'
+import { printResult } from '../cli/print-result.ts'
 
 /** The exit code of sops if the editor changed nothing (getsops.io, cmd/sops/codes). */
 const sopsUnchangedExit = 200
@@ -37,8 +38,8 @@ export async function runSecretsEditCommand(
   const { problems } = await inspectLabSecrets(folder)
   terminal.note(formatLabProblemsForTerminal({ problems, files: 1 }, terminal))
   const displayPath = relative(repoRoot, file)
-  if (options.json) terminal.out(`${JSON.stringify({ format: 1, file: displayPath, changed }, null, 2)}\n`)
-  else terminal.out(changed ? `${displayPath} was changed; commit it\n` : 'nothing was changed\n')
+  const text = changed ? `${displayPath} was changed; commit it\n` : 'nothing was changed\n'
+  printResult(terminal, options.json && { format: 1, file: displayPath, changed }, () => text)
   return problems.some(({ severity }) => severity === 'error') ? 1 : 0
 }
 

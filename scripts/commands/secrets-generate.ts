@@ -11,6 +11,7 @@ import { formatLabOption } from '../lib/secrets/first-recipient.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'
 import type { SecretCommandOptions } from '../cli/options.ts'
 import { offerFirstAgeKey } from '../cli/set-up-age-key.ts'
+import { printJson } from '../cli/print-result.ts'
 
 export async function runSecretsGenerateCommand(
   options: SecretCommandOptions,
@@ -31,7 +32,7 @@ export async function runSecretsGenerateCommand(
     await setSecretInSopsFile(lab, id, generateValue(lab.declared[id]?.format))
     if (!options.json) terminal.out(`"${id}" is set in ${file}\n`)
   }
-  if (options.json) terminal.out(`${JSON.stringify({ format: 1, file, changed: ids.length > 0 }, null, 2)}\n`)
+  if (options.json) printJson(terminal, { format: 1, file, changed: ids.length > 0 })
   else if (ids.length === 0)
     terminal.out('nothing to generate, because every secret that can be generated has a value\n')
   else terminal.out('commit the file and deploy; to print a value, run: npx --no-install quorate secrets get NAME\n')

@@ -6,6 +6,7 @@ import { loadSopsSecrets } from '../lib/secrets/sources.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { inspectLabSecrets } from '../lib/secrets/lab-secrets.ts'
 import type { SecretCommandOptions } from '../cli/options.ts'
+import { printResult } from '../cli/print-result.ts'
 
 export async function runSecretsGetCommand(options: SecretCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const folder = resolve(options.lab)
@@ -14,6 +15,5 @@ export async function runSecretsGetCommand(options: SecretCommandOptions, termin
   requireDeclaredSecret(id, declared)
   const secret = { ...declared[id]!, fingerprint: '' }
   const value = (await loadSopsSecrets(folder, { [id]: secret })).value(id, secret.kind, 'private')
-  terminal.out(options.json ? `${JSON.stringify({ format: 1, id, value }, null, 2)}\n` : value.replace(/\n?$/, '\n'))
-  return 0
+  return printResult(terminal, options.json && { format: 1, id, value }, () => value.replace(/\n?$/, '\n'))
 }

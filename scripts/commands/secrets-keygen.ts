@@ -7,6 +7,7 @@ import { findRepoRoot } from '../lib/roots.ts'
 import { findSopsCreationRule } from '../lib/secrets/creation-rule.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { setUpAgeKey, formatKeygenResult } from '../cli/set-up-age-key.ts'
+import { printResult } from '../cli/print-result.ts'
 
 /** Works without a valid lab, because the key may be needed before `init` or `import`. */
 export async function runSecretsKeygenCommand(options: LabCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
@@ -14,7 +15,5 @@ export async function runSecretsKeygenCommand(options: LabCommandOptions, termin
   const [repoRoot, file] = [findRepoRoot(lab), join(lab, secretsFileName)]
   const location = { repoRoot, file, rule: await findSopsCreationRule(file, repoRoot) }
   const result = await setUpAgeKey(location, terminal)
-  if (options.json) terminal.out(`${JSON.stringify({ format: 1, ...result }, null, 2)}\n`)
-  else terminal.out(formatKeygenResult(result, location))
-  return 0
+  return printResult(terminal, options.json && { format: 1, ...result }, () => formatKeygenResult(result, location))
 }

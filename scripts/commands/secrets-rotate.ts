@@ -9,6 +9,7 @@ import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-sec
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { pluralize } from '../lib/plural.ts'
+import { printJson } from '../cli/print-result.ts'
 
 export async function runSecretsRotateCommand(options: LabCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const lab = await inspectLabSecrets(resolve(options.lab))
@@ -43,7 +44,7 @@ export async function runSecretsRotateCommand(options: LabCommandOptions, termin
     throw error
   }
   await rm(backup)
-  if (options.json) terminal.out(`${JSON.stringify({ format: 1, file: displayPath, changed: true }, null, 2)}\n`)
+  if (options.json) printJson(terminal, { format: 1, file: displayPath, changed: true })
   else terminal.out(formatSuccess(displayPath, rule?.recipients.length ?? null, formatBackupKeyCaution(lab.metadata)))
   return 0
 }

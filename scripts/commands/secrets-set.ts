@@ -13,6 +13,7 @@ import { promptWithoutEcho, type PromptInputStream } from '../cli/prompts.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { SecretCommandOptions } from '../cli/options.ts'
 import { offerFirstAgeKey } from '../cli/set-up-age-key.ts'
+import { printJson } from '../cli/print-result.ts'
 
 export async function runSecretsSetCommand(
   options: SecretCommandOptions,
@@ -38,7 +39,7 @@ export async function runSecretsSetCommand(
   redacted.maskSecrets([{ id, value }])
   await setSecretInSopsFile(lab, id, stripTrailingNewline(value))
   const file = relative(lab.repoRoot, lab.file)
-  if (options.json) redacted.out(`${JSON.stringify({ format: 1, file, changed: true }, null, 2)}\n`)
+  if (options.json) printJson(redacted, { format: 1, file, changed: true })
   else
     redacted.out(
       `"${id}" is set in ${file}; commit the file, and the next deployment will install the secret on the hosts\n`,

@@ -17,6 +17,7 @@ import { generateDocsSitePages } from '../lib/site/generate-pages.ts'
 import { writeDocsSiteAtomically } from '../lib/site/write-site.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
+import { printJsonLine } from '../cli/print-result.ts'
 
 export interface DocsSiteCommandOptions extends HostCommandOptions {
   /** Output folder. */
@@ -62,7 +63,7 @@ export async function runDocsSiteCommand(options: DocsSiteCommandOptions, termin
   const bytes = pages.reduce((sum, { text }) => sum + Buffer.byteLength(text), 0)
   const index = join(options.out, 'index.html')
   terminal.note(`wrote ${pages.length} pages (${Math.ceil(bytes / 1024)} KiB); open ${index}\n`)
-  if (options.json) terminal.out(`${JSON.stringify({ format: 1, lab: lab.name, index, pages: pages.length, bytes })}\n`)
+  if (options.json) printJsonLine(terminal, { format: 1, lab: lab.name, index, pages: pages.length, bytes })
   return 0
 }
 

@@ -29,10 +29,7 @@ export async function runStatusCommand(
   const unfinished = (await git?.unfinishedCommit()) ?? null
   const document = buildStatusJsonOutput(state, since, unfinished)
   const exit = haveAllHostsAnswered(state) && !hasStuckRollback(state) ? 0 : 4
-  if (options.json) {
-    const json = `${JSON.stringify(sortKeysDeep(document), null, 2)}\n`
-    return printResult(terminal, exit, json, () => formatLabStatus(state, Date.now()))
-  }
+  if (options.json) return printResult(terminal, sortKeysDeep(document), () => formatLabStatus(state, Date.now()), exit)
   const isAnyBehind = Object.values(state.hosts).some(({ behind }) => behind !== undefined)
   terminal.out(
     `${formatLabStatus(state, Date.now())}${isAnyBehind ? '' : formatDeployedCommit(since)}${formatUnfinishedDeployment(unfinished)}`,

@@ -57,10 +57,10 @@ export async function runTrustHostKeysCommand(
   const pinnedAfter = parseKnownHostsFile(change.text, file)
   const keys = [...presented].map(([host, entry]) => compareScannedWithPinnedKeys(host, entry, pinnedAfter))
   const document = buildHostKeyTrustJsonOutput(rendering.lab, keys, change)
-  const json = options.json ? `${JSON.stringify(sortKeysDeep(document), null, 2)}\n` : null
   const isSettled = (entry: (typeof keys)[number]) => {
     const status = classifyHostKeyPinStatus(entry)
     return status === 'pinned' || (status !== 'changed' && request.optional.includes(entry.host))
   }
-  return printResult(terminal, keys.every(isSettled) ? 0 : 4, json, () => formatHostKeyReport(document))
+  const exit = keys.every(isSettled) ? 0 : 4
+  return printResult(terminal, options.json && sortKeysDeep(document), () => formatHostKeyReport(document), exit)
 }

@@ -10,6 +10,7 @@ import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { pluralize } from '../lib/plural.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
+import { printResult } from '../cli/print-result.ts'
 
 export type RepositoryUpgradeOptions = LabCommandOptions
 
@@ -20,12 +21,9 @@ export async function runRepositoryUpgradeCommand(
 ): Promise<ExitCode> {
   const lab = resolve(options.lab)
   const upgraded = await upgradeLabRepoToInstalledVersion(findRepoRoot(lab), lab)
-  terminal.out(
-    options.json
-      ? `${JSON.stringify(buildUpgradeJsonOutput(upgraded), null, 2)}\n`
-      : formatRepositoryUpgradeResult(upgraded),
+  return printResult(terminal, options.json && buildUpgradeJsonOutput(upgraded), () =>
+    formatRepositoryUpgradeResult(upgraded),
   )
-  return 0
 }
 
 export function buildUpgradeJsonOutput({ from, to, changes, ...files }: LabRepoUpgradeResult) {

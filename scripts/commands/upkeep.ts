@@ -17,6 +17,7 @@ import { findHostsThisProcessDependsOn, sshConnectorAndClock } from '../cli/host
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { parseTimeLimit, type TimeLimitOptions } from '../cli/time-limit.ts'
 import { createGroupHealthCheck } from '../lib/engine/step/group-health-check.ts'
+import { printJsonLine, printResult } from '../cli/print-result.ts'
 
 type UpkeepOptionNames =
   | 'only'
@@ -56,8 +57,7 @@ export async function runHostUpdatesCommand(
   }
   if (options.unattended && !isInMaintenanceWindow(window, transport.clock.now())) {
     terminal.note(`no host was contacted, because it is outside the maintenance window (${window} UTC)\n`)
-    if (options.json)
-      terminal.out(`${JSON.stringify({ format: 1, lab: lab.name, hosts: [], failure: null, exit: 0 })}\n`)
+    if (options.json) printJsonLine(terminal, { format: 1, lab: lab.name, hosts: [], failure: null, exit: 0 })
     return 0
   }
   const programs = renderers.flatMap((renderer) => renderer.program?.(lab) ?? [])
@@ -96,7 +96,7 @@ export async function runHostUpdatesCommand(
     const { failure, exit } = asFailure(error)
     return { format: 1, lab: lab.name, hosts: [], failure, exit }
   })
-  terminal.out(options.json ? `${JSON.stringify(outcome, null, 2)}\n` : formatHostUpdateRunOutcome(outcome))
+  printResult(terminal, options.json && outcome, () => formatHostUpdateRunOutcome(outcome))
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
   return 0
 }

@@ -24,6 +24,21 @@ test('a failure is created by the functions of failure.ts, unless an outcome has
   )
 })
 
+test('no command formats its own JSON document', () => {
+  const ownJson = /JSON\.stringify\(.*(?:, null, 2\)|\)\}\\n`)|\.out\(\s*`?(?:\$\{)?JSON\./
+  for (const line of [
+    'JSON.stringify(report, null, 2)',
+    '`${JSON.stringify(report)}\\n`',
+    'terminal.out(JSON.stringify(a))',
+  ])
+    assert.match(line, ownJson)
+  // The rehearsal's child process sends messages to its parent, not to the user.
+  assert.equal(
+    listFilesWith(ownJson).filter((path) => /^scripts\/(?:cli|commands)\//.test(path)),
+    ['scripts/cli/print-result.ts', 'scripts/cli/rehearse/child-process.ts'],
+  )
+})
+
 const words = { what: 'it broke', now: 'it is broken', next: 'repair it' }
 
 test('a reworded failure keeps its code, its exit code, its host and its cause', () => {
