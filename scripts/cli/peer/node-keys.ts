@@ -4,12 +4,12 @@ import { publicKeyFromFingerprint } from '../../lib/bundle/host-generated-keys.t
 import type { HostConfigBundle, LabRendering } from '../../lib/bundle/rendering.ts'
 import { isX25519Key } from '../../lib/bundle/text.ts'
 import { fillSecretAndSerialPlaceholders } from '../../lib/bundle/fill-placeholders.ts'
-import { openMultiHostSshSession } from '../../lib/hosts/session.ts'
 import { loadSopsSecrets } from '../../lib/secrets/sources.ts'
 import { mergeOldAndNewSshRoutes } from '../../lib/ssh/routes.ts'
 import { inspectHostsConcurrently, type HostInspectionResults } from '../../lib/hosts/state/survey.ts'
 import type { SshAccessOptions } from '../../lib/ssh/trust/access.ts'
-import { createLockHolderIdentity, type HostConnectorAndClock } from '../host-transport.ts'
+import type { HostConnectorAndClock } from '../host-transport.ts'
+import { withHosts } from '../../lib/hosts/hosts.ts'
 
 export interface NodePublicKeys {
   /** By node. */
@@ -56,17 +56,9 @@ async function inspectNodes(
   { connect, clock }: HostConnectorAndClock,
 ): Promise<HostInspectionResults> {
   const routes = mergeOldAndNewSshRoutes(rendering, {})
-  const session = openMultiHostSshSession(
-    await connect(routes, options),
-    routes,
-    createLockHolderIdentity().token,
-    clock,
+  return await withHosts(routes, { connect: await connect(routes, options), clock }, ({ session }) =>
+    inspectHostsConcurrently(session, { ...rendering, hosts: {} }, nodes),
   )
-  try {
-    return await inspectHostsConcurrently(session, { ...rendering, hosts: {} }, nodes)
-  } finally {
-    session.close()
-  }
 }
 
 /** The manifest has the key that the interface uses. A newer key takes effect only when a deployment accepts it. */

@@ -1,15 +1,13 @@
 /** Imports services/ceph.yaml from what Ceph reports, because ceph.conf lists neither OSDs nor managers. */
-import { randomUUID } from 'node:crypto'
 import type { ImportedService, Lab, PerHost } from '../../../renderers/renderer.ts'
 import type { SshRoute } from '../bundle/rendering.ts'
 import { deriveCephService } from '../proxmox/ceph/lab-file.ts'
 import { readCephCluster, type CephReading } from '../proxmox/ceph/read-cluster.ts'
-import { openMultiHostSshSession } from '../hosts/session.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { SshHostConnector } from '../ssh/remote.ts'
 import { inspectHost } from '../hosts/state/inspect.ts'
-import { wallClock } from '../wall-clock.ts'
 import type { ScannedHost } from './scan-host.ts'
+import { withHosts } from '../hosts/hosts.ts'
 
 export const cephConfigPaths = ['/etc/pve/ceph.conf', '/etc/ceph/ceph.conf'] as const
 
@@ -21,14 +19,11 @@ export async function readCephForImport(
 ): Promise<CephReading> {
   const configured = hosts.filter((host) => findCephConfig(host) !== undefined)
   if (configured.length === 0) return { kind: 'none' }
-  const session = openMultiHostSshSession(connect, routes, randomUUID(), wallClock)
-  try {
+  return await withHosts(routes, { connect }, async ({ session }) => {
     const inspected = await mapConcurrently(configured, ({ name }) => inspectHost(name, session))
     const others = hosts.filter((host) => !configured.includes(host)).map(({ name }) => ({ host: name }))
     return await readCephCluster(session, [...inspected, ...others])
-  } finally {
-    session.close()
-  }
+  })
 }
 
 /** Pure. The service is null if the nodes are only clients. */

@@ -27,15 +27,13 @@ import {
   type DebianReleaseMismatch,
 } from '../../deploy/debian-release-mismatch.ts'
 import type { SshHostConnector } from '../../ssh/remote.ts'
-import { openMultiHostSshSession, type Session } from '../../hosts/session.ts'
+import type { Session } from '../../hosts/session.ts'
 import {
   buildUnitInspectionQuery,
   inspectHostsConcurrently,
   type HostInspectionResults,
 } from '../../hosts/state/survey.ts'
 import { queryPartTasks } from '../../hosts/task-status.ts'
-import { wallClock } from '../../wall-clock.ts'
-import { createHostCommandRunner } from '../../hosts/command-runner.ts'
 import { queryOtherGuestStatus, type OtherGuestStatus } from '../../proxmox/guests/other-guest-status.ts'
 import type { RebuildReadiness, SecretsReader } from '../restore/rebuild-readiness.ts'
 import { mergeOldAndNewSshRoutes } from '../../ssh/routes.ts'
@@ -67,6 +65,7 @@ import {
 } from '../../hosts/open-work/list.ts'
 import { hostsToInspect } from '../../bundle/select-hosts.ts'
 import { describeKilledRunLeftovers } from '../../hosts/state/killed-run-leftovers.ts'
+import { withHosts } from '../../hosts/hosts.ts'
 
 export interface HostDriftStatus {
   readonly reachable: boolean
@@ -149,9 +148,7 @@ export async function queryLabDriftStatus(
   renderers: readonly Renderer[] = [],
   readSecrets?: SecretsReader,
 ): Promise<LabDriftStatus> {
-  const routes = mergeOldAndNewSshRoutes(rendering, {})
-  const session = openMultiHostSshSession(connect, routes, '-', wallClock)
-  try {
+  return await withHosts(mergeOldAndNewSshRoutes(rendering, {}), { connect }, async ({ session, commands, clock }) => {
     const isOther = (host: string) => rendering.hosts[host]?.os === 'other'
     const others = (only.length > 0 ? only.toSorted() : Object.keys(rendering.hosts)).filter(isOther)
     const selected = only.length > 0 ? only.filter((host) => !isOther(host)) : null
@@ -175,7 +172,6 @@ export async function queryLabDriftStatus(
       history === undefined ? null : await findHostsOnOlderCommit([...inspected.facts.values()], hold.target, history)
     const manifests = [...inspected.facts.values()].flatMap(({ manifest }) => manifest ?? [])
     const tasks = await queryPartTasks(session, manifests)
-    const commands = createHostCommandRunner(session, wallClock, () => Promise.resolve())
     const removed = await queryRemovedGuests(commands, inspected.facts, rendering)
     const unreachable = new Set(inspected.unreachable.keys())
     const groups = probesGroups ? await queryGuestGroupStatus(session, rendering, unreachable) : {}
@@ -186,7 +182,7 @@ export async function queryLabDriftStatus(
     const queries = cacheQueries(commands)
     const [{ guests, rebuild, live }, storageProblems] = await Promise.all([
       probesGroups
-        ? queryGuestsAndBackups(queries, rendering, inspected, pveNodes, wallClock.now(), readSecrets, history)
+        ? queryGuestsAndBackups(queries, rendering, inspected, pveNodes, clock.now(), readSecrets, history)
         : { guests: [], rebuild: null, live: [] },
       mapConcurrently(probesGroups ? pveNodes : [], (fact) => queryStorageProblems(queries, fact)),
     ])
@@ -226,9 +222,7 @@ export async function queryLabDriftStatus(
     } as const
     if (others.length === 0) return status
     return { ...status, otherGuests: await queryOtherGuestStatus(commands, rendering, others, guests) }
-  } finally {
-    session.close()
-  }
+  })
 }
 
 /** `selected` is null for the whole lab. If a selected guest does not answer, the result includes the nodes. */

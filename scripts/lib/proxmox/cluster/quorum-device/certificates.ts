@@ -13,7 +13,7 @@ import {
 } from '../../../hosts/client/quorum-device.ts'
 import { HostRefusedCallError } from '../../../hosts/host-refusal.ts'
 import { runBatchedHostCommands } from '../../../hosts/probe.ts'
-import { openMultiHostSshSession, type Session } from '../../../hosts/session.ts'
+import type { Session } from '../../../hosts/session.ts'
 import { formatQnetdInstallCommand, listCertificateSigningCommands } from './manual-commands.ts'
 import type { QuorumDeviceSetup } from './plan-setup.ts'
 import { addTimeoutFactor } from '../../../ssh/routes.ts'
@@ -21,6 +21,7 @@ import type { LabRendering } from '../../../bundle/rendering.ts'
 import type { SshHostConnector } from '../../../ssh/remote.ts'
 import type { Clock } from '../../../clock.ts'
 import type { DeployEventListener } from '../../../hosts/event.ts'
+import { withHosts } from '../../../hosts/hosts.ts'
 
 export interface QuorumDeviceContext {
   readonly target: LabRendering
@@ -93,19 +94,8 @@ async function tryOnDevice<T>(
   { device }: QuorumDeviceSetup,
   use: (session: Session) => Promise<T>,
 ): Promise<T | FailureError> {
-  const session = openMultiHostSshSession(
-    connect,
-    { [device.host]: addTimeoutFactor(target, device.host, quorumDeviceSshRoute(target, device)) },
-    token,
-    clock,
-  )
-  try {
-    return await use(session)
-  } catch (error) {
-    return asFailure(error)
-  } finally {
-    session.close()
-  }
+  const routes = { [device.host]: addTimeoutFactor(target, device.host, quorumDeviceSshRoute(target, device)) }
+  return await withHosts(routes, { connect, token, clock }, ({ session }) => use(session)).catch(asFailure)
 }
 
 function setupFailedError({ target }: QuorumDeviceContext, { device }: QuorumDeviceSetup, cause: FailureError) {

@@ -1,0 +1,45 @@
+/** How every command reaches the hosts. `withHosts` is enough to read, and `withLease` in lease/ allows changes. */
+import type { PerHost } from '../../../renderers/renderer.ts'
+import type { Clock } from '../clock.ts'
+import type { SshHostConnector } from '../ssh/remote.ts'
+import type { OrderedSshRoute } from '../ssh/routes.ts'
+import { wallClock } from '../wall-clock.ts'
+import { createQueryRunner, type HostCommandRunner } from './command-runner.ts'
+import type { DeployEventListener } from './event.ts'
+import { openMultiHostSshSession, type Session } from './session.ts'
+
+export interface Hosts {
+  /** For the verbs of the host script, which the functions in client/ send. */
+  readonly session: Session
+  /** For any other program. */
+  readonly commands: HostCommandRunner
+  readonly clock: Clock
+  readonly report: DeployEventListener
+}
+
+export interface HostAccess {
+  readonly connect: SshHostConnector
+  readonly clock?: Clock
+  readonly report?: DeployEventListener
+  /** That of the lease, if the run may take it. */
+  readonly token?: string
+}
+
+/** Connects to each host on first use, and closes all connections when `work` has ended. */
+export async function withHosts<T>(
+  routes: PerHost<OrderedSshRoute>,
+  { connect, clock = wallClock, report = () => {}, token = '-' }: HostAccess,
+  work: (hosts: Hosts) => Promise<T>,
+): Promise<T> {
+  const session = openMultiHostSshSession(connect, routes, token, clock)
+  const commands: HostCommandRunner = {
+    ...createQueryRunner(session),
+    timeoutFactors: session.timeoutFactors,
+    run: (host) => Promise.reject(new Error(`a command would have changed ${host} without the lease`)),
+  }
+  try {
+    return await work({ session, commands, clock, report })
+  } finally {
+    session.close()
+  }
+}
