@@ -11,12 +11,11 @@ import { FailureError, reworded, type ExitCode } from '../lib/failure.ts'
 import { formatDurationEstimate } from '../lib/review/text/duration-text.ts'
 import { formatPowerResults } from '../lib/review/text/power-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
-import type { HostMaintenanceCommandOptions, loadHostMaintenanceContext } from './maintenance-context.ts'
+import type { ProcedureOptions, openLab } from './open-lab.ts'
 import type { TerminalOutput } from './terminal.ts'
-import { listOpenWork } from '../lib/hosts/open-work/list.ts'
 import { printJson } from './print-result.ts'
 
-export type PowerCommandOptions = HostMaintenanceCommandOptions & { readonly without: readonly string[] }
+export type PowerCommandOptions = ProcedureOptions & { readonly without: readonly string[] }
 
 export interface PowerCommand {
   plan(survey: PowerSurvey): PowerPlan
@@ -32,7 +31,7 @@ export interface PowerCommand {
 
 export async function runPowerCommand(
   command: PowerCommand,
-  { lab, target, onHosts, reportProgress }: Awaited<ReturnType<typeof loadHostMaintenanceContext>>,
+  { lab, target, onHosts, reportProgress }: Awaited<ReturnType<typeof openLab>>,
   options: PowerCommandOptions,
   terminal: TerminalOutput,
 ): Promise<ExitCode> {
@@ -53,8 +52,8 @@ export async function runPowerCommand(
     return plan
   }
   const run = onHosts(
-    async ({ clock }, session, facts) => {
-      survey = await surveyNodePower(session, lab, options.without, listOpenWork(facts, target))
+    async ({ session, clock, openWork }) => {
+      survey = await surveyNodePower(session, lab, options.without, openWork)
       const plan = planOrRefuse(survey)
       const description = command.describe(survey, plan)
       print(description ?? 'nothing to do\n')
@@ -65,9 +64,9 @@ export async function runPowerCommand(
       // The lock is held only meanwhile, because it could not be released on nodes that are off.
       if (plan.operations.length > 0)
         await onHosts(
-          async ({ commands }, locked, current) => {
-            survey = await surveyNodePower(locked, lab, options.without, listOpenWork(current, target))
-            await runner.run(planOrRefuse(survey).operations, commands)
+          async (leased) => {
+            survey = await surveyNodePower(leased.session, lab, options.without, leased.openWork)
+            await runner.run(planOrRefuse(survey).operations, leased.commands)
           },
           { ...scope, apply: true },
         )

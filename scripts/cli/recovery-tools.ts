@@ -9,13 +9,12 @@ import { estimateRecovery } from '../lib/procedures/restore/estimate-recovery.ts
 import { toRecoveryExitCode, type RecoveryOutcome, type RecoveryTools } from '../lib/procedures/restore/recovery.ts'
 import type { RestoreChoices } from '../lib/procedures/restore/restore-context.ts'
 import { surveyGuests } from '../lib/procedures/restore/survey-guests.ts'
-import { listOpenWork } from '../lib/hosts/open-work/list.ts'
 import { usageError, FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatRecoveryOutcome } from '../lib/review/text/recovery-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 import { openGuestNameHistory } from './git-history.ts'
 import type { HostConnectorAndClock } from './host-transport.ts'
-import { loadHostMaintenanceContext } from './maintenance-context.ts'
+import { openLab } from './open-lab.ts'
 import type { HostCommandOptions } from './options.ts'
 import type { TerminalOutput } from './terminal.ts'
 import { printResult } from './print-result.ts'
@@ -46,7 +45,7 @@ export async function loadRecoveryTools(
   const { without = [], before } = options
   const choices = { ...options, ...(before !== undefined && { beforeMs: parseTime(before) }) }
   const { commit } = await loadRevisionToDeploy({ ...options, lab: resolve(options.lab) }, terminal)
-  const { target, onHosts, reportProgress } = await loadHostMaintenanceContext(command, options, terminal, transport)
+  const { target, onHosts, reportProgress } = await openLab(command, options, terminal, transport)
   refuseUnknownHostNames(target, without, '--without')
   refuseUnknownGuests(target, [...options.beside, ...options.acceptIncomplete], `quorate ${command}`)
   const history = openGuestNameHistory(resolve(options.lab))
@@ -55,9 +54,8 @@ export async function loadRecoveryTools(
   let printFailure: ((exit: ExitCode) => void) | null = null
   const onNodes: RecoveryTools['onNodes'] = (work, { apply } = options) =>
     onHosts(
-      async (lock, session, facts) => {
-        const openWork = listOpenWork(facts, target)
-        const context = { ...choices, ...lock, session, target, apply, reportProgress, command, openWork }
+      async (hosts) => {
+        const context = { ...choices, ...hosts, target, apply, reportProgress, command }
         const survey = await surveyGuests(context, without, command)
         return await work({ ...context, nodes: survey.nodes, ...history }, survey)
       },

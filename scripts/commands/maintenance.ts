@@ -5,7 +5,7 @@ import {
   sshConnectorAndClock,
   type HostConnectorAndClock,
 } from '../cli/host-transport.ts'
-import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from '../cli/maintenance-context.ts'
+import { openLab, type ProcedureOptions } from '../cli/open-lab.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { analyzeSecondFailures } from '../lib/analysis/second-failures.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
@@ -25,7 +25,7 @@ import { formatMaintenanceReport, type MaintenanceReport } from '../lib/review/t
 import { createGroupHealthCheck } from '../lib/engine/step/group-health-check.ts'
 import { printResult } from '../cli/print-result.ts'
 
-export interface MaintenanceCommandOptions extends HostMaintenanceCommandOptions {
+export interface MaintenanceCommandOptions extends ProcedureOptions {
   /** Positional argument: the node. */
   readonly positionals: readonly string[]
   readonly without: readonly string[]
@@ -49,7 +49,7 @@ export async function runMaintenanceCommand(
     interruption,
   } = options
   const hold = parseAlertHold(options)
-  const { lab, target, renderers, reportProgress, onHosts } = await loadHostMaintenanceContext(
+  const { lab, target, renderers, reportProgress, onHosts } = await openLab(
     `maintenance ${action}`,
     options,
     terminal,
@@ -75,30 +75,23 @@ export async function runMaintenanceCommand(
   }
   const guests = Object.keys(target.hosts).filter((host) => target.hosts[host]?.kind === 'guest')
   const waitForNode = () =>
-    onHosts(({ clock }, session, facts) => waitUntilNodeAnswers({ session, clock, target }, facts, node), {
-      apply: false,
-      without: [...without, ...guests],
-    })
+    onHosts((hosts) => waitUntilNodeAnswers(hosts, target, node), { apply: false, without: [...without, ...guests] })
   let liveTarget = target
   const run = () =>
-    onHosts(async (context, session, facts, stopped) => {
-      liveTarget = await addLiveStorageUsers(
-        context.commands,
-        target,
-        (host) => facts.get(host)?.pve?.isMounted === true,
-      )
+    onHosts(async (hosts) => {
+      const { session, commands, clock, facts, stopped } = hosts
+      liveTarget = await addLiveStorageUsers(commands, target, (host) => facts.get(host)?.pve?.isMounted === true)
       const request = {
         ...given,
-        ...context,
+        ...hosts,
         ...(await detectCephForUpdate(session, target, facts, options.acceptCephCheck)),
         target: liveTarget,
-        facts,
         queryHaState: async () => (await inspectHaState(node, session)).ha,
         without: [...without, ...stopped.keys()],
         command: `maintenance ${action} ${node}`,
         unattended: false,
         releases: listDebianReleases(facts),
-        checkGroupHealth: createGroupHealthCheck(session, context.clock),
+        checkGroupHealth: createGroupHealthCheck(session, clock),
       }
       return await runMaintenance(request, action)
     })

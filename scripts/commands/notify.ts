@@ -1,5 +1,5 @@
 /** `quorate notify`: makes the nodes send a test message to the targets that are deployed on them. */
-import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from '../cli/maintenance-context.ts'
+import { openLab, type ProcedureOptions } from '../cli/open-lab.ts'
 import { sshConnectorAndClock } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
@@ -11,17 +11,12 @@ import { listNotifyTargets } from '../../renderers/shared/model/notify-targets.t
 
 /** Returns 4 if a node cannot be asked, or a target does not accept the message. */
 export async function runNotifyCommand(
-  options: HostMaintenanceCommandOptions & { readonly host: readonly string[] },
+  options: ProcedureOptions & { readonly host: readonly string[] },
   terminal: TerminalOutput,
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
   // A test message changes nothing on the hosts, so it needs no lock.
-  const { lab, target, onHosts } = await loadHostMaintenanceContext(
-    null,
-    { ...options, apply: false },
-    terminal,
-    transport,
-  )
+  const { lab, target, onHosts } = await openLab(null, { ...options, apply: false }, terminal, transport)
   refuseUnknownHostNames(target, options.host, 'quorate notify')
   const names = Object.keys(listNotifyTargets(lab))
   if (names.length === 0) throw usageError('lab.yaml has no "notify"', 'add it; "quorate explain lab.notify" shows how')
@@ -30,7 +25,7 @@ export async function runNotifyCommand(
   const hosts = Object.values(lab.hosts).filter(
     ({ name, kind }) => kind === 'node' && (options.host.length === 0 || options.host.includes(name)),
   )
-  const nodes = await onHosts((_context, session) =>
+  const nodes = await onHosts(({ session }) =>
     Promise.all(hosts.map(({ name }) => testNotifyTargets(session, name, names, options.apply))),
   )
   const text = nodes.flatMap(formatResult).map(sanitizeForDisplay).join('\n')

@@ -3,7 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { runsProxmox } from '../../renderers/renderer.ts'
 import { sshConnectorAndClock, type HostConnectorAndClock } from '../cli/host-transport.ts'
-import { loadHostMaintenanceContext } from '../cli/maintenance-context.ts'
+import { openLab } from '../cli/open-lab.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
@@ -30,12 +30,7 @@ export async function runPullCommand(
   transport: HostConnectorAndClock = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const folder = resolve(options.lab)
-  const { lab, sources, target, renderers, onHosts } = await loadHostMaintenanceContext(
-    null,
-    options,
-    terminal,
-    transport,
-  )
+  const { lab, sources, target, renderers, onHosts } = await openLab(null, options, terminal, transport)
   const [service] = await loadImportReaders(renderers.filter((each) => each.guestOrder !== undefined))
   if (service === undefined || target.guestOrder === undefined)
     throw usageError('usage', 'quorate pull', {
@@ -43,7 +38,7 @@ export async function runPullCommand(
       next: 'add that file, with the line  version: 9',
     })
   const without = Object.keys(target.hosts).filter((host) => !runsProxmox(target.hosts[host]))
-  const facts = await onHosts((_lock, _session, found) => Promise.resolve(found), { apply: false, without })
+  const facts = await onHosts((hosts) => Promise.resolve(hosts.facts), { apply: false, without })
   refuseUnsettledNodes([...facts.values()])
   const routes = mergeOldAndNewSshRoutes(target, {})
   // If no node has answered, this fails with the reason.

@@ -6,11 +6,10 @@ import { resolve } from 'node:path'
 import { runsProxmox } from '../../renderers/renderer.ts'
 import { findBackupInterval } from '../../renderers/shared/model/backup-interval.ts'
 import { openGuestNameHistory } from '../cli/git-history.ts'
-import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from '../cli/maintenance-context.ts'
+import { openLab, type ProcedureOptions } from '../cli/open-lab.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { runRestoreTest, type RestoreTestResult } from '../lib/procedures/restore-test/restore-test.ts'
 import { findStopReason, type StopReason } from '../lib/hosts/stop.ts'
-import { listOpenWork } from '../lib/hosts/open-work/list.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
 import { failed, type ExitCode, type Failure } from '../lib/failure.ts'
 import { sshConnectorAndClock } from '../cli/host-transport.ts'
@@ -23,13 +22,13 @@ import { addDurations, typicalTime, type DurationEstimate } from '../lib/rollout
 
 /** `positionals` names the guests, and defaults to all that have `backup:`. Returns 4 if any test fails. */
 export async function runBackupRestoreTestCommand(
-  options: HostMaintenanceCommandOptions & TimeLimitOptions & { readonly positionals: readonly string[] },
+  options: ProcedureOptions & TimeLimitOptions & { readonly positionals: readonly string[] },
   terminal: TerminalOutput,
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const { positionals, apply } = options
   const limit = { ...options, clock: transport.clock, ...parseTimeLimit(options, transport.clock) }
-  const { lab, onHosts, ...work } = await loadHostMaintenanceContext('restore-test', options, terminal, transport)
+  const { lab, onHosts, ...work } = await openLab('restore-test', options, terminal, transport)
   refuseUnknownHostNames(work.target, positionals, 'quorate restore-test')
   const hosts = Object.values(lab.hosts).filter((host) =>
     positionals.length === 0 ? findBackupInterval(lab, host) !== undefined : positionals.includes(host.name),
@@ -40,10 +39,10 @@ export async function runBackupRestoreTestCommand(
     throw failed('usage', 'quorate restore-test', { what, now: 'nothing was restored', next: 'name a guest', exit: 2 })
   }
   const guests: RestoreTestResult[] = []
-  await onHosts(async (context, _session, facts) => {
-    const nodes = [...facts.keys()].filter((name) => runsProxmox(work.target.hosts[name]))
+  await onHosts(async (inspected) => {
+    const nodes = [...inspected.facts.keys()].filter((name) => runsProxmox(work.target.hosts[name]))
     const search = { nodes, ...openGuestNameHistory(resolve(options.lab)) }
-    const request = { ...context, ...work, ...search, apply, openWork: listOpenWork(facts, work.target) }
+    const request = { ...inspected, ...work, ...search, apply }
     for (const host of hosts) {
       const stop = findStopReason(limit)
       guests.push(stop === null ? await runRestoreTest(request, host) : untestedResult(host.name, stop))

@@ -1,6 +1,6 @@
 /** `quorate shutdown`: switches the whole lab off. The nodes carry it out themselves. */
 import { findHostsThisProcessDependsOn, sshConnectorAndClock } from '../cli/host-transport.ts'
-import { loadHostMaintenanceContext } from '../cli/maintenance-context.ts'
+import { openLab } from '../cli/open-lab.ts'
 import { runPowerCommand, type PowerCommand, type PowerCommandOptions } from '../cli/power-command.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { estimateShutdown } from '../lib/procedures/power/estimate-power.ts'
@@ -14,7 +14,7 @@ export async function runShutdownCommand(
   terminal: TerminalOutput,
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
-  const context = await loadHostMaintenanceContext('shutdown', options, terminal, transport)
+  const context = await openLab('shutdown', options, terminal, transport)
   const { lab, target } = context
   if (!Object.hasOwn(lab.services, 'power')) {
     const what = 'the lab does not say how its nodes are switched on from outside'

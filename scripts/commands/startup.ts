@@ -1,6 +1,6 @@
 /** `quorate startup`: finishes the start of the lab by hand, or undoes a shutdown that has stopped halfway. */
 import { sshConnectorAndClock } from '../cli/host-transport.ts'
-import { loadHostMaintenanceContext } from '../cli/maintenance-context.ts'
+import { openLab } from '../cli/open-lab.ts'
 import { runPowerCommand, type PowerCommand, type PowerCommandOptions } from '../cli/power-command.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { estimateStartup } from '../lib/procedures/power/estimate-power.ts'
@@ -14,7 +14,7 @@ export async function runStartupCommand(
   terminal: TerminalOutput,
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
-  const context = await loadHostMaintenanceContext('startup', options, terminal, transport)
+  const context = await openLab('startup', options, terminal, transport)
   if (!['power', 'ups'].some((service) => Object.hasOwn(context.lab.services, service))) {
     const what = 'the lab has no services/power.yaml, so quorate has not shut it down'
     throw usageError('usage', 'quorate startup', { what, next: 'see the state of the lab with "quorate status"' })

@@ -1,5 +1,5 @@
 /** `quorate upkeep`: shows pending updates and reboots, and performs them with --apply. */
-import { loadHostMaintenanceContext, type HostMaintenanceCommandOptions } from '../cli/maintenance-context.ts'
+import { openLab, type ProcedureOptions } from '../cli/open-lab.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { compareCephWithLab } from '../lib/proxmox/ceph/compare-with-lab.ts'
@@ -29,7 +29,7 @@ type UpkeepOptionNames =
   | 'powerSwitchTried'
   | 'backupFirst'
   | 'retryKernel'
-export type HostUpdatesCommandOptions = HostMaintenanceCommandOptions &
+export type HostUpdatesCommandOptions = ProcedureOptions &
   TimeLimitOptions &
   Pick<RollingUpdateRequest, UpkeepOptionNames> & { readonly acceptCephCheck?: readonly string[] }
 
@@ -39,12 +39,7 @@ export async function runHostUpdatesCommand(
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const limit = parseTimeLimit(options, transport.clock)
-  const { lab, target, renderers, reportProgress, onHosts } = await loadHostMaintenanceContext(
-    'upkeep',
-    options,
-    terminal,
-    transport,
-  )
+  const { lab, target, renderers, reportProgress, onHosts } = await openLab('upkeep', options, terminal, transport)
   refuseUnknownHostNames(target, options.only, '--only')
   refuseUnknownHostNames(target, options.without, '--without')
   const window = lab.upkeep?.window
@@ -70,25 +65,19 @@ export async function runHostUpdatesCommand(
     reportProgress,
     deployerHosts: await findHostsThisProcessDependsOn(target, transport),
   }
-  const outcome = await onHosts(async (context, session, facts, stopped) => {
+  const outcome = await onHosts(async (hosts) => {
+    const { session, facts, stopped } = hosts
     const detected = await detectCephForUpdate(session, target, facts, options.acceptCephCheck)
     if (detected.ceph !== undefined) {
       const { warnings, snippets } = compareCephWithLab(detected.ceph.firstReading, target)
       const lines = warnings.map((warning) => `warning: ${sanitizeForDisplay(warning)}\n`)
       terminal.note(`${lines.join('')}${formatPasteableConfigSnippets(snippets)}`)
     }
-    const checkGroupHealth = createGroupHealthCheck(session, context.clock)
+    const checkGroupHealth = createGroupHealthCheck(session, hosts.clock)
     const findUnitObstacles = createUnitObstacleCheck(session, target)
     const releases = listDebianReleases(facts)
     const hostsBeingUpdated = [...facts.values()].flatMap(({ host, isUpkeepOpen }) => (isUpkeepOpen ? [host] : []))
-    const update = {
-      ...request,
-      ...context,
-      ...detected,
-      releases,
-      checkGroupHealth,
-      findUnitObstacles,
-    }
+    const update = { ...request, ...hosts, ...detected, releases, checkGroupHealth, findUnitObstacles }
     return await updateWithoutStoppedGuests(update, stopped, hostsBeingUpdated)
   }).catch((error: unknown): RollingUpdateOutcome => {
     // Return an outcome even if another run holds the lock, because the GitHub workflow needs the JSON output for its

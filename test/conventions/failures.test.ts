@@ -16,7 +16,6 @@ test('a failure is created by the functions of failure.ts, unless an outcome has
   const allowed = [
     'scripts/lib/failure.ts',
     'scripts/lib/hosts/command-runner.ts',
-    'scripts/lib/hosts/lease/keep-lease.ts',
   ]
   assert.equal(
     listFilesWith(constructorCall).filter((path) => !allowed.includes(path)),

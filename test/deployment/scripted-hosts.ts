@@ -5,6 +5,7 @@ import { openMultiHostSshSession } from '../../scripts/lib/hosts/session.ts'
 import type { SshHostConnector } from '../../scripts/lib/ssh/remote.ts'
 import { instantClock } from './labs/fake-cluster.ts'
 import { completeReply } from './raw-calls.ts'
+import { createHostCommandRunner } from '../../scripts/lib/hosts/command-runner.ts'
 
 export interface ScriptedCall {
   readonly host: string
@@ -39,6 +40,8 @@ export const askReply = ({
   ['ended', String(exit), encodeBase64Text(stdout), encodeBase64Text(stderr)],
 ]
 
+const keepLease = () => Promise.resolve()
+
 /** The clock moves only when the code under test sleeps. */
 export function createScriptedHosts(script: ReplyScript, hosts: readonly string[] = ['n1', 'n2', 'n3']) {
   const verbs: string[] = []
@@ -63,5 +66,6 @@ export function createScriptedHosts(script: ReplyScript, hosts: readonly string[
   const clock = instantClock(30_000)
   const routes = Object.fromEntries(hosts.map((host) => [host, { addresses: [host], port: 22, user: 'root', via: [] }]))
   const session = openMultiHostSshSession(connect, routes, 'token', clock)
-  return { connect, session, clock, verbs, report: () => {}, keepLease: () => Promise.resolve() }
+  const commands = createHostCommandRunner(session, clock, keepLease)
+  return { connect, session, commands, clock, verbs, report: () => {}, keepLease }
 }

@@ -724,8 +724,8 @@ const tested: GuardTable['tested'] = {
     ['decidePreparedGeneration', 'a prepared step is neither confirmed nor'],
     ['planAndCheckRun: membership', 'a deployment is refused if a node'],
     ['fenceOutOlderDeployRuns', 'a run ends if a host refuses'],
-    ["withDeploymentLock: lease.kind === 'wait'", 'maintenance does not start while a rollback'],
-    ['withDeploymentLock: describeKilledRunLeftovers(', 'maintenance does not start on a host'],
+    ['takeLease: throw ifTimerPending', 'maintenance does not start while a rollback'],
+    ['fenceOnFirstUse', 'maintenance does not start on a host'],
     ["planDeployment: 'options'", '--only is refused if it leaves out nodes'],
     ['preflightChecks: refuseReinstalledClusterNode', 'a plan is refused if a reinstalled'],
     ['preflightChecks: refusePartialClusterJoinOrLeave', '--only is refused if it leaves out nodes'],
@@ -825,6 +825,7 @@ const tested: GuardTable['tested'] = {
     ['refuseIfStopped', 'at the time limit, a deployment finishes and keeps the running step'],
     ['createDeploymentRun', 'after a stop, only the operations start'],
     ['takeLeaseAfterKilledRun', 'a step that fails after an interruption'],
+    ['takeLease: refuseIfStopped', 'a step that fails after an interruption'],
     ['runStepWithRetry: refuseIfStopped', 'at the time limit, a deployment finishes and keeps the running step'],
   ],
   'deployment/run/without': [
@@ -981,6 +982,7 @@ const tested: GuardTable['tested'] = {
     ['throwIfRefused', 'unlimited migrations, a release upgrade'],
   ],
   'deployment/upkeep/with-deployments': [
+    ['withInspectedHosts', 'are neither updated nor released'],
     ['planRelease: refuseIfPreflightCheckFails', 'are neither updated nor released'],
     ['preflightChecks: refuseStaleGitCheckout', 'are neither updated nor released'],
   ],

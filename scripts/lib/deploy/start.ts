@@ -13,11 +13,7 @@ import { describeGuestChangeNeedingRestart } from '../hosts/state/guest-options.
 import { keepDeployLeaseAlive } from '../hosts/lease/keep-lease.ts'
 import { fenceOutOlderDeployRuns } from '../hosts/lease/lease.ts'
 import type { DeployLeaseHolder } from '../hosts/client/lease.ts'
-import {
-  takeLeaseAfterKilledRun,
-  waitForRollbacksOfKilledRun,
-  waitForTasksOfKilledRun,
-} from '../engine/after-failure/wait-for-killed-run.ts'
+import { takeLeaseAfterKilledRun } from '../engine/after-failure/wait-for-killed-run.ts'
 import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
 import { findSelectedUnitBootProblems } from '../hosts/state/boot-units/unit-drift.ts'
 import type { LockedDeploymentRun, DeploymentRun } from '../engine/run.ts'
@@ -41,6 +37,7 @@ import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import { hostsToInspect } from '../bundle/select-hosts.ts'
 import { describeKilledRunLeftovers } from '../hosts/state/killed-run-leftovers.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
+import { waitForTasksOfKilledRun, waitForRollbacksOfKilledRun } from '../hosts/lease/wait-for-lease.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
 export async function inspectHostsBeforeLocking(
@@ -94,7 +91,7 @@ export async function lockHostsAndStartDeployment(run: DeploymentRun): Promise<L
     const limit = pLimit(maxConcurrentHosts)
     const raise = (host: string) => fenceOutOlderDeployRuns(session, host, fence, holder)
     const existingHosts = hosts.filter((host) => progress.facts.get(host)?.isUncreated !== true)
-    await waitForRollbacksOfKilledRun(run, existingHosts)
+    await waitForRollbacksOfKilledRun(run, progress.facts, existingHosts)
     await mapConcurrently(existingHosts, (host) => limit(raise, host))
     report({ kind: 'lease', hosts: held, fence, seconds })
     // Inspects the hosts again, because another run may have changed them before the fencing number was raised.

@@ -17,6 +17,12 @@ export interface Hosts {
   readonly report: DeployEventListener
 }
 
+/** The part of `Hosts` that it takes to run commands and to await their effect. */
+export interface HostCommands extends Pick<Hosts, 'commands' | 'clock'> {
+  /** Present under the lease. */
+  readonly keepLease?: (() => Promise<void>) | undefined
+}
+
 export interface HostAccess {
   readonly connect: SshHostConnector
   readonly clock?: Clock

@@ -10,7 +10,6 @@ import { releaseHostsFromManagement } from '../../../scripts/lib/procedures/rele
 import { defaultDeployOptions, type DeployRequest } from '../../../scripts/lib/engine/request.ts'
 import { recoverFromKilledDeployment } from '../../../scripts/lib/engine/after-failure/finish-killed-run.ts'
 import { fenceOutOlderDeployRuns } from '../../../scripts/lib/hosts/lease/lease.ts'
-import { withDeploymentLock } from '../../../scripts/lib/hosts/lease/with-lock.ts'
 import { rebuildDeployedStateFromManifests } from '../../../scripts/lib/hosts/state/deployed-rendering.ts'
 import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
 import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
@@ -20,6 +19,7 @@ import { cachedFakeSecrets } from '../../quick-secrets.ts'
 import { renderInitLab } from '../labs/new-lab.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { encodeBase64Text, refusalReply, createScriptedHosts, type ReplyScript } from '../scripted-hosts.ts'
+import { withInspectedHosts } from '../../../scripts/lib/procedures/inspected-hosts.ts'
 
 const target = renderSmallLab({ body: 'one' })
 const holder = { owner: 'test', run: 'by hand', token: 'token', seconds: 60 }
@@ -156,11 +156,9 @@ test('a prepared step is neither confirmed nor rolled back without the host that
   assert.equal(hosts.verbs, ['inspect'])
 })
 
+const procedure = { ...holder, target, command: 'upkeep', apply: true, without: [], report: () => {} } as const
 const maintenance = (script: ReplyScript) =>
-  withDeploymentLock(
-    { ...createScriptedHosts(script), target, holder },
-    () => assert.unreachable('the work began') as never,
-  )
+  withInspectedHosts(createScriptedHosts(script), procedure, () => assert.unreachable('the work began') as never)
 
 test('a run is refused if the holder of the lock renews or releases it, and starts if the lock expires', async () => {
   const lockWith = (readSecondsLeft: (elapsed: number) => number) => {
@@ -172,7 +170,7 @@ test('a run is refused if the holder of the lock renews or releases it, and star
       },
     })
     const start = hosts.clock.now()
-    return withDeploymentLock({ ...hosts, target, holder }, () => Promise.resolve('started'))
+    return withInspectedHosts(hosts, procedure, () => Promise.resolve('started'))
   }
   await assertRefused(
     lockWith((elapsed) => 60 - (elapsed % 20)),

@@ -1,5 +1,5 @@
 /** Renews the lease while a run is active. The lease is short, so that a killed run does not block others for long. */
-import { FailureError, type Failure } from '../../failure.ts'
+import { failed, FailureError } from '../../failure.ts'
 import type { Clock } from '../../clock.ts'
 import { releaseDeployLeaseOnNodes, renewDeployLeaseOnNodes } from './lease.ts'
 import { majorityCount } from './majority.ts'
@@ -13,6 +13,8 @@ export interface DeployLeaseRenewer {
    * it, or exit 4 if too few nodes respond.
    */
   keep(): Promise<void>
+  /** Runs `removeState`, and sends the node no lease call from then on, because that would recreate its state folder. */
+  leaveNode(node: string, removeState: () => Promise<void>): Promise<void>
   /** Stops renewing and releases the lease. */
   release(): Promise<void>
 }
@@ -31,6 +33,7 @@ export function keepDeployLeaseAlive(
   holder: DeployLeaseHolder,
 ): DeployLeaseRenewer {
   const intervalMs = Math.max(minRenewalIntervalSeconds, holder.seconds / 3) * 1000
+  const [held, renewing] = [new Set(leaseHosts), new Set(leaseHosts)]
   let renewedAt = clock.now()
   let lastStepAt = clock.now()
   let ended = false
@@ -41,7 +44,7 @@ export function keepDeployLeaseAlive(
 
   const needed = nodeCount === 0 ? 0 : majorityCount(nodeCount)
   const renew = () => {
-    const { renewalCount, allSettled } = renewDeployLeaseOnNodes(session, leaseHosts, holder, needed)
+    const { renewalCount, allSettled } = renewDeployLeaseOnNodes(session, [...renewing], holder, needed)
     inFlight = Promise.all([inFlight, allSettled])
     return renewalCount
   }
@@ -50,8 +53,7 @@ export function keepDeployLeaseAlive(
       if ((await renew()) >= needed) renewedAt = clock.now()
     } catch (error) {
       // Nothing awaits a background renewal, so the error is stored and thrown before the next step.
-      renewalError =
-        error instanceof FailureError ? error : new FailureError(leaseFailure(String(error)), 4, { cause: error })
+      renewalError = error instanceof FailureError ? error : leaseLostError(String(error), error)
     }
     scheduleRenewal()
   }
@@ -70,28 +72,26 @@ export function keepDeployLeaseAlive(
       // Steps that start together share one renewal.
       const renewedCount = await (pendingRenewal ??= renew().finally(() => (pendingRenewal = null)))
       if (renewedCount < needed)
-        throw new FailureError(
-          leaseFailure(`the lock could be renewed on only ${renewedCount} of ${nodeCount} nodes`),
-          4,
-        )
+        throw leaseLostError(`the lock could be renewed on only ${renewedCount} of ${nodeCount} nodes`)
       renewedAt = clock.now()
+    },
+    async leaveNode(node, removeState) {
+      renewing.delete(node)
+      await inFlight
+      await removeState()
+      held.delete(node)
     },
     async release() {
       ended = true
       cancel()
       // Waits for pending renewals, because one that arrives after the release would take the lease again.
       await inFlight
-      await releaseDeployLeaseOnNodes(session, leaseHosts, holder)
+      await releaseDeployLeaseOnNodes(session, [...held], holder)
     },
   }
 }
 
-function leaseFailure(what: string): Failure {
-  return {
-    code: 'lease-lost',
-    what,
-    where: 'lock',
-    now: 'no further step was started',
-    next: 'bring the nodes back online and run again',
-  }
+function leaseLostError(what: string, cause?: unknown): FailureError {
+  const next = 'bring the nodes back online and run again'
+  return failed('lease-lost', 'lock', { what, now: 'no further step was started', next, cause })
 }

@@ -1,32 +1,37 @@
-/**
- * Waits for the lease of a killed run to expire. Nothing on a host says whether the holder is alive, but a live holder
- * renews its lease, or releases it, long before it expires.
- */
-import { refused, nothingChangedMessage } from '../../failure.ts'
+/** Waits for a killed run's lease, and for what that run has set in motion, because the next may start seconds later. */
+import pLimit from 'p-limit'
+import { FailureError, refused, nothingChangedMessage } from '../../failure.ts'
 import type { Clock } from '../../clock.ts'
-import type { DeployEventListener } from '../event.ts'
 import type { DeployLeaseHolder } from '../client/lease.ts'
 import { pollUntil } from '../poll-until.ts'
-import type { Session } from '../session.ts'
-import { refuseIfStopped, type StopConditions } from '../stop.ts'
+import { findStopReason, refuseIfStopped, type StopConditions } from '../stop.ts'
 import {
   LeaseHeldError,
   releaseDeployLeaseOnNodes,
   takeDeployLeaseOnMajority,
   type DeployLeaseAttemptResult,
 } from './lease.ts'
+import type { HostFacts, LabFacts } from '../state/facts.ts'
+import type { Hosts } from '../hosts.ts'
+import { inspectHost } from '../state/inspect.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { maxConcurrentHosts } from '../state/survey.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
-export interface WaitingRun extends StopConditions {
-  readonly session: Session
-  readonly clock: Clock
-  readonly report: DeployEventListener
-}
+export type WaitingRun = Omit<Hosts, 'commands'> & StopConditions
 
+/** Enough for a guest to reboot, and for a host to roll back a step that has locked quorate out. */
+export const maxUnreachableSeconds = 180
+const maxTaskSeconds = 1800
+const inspectionPauseMs = 5000
 const pollMs = 3000
 /** Hosts count in whole seconds. */
 const toleranceMs = 2000
 
-/** Like `takeDeployLeaseOnMajority`, but throws exit 5 only once the holder has proved to be alive. */
+/**
+ * Like `takeDeployLeaseOnMajority`, but throws exit 5 only once the holder has proved to be alive. Nothing on a host says
+ * whether it is, but a live holder renews its lease, or releases it, long before it expires.
+ */
 export async function takeDeployLeaseOnceExpired(
   run: WaitingRun,
   nodes: readonly string[],
@@ -75,4 +80,85 @@ export function createRenewalDetector(clock: Clock): (host: string, leftSeconds:
     latestExpiries.set(host, latestExpiry)
     return askedAt + leftSeconds * 1000 > latestExpiry
   }
+}
+
+export async function waitForRollbackTimer(run: WaitingRun, host: string, seconds: number): Promise<void> {
+  const awaited = `the rollback timer that a killed run left on ${host}`
+  run.report({ kind: 'waiting', detail: `waiting up to ${seconds} s for ${awaited}` })
+  await pollUntil(run.clock, {
+    awaited,
+    poll: () => Promise.resolve(findStopReason(run)),
+    isDone: (reason) => reason !== null,
+    deadline: run.clock.now() + (seconds + 3) * 1000,
+    pauseMs: 1000,
+  })
+}
+
+/**
+ * Waits until the rollbacks that the timers have started are over, and `hosts` answer again, because a rollback can
+ * reboot a guest. Reports no failure, because the inspection that follows does.
+ */
+export async function waitForRollbacksOfKilledRun(
+  run: WaitingRun,
+  known: LabFacts,
+  hosts: readonly string[],
+): Promise<void> {
+  const { session, clock } = run
+  if (![...known.values()].some(hasRunInProgress)) return
+  const limit = pLimit(maxConcurrentHosts)
+  const isSettled = async (host: string) => {
+    session.reconnect(host)
+    try {
+      return !isRollingBack(await inspectHost(host, session))
+    } catch (error) {
+      if (!(error instanceof FailureError)) throw error
+      return false
+    }
+  }
+  await pollUntil(clock, {
+    awaited: 'the hosts to finish the rollback of a killed run',
+    poll: () => mapConcurrently(hosts, (host) => limit(isSettled, host)),
+    isDone: (settled) => settled.every(Boolean) || findStopReason(run) !== null,
+    deadline: clock.now() + maxUnreachableSeconds * 1000 * timeoutFactor(session),
+    pauseMs: inspectionPauseMs,
+  })
+}
+
+export function hasRunInProgress(facts: HostFacts): boolean {
+  return facts.lease !== null || facts.generations.some(({ state }) => state === 'armed') || isRollingBack(facts)
+}
+
+function isRollingBack({ generations }: HostFacts): boolean {
+  return generations.some(({ state, rollbackFailure }) => state === 'reverting' && rollbackFailure === undefined)
+}
+
+/**
+ * An update, migration or backup that a killed run has started may restart a daemon at any moment. Returns whether
+ * there was one. Throws a FailureError (exit 5) if it does not end in time.
+ */
+export async function waitForTasksOfKilledRun(
+  run: WaitingRun,
+  facts: LabFacts,
+  keepLease: () => Promise<void>,
+): Promise<boolean> {
+  const { session, clock } = run
+  const hosts = [...facts.values()].filter(({ isBusy }) => isBusy).map(({ host }) => host)
+  if (hosts.length === 0) return false
+  const task = 'an update, migration or backup from an earlier run'
+  const busy = await pollUntil(clock, {
+    awaited: `${task} to finish on ${hosts.join(', ')}`,
+    poll: async () => (await mapConcurrently(hosts, (host) => inspectHost(host, session))).find(({ isBusy }) => isBusy),
+    isDone: (found) => found === undefined,
+    deadline: clock.now() + maxTaskSeconds * 1000 * timeoutFactor(session),
+    pauseMs: inspectionPauseMs,
+    async beforePause() {
+      refuseIfStopped(run, hosts.join(', '), nothingChangedMessage)
+      await keepLease()
+    },
+  })
+  if (busy === undefined) return true
+  const { host } = busy
+  const what = `${task} is still running on ${host}`
+  const next = `deploy again when it has finished; /var/lib/quorate/task/log on ${host} shows its progress`
+  throw refused('host-busy', host, { what, next, exit: 5 })
 }

@@ -1,17 +1,15 @@
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import type { Clock } from '../../clock.ts'
-import type { Session } from '../../hosts/session.ts'
 import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
 import { inspectHaState } from '../../hosts/state/inspect.ts'
-import type { LabFacts } from '../../hosts/state/facts.ts'
 import { bootTimeoutSeconds } from '../upkeep/health-gates.ts'
 import { findMaintenance } from '../../hosts/open-work/list.ts'
+import type { InspectedHosts } from '../inspected-hosts.ts'
 
 /** Gives a node in maintenance the time to boot. Does not fail, because the run that follows refuses with the reason. */
 export async function waitUntilNodeAnswers(
-  { session, clock, target }: { readonly session: Session; readonly clock: Clock; readonly target: LabRendering },
-  facts: LabFacts,
+  { session, clock, facts }: InspectedHosts,
+  target: LabRendering,
   node: string,
 ): Promise<void> {
   if ((facts.get(node)?.ha ?? 'unknown') !== 'unknown' || findMaintenance(facts, target.hosts)?.node !== node) return

@@ -8,11 +8,11 @@ import { failed } from '../../failure.ts'
 import { formatPingCommand, runInGuest } from '../../proxmox/guests.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
-import type { DeploymentLockContext } from '../../hosts/lease/with-lock.ts'
 import type { RestoreTestGuest } from './test-guest.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+import type { HostCommands } from '../../hosts/hosts.ts'
 
 const bootTimeoutSeconds = 300
 /** A guest agent may start after the login prompt has appeared. */
@@ -38,7 +38,7 @@ export interface RestoredGuestProbeResults {
 
 /** Throws a FailureError if the restored guest does not become healthy in time. */
 export async function probeRestoredGuest(
-  { commands, clock }: DeploymentLockContext,
+  { commands, clock }: HostCommands,
   testGuest: RestoreTestGuest,
   host: Host,
   parts: HostConfigBundle['parts'],

@@ -4,7 +4,6 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { failed, FailureError, type Failure } from '../../failure.ts'
 import { kindOf } from '../../proxmox/guest-kinds.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
-import type { DeploymentLockContext } from '../../hosts/lease/with-lock.ts'
 import type { OpenWork } from '../../hosts/open-work/list.ts'
 import {
   restoreTestTagPrefix,
@@ -16,8 +15,9 @@ import { findRestorableBackup, type RestoreTestSearch } from './find-backup.ts'
 import { probeRestoredGuest } from './probe-test-guest.ts'
 import { requireRestoredGuestKeepsRunning } from './watch-other-guest.ts'
 import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
+import type { HostCommands } from '../../hosts/hosts.ts'
 
-export interface RestoreTestRequest extends DeploymentLockContext, RestoreTestSearch {
+export interface RestoreTestRequest extends HostCommands, RestoreTestSearch {
   readonly target: LabRendering
   readonly apply: boolean
   /** A random value that is unique to this run. */

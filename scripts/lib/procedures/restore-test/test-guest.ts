@@ -11,9 +11,9 @@ import { pmxcfsGuestPath } from '../../proxmox/read-files.ts'
 import { queryPveBwlimitArgs } from '../../proxmox/limits.ts'
 import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
-import type { DeploymentLockContext } from '../../hosts/lease/with-lock.ts'
 import { findGuestOptionsBreakingIsolation } from './guest-config.ts'
 import type { RestorableBackup } from './find-backup.ts'
+import type { HostCommands } from '../../hosts/hosts.ts'
 
 export interface RestoreTestGuest extends Pick<PveClusterGuestSummary, 'node' | 'type' | 'vmid'> {
   /** A Proxmox VE tag that is unique to this run. */
@@ -59,10 +59,7 @@ const deleteLinesScript = String.raw`sed -E -e '/^\[/,$d' -e "/$2/d" "$file" >"$
 /**
  * Starts the guest only after rereading its configuration confirms that it has no access to the node or any network.
  */
-export async function isolateAndStartTestGuest(
-  context: DeploymentLockContext,
-  testGuest: RestoreTestGuest,
-): Promise<void> {
+export async function isolateAndStartTestGuest(context: HostCommands, testGuest: RestoreTestGuest): Promise<void> {
   const { commands } = context
   const { node, vmid } = testGuest
   const config = await readTaggedConfig(commands, testGuest)
@@ -87,10 +84,7 @@ export async function isolateAndStartTestGuest(
   await cluster.start(testGuest, 'starting the restored guest')
 }
 
-export async function destroyRestoreTestGuest(
-  context: DeploymentLockContext,
-  testGuest: RestoreTestGuest,
-): Promise<void> {
+export async function destroyRestoreTestGuest(context: HostCommands, testGuest: RestoreTestGuest): Promise<void> {
   const { commands } = context
   // A failed restore leaves nothing to destroy.
   if ((await commands.query(testGuest.node, onConfigFile(testGuest, 'test -e "$file"'))).exit === 1) return

@@ -2,10 +2,10 @@
 import { failed } from '../../failure.ts'
 import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
-import type { DeploymentLockContext } from '../../hosts/lease/with-lock.ts'
 import type { RestoreTestGuest } from './test-guest.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { whileWaiting } from '../../waits.ts'
+import type { HostCommands } from '../../hosts/hosts.ts'
 
 const runSeconds = 30
 /** The cluster's status of a guest lags, especially on a busy node. */
@@ -13,7 +13,7 @@ const statusSeconds = 60
 
 /** Throws a FailureError unless the guest is still running some time after its start. */
 export async function requireRestoredGuestKeepsRunning(
-  { commands, clock }: DeploymentLockContext,
+  { commands, clock }: HostCommands,
   { node, vmid }: RestoreTestGuest,
   name: string,
 ): Promise<void> {

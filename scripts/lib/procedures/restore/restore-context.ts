@@ -1,11 +1,9 @@
 /** What the restore of a guest is given. */
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { Clock } from '../../clock.ts'
-import type { HostCommandRunner } from '../../hosts/command-runner.ts'
-import type { Session } from '../../hosts/session.ts'
 import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
 import type { StopConditions } from '../../hosts/stop.ts'
 import { type OpenWork } from '../../hosts/open-work/list.ts'
+import type { Hosts } from '../../hosts/hosts.ts'
 
 export interface RestoreChoices {
   /** Use the newest backup before this time, in milliseconds. */
@@ -20,12 +18,9 @@ export interface RestoreChoices {
   readonly acceptIncomplete: readonly string[]
 }
 
-export interface RestoreContext extends RestoreChoices, Required<GuestNameHistory>, StopConditions {
+export interface RestoreContext extends Hosts, RestoreChoices, Required<GuestNameHistory>, StopConditions {
   readonly target: LabRendering
   readonly apply: boolean
-  readonly session: Session
-  readonly commands: HostCommandRunner
-  readonly clock: Clock
   /** The nodes that have answered. */
   readonly nodes: readonly string[]
   readonly command: 'restore' | 'rebuild'

@@ -4,10 +4,10 @@ import { requireCommandSuccess } from '../../hosts/command-runner.ts'
 import { createMalformedHostReplyError } from '../../hosts/malformed-reply.ts'
 import type { CommandResult } from '../../hosts/probe-failure.ts'
 import { describeAptSourceErrors } from '../../hosts/packages/apt-source-errors.ts'
-import type { DeploymentLockContext } from '../../hosts/lease/with-lock.ts'
 import { parseHostUpdateProgressRecord, type HostUpdateProgressRecord } from './update-progress-record.ts'
 import { parsePendingAptUpdates, type PendingAptUpdates } from './pending-updates.ts'
 import { updateAndRebootShellScript } from './upkeep-script.ts'
+import type { HostCommands } from '../../hosts/hosts.ts'
 
 export interface HostUpdateAndKernelStatus {
   /** The boot ID, which changes with every boot. */
@@ -63,7 +63,7 @@ const scriptCommand = (...args: readonly string[]) => ['sh', '-c', updateAndRebo
 
 /** With `retryKernel`, a kernel that failed to boot counts as untried. */
 export async function queryUpdateAndKernelStatus(
-  { commands, clock, retryKernel }: DeploymentLockContext & { readonly retryKernel?: boolean },
+  { commands, clock, retryKernel }: HostCommands & { readonly retryKernel?: boolean },
   host: string,
 ): Promise<HostUpdateAndKernelStatus> {
   const lines = requireCommandSuccess(
@@ -134,7 +134,7 @@ function refuseSourceError(host: string, { exit, stdout }: CommandResult): void 
  * repositories.
  */
 export async function queryPendingAptUpdates(
-  { commands }: DeploymentLockContext,
+  { commands }: HostCommands,
   host: string,
   source: 'kept' | 'now',
 ): Promise<PendingAptUpdates> {
@@ -160,7 +160,7 @@ const actionTitles = {
 }
 
 export async function runUpdateScriptActionOnHost(
-  { commands }: DeploymentLockContext,
+  { commands }: HostCommands,
   host: string,
   action: keyof typeof actionTitles,
   ...args: readonly string[]
@@ -171,7 +171,7 @@ export async function runUpdateScriptActionOnHost(
 }
 
 export async function saveHostUpdateProgress(
-  context: DeploymentLockContext,
+  context: HostCommands,
   host: string,
   progress: HostUpdateProgressRecord,
 ): Promise<HostUpdateProgressRecord> {

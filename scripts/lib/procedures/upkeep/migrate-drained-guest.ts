@@ -87,5 +87,6 @@ function toContext(request: HostDowntimeRequest): Parameters<typeof withDependan
   const report = (event: DeployEvent) => {
     if (event.kind === 'guest') request.reportProgress(event.host, event.detail)
   }
-  return { commands: request.commands, run: { ...request, report } }
+  const { commands, target, without, clock } = request
+  return { commands, run: { target, without, clock, report } }
 }

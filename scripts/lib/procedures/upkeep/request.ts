@@ -1,13 +1,13 @@
 /** The options and dependencies of an upkeep run. */
 import type { Id, Lab, PerHost, UpgradableProgram } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { DeploymentLockContext } from '../../hosts/lease/with-lock.ts'
 import type { StopConditions } from '../../hosts/stop.ts'
 import type { CephUpdateAccess } from './ceph-access.ts'
 import type { GroupHealthCheck } from '../../engine/step/group-health-check.ts'
+import type { HostCommands } from '../../hosts/hosts.ts'
 
 /** What it takes to drain a host and to bring it back, for an update or for maintenance. */
-export interface HostDowntimeRequest extends DeploymentLockContext, StopConditions {
+export interface HostDowntimeRequest extends HostCommands, StopConditions {
   readonly lab: Lab
   readonly target: LabRendering
   /** The command that errors say to run again, such as "maintenance end pve2". The default is "upkeep". */

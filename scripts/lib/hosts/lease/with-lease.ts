@@ -1,0 +1,145 @@
+/** The only way to change hosts: take the lease, lock out older runs, and decide on facts that were read after that. */
+import pLimit from 'p-limit'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { nothingChangedMessage, failed, reasonOf, type FailureError } from '../../failure.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import type { DeployLeaseHolder } from '../client/lease.ts'
+import { createHostCommandRunner, waitForHostTask, type HostCommandRunner } from '../command-runner.ts'
+import type { Hosts } from '../hosts.ts'
+import type { LabFacts } from '../state/facts.ts'
+import { inspectHost } from '../state/inspect.ts'
+import { describeKilledRunLeftovers } from '../state/killed-run-leftovers.ts'
+import { maxConcurrentHosts } from '../state/survey.ts'
+import { refuseIfStopped, type StopConditions } from '../stop.ts'
+import { keepDeployLeaseAlive, type DeployLeaseRenewer } from './keep-lease.ts'
+import { fenceOutOlderDeployRuns } from './lease.ts'
+import {
+  takeDeployLeaseOnceExpired,
+  waitForRollbacksOfKilledRun,
+  waitForRollbackTimer,
+  waitForTasksOfKilledRun,
+} from './wait-for-lease.ts'
+
+export interface LeaseRequest extends Omit<DeployLeaseHolder, 'seconds'>, StopConditions {
+  readonly target: LabRendering
+  /** The default is 60. After a killed run, the next one waits for this long. */
+  readonly leaseSeconds?: number
+}
+
+export interface LeaseOptions<Found> {
+  /** The facts from before the lease. They only show what earlier runs have left behind. */
+  readonly known: LabFacts
+  /** Reads what the work decides on. Another run may have changed the hosts since `known` was read. */
+  inspect(): Promise<Found>
+  /**
+   * What to do if a killed run's rollback timer can still fire. Only a run that finishes the killed one can wait. It then
+   * also waits for that run's rollbacks and tasks.
+   */
+  readonly ifTimerPending: 'wait' | ((host: string, seconds: number) => FailureError)
+  /**
+   * The hosts to fence before the inspection. With "on-first-use" these are the nodes, and a guest is fenced before its
+   * first command, because it may be down now.
+   */
+  readonly fence: readonly string[] | 'on-first-use'
+  /** Waits and queries continue without a majority, as while one of two nodes reboots. `commands.run` still needs one. */
+  readonly toleratesNoMajority?: boolean
+}
+
+export interface LeasedHosts extends Hosts, Pick<DeployLeaseRenewer, 'leaveNode'> {
+  /** Renews the lease if that is due. Throws a FailureError (exit 5) if another run holds it. */
+  keepLease(): Promise<void>
+  /** Makes a further host reject older runs, such as a guest that this run has created. */
+  raiseFence(host: string): Promise<void>
+}
+
+/** Releases the lease when `work` has ended. Throws a FailureError (exit 5) if another run holds it. */
+export async function withLease<Found extends { readonly facts: LabFacts }, T>(
+  run: Hosts & LeaseRequest,
+  options: LeaseOptions<Found>,
+  work: (hosts: LeasedHosts, found: Found) => Promise<T>,
+): Promise<T> {
+  const { session, clock, report, target, leaseSeconds = 60 } = run
+  const { known, ifTimerPending } = options
+  const holder = { owner: run.owner, run: run.run, token: run.token, seconds: leaseSeconds * timeoutFactor(session) }
+  const nodes = Object.keys(target.hosts).filter((host) => target.hosts[host]?.kind === 'node')
+  const listed = options.fence === 'on-first-use' ? [] : options.fence
+  const lease = await takeLease(run, nodes.length > 0 ? nodes : listed, holder, ifTimerPending)
+  // A restored guest may bring a higher number from an earlier cluster.
+  const fence = Math.max(lease.fence, ...[...known.values()].map((fact) => fact.fence + 1))
+  session.setFence(fence)
+  const { keep, release, leaveNode } = keepDeployLeaseAlive(session, clock, lease.hosts, nodes.length, holder)
+  const keepLease = options.toleratesNoMajority === true ? async () => void (await keep().catch(reasonOf)) : keep
+  const raiseFence = (host: string) => fenceOutOlderDeployRuns(session, host, fence, holder)
+  const commands = createHostCommandRunner(session, clock, keepLease)
+  let hosts: LeasedHosts = { session, commands, clock, report, keepLease, raiseFence, leaveNode }
+  try {
+    const existing = listed.filter((host) => known.get(host)?.isUncreated !== true)
+    if (ifTimerPending === 'wait') await waitForRollbacksOfKilledRun(run, known, existing)
+    const limit = pLimit(maxConcurrentHosts)
+    await mapConcurrently(existing, (host) => limit(raiseFence, host))
+    if (options.fence === 'on-first-use') hosts = await fenceOnFirstUse(hosts, lease.hosts, keep)
+    report({ kind: 'lease', hosts: lease.hosts, fence, seconds: holder.seconds })
+    const found = await options.inspect()
+    const hasWaited = ifTimerPending === 'wait' && (await waitForTasksOfKilledRun(run, found.facts, keep))
+    return await work(hosts, hasWaited ? await options.inspect() : found)
+  } finally {
+    await release()
+  }
+}
+
+async function takeLease(
+  run: Hosts & StopConditions,
+  nodes: readonly string[],
+  holder: DeployLeaseHolder,
+  ifTimerPending: LeaseOptions<unknown>['ifTimerPending'],
+): Promise<{ readonly hosts: readonly string[]; readonly fence: number }> {
+  for (;;) {
+    if (ifTimerPending === 'wait') refuseIfStopped(run, 'lock', nothingChangedMessage)
+    const result = await takeDeployLeaseOnceExpired(run, nodes, holder)
+    if (result.kind === 'held') return result
+    if (ifTimerPending !== 'wait') throw ifTimerPending(result.host, result.seconds)
+    await waitForRollbackTimer(run, result.host, result.seconds)
+  }
+}
+
+/**
+ * Fences `nodes` now, and any other host before its first command, and waits for a task that a killed run has started
+ * there. Such a run has no steps to renew the lease, so every command and every pause does.
+ */
+async function fenceOnFirstUse(
+  hosts: LeasedHosts,
+  nodes: readonly string[],
+  requireMajority: () => Promise<void>,
+): Promise<LeasedHosts> {
+  const { session, clock, keepLease } = hosts
+  const fenced = new Set<string>()
+  const fence = async (host: string) => {
+    if (fenced.has(host)) return
+    await hosts.raiseFence(host)
+    await waitForHostTask(hosts, host, 'none')
+    if (describeKilledRunLeftovers([await inspectHost(host, session)]).length > 0) throw unfinishedDeploymentError(host)
+    fenced.add(host)
+  }
+  const commands: HostCommandRunner = {
+    ...hosts.commands,
+    async query(host, argv) {
+      await fence(host)
+      await keepLease()
+      return await hosts.commands.query(host, argv)
+    },
+    async run(host, argv, whileRunning) {
+      await fence(host)
+      await requireMajority()
+      return await hosts.commands.run(host, argv, whileRunning)
+    },
+  }
+  for (const node of nodes) await fence(node)
+  return { ...hosts, commands, clock: { ...clock, sleep: (ms) => keepLease().then(() => clock.sleep(ms)) } }
+}
+
+export function unfinishedDeploymentError(host: string): FailureError {
+  const what = `a deployment is unfinished on ${host}`
+  const next = 'run "quorate deploy --apply" to finish it or roll it back, then run again'
+  return failed('step-pending', host, { what, now: 'nothing was changed on this host', next })
+}

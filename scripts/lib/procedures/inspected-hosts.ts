@@ -1,0 +1,63 @@
+/** How a procedure begins: it inspects the hosts, checks that they are this lab's, and takes the lease to change them. */
+import { hostsToInspect } from '../bundle/select-hosts.ts'
+import type { ChangingCommand } from '../hosts/open-work/rules.ts'
+import { inspectHostsConcurrently, type HostInspectionResults } from '../hosts/state/survey.ts'
+import { refuseIfPreflightCheckFails, type HostOwnershipCheckRequest } from '../deploy/preflight.ts'
+import type { Hosts } from '../hosts/hosts.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
+import { withLease, unfinishedDeploymentError, type LeaseRequest } from '../hosts/lease/with-lease.ts'
+import { listOpenWork, type OpenWork } from '../hosts/open-work/list.ts'
+import { listUninspectedGroupMembers, findStoppedGuests, type StoppedGuest } from '../proxmox/guests/stopped-guests.ts'
+import { inspectLabHosts } from '../hosts/state/inspect-lab.ts'
+
+export interface InspectedHosts extends Hosts {
+  /** Those of the hosts that have answered. */
+  readonly facts: LabFacts
+  readonly stopped: ReadonlyMap<string, StoppedGuest>
+  readonly openWork: readonly OpenWork[]
+}
+
+interface ProcedureRequest extends LeaseRequest, HostOwnershipCheckRequest {
+  /** Null for a command that only reads. */
+  readonly command: ChangingCommand | null
+  /** The hosts not to inspect. */
+  readonly without: readonly string[]
+}
+
+/** With `apply`, `work` runs under the lease, and its facts were read under the lease. */
+export async function withInspectedHosts<T>(
+  hosts: Hosts,
+  request: ProcedureRequest,
+  work: (hosts: InspectedHosts) => Promise<T>,
+): Promise<T> {
+  const { session } = hosts
+  const { target, command, without } = request
+  const names = hostsToInspect(target).filter((host) => !without.includes(host))
+  const inspectSome = (some: readonly string[]) => inspectHostsConcurrently(session, { ...target, hosts: {} }, some)
+  const inspect = async () => {
+    const found = await inspectLabHosts(session, target, names, inspectSome)
+    // Unreachable hosts need no ownership check, because they cannot be changed either.
+    const pullAdvice = 'run "git pull" and try again'
+    await refuseIfPreflightCheckFails('ownership', { request, facts: found.facts, command, pullAdvice })
+    return found
+  }
+  const start = async (current: Hosts, found: HostInspectionResults) => {
+    const members = listUninspectedGroupMembers(target, found, without)
+    const { facts, stopped } = await findStoppedGuests(session, target, found, members)
+    return await work({ ...current, facts, stopped, openWork: listOpenWork(facts, target) })
+  }
+  // This also keeps the lease off another lab's hosts.
+  const first = await inspect()
+  if (!request.apply) return await start(hosts, first)
+  return await withLease(
+    { ...request, ...hosts },
+    {
+      known: new Map(),
+      inspect,
+      ifTimerPending: unfinishedDeploymentError,
+      fence: 'on-first-use',
+      toleratesNoMajority: true,
+    },
+    start,
+  )
+}
