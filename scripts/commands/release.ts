@@ -1,11 +1,9 @@
 /** `quorate release`: stops managing hosts. Their configuration stays, and quorate's own state is removed from them. */
-import { randomBytes } from 'node:crypto'
-import { hostname, userInfo } from 'node:os'
 import { resolve } from 'node:path'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { renderLabOrThrow } from '../lib/bundle/load-lab.ts'
 import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
-import { sshConnectorAndClock } from '../cli/host-transport.ts'
+import { createLockHolderIdentity, sshConnectorAndClock } from '../cli/host-transport.ts'
 import { releaseHostsFromManagement, type UnmanageHostsOutcome } from '../lib/procedures/release.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
@@ -40,15 +38,14 @@ export async function runReleaseHostsCommand(
   const rendering = await renderLabOrThrow(lab, repoRoot, await loadServiceRenderers(repoRoot), report)
   refuseUnknownHostNames(rendering, options.positionals, 'quorate release')
   const connect = await transport.connect(mergeOldAndNewSshRoutes(rendering, {}), { ...options, lab })
-  const owner = `${userInfo().username}@${hostname()}`
-  const lockOwner = { owner, run: 'quorate release', token: randomBytes(8).toString('hex') }
   const outcome = await releaseHostsFromManagement({
     rendering,
     hosts: options.positionals,
     apply: options.apply,
     interruption: options.interruption,
     connect,
-    ...lockOwner,
+    ...createLockHolderIdentity(),
+    run: 'quorate release',
     ...(await createGitAncestryCheck(lab, terminal)),
   })
   const nodes = options.positionals.filter((host) => rendering.hosts[host]?.kind === 'node')

@@ -719,7 +719,6 @@ const tested: GuardTable['tested'] = {
     ['deployWithLease', 'a deployment is refused if a newer'],
     ['limitTargetToSelectedHosts', '--only is refused for a host that is not in the lab'],
     ['planRelease: refuseUnreachable', 'a host that does not answer is'],
-    ['releaseUnderLease: unfinishedStepError', 'a host is not released while a'],
     ['refuseUnreachable: host-unreachable', 'a host that does not answer is'],
     ['decidePreparedGeneration', 'a prepared step is neither confirmed nor'],
     ['planAndCheckRun: membership', 'a deployment is refused if a node'],

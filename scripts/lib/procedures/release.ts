@@ -7,44 +7,28 @@ import type { LabRendering } from '../bundle/rendering.ts'
 import { asFailure, refused, type FailureError, type ExitCode, type Failure } from '../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
-import {
-  releaseDeployLeaseOnNodes,
-  fenceOutOlderDeployRuns,
-  renewDeployLeaseOnNodes,
-  takeDeployLeaseOnMajority,
-} from '../hosts/lease/lease.ts'
-import { refuseIfStopped, type StopConditions } from '../hosts/stop.ts'
-import type { DeployLeaseHolder } from '../hosts/client/lease.ts'
-import type { SshHostConnector } from '../ssh/remote.ts'
-import { openMultiHostSshSession, type Session } from '../hosts/session.ts'
+import { refuseIfStopped } from '../hosts/stop.ts'
+import type { Session } from '../hosts/session.ts'
 import { findStuckRollbackProblem } from '../hosts/state/stuck-rollback.ts'
 import { inspectHostsConcurrently } from '../hosts/state/survey.ts'
 import { adviseToStart, findStoppedGuests, type InspectionWithStoppedGuests } from '../proxmox/guests/stopped-guests.ts'
-import { wallClock } from '../wall-clock.ts'
 import { previewHostStateRemoval, removeQuorateStateFromHost } from '../hosts/client/host-state.ts'
 import { refuseOtherGuestNames } from '../bundle/unknown-hosts.ts'
-import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
 import { describeKilledRunLeftovers } from '../hosts/state/killed-run-leftovers.ts'
 import { listOpenWork } from '../hosts/open-work/list.ts'
 import { refuseOpenWork } from '../hosts/open-work/rules.ts'
+import { withHosts, type HostAccess, type Hosts } from '../hosts/hosts.ts'
+import { withLease, type LeaseOptions, type LeaseRequest } from '../hosts/lease/with-lease.ts'
+import { majorityCount } from '../hosts/lease/majority.ts'
 
 export interface UnmanageHostsRequest
-  extends Pick<HostOwnershipCheckRequest, 'isInHistory'>, Pick<StopConditions, 'interruption'> {
+  extends Pick<HostOwnershipCheckRequest, 'isInHistory'>, Omit<LeaseRequest, 'target'>, Omit<HostAccess, 'token'> {
   readonly rendering: LabRendering
   /** At least one host of the rendering. */
   readonly hosts: readonly string[]
   /** If false, only reports what would be done and writes nothing on any host. */
   readonly apply: boolean
-  readonly connect: SshHostConnector
-  /**
-   * `owner` and `run` say who is releasing the hosts and where to find the run. Both are shown to anyone who finds the
-   * deployment lease taken.
-   */
-  readonly owner: string
-  readonly run: string
-  /** Random, and new for every run. [a-z0-9]. */
-  readonly token: string
 }
 
 /** The result for one requested host. */
@@ -70,8 +54,6 @@ export interface UnmanageHostsOutcome {
   readonly exit: ExitCode
 }
 
-const leaseSeconds = 60
-
 /**
  * Releases the hosts one at a time. Throws a FailureError before writing anything:
  * - exit 5 if another run is active, or a killed run is unfinished
@@ -79,21 +61,18 @@ const leaseSeconds = 60
  *   latest fencing number
  */
 export async function releaseHostsFromManagement(request: UnmanageHostsRequest): Promise<UnmanageHostsOutcome> {
-  const { rendering, apply, connect } = request
+  const { rendering, apply } = request
   refuseOtherGuestNames(rendering, request.hosts, 'quorate release')
-  const routes = mergeOldAndNewSshRoutes(rendering, {})
-  const session = openMultiHostSshSession(connect, routes, request.token, wallClock)
-  try {
-    const plan = await planRelease(session, request)
+  return await withHosts(mergeOldAndNewSshRoutes(rendering, {}), request, async (hosts) => {
+    const plan = await planRelease(hosts.session, request)
     if (!apply || plan.managedHosts.length === 0)
       return { hosts: Object.fromEntries(plan.previews), failure: null, exit: 0 }
-    return await releaseUnderLease(session, request, plan)
-  } finally {
-    session.close()
-  }
+    return await releaseUnderLease(hosts, request, plan)
+  })
 }
 
 interface ReleasePlan {
+  readonly facts: LabFacts
   /** Nodes that have no quorate state and must have none afterwards. */
   readonly statelessNodes: readonly string[]
   readonly managedHosts: readonly string[]
@@ -135,44 +114,49 @@ async function planRelease(
   }
   const previews = new Map(await mapConcurrently(hosts, preview))
   refuseFenceLoss(nodes, statelessNodes, hosts)
-  return { statelessNodes, managedHosts: hosts.filter((host) => previews.get(host)?.outcome === 'held'), previews }
+  const managedHosts = hosts.filter((host) => previews.get(host)?.outcome === 'held')
+  return { facts, statelessNodes, managedHosts, previews }
 }
 
-async function releaseUnderLease(session: Session, request: UnmanageHostsRequest, unleased: ReleasePlan) {
-  const { owner, run, token } = request
-  const holder: DeployLeaseHolder = { owner, run, token, seconds: leaseSeconds * timeoutFactor(session) }
-  const lease = await takeDeployLeaseOnMajority(session, nodeNames(request.rendering), holder)
-  if (lease.kind === 'wait')
-    throw unfinishedStepError(
-      `the rollback timer on ${lease.host} may still roll back a step in ${lease.seconds} s`,
-      lease.host,
-    )
-  session.setFence(lease.fence)
+async function releaseUnderLease(
+  hosts: Hosts,
+  request: UnmanageHostsRequest,
+  unleased: ReleasePlan,
+): Promise<UnmanageHostsOutcome> {
+  const run = { ...request, ...hosts, target: request.rendering }
   let results = new Map(unleased.previews)
-  let leased = lease.hosts
+  let hasLease = false
+  const options: LeaseOptions<ReleasePlan> = {
+    known: new Map(),
+    inspect() {
+      hasLease = true
+      return planRelease(hosts.session, request, unleased)
+    },
+    ifTimerPending: (host, seconds) =>
+      unfinishedStepError(`the rollback timer on ${host} may still roll back a step in ${seconds} s`, host),
+    // The inspection knows a node without state by its fencing number.
+    fence: [],
+    toleratesNoMajority: true,
+  }
   try {
-    const { statelessNodes, managedHosts, previews } = await planRelease(session, request, unleased)
-    results = new Map(previews)
-    // Taking the lease created a state folder on nodes that had none.
-    const touched = statelessNodes.filter((node) => !managedHosts.includes(node) && lease.hosts.includes(node))
-    for (const host of [...managedHosts, ...touched]) {
-      if (managedHosts.includes(host))
-        refuseIfStopped({ ...request, clock: wallClock }, host, `${host} was not released`)
-      await renewDeployLeaseOnNodes(session, leased, holder, leased.length).renewalCount
-      await fenceOutOlderDeployRuns(session, host, lease.fence, holder)
-      const before = results.get(host)
-      if (before !== undefined) results.set(host, { ...before, outcome: 'unknown' })
-      await removeQuorateStateFromHost(session, host)
-      if (before !== undefined) results.set(host, { ...before, outcome: 'released' })
-      // Another lease call to this host would recreate its state folder.
-      leased = leased.filter((node) => node !== host)
-    }
-    return { hosts: Object.fromEntries(results), failure: null, exit: 0 as const }
+    await withLease(run, options, async (leased, { statelessNodes, managedHosts, previews }) => {
+      results = new Map(previews)
+      // Taking the lease created a state folder on nodes that had none.
+      for (const host of new Set([...managedHosts, ...statelessNodes])) {
+        if (managedHosts.includes(host)) refuseIfStopped(run, host, `${host} was not released`)
+        await leased.keepLease()
+        await leased.raiseFence(host)
+        const before = results.get(host)
+        if (before !== undefined) results.set(host, { ...before, outcome: 'unknown' })
+        await leased.leaveNode(host, () => removeQuorateStateFromHost(leased.session, host))
+        if (before !== undefined) results.set(host, { ...before, outcome: 'released' })
+      }
+    })
+    return { hosts: Object.fromEntries(results), failure: null, exit: 0 }
   } catch (error) {
+    if (!hasLease) throw error
     const { failure, exit } = asFailure(error)
     return { hosts: Object.fromEntries(results), failure, exit }
-  } finally {
-    await releaseDeployLeaseOnNodes(session, leased, holder)
   }
 }
 
@@ -244,9 +228,8 @@ function unfinishedStepError(what: string, where: string, isStuck = false): Fail
  */
 function refuseFenceLoss(nodes: readonly string[], statelessNodes: readonly string[], hosts: readonly string[]): void {
   const releasedNodes = nodes.filter((node) => hosts.includes(node) || statelessNodes.includes(node))
-  const majority = Math.floor(nodes.length / 2) + 1
   if (
-    releasedNodes.length < majority ||
+    releasedNodes.length < majorityCount(nodes.length) ||
     releasedNodes.length === nodes.length ||
     !hosts.some((host) => nodes.includes(host))
   )
