@@ -1,6 +1,4 @@
 /** `quorate replace`: replaces a permanently lost node with a new server. */
-import { randomBytes } from 'node:crypto'
-import { hostname, userInfo } from 'node:os'
 import { resolve } from 'node:path'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
@@ -15,7 +13,7 @@ import type { ExitCode } from '../lib/failure.ts'
 import { createDeployProgressFormatter } from '../lib/review/text/deployment-text.ts'
 import { buildNodeReplacementJsonOutput, formatNodeReplacementReport } from '../lib/review/text/replacement-text.ts'
 import { createGitAncestryCheck, openGuestNameHistory } from '../cli/git-history.ts'
-import { sshConnectorAndClock, type HostConnectorAndClock } from '../cli/host-transport.ts'
+import { createLockHolderIdentity, sshConnectorAndClock, type HostConnectorAndClock } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { planReplacementOperations } from '../lib/deploy/operation-kinds/node-replacement.ts'
 import { estimateRunDuration } from '../lib/hosts/operations/estimate-duration.ts'
@@ -71,9 +69,8 @@ export async function runReplaceNodeCommand(
     connect: await transport.connect(mergeOldAndNewSshRoutes(target, {}), { ...options, lab }),
     clock: transport.clock,
     report: (event: Parameters<typeof lines.lines>[0]) => note(lines.lines(event)),
-    owner: `${userInfo().username}@${hostname()}`,
+    ...createLockHolderIdentity(),
     run: 'quorate replace',
-    token: randomBytes(8).toString('hex'),
   }
   const replacement = await planNodeReplacement(request)
   const deployOptions = toDeployOptions(options, replacement)

@@ -561,7 +561,7 @@ const tested: GuardTable['tested'] = {
     ['planGuestMigrationsAndRenames: refusal.why', 'does not rename a member of etcd'],
     ['planGuestMigrationsAndRenames: node-excluded', 'a guest does not migrate to a node that is excluded from the run'],
     ['planGuestMigrationsAndRenames: refuseOutage', 'takes a group below its minimum'],
-    ['planGuestMigrationsAndRenames: «await refuseObstacles(run, commands, relocation, relocations, selected, removed)» → []', 'to a node that cannot take it'],
+    ['planGuestMigrationsAndRenames: «await refuseObstacles(run, relocation, relocations, selected, removed)» → []', 'to a node that cannot take it'],
     ['applyRestartPolicy', 'a VM with an unknown status is not renamed'],
     ['refuseOutage', 'takes a group below its minimum'],
     ['refuseObstacles', 'to a node that cannot take it'],
@@ -822,8 +822,7 @@ const tested: GuardTable['tested'] = {
   ],
   'deployment/run/stop': [
     ['refuseIfStopped', 'at the time limit, a deployment finishes and keeps the running step'],
-    ['createDeploymentRun', 'after a stop, only the operations start'],
-    ['takeLeaseAfterKilledRun', 'a step that fails after an interruption'],
+    ['withDeploymentRun', 'after a stop, only the operations start'],
     ['takeLease: refuseIfStopped', 'a step that fails after an interruption'],
     ['runStepWithRetry: refuseIfStopped', 'at the time limit, a deployment finishes and keeps the running step'],
   ],

@@ -4,20 +4,19 @@ import { operationKinds } from './operation-kinds/index.ts'
 import type { DeployOutcome } from '../engine/outcome.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { recordFailedSteps } from '../engine/after-failure/failed-files.ts'
-import { createLockedContext, executePlan, prepareRollout, resumeEarlierRuns, toRunFailure } from './execute-run.ts'
+import { executePlan, prepareRollout, resumeEarlierRuns, toRunFailure } from './execute-run.ts'
 import { exitInfoForPendingManualSteps } from '../engine/exit-code.ts'
 import { buildDeploymentOutcome } from './outcome.ts'
 import { tryPlanWithoutDeployLease } from './plan-without-lease.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
 import { reportPlan } from './report-plan.ts'
-import { createDeploymentRun, type DeploymentRun, type LockedDeploymentRun } from '../engine/run.ts'
-import { listSkippedHosts, lockHostsAndStartDeployment, inspectHostsBeforeLocking } from './start.ts'
+import { withDeploymentRun, type DeploymentRun, type LockedDeploymentRun } from '../engine/run.ts'
+import { withLockedRun, listSkippedHosts, inspectHostsBeforeLocking } from './start.ts'
 import { trackDeploymentTimeByActivity } from '../engine/time-spent.ts'
 import { refused, FailureError } from '../failure.ts'
 import { readStoppedDependants } from '../proxmox/guests/dependants-record.ts'
 import { inspectAfterKilledRun } from '../engine/after-failure/wait-for-killed-run.ts'
 import type { OperationKind } from '../engine/operation-kind.ts'
-import { createQueryRunner } from '../hosts/command-runner.ts'
 import { nameCommand } from './holds.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 
@@ -29,8 +28,7 @@ const nothingToDo = 'nothing to do, so nothing was written'
  */
 export async function runDeployment(request: DeployRequest): Promise<DeployOutcome> {
   const timing = trackDeploymentTimeByActivity(request.clock, request.report)
-  const run = createDeploymentRun({ ...request, report: timing.report })
-  try {
+  return await withDeploymentRun({ ...request, report: timing.report }, async (run) => {
     const outcome = await deployRun(run, timing.text).catch((error: unknown) => {
       const { checks, rollout } = run.progress
       // The steps help to understand a refusal that only concerns what comes around them.
@@ -38,9 +36,7 @@ export async function runDeployment(request: DeployRequest): Promise<DeployOutco
       return buildDeploymentOutcome(run, toRunFailure(error))
     })
     return { ...outcome, ...run.progress.notices }
-  } finally {
-    run.session.close()
-  }
+  })
 }
 
 async function deployRun(requested: DeploymentRun, describeTime: () => string): Promise<DeployOutcome> {
@@ -55,23 +51,17 @@ async function deployRun(requested: DeploymentRun, describeTime: () => string): 
     return buildDeploymentOutcome(run, run.apply ? exitInfoForPendingManualSteps(plan.state.rollout) : null)
   }
   await run.onFirstWrite?.()
-  const lockedRun = await lockHostsAndStartDeployment(run)
-  try {
-    return await deployWithLease(lockedRun, describeTime)
-  } finally {
-    await lockedRun.release()
-  }
+  return await withLockedRun(run, (locked) => deployWithLease(locked, describeTime))
 }
 
 async function deployWithLease(run: LockedDeploymentRun, describeTime: () => string): Promise<DeployOutcome> {
   const { progress, report } = run
-  const context = createLockedContext(run)
-  const facts = await resumeEarlierRuns(context, operationKinds)
+  const facts = await resumeEarlierRuns(run, operationKinds)
   // Check again, because another run may have deployed before this run took the deployment lease.
   await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, progress.checks)
-  const plan = await prepareRollout(context, facts, operationKinds)
+  const plan = await prepareRollout(run, facts, operationKinds)
   reportPlan(run, plan.state.rollout)
-  const { runFailure, hasRolloutFailed } = await executePlan(context, plan, operationKinds)
+  const { runFailure, hasRolloutFailed } = await executePlan(run, plan, operationKinds)
   const outcome = buildDeploymentOutcome(run, runFailure)
   if (!hasRolloutFailed) {
     // After a failover, a guest's replica can have an older fencing number, so even an idle run takes the lease.
@@ -125,11 +115,14 @@ function mayHaveInterruptedReboot({ progress }: DeploymentRun, facts: LabFacts):
   )
 }
 
-async function listStoppedGuests({ session, progress: { facts }, without }: DeploymentRun): Promise<readonly string[]> {
+async function listStoppedGuests({
+  commands,
+  progress: { facts },
+  without,
+}: DeploymentRun): Promise<readonly string[]> {
   const names: string[] = []
   for (const { host, hasStoppedGuests } of facts.values())
-    if (hasStoppedGuests === true)
-      names.push(...(await readStoppedDependants(createQueryRunner(session), host)).map(({ name }) => name))
+    if (hasStoppedGuests === true) names.push(...(await readStoppedDependants(commands, host)).map(({ name }) => name))
   return names.filter((name) => !facts.has(name) && !without.includes(name))
 }
 
@@ -138,10 +131,5 @@ async function resumeWithoutGuests(run: DeploymentRun, kinds: readonly Operation
   const facts = await inspectHostsBeforeLocking(run)
   await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, checks)
   checks.finish()
-  const locked = await lockHostsAndStartDeployment(run)
-  try {
-    await resumeEarlierRuns(createLockedContext(locked), kinds)
-  } finally {
-    await locked.release()
-  }
+  await withLockedRun(run, (locked) => resumeEarlierRuns(locked, kinds))
 }

@@ -1,13 +1,12 @@
 /** Carries out a run that holds the lease: its operations, and the rollout between them. */
 import { asFailure } from '../failure.ts'
 import type { MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
-import { createHostCommandRunner } from '../hosts/command-runner.ts'
 import type { OperationTiming } from '../hosts/operations/operation.ts'
 import type { RunFailureWithExitCode } from '../engine/outcome.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
 import { rollBackConfirmedSteps } from '../engine/after-failure/roll-back-earlier-steps.ts'
 import { exitInfoForPendingManualSteps } from '../engine/exit-code.ts'
-import type { DeployContext, DeployOperation, LockedContext, OperationKind } from '../engine/operation-kind.ts'
+import type { DeployContext, DeployOperation, OperationKind } from '../engine/operation-kind.ts'
 import { planAndCheckRun, planResumption, type RunPlan } from './plan-run.ts'
 import { refuseStepClosingUsedPorts } from './refusals/refuse-blocked-traffic.ts'
 import { refuseStepWithMissingPaths } from './refusals/refuse-missing-paths.ts'
@@ -17,17 +16,12 @@ import { isStop } from '../hosts/stop.ts'
 import { executeRollout } from '../engine/waves.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 
-export function createLockedContext(run: LockedDeploymentRun): LockedContext {
-  return { run, commands: createHostCommandRunner(run.session, run.clock, run.keepLease) }
-}
-
 /** Finishes or rolls back what earlier runs left behind. Returns the hosts' facts after that. */
-export async function resumeEarlierRuns(context: LockedContext, kinds: readonly OperationKind[]): Promise<LabFacts> {
-  const { run } = context
+export async function resumeEarlierRuns(run: LockedDeploymentRun, kinds: readonly OperationKind[]): Promise<LabFacts> {
   const operations = await planResumption({ run, facts: run.facts }, kinds)
   if (operations.length === 0) return run.facts
   run.progress.operations.setPlan(operations)
-  await run.progress.operations.run(operations, context)
+  await run.progress.operations.run(operations, { run })
   return await run.inspectHosts()
 }
 
@@ -36,20 +30,19 @@ export async function resumeEarlierRuns(context: LockedContext, kinds: readonly 
  * that follows from their results.
  */
 export async function prepareRollout(
-  context: LockedContext,
+  run: LockedDeploymentRun,
   facts: LabFacts,
   kinds: readonly OperationKind[],
 ): Promise<RunPlan> {
-  const { run } = context
   const runner = run.progress.operations
   const { state, operations } = await planAndCheckRun(run, facts, kinds)
   const pending = selectOperations(operations, 'before-rollout').filter((operation) => !runner.hasStarted(operation))
   const preparation = pending.slice(0, pending.findLastIndex(({ needsFreshFacts }) => needsFreshFacts === true) + 1)
   if (preparation.length === 0) return { state, operations }
   run.progress.rollout = null
-  await runner.run(preparation, { ...context, state })
+  await runner.run(preparation, { run, state })
   const reviewed = preparation.some(({ supersedesReview }) => supersedesReview === true) ? null : run.reviewed
-  return await prepareRollout({ ...context, run: { ...run, reviewed } }, await run.inspectHosts(), kinds)
+  return await prepareRollout({ ...run, reviewed }, await run.inspectHosts(), kinds)
 }
 
 export interface RunEnding {
@@ -60,14 +53,13 @@ export interface RunEnding {
 
 /** Throws the FailureError of an operation that fails before or after the rollout. */
 export async function executePlan(
-  locked: LockedContext,
+  run: LockedDeploymentRun,
   { state, operations }: RunPlan,
   kinds: readonly OperationKind[],
 ): Promise<RunEnding> {
-  const { run } = locked
   const runner = run.progress.operations
   const last = selectOperations(operations, 'after-rollout')
-  const context = await runner.run(selectOperations(operations, 'before-rollout'), { ...locked, state })
+  const context = await runner.run(selectOperations(operations, 'before-rollout'), { run, state })
   const wrapStep = createDependantsWrapper(context)
   const beforeStep = async (step: MergedRolloutStep) => {
     await refuseStepClosingUsedPorts(run, state, step)
@@ -92,7 +84,7 @@ export async function executePlan(
   }
   const required = last.filter(({ isOptional }) => isOptional !== true)
   const optional = last.filter(({ isOptional }) => isOptional === true)
-  const final = await runner.run(required, { ...locked, state })
+  const final = await runner.run(required, { run, state })
   const failure = await runner.run(optional, final).then(() => null, toRunFailure)
   return { runFailure: exitInfoForPendingManualSteps(state.rollout) ?? failure, hasRolloutFailed: false }
 }

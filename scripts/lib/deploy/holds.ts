@@ -22,7 +22,6 @@ import { findBundleFileByPath } from '../hosts/state/bundle-lookup.ts'
 import { applyRecoveriesToFacts } from '../hosts/state/recovering-guests.ts'
 import type { HostInspectionResults } from '../hosts/state/survey.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
-import { createQueryRunner } from '../hosts/command-runner.ts'
 import type { Group } from '../../../renderers/renderer.ts'
 import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
 import { abbreviateHostList } from '../hosts/host-selection.ts'
@@ -51,7 +50,7 @@ export async function applyHolds(
 
 type HoldingRun = Pick<
   DeploymentRun,
-  'target' | 'createEmpty' | 'unrestoredVmids' | 'acceptLoss' | 'session' | 'progress' | 'report'
+  'target' | 'createEmpty' | 'unrestoredVmids' | 'acceptLoss' | 'commands' | 'progress' | 'report'
 >
 
 /**
@@ -65,7 +64,7 @@ async function applyGuestHolds<Run extends HoldingRun>(run: Run, facts: LabFacts
     (vmid) => !recreated.includes(vmid),
   )
   const empty = [...recreated, ...listVmidsInState(facts, ['empty'])]
-  const commands = cacheQueries(createQueryRunner(run.session))
+  const commands = cacheQueries(run.commands)
   const withoutBackups: number[] = []
   for (const guest of target.guestOrder ?? []) {
     const { name, vmid } = guest

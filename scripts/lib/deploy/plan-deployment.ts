@@ -29,7 +29,7 @@ import { planHostCommits } from './host-commits.ts'
 import { observeHosts, planSafeRolloutOrThrow, type RolloutPlannerInput } from '../engine/plan-or-refuse.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
 import type { DeploymentRun } from '../engine/run.ts'
-import { createQueryRunner } from '../hosts/command-runner.ts'
+import type { Hosts } from '../hosts/hosts.ts'
 
 /**
  * Collects the refusals of the preflight checks in the run's progress, so the result is safe only if there are none.
@@ -70,14 +70,14 @@ export async function planDeployment(run: DeploymentRun, facts: LabFacts): Promi
 
 /** Asks the nodes only if the configuration of an existing guest changes, because no other step restarts a guest. */
 async function addUsersOfChangingGuests(
-  { session }: Pick<DeploymentRun, 'session'>,
+  { commands }: Hosts,
   facts: LabFacts,
   { target, assessment }: TargetVsHostsComparison,
 ): Promise<LabRendering> {
   const vmids = assessment.changes.flatMap(({ path }) => parseGuestConfigPath(path)?.vmid ?? [])
   if (vmids.length === 0) return target
   const isAvailable = (node: string) => facts.get(node)?.pve?.isMounted === true
-  return await addLiveStorageUsers(createQueryRunner(session), target, isAvailable, vmids)
+  return await addLiveStorageUsers(commands, target, isAvailable, vmids)
 }
 
 type PlanningRun = Parameters<typeof planSafeRolloutOrThrow>[0]

@@ -2,27 +2,16 @@
  * Starts a run by inspecting every host. If there is something to write, it also takes the lease and raises the
  * fencing number.
  */
-import pLimit from 'p-limit'
-import { mapConcurrently } from '../map-concurrently.ts'
 import { findDriftedFiles } from '../hosts/state/assess.ts'
 import { uncollectedChecks, type Checks } from '../hosts/operations/checks.ts'
 import { assumeQdeviceCertificatesCopied, predictFactsAfterNodeRemoval } from '../proxmox/cluster/replacement-server.ts'
 import { assumeQuorumDeviceSetUp } from '../proxmox/cluster/quorum-device/plan-setup.ts'
 import { dedupeFilesSharedByPmxcfs } from '../hosts/state/pmxcfs-sharing.ts'
 import { describeGuestChangeNeedingRestart } from '../hosts/state/guest-options.ts'
-import { keepDeployLeaseAlive } from '../hosts/lease/keep-lease.ts'
-import { fenceOutOlderDeployRuns } from '../hosts/lease/lease.ts'
-import type { DeployLeaseHolder } from '../hosts/client/lease.ts'
-import { takeLeaseAfterKilledRun } from '../engine/after-failure/wait-for-killed-run.ts'
 import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
 import { findSelectedUnitBootProblems } from '../hosts/state/boot-units/unit-drift.ts'
 import type { LockedDeploymentRun, DeploymentRun } from '../engine/run.ts'
-import {
-  maxConcurrentHosts,
-  hostReadinessChecks,
-  refuseUnreachableHosts,
-  inspectHostsConcurrently,
-} from '../hosts/state/survey.ts'
+import { hostReadinessChecks, refuseUnreachableHosts, inspectHostsConcurrently } from '../hosts/state/survey.ts'
 import { addUncreatedGuestsToHostSurvey } from '../proxmox/guests/missing-guests.ts'
 import {
   excuseRecreatedGuests,
@@ -33,11 +22,10 @@ import {
 import { skipStoppedGuests } from '../engine/stopped-guests.ts'
 import { listGuestsWithRecordedFiles } from '../hosts/state/guest-files.ts'
 import { inspectLabHosts } from '../hosts/state/inspect-lab.ts'
-import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import { hostsToInspect } from '../bundle/select-hosts.ts'
 import { describeKilledRunLeftovers } from '../hosts/state/killed-run-leftovers.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
-import { waitForTasksOfKilledRun, waitForRollbacksOfKilledRun } from '../hosts/lease/wait-for-lease.ts'
+import { withLease } from '../hosts/lease/with-lease.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
 export async function inspectHostsBeforeLocking(
@@ -73,36 +61,15 @@ export async function inspectHostsBeforeLocking(
   return first
 }
 
-/** Locks the hosts for this run. If the run must not start, releases the lease and throws a FailureError. */
-export async function lockHostsAndStartDeployment(run: DeploymentRun): Promise<LockedDeploymentRun> {
-  const { session, clock, report, progress, leaseSeconds = 60 } = run
-  const seconds = leaseSeconds * timeoutFactor(session)
-  const hosts = listRunHosts(run)
-  const holder: DeployLeaseHolder = { owner: run.owner, run: run.run, token: run.token, seconds }
-  const nodes = Object.values(run.target.hosts)
-    .filter(({ kind }) => kind === 'node')
-    .map(({ host }) => host)
-  const { hosts: held, fence: next } = await takeLeaseAfterKilledRun(run, nodes.length > 0 ? nodes : hosts, holder)
-  // A restored guest may bring a higher number from an earlier cluster.
-  const fence = Math.max(next, ...[...progress.facts.values()].map((fact) => fact.fence + 1))
-  const { keep, release } = keepDeployLeaseAlive(session, clock, held, nodes.length, holder)
-  try {
-    session.setFence(fence)
-    const limit = pLimit(maxConcurrentHosts)
-    const raise = (host: string) => fenceOutOlderDeployRuns(session, host, fence, holder)
-    const existingHosts = hosts.filter((host) => progress.facts.get(host)?.isUncreated !== true)
-    await waitForRollbacksOfKilledRun(run, progress.facts, existingHosts)
-    await mapConcurrently(existingHosts, (host) => limit(raise, host))
-    report({ kind: 'lease', hosts: held, fence, seconds })
-    // Inspects the hosts again, because another run may have changed them before the fencing number was raised.
-    const inspectHosts = () => inspectAndCheckHosts(run, 'again')
-    const found = await inspectHosts()
-    const fresh = (await waitForTasksOfKilledRun(run, found, keep)) ? await inspectHosts() : found
-    return { ...run, facts: fresh, inspectHosts, keepLease: keep, release, raiseFence: raise }
-  } catch (error) {
-    await release()
-    throw error
-  }
+/** Takes over from a killed run. Throws a FailureError if the facts under the lease show that the run must not start. */
+export function withLockedRun<T>(run: DeploymentRun, work: (run: LockedDeploymentRun) => Promise<T>): Promise<T> {
+  const inspectHosts = () => inspectAndCheckHosts(run, 'again')
+  const inspect = async () => ({ facts: await inspectHosts() })
+  return withLease(
+    run,
+    { known: run.progress.facts, inspect, ifTimerPending: 'wait', fence: listRunHosts(run) },
+    (hosts, { facts }) => work({ ...run, ...hosts, facts, inspectHosts }),
+  )
 }
 
 /**

@@ -1,5 +1,4 @@
 /** How a kind of operation takes part in a deployment. The kinds are listed in operation-kinds/index.ts. */
-import type { HostCommandRunner } from '../hosts/command-runner.ts'
 import type { CollectedChecks } from '../hosts/operations/checks.ts'
 import type { Operation, OperationDescription } from '../hosts/operations/operation.ts'
 import type { RolloutState } from './step/rollout-state.ts'
@@ -8,8 +7,6 @@ import type { LabFacts } from '../hosts/state/facts.ts'
 
 export interface LockedContext {
   readonly run: LockedDeploymentRun
-  /** Shared by all operations, because it numbers the tasks that it starts. */
-  readonly commands: HostCommandRunner
 }
 
 export interface DeployContext extends LockedContext {

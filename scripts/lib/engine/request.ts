@@ -5,12 +5,12 @@ import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
 import type { Clock } from '../clock.ts'
 import type { DeployEventListener } from '../hosts/event.ts'
 import type { UnfinishedDeployment } from './outcome.ts'
-import type { StopConditions } from '../hosts/stop.ts'
 import type { SshHostConnector } from '../ssh/remote.ts'
 import type { HostSelection } from '../hosts/host-selection.ts'
+import type { LeaseRequest } from '../hosts/lease/with-lease.ts'
 
 /** Once the run has to stop, no step starts, not even to roll back earlier steps. */
-export interface DeployRequest extends HostSelection, StopConditions {
+export interface DeployRequest extends HostSelection, LeaseRequest {
   readonly renderers: readonly Renderer[]
   /** Null if the secrets cannot be read, which is allowed only in a dry run. */
   readonly secrets: SecretValueProvider | null
@@ -108,18 +108,6 @@ export interface DeployRequest extends HostSelection, StopConditions {
   renderCommit?(commit: string): Promise<LabRendering | null>
   /** Called before the first write to a host. Not called if nothing has to be written. */
   onFirstWrite?(): Promise<void>
-  /**
-   * `owner` and `run` say who is deploying and where to find the run, for anyone who finds the lease taken. `token` is
-   * a random value unique to this run.
-   */
-  readonly owner: string
-  readonly run: string
-  readonly token: string
-  /**
-   * The lease duration (default 60). After a killed run, the next one waits for this long, and until the rollback timers
-   * have fired.
-   */
-  readonly leaseSeconds?: number
 }
 
 /** The strictest options: deploy to all hosts, accept no outage and overwrite no unmanaged or edited file. */

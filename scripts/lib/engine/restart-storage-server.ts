@@ -121,7 +121,7 @@ export function createDependantsWrapper(context: DeployContext): StepWrapper {
 
 /** Says which dependants a failed run leaves stopped. */
 export async function addStoppedDependantsToFailure(
-  { run, commands, state }: DeployContext,
+  { run, state }: DeployContext,
   runFailure: RunFailureWithExitCode,
 ): Promise<RunFailureWithExitCode> {
   const steps = state.rollout.waves
@@ -129,7 +129,7 @@ export async function addStoppedDependantsToFailure(
     .filter(({ id, dependants }) => dependants && run.progress.stepResults.has(id))
   const names = new Set<string>()
   for (const step of steps) {
-    const recorded = await readStoppedDependants(commands, describeServerRestart(step).node).catch(asFailure)
+    const recorded = await readStoppedDependants(run.commands, describeServerRestart(step).node).catch(asFailure)
     for (const name of recorded instanceof FailureError ? step.dependants! : recorded.map((each) => each.name))
       names.add(name)
   }

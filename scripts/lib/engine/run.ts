@@ -1,8 +1,7 @@
-/** The state of a deployment run: its request, its SSH session and its progress. */
+/** The state of a deployment run: its request, its hosts and its progress. */
 import type { Rollout } from '../rollout/rollout.ts'
 
 import type { CephReading } from '../proxmox/ceph/read-cluster.ts'
-import { openMultiHostSshSession } from '../hosts/session.ts'
 import { collectChecks, type CollectedChecks } from '../hosts/operations/checks.ts'
 import type { OperationDescription } from '../hosts/operations/operation.ts'
 import { createOperationRunner, type OperationRunner } from '../hosts/operations/runner.ts'
@@ -17,22 +16,19 @@ import type { LabFacts } from '../hosts/state/facts.ts'
 import type { RolloutStepResult } from './step/step-result.ts'
 import type { RolloutStepContext } from './step/context.ts'
 import { refuseIfStopped } from '../hosts/stop.ts'
+import type { LeasedHosts } from '../hosts/lease/with-lease.ts'
+import { withHosts, type Hosts } from '../hosts/hosts.ts'
 
-export interface DeploymentRun extends DeployRequest, RolloutStepContext {
+export interface DeploymentRun extends DeployRequest, Hosts, RolloutStepContext {
   readonly progress: DeploymentRunProgress
 }
 
 /** A run that holds the lease and may write to the hosts. */
-export interface LockedDeploymentRun extends DeploymentRun {
+export interface LockedDeploymentRun extends DeploymentRun, LeasedHosts {
   /** The hosts' facts, read after all other runs were locked out. */
   readonly facts: LabFacts
   /** Reads the hosts' facts again. Throws a FailureError if the run must not continue. */
   inspectHosts(): Promise<LabFacts>
-  /** Renews the lease. Throws a FailureError (exit 5) if another run holds it. */
-  keepLease(): Promise<void>
-  release(): Promise<void>
-  /** Raises the fencing number on a host that was added during the run, so that the host rejects older runs. */
-  raiseFence(host: string): Promise<void>
 }
 
 /** The parts of a run that its outcome depends on. */
@@ -78,25 +74,21 @@ export interface DeploymentRunProgress {
   readonly recorded: Set<string>
 }
 
-/** Hosts are connected on first use. The caller must close the run's session. */
-export function createDeploymentRun(request: DeployRequest): DeploymentRun {
-  const { connect, target, previousRoutes = {}, token, clock } = request
-  return {
-    ...request,
-    session: openMultiHostSshSession(connect, mergeOldAndNewSshRoutes(target, previousRoutes), token, clock),
-    progress: {
-      facts: new Map(),
-      rollout: null,
-      checks: collectChecks(),
-      operations: createOperationRunner((operation) => {
-        if (!isWindingUp(operation)) refuseIfStopped(request, `${operation.title} (${operation.subject})`)
-      }),
-      stepResults: new Map(),
-      rollbackResults: new Map(),
-      recorded: new Set(),
-      installed: [],
-    },
+export function withDeploymentRun<T>(request: DeployRequest, work: (run: DeploymentRun) => Promise<T>): Promise<T> {
+  const progress: DeploymentRunProgress = {
+    facts: new Map(),
+    rollout: null,
+    checks: collectChecks(),
+    operations: createOperationRunner((operation) => {
+      if (!isWindingUp(operation)) refuseIfStopped(request, `${operation.title} (${operation.subject})`)
+    }),
+    stepResults: new Map(),
+    rollbackResults: new Map(),
+    recorded: new Set(),
+    installed: [],
   }
+  const routes = mergeOldAndNewSshRoutes(request.target, request.previousRoutes ?? {})
+  return withHosts(routes, request, (hosts) => work({ ...request, ...hosts, progress }))
 }
 
 /** These operations run even after a stop, because they start guests again or record what the steps have done. */

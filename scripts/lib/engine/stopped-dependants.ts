@@ -8,7 +8,6 @@ import { asFailure, FailureError, refused, reworded } from '../failure.ts'
 import type { GroupHealthCheckSpec } from '../hosts/groups/group-health.ts'
 import { buildRestartedGuestHealthCheck } from '../hosts/groups/restarted-guest.ts'
 import { queryHostNetworkSockets } from '../hosts/client/traffic.ts'
-import type { HostCommandRunner } from '../hosts/command-runner.ts'
 import {
   listRunningDependants,
   mergeDependants,
@@ -26,9 +25,8 @@ import type { DeploymentRun } from './run.ts'
 
 interface DependantsContext {
   /** Without a session, the caller waits for SSH access to the started guests itself. */
-  readonly run: Pick<DeploymentRun, 'target' | 'without' | 'clock' | 'report'> &
+  readonly run: Pick<DeploymentRun, 'target' | 'without' | 'commands' | 'clock' | 'report'> &
     Partial<Pick<DeploymentRun, 'session' | 'progress'>>
-  readonly commands: HostCommandRunner
 }
 
 /** Refuses if the run would cut itself off by stopping a dependant. */
@@ -55,16 +53,16 @@ export async function recordAndStopDependants(
   node: string,
   server: string,
 ): Promise<readonly Dependant[]> {
-  const { run, commands } = context
+  const { run } = context
   const tools = toTools(context)
-  const lab = await addLiveStorageUsers(commands, run.target, (host) => !run.without.includes(host))
+  const lab = await addLiveStorageUsers(run.commands, run.target, (host) => !run.without.includes(host))
   const vmid = listStorageUsers(lab).find(({ name }) => name === server)?.vmid ?? 0
-  const live = await findClusterGuestByVmid(commands, node, vmid)
-  if (live === undefined || isStopped(await queryGuestPower(commands, live))) return []
+  const live = await findClusterGuestByVmid(run.commands, node, vmid)
+  if (live === undefined || isStopped(await queryGuestPower(run.commands, live))) return []
   const running = await listRunningDependants(tools, node, lab, [server], run.without)
   if (running.length === 0) return []
-  const recorded = await readStoppedDependants(commands, node)
-  await writeStoppedDependants(commands, node, mergeDependants(lab, recorded, running))
+  const recorded = await readStoppedDependants(run.commands, node)
+  await writeStoppedDependants(run.commands, node, mergeDependants(lab, recorded, running))
   await stopDependants(tools, node, running)
   return running
 }
@@ -75,15 +73,15 @@ export async function startRecordedDependants(
   node: string,
   options: { readonly storageSeconds?: number } = {},
 ): Promise<readonly Dependant[]> {
-  const { run, commands } = context
+  const { run } = context
   const { session, progress } = run
-  const recorded = await readStoppedDependants(commands, node)
+  const recorded = await readStoppedDependants(run.commands, node)
   const remaining = new Set(recorded)
   const onStarted = (dependant: Dependant) => {
     remaining.delete(dependant)
     session?.reconnect(dependant.name)
     if (progress !== undefined) (progress.restartedDependants ??= new Set()).add(dependant.name)
-    return writeStoppedDependants(commands, node, [...remaining])
+    return writeStoppedDependants(run.commands, node, [...remaining])
   }
   await startDependants(toTools(context), node, recorded, { ...options, onStarted })
   // Whatever logs in next reports a guest that stays unreachable.
@@ -125,9 +123,9 @@ export async function withDependantsStopped(
   return await startRecordedDependants(context, node)
 }
 
-function toTools({ run, commands }: DependantsContext): DependantTools {
+function toTools({ run }: DependantsContext): DependantTools {
   return {
-    commands,
+    commands: run.commands,
     clock: run.clock,
     nodeInMaintenance: run.progress?.maintenance?.node,
     reportProgress: (host, detail) => run.report({ kind: 'guest', host, detail }),

@@ -32,7 +32,7 @@ export function createQueryRunner(session: Session): Pick<HostCommandRunner, 'qu
   return { query: (node, argv) => runReadOnlyHostCommand(session, node, argv) }
 }
 
-/** `onPoll` is called repeatedly while a command runs. */
+/** A lease has one, because it numbers the tasks that it starts. `onPoll` is called repeatedly while a command runs. */
 export function createHostCommandRunner(
   session: Session,
   clock: Clock,

@@ -6,8 +6,7 @@ import { inspectHost } from '../hosts/state/inspect.ts'
 import { defaultDeployOptions, type DeployRequest } from '../engine/request.ts'
 import type { Session } from '../hosts/session.ts'
 import { findChangedKeyPairs } from '../engine/step/files/generated-keys.ts'
-import { createDeploymentRun, type DeploymentRun } from '../engine/run.ts'
-import { inspectHostsBeforeLocking, lockHostsAndStartDeployment } from '../deploy/start.ts'
+import { withLockedRun, inspectHostsBeforeLocking } from '../deploy/start.ts'
 import { inspectHostsConcurrently } from '../hosts/state/survey.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import { readPmxcfsMembersFile } from '../proxmox/cluster/members-file.ts'
@@ -20,7 +19,8 @@ import { refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
 import { killedRun } from '../deploy/operation-kinds/killed-run.ts'
 import { planReplacementOperations } from '../deploy/operation-kinds/node-replacement.ts'
 import { describeStateAfterFailure } from '../hosts/operations/describe-changes.ts'
-import { createLockedContext, resumeEarlierRuns } from '../deploy/execute-run.ts'
+import { resumeEarlierRuns } from '../deploy/execute-run.ts'
+import { withDeploymentRun, type LockedDeploymentRun } from '../engine/run.ts'
 
 type SharedRequestKeys =
   'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
@@ -51,9 +51,8 @@ export interface NodeReplacementPlan extends DeadNodeGuestRescuePlan {
  */
 export async function planNodeReplacement(request: NodeReplacementRequest): Promise<NodeReplacementPlan> {
   const { node } = request
-  const run = openReplacementRun(request, request.without)
-  const { session } = run
-  try {
+  return await withDeploymentRun(toDeployRequest(request, request.without), async (run) => {
+    const { session } = run
     await refuseUnreachable(session, node)
     const without = [...new Set([...request.without, ...(await findUnreachableGuests(session, request))])]
     const facts = await inspectHostsBeforeLocking({ ...run, without })
@@ -61,9 +60,7 @@ export async function planNodeReplacement(request: NodeReplacementRequest): Prom
     const labGuests = new Map(request.target.guestOrder?.map(({ vmid, name }) => [String(vmid), name]))
     const stoppedGuests = [...(run.progress.stoppedGuests?.keys() ?? [])]
     return { ...found, without, stoppedGuests, labGuests, replacedKeyIds: findChangedKeyPairs(node, run, facts) }
-  } finally {
-    session.close()
-  }
+  })
 }
 
 /**
@@ -75,30 +72,25 @@ export async function prepareNodeReplacement(
   { membership: found, without, stoppedGuests = [] }: NodeReplacementPlan,
 ): Promise<void> {
   if (found.state === 'joined') return
-  const run = openReplacementRun(request, [...without, ...stoppedGuests])
-  const { session } = run
-  try {
-    const lockedRun = await lockHostsAndStartDeployment(run)
-    try {
-      const context = createLockedContext(lockedRun)
-      const facts = await resumeEarlierRuns(context, [killedRun])
-      // Inspect again, because another run may have made changes before the lease was taken.
-      const { membership, guests } = await inspectReplacement(session, request.node, facts, request)
-      await run.progress.operations.run(planReplacementOperations(membership, guests), context)
-    } finally {
-      await lockedRun.release()
-    }
-  } catch (thrown) {
-    const error = asFailure(thrown)
-    const now = describeStateAfterFailure(error.failure.now, run.progress.operations.listRecords(), false)
-    throw reworded(error, { now })
-  } finally {
-    session.close()
+  const prepare = async (run: LockedDeploymentRun) => {
+    const facts = await resumeEarlierRuns(run, [killedRun])
+    // Inspect again, because another run may have made changes before the lease was taken.
+    const { membership, guests } = await inspectReplacement(run.session, request.node, facts, request)
+    await run.progress.operations.run(planReplacementOperations(membership, guests), { run })
   }
+  await withDeploymentRun(toDeployRequest(request, [...without, ...stoppedGuests]), async (run) => {
+    try {
+      await withLockedRun(run, prepare)
+    } catch (thrown) {
+      const error = asFailure(thrown)
+      const now = describeStateAfterFailure(error.failure.now, run.progress.operations.listRecords(), false)
+      throw reworded(error, { now })
+    }
+  })
 }
 
-function openReplacementRun(request: NodeReplacementRequest, without: readonly string[]): DeploymentRun {
-  return createDeploymentRun({
+function toDeployRequest(request: NodeReplacementRequest, without: readonly string[]): DeployRequest {
+  return {
     ...defaultDeployOptions,
     ...request,
     without,
@@ -106,7 +98,7 @@ function openReplacementRun(request: NodeReplacementRequest, without: readonly s
     commit: null,
     deployLast: [],
     replacementNode: request.node,
-  })
+  }
 }
 
 async function inspectReplacement(session: Session, node: string, facts: LabFacts, request: NodeReplacementRequest) {

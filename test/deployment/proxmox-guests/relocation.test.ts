@@ -8,7 +8,6 @@ import type { PveClusterGuestSummary } from '../../../scripts/lib/proxmox/guests
 import { migrateOrRenameGuest } from '../../../scripts/lib/deploy/relocation/migrate-and-rename.ts'
 import { planGuestMigrationsAndRenames } from '../../../scripts/lib/deploy/relocation/plan-relocations.ts'
 import { queryMigrationObstacles, refuseObstacles } from '../../../scripts/lib/deploy/relocation/refuse-obstacles.ts'
-import { createHostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
 import type { DeploymentRun } from '../../../scripts/lib/engine/run.ts'
 import { findRenamedOrMovedGuests, applyGuestRenamesToFacts } from '../../../scripts/lib/hosts/state/guest-edits.ts'
 import type { HostFacts, LabFacts } from '../../../scripts/lib/hosts/state/facts.ts'
@@ -23,6 +22,7 @@ import { hostFilePath, startTestBench } from '../bench.ts'
 import { renderGuestLab } from '../labs/guest-lab.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
 import { fakeSession } from '../raw-calls.ts'
+import { createQueryRunner } from '../../../scripts/lib/hosts/command-runner.ts'
 
 const edited = (edit: LabValues) => renderLabValues(applyMergePatch(everydayLab, edit))
 const moved = edited({ [wiki]: { node: 'pve2' } })
@@ -69,6 +69,7 @@ function runFor(rendering: LabRendering, more: Partial<DeploymentRun> = {}, stat
     target: rendering,
     renderers,
     session: fakeSession(ask),
+    commands: createQueryRunner(fakeSession(ask)),
     clock: instantClock(),
     ...asked,
     ...more,
@@ -83,21 +84,18 @@ test('a guest does not migrate to a node that cannot take it', () =>
 
 test('an obstacle that the run itself removes first does not block a migration', async () => {
   const run = runFor(moved)
-  const commands = createHostCommandRunner(run.session, run.clock, () => Promise.resolve())
   const relocation = {
     ...findRenamedOrMovedGuests(factsOf(edited({}), moved), moved)[0]!,
     live: { ...live, ha: 'started' },
     restarts: true,
   }
-  const obstacles = await queryMigrationObstacles(run, commands, relocation, [], [])
+  const obstacles = await queryMigrationObstacles(run, relocation, [], [])
   assert.equal(
     obstacles.map(({ kind }) => kind),
     ['memory', 'bandwidth'],
   )
-  await assertRefused(refuseObstacles(run, commands, relocation, [], [], ['bandwidth']), 'guest-migration-blocked', [
-    'memory',
-  ])
-  await refuseObstacles(run, commands, relocation, [], [], ['memory', 'bandwidth'])
+  await assertRefused(refuseObstacles(run, relocation, [], [], ['bandwidth']), 'guest-migration-blocked', ['memory'])
+  await refuseObstacles(run, relocation, [], [], ['memory', 'bandwidth'])
 })
 
 test('between nodes without a cluster, the plan promises no migration and the deployment refuses it', () => {
@@ -165,7 +163,7 @@ test('a VM that does not start again after its rename is a failure', () => {
     restarts: true,
   }
   return assertRefused(
-    migrateOrRenameGuest(runFor(target), { query: answer, run: answer }, facts, relocation),
+    migrateOrRenameGuest(runFor(target, { commands: { query: answer, run: answer } }), facts, relocation),
     'guest-relocation-timeout',
     ['docs has not started again'],
   )
@@ -178,8 +176,8 @@ test('a renamed guest that refuses the login is a failure, with the advice of th
   const session = { ...fakeSession(() => Promise.reject(refusal)), reconnect() {} }
   const answer = () => Promise.resolve({ exit: 0, stdout: '', stderr: '' })
   const relocation = { ...findRenamedOrMovedGuests(facts, renamedVm)[0]!, live, restarts: false }
-  const run = runFor({ ...renamedVm, hosts }, { session })
-  return migrateOrRenameGuest(run, { query: answer, run: answer }, facts, relocation).then(
+  const run = runFor({ ...renamedVm, hosts }, { session, commands: { query: answer, run: answer } })
+  return migrateOrRenameGuest(run, facts, relocation).then(
     () => assert.unreachable('it succeeded'),
     (error: Error) => assert.match(error.message, /docs is unreachable: .*authorized_keys on docs/),
   )
@@ -239,10 +237,11 @@ test('a migration that exits 0 and leaves the guest where it was is a failure', 
     live: { ...live, isRunning: false },
     restarts: false,
   }
-  return assertRefused(migrateOrRenameGuest(runFor(moved), commands, facts, relocation), 'guest-relocation-timeout', [
-    'wiki',
-    'pve2',
-  ]).then(() => assert.equal(calls, ['pct migrate 110 pve2 --bwlimit 10240']))
+  return assertRefused(
+    migrateOrRenameGuest(runFor(moved, { commands }), facts, relocation),
+    'guest-relocation-timeout',
+    ['wiki', 'pve2'],
+  ).then(() => assert.equal(calls, ['pct migrate 110 pve2 --bwlimit 10240']))
 })
 
 test('a deployment does not rename a member of etcd', () => {

@@ -7,7 +7,6 @@ import { runDeployCommand } from '../../../scripts/commands/deploy.ts'
 import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
 import type { DeployRequest } from '../../../scripts/lib/engine/request.ts'
-import { createDeploymentRun } from '../../../scripts/lib/engine/run.ts'
 import { startDeployedBench } from '../bench.ts'
 import { interceptMessages } from '../intercept-messages.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
@@ -19,6 +18,7 @@ import { useAndClose } from '../../tools/closing.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
 import { buildGitLabFiles, plainDeployOptions, startGitLab, type GitLab } from '../labs/git-lab.ts'
 import { runBackupRestoreTestCommand } from '../../../scripts/commands/restore-test.ts'
+import { withDeploymentRun } from '../../../scripts/lib/engine/run.ts'
 
 // A change that can lock SSH out goes to one host first, so this rollout has two steps in a row.
 const item = 'motd: { title: A file, hosts: [nodes], layer: access, files: [/etc/motd.d/a] }\n'
@@ -69,11 +69,8 @@ test('a step that fails after an interruption is rolled back, and is reported in
 
 test('after a stop, only the operations start that bring guests back or record what was done', async () => {
   for (const stop of [{ stopAt: 0 }, { interruption: AbortSignal.abort() }]) {
-    const { operations } = createDeploymentRun({
-      target: one,
-      clock: instantClock(),
-      ...stop,
-    } as unknown as DeployRequest).progress
+    const request = { target: one, clock: instantClock(), ...stop } as unknown as DeployRequest
+    const { operations } = await withDeploymentRun(request, (run) => Promise.resolve(run.progress))
     const timings = ['first', 'before-rollout', 'before-step', 'after-step', 'after-rollout', 'after-rollback'] as const
     const common = { subject: 'n1', title: '', done: '', hosts: [], duration: { seconds: 0 }, run: async () => {} }
     const all = [

@@ -4,7 +4,6 @@ import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path
 import { isDiskKey } from '../../../../renderers/shared/guests/keys.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { transferTime } from '../../rollout/typical-times.ts'
-import { createHostCommandRunner } from '../../hosts/command-runner.ts'
 import { backUpGuest, findBackupJob } from '../../proxmox/guests/back-up-guest.ts'
 import type { DeployOperation, OperationKind, PlanInput } from '../../engine/operation-kind.ts'
 
@@ -32,12 +31,11 @@ function backUp(planned: PlanInput['run'], host: string, node: string, vmid: num
     queue: 'backups',
     duration: transferTime('backup', host),
     async check() {
-      const queries = createHostCommandRunner(planned.session, planned.clock, () => Promise.resolve())
-      await findBackupJob(queries, node, vmid)
+      await findBackupJob(planned.commands, node, vmid)
     },
-    async run({ run, commands }) {
+    async run({ run }) {
       run.report({ kind: 'guest', host, detail: 'backing up before its disks are changed' })
-      await backUpGuest(commands, node, vmid)
+      await backUpGuest(run.commands, node, vmid)
     },
   }
 }

@@ -11,7 +11,7 @@ import type { DeployOperation, OperationKind } from '../../engine/operation-kind
 export const attachDiskKind = 'attach-disk'
 
 export const detachedDisks: OperationKind = {
-  plan({ run: { progress, clock }, facts, state }) {
+  plan({ run: { progress }, facts, state }) {
     if (state === null) return []
     const changes = state.rollout.waves.flat().flatMap(({ writes }) => writes.flatMap((write) => write.changes))
     const paths = new Set(changes.map(({ path }) => path))
@@ -39,8 +39,8 @@ export const detachedDisks: OperationKind = {
           const next = `attach it on ${node}, and deploy again: ${tool} set ${vmid} ${repair.options[0]} ${quoteShellWord(tool === 'pct' ? `${repair.volume},mp=${place}` : repair.volume)}`
           throw refused('hardware-conflict', name, { what: `${describeDiskPlace(place)} of ${name} ${why}`, next })
         },
-        run: ({ commands }) =>
-          new Cluster({ commands, clock }, node).configure(
+        run: ({ run }) =>
+          new Cluster(run, node).configure(
             { node, tool, vmid },
             repair.options,
             `attaching ${repair.volume} to ${name}`,

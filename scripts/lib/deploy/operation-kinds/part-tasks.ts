@@ -45,7 +45,7 @@ export const partTasks: OperationKind = {
 }
 
 async function runPartTasks(
-  { run, commands }: LockedContext,
+  { run }: LockedContext,
   bundles: readonly HostConfigBundle[],
 ): Promise<'nothing-to-do' | void> {
   const statuses = await queryPartTasks(run.session, bundles)
@@ -55,7 +55,7 @@ async function runPartTasks(
   )
   const attempt: TaskAttempt = async ({ host, task }, command) => {
     run.report({ kind: 'waiting', detail: `${host}: ${task.title}` })
-    const result = await commands.run(host, task[command]).catch(toFailedResult)
+    const result = await run.commands.run(host, task[command]).catch(toFailedResult)
     if (result.stdout.trim() !== '') run.report({ kind: 'waiting', detail: `${host}: ${describeTaskResult(result)}` })
     return result
   }

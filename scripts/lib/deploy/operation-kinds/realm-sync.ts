@@ -19,9 +19,9 @@ export const realmSync: OperationKind = {
       when: 'after-rollout',
       queue: 'realms',
       duration: variableTime('realm-sync', job.get('realm') ?? host),
-      async run({ run, commands }) {
+      async run({ run }) {
         run.report({ kind: 'waiting', detail: `synchronising the realm "${job.get('realm')}" on ${host}` })
-        const warning = await syncRealm(commands, host, job)
+        const warning = await syncRealm(run.commands, host, job)
         if (warning === null) return
         reportDeploymentWarningsOnce(run, [warning])
         return { done: 'tried to synchronise the realm' }

@@ -24,7 +24,6 @@ import {
 } from '../../hosts/state/guest-edits.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { planRelocationRecords } from './relocation-records.ts'
-import { createQueryRunner } from '../../hosts/command-runner.ts'
 
 export const relocations: OperationKind = {
   async plan({ run: requested, facts, state, checks }) {
@@ -53,14 +52,14 @@ export const relocations: OperationKind = {
 }
 
 /** Asks the nodes only if a guest may have to move or to get a new name. */
-async function addUsersOfRelocatedGuests({ session, target }: DeploymentRun, facts: LabFacts): Promise<LabRendering> {
+async function addUsersOfRelocatedGuests({ commands, target }: DeploymentRun, facts: LabFacts): Promise<LabRendering> {
   const count =
     findRenamedOrMovedGuests(facts, target).length +
     collectGuestRenames(facts).size +
     collectStartedRelocations(facts).size
   if (count === 0) return target
   const isAvailable = (node: string) => facts.get(node)?.pve?.isMounted === true
-  return await addLiveStorageUsers(createQueryRunner(session), target, isAvailable)
+  return await addLiveStorageUsers(commands, target, isAvailable)
 }
 
 async function requireLoginForRename({ session, progress }: DeploymentRun, host: string): Promise<void> {
@@ -94,7 +93,7 @@ function relocateBeforeRollout(
     when: 'before-rollout',
     needsFreshFacts: true,
     duration: estimateRelocation(lab, relocation),
-    run: ({ run, commands }) => migrateOrRenameGuest({ ...run, target: lab }, commands, facts, relocation),
+    run: ({ run }) => migrateOrRenameGuest({ ...run, target: lab }, facts, relocation),
   }
 }
 
@@ -115,19 +114,19 @@ function migrateAfterRollout(
 }
 
 async function checkAgainAndMigrate(
-  { run, commands, state }: DeployContext,
+  { run, state }: DeployContext,
   facts: LabFacts,
   planned: GuestMigrationOrRename,
 ): Promise<OperationEffect<DeployContext> | void> {
-  const live = (await findClusterGuestByVmid(commands, planned.node, planned.guest.vmid)) ?? planned.live
+  const live = (await findClusterGuestByVmid(run.commands, planned.node, planned.guest.vmid)) ?? planned.live
   if (live.node === planned.guest.node) return 'nothing-to-do'
   const move = { ...planned, live, node: live.node }
-  await refuseObstacles(run, commands, move, [], [move])
+  await refuseObstacles(run, move, [], [move])
   // The steps may have changed the groups, and the probes that show their health. New guests may not exist yet.
   const deployed = [...facts]
     .filter(([, { isUncreated }]) => isUncreated !== true)
     .map(([host, fact]) => [host, { ...fact, manifest: state.target.hosts[host] ?? null }] as const)
-  await migrateOrRenameGuest(run, commands, new Map(deployed), move)
+  await migrateOrRenameGuest(run, new Map(deployed), move)
 }
 
 function describeOperation({ host, guest, node, needsMove, needsRename, restarts }: GuestMigrationOrRename) {

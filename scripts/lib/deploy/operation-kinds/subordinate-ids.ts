@@ -35,11 +35,11 @@ export const subordinateIds: OperationKind = {
               hosts: [host],
               when: 'before-rollout',
               duration: typicalTime('bookkeeping'),
-              run: async ({ commands }) =>
+              run: async ({ run }) =>
                 void requireCommandSuccess(
                   host,
                   `writing ${path}`,
-                  await commands.run(host, ['sh', '-c', appendScript, 'sh', path, ...lines]),
+                  await run.commands.run(host, ['sh', '-c', appendScript, 'sh', path, ...lines]),
                 ),
             },
           ]

@@ -14,13 +14,12 @@ import { pluralize } from '../../plural.ts'
 import type { PlannedPveConfigChange } from '../config-changes.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
-import { createQueryRunner } from '../../hosts/command-runner.ts'
 
 /** Fingerprints by storage ID. */
 type Keys = ReadonlyMap<string, string>
 
 export async function checkBackupKeys(
-  run: Pick<DeploymentRun, 'target' | 'progress' | 'secrets' | 'report' | 'session'>,
+  run: Pick<DeploymentRun, 'target' | 'progress' | 'secrets' | 'report' | 'commands'>,
   change: PlannedPveConfigChange,
 ): Promise<readonly PveConfigProblem[]> {
   const { node, before, after, managedEntries } = change
@@ -30,7 +29,7 @@ export async function checkBackupKeys(
   })
   const servers = [...parsePveStorageCfg(after['storage.cfg']).values()].filter(({ type }) => type === 'pbs')
   if (written.length === 0 && (servers.length === 0 || before['storage.cfg'] === after['storage.cfg'])) return []
-  const commands = createQueryRunner(run.session)
+  const { commands } = run
   const keys = await queryBackupKeys(commands, node)
   const unknown = written.flatMap(([id, key]) => (key === null ? [`"${id}"`] : []))
   const isInLab = (id: string) =>

@@ -34,9 +34,11 @@ import { listVmidsInState } from '../../hosts/open-work/list.ts'
 import type { PlannedPveConfigChange } from '../config-changes.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
-import { createQueryRunner } from '../../hosts/command-runner.ts'
 
-type CheckingRun = Pick<DeploymentRun, 'target' | 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session'>
+type CheckingRun = Pick<
+  DeploymentRun,
+  'target' | 'progress' | 'acceptLoss' | 'clock' | 'report' | 'session' | 'commands'
+>
 
 export function isLossAccepted(
   { acceptLoss = [] }: Pick<DeploymentRun, 'acceptLoss'>,
@@ -68,14 +70,14 @@ export async function checkBackups(
 
 /** Returns the nodes by VMID. The cluster is asked only if a job's guests cannot be told from the files. */
 async function locateGuests(
-  { target, session }: CheckingRun,
+  { target, commands }: CheckingRun,
   { node, before, after }: PlannedPveConfigChange,
   jobs: readonly PruningJob[],
 ): Promise<ReadonlyMap<string, string>> {
   const needsCluster = parseBackupJobs(`${before['jobs.cfg']}\n\n${after['jobs.cfg']}`).some(
     ({ id, get }) => get('node') !== undefined || (get('vmid') === undefined && jobs.some((job) => job.id === id)),
   )
-  const live = needsCluster ? await listClusterGuests(createQueryRunner(session), node) : []
+  const live = needsCluster ? await listClusterGuests(commands, node) : []
   return new Map([...(target.guestOrder ?? []), ...live].map((guest) => [String(guest.vmid), guest.node]))
 }
 
@@ -192,11 +194,11 @@ function listRetentionChanges(
 }
 
 export async function warnAboutUnmountedFolders(
-  run: Pick<DeploymentRun, 'target' | 'progress' | 'report' | 'session'>,
+  run: Pick<DeploymentRun, 'target' | 'progress' | 'report' | 'session' | 'commands'>,
   { after, managedEntries, nodes }: PlannedPveConfigChange,
 ): Promise<void> {
   if (run.target.isRehearsal === true) return
-  const commands = createQueryRunner(run.session)
+  const { commands } = run
   for (const [id, storage] of parsePveStorageCfg(after['storage.cfg'])) {
     const mustOutliveNode = storage.isSet('shared') || storage.list('content').includes('backup')
     if (!mustOutliveNode || managedEntries['storage.cfg']?.includes(id) !== true) continue

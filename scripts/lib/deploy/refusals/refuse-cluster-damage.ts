@@ -43,7 +43,10 @@ interface ConfigCheckResult {
  * (exit 4) unless --accept-loss names each loss.
  */
 export async function refuseDestructivePveConfigChange(
-  run: Pick<DeploymentRun, 'target' | 'progress' | 'acceptLoss' | 'secrets' | 'clock' | 'report' | 'session'>,
+  run: Pick<
+    DeploymentRun,
+    'target' | 'progress' | 'acceptLoss' | 'secrets' | 'clock' | 'report' | 'session' | 'commands'
+  >,
   state: RolloutState,
 ): Promise<RolloutState> {
   const changes = await planPveClusterConfigChanges(run.session, state)
@@ -75,7 +78,7 @@ export async function refuseDestructivePveConfigChange(
 }
 
 async function checkChange(
-  run: Pick<DeploymentRun, 'target' | 'progress' | 'report' | 'session'>,
+  run: Pick<DeploymentRun, 'target' | 'progress' | 'report' | 'session' | 'commands'>,
   change: PlannedPveConfigChange,
 ): Promise<ConfigCheckResult> {
   const { session } = run
@@ -120,7 +123,7 @@ function changesStorages({ before, after }: PveConfigChange): boolean {
 }
 
 async function checkJoins(
-  run: Pick<DeploymentRun, 'report' | 'session'>,
+  run: Pick<DeploymentRun, 'report' | 'session' | 'commands'>,
   { membershipPlan }: RolloutState,
   changes: readonly PveConfigChange[],
 ): Promise<SettingsKeptOnClusterJoin | null> {

@@ -13,9 +13,8 @@ import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
-import { createQueryRunner } from '../../hosts/command-runner.ts'
 
-type Run = Pick<DeploymentRun, 'session' | 'progress' | 'report'>
+type Run = Pick<DeploymentRun, 'commands' | 'progress' | 'report'>
 type GuestStep = Pick<Step, 'writes' | 'restarts'>
 
 /** A problem that the run may resolve is reported as unchecked. Asks no node unless a container is new or changes. */
@@ -65,7 +64,7 @@ async function findBlockingProblems(
   const guest = listGuestHardwareStates(facts, target, Object.values(before)).find((each) => each.vmid === vmid)
   const node = guest?.node ?? home
   if (!facts.has(node)) return []
-  const commands = createQueryRunner(run.session)
+  const { commands } = run
   const isStarted = step === undefined || step.restarts?.includes(name) === true
   const needed = paths.filter(({ key }) => isStarted || guest?.actual.get(key) !== guest?.wanted.get(key))
   const warn = (problems: readonly PathProblem[], when: string) =>

@@ -1,7 +1,6 @@
 import { refused } from '../../failure.ts'
 import { omitNewGuestsFromGroup } from '../../rollout/probed-guest-groups.ts'
 import { findGroupsAtRiskOnAnyNode, isProbedMemberInterrupted } from '../../hosts/groups/moved-members.ts'
-import { createHostCommandRunner } from '../../hosts/command-runner.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
@@ -11,7 +10,7 @@ import type { DeploymentRun } from '../../engine/run.ts'
  * interrupts the network of such a guest.
  */
 export async function refuseOutageOfMovedGuests(
-  run: Pick<DeploymentRun, 'session' | 'clock' | 'acceptOutage' | 'without'>,
+  run: Pick<DeploymentRun, 'commands' | 'acceptOutage' | 'without'>,
   { rollout, target }: Pick<RolloutState, 'rollout' | 'target'>,
 ): Promise<void> {
   let live: readonly PveClusterGuestSummary[] | undefined
@@ -21,7 +20,7 @@ export async function refuseOutageOfMovedGuests(
       const endpoint = members.find((member) => member.endpoint?.vmid !== undefined)?.endpoint
       const queriedNode = endpoint?.nodes.find((node) => !run.without.includes(node))
       if (queriedNode === undefined || members.length < minimum || run.acceptOutage.includes(id)) continue
-      const commands = createHostCommandRunner(run.session, run.clock, () => Promise.resolve())
+      const { commands } = run
       const guests = (live ??= await listClusterGuests(commands, queriedNode))
       const down = members.flatMap((member) => {
         const node = guests.find(({ vmid }) => vmid === member.endpoint?.vmid)?.node ?? member.endpoint?.nodes[0] ?? ''

@@ -1,6 +1,5 @@
 import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
 import { refused } from '../../failure.ts'
-import { createHostCommandRunner } from '../../hosts/command-runner.ts'
 import { queryNodeDevices, type NodeDevices } from '../../proxmox/guests/passthrough/node-devices.ts'
 import { findPassthroughProblems } from '../../proxmox/guests/passthrough/passthrough-problems.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
@@ -13,11 +12,10 @@ import { findDiskProblems } from '../../proxmox/guests/passthrough/disk-problems
  * the guests that the rollout creates or changes, so that a removed device does not block other deployments.
  */
 export async function refuseUnsafePassthrough(
-  { session, clock, target }: Pick<DeploymentRun, 'session' | 'clock' | 'target'>,
+  { commands, target }: Pick<DeploymentRun, 'commands' | 'target'>,
   { rollout, facts }: Pick<RolloutState, 'rollout' | 'facts'>,
 ): Promise<void> {
   if (target.passthrough === undefined) return
-  const commands = createHostCommandRunner(session, clock, () => Promise.resolve())
   const changes = rollout.waves.flat().flatMap(({ writes }) => writes.flatMap((write) => write.changes))
   const devicesByNode = new Map<string, NodeDevices>()
   for (const [guest, wanted] of Object.entries(target.passthrough)) {

@@ -12,7 +12,6 @@ import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { migrateGuest, formatMigrateCommand } from '../../proxmox/migrate-guest.ts'
 import { isRunningUnderOldName } from './unfinished-renames.ts'
 import { disableHostKeyRegeneration } from '../../proxmox/guests/vm-host-keys.ts'
-import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
 import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
 import type { LockedDeploymentRun, DeploymentRun } from '../../engine/run.ts'
@@ -31,7 +30,10 @@ export interface GuestMigrationOrRename extends GuestRenameOrMove {
   readonly waitsFor?: readonly string[]
 }
 
-type RelocatingRun = Pick<DeploymentRun, 'target' | 'without' | 'acceptOutage' | 'session' | 'clock' | 'report'> &
+type RelocatingRun = Pick<
+  DeploymentRun,
+  'target' | 'without' | 'acceptOutage' | 'session' | 'commands' | 'clock' | 'report'
+> &
   Partial<Pick<LockedDeploymentRun, 'keepLease'>>
 
 export function deployedLab({ target }: Pick<DeploymentRun, 'target'>, facts: LabFacts) {
@@ -70,7 +72,6 @@ function describeRelocation({ guest, node, needsMove, needsRename, restarts }: G
  */
 export async function migrateOrRenameGuest(
   run: RelocatingRun,
-  commands: HostCommandRunner,
   facts: LabFacts,
   relocation: GuestMigrationOrRename,
 ): Promise<void> {
@@ -88,8 +89,8 @@ export async function migrateOrRenameGuest(
     )
   await waitForHealth(`it is not safe to migrate or restart ${host}`, 60)
   run.report({ kind: 'guest', host, detail: describeRelocation(relocation) })
-  const relocate = () => renameAndMigrate(run, commands, relocation)
-  await (restarts ? withDependantsStopped({ run, commands }, node, host, relocate) : relocate())
+  const relocate = () => renameAndMigrate(run, relocation)
+  await (restarts ? withDependantsStopped({ run }, node, host, relocate) : relocate())
   const destination = needsMove ? guest.node : node
   run.session.reconnect(host)
   if (facts.has(host) && isServing) await requireLogin(run, host)
@@ -98,21 +99,19 @@ export async function migrateOrRenameGuest(
 
 async function renameAndMigrate(
   run: RelocatingRun,
-  commands: HostCommandRunner,
   { host, guest, node, needsMove, needsRename, restarts, live }: GuestMigrationOrRename,
 ): Promise<void> {
-  const tools = { commands, clock: run.clock, keepLease: run.keepLease }
-  const cluster = new Cluster(tools, node)
+  const cluster = new Cluster(run, node)
   const renamesVm = needsRename && guest.tool === 'qm'
   if (renamesVm && run.target.hosts[host]?.os !== 'other') await disableHostKeyRegeneration(run.session, host)
   if (needsRename) await cluster.configure({ ...guest, node }, [`--${kindOf(guest).nameKey}`, host])
   if (renamesVm && restarts) {
     await cluster.rebootVm({ ...live, node }, 60 * timeoutFactor(run.session, host))
     await waitOrFail('guest-relocation-timeout', run, host, `${host} has not started again`, 120, async () =>
-      (await isRunningUnderOldName(commands, node, guest.vmid)) ? `check the task log of ${node}` : null,
+      (await isRunningUnderOldName(run.commands, node, guest.vmid)) ? `check the task log of ${node}` : null,
     )
   }
-  if (needsMove) await migrateGuest(tools, { guest: live, name: host, to: guest.node })
+  if (needsMove) await migrateGuest(run, { guest: live, name: host, to: guest.node })
 }
 
 async function requireLogin(run: RelocatingRun, host: string): Promise<void> {

@@ -5,7 +5,6 @@ import { findGuestRenameRefusals } from '../../rollout/rename-refusals.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import { uncollectedChecks, type Checks } from '../../hosts/operations/checks.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
-import { createHostCommandRunner } from '../../hosts/command-runner.ts'
 import { findClusterGuestByVmid, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { addUnfinishedRenames } from './unfinished-renames.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
@@ -27,6 +26,7 @@ type MaybeLockedRun = Pick<
   | 'postponeRestarts'
   | 'relocatesGuests'
   | 'session'
+  | 'commands'
   | 'clock'
   | 'report'
   | 'progress'
@@ -49,7 +49,7 @@ export async function planGuestMigrationsAndRenames(
   if (refusal !== undefined)
     throw refused('guest-rename-refused', refusal.host, { what: refusal.why, next: refusal.waysOut.join('; or ') })
   if (run.relocatesGuests !== true) return []
-  const commands = createHostCommandRunner(run.session, run.clock, () => Promise.resolve())
+  const { commands } = run
   const edits = await addUnfinishedRenames(commands, facts, run, findRenamedOrMovedGuests(facts, run.target))
   const relocations: GuestMigrationOrRename[] = []
   const selected = edits.filter(({ host, node, guest }) =>
@@ -69,7 +69,7 @@ export async function planGuestMigrationsAndRenames(
     refuseOutage(run, facts, relocation)
     if (!relocation.needsMove) return relocation
     const removed = listObstaclesThatStepsMayRemove(rollout, guest.node)
-    const waitsFor = await refuseObstacles(run, commands, relocation, relocations, selected, removed)
+    const waitsFor = await refuseObstacles(run, relocation, relocations, selected, removed)
     return waitsFor.length === 0 ? relocation : { ...relocation, waitsFor: waitsFor.map(({ what }) => what) }
   }
   for (const edit of selected) {

@@ -1,6 +1,5 @@
 /** Refuses a migration that Proxmox VE would reject or that would not fit on the target node. */
 import { refused } from '../../failure.ts'
-import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
 import type { GuestMigrationOrRename } from './migrate-and-rename.ts'
@@ -9,8 +8,7 @@ import type { MigrationObstacleKind, MigrationObstacle } from '../../proxmox/gue
 
 /** `earlier` are the relocations planned so far. Guests that migrate to the same node also need memory there. `all` includes the later ones. */
 export async function queryMigrationObstacles(
-  { target }: Pick<DeploymentRun, 'target'>,
-  commands: HostCommandRunner,
+  { target, commands }: Pick<DeploymentRun, 'commands' | 'target'>,
   { guest, node, live }: GuestMigrationOrRename,
   earlier: readonly GuestMigrationOrRename[],
   all: readonly GuestRenameOrMove[],
@@ -32,14 +30,13 @@ export async function queryMigrationObstacles(
 
 /** `ignoredKinds` are the obstacles that the run removes before the migration. Returns those of them that exist. */
 export async function refuseObstacles(
-  run: Pick<DeploymentRun, 'session' | 'target'>,
-  commands: HostCommandRunner,
+  run: Pick<DeploymentRun, 'session' | 'commands' | 'target'>,
   relocation: GuestMigrationOrRename,
   earlier: readonly GuestMigrationOrRename[],
   all: readonly GuestRenameOrMove[],
   ignoredKinds: readonly MigrationObstacleKind[] = [],
 ): Promise<readonly MigrationObstacle[]> {
-  const found = await queryMigrationObstacles(run, commands, relocation, earlier, all)
+  const found = await queryMigrationObstacles(run, relocation, earlier, all)
   const obstacles = found.filter(({ kind }) => !ignoredKinds.includes(kind))
   if (obstacles.length === 0) return found
   const { host, guest } = relocation

@@ -1,34 +1,12 @@
-/** Waits for what a killed run has set in motion, because the next run may start only seconds after the kill. */
+/** Waits for hosts that a killed run has cut off, because the next run may start only seconds after the kill. */
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { FailureError, nothingChangedMessage } from '../../failure.ts'
-import type { DeployLeaseHolder } from '../../hosts/client/lease.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
-import {
-  waitForRollbackTimer,
-  maxUnreachableSeconds,
-  hasRunInProgress,
-  createRenewalDetector,
-  takeDeployLeaseOnceExpired,
-  type WaitingRun,
-} from '../../hosts/lease/wait-for-lease.ts'
+import { maxUnreachableSeconds, hasRunInProgress, createRenewalDetector } from '../../hosts/lease/wait-for-lease.ts'
 import type { DeploymentRun } from '../run.ts'
 import { refuseIfStopped } from '../../hosts/stop.ts'
 
 const pollMs = 5000
-
-/** Takes the lease once that of a killed run has expired, and its rollback timers have fired. */
-export async function takeLeaseAfterKilledRun(
-  run: WaitingRun,
-  nodes: readonly string[],
-  holder: DeployLeaseHolder,
-): Promise<{ readonly hosts: readonly string[]; readonly fence: number }> {
-  for (;;) {
-    refuseIfStopped(run, 'lock', nothingChangedMessage)
-    const result = await takeDeployLeaseOnceExpired(run, nodes, holder)
-    if (result.kind === 'held') return result
-    await waitForRollbackTimer(run, result.host, result.seconds)
-  }
-}
 
 /**
  * Repeats `inspect` while a host is unreachable, if the other hosts show that a run may have been killed in the middle

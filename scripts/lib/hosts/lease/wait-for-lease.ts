@@ -18,7 +18,7 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import { maxConcurrentHosts } from '../state/survey.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
-export type WaitingRun = Omit<Hosts, 'commands'> & StopConditions
+type WaitingRun = Hosts & StopConditions
 
 /** Enough for a guest to reboot, and for a host to roll back a step that has locked quorate out. */
 export const maxUnreachableSeconds = 180

@@ -88,5 +88,5 @@ function toContext(request: HostDowntimeRequest): Parameters<typeof withDependan
     if (event.kind === 'guest') request.reportProgress(event.host, event.detail)
   }
   const { commands, target, without, clock } = request
-  return { commands, run: { target, without, clock, report } }
+  return { run: { target, without, commands, clock, report } }
 }
