@@ -1,19 +1,21 @@
-import { FailureError } from '../failure.ts'
-import type { Clock } from '../clock.ts'
 import { pollUntil } from './poll-until.ts'
+import type { HostCommands } from './hosts.ts'
+import { reasonOf } from '../failure.ts'
+import { timeoutFactor } from '../bundle/timeout-factors.ts'
 
 /**
- * Polls `findBlocker` until it returns null or `seconds` have passed. Returns the remaining blocker, or null. An
- * unreachable host counts as a blocker. The caller applies the timeout factor. `awaited` completes "waiting for …",
- * or states a problem, which is shown only once a check has found it.
+ * Polls `findBlocker` until it returns null or `seconds` have passed, and renews the lease meanwhile. Returns the
+ * remaining blocker, or null. An unreachable host counts as a blocker. `awaited` completes "waiting for …", or states a
+ * problem, which is shown only once a check has found it. The timeout factor is that of `hosts`, or of the whole lab.
  */
-export async function pollUntilNoBlockerRemains(
-  clock: Clock,
+export async function waitUntilClear(
+  { commands, clock, keepLease }: HostCommands,
+  awaited: string | { readonly problem: string },
   seconds: number,
   findBlocker: () => Promise<string | null>,
-  awaited: string | { readonly problem: string } = 'a check to pass',
+  hosts: readonly string[] = [],
 ): Promise<string | null> {
-  const end = clock.now() + seconds * 1000
+  const end = clock.now() + seconds * 1000 * timeoutFactor(commands, ...hosts)
   let blocker: string | null = null
   const describeAwaited = (): string => {
     if (typeof awaited === 'string') return awaited
@@ -21,13 +23,13 @@ export async function pollUntilNoBlockerRemains(
   }
   const subject = () =>
     `${describeAwaited()} (${blocker === null ? '' : `${blocker}; `}${Math.max(0, Math.ceil((end - clock.now()) / 1000))} s left)`
-  const toBlocker = (error: unknown): string => {
-    if (!(error instanceof FailureError) || error.exit === 5) throw error
-    return error.failure.what
+  const check = async () => {
+    await keepLease?.()
+    return await findBlocker()
   }
   return await pollUntil(clock, {
     awaited: subject,
-    poll: async () => (blocker = await findBlocker().catch(toBlocker)),
+    poll: async () => (blocker = await check().catch(reasonOf)),
     isDone: (found) => found === null,
     deadline: end,
     pauseMs: 2000,

@@ -1,27 +1,25 @@
 /** Starts, stops, configures and awaits the guests of a cluster, and tells HA what to do with them. */
 import { parsePveSectionsById } from '../../../renderers/shared/formats/parse-pve-sections.ts'
-import type { Clock } from '../clock.ts'
-import { requireCommandSuccess, type HostCommandRunner } from '../hosts/command-runner.ts'
+import { requireCommandSuccess } from '../hosts/command-runner.ts'
 import { readPmxcfsFiles } from '../hosts/read-pmxcfs.ts'
-import { pollUntilNoBlockerRemains } from '../hosts/wait-until-clear.ts'
 import { kindOf, type LocatedGuest } from './guest-kinds.ts'
 import { isPaused, type GuestPower } from './guest-power.ts'
 import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary } from './guests.ts'
 import { doesHaKeepStopped, formatHaResourceId } from './ha-states.ts'
+import type { HostCommands } from '../hosts/hosts.ts'
+import { waitUntilClear } from '../hosts/wait-until-clear.ts'
 
 /** An operating system ignores the power button while it wakes up. */
 const wakeUpMs = 5000
 
 /** A method throws a FailureError if its command fails. `what` replaces the command in that message. */
 export class Cluster {
-  readonly #commands: HostCommandRunner
-  readonly #clock: Clock
+  readonly #hosts: HostCommands
   readonly #member: string
 
   /** `member` is the node that answers for the cluster. A command for a guest runs on the guest's node. */
-  constructor({ commands, clock }: { readonly commands: HostCommandRunner; readonly clock: Clock }, member: string) {
-    this.#commands = commands
-    this.#clock = clock
+  constructor(hosts: HostCommands, member: string) {
+    this.#hosts = hosts
     this.#member = member
   }
 
@@ -52,7 +50,7 @@ export class Cluster {
 
   async destroy(guest: LocatedGuest): Promise<void> {
     // Ignore the result, because stopping fails for a stopped guest, and destroying fails for a running one anyway.
-    await this.#commands.run(guest.node, [kindOf(guest).tool, 'stop', String(guest.vmid)])
+    await this.#hosts.commands.run(guest.node, [kindOf(guest).tool, 'stop', String(guest.vmid)])
     await this.#run(guest.node, [kindOf(guest).tool, 'destroy', String(guest.vmid)])
   }
 
@@ -65,14 +63,14 @@ export class Cluster {
     await this.#run(node, ['pvesm', 'free', volume])
   }
 
-  /** Lists the guests until no blocker remains, or returns the last one. The caller applies the timeout factor. */
+  /** Lists the guests until no blocker remains, or returns the last one. */
   waitFor(
     awaited: string | { readonly problem: string },
     seconds: number,
     findBlocker: (guests: readonly PveClusterGuestSummary[]) => Promise<string | null> | string | null,
   ): Promise<string | null> {
-    const poll = async () => await findBlocker(await listClusterGuests(this.#commands, this.#member))
-    return pollUntilNoBlockerRemains(this.#clock, seconds, poll, awaited)
+    const poll = async () => await findBlocker(await listClusterGuests(this.#hosts.commands, this.#member))
+    return waitUntilClear(this.#hosts, awaited, seconds, poll)
   }
 
   /**
@@ -82,11 +80,11 @@ export class Cluster {
   async setHaState(vmid: number, state: 'ignored' | 'started', { isRestore = false } = {}): Promise<void> {
     const guest = isRestore
       ? await this.readHaResource(vmid)
-      : await findClusterGuestByVmid(this.#commands, this.#member, vmid)
+      : await findClusterGuestByVmid(this.#hosts.commands, this.#member, vmid)
     if (guest === undefined || (isRestore ? guest.ha === state : doesHaKeepStopped(guest))) return
     const id = formatHaResourceId({ type: guest.type, vmid })
     const args = ['ha-manager', 'set', id, '--state', state]
-    const result = await this.#commands.run(this.#member, args)
+    const result = await this.#hosts.commands.run(this.#member, args)
     // See update_single_resource_config_inplace in pve-ha-manager 5.2.0, Config.pm.
     if (!`${result.stdout}${result.stderr}`.includes(`no such resource '${id}'`))
       requireCommandSuccess(this.#member, args.join(' '), result)
@@ -94,7 +92,7 @@ export class Cluster {
 
   /** `ha` is the requested state. Undefined if HA does not have the guest. */
   async readHaResource(vmid: number): Promise<Pick<PveClusterGuestSummary, 'type' | 'ha'> | undefined> {
-    const files = await readPmxcfsFiles(this.#commands, this.#member, ['ha/resources.cfg'])
+    const files = await readPmxcfsFiles(this.#hosts.commands, this.#member, ['ha/resources.cfg'])
     const resource = parsePveSectionsById(files.get('ha/resources.cfg') ?? '').get(String(vmid))
     return resource && { type: resource.type === 'ct' ? 'lxc' : 'qemu', ha: resource.get('state') ?? 'started' }
   }
@@ -107,17 +105,17 @@ export class Cluster {
   async leaveHaMaintenance(node: string): Promise<void> {
     await this.#run(node, ['ha-manager', 'crm-command', 'node-maintenance', 'disable', node])
     // The command is only queued, and the HA managers run every ten seconds.
-    await this.#clock.sleep(30_000)
+    await this.#hosts.clock.sleep(30_000)
   }
 
   /** Lets a paused or sleeping VM continue, so that it can shut down cleanly. */
   async #wakeIfPaused(guest: LocatedGuest & GuestPower): Promise<void> {
     if (!isPaused(guest)) return
     await this.#run(guest.node, ['qm', 'resume', String(guest.vmid)])
-    await this.#clock.sleep(wakeUpMs)
+    await this.#hosts.clock.sleep(wakeUpMs)
   }
 
   async #run(node: string, args: readonly string[], what = args.join(' ')): Promise<void> {
-    requireCommandSuccess(node, what, await this.#commands.run(node, args))
+    requireCommandSuccess(node, what, await this.#hosts.commands.run(node, args))
   }
 }

@@ -2,16 +2,16 @@
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
-import type { Clock } from '../clock.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../hosts/command-runner.ts'
 import { truncateOutput } from '../hosts/truncate-output.ts'
-import { pollUntilNoBlockerRemains } from '../hosts/wait-until-clear.ts'
 import { isStopped } from './guest-power.ts'
 import { findClusterGuestByVmid, queryNewestGuestTask, type PveClusterGuestSummary } from './guests.ts'
 import { describeHaError, isMovedByHa } from './ha-states.ts'
 import { listReplicationJobs } from './jobs.ts'
 import { queryPveBwlimitArgs } from './limits.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
+import type { HostCommands } from '../hosts/hosts.ts'
+import { waitUntilClear } from '../hosts/wait-until-clear.ts'
 
 export interface GuestMigration {
   /** The guest before the migration. */
@@ -21,20 +21,13 @@ export interface GuestMigration {
   readonly to: string
 }
 
-interface MigrationTools {
-  readonly commands: HostCommandRunner
-  readonly clock: Clock
-  /** Called repeatedly while waiting. */
-  readonly keepLease?: (() => Promise<void>) | undefined
-}
-
 export const migrationTimeoutSeconds = 3600
 /** Enough for the HA managers and pvestatd, which run every ten seconds. */
 const settleSeconds = 120
 export const lockedByReplication: RegExp = /can't lock file '[^']*pve-migrate-/
 
 /** Throws a FailureError as soon as the migration has failed. A running container is restarted. */
-export async function migrateGuest(tools: MigrationTools, migration: GuestMigration): Promise<void> {
+export async function migrateGuest(tools: HostCommands, migration: GuestMigration): Promise<void> {
   let problem = await tryMigration(tools, migration)
   // A replication job may have started between the wait for it and the migration.
   if (problem !== null && lockedByReplication.test(problem)) problem = await tryMigration(tools, migration)
@@ -56,7 +49,7 @@ export function formatMigrateCommand(
 }
 
 /** Returns why the migration failed, or null once the guest has arrived. */
-async function tryMigration(tools: MigrationTools, migration: GuestMigration): Promise<string | null> {
+async function tryMigration(tools: HostCommands, migration: GuestMigration): Promise<string | null> {
   const { commands } = tools
   const { guest: planned, name, to } = migration
   await waitForRunningReplication(tools, migration)
@@ -84,7 +77,7 @@ async function tryMigration(tools: MigrationTools, migration: GuestMigration): P
 }
 
 /** HA stops a container before it finds that a replication job holds the migration lock. */
-async function waitForRunningReplication(tools: MigrationTools, migration: GuestMigration): Promise<void> {
+async function waitForRunningReplication(tools: HostCommands, migration: GuestMigration): Promise<void> {
   const { node, vmid } = migration.guest
   const findRunningJob = async () => {
     const job = (await listReplicationJobs(tools.commands, node)).find((each) => each.vmid === vmid && each.isRunning)
@@ -99,7 +92,7 @@ async function waitForRunningReplication(tools: MigrationTools, migration: Guest
  * For an HA guest, the command only queues the migration and exits with 0. Call this before the command. The returned
  * function takes the guest's current state, and tells why HA has given up, or null if it has not.
  */
-async function watchHaMigration({ commands, clock }: MigrationTools, guest: PveClusterGuestSummary) {
+async function watchHaMigration({ commands, clock }: HostCommands, guest: PveClusterGuestSummary) {
   const findTaskError = await watchMigrationTasks(commands, guest)
   let [hasStarted, startDeadline] = [false, Infinity]
   return async (now: PveClusterGuestSummary): Promise<string | null> => {
@@ -128,17 +121,13 @@ export async function watchMigrationTasks(
 }
 
 async function waitOrThrow(
-  { commands, clock, keepLease }: MigrationTools,
+  tools: HostCommands,
   migration: GuestMigration,
   what: string,
   seconds: number,
   findBlocker: () => Promise<string | null>,
 ): Promise<void> {
-  const poll = async () => {
-    await keepLease?.()
-    return await findBlocker()
-  }
-  const reason = await pollUntilNoBlockerRemains(clock, seconds * timeoutFactor(commands), poll, { problem: what })
+  const reason = await waitUntilClear(tools, { problem: what }, seconds, findBlocker)
   if (reason !== null) throw migrationError('guest-relocation-timeout', migration, `${what}: ${reason}`)
 }
 

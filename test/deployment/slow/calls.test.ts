@@ -7,7 +7,6 @@ import { runProbeCommands, runReadOnlyHostCommand } from '../../../scripts/lib/h
 import { armRollbackTimer } from '../../../scripts/lib/hosts/client/generation.ts'
 import { queryFileStatus } from '../../../scripts/lib/hosts/client/inspection.ts'
 import { createHostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
-import { pollUntilNoBlockerRemains } from '../../../scripts/lib/hosts/wait-until-clear.ts'
 import { recoverFromKilledDeployment } from '../../../scripts/lib/engine/after-failure/finish-killed-run.ts'
 import { remoteHostFromSshClient } from '../../../scripts/lib/ssh/connection.ts'
 import { HostTooSlowError, queryWithoutLab } from '../../../scripts/lib/ssh/too-slow.ts'
@@ -16,6 +15,7 @@ import { rollBackStepOnHost } from '../../../scripts/lib/engine/step/roll-back-s
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { neverSettles } from '../intercept-messages.ts'
 import { askReply, createScriptedHosts, encodeBase64Text } from '../scripted-hosts.ts'
+import { waitUntilClear } from '../../../scripts/lib/hosts/wait-until-clear.ts'
 
 const step = { host: 'n1', generation: 'g1' }
 
@@ -124,12 +124,7 @@ test('a long command on a host is reported at least every 30 s, without its argu
 test('a polled condition is reported with what blocks it', async () => {
   const blockers = ['it has not rebooted', null]
   const lines = await linesDuring('upkeep', (pass) =>
-    pollUntilNoBlockerRemains(
-      createScriptedHosts({}).clock,
-      900,
-      () => (pass(15), Promise.resolve(blockers.shift() ?? null)),
-      'n1',
-    ),
+    waitUntilClear(createScriptedHosts({}), 'n1', 900, () => (pass(15), Promise.resolve(blockers.shift() ?? null))),
   )
   assert.match(lines.join('\n'), /^still waiting for n1 \(it has not rebooted; \d+ s left\)$/)
 })
@@ -138,7 +133,7 @@ test('a host is not reported as unhealthy before a check has failed', async () =
   const blockers = ['tinc is down', null]
   const check = (pass: (seconds: number) => void) => () => (pass(30), Promise.resolve(blockers.shift() ?? null))
   const [first = '', second = ''] = await linesDuring('upkeep', (pass) =>
-    pollUntilNoBlockerRemains(createScriptedHosts({}).clock, 900, check(pass), { problem: 'n1 is not healthy' }),
+    waitUntilClear(createScriptedHosts({}), { problem: 'n1 is not healthy' }, 900, check(pass)),
   )
   assert.match(first, 'still waiting for a health check to finish')
   assert.match(second, 'still waiting for this to clear: n1 is not healthy (tinc is down;')

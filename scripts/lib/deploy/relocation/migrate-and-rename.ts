@@ -13,7 +13,6 @@ import { migrateGuest, formatMigrateCommand } from '../../proxmox/migrate-guest.
 import { isRunningUnderOldName } from './unfinished-renames.ts'
 import { disableHostKeyRegeneration } from '../../proxmox/guests/vm-host-keys.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
-import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
 import type { LockedDeploymentRun, DeploymentRun } from '../../engine/run.ts'
 import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
 import { rebuildDeployedStateFromManifests } from '../../hosts/state/deployed-rendering.ts'
@@ -22,6 +21,7 @@ import { withDependantsStopped } from '../../engine/stopped-dependants.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { createGroupHealthCheck } from '../../engine/step/group-health-check.ts'
+import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
 
 export interface GuestMigrationOrRename extends GuestRenameOrMove {
   readonly live: PveClusterGuestSummary
@@ -84,7 +84,7 @@ export async function migrateOrRenameGuest(
   // A VM that is paused stays so when it migrates, and does not answer.
   const isServing = live.isRunning && live.runState === undefined
   const waitForHealth = (what: string, seconds: number) =>
-    waitOrFail('guest-relocation-timeout', run, host, what, seconds, async () =>
+    waitOrFail(run, host, what, seconds, async () =>
       isServing ? await createGroupHealthCheck(run.session, run.clock)(groups, run.without) : null,
     )
   await waitForHealth(`it is not safe to migrate or restart ${host}`, 60)
@@ -107,7 +107,7 @@ async function renameAndMigrate(
   if (needsRename) await cluster.configure({ ...guest, node }, [`--${kindOf(guest).nameKey}`, host])
   if (renamesVm && restarts) {
     await cluster.rebootVm({ ...live, node }, 60 * timeoutFactor(run.session, host))
-    await waitOrFail('guest-relocation-timeout', run, host, `${host} has not started again`, 120, async () =>
+    await waitOrFail(run, host, `${host} has not started again`, 120, async () =>
       (await isRunningUnderOldName(run.commands, node, guest.vmid)) ? `check the task log of ${node}` : null,
     )
   }
@@ -121,23 +121,14 @@ async function requireLogin(run: RelocatingRun, host: string): Promise<void> {
 }
 
 async function waitOrFail(
-  code: FailureCode,
   run: RelocatingRun,
   host: string,
   what: string,
   seconds: number,
   obstacle: () => Promise<string | null>,
 ): Promise<void> {
-  const reason = await pollUntilNoBlockerRemains(
-    run.clock,
-    seconds * timeoutFactor(run.session),
-    async () => {
-      await run.keepLease?.()
-      return await obstacle()
-    },
-    { problem: what },
-  )
-  if (reason !== null) throw stoppedError(code, host, `${what}: ${reason}`, null)
+  const reason = await waitUntilClear(run, { problem: what }, seconds, obstacle)
+  if (reason !== null) throw stoppedError('guest-relocation-timeout', host, `${what}: ${reason}`, null)
 }
 
 function stoppedError(code: FailureCode, host: string, what: string, advice: string | null): FailureError {

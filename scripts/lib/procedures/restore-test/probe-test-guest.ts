@@ -7,12 +7,11 @@ import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { failed } from '../../failure.ts'
 import { formatPingCommand, runInGuest } from '../../proxmox/guests.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
-import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
 import type { RestoreTestGuest } from './test-guest.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'
-import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
+import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 
 const bootTimeoutSeconds = 300
 /** A guest agent may start after the login prompt has appeared. */
@@ -38,23 +37,24 @@ export interface RestoredGuestProbeResults {
 
 /** Throws a FailureError if the restored guest does not become healthy in time. */
 export async function probeRestoredGuest(
-  { commands, clock }: HostCommands,
+  hosts: HostCommands,
   testGuest: RestoreTestGuest,
   host: Host,
   parts: HostConfigBundle['parts'],
 ): Promise<RestoredGuestProbeResults> {
   const { node, type } = testGuest
-  const factor = timeoutFactor(commands, node, host.name)
+  const { commands } = hosts
+  const subject = `the guest restored from the backup of ${host.name}`
+  const waitForProbe = (probe: Probe, seconds: number, runProbe: () => Promise<CommandResult>) =>
+    waitUntilClear(hosts, subject, seconds, async () => describeProbeFailure(probe, await runProbe()), [
+      node,
+      host.name,
+    ])
   const runInside = (args: readonly string[]) => runInGuest(commands, testGuest, args)
   const requireProbe = async (probe: Probe, runProbe: () => Promise<CommandResult>, next: string) => {
-    const why = await pollUntilNoBlockerRemains(
-      clock,
-      bootTimeoutSeconds * factor,
-      async () => describeProbeFailure(probe, await runProbe()),
-      `the guest restored from the backup of ${host.name}`,
-    )
+    const why = await waitForProbe(probe, bootTimeoutSeconds, runProbe)
     if (why !== null)
-      throw failed('restore-unhealthy', `the guest restored from the backup of ${host.name}`, {
+      throw failed('restore-unhealthy', subject, {
         what: why,
         now: 'the restored guest was removed',
         next: `${next}; ${ifOnlyTooSlow}`,
@@ -66,10 +66,7 @@ export async function probeRestoredGuest(
   const checkBooted = async (): Promise<CommandResult> => {
     const result = await commands.query(node, run)
     if (result.exit === 0 || type === 'lxc' || !(await showsLoginPrompt(commands, testGuest))) return result
-    hasAgent =
-      (await pollUntilNoBlockerRemains(clock, agentTimeoutSeconds * factor, async () =>
-        describeProbeFailure(bootProbe, await commands.query(node, run)),
-      )) === null
+    hasAgent = (await waitForProbe(bootProbe, agentTimeoutSeconds, () => commands.query(node, run))) === null
     return { exit: 0, stdout: '', stderr: '' }
   }
   const vmHint = 'a VM needs qemu-guest-agent and  agent: 1, or a login prompt on  serial0: socket'

@@ -6,13 +6,11 @@ import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
 import { listMovedNics } from '../../../../renderers/shared/guests/nic-aliases.ts'
 import { normalizeGuestConfig } from '../../../../renderers/shared/guests/view.ts'
 import { listLabDiskKeys } from '../../bundle/guests/guest-disks.ts'
-import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { refused } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { markGuestsAsCreated, writeVendorFiles } from '../../hosts/client/proxmox-guests.ts'
 import { configureRestoredGuest, writeRecoveryRecords, type RecoveryRecord } from '../../hosts/client/recovery.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
-import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
 import { describeMissingDisks } from '../../proxmox/restore-command.ts'
 import { kindOf } from '../../proxmox/guest-kinds.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
@@ -29,6 +27,7 @@ import { listSurvivingSharedDisks } from './restore-volumes.ts'
 import { refuseUnavailableDevices } from '../../deploy/refusals/refuse-unsafe-passthrough.ts'
 import { queryNodeDevices } from '../../proxmox/guests/passthrough/node-devices.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
 
 type Config = readonly GuestConfigSetting[]
 
@@ -184,11 +183,7 @@ async function waitUntilUsable(
     throw refused('guest-unreachable', name, { what: `${name} is running, but unreachable: ${problem.what}`, next })
   }
   if (serves.length === 0) return
-  await pollUntilNoBlockerRemains(
-    clock,
-    bootSeconds * timeoutFactor(session, name),
-    async () =>
-      (await listNodeStorages(commands, node)).find(({ id, isActive }) => serves.includes(id) && !isActive)?.id ?? null,
-    `the storages that ${name} serves`,
-  )
+  const findInactive = async () =>
+    (await listNodeStorages(commands, node)).find(({ id, isActive }) => serves.includes(id) && !isActive)?.id ?? null
+  await waitUntilClear({ commands, clock }, `the storages that ${name} serves`, bootSeconds, findInactive, [name])
 }

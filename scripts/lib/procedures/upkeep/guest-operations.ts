@@ -1,5 +1,4 @@
 /** What draining a node and returning its guests have in common. */
-import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import type { Operation } from '../../hosts/operations/operation.ts'
 import { createOperationRunner } from '../../hosts/operations/runner.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
@@ -48,8 +47,7 @@ export async function waitUntilNoGuestMatches(
 ): Promise<void> {
   let found: readonly PveClusterGuestSummary[] = []
   const failures: string[] = []
-  const limit = seconds * timeoutFactor(request.target)
-  const blocker = await new Cluster(request, node).waitFor({ problem: what }, limit, async (guests) => {
+  const blocker = await new Cluster(request, node).waitFor({ problem: what }, seconds, async (guests) => {
     found = guests.filter(isBlocking)
     for (const guest of found) {
       const failure = await findFailure(guest)

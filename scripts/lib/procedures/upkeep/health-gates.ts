@@ -5,14 +5,13 @@ import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
 import { requireCommandSuccess } from '../../hosts/command-runner.ts'
-import { pollUntilNoBlockerRemains } from '../../hosts/wait-until-clear.ts'
 import { queryUpdateAndKernelStatus, type HostUpdateAndKernelStatus } from './host-status.ts'
 import { describeUnacceptedGroupOutages } from './plan-updates.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import { hostRunsProxmox, queryCurrentNodeOfEachGuest } from './survey-updates.ts'
-import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { listGuestsDownWithHost } from './affected-guests.ts'
+import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
 
 /** Rented servers test their memory and controllers before they boot. */
 export const bootTimeoutSeconds = 900
@@ -32,15 +31,12 @@ export async function pollUpdateConditionOrThrow(
   obstacle: (onFinalFailure: () => void) => Promise<string | null>,
   code: FailureCode = 'upkeep-timeout',
 ): Promise<void> {
-  const { clock, target } = request
   let advice = ''
   const poll = () => {
     advice = `; ${ifOnlyTooSlow}`
     return obstacle(() => (advice = ''))
   }
-  const reason = await pollUntilNoBlockerRemains(clock, timeoutSeconds * timeoutFactor(target), poll, {
-    problem: what,
-  })
+  const reason = await waitUntilClear(request, { problem: what }, timeoutSeconds, poll)
   if (reason !== null)
     throw rollingUpdateAbortedError(code, `${what}: ${reason}`, `${adviseToRunAgain(request)}${advice}`)
 }

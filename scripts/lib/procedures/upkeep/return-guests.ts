@@ -1,6 +1,5 @@
 /** Starts a node's guests after its update or maintenance, and migrates them back. Every operation is idempotent. */
 import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
-import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { addDurations, typicalTime, variableTime } from '../../rollout/typical-times.ts'
 import { estimateMigration } from '../../hosts/operations/durations.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
@@ -143,8 +142,7 @@ function returnHaGuest(node: string, guest: PveClusterGuestSummary): GuestOperat
     ...migration,
     kind: 'return-ha-guest',
     async run(request, passPointOfNoReturn) {
-      const seconds = 60 * timeoutFactor(request.target)
-      await new Cluster(request, node).waitFor(`HA to migrate ${vmid} back`, seconds, (guests) => {
+      await new Cluster(request, node).waitFor(`HA to migrate ${vmid} back`, 60, (guests) => {
         const now = guests.find((each) => each.vmid === vmid)
         return now !== undefined && now.node !== node && isSettled(now) ? `it is on ${now.node}` : null
       })

@@ -3,10 +3,7 @@
  * before it stops them. Stopping and starting can both be repeated with the same list.
  */
 import { findStorageDependants, listStorageUsers, type StorageUsers } from '../../bundle/guests/storage-dependants.ts'
-import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { failed, reasonOf } from '../../failure.ts'
-import type { Clock } from '../../clock.ts'
-import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
 import { isStopped, isStuck, queryGuestPower, type GuestPower } from '../guest-power.ts'
 import {
@@ -19,6 +16,7 @@ import { describeHaError, doesHaKeepStopped, doesHaLetRun } from '../ha-states.t
 import { listNodeStorages } from '../storages.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { Cluster } from '../cluster.ts'
+import type { HostCommands } from '../../hosts/hosts.ts'
 
 /** Plain data, which can be stored as JSON. */
 export interface Dependant {
@@ -32,9 +30,7 @@ export interface Dependant {
   readonly node?: string
 }
 
-export interface DependantTools {
-  readonly commands: HostCommandRunner
-  readonly clock: Clock
+export interface DependantTools extends HostCommands {
   readonly reportProgress: (host: string, detail: string) => void
   /** No guest is started there. */
   readonly nodeInMaintenance?: string | undefined
@@ -63,8 +59,7 @@ export async function listRunningDependants(
   if (wanted.length === 0) return []
   const running: Dependant[] = []
   const subject = `the guests that depend on ${hosts.join(', ')}`
-  const seconds = waitSeconds.idle * timeoutFactor(tools.commands)
-  const blocker = await new Cluster(tools, node).waitFor(subject, seconds, async (guests) => {
+  const blocker = await new Cluster(tools, node).waitFor(subject, waitSeconds.idle, async (guests) => {
     running.length = 0
     for (const { name, vmid, uses = {}, node: home, clusterNodes = [node] } of wanted) {
       const isRemote = !clusterNodes.includes(node)
@@ -151,14 +146,10 @@ async function stopDependant(tools: DependantTools, node: string, dependant: Dep
   if (guest === undefined) return null
   if (isHa) {
     await cluster.setHaState(vmid, 'ignored')
-    const blocker = await cluster.waitFor(
-      `HA to release ${name}`,
-      waitSeconds.ha * timeoutFactor(commands),
-      (guests) => {
-        guest = guests.find((each) => each.vmid === vmid)
-        return guest === undefined || guest.ha === '' || doesHaKeepStopped(guest) ? null : 'HA has not released it'
-      },
-    )
+    const blocker = await cluster.waitFor(`HA to release ${name}`, waitSeconds.ha, (guests) => {
+      guest = guests.find((each) => each.vmid === vmid)
+      return guest === undefined || guest.ha === '' || doesHaKeepStopped(guest) ? null : 'HA has not released it'
+    })
     if (blocker !== null || guest === undefined) return blocker
   }
   const power = await queryGuestPower(commands, guest)
@@ -184,8 +175,7 @@ async function startDependant(
   if (guest.node === tools.nodeInMaintenance)
     return `${guest.node} is in maintenance until "quorate maintenance end ${guest.node} --apply"`
   if (!(await queryGuestPower(tools.commands, guest)).isRunning) {
-    const seconds = storageSeconds * timeoutFactor(tools.commands)
-    const blocker = await cluster.waitFor(`the storage of ${name}`, seconds, async (guests) => {
+    const blocker = await cluster.waitFor(`the storage of ${name}`, storageSeconds, async (guests) => {
       guest = guests.find(isToStart)
       if (guest === undefined) return null
       const found = await listNodeStorages(tools.commands, guest.node)
