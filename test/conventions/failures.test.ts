@@ -13,14 +13,7 @@ test('a failure is created by the functions of failure.ts, unless an outcome has
   const constructorCall = /new FailureError\((?!\w+\.failure,)/
   assert.match('throw new FailureError({ code, what }, 4)', constructorCall)
   assert.not.match('throw new FailureError(outcome.failure, outcome.exit)', constructorCall)
-  const allowed = [
-    'scripts/lib/failure.ts',
-    'scripts/lib/hosts/command-runner.ts',
-  ]
-  assert.equal(
-    listFilesWith(constructorCall).filter((path) => !allowed.includes(path)),
-    [],
-  )
+  assert.equal(listFilesWith(constructorCall), ['scripts/lib/failure.ts'])
 })
 
 test('no command formats its own JSON document', () => {

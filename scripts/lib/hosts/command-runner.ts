@@ -85,24 +85,39 @@ export async function waitForHostTask(
 }
 
 /**
- * Returns the command's stdout, or throws a FailureError if it failed. `what` describes the command, for example "the
- * backup of wiki".
+ * Runs a command that changes the host, and returns its output. Throws a FailureError if it fails. `what` describes the
+ * command, for example "the backup of wiki".
  */
+export async function runOrFail(
+  commands: HostCommandRunner,
+  host: string,
+  argv: TabSeparatedFields,
+  what = argv.join(' '),
+): Promise<string> {
+  return requireCommandSuccess(host, what, await commands.run(host, argv))
+}
+
+/** Like `runOrFail`, for a read-only command. */
+export async function queryOrFail(
+  commands: Pick<HostCommandRunner, 'query'>,
+  host: string,
+  argv: TabSeparatedFields,
+  what: string,
+): Promise<string> {
+  return requireCommandSuccess(host, what, await commands.query(host, argv))
+}
+
+/** For a caller that looks at the result first, because it expects certain errors. */
 export function requireCommandSuccess(host: string, what: string, result: CommandResult): string {
   const { exit, stdout, stderr } = result
   if (exit === 0) return stdout
   const last = (stderr.trim() || stdout.trim()).split('\n').slice(-4).join(' | ')
   const reason = result.limitSeconds === undefined ? truncateOutput(last, 500) : describeTimeout(result)
-  const failure = { what: `${what} failed (exit ${exit}): ${reason}`, where: host }
-  throw new FailureError(
-    {
-      code: 'command-failed',
-      ...failure,
-      now: 'the run stopped at this command',
-      next: 'fix the reported error and run again',
-    },
-    4,
-  )
+  throw failed('command-failed', host, {
+    what: `${what} failed (exit ${exit}): ${reason}`,
+    now: 'the run stopped at this command',
+    next: 'fix the reported error and run again',
+  })
 }
 
 function unfinishedTaskError(code: FailureCode, host: string, what: string): FailureError {

@@ -1,4 +1,4 @@
-import { requireCommandSuccess, type HostCommandRunner } from './command-runner.ts'
+import { queryOrFail, type HostCommandRunner } from './command-runner.ts'
 
 /** Prints each file below /etc/pve that exists, after a line with its name. */
 const printFilesScript =
@@ -10,8 +10,9 @@ export async function readPmxcfsFiles(
   node: string,
   paths: readonly string[],
 ): Promise<ReadonlyMap<string, string>> {
-  const result = await commands.query(node, ['sh', '-c', printFilesScript, 'sh', ...paths])
-  const files = requireCommandSuccess(node, 'reading the configuration in /etc/pve', result).split('\n==> ')
+  const argv = ['sh', '-c', printFilesScript, 'sh', ...paths]
+  const output = await queryOrFail(commands, node, argv, 'reading the configuration in /etc/pve')
+  const files = output.split('\n==> ')
   return new Map(
     paths.flatMap((path) => {
       const text = files.find((each) => each.startsWith(`${path}\n`))

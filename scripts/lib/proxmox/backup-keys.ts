@@ -5,9 +5,9 @@ import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bu
 import type { LabRendering, ManagedFileMetadata } from '../bundle/rendering.ts'
 import { refused, type FailureError } from '../failure.ts'
 import keyFunctions from '../host-script/backup-keys.sh'
-import { requireCommandSuccess } from '../hosts/command-runner.ts'
 import type { PveQueryRunner } from './pvesh.ts'
 import type { PveStorageVolume } from './storages.ts'
+import { queryOrFail } from '../hosts/command-runner.ts'
 
 type EncryptedVolume = Pick<PveStorageVolume, 'id' | 'createdAt' | 'keyFingerprint'>
 
@@ -20,8 +20,8 @@ done`
 
 /** Returns the fingerprints of the keys that the node encrypts and restores with, by storage ID. */
 export async function queryBackupKeys(commands: PveQueryRunner, node: string): Promise<ReadonlyMap<string, string>> {
-  const result = await commands.query(node, ['sh', '-c', listKeysScript])
-  const lines = requireCommandSuccess(node, 'reading the fingerprints of the backup keys', result)
+  const argv = ['sh', '-c', listKeysScript]
+  const lines = await queryOrFail(commands, node, argv, 'reading the fingerprints of the backup keys')
   return new Map([...lines.matchAll(/^(\S+) ([\da-f:]+)$/gm)].map(([, id = '', fingerprint = '']) => [id, fingerprint]))
 }
 

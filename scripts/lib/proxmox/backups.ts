@@ -3,13 +3,13 @@ import { parseGuestConfig, type GuestConfigSetting } from '../../../renderers/sh
 import type { PveConfigFileSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
 import { isSharedStorageSection, isStorageOnNode } from '../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { asFailure, FailureError } from '../failure.ts'
-import { requireCommandSuccess } from '../hosts/command-runner.ts'
 import { truncateOutput } from '../hosts/truncate-output.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { PveQueryRunner } from './pvesh.ts'
 import { readStorageConfig } from './read-files.ts'
 import { isStorageOnRootFileSystem } from './storage-folders.ts'
 import { listNodeStorages, listStorageVolumes, type PveStorageVolume } from './storages.ts'
+import { queryOrFail } from '../hosts/command-runner.ts'
 
 export interface BackupStorageLocation {
   readonly storage: string
@@ -140,6 +140,6 @@ export async function readBackupConfig(
   node: string,
   volume: string,
 ): Promise<readonly GuestConfigSetting[]> {
-  const result = await commands.query(node, ['pvesm', 'extractconfig', volume])
-  return parseGuestConfig(requireCommandSuccess(node, `reading ${volume}`, result)).current
+  const text = await queryOrFail(commands, node, ['pvesm', 'extractconfig', volume], `reading ${volume}`)
+  return parseGuestConfig(text).current
 }

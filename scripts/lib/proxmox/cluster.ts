@@ -1,6 +1,6 @@
 /** Starts, stops, configures and awaits the guests of a cluster, and tells HA what to do with them. */
 import { parsePveSectionsById } from '../../../renderers/shared/formats/parse-pve-sections.ts'
-import { requireCommandSuccess } from '../hosts/command-runner.ts'
+import { runOrFail, requireCommandSuccess } from '../hosts/command-runner.ts'
 import { readPmxcfsFiles } from '../hosts/read-pmxcfs.ts'
 import { kindOf, type LocatedGuest } from './guest-kinds.ts'
 import { isPaused, type GuestPower } from './guest-power.ts'
@@ -115,7 +115,7 @@ export class Cluster {
     await this.#hosts.clock.sleep(wakeUpMs)
   }
 
-  async #run(node: string, args: readonly string[], what = args.join(' ')): Promise<void> {
-    requireCommandSuccess(node, what, await this.#hosts.commands.run(node, args))
+  async #run(node: string, args: readonly string[], what?: string): Promise<void> {
+    await runOrFail(this.#hosts.commands, node, args, what)
   }
 }

@@ -2,9 +2,9 @@
  * Interprets the status of a guest. Only "stopped" is stopped. For a VM that is on, Proxmox VE passes on QEMU's run
  * state (qemu-server 9.2.6, vmstatus), and a new QEMU may add to those. restart-guest.sh has the same rules.
  */
-import { requireCommandSuccess } from '../hosts/command-runner.ts'
 import type { PveQueryRunner } from './pvesh.ts'
 import { kindOf, type LocatedGuest } from './guest-kinds.ts'
+import { queryOrFail } from '../hosts/command-runner.ts'
 
 export interface GuestPower {
   /** Also set for a VM that is halted, because its memory and its disks are in use. */
@@ -44,7 +44,7 @@ export function adviseOnHaltedVm({ node, vmid }: Pick<LocatedGuest, 'node' | 'vm
 /** Asks the guest's node, because the status in the cluster's list can be ten seconds old. */
 export async function queryGuestPower(commands: PveQueryRunner, guest: LocatedGuest): Promise<GuestPower> {
   const { node, vmid } = guest
-  const result = await commands.query(node, [kindOf(guest).tool, 'status', String(vmid)])
-  const output = requireCommandSuccess(node, `reading the status of guest ${vmid}`, result)
+  const argv = [kindOf(guest).tool, 'status', String(vmid)]
+  const output = await queryOrFail(commands, node, argv, `reading the status of guest ${vmid}`)
   return parseGuestPower(/\S+(?=\s*$)/.exec(output)?.[0] ?? '')
 }

@@ -1,5 +1,5 @@
 /** Queries the Proxmox VE API by running pvesh(1) on a node. The other files of this folder decode its replies. */
-import { requireCommandSuccess, type HostCommandRunner } from '../hosts/command-runner.ts'
+import { queryOrFail, type HostCommandRunner } from '../hosts/command-runner.ts'
 import { createMalformedHostReplyError } from '../hosts/malformed-reply.ts'
 
 /** Every query throws a FailureError if the command fails or its reply is malformed. */
@@ -50,8 +50,8 @@ export function parsePveObject(node: string, json: string): PveApiFields {
 }
 
 async function queryJson(commands: PveQueryRunner, node: string, path: string, args: readonly string[]) {
-  const result = await commands.query(node, ['pvesh', 'get', path, ...args, '--output-format', 'json'])
-  return parseJson(node, requireCommandSuccess(node, `pvesh get ${path}`, result))
+  const argv = ['pvesh', 'get', path, ...args, '--output-format', 'json']
+  return parseJson(node, await queryOrFail(commands, node, argv, `pvesh get ${path}`))
 }
 
 function parseJson(node: string, json: string): unknown {

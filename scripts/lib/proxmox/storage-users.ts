@@ -15,8 +15,8 @@ import { isProxmoxKeyOfKind } from '../../../renderers/shared/guests/keys.ts'
 import { nicKind } from '../../../renderers/shared/guests/nics.ts'
 import type { LabRendering, LiveGuest } from '../bundle/rendering.ts'
 import { FailureError } from '../failure.ts'
-import { requireCommandSuccess } from '../hosts/command-runner.ts'
 import type { PveQueryRunner } from './pvesh.ts'
+import { queryOrFail } from '../hosts/command-runner.ts'
 
 interface StorageUse {
   readonly storage: string
@@ -55,8 +55,13 @@ const printConfigsScript = [
 
 /** Covers all guests in the node's cluster, including those outside the lab. */
 export async function readGuestStorageUses(commands: PveQueryRunner, node: string): Promise<ClusterStorageUses> {
-  const result = await commands.query(node, ['sh', '-c', printConfigsScript])
-  const parts = requireCommandSuccess(node, "reading the guests' configuration", result).split('\n==> ').slice(1)
+  const output = await queryOrFail(
+    commands,
+    node,
+    ['sh', '-c', printConfigsScript],
+    "reading the guests' configuration",
+  )
+  const parts = output.split('\n==> ').slice(1)
   const files = new Map(parts.map((part) => [part.split('\n', 1)[0]!, part.replace(/^.*\n?/, '')]))
   const storages = parsePveStorageCfg(files.get('storage.cfg') ?? '')
   const members = (files.get('corosync.conf') ?? '').matchAll(/^\s*name:\s*(\S+)/gm)

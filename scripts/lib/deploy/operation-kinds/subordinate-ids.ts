@@ -1,10 +1,10 @@
 /** Lets root use the IDs of the containers' ID maps, on every node, because a container may migrate or fail over. */
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
-import { requireCommandSuccess } from '../../hosts/command-runner.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
+import { runOrFail } from '../../hosts/command-runner.ts'
 
 const files = { u: '/etc/subuid', g: '/etc/subgid' }
 const appendScript =
@@ -36,11 +36,12 @@ export const subordinateIds: OperationKind = {
               when: 'before-rollout',
               duration: typicalTime('bookkeeping'),
               run: async ({ run }) =>
-                void requireCommandSuccess(
+                void (await runOrFail(
+                  run.commands,
                   host,
+                  ['sh', '-c', appendScript, 'sh', path, ...lines],
                   `writing ${path}`,
-                  await run.commands.run(host, ['sh', '-c', appendScript, 'sh', path, ...lines]),
-                ),
+                )),
             },
           ]
         })

@@ -1,6 +1,5 @@
 /** The operations of a maintenance that do not concern single guests. Each is idempotent. */
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
-import { requireCommandSuccess } from '../../hosts/command-runner.ts'
 import { maintenanceRecordPath, type MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { readCephFromMember } from '../upkeep/ceph-waits.ts'
 import type { GuestOperation } from '../upkeep/guest-operations.ts'
@@ -8,6 +7,7 @@ import { runUpdateScriptActionOnHost } from '../upkeep/host-status.ts'
 import type { HostDowntimeRequest } from '../upkeep/request.ts'
 import script from './maintenance.sh'
 import type { MaintenanceRequest } from './request.ts'
+import { runOrFail } from '../../hosts/command-runner.ts'
 
 const actionTitles = {
   record: `writing ${maintenanceRecordPath}`,
@@ -24,8 +24,8 @@ export async function runMaintenanceAction(
   action: keyof typeof actionTitles,
   ...args: readonly string[]
 ): Promise<void> {
-  const result = await commands.run(host, ['sh', '-c', script.text, 'sh', action, ...args])
-  requireCommandSuccess(host, `${actionTitles[action]} on ${host}`, result)
+  const argv = ['sh', '-c', script.text, 'sh', action, ...args]
+  await runOrFail(commands, host, argv, `${actionTitles[action]} on ${host}`)
 }
 
 /** The other nodes that have answered. */

@@ -2,7 +2,7 @@
 import { powerFolder } from '../../../../renderers/shared/model/power-program.ts'
 import { asFailure } from '../../failure.ts'
 import { runReadOnlyHostCommand } from '../../hosts/client/commands.ts'
-import { requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
+import { runOrFail, type HostCommandRunner } from '../../hosts/command-runner.ts'
 import type { Session } from '../../hosts/session.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
 
@@ -69,8 +69,7 @@ export async function requestOnNode(
   action: 'shutdown' | 'startup',
   nodes: readonly string[],
 ): Promise<void> {
-  const result = await commands.run(node, [...program, `request-${action}`, ...nodes])
-  requireCommandSuccess(node, `starting the ${action}`, result)
+  await runOrFail(commands, node, [...program, `request-${action}`, ...nodes], `starting the ${action}`)
 }
 
 export function isStartingUp({ phase }: NodePowerProgress): boolean {

@@ -10,7 +10,7 @@ import { Cluster } from '../../proxmox/cluster.ts'
 import { pmxcfsGuestPath } from '../../proxmox/read-files.ts'
 import { queryPveBwlimitArgs } from '../../proxmox/limits.ts'
 import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
-import { requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
+import { runOrFail, queryOrFail, requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
 import { findGuestOptionsBreakingIsolation } from './guest-config.ts'
 import type { RestorableBackup } from './find-backup.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
@@ -69,11 +69,8 @@ export async function isolateAndStartTestGuest(context: HostCommands, testGuest:
   if (drive !== undefined) await cluster.configure(testGuest, ['--delete', drive.key])
   const keys = findGuestOptionsBreakingIsolation(config, vmid)
   const pattern = `^[[:space:]]*(${['parent', ...keys].join('|').replaceAll('.', '[.]')})[[:space:]]*[:=]`
-  requireCommandSuccess(
-    node,
-    'isolating the restored guest',
-    await commands.run(node, [...onConfigFile(testGuest, deleteLinesScript), pattern]),
-  )
+  const argv = [...onConfigFile(testGuest, deleteLinesScript), pattern]
+  await runOrFail(commands, node, argv, 'isolating the restored guest')
   const remaining = findGuestOptionsBreakingIsolation(await readTaggedConfig(commands, testGuest), vmid)
   if (remaining.length > 0)
     throw testGuestError(
@@ -96,11 +93,8 @@ async function readTaggedConfig(
   commands: HostCommandRunner,
   testGuest: RestoreTestGuest,
 ): Promise<readonly GuestConfigSetting[]> {
-  const text = requireCommandSuccess(
-    testGuest.node,
-    "reading the restored guest's configuration",
-    await commands.query(testGuest.node, onConfigFile(testGuest, 'cat "$file"')),
-  )
+  const argv = onConfigFile(testGuest, 'cat "$file"')
+  const text = await queryOrFail(commands, testGuest.node, argv, "reading the restored guest's configuration")
   const { current } = parseGuestConfig(text)
   if (current.some(({ key, value }) => key === 'tags' && value === testGuest.tag)) return current
   throw testGuestError(

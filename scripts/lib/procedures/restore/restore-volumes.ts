@@ -8,7 +8,6 @@ import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-gu
 import { refused } from '../../failure.ts'
 import { formatGibibytes } from '../../format-bytes.ts'
 import type { RecoveryRecord } from '../../hosts/client/recovery.ts'
-import { requireCommandSuccess } from '../../hosts/command-runner.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { kindOf } from '../../proxmox/guest-kinds.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
@@ -20,6 +19,7 @@ import { listNodeStorages, listStorageVolumes } from '../../proxmox/storages.ts'
 import type { ChosenBackup } from './choose-backup.ts'
 import type { RestoreContext } from './restore-context.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+import { runOrFail } from '../../hosts/command-runner.ts'
 
 export interface RestoreSpace extends StorageNeed {
   readonly freeBytes: number
@@ -156,6 +156,6 @@ export async function removePartialRestore(
     if (isPartialVolume(record, volume)) await new Cluster({ commands, clock }, node).freeVolume(node, volume.id)
   // Destroying the guest would also take it out of its pool, and remove its permissions.
   const args = ['sh', '-c', 'rm "${QUORATE_ROOT-}/etc/pve/$1"', 'sh', pmxcfsGuestPath(guest)]
-  if (config !== null) requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
+  if (config !== null) await runOrFail(commands, node, args)
   return true
 }

@@ -6,12 +6,12 @@ import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
-import { requireCommandSuccess } from '../../hosts/command-runner.ts'
 import { indexCoManagedFiles } from '../../hosts/state/setting-drift.ts'
 import type { RestoreOperation } from './restore-backup.ts'
 import type { RestoreContext } from './restore-context.ts'
 import type { LeftoverVolume } from './restore-volumes.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+import { runOrFail } from '../../hosts/command-runner.ts'
 
 export async function planRenamingReplicas(
   { commands, clock, target }: Pick<RestoreContext, 'commands' | 'clock' | 'target'>,
@@ -43,11 +43,11 @@ export async function planRenamingReplicas(
       duration: typicalTime('hostCommands'),
       async run() {
         for (const { node, from, to } of renames) {
-          requireCommandSuccess(node, `renaming ${from}`, await commands.run(node, ['zfs', 'rename', from, to]))
+          await runOrFail(commands, node, ['zfs', 'rename', from, to], `renaming ${from}`)
           if (!/\/(vm|base)-[^/]+$/.test(from)) continue
           // A thick zvol would keep the space reserved that its new replica needs.
-          const result = await commands.run(node, ['zfs', 'set', 'refreservation=none', to])
-          requireCommandSuccess(node, `removing the reservation of ${to}`, result)
+          const argv = ['zfs', 'set', 'refreservation=none', to]
+          await runOrFail(commands, node, argv, `removing the reservation of ${to}`)
         }
       },
     },

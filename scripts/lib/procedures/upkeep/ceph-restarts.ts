@@ -1,5 +1,4 @@
 /** Restarts the Ceph daemons that still run an old version: all monitors, then managers, OSDs and metadata servers. */
-import { requireCommandSuccess } from '../../hosts/command-runner.ts'
 import { listReachableCephMembers, removeNooutFromNode, setNooutOnNode } from './ceph-noout.ts'
 import { findCephReleaseChange } from './ceph-releases.ts'
 import {
@@ -13,6 +12,7 @@ import { rollingUpdateAbortedError } from './health-gates.ts'
 import { queryUpdateAndKernelStatus, type HostUpdateAndKernelStatus } from './host-status.ts'
 import { describeEndOfRun } from './maintenance-window.ts'
 import type { RollingUpdateRequest } from './request.ts'
+import { runOrFail } from '../../hosts/command-runner.ts'
 
 /** Ceph lists a stopped manager or metadata server for this long, which would hide a failed restart. */
 const beaconGraceMs = 35_000
@@ -73,8 +73,8 @@ async function restartDaemons(
   const units = names.map((name) => `ceph-${name.replace('.', '@')}.service`)
   // Ceph's units allow as few as three starts in 30 minutes, and this resets the count.
   await request.commands.run(host, ['systemctl', 'reset-failed', ...units])
-  const result = await request.commands.run(host, ['systemctl', 'restart', ...units])
-  requireCommandSuccess(host, `the restart of ${names.join(', ')} on ${host}`, result)
+  const argv = ['systemctl', 'restart', ...units]
+  await runOrFail(request.commands, host, argv, `the restart of ${names.join(', ')} on ${host}`)
   if (type === 'mgr' || type === 'mds') await request.clock.sleep(beaconGraceMs)
   const wereUp = listRunningCephDaemons(reading, host).filter((name) => name.startsWith(`${type}.`))
   await requireCephDaemonsUp(request, host, wereUp)

@@ -4,7 +4,6 @@ import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
-import { requireCommandSuccess } from '../../hosts/command-runner.ts'
 import { queryUpdateAndKernelStatus, type HostUpdateAndKernelStatus } from './host-status.ts'
 import { describeUnacceptedGroupOutages } from './plan-updates.ts'
 import type { HostDowntimeRequest } from './request.ts'
@@ -12,6 +11,7 @@ import { hostRunsProxmox, queryCurrentNodeOfEachGuest } from './survey-updates.t
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { listGuestsDownWithHost } from './affected-guests.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
+import { runOrFail } from '../../hosts/command-runner.ts'
 
 /** Rented servers test their memory and controllers before they boot. */
 export const bootTimeoutSeconds = 900
@@ -65,8 +65,7 @@ export async function waitUntilHostIsReady(request: HostDowntimeRequest, host: s
     'cd "${QUORATE_ROOT-}/etc/pve" && test -e .version && mkdir -p quorate-upkeep && rmdir quorate-upkeep',
   ]
   await pollUpdateConditionOrThrow(request, what, bootTimeoutSeconds, async () => {
-    if (hostRunsProxmox(request, host))
-      requireCommandSuccess(host, 'writing to /etc/pve', await request.commands.run(host, writeTestCommand))
+    if (hostRunsProxmox(request, host)) await runOrFail(request.commands, host, writeTestCommand, 'writing to /etc/pve')
     return listReasonsToWait(request, host, await queryUpdateAndKernelStatus(request, host)).join('; ') || null
   })
 }

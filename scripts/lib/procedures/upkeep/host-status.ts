@@ -1,6 +1,6 @@
 /** Runs upkeep.sh on a host to query its update and kernel status, and to carry out upkeep actions. */
 import { FailureError } from '../../failure.ts'
-import { requireCommandSuccess } from '../../hosts/command-runner.ts'
+import { queryOrFail, requireCommandSuccess } from '../../hosts/command-runner.ts'
 import { createMalformedHostReplyError } from '../../hosts/malformed-reply.ts'
 import type { CommandResult } from '../../hosts/probe-failure.ts'
 import { describeAptSourceErrors } from '../../hosts/packages/apt-source-errors.ts'
@@ -66,11 +66,7 @@ export async function queryUpdateAndKernelStatus(
   { commands, clock, retryKernel }: HostCommands & { readonly retryKernel?: boolean },
   host: string,
 ): Promise<HostUpdateAndKernelStatus> {
-  const lines = requireCommandSuccess(
-    host,
-    'inspecting the host',
-    await commands.query(host, scriptCommand('look')),
-  ).split('\n')
+  const lines = (await queryOrFail(commands, host, scriptCommand('look'), 'inspecting the host')).split('\n')
   const valuesOfKind = (kind: string) =>
     lines.filter((line) => line.startsWith(`${kind} `)).map((line) => line.slice(kind.length + 1))
   const [[boot], [kernel = ''], [time], [noteJson = '{}']] = [

@@ -1,7 +1,7 @@
 /** Runs nic-names.sh to keep a node's NIC names stable across updates. */
-import { requireCommandSuccess } from '../../hosts/command-runner.ts'
 import script from './nic-names.sh'
 import type { RollingUpdateRequest } from './request.ts'
+import { runOrFail, queryOrFail } from '../../hosts/command-runner.ts'
 
 /**
  * Returns a node's ports in the lab, with and without VLAN suffixes. Guests have none, because Proxmox VE or cloud-init
@@ -19,13 +19,14 @@ export async function warnAboutUnpinnableNicNames(
 ): Promise<readonly string[]> {
   const ports = listPorts(request, host)
   if (ports.length === 0) return []
-  const result = await request.commands.query(host, ['sh', '-c', script.text, 'sh', 'check', ...ports])
-  return requireCommandSuccess(host, `checking the NIC names on ${host}`, result).match(/(?<=^warning ).*/gm) ?? []
+  const argv = ['sh', '-c', script.text, 'sh', 'check', ...ports]
+  const output = await queryOrFail(request.commands, host, argv, `checking the NIC names on ${host}`)
+  return output.match(/(?<=^warning ).*/gm) ?? []
 }
 
 export async function pinNicNames(request: RollingUpdateRequest, host: string): Promise<void> {
   const ports = listPorts(request, host)
   if (ports.length === 0) return
-  const result = await request.commands.run(host, ['sh', '-c', script.text, 'sh', 'pin', ...ports])
-  requireCommandSuccess(host, `pinning the NIC names on ${host}`, result)
+  const argv = ['sh', '-c', script.text, 'sh', 'pin', ...ports]
+  await runOrFail(request.commands, host, argv, `pinning the NIC names on ${host}`)
 }

@@ -4,7 +4,6 @@ import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
 import type { Failure } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
-import { requireCommandSuccess } from '../../hosts/command-runner.ts'
 import {
   runUpdateScriptActionOnHost,
   queryPendingAptUpdates,
@@ -16,6 +15,7 @@ import { warnAboutUnpinnableNicNames } from './nic-names.ts'
 import { updatesMayRenameNics, emptyPendingAptUpdates, type PendingAptUpdates } from './pending-updates.ts'
 import type { HostDowntimeRequest, RollingUpdateRequest } from './request.ts'
 import { queryStatusWithUnitObstacles } from './unit-obstacles.ts'
+import { queryOrFail } from '../../hosts/command-runner.ts'
 
 export interface HostPendingUpdatesReport extends HostUpdateAndKernelStatus, PendingAptUpdates {
   readonly host: string
@@ -103,10 +103,7 @@ export async function queryUnpackagedProgramVersions(
   const versions = await mapConcurrently(
     hostPrograms,
     async ({ name, ask }) =>
-      [
-        name,
-        requireCommandSuccess(host, `querying the version of ${name}`, await commands.query(host, ask)).trim(),
-      ] as const,
+      [name, (await queryOrFail(commands, host, ask, `querying the version of ${name}`)).trim()] as const,
   )
   return Object.fromEntries(versions)
 }

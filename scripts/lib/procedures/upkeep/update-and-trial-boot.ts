@@ -7,7 +7,6 @@ import { isDeepStrictEqual } from 'node:util'
 import { findBackupInterval } from '../../../../renderers/shared/model/backup-interval.ts'
 import { FailureError, type Failure } from '../../failure.ts'
 import { backUpGuest } from '../../proxmox/guests/back-up-guest.ts'
-import { requireCommandSuccess } from '../../hosts/command-runner.ts'
 import { listGuestsOnNode } from '../../proxmox/guests.ts'
 import { removeNooutFromNode, setNooutOnNode } from './ceph-noout.ts'
 import { findCephPackageRisks } from './ceph-releases.ts'
@@ -59,6 +58,7 @@ import {
 import { isInMaintenanceWindow } from './maintenance-window.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { listGuestsDownWithHost } from './affected-guests.ts'
+import { runOrFail } from '../../hosts/command-runner.ts'
 
 const maxDrainAttempts = 3
 
@@ -170,7 +170,7 @@ async function installUpdates(
   for (const { name, version, install } of request.programs) {
     if ((versions[name] ?? version) === version || turn.programs?.[name] !== version) continue
     request.reportProgress(host, `updating ${name} to ${version}`)
-    requireCommandSuccess(host, `the update of ${name} on ${host}`, await request.commands.run(host, install(host)))
+    await runOrFail(request.commands, host, install(host), `the update of ${name} on ${host}`)
   }
   await requireHealthyAfterChange(request, host, turn, 'after its update')
 }

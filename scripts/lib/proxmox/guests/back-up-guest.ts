@@ -1,6 +1,6 @@
 /** Backs up a guest immediately, before a change that cannot be rolled back. */
 import { refused } from '../../failure.ts'
-import { requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
+import { runOrFail, requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
 import { backupJobStorage, coversGuest } from '../cluster/config/backup-coverage.ts'
 import { queryPveBwlimitArgs } from '../limits.ts'
 import { listClusterGuests } from '../guests.ts'
@@ -14,7 +14,7 @@ export async function backUpGuest(commands: HostCommandRunner, node: string, vmi
   const { guest, job } = await findBackupJob(commands, node, vmid)
   const options = ['--storage', job.storage, '--mode', 'snapshot', '--remove', '0']
   const args = ['vzdump', String(vmid), ...options, ...(await queryPveBwlimitArgs(commands, node))]
-  const log = requireCommandSuccess(guest.node, `the backup of guest ${vmid}`, await commands.run(guest.node, args))
+  const log = await runOrFail(commands, guest.node, args, `the backup of guest ${vmid}`)
   // vzdump skips a guest that has just migrated, and still exits with 0.
   if (!log.includes(`Finished Backup of VM ${vmid} `))
     requireCommandSuccess(guest.node, `the backup of guest ${vmid}`, {

@@ -1,5 +1,5 @@
 /** A node's record of the guests that a run has shut down for the restart of their storage server. */
-import { requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
+import { runOrFail, queryOrFail, type HostCommandRunner } from '../../hosts/command-runner.ts'
 import { createMalformedHostReplyError } from '../../hosts/malformed-reply.ts'
 import type { PveQueryRunner } from '../pvesh.ts'
 import type { Dependant } from './dependants.ts'
@@ -11,7 +11,7 @@ const writeScript = `${setFile}; printf '%s\\n' "$1" >"$file.new" && sync "$file
 const removeScript = `${setFile}; rm -f "$file"`
 
 export async function readStoppedDependants(commands: PveQueryRunner, node: string): Promise<readonly Dependant[]> {
-  const text = requireCommandSuccess(node, `reading ${path}`, await commands.query(node, ['sh', '-c', readScript]))
+  const text = await queryOrFail(commands, node, ['sh', '-c', readScript], `reading ${path}`)
   try {
     return (JSON.parse(text || '[]') as readonly Dependant[]).map(({ name, vmid, storages, isHa, node: home }) => {
       return { name, vmid, storages: storages.map(String), isHa, ...(home !== undefined && { node: home }) }
@@ -28,5 +28,5 @@ export async function writeStoppedDependants(
   guests: readonly Dependant[],
 ): Promise<void> {
   const args = guests.length === 0 ? [removeScript] : [writeScript, 'sh', JSON.stringify(guests)]
-  requireCommandSuccess(node, `writing ${path}`, await commands.run(node, ['sh', '-c', ...args]))
+  await runOrFail(commands, node, ['sh', '-c', ...args], `writing ${path}`)
 }

@@ -1,7 +1,7 @@
 /** Compares the nodes' processors. A VM with "cpu: host" may crash if it migrates live to a different one. */
 import type { GuestConfigSetting } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
-import { requireCommandSuccess } from '../../../hosts/command-runner.ts'
 import type { PveQueryRunner } from '../../pvesh.ts'
+import { queryOrFail } from '../../../hosts/command-runner.ts'
 
 export function usesHostProcessor(settings: readonly GuestConfigSetting[]): boolean {
   return settings.some(({ key, value }) => key === 'cpu' && /(?:^|,)(?:cputype=)?(?:host|max)(?:,|$)/.test(value))
@@ -22,8 +22,7 @@ export async function queryProcessorDifference(
 }
 
 async function queryProcessor(commands: PveQueryRunner, node: string) {
-  const result = await commands.query(node, ['sed', '/^$/q', '/proc/cpuinfo'])
-  const text = requireCommandSuccess(node, 'reading /proc/cpuinfo', result)
+  const text = await queryOrFail(commands, node, ['sed', '/^$/q', '/proc/cpuinfo'], 'reading /proc/cpuinfo')
   const field = (name: string) => new RegExp(String.raw`^${name}\s*: (.*)$`, 'm').exec(text)?.[1] ?? ''
   return {
     name: field('model name'),

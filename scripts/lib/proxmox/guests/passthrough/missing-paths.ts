@@ -4,10 +4,10 @@
  */
 import type { GuestNodePath } from '../../../../../renderers/shared/model/optional-hooks.ts'
 import { quoteShellWord } from '../../../quote-shell-word.ts'
-import { requireCommandSuccess } from '../../../hosts/command-runner.ts'
 import type { PveQueryRunner } from '../../pvesh.ts'
 import { listNodeStorages } from '../../storages.ts'
 import type { PassthroughProblem } from './passthrough-problems.ts'
+import { queryOrFail } from '../../../hosts/command-runner.ts'
 
 export type PathProblem = PassthroughProblem & GuestNodePath
 
@@ -33,8 +33,9 @@ export async function findPathProblems(
   paths: readonly GuestNodePath[],
 ): Promise<readonly PathProblem[]> {
   const query = async () => {
-    const result = await commands.query(node, ['sh', '-c', script, 'sh', ...paths.map(({ path }) => path)])
-    const lines = requireCommandSuccess(node, 'looking for folders and devices', result).split('\n')
+    const argv = ['sh', '-c', script, 'sh', ...paths.map(({ path }) => path)]
+    const output = await queryOrFail(commands, node, argv, 'looking for folders and devices')
+    const lines = output.split('\n')
     const asked = lines.includes('hangs') ? paths.slice(0, lines.indexOf('hangs') + 1) : paths
     return asked.flatMap((path, index) => {
       const problem = describeProblem(node, path, lines[index] ?? '')

@@ -1,5 +1,5 @@
 /** Reads a node's PCI and USB devices, and what the node uses. */
-import { requireCommandSuccess, type HostCommandRunner } from '../../../hosts/command-runner.ts'
+import { queryOrFail, type HostCommandRunner } from '../../../hosts/command-runner.ts'
 import script from './list-devices.sh'
 
 export interface NodeDevices {
@@ -22,8 +22,7 @@ export interface NodeDevices {
 }
 
 export async function queryNodeDevices(commands: HostCommandRunner, node: string): Promise<NodeDevices> {
-  const result = await commands.query(node, ['sh', '-c', script.text])
-  const lines = requireCommandSuccess(node, 'listing the devices', result).split('\n')
+  const lines = (await queryOrFail(commands, node, ['sh', '-c', script.text], 'listing the devices')).split('\n')
   const records = (kind: string) =>
     lines.filter((line) => line.startsWith(`${kind}\t`)).map((line) => line.split('\t').slice(1))
   return {
