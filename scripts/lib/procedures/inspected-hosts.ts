@@ -52,7 +52,7 @@ export async function withInspectedHosts<T>(
   return await withLease(
     { ...request, ...hosts },
     {
-      known: new Map(),
+      known: first.facts,
       inspect,
       ifTimerPending: unfinishedDeploymentError,
       fence: 'on-first-use',

@@ -127,7 +127,7 @@ async function releaseUnderLease(
   let results = new Map(unleased.previews)
   let hasLease = false
   const options: LeaseOptions<ReleasePlan> = {
-    known: new Map(),
+    known: unleased.facts,
     inspect() {
       hasLease = true
       return planRelease(hosts.session, request, unleased)

@@ -33,6 +33,8 @@ export interface NodeReplacementRequest
 }
 
 export interface NodeReplacementPlan extends DeadNodeGuestRescuePlan {
+  /** Read without the lease. */
+  readonly facts: LabFacts
   /** The node's cluster membership at the time of planning. */
   readonly membership: ReplacedNodeMembership
   /** The hosts that the replacement must skip: the node's unreachable guests and the hosts named with --without. */
@@ -59,7 +61,7 @@ export async function planNodeReplacement(request: NodeReplacementRequest): Prom
     const found = await inspectReplacement(session, node, facts, request)
     const labGuests = new Map(request.target.guestOrder?.map(({ vmid, name }) => [String(vmid), name]))
     const stoppedGuests = [...(run.progress.stoppedGuests?.keys() ?? [])]
-    return { ...found, without, stoppedGuests, labGuests, replacedKeyIds: findChangedKeyPairs(node, run, facts) }
+    return { ...found, facts, without, stoppedGuests, labGuests, replacedKeyIds: findChangedKeyPairs(node, run, facts) }
   })
 }
 
@@ -69,7 +71,7 @@ export async function planNodeReplacement(request: NodeReplacementRequest): Prom
  */
 export async function prepareNodeReplacement(
   request: NodeReplacementRequest,
-  { membership: found, without, stoppedGuests = [] }: NodeReplacementPlan,
+  { membership: found, facts: known, without, stoppedGuests = [] }: NodeReplacementPlan,
 ): Promise<void> {
   if (found.state === 'joined') return
   const prepare = async (run: LockedDeploymentRun) => {
@@ -79,6 +81,7 @@ export async function prepareNodeReplacement(
     await run.progress.operations.run(planReplacementOperations(membership, guests), { run })
   }
   await withDeploymentRun(toDeployRequest(request, [...without, ...stoppedGuests]), async (run) => {
+    run.progress.facts = known
     try {
       await withLockedRun(run, prepare)
     } catch (thrown) {

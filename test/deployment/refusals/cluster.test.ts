@@ -200,4 +200,14 @@ test('a replacement stops if the remaining nodes do not become quorate without t
   assert.is(count(verbs, 'cluster-tell'), 1)
 })
 
+test('a replacement fences the hosts above the highest number that any of them has', async () => {
+  const numbers = new Set<string | undefined>()
+  const { request } = replacing({
+    inspect: ({ host }) => [['fence', host === 'n3' ? '41' : '1'], host === 'n2' ? pve() : pve('n1,n2,n3')],
+    fence: ({ input }) => (numbers.add(input[0]![1]), []),
+  })
+  await assertRefused(prepareNodeReplacement(request, await planNodeReplacement(request)), 'cluster-not-quorate')
+  assert.equal([...numbers], ['42'])
+})
+
 test.run()
