@@ -1,7 +1,7 @@
 /** Prints a deployment's progress, its plan and its outcome. */
 import type { LabEffect, Lab } from '../../renderers/renderer.ts'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
-import type { DeployEvent } from '../lib/hosts/event.ts'
+import type { DeployEvent, DeployEventListener } from '../lib/hosts/event.ts'
 import type { DeployOutcome } from '../lib/engine/outcome.ts'
 import type { DeploymentGitRefs } from '../lib/deploy/git-refs.ts'
 import type { ExitCode } from '../lib/failure.ts'
@@ -26,6 +26,12 @@ interface OutputOptions {
 export interface DeployProgressPrinter {
   readonly report: (event: DeployEvent) => void
   finish(outcome: DeployOutcome): void
+}
+
+/** For a command that has no rollout of its own to fold into log groups. */
+export function createProgressPrinter(terminal: TerminalOutput): DeployEventListener {
+  const progress = createDeployProgressFormatter({ now: () => Date.now(), groups: false })
+  return (event) => terminal.note(progress.lines(event))
 }
 
 /** The plan and its effects are only printed in a preview. */

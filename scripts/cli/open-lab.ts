@@ -2,8 +2,6 @@
 import { resolve } from 'node:path'
 import { loadValidLabOrThrow } from '../lib/bundle/load-lab.ts'
 import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
-import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
-import type { DeployEvent } from '../lib/hosts/event.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
 import type { SshAccessOptions } from '../lib/ssh/trust/access.ts'
 import { findRepoRoot } from '../lib/roots.ts'
@@ -14,6 +12,7 @@ import type { TerminalOutput } from './terminal.ts'
 import { type ChangingCommand } from '../lib/hosts/open-work/rules.ts'
 import { withInspectedHosts, type InspectedHosts } from '../lib/procedures/inspected-hosts.ts'
 import { withHosts } from '../lib/hosts/hosts.ts'
+import { createProgressPrinter } from './deploy-output.ts'
 
 export interface ProcedureOptions extends SshAccessOptions, InterruptibleOptions {
   readonly apply: boolean
@@ -41,11 +40,7 @@ export async function openLab(
   }
   const { lab, sources, rendering: target } = await loadValidLabOrThrow(folder, repoRoot, renderers, report)
   const holder = createLockHolderIdentity()
-  const printProgress = (host: string, detail: string) =>
-    terminal.note(
-      `${new Date(clock.now()).toTimeString().slice(0, 8)}  ${host.padEnd(8)}  ${sanitizeForDisplay(detail)}\n`,
-    )
-  const warn = (event: DeployEvent) => terminal.note('detail' in event ? `${sanitizeForDisplay(event.detail)}\n` : '')
+  const printEvent = createProgressPrinter(terminal)
   const onHosts = async <T>(
     work: (hosts: InspectedHosts) => Promise<T>,
     { apply, without = [] }: HostWorkScope = options,
@@ -56,7 +51,7 @@ export async function openLab(
       ...(await createGitAncestryCheck(folder, terminal)),
       ...holder,
       clock,
-      report: warn,
+      report: printEvent,
       target,
       command,
       apply,
@@ -65,5 +60,5 @@ export async function openLab(
     }
     return await withHosts(routes, request, (hosts) => withInspectedHosts(hosts, request, work))
   }
-  return { lab, sources, target, renderers, token: holder.token, reportProgress: printProgress, onHosts }
+  return { lab, sources, target, renderers, token: holder.token, onHosts }
 }

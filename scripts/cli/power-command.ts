@@ -31,7 +31,7 @@ export interface PowerCommand {
 
 export async function runPowerCommand(
   command: PowerCommand,
-  { lab, target, onHosts, reportProgress }: Awaited<ReturnType<typeof openLab>>,
+  { lab, target, onHosts }: Awaited<ReturnType<typeof openLab>>,
   options: PowerCommandOptions,
   terminal: TerminalOutput,
 ): Promise<ExitCode> {
@@ -52,7 +52,7 @@ export async function runPowerCommand(
     return plan
   }
   const run = onHosts(
-    async ({ session, clock, openWork }) => {
+    async ({ session, clock, openWork, reportProgress }) => {
       survey = await surveyNodePower(session, lab, options.without, openWork)
       const plan = planOrRefuse(survey)
       const description = command.describe(survey, plan)

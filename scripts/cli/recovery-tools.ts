@@ -45,7 +45,7 @@ export async function loadRecoveryTools(
   const { without = [], before } = options
   const choices = { ...options, ...(before !== undefined && { beforeMs: parseTime(before) }) }
   const { commit } = await loadRevisionToDeploy({ ...options, lab: resolve(options.lab) }, terminal)
-  const { target, onHosts, reportProgress } = await openLab(command, options, terminal, transport)
+  const { target, onHosts } = await openLab(command, options, terminal, transport)
   refuseUnknownHostNames(target, without, '--without')
   refuseUnknownGuests(target, [...options.beside, ...options.acceptIncomplete], `quorate ${command}`)
   const history = openGuestNameHistory(resolve(options.lab))
@@ -55,7 +55,7 @@ export async function loadRecoveryTools(
   const onNodes: RecoveryTools['onNodes'] = (work, { apply } = options) =>
     onHosts(
       async (hosts) => {
-        const context = { ...choices, ...hosts, target, apply, reportProgress, command }
+        const context = { ...choices, ...hosts, target, apply, command }
         const survey = await surveyGuests(context, without, command)
         return await work({ ...context, nodes: survey.nodes, ...history }, survey)
       },

@@ -49,30 +49,14 @@ export async function runMaintenanceCommand(
     interruption,
   } = options
   const hold = parseAlertHold(options)
-  const { lab, target, renderers, reportProgress, onHosts } = await openLab(
-    `maintenance ${action}`,
-    options,
-    terminal,
-    transport,
-  )
+  const { lab, target, renderers, onHosts } = await openLab(`maintenance ${action}`, options, terminal, transport)
   refuseUnknownHostNames(target, [node], `quorate maintenance ${action}`)
   refuseUnknownHostNames(target, without, '--without')
   const refuse = (what: string, next: string) => usageError('usage', `quorate maintenance ${action}`, { what, next })
   if (target.hosts[node]?.kind !== 'node') throw refuse(`${node} is a guest`, 'name a node')
   if (without.includes(node)) throw refuse(`${node} is also listed in --without`, `omit ${node} from --without`)
   const deployerHosts = await findHostsThisProcessDependsOn(omitNodesOfGuests(target), transport)
-  const given = {
-    lab,
-    target,
-    node,
-    apply,
-    without,
-    acceptOutage,
-    deployerHosts,
-    reportProgress,
-    interruption,
-    ...hold,
-  }
+  const given = { lab, target, node, apply, without, acceptOutage, deployerHosts, interruption, ...hold }
   const guests = Object.keys(target.hosts).filter((host) => target.hosts[host]?.kind === 'guest')
   const waitForNode = () =>
     onHosts((hosts) => waitUntilNodeAnswers(hosts, target, node), { apply: false, without: [...without, ...guests] })

@@ -128,7 +128,7 @@ async function runInSandbox(
       const message = JSON.parse(line) as RehearsalSubprocessMessage
       if (message.kind === 'stage') stage = message.text
       if (message.kind === 'stage')
-        terminal.note(`${new Date().toISOString().slice(11, 19)}  rehearsal ${message.text}\n`)
+        terminal.note(lines.lines({ kind: 'progress', host: 'rehearsal', detail: message.text }))
       else if (message.kind === 'event') terminal.note(lines.lines(message.event))
       else if (message.kind === 'failure') lastMessage = message
       else {

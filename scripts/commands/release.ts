@@ -14,6 +14,7 @@ import { createGitAncestryCheck } from '../cli/git-history.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import { printResult } from '../cli/print-result.ts'
+import { createProgressPrinter } from '../cli/deploy-output.ts'
 
 export interface ReleaseHostsCommandOptions extends HostCommandOptions {
   readonly apply: boolean
@@ -44,6 +45,7 @@ export async function runReleaseHostsCommand(
     apply: options.apply,
     interruption: options.interruption,
     connect,
+    report: createProgressPrinter(terminal),
     ...createLockHolderIdentity(),
     run: 'quorate release',
     ...(await createGitAncestryCheck(lab, terminal)),

@@ -10,7 +10,6 @@ import {
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
 import type { ExitCode } from '../lib/failure.ts'
-import { createDeployProgressFormatter } from '../lib/review/text/deployment-text.ts'
 import { buildNodeReplacementJsonOutput, formatNodeReplacementReport } from '../lib/review/text/replacement-text.ts'
 import { createGitAncestryCheck, openGuestNameHistory } from '../cli/git-history.ts'
 import { createLockHolderIdentity, sshConnectorAndClock, type HostConnectorAndClock } from '../cli/host-transport.ts'
@@ -20,6 +19,7 @@ import { estimateRunDuration } from '../lib/hosts/operations/estimate-duration.t
 import { addDurations } from '../lib/rollout/typical-times.ts'
 import { deployLab, type DeployCommandOptions } from '../cli/deploy-lab.ts'
 import { printResult } from '../cli/print-result.ts'
+import { createProgressPrinter } from '../cli/deploy-output.ts'
 
 type SharedOptionNames =
   | 'lab'
@@ -55,7 +55,6 @@ export async function runReplaceNodeCommand(
   const note = (text: string) => terminal.note(text)
   const { rendering: target, renderers } = await loadRevisionToDeploy({ ...options, lab }, terminal)
   refuseUnknownHostNames(target, [...options.positionals, ...options.without], 'quorate replace')
-  const lines = createDeployProgressFormatter({ now: () => Date.now(), groups: false })
   const request = {
     node: options.positionals[0] ?? '',
     isOldServerOff: options.offForGood,
@@ -68,7 +67,7 @@ export async function runReplaceNodeCommand(
     ...openGuestNameHistory(lab),
     connect: await transport.connect(mergeOldAndNewSshRoutes(target, {}), { ...options, lab }),
     clock: transport.clock,
-    report: (event: Parameters<typeof lines.lines>[0]) => note(lines.lines(event)),
+    report: createProgressPrinter(terminal),
     ...createLockHolderIdentity(),
     run: 'quorate replace',
   }

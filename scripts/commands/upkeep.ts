@@ -1,7 +1,6 @@
 /** `quorate upkeep`: shows pending updates and reboots, and performs them with --apply. */
 import { openLab, type ProcedureOptions } from '../cli/open-lab.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
-import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { compareCephWithLab } from '../lib/proxmox/ceph/compare-with-lab.ts'
 import { detectCephForUpdate } from '../lib/procedures/upkeep/ceph-access.ts'
 import { listDebianReleases } from '../lib/procedures/upkeep/node-releases.ts'
@@ -39,7 +38,7 @@ export async function runHostUpdatesCommand(
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const limit = parseTimeLimit(options, transport.clock)
-  const { lab, target, renderers, reportProgress, onHosts } = await openLab('upkeep', options, terminal, transport)
+  const { lab, target, renderers, onHosts } = await openLab('upkeep', options, terminal, transport)
   refuseUnknownHostNames(target, options.only, '--only')
   refuseUnknownHostNames(target, options.without, '--without')
   const window = lab.upkeep?.window
@@ -62,7 +61,6 @@ export async function runHostUpdatesCommand(
     lab,
     target,
     programs,
-    reportProgress,
     deployerHosts: await findHostsThisProcessDependsOn(target, transport),
   }
   const outcome = await onHosts(async (hosts) => {
@@ -70,8 +68,8 @@ export async function runHostUpdatesCommand(
     const detected = await detectCephForUpdate(session, target, facts, options.acceptCephCheck)
     if (detected.ceph !== undefined) {
       const { warnings, snippets } = compareCephWithLab(detected.ceph.firstReading, target)
-      const lines = warnings.map((warning) => `warning: ${sanitizeForDisplay(warning)}\n`)
-      terminal.note(`${lines.join('')}${formatPasteableConfigSnippets(snippets)}`)
+      for (const detail of warnings) hosts.report({ kind: 'warning', detail })
+      terminal.note(formatPasteableConfigSnippets(snippets))
     }
     const checkGroupHealth = createGroupHealthCheck(session, hosts.clock)
     const findUnitObstacles = createUnitObstacleCheck(session, target)

@@ -1,4 +1,4 @@
-/** The progress events of a deployment. Printing them is up to the caller. */
+/** The progress events of every command that changes hosts. Printing them is up to the caller. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import type { DurationEstimate } from '../rollout/typical-times.ts'
@@ -19,6 +19,8 @@ export type DeployEvent =
       readonly hasUnitDrift?: true
     }
   | { readonly kind: 'recovered'; readonly host: string; readonly detail: string }
+  /** What a procedure is doing on a host. */
+  | { readonly kind: 'progress'; readonly host: string; readonly detail: string }
   /** A guest is created, started or stopped. */
   | { readonly kind: 'guest'; readonly host: string; readonly detail: string }
   /** A host generated a key pair. `fingerprint` is that of the public key ("SHA256:…"). */

@@ -15,6 +15,8 @@ export interface InspectedHosts extends Hosts {
   readonly facts: LabFacts
   readonly stopped: ReadonlyMap<string, StoppedGuest>
   readonly openWork: readonly OpenWork[]
+  /** Short for reporting a "progress" event. */
+  reportProgress(host: string, detail: string): void
 }
 
 interface ProcedureRequest extends LeaseRequest, HostOwnershipCheckRequest {
@@ -41,10 +43,11 @@ export async function withInspectedHosts<T>(
     await refuseIfPreflightCheckFails('ownership', { request, facts: found.facts, command, pullAdvice })
     return found
   }
+  const reportProgress = (host: string, detail: string) => hosts.report({ kind: 'progress', host, detail })
   const start = async (current: Hosts, found: HostInspectionResults) => {
     const members = listUninspectedGroupMembers(target, found, without)
     const { facts, stopped } = await findStoppedGuests(session, target, found, members)
-    return await work({ ...current, facts, stopped, openWork: listOpenWork(facts, target) })
+    return await work({ ...current, facts, stopped, openWork: listOpenWork(facts, target), reportProgress })
   }
   // This also keeps the lease off another lab's hosts.
   const first = await inspect()

@@ -66,6 +66,7 @@ export function createDeployProgressFormatter({
           return line('inspect', formatInspection(event))
         case 'recovered':
         case 'installing':
+        case 'progress':
         case 'guest':
           return line(event.host, event.detail)
         case 'key-generated':
