@@ -3,10 +3,11 @@ import { createCliRunner, type CliProcessEnvironment } from './cli/command-line.
 import { listenForSignals } from './cli/interruption.ts'
 import { createRedactingTerminal, type RedactingTerminal } from './cli/redacting-terminal.ts'
 import { findSecretLeak, readFilesToScanForSecrets } from './lib/secrets/leaks.ts'
-import { FailureError, type ExitCode } from './lib/failure.ts'
+import { FailureError, type ExitCode, type Failure } from './lib/failure.ts'
 import { createTerminalOutput, type TerminalOutput } from './cli/terminal.ts'
 import { startRecordingProcessOutput } from './cli/output-recorder.ts'
 import { githubStepOutputFilePaths, setSecretLeakStepOutput } from './cli/workflow-step.ts'
+import { formatFailure } from './lib/review/text/error-text.ts'
 
 /** Runs the command given in process.argv and sets the exit code. Never throws. */
 export async function main(): Promise<void> {
@@ -88,32 +89,22 @@ async function checkForSecretLeak(
 /** Returns the user-facing message and the exit code for an error. Includes the stack trace if `debug` is set. */
 export function formatCliError(error: unknown, debug: boolean): { readonly exit: ExitCode; readonly text: string } {
   const trace = debug && error instanceof Error ? formatStackTrace(error) : ''
-  if (!(error instanceof FailureError))
-    return { exit: 4, text: (formatMissingLibrary(error) ?? formatInternalError(error)) + trace }
-  const { what, where, now, next } = error.failure
-  return { exit: error.exit, text: `error: ${what}\n  where ${where}\n  now   ${now}\n  next  ${next}\n${trace}` }
+  const { failure, exit } = error instanceof FailureError ? error : { failure: describeCrash(error), exit: 4 as const }
+  return { exit, text: `${formatFailure(`error: ${failure.what}`, failure).join('\n')}\n${trace}` }
 }
 
 /**
- * Formats the error for a library that turns out to be missing mid-run, which can happen because libraries are loaded
- * lazily. This case is deliberately not a FailureError, because callers would mistake that for an unreachable host.
+ * A library can turn out to be missing mid-run, because libraries are loaded lazily. This case is deliberately not a
+ * FailureError, because callers would mistake that for an unreachable host.
  */
-function formatMissingLibrary(error: unknown): string | null {
-  if (!(error instanceof Error && 'code' in error && /^(?:ERR_)?MODULE_NOT_FOUND$/.test(String(error.code))))
-    return null
-  return (
-    `error: a library that quorate needs is not installed: ${error.message.split('\n')[0]}\n` +
-    '  now   nothing was done beyond what is printed above\n' +
-    '  next  run "npm ci", then try again\n'
-  )
-}
-
-function formatInternalError(error: unknown): string {
-  return (
-    `error: this is a bug in quorate: ${error instanceof Error ? error.message : String(error)}\n` +
-    '  now   nothing was done beyond what is printed above\n' +
-    '  next  run the command again with --debug and report the output\n'
-  )
+function describeCrash(error: unknown): Pick<Failure, 'what' | 'now' | 'next'> {
+  const now = 'nothing was done beyond what is printed above'
+  if (error instanceof Error && 'code' in error && /^(?:ERR_)?MODULE_NOT_FOUND$/.test(String(error.code))) {
+    const what = `a library that quorate needs is not installed: ${error.message.split('\n')[0]}`
+    return { what, now, next: 'run "npm ci", then try again' }
+  }
+  const what = `this is a bug in quorate: ${error instanceof Error ? error.message : String(error)}`
+  return { what, now, next: 'run the command again with --debug and report the output' }
 }
 
 function formatStackTrace(error: Error): string {

@@ -1,7 +1,6 @@
 /** What `shutdown` and `startup` share: ask the nodes, show the plan, start their units, and follow them. */
 import { findSwitchOnText } from '../../renderers/shared/model/power-program.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
-import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { createOperationRunner } from '../lib/hosts/operations/runner.ts'
 import { followNodes, type FollowedNode } from '../lib/procedures/power/follow-nodes.ts'
 import type { PowerPlan } from '../lib/procedures/power/plan-power.ts'
@@ -14,6 +13,7 @@ import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 import type { ProcedureOptions, openLab } from './open-lab.ts'
 import type { TerminalOutput } from './terminal.ts'
 import { printJson } from './print-result.ts'
+import { formatFurtherRefusals } from '../lib/review/text/error-text.ts'
 
 export type PowerCommandOptions = ProcedureOptions & { readonly without: readonly string[] }
 
@@ -46,8 +46,8 @@ export async function runPowerCommand(
   const planOrRefuse = (found: PowerSurvey) => {
     const plan = command.plan(found)
     runner.setPlan(plan.operations)
-    const [refusal, ...others] = plan.refusals
-    for (const { failure } of others) terminal.note(`also refused: ${sanitizeForDisplay(failure.what)}\n`)
+    const [refusal] = plan.refusals
+    for (const line of formatFurtherRefusals(plan.refusals.map(({ failure }) => failure))) terminal.note(`${line}\n`)
     if (refusal !== undefined) throw refusal
     return plan
   }

@@ -19,6 +19,7 @@ import { parseTimeLimit, type TimeLimitOptions } from '../cli/time-limit.ts'
 import { estimateRestoreAndStart } from '../lib/procedures/restore/estimate-recovery.ts'
 import { formatDurationLines } from '../lib/review/text/duration-text.ts'
 import { addDurations, typicalTime, type DurationEstimate } from '../lib/rollout/typical-times.ts'
+import { formatFailure } from '../lib/review/text/error-text.ts'
 
 /** `positionals` names the guests, and defaults to all that have `backup:`. Returns 4 if any test fails. */
 export async function runBackupRestoreTestCommand(
@@ -77,8 +78,7 @@ function formatRestoreResult({
   otherSystem,
   failure,
 }: RestoreTestResult): readonly string[] {
-  if (failure !== null)
-    return [`${guest}  failed: ${failure.what} (${failure.where})`, `  now   ${failure.now}`, `  next  ${failure.next}`]
+  if (failure !== null) return formatFailure(`${guest}  failed: ${failure.what}`, failure)
   if (passed.length === 0)
     return [`${guest}  there is enough space to restore ${backup}; add --apply to restore and test it`]
   const line = `${guest}  ${backup} was restored and tested, and the restored guest was removed: ${passed.join(' · ')}`

@@ -2,6 +2,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { failed, FailureError, reasonOf, asFailure, reworded } from '../../scripts/lib/failure.ts'
 import { readSourceTree } from './source-tree.ts'
+import { formatCliError } from '../../scripts/quorate.ts'
 
 const sources = readSourceTree('scripts', /\.ts$/)
 
@@ -28,6 +29,19 @@ test('no command formats its own JSON document', () => {
   assert.equal(
     listFilesWith(ownJson).filter((path) => /^scripts\/(?:cli|commands)\//.test(path)),
     ['scripts/cli/print-result.ts', 'scripts/cli/rehearse/child-process.ts'],
+  )
+})
+
+test('no command lays out a failure or a line of progress itself', () => {
+  assert.equal(listFilesWith(/['`] {2}next:? |also refused:/), ['scripts/lib/review/text/error-text.ts'])
+  assert.equal(listFilesWith(/toTimeString|toISOString\(\)\.slice\(11/), ['scripts/lib/review/text/deployment-text.ts'])
+})
+
+test("a host's text in an error can neither move the cursor nor start a line", () => {
+  const error = failed('command-failed', 'pve1', { what: 'a\x1B[2J\nerror: b', now: 'c\nd', next: 'run:\ne' })
+  assert.is(
+    formatCliError(error, false).text,
+    'error: a\uFFFD[2J\n        error: b\n  where pve1\n  now   c\uFFFDd\n  next  run:\n        e\n',
   )
 })
 

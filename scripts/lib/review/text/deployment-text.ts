@@ -8,9 +8,9 @@ import { formatManualFileEditDiff } from './manual-edit-text.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { DeployEvent, RolloutStepPhase } from '../../hosts/event.ts'
 import type { DeployOutcome, HostDeployOutcome } from '../../engine/outcome.ts'
-import type { Failure } from '../../failure.ts'
 import { pluralize } from '../../plural.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'
+import { formatFurtherRefusals, formatFailure } from './error-text.ts'
 
 export interface DeployProgressFormatter {
   /**
@@ -118,20 +118,15 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
   const left = `${planned}${pending.join('')}${formatNoLongerManagedFiles(outcome.left ?? [])}${formatPackageInstallOutcomes(outcome.packages ?? [], apply)}${formatPasteableConfigSnippets(outcome.snippets ?? [])}`
   if (outcome.failure === null)
     return `${apply ? formatHostDeployResultCounts(outcome) : formatDryRun(outcome)}\n${rows.join('')}${adopted}${left}`
-  const { what, where, now, next } = outcome.failure
-  return [
-    `error: ${deploymentFailureHeading(outcome)} (exit ${outcome.exit})\n`,
-    `  why   ${sanitizeForDisplay(what)}\n`,
-    `  where ${sanitizeForDisplay(where)}\n`,
-    `  now   ${sanitizeForDisplay(now)}\n`,
-    ...(outcome.logs ?? []).map((log, index) => `  ${index === 0 ? 'logs ' : '     '} ${sanitizeForDisplay(log)}\n`),
-    formatNextStep(next),
-    ...(outcome.refusals ?? []).slice(1).map(formatFurtherRefusal),
-    ...rows,
-    adopted,
-    left,
-    ...(outcome.edits ?? []).map(formatManualFileEditDiff),
-  ].join('')
+  const { failure, exit, logs = [], refusals = [] } = outcome
+  const headline = `error: ${deploymentFailureHeading(outcome)} (exit ${exit})`
+  const lines = [
+    ...formatFailure(headline, { ...failure, why: failure.what, logs }),
+    ...formatFurtherRefusals(refusals),
+  ]
+  return [`${lines.join('\n')}\n`, ...rows, adopted, left, ...(outcome.edits ?? []).map(formatManualFileEditDiff)].join(
+    '',
+  )
 }
 
 const hostLabels = ['applied', 'rebooted', 'pending', 'unchanged', 'reverted', 'unknown'] as const
@@ -140,14 +135,6 @@ const hostLabels = ['applied', 'rebooted', 'pending', 'unchanged', 'reverted', '
 function labelHost({ outcome, rebooted, heldBack }: HostDeployOutcome): (typeof hostLabels)[number] {
   if (outcome !== 'unchanged') return outcome
   return rebooted === true ? 'rebooted' : heldBack === true ? 'pending' : outcome
-}
-
-function formatNextStep(next: string): string {
-  return `  next  ${next.split('\n').map(sanitizeForDisplay).join('\n        ')}\n`
-}
-
-function formatFurtherRefusal({ what, where, next }: Failure): string {
-  return `also refused:\n  why   ${sanitizeForDisplay(what)}\n  where ${sanitizeForDisplay(where)}\n${formatNextStep(next)}`
 }
 
 /** The headline for a deployment that did not succeed. */

@@ -3,6 +3,7 @@ import type { SecondFailure } from '../../analysis/second-failures.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { MaintenanceAction, MaintenanceOutcome } from '../../procedures/maintenance/run-maintenance.ts'
 import { formatDurationLines } from './duration-text.ts'
+import { formatFurtherRefusals } from './error-text.ts'
 
 /** The document that --json prints. */
 export interface MaintenanceReport extends MaintenanceOutcome {
@@ -32,7 +33,7 @@ export function formatMaintenanceReport(report: MaintenanceReport): string {
     ...(action === 'start' && report.alertsHeldUntil !== null
       ? formatConsequences(report, report.alertsHeldUntil)
       : []),
-    ...refusals.slice(1).flatMap(({ what, next }) => [`also refused: ${what}`, `  next: ${next}`]),
+    ...formatFurtherRefusals(refusals),
     ...formatDurationLines(report.estimate),
     ...(failure === null ? [formatConclusion(report)] : []),
   ]

@@ -5,6 +5,7 @@ import type { GuestRestoreOutcome } from '../../procedures/restore/restore-guest
 import { formatGibibytes } from '../../format-bytes.ts'
 import { formatDurationLines } from './duration-text.ts'
 import { formatAge } from './lab-state-text.ts'
+import { formatFailure } from './error-text.ts'
 
 interface RecoveryTextOptions {
   readonly command: 'restore' | 'rebuild'
@@ -63,7 +64,7 @@ function formatGuest(
     ...(failure === null ? lacks.map((gap) => row('lacks', gap)) : []),
     ...(shown.length === 0 ? [] : [row(apply ? 'done' : 'plan', shown.join('; '))]),
     ...(!apply && lacks.length > 0 ? [row('note', `it starts only with --accept-incomplete ${guest}`)] : []),
-    ...(failure === null ? [] : [row('error', failure.what), row('now', failure.now), row('next', failure.next)]),
+    ...(failure === null ? [] : formatFailure(`error: ${failure.what}`, failure)).map((line) => `  ${line}`),
   ]
 }
 
