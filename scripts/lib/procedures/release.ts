@@ -142,7 +142,8 @@ async function releaseUnderLease(
     await withLease(run, options, async (leased, { statelessNodes, managedHosts, previews }) => {
       results = new Map(previews)
       // Taking the lease created a state folder on nodes that had none.
-      for (const host of new Set([...managedHosts, ...statelessNodes])) {
+      const touched = statelessNodes.filter((node) => leased.leasedNodes.includes(node))
+      for (const host of new Set([...managedHosts, ...touched])) {
         if (managedHosts.includes(host)) refuseIfStopped(run, host, `${host} was not released`)
         await leased.keepLease()
         await leased.raiseFence(host)

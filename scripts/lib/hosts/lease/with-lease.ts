@@ -47,6 +47,8 @@ export interface LeaseOptions<Found> {
 }
 
 export interface LeasedHosts extends Hosts, Pick<DeployLeaseRenewer, 'leaveNode'> {
+  /** The nodes that have granted the lease. */
+  readonly leasedNodes: readonly string[]
   /** Renews the lease if that is due. Throws a FailureError (exit 5) if another run holds it. */
   keepLease(): Promise<void>
   /** Makes a further host reject older runs, such as a guest that this run has created. */
@@ -65,21 +67,22 @@ export async function withLease<Found extends { readonly facts: LabFacts }, T>(
   const nodes = Object.keys(target.hosts).filter((host) => target.hosts[host]?.kind === 'node')
   const listed = options.fence === 'on-first-use' ? [] : options.fence
   const lease = await takeLease(run, nodes.length > 0 ? nodes : listed, holder, ifTimerPending)
+  const leasedNodes = lease.hosts
   // A restored guest may bring a higher number from an earlier cluster.
   const fence = Math.max(lease.fence, ...[...known.values()].map((fact) => fact.fence + 1))
   session.setFence(fence)
-  const { keep, release, leaveNode } = keepDeployLeaseAlive(session, clock, lease.hosts, nodes.length, holder)
+  const { keep, release, leaveNode } = keepDeployLeaseAlive(session, clock, leasedNodes, nodes.length, holder)
   const keepLease = options.toleratesNoMajority === true ? async () => void (await keep().catch(reasonOf)) : keep
   const raiseFence = (host: string) => fenceOutOlderDeployRuns(session, host, fence, holder)
   const commands = createHostCommandRunner(session, clock, keepLease)
-  let hosts: LeasedHosts = { session, commands, clock, report, keepLease, raiseFence, leaveNode }
+  let hosts: LeasedHosts = { session, commands, clock, report, keepLease, raiseFence, leaveNode, leasedNodes }
   try {
     const existing = listed.filter((host) => known.get(host)?.isUncreated !== true)
     if (ifTimerPending === 'wait') await waitForRollbacksOfKilledRun(run, known, existing)
     const limit = pLimit(maxConcurrentHosts)
     await mapConcurrently(existing, (host) => limit(raiseFence, host))
-    if (options.fence === 'on-first-use') hosts = await fenceOnFirstUse(hosts, lease.hosts, keep)
-    report({ kind: 'lease', hosts: lease.hosts, fence, seconds: holder.seconds })
+    if (options.fence === 'on-first-use') hosts = await fenceOnFirstUse(hosts, keep)
+    report({ kind: 'lease', hosts: leasedNodes, fence, seconds: holder.seconds })
     const found = await options.inspect()
     const hasWaited = ifTimerPending === 'wait' && (await waitForTasksOfKilledRun(run, found.facts, keep))
     return await work(hosts, hasWaited ? await options.inspect() : found)
@@ -104,14 +107,10 @@ async function takeLease(
 }
 
 /**
- * Fences `nodes` now, and any other host before its first command, and waits for a task that a killed run has started
+ * Fences the nodes now, and any other host before its first command, and waits for a task that a killed run has started
  * there. Such a run has no steps to renew the lease, so every command and every pause does.
  */
-async function fenceOnFirstUse(
-  hosts: LeasedHosts,
-  nodes: readonly string[],
-  requireMajority: () => Promise<void>,
-): Promise<LeasedHosts> {
+async function fenceOnFirstUse(hosts: LeasedHosts, requireMajority: () => Promise<void>): Promise<LeasedHosts> {
   const { session, clock, keepLease } = hosts
   const fenced = new Set<string>()
   const fence = async (host: string) => {
@@ -134,7 +133,7 @@ async function fenceOnFirstUse(
       return await hosts.commands.run(host, argv, whileRunning)
     },
   }
-  for (const node of nodes) await fence(node)
+  for (const node of hosts.leasedNodes) await fence(node)
   return { ...hosts, commands, clock: { ...clock, sleep: (ms) => keepLease().then(() => clock.sleep(ms)) } }
 }
 
