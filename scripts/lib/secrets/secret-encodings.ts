@@ -1,4 +1,5 @@
-/** The encodings in which a secret can appear in a text: verbatim, line by line, JSON, URL and base64. */
+/** The encodings in which a secret can appear in a text: verbatim, line by line, as displayed, JSON, URL and base64. */
+import { sanitizeForDisplay } from '../definition/display-value.ts'
 
 export interface EncodedFormOfSecret {
   readonly text: string
@@ -19,7 +20,7 @@ export function listEncodedFormsOfSecret(value: string): readonly EncodedFormOfS
     .split(/\r?\n/)
     .map((line) => line.trim())
     .filter(isDistinctive)
-  const plain = lines.flatMap((line) => [line, jsonEncoding(line), ...urlEncodings(line)])
+  const plain = lines.flatMap((line) => [line, sanitizeForDisplay(line), jsonEncoding(line), ...urlEncodings(line)])
   const encoded = [value, value.trim(), ...lines].filter(isDistinctive).flatMap(base64Encodings)
   return [...new Set(plain)]
     .filter(isDistinctive)

@@ -3,6 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { maskSecrets, createSecretMasker } from '../../../scripts/lib/secrets/mask.ts'
 import { listEncodedFormsOfSecret } from '../../../scripts/lib/secrets/secret-encodings.ts'
+import { sanitizeForDisplay } from '../../../scripts/lib/definition/display-value.ts'
 
 test('every occurrence of a secret is masked', () => {
   assert.is(maskSecrets('auth_pass s3cret12; again s3cret12', ['s3cret12']), 'auth_pass ***; again ***')
@@ -24,6 +25,11 @@ test('a very short value is not masked', () => {
 test('a secret is masked in JSON, with its quotes and backslashes escaped', () => {
   const value = 'ab"cd\\ef\tgh'
   assert.is(maskSecrets(JSON.stringify({ said: `key ${value} refused` }), [value]), '{"said":"key *** refused"}')
+})
+
+test('a secret is masked after its tabs and control characters were replaced for display', () => {
+  const value = 'ab\tcd\u200Bef'
+  assert.is(maskSecrets(sanitizeForDisplay(`key ${value} refused`), [value]), 'key *** refused')
 })
 
 test('a truncated secret is masked', () => {
