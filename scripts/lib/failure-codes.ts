@@ -168,6 +168,7 @@ export const failureCodeDescriptions = {
   'guest-create-timeout': 'Creating a guest did not finish in time.',
   'guest-not-installed': 'A new VM waits for its system to be installed by hand.',
   'guest-unreachable': 'A guest does not answer after it was created or moved.',
+  'guest-state-changed': 'A stopped guest was started or locked before the run got its lease.',
   'guest-rename-refused': 'A guest cannot be renamed.',
   'guest-migration-blocked': 'A guest cannot migrate to its new node.',
   'guest-migration-failed': 'Proxmox VE or HA gave up the migration of a guest.',

@@ -548,6 +548,8 @@ const tested: GuardTable['tested'] = {
     ['refuseUnsafePassthrough', 'a deployment is refused before'],
   ],
   'deployment/proxmox-guests/stopped-guests': [
+    ['deployWithLease: refuseStartedGuests', 'is started just before the lease'],
+    ['refuseStartedGuests', 'is started just before the lease'],
     ['requireLoginForRename', 'a stopped member counts as down'],
   ],
   'deployment/proxmox-guests/stopped-on-purpose': [
@@ -716,7 +718,7 @@ const tested: GuardTable['tested'] = {
   ],
   'deployment/refusals/run': [
     ['refuseReinstalledClusterNode', 'a plan is refused if a reinstalled'],
-    ['deployWithLease', 'a deployment is refused if a newer'],
+    ['deployWithLease: refuseIfPreflightCheckFails', 'a deployment is refused if a newer'],
     ['limitTargetToSelectedHosts', '--only is refused for a host that is not in the lab'],
     ['planRelease: refuseUnreachable', 'a host that does not answer is'],
     ['refuseUnreachable: host-unreachable', 'a host that does not answer is'],

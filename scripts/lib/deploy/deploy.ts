@@ -19,6 +19,7 @@ import { inspectAfterKilledRun } from '../engine/after-failure/wait-for-killed-r
 import type { OperationKind } from '../engine/operation-kind.ts'
 import { nameCommand } from './holds.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
+import { refuseStartedGuests } from '../engine/stopped-guests.ts'
 
 const nothingToDo = 'nothing to do, so nothing was written'
 
@@ -56,6 +57,7 @@ async function deployRun(requested: DeploymentRun, describeTime: () => string): 
 
 async function deployWithLease(run: LockedDeploymentRun, describeTime: () => string): Promise<DeployOutcome> {
   const { progress, report } = run
+  await refuseStartedGuests(run)
   const facts = await resumeEarlierRuns(run, operationKinds)
   // Check again, because another run may have deployed before this run took the deployment lease.
   await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, progress.checks)

@@ -6,7 +6,7 @@ import { adviseToStart, findStoppedGuests, listUninspectedGroupMembers } from '.
 import { findRenamedOrMovedGuests } from '../hosts/state/guest-edits.ts'
 import { findOutdatedFiles } from '../hosts/state/outdated-files.ts'
 import type { HostInspectionResults } from '../hosts/state/survey.ts'
-import type { DeploymentRun } from './run.ts'
+import type { DeploymentRun, LockedDeploymentRun } from './run.ts'
 
 /** Notes the stopped guests in the run's progress, and returns the inspection without them. */
 export async function skipStoppedGuests(
@@ -29,6 +29,17 @@ export async function skipStoppedGuests(
   )
   progress.stoppedGuests = await listPendingChanges(session, run, found)
   return found
+}
+
+/** The guests were found before the lease. The plan would change one that runs now without restarting it. */
+export async function refuseStartedGuests({ session, target, facts, progress }: LockedDeploymentRun): Promise<void> {
+  const names = [...(progress.stoppedGuests?.keys() ?? [])]
+  const inspection = { facts, unreachable: new Map(), reachableErrors: new Map() }
+  const { stopped } = await findStoppedGuests(session, target, inspection, names)
+  const name = names.find((each) => !stopped.has(each))
+  if (name === undefined) return
+  const what = `${name} was stopped when this run began, but it may be running now`
+  throw refused('guest-state-changed', name, { what, next: 'deploy again' })
 }
 
 /** After its next start, the guest would run with settings that do not work together with those of the others. */

@@ -12,6 +12,7 @@ import { useAndClose } from '../../tools/closing.ts'
 import { runCommandLine } from '../labs/cli-lab.ts'
 import { startGitLab, type GitLab, type GitLabFiles } from '../labs/git-lab.ts'
 import { formatContainer, guestLabFiles } from '../labs/guest-lab.ts'
+import { overtake } from '../overtake.ts'
 
 const keys = '/etc/app/authorized_keys'
 const item = (name: string, hosts: string, path: string, rest = '') =>
@@ -214,5 +215,15 @@ test('upkeep and maintenance pass over a stopped guest, but not over a locked on
     await quorate(lab, 'upkeep', 4)
   })
 })
+
+test('a deployment is refused if a guest that it would pass over is started just before the lease', () =>
+  withDeployedLab(base, async (lab) => {
+    await onNode(lab, 'pct stop 110')
+    await lab.commit({ ...base, 'files/all/etc/app.conf': 'two\n' })
+    const reach = overtake(lab.reach, () => onNode(lab, 'pct start 110'))
+    assert.is((await deploy({ ...lab, reach }, '--apply', 4)).failure?.code, 'guest-state-changed')
+    await deploy(lab)
+    assert.is(lab.read('wiki', '/etc/app.conf'), 'two\n')
+  }))
 
 test.run()
