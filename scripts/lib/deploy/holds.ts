@@ -58,7 +58,12 @@ type HoldingRun = Pick<
  * notes their VMIDs in the run's progress.
  */
 async function applyGuestHolds<Run extends HoldingRun>(run: Run, facts: LabFacts): Promise<Run> {
-  const { target, acceptLoss = [], unrestoredVmids = [] } = run
+  const { target, acceptLoss = [] } = run
+  // The list is older than the lease, so another run may have restored some of them.
+  const restored = [...collectRecoveries(facts).values()].filter(
+    ({ node, record }) => node !== null && !unfinishedStates.includes(record.state),
+  )
+  const unrestoredVmids = (run.unrestoredVmids ?? []).filter((vmid) => !restored.some((each) => each.vmid === vmid))
   const recreated = listRecreatedVmids(run, facts)
   const unfinished = [...unrestoredVmids, ...listVmidsInState(facts, unfinishedStates)].filter(
     (vmid) => !recreated.includes(vmid),

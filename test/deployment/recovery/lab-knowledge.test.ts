@@ -10,6 +10,7 @@ import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.
 import { findBundleFileByPath } from '../../../scripts/lib/hosts/state/bundle-lookup.ts'
 import { createLookupOfGuestsNeededByWrites } from '../../../scripts/lib/rollout/steps/new-guests.ts'
 import { guestLabFiles, renderGuestLab } from '../labs/guest-lab.ts'
+import { applyHolds } from '../../../scripts/lib/deploy/holds.ts'
 
 const guest = (name: string, id: number, keys: object = {}) => ({
   [`guests/${name}.yaml`]: JSON.stringify({
@@ -119,6 +120,20 @@ test('a withheld guest is in no HA rule, and the job for all guests excludes it'
     [['ct: 250'], ['ct:250']],
   )
   assert.match(read('jobs.cfg'), '\texclude 310\n')
+})
+
+test('a rebuild does not hold back a guest that another run has restored since its survey', async () => {
+  const target = renderGuestLab({ ...guest('wiki', 110), ...proxmox() })
+  const isHeld = async (node: string | null, state: string) => {
+    const run = { target, unrestoredVmids: [310], progress: { heldVmids: [] as number[] }, report() {} }
+    const recoveries = [{ vmid: 310, node, record: { state } }]
+    await applyHolds(run as never, new Map([['pve1', { host: 'pve1', recoveries } as never]]))
+    return run.progress.heldVmids.includes(310)
+  }
+  assert.equal(
+    [await isHeld('pve1', 'restoring'), await isHeld(null, 'done'), await isHeld('pve1', 'done')],
+    [true, true, false],
+  )
 })
 
 test("a guest's earlier names come from renames, not from a deleted guest with the same VMID", () => {
