@@ -70,7 +70,9 @@ export async function runMaintenance(
     const maintenance = listOpenWork(facts, target).filter(({ kind }) => kind === 'maintenance')
     refuseOpenWork(maintenance, { command: `maintenance ${action}`, apply, hosts: [node] })
     refuseUnreachableNode(request, action, before)
-    const dependantStarts = before !== undefined && facts.has(node) ? await planLeftDependantStart(request, node) : []
+    // An active maintenance has finished its migrations, and no guest may start on its node.
+    const wasInterrupted = before !== undefined && before.state !== 'active'
+    const dependantStarts = wasInterrupted && facts.has(node) ? await planLeftDependantStart(request, node) : []
     if (apply) await runGuestOperations(request, dependantStarts, runner)
     plan = facts.has(node)
       ? await (action === 'start' ? planMaintenanceStart : planMaintenanceEnd)(request, checks)
