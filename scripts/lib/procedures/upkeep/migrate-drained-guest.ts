@@ -5,7 +5,8 @@
 import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { addDurations, typicalTime } from '../../rollout/typical-times.ts'
 import type { Dependant } from '../../proxmox/guests/dependants.ts'
-import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
+import { listGuestsOnNode, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { doesHaKeepStopped } from '../../proxmox/ha-states.ts'
 import { migrateGuest } from '../../proxmox/migrate-guest.ts'
 import type { DeployEvent } from '../../hosts/event.ts'
@@ -67,7 +68,26 @@ export async function planLeftDependantStart(
     duration: typicalTime('startGuests'),
     run: async () => waitUntilListedAsRunning(request, node, await startRecordedDependants(toContext(request), node)),
   }
-  return leftStopped.length === 0 ? [] : [operation]
+  return leftStopped.length === 0 || (await hasStoppedServer(request, node, leftStopped)) ? [] : [operation]
+}
+
+/**
+ * If a deployment has left the dependants, the drain may have shut down their server since. Only the rest of this run
+ * starts that server, so they stay recorded for the next deployment.
+ */
+async function hasStoppedServer(
+  { commands, target }: HostDowntimeRequest,
+  node: string,
+  dependants: readonly Dependant[],
+): Promise<boolean> {
+  const needed = new Set(dependants.flatMap(({ storages }) => storages))
+  const servers = listStorageUsers(target).filter(
+    ({ vmid, serves = [] }) => serves.some((id) => needed.has(id)) && dependants.every((each) => each.vmid !== vmid),
+  )
+  for (const guest of await listGuestsOnNode(commands, node))
+    if (servers.some(({ vmid }) => vmid === guest.vmid) && isStopped(await queryGuestPower(commands, guest)))
+      return true
+  return false
 }
 
 /** The following operations read the cluster's list, which can be ten seconds old. */
