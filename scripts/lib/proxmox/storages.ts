@@ -44,7 +44,9 @@ export async function listNodeStorages(
   content?: 'backup',
 ): Promise<readonly PveNodeStorage[]> {
   const rows = await queryPveList(commands, node, `/nodes/${node}/storage`, ...toArgs({ content }), '--enabled', '1')
-  return rows.map(({ text, number, isSet }) => ({
+  // The option does not leave out a storage that is limited to other nodes (pve-storage 9.1.7).
+  const own = rows.filter(({ text }) => text('enabled') !== '0')
+  return own.map(({ text, number, isSet }) => ({
     id: text('storage'),
     type: text('type'),
     content: text('content').split(','),

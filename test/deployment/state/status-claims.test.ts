@@ -14,6 +14,7 @@ import { assertRefused } from '../../tools/assert-refused.ts'
 import { renderBackupLab } from '../labs/backup-lab.ts'
 import { listOpenWork } from '../../../scripts/lib/hosts/open-work/list.ts'
 import { maintenanceRecord } from '../maintenance/record.ts'
+import { queryStorageProblems } from '../../../scripts/lib/proxmox/guests/storage-problems.ts'
 
 const test = suite('the claims of status')
 const { rendering } = renderBackupLab({})
@@ -178,6 +179,14 @@ test('a node in maintenance is not called safe to power off while the table has 
   } as const
   assert.match((await queryStatus({ more })).text, /! not safe to power off .*: 110\n/)
   assert.match((await queryStatus({ more, guests: [{ ...wiki, node: 'pve2' }] })).text, '\n  safe to power off')
+})
+
+test('a storage that is limited to other nodes is not reported as offline', async () => {
+  const rows = [0, 1].map((enabled) => ({ storage: `disks${enabled}`, content: 'images', active: 0, enabled }))
+  const query = () => Promise.resolve({ exit: 0, stdout: JSON.stringify(rows), stderr: '' })
+  assert.equal(await queryStorageProblems({ query }, { host: 'pve1' }), [
+    { host: 'pve1', problem: 'the storage "disks1" is offline; see "pvesm status"' },
+  ])
 })
 
 test.run()

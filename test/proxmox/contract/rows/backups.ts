@@ -42,6 +42,18 @@ export const storage: ContractSection = {
       },
     },
     {
+      title: 'a storage of other nodes is listed despite --enabled',
+      given: `storages '${offline}' 'dir: theirs\\n\\tpath /mnt/theirs\\n\\tcontent images\\n\\tnodes pve9'`,
+      call: `pvesh get /nodes/pve1/storage --enabled 1 ${json}`,
+      json: { storage: 'theirs', enabled: 0, active: 0 },
+      doubles: [],
+      except: {
+        simulated: 'tests supply this answer',
+        rehearsal: 'it omits the storage',
+        guests: 'tests supply this answer',
+      },
+    },
+    {
       title: 'the content of an offline storage is an error, not an empty list',
       call: `pvesh get /nodes/pve1/storage/away/content ${json}`,
       exit: 'nonzero',
