@@ -343,7 +343,7 @@ const tested: GuardTable['tested'] = {
   'deployment/maintenance/deploy': [
     ['preflightChecks: refuseClusterChangesInMaintenance', 'a deployment skips the guests of a node in maintenance'],
     ['inspectAndCheckHosts: refuseNewMaintenance', 'a deployment skips the guests of a node in maintenance'],
-    ['skipHostsInMaintenance', 'a deployment skips the guests of a node in maintenance'],
+    ['skipHostsInMaintenance', 'a replacement is refused for the maintenance'],
     ['refuseNewMaintenance', 'a deployment skips the guests of a node in maintenance'],
     ['refuseClusterChangesInMaintenance', 'a VPN change is refused during a maintenance'],
   ],

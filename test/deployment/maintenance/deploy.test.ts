@@ -4,7 +4,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { queryLabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
-import { refuseClusterChangesInMaintenance } from '../../../scripts/lib/deploy/holds.ts'
+import { refuseClusterChangesInMaintenance, skipHostsInMaintenance } from '../../../scripts/lib/deploy/holds.ts'
 import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -118,6 +118,13 @@ test('a VPN change is refused during a maintenance, unless --without declares th
   await assertRefused(() => check('tinc'), 'node-in-maintenance', ['tinc'])
   check('tinc', true)
   for (const service of ['interfaces', 'keepalived', 'dnsmasq']) check(service)
+})
+
+test('a replacement is refused for the maintenance, before its stopped guests count as unreachable', () => {
+  const run = { target: renderLab(), apply: true, replacementNode: 'pve3' }
+  const facts = new Map([[record.node, { host: record.node, maintenance: record, generations: [] }]])
+  const inspection = { facts, unreachable: new Map([['web', 'timed out']]) }
+  return assertRefused(() => skipHostsInMaintenance(run as never, inspection as never), 'node-in-maintenance')
 })
 
 test.run()
