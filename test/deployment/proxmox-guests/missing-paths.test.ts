@@ -46,10 +46,17 @@ async function listWarnings(...args: Parameters<TestBench['deploy']>): Promise<s
   return bench.events.flatMap((event) => (event.kind === 'warning' ? [event.detail] : [])).join('\n')
 }
 
-test.after(() => bench.close())
+test.before.each(async () => {
+  bench = await startTestBench(lab({}), 20, renderers, { proxmox: 'clustered', uncreatedGuests: ['wiki'] })
+})
+test.after.each(() => bench.close())
+
+async function deployWithFilms() {
+  mkdirSync(at(films), { recursive: true })
+  await expectSuccess(bench.deploy(lab(bind(films))))
+}
 
 test('the dry run refuses a new container whose folder or device its node lacks', async () => {
-  bench = await startTestBench(lab({}), 20, renderers, { proxmox: 'clustered', uncreatedGuests: ['wiki'] })
   assert.match(await assertDryRunRefuses(bind(films), `pve1 has no folder ${films}`), /mkdir -p ['"]/)
   mkdirSync(at(films), { recursive: true })
   symlinkSync('tank', at('pool'))
@@ -67,10 +74,11 @@ test('a folder that the steps may provide is checked right before the creation',
   assertFailure((await bench.deploy(wrong)).failure, 'guest-path-missing', ['/srv/other'])
   assert.not(existsSync(at(newGuestConfigPaths.wiki)) || existsSync(at('srv/other')))
   await expectSuccess(bench.deploy(lab(bind('/srv/seed'), customFile('/srv/seed/a'))))
-  await expectSuccess(bench.deploy(lab(bind(films))))
+  await deployWithFilms()
 })
 
 test('a mount that is added to a running container is checked, also right before its step', async () => {
+  await deployWithFilms()
   const before = config()
   await assertDryRunRefuses(bind(films, '/tank/music'), '/tank/music')
   const { failure } = await bench.deploy(lab(bind(films, '/tank/music'), customFile('/srv/seed/b')))
@@ -79,6 +87,7 @@ test('a mount that is added to a running container is checked, also right before
 })
 
 test('a shared folder that a node of a failover lacks gets a warning', async () => {
+  await deployWithFilms()
   // Only the plan of the guest comes from the lab with HA, so that the run has no other steps.
   const create = { bindMounts: { '/m0': { source: films, shared: true } } }
   const service = 'version: 9\nha: { resources: { wiki: {} } }\n'
@@ -92,6 +101,7 @@ test('a shared folder that a node of a failover lacks gets a warning', async () 
 })
 
 test('an unchanged mount is checked only for a restart, and a change that waits gets a warning', async () => {
+  await deployWithFilms()
   rmSync(at(films), { recursive: true })
   assert.is(await listWarnings(lab({ ...bind(films), cores: 2 }), { apply: false }), '')
   await assertDryRunRefuses({ ...bind(films), features: ['keyctl'] }, films)
@@ -100,6 +110,7 @@ test('an unchanged mount is checked only for a restart, and a change that waits 
 })
 
 test('a stopped container gets the mount, with a warning', async () => {
+  await deployWithFilms()
   rmSync(at('run/guests/110'))
   assert.match(
     await listWarnings(lab(bind(films, '/tank/music'))),

@@ -56,7 +56,12 @@ test('a resumed rebuild whose deployment fails restores the other guests, and en
   }))
 
 test('nodes that have guests are not rebuilt', () =>
-  withBackedUpLab((bench) => assertRefused(bench.rebuild(), 'node-has-guests', ['110 on pve1'])))
+  withBackedUpLab(async (bench) => {
+    const readFence = () => bench.sh('pve1', 'cat var/lib/quorate/fence')
+    const before = readFence()
+    await assertRefused(bench.rebuild(), 'node-has-guests', ['110 on pve1'])
+    assert.is(readFence(), before, 'it has taken the lease')
+  }))
 
 test('rebuild creates a guest without a backup only on request, and does not start one whose address is in use', () =>
   withNewNodes(async (bench) => {
