@@ -691,6 +691,7 @@ const tested: GuardTable['tested'] = {
     ['readTextFile', 'a list of fingerprints that does not'],
   ],
   'deployment/refusals/packages': [
+    ['finishInterruptedInstallation', 'an interrupted installation that cannot be finished'],
     ['waitForHostJob', 'an installation fails if the host stops responding'],
     ['installMissingPackages', 'an installation fails if apt succeeds and'],
     ['planAndInstall: planChangedExitCode', 'an installation is not retried after apt fails'],
@@ -796,7 +797,6 @@ const tested: GuardTable['tested'] = {
   ],
   'deployment/run/corrections': [
     ['createAndInspectGuest: reworded', 'a new guest gets its corrected gateway'],
-    ['finishInterruptedInstallation', 'a package that cannot be configured is removed'],
   ],
   'deployment/run/failure-reports': [
     ['preflightChecks: refuseHostsWithoutSystemd', 'a host without systemd is refused both in a dry run and with --apply'],

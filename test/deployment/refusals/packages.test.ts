@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
 import { runAptJob } from '../../../scripts/lib/hosts/packages/apt-job.ts'
-import { installMissingPackages } from '../../../scripts/lib/hosts/packages/install-packages.ts'
+import { finishInterruptedInstallation, installMissingPackages } from '../../../scripts/lib/hosts/packages/install-packages.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 import { encodeBase64Text, refusalReply, createScriptedHosts, type ReplyScript } from '../scripted-hosts.ts'
@@ -68,6 +68,19 @@ test('an installation fails if the host stops responding', () => {
     throw new FailureError({ code: 'host-unreachable', what: 'timed out', where: 'n1', now: '-', next: '-' }, 4)
   }
   return assertRefused(installing(0, { installing: timedOut }).ended, 'host-unreachable', ['n1', 'timed out'])
+})
+
+test('an interrupted installation that cannot be finished fails only if the lab needs the package', async () => {
+  const finish = (name: string) => {
+    const log = encodeBase64Text(`E: these packages are only partly installed, and cannot be configured: ${name}\n`)
+    const hosts = createScriptedHosts({
+      look: [['half-installed']],
+      installing: ({ words }) => [['installing', 'install', '100'], ...(words.includes('0') ? [['log', log]] : [])],
+    })
+    return finishInterruptedInstallation(hosts, target, 'n1')
+  }
+  await assertRefused(finish('web'), 'package-install-failed', ['web', 'n1'])
+  assert.equal((await finish('other')).unconfigured, ['other'])
 })
 
 test.run()
