@@ -916,7 +916,7 @@ const tested: GuardTable['tested'] = {
     ['buildStagedSharedFile', 'between planning and staging'],
   ],
   'deployment/state/unready-hosts': [
-    ['refuseHostsNotReadyToDeploy', '--without is suggested only for a host that does not respond at all'],
+    ['refuseHostsNotReadyToDeploy', 'a host that stops answering during a run'],
     ['refuseUnreachableHosts', '--without is suggested only for a host that does not respond at all'],
   ],
   'deployment/step/disarm': [

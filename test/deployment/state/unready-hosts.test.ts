@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { HostRespondedButUnusableError } from '../../../scripts/lib/ssh/reachable-host-error.ts'
 import { createMalformedHostReplyError } from '../../../scripts/lib/hosts/malformed-reply.ts'
-import { refuseUnreachableHosts } from '../../../scripts/lib/hosts/state/survey.ts'
+import { refuseHostsNotReadyToDeploy, refuseUnreachableHosts } from '../../../scripts/lib/hosts/state/survey.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 import { UntrustedSshHostKeyError } from '../../../scripts/lib/ssh/connect-errors.ts'
 import { createHostRefusedCallError } from '../../../scripts/lib/hosts/host-refusal.ts'
@@ -63,6 +63,12 @@ test('a host that responds with an error gets the advice for that error', () => 
     adviceFor(createHostRefusedCallError('n1', 'be inspected', { code: 'state', text: 'x' })),
     'fix the problem reported by n1',
   )
+})
+
+test('a host that stops answering during a run is not ready for its files', () => {
+  const inspection = { facts: new Map(), unreachable: new Map([['n1', lost.failure.what]]), reachableErrors: new Map() }
+  const target = renderSmallLab({ body: 'one' })
+  assert.throws(() => refuseHostsNotReadyToDeploy(inspection, target, []), /n1 cannot be reached/)
 })
 
 test.run()
