@@ -4,7 +4,10 @@ import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
 import { runAptJob } from '../../../scripts/lib/hosts/packages/apt-job.ts'
-import { finishInterruptedInstallation, installMissingPackages } from '../../../scripts/lib/hosts/packages/install-packages.ts'
+import {
+  finishInterruptedInstallation,
+  installMissingPackages,
+} from '../../../scripts/lib/hosts/packages/install-packages.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 import { encodeBase64Text, refusalReply, createScriptedHosts, type ReplyScript } from '../scripted-hosts.ts'
