@@ -49,8 +49,17 @@ export const managedTarget = {
 
 const appIsOff = new FailureError({ code: 'host-unreachable', what: 'app is off', where: 'app', now: '', next: '' }, 4)
 const plainRequest = {
-  ...{ apply: true, unattended: false, fresh: false, postponeRestarts: false, powerSwitchTried: false },
-  ...{ backupFirst: false, programs: [], only: [], without: [], acceptOutage: [], deployerHosts: [] },
+  apply: true,
+  unattended: false,
+  fresh: false,
+  postponeRestarts: false,
+  powerSwitchTried: false,
+  backupFirst: false,
+  programs: [],
+  only: [],
+  without: [],
+  acceptOutage: [],
+  deployerHosts: [],
   reportProgress: () => {},
   findUnitObstacles: () => Promise.resolve([]),
 }
@@ -75,9 +84,8 @@ export function createClusterDouble() {
   const { lab, rendering: target } = maintenanceLab
   const cluster = createMemoryCluster(Object.keys(lab.hosts), createGuests())
   const { nodes, guests, state, byName, clock } = cluster
-  const setup = Object.assign(cluster.setup, {
-    ha: 'armed' as HostFacts['ha'],
-    facts: {} as Record<string, Partial<HostFacts>>,
+  const inspected: { ha: HostFacts['ha']; facts: Record<string, Partial<HostFacts>> } = { ha: 'armed', facts: {} }
+  const setup = Object.assign(cluster.setup, inspected, {
     needsReboot: 'pve1',
     replicated: ['cache', 'app'],
     onboot: new Set(guests.map(({ name }) => name).filter((name) => name !== 'idle')),

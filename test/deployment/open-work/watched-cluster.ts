@@ -168,7 +168,7 @@ export function createWatchedCluster() {
     const command = name as keyof typeof procedures
     try {
       refuseOpenWork(listWork(cluster), { command, apply: true })
-      return (await (procedures[command] as Command)(cluster, host))?.failure ?? null
+      return (await procedures[command](cluster, host))?.failure ?? null
     } catch (error) {
       return asFailure(error).failure
     } finally {

@@ -35,9 +35,9 @@ export const subordinateIds: OperationKind = {
               hosts: [host],
               when: 'before-rollout',
               duration: typicalTime('bookkeeping'),
-              run: async ({ run }) =>
+              run: async ({ run: { commands } }) =>
                 void (await runOrFail(
-                  run.commands,
+                  commands,
                   host,
                   ['sh', '-c', appendScript, 'sh', path, ...lines],
                   `writing ${path}`,
