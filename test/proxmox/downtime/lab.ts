@@ -104,6 +104,14 @@ export async function switchOn(nodes: ProxmoxNodes, names = nodes.names): Promis
   for (const node of names) await nodes.until(node, 'systemctl is-active pve-guests', 600)
 }
 
+/** Tells a guest that was killed from one that HA has started from an older replica. */
+async function printPowerLogs(nodes: ProxmoxNodes, since: number, heading: string): Promise<void> {
+  printProgress(heading)
+  const read = `journalctl --since @${Math.floor(since)} -u 'quorate-*' -u 'pve-ha-*' -u pve-guests`
+  for (const node of nodes.names.filter((name) => nodes.twin.machine(name).isOn))
+    printProgress((await nodes.run(node, read)).stdout)
+}
+
 /** Each guest stopped cleanly after `since`, in seconds since 1970, and runs again. */
 export async function assertGuestsCycled(
   nodes: ProxmoxNodes,
@@ -113,10 +121,10 @@ export async function assertGuestsCycled(
   const times: Record<string, number> = {}
   for (const name of names) {
     const read = `lxc-attach -n ${vmids[name]} -- sh -ec 'tail -n 1 /srv/events | grep -q started; tail -n 3 /srv/events'`
-    const events = (await nodes.until(await findGuestNode(nodes, name), read, 120))
-      .split('\n')
-      .map((line) => line.split(' '))
+    const node = await findGuestNode(nodes, name)
+    const events = (await nodes.until(node, read, 120)).split('\n').map((line) => line.split(' '))
     const recent = events.filter(([, time]) => Number(time) > since)
+    if (recent.length !== 3) await printPowerLogs(nodes, since, `${name} on ${node} has logged ${events.join('; ')}`)
     assert.equal([name, ...recent.map(([event]) => event)], [name, 'stopping', 'stopped', 'started'])
     for (const [event, time] of recent) times[`${name} ${event}`] = Number(time)
   }
