@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
 import { acmeCertificateUses, type CertificateUse } from '../shared/certificates/certificate-uses.ts'
 import { listPveproxyHttpCertificates } from '../shared/certificates/pveproxy-uses.ts'
+import { unique } from '../shared/collections.ts'
 import { directoryUrl, maxFailedValidationsPerHour } from './authority.ts'
 import { dnsHookSettings, type DnsHookSettings } from './dns/settings.ts'
 import type { AcmeService } from './schema.ts'
@@ -59,7 +60,7 @@ export function acmeSettingsByHost(lab: Lab): PerHost<AcmeSettings> {
 /** Returns the hosts that use any of these certificates, sorted. */
 export function orderingHosts(uses: readonly CertificateUse[], certificates: readonly string[]): readonly string[] {
   const hosts = uses.filter(({ certificate }) => certificates.includes(certificate)).map(({ host }) => host)
-  return [...new Set(hosts)].toSorted()
+  return unique(hosts).toSorted()
 }
 
 function privateRoots(lab: Lab, { caFile }: AcmeService): string | null {

@@ -9,6 +9,7 @@ import {
   type Lab,
 } from '../renderer.ts'
 import { isIpAddressOrCidr } from '../shared/network/subnet.ts'
+import { unique } from '../shared/collections.ts'
 import type { CephService } from './schema.ts'
 import { listCephMembers, resolveCephSettings } from './settings.ts'
 
@@ -31,9 +32,9 @@ export function cephNetworkFlows(lab: Lab): readonly Flow[] {
     return { title, from, network: incomingNetwork, to: to.map(({ name }) => name), traffic, neededBy: 'ceph' }
   }
   const flows = (title: string, sources: readonly CephClientSource[]) =>
-    [...new Set(sources.map((source) => source.network))].map((name) => {
+    unique(sources.map((source) => source.network)).map((name) => {
       const from = sources.flatMap((source) => (source.network === name ? source.from : []))
-      return flow(title, { from: [...new Set(from)], network: name })
+      return flow(title, { from: unique(from), network: name })
     })
   const nodeSources = (name: string, nodes: readonly Host[]) => nodes.map((node) => hostSource(lab, name, node))
   return [

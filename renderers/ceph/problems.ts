@@ -12,6 +12,7 @@ import {
 import type { CephSettings } from '../shared/model/ceph-settings.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
+import { inflect } from '../shared/words.ts'
 import { resolveCephClient } from './flows.ts'
 import { minimumCephMonitors, minimumCephOsdNodes } from './groups.ts'
 import type { CephService } from './schema.ts'
@@ -119,7 +120,7 @@ function redundancyWarnings(settings: CephSettings): readonly Finding[] {
   }
   const findings: Finding[] = []
   if (minimumCephMonitors(settings) === monitors.length) {
-    const reason = monitors.length === 1 ? 'it has only one monitor' : 'a quorum needs both monitors'
+    const reason = inflect(monitors, 'it has only one monitor', 'a quorum needs both monitors')
     findings.push(
       warn('monitors', monitors, reason, 'run monitors on three nodes ("pveceph mon create"), and list them'),
     )

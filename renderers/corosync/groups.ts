@@ -7,6 +7,7 @@ import {
   type PerHost,
   type Probe,
 } from '../renderer.ts'
+import { sumBy } from '../shared/collections.ts'
 import { corosyncTokenTimeoutMs, type CorosyncClusterSettings, type CorosyncSettings } from './settings.ts'
 
 /**
@@ -82,7 +83,7 @@ function soakSeconds(cluster: CorosyncClusterSettings): number {
 }
 
 function totalNodeVotes(cluster: CorosyncClusterSettings): number {
-  return cluster.nodes.reduce((votes, node) => votes + node.votes, 0)
+  return sumBy(cluster.nodes, (node) => node.votes)
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Decides which link changes a running corosync can apply. */
 import type { PerHost } from '../renderer.ts'
+import { inflect } from '../shared/words.ts'
 import { temporaryKnetLinkInstructions, planCorosyncLink0Readdressing } from './link-zero.ts'
 import {
   nodeAddressOnCorosyncLink,
@@ -82,7 +83,7 @@ function refuseWithoutStableLink(
   const numbers = [...moved, ...removed].toSorted((a, b) => a - b)
   const description = numbers.map((number) => describeLink(number, old)).join(' and ')
   return {
-    why: `${description} ${numbers.length === 1 ? 'is the only link' : 'are the only links'}, so the nodes would lose contact while ${numbers.length === 1 ? 'it changes' : 'they change'}`,
+    why: `${description} ${inflect(numbers, 'is the only link', 'are the only links')}, so the nodes would lose contact while ${inflect(numbers, 'it changes', 'they change')}`,
     // Changing one link at a time would temporarily put two links in the same network.
     manual:
       numbers.length === 1 || old.links.indexOf(corosyncLinkNetworkName(0, next)) > 0

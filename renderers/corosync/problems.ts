@@ -9,6 +9,7 @@ import {
   type Lab,
 } from '../renderer.ts'
 import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts'
+import { sumBy } from '../shared/collections.ts'
 import { validateQdeviceDefinition } from './qdevice-problems.ts'
 import { validateKnetPingTimes } from './pings.ts'
 import { corosyncLinks, corosyncNodes, corosyncTokenTimeoutMs } from './settings.ts'
@@ -123,7 +124,7 @@ function nodeProblems(lab: Lab, service: CorosyncService): readonly Finding[] {
 function voteProblems(lab: Lab, service: CorosyncService): readonly Finding[] {
   const cluster = corosyncNodes(lab, service)
   const names = cluster.map((node) => node.name)
-  const total = cluster.reduce((sum, node) => sum + (service.votes?.[node.name] ?? 1), 0)
+  const total = sumBy(cluster, (node) => service.votes?.[node.name] ?? 1)
   const unknownNodes = Object.keys(service.votes ?? {}).filter((name) => !names.includes(name))
   const findings = unknownNodes.map((name) => unknownHostError(names, name, serviceLabPath('corosync', 'votes', name)))
   const at = serviceLabPath('corosync', service.votes === undefined ? 'cluster' : 'votes')

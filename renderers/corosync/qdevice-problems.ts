@@ -1,6 +1,8 @@
 import { isIP } from 'node:net'
 import { warningFinding, errorFinding, serviceLabPath, type Finding, type Host, type Lab } from '../renderer.ts'
 import { unknownNetworkError } from '../shared/unknown-name.ts'
+import { inflect } from '../shared/words.ts'
+import { sumBy } from '../shared/collections.ts'
 import { resolveQdeviceSettings, type QdeviceDefinition } from './qdevice.ts'
 
 /**
@@ -77,7 +79,7 @@ function placementProblems(lab: Lab, device: QdeviceDefinition, nodes: readonly 
   }
   const unconnectedNodes = nodes.filter((node) => node.addresses[network] === undefined).map(({ name }) => name)
   if (unconnectedNodes.length > 0) {
-    const message = `${unconnectedNodes.join(', ')} ${unconnectedNodes.length === 1 ? 'has' : 'have'} no address in "${network}", which the nodes use to reach the quorum device`
+    const message = `${unconnectedNodes.join(', ')} ${inflect(unconnectedNodes, 'has', 'have')} no address in "${network}", which the nodes use to reach the quorum device`
     findings.push(
       errorFinding(
         'device-out-of-reach',
@@ -91,7 +93,7 @@ function placementProblems(lab: Lab, device: QdeviceDefinition, nodes: readonly 
 }
 
 function voteProblems(lab: Lab, device: QdeviceDefinition, votes: readonly number[]): readonly Finding[] {
-  const total = votes.reduce((sum, count) => sum + count, 0)
+  const total = sumBy(votes, (count) => count)
   const { algorithm, votes: deviceVotes } = resolveQdeviceSettings(lab, device, total) ?? {
     algorithm: 'ffsplit',
     votes: 1,

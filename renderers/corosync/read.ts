@@ -9,6 +9,7 @@ import {
   type ImportedService,
   type RunningHost,
 } from '../renderer.ts'
+import { unique } from '../shared/collections.ts'
 import { importQdeviceDefinition } from './read-qdevice.ts'
 import { findLabNodeForCorosyncMember, readCorosyncConfNodes, type CorosyncConfNode } from './read-members.ts'
 import { isImportedKnetPingSetting, readKnetPingTimes } from './read-pings.ts'
@@ -120,9 +121,7 @@ function readLinks(
   interfaceSections: ParsedCorosyncConf['links'],
   lab: Lab,
 ): readonly Json[] {
-  const numbers = [...new Set(members.flatMap(({ rings }) => rings.map(({ number }) => number)))].toSorted(
-    (a, b) => a - b,
-  )
+  const numbers = unique(members.flatMap(({ rings }) => rings.map(({ number }) => number))).toSorted((a, b) => a - b)
   const attachments = Object.values(lab.hosts).flatMap(({ addresses }) => Object.values(addresses))
   return numbers.flatMap((number, index): readonly Json[] => {
     const ips = members.flatMap(({ rings }) => rings.filter((ring) => ring.number === number).map(({ ip }) => ip))
@@ -166,7 +165,7 @@ function readVotes(
       at: member.votesAt,
       value: member.votes,
     }))
-  const names = [...new Set(all.map(({ name }) => name))].toSorted()
+  const names = unique(all.map(({ name }) => name)).toSorted()
   const votes = names.map((name) => {
     const claims = all.filter((claim) => claim.name === name)
     return [name, reconcileObservedValues(`the votes of the node "${name}"`, claims, disagreements) ?? 1] as const

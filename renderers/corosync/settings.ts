@@ -1,6 +1,7 @@
 import { serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { resolveQdeviceSettings, type QdeviceSettings } from './qdevice.ts'
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
+import { unique, sumBy } from '../shared/collections.ts'
+import { resolveQdeviceSettings, type QdeviceSettings } from './qdevice.ts'
 import type { CorosyncService } from './schema.ts'
 
 export type CorosyncSettings = {
@@ -71,7 +72,7 @@ export function corosyncSettingsByHost(lab: Lab): PerHost<CorosyncSettings> {
         platform: node.platform,
         cluster,
         links: links.map(({ network }) => network),
-        interfaces: [...new Set(interfaces)].toSorted(),
+        interfaces: unique(interfaces).toSorted(),
         standing: Object.fromEntries(links.map(({ network }) => [network, nodeAddresses(node, network)])),
       }
       return [node.name, hostSettings]
@@ -149,7 +150,7 @@ function buildCluster(lab: Lab, service: CorosyncService, nodes: readonly Host[]
     device: resolveQdeviceSettings(
       lab,
       service.device,
-      entries.reduce((sum, { votes }) => sum + votes, 0),
+      sumBy(entries, ({ votes }) => votes),
     ),
     token: service.token ?? null,
     ...(service.tokenCoefficient === undefined ? {} : { tokenCoefficient: service.tokenCoefficient }),

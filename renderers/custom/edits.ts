@@ -1,6 +1,7 @@
 /** Names the items that a change edits, because the user thinks of an item by its own name and not as "custom". */
 import { serviceDefinition, type Lab, type LabEdit } from '../renderer.ts'
 import { compareEntries, listChangedKeys } from '../shared/model/compare-entries.ts'
+import { unique } from '../shared/collections.ts'
 
 type Items = Readonly<Record<string, { readonly files?: readonly (string | { readonly path: string })[] }>>
 
@@ -16,7 +17,7 @@ export function describeCustomEdits(before: Lab, after: Lab): readonly LabEdit[]
   const edited = compareEntries(old, next).flatMap((item) =>
     listChangedKeys(item.old, item.next).length > 0 ? [item.name] : [],
   )
-  return [...new Set([...edited, ...withEditedFiles])].map((name) => {
+  return unique([...edited, ...withEditedFiles]).map((name) => {
     const action = Object.hasOwn(next, name) ? 'Configures' : 'Removes'
     return { action, subject: name, noun: 'service', part: `custom.${name}` }
   })

@@ -12,6 +12,7 @@ import {
   type Lab,
 } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { unique } from '../shared/collections.ts'
 import type { CustomService } from './schema.ts'
 
 /** An entry is valid if at least one of the item's hosts has it. */
@@ -43,5 +44,5 @@ function listInterruptibleNames(hosts: readonly Host[], groups: readonly Group[]
   ]
   const hostNames = new Set(hosts.map(({ name }) => name))
   const names = ids.map((id) => id.split('@')).flatMap(([name = '', host = '']) => (hostNames.has(host) ? [name] : []))
-  return [...new Set(names)]
+  return unique(names)
 }

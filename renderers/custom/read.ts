@@ -9,6 +9,7 @@ import type {
   RunningHostFile,
   RunningHost,
 } from '../renderer.ts'
+import { unique } from '../shared/collections.ts'
 import { hasNftInputHook } from './nftables-analysis.ts'
 import { rolloutLayerNumbersByName } from './settings.ts'
 
@@ -84,10 +85,10 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   const importable = all.filter(({ file }) => reasonNotImported(file) === null)
   const files: Record<string, string> = {}
   const items: Record<string, Json> = {}
-  for (const path of [...new Set(importable.map((entry) => entry.path))].toSorted()) {
+  for (const path of unique(importable.map((entry) => entry.path)).toSorted()) {
     // An entry of services/custom.yaml has a single mode and owner, so each combination gets its own entry.
     const samePath = importable.filter((entry) => entry.path === path)
-    for (const [index, access] of [...new Set(samePath.map(modeAndOwner))].entries()) {
+    for (const [index, access] of unique(samePath.map(modeAndOwner)).entries()) {
       const sameAccess = samePath.filter((entry) => modeAndOwner(entry) === access)
       items[itemName(path, index)] = buildItem(path, sameAccess, lab)
       for (const { host, file } of sameAccess) files[`${sourceFolder(host, path, samePath, lab)}${path}`] = file.text

@@ -2,6 +2,7 @@
 import { serviceLabPath, warningFinding, type Finding, type HostAction } from '../renderer.ts'
 import { isIgnoredBySudo } from '../shared/access-paths.ts'
 import { isFileLeftUnloaded } from '../shared/boot/next-boot-changes.ts'
+import { unique } from '../shared/collections.ts'
 import { customFileDestinationPath, type CustomFileSetDefinition } from './settings.ts'
 
 /** The action to suggest for each kind of file. */
@@ -26,7 +27,7 @@ export function findUnloadedAccessFiles(name: string, item: CustomFileSetDefinit
     const [, action] = loadActions.find(([pattern]) => pattern.test(path)) ?? []
     if (action === undefined || !isFileLeftUnloaded(path, acts)) return []
     const message = `"${name}" does not load ${path}, so a mistake in it could lock you out at the next boot, when nothing rolls it back`
-    const line = [...new Set([...acts, ...withStart(action)].map(formatActionAsYaml))].join(', ')
+    const line = unique([...acts, ...withStart(action)].map(formatActionAsYaml)).join(', ')
     return [
       warningFinding(
         'file-not-loaded',

@@ -22,6 +22,7 @@ import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { unique } from '../shared/collections.ts'
 import {
   dnsmasqBindModeConflictChecks,
   dnsmasqInterfaceBindMode,
@@ -161,7 +162,7 @@ function groups(byHost: PerHost<DnsmasqSettings>): readonly Group[] {
     up: [systemdUnitActiveProbe(unit, 10), ...dnsProbes(host, settings)],
   }))
   if (members.length === 0) return []
-  const networks = [...new Set(Object.values(byHost).map(({ network }) => network))]
+  const networks = unique(Object.values(byHost).map(({ network }) => network))
   const offers = networks.flatMap((network) => dnsOffers(network, byHost))
   const first = Object.values(byHost).find(({ ranges }) => ranges.length > 0)
   const leases: readonly ClientFacingService[] =

@@ -2,13 +2,14 @@
 import type { Host, Lab } from '../renderer.ts'
 import { buildNftOriginalPortMatches } from '../shared/formats/nft-match.ts'
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
+import { unique } from '../shared/collections.ts'
 
 /** Returns the lab's interfaces that are named like Docker's bridges. */
 export function listDockerLookalikes(lab: Lab, host: Host): readonly string[] {
   const names = Object.values(lab.networks).flatMap(({ name, bridge }) =>
     host.kind === 'node' ? [bridge, nodeInterfaceNameForNetwork(lab, host, name)] : [],
   )
-  return [...new Set(names.flatMap((name) => (name !== null && /^(?:br-|docker)/.test(name) ? [name] : [])))]
+  return unique(names.flatMap((name) => (name !== null && /^(?:br-|docker)/.test(name) ? [name] : [])))
 }
 
 /** Docker has already replaced the destination port, so the statements must match the original one. */

@@ -20,6 +20,7 @@ import flushed from '../shared/network/flushed.njk'
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { unique } from '../shared/collections.ts'
 import { parseNftAcceptRules } from './accept-rules.ts'
 import { publishedPortStatements } from './docker.ts'
 import { findPortForwardConflicts } from './forwards/conflicts.ts'
@@ -86,7 +87,7 @@ function parts(host: string, settings: FirewallSettings): readonly Part[] {
  * In between, every host accepts both the old and the new traffic.
  */
 function filterParts(host: string, { kind, accepts, docker, neededFlows = {} }: FirewallSettings): readonly Part[] {
-  const interrupts = [...new Set(Object.values(neededFlows))].map((service) => filteredFlowId(service, host))
+  const interrupts = unique(Object.values(neededFlows)).map((service) => filteredFlowId(service, host))
   const from = [serviceLabPath('firewall'), hostLabPath({ name: host, kind }, 'addresses')]
   const published = docker === undefined ? [] : publishedPortStatements(accepts)
   const lookalikes = docker?.lookalikes ?? []

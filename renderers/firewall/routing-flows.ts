@@ -1,5 +1,6 @@
 import { listNodes, type Flow, type Lab } from '../renderer.ts'
 import { isRoutedAttachment, listCustomInterfaceAddresses } from '../shared/network/mesh.ts'
+import { unique } from '../shared/collections.ts'
 import { hostAddressesInAllNetworks } from './sources.ts'
 
 /**
@@ -17,7 +18,7 @@ export function meshRoutingFlows(lab: Lab): readonly Flow[] {
   return [
     {
       title: 'mesh routing',
-      from: [...new Set([...hostAddressesInAllNetworks(lab, nodes), ...linkAddresses, 'fe80::/10'])],
+      from: unique([...hostAddressesInAllNetworks(lab, nodes), ...linkAddresses, 'fe80::/10']),
       network: null,
       to: nodes.map(({ name }) => name),
       traffic: [{ protocol: 'ospf' }, { protocol: 'tcp', ports: [179] }, { protocol: 'udp', ports: [3784, 3785] }],

@@ -12,6 +12,8 @@ import {
 } from '../renderer.ts'
 import { listArrivalInterfaces } from '../shared/network/mesh.ts'
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
+import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/formats/nft-match.ts'
+import { unique } from '../shared/collections.ts'
 import { parsePortOrRange, type FirewallFlowDefinition } from './definition.ts'
 import { listDockerLookalikes } from './docker.ts'
 import { listPortForwards } from './forwards/routes.ts'
@@ -19,7 +21,6 @@ import { portForwardSettings, type PortForwardSettings } from './forwards/settin
 import { listSshForwardSources } from './forwards/sshd-exemption.ts'
 import { meshRoutingFlows } from './routing-flows.ts'
 import { hostAddressesInAllNetworks, resolveFirewallFlowSource } from './sources.ts'
-import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/formats/nft-match.ts'
 import type { FirewallService } from './schema.ts'
 
 export type FirewallSettings = {
@@ -97,7 +98,7 @@ function hostSettings(lab: Lab, host: Host, flows: readonly Flow[]): FirewallSet
   })
   const needed = flows.flatMap(({ title, neededBy }) => (neededBy === undefined ? [] : [[title, neededBy] as const]))
   const neededFlows = needed.length === 0 ? {} : { neededFlows: Object.fromEntries(needed) }
-  return { kind: host.kind, accepts: [...new Set(statements)], ...neededFlows }
+  return { kind: host.kind, accepts: unique(statements), ...neededFlows }
 }
 
 /** A flow without source addresses keeps its interface in a routed network, because nothing else would restrict it. */
@@ -161,7 +162,7 @@ function flowsPerSourceNetwork(
   const sources = from.flatMap((entry) => resolveFirewallFlowSource(lab, entry) ?? [])
   const names = selectHosts(lab, to).map(({ name }) => name)
   if (sources.some((source) => source.from === null)) return [{ title, from: null, network: null, to: names, traffic }]
-  const networks = [...new Set(sources.map(({ network }) => network))]
+  const networks = unique(sources.map(({ network }) => network))
   return networks.map((network) => {
     const same = sources.filter((source) => source.network === network)
     return { title, from: same.flatMap((source) => source.from ?? []), network, to: names, traffic }

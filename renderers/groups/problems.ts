@@ -1,5 +1,6 @@
 import { errorFinding, serviceLabPath, warningFinding, type Finding, type Host, type Lab } from '../renderer.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
+import { inflect } from '../shared/words.ts'
 import {
   listGuestGroupDefinitions,
   resolveGuestEndpoint,
@@ -51,7 +52,7 @@ function minimumProblems(
 ): readonly Finding[] {
   const at = serviceLabPath('groups', name, 'minimum')
   if (members.length < minimum) {
-    const message = `the group "${name}" has ${members.length} ${members.length === 1 ? 'guest' : 'guests'}, but its minimum is ${minimum}`
+    const message = `the group "${name}" has ${members.length} ${inflect(members, 'guest')}, but its minimum is ${minimum}`
     const help =
       guests === undefined
         ? `list the members under "guests", or write  work: ${name}  in their files`

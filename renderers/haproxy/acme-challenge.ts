@@ -4,6 +4,7 @@
  */
 import { errorFinding, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
 import { acmeCertificate } from '../shared/certificates/acme-certificates.ts'
+import { unique } from '../shared/collections.ts'
 import type { HaproxyFrontendDefinition, HaproxyListenDefinition } from './definition.ts'
 import type { HaproxyService } from './schema.ts'
 
@@ -14,7 +15,7 @@ const challengeFrontendName = 'quorate.acme'
 /** Returns the DNS names that are validated by HTTP, sorted. Challenges for other names still go to the backends. */
 export function httpChallengeNames(lab: Lab, service: HaproxyService): readonly string[] {
   const names = allListenEntries(service).flatMap((listen) => httpValidatedNames(lab, listen))
-  return [...new Set(names)].toSorted()
+  return unique(names).toSorted()
 }
 
 /** Returns the lab's frontends, plus one for the addresses on which nothing else would receive the challenges. */

@@ -1,4 +1,5 @@
 import { hostSourceAddresses, virtualIps, serviceDefinition, type Flow, type Lab } from '../renderer.ts'
+import { sortedEntries, unique } from '../shared/collections.ts'
 import { frontendsWithChallengeListeners } from './acme-challenge.ts'
 import type { HaproxyListenDefinition, HaproxyServerDefinition } from './definition.ts'
 import { haproxySystemdUnit } from './groups.ts'
@@ -15,7 +16,7 @@ export function haproxyNetworkFlows(lab: Lab): readonly Flow[] {
   const instances = haproxyHosts(lab, service)
   const to = instances.map(({ name }) => name).toSorted()
   const frontends = sortedEntries(frontendsWithChallengeListeners(lab, service)).map(([name, { listen }]): Flow => {
-    const ports = [...new Set(listen.map(({ port }) => port))].toSorted((a, b) => a - b)
+    const ports = unique(listen.map(({ port }) => port)).toSorted((a, b) => a - b)
     const flow = {
       title: `haproxy ${name}`,
       from: null,
@@ -23,7 +24,7 @@ export function haproxyNetworkFlows(lab: Lab): readonly Flow[] {
       to,
       traffic: [{ protocol: 'tcp', ports }],
     } as const
-    const addresses = [...new Set(listen.flatMap((entry) => listenVips(lab, entry)))]
+    const addresses = unique(listen.flatMap((entry) => listenVips(lab, entry)))
     return addresses.length === 0 ? flow : { ...flow, moving: { addresses, unit: haproxySystemdUnit } }
   })
   const servers = sortedEntries(service.backends).flatMap(([name, backend]) => {
@@ -63,8 +64,4 @@ function backendHosts(
   if (![...router, ...Object.values(virtual).flat()].includes(address)) return []
   const attached = Object.values(lab.hosts).filter((host) => Object.hasOwn(host.addresses, network))
   return attached.map((host) => host.name)
-}
-
-function sortedEntries<T>(record: Readonly<Record<string, T>>): readonly (readonly [string, T])[] {
-  return Object.entries(record).toSorted(([a], [b]) => (a < b ? -1 : 1))
 }

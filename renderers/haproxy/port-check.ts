@@ -1,4 +1,5 @@
 import type { Probe } from '../renderer.ts'
+import { unique } from '../shared/collections.ts'
 import { formatSocketAddress, type HaproxySettings } from './settings.ts'
 
 /**
@@ -13,7 +14,7 @@ export function haproxyPortsFreeProbe({ frontends, metrics }: HaproxySettings): 
     `*:${socket.port}`,
     formatSocketAddress({ ip: socket.ip.includes(':') ? '::' : '0.0.0.0', port: socket.port }),
   ])
-  const patterns = [...new Set(endpoints)]
+  const patterns = unique(endpoints)
     .toSorted()
     .map((endpoint) => endpoint.replaceAll(/[.*[\]]/g, String.raw`\$&`))
   const listenLine = String.raw`^LISTEN\s+\d+\s+\d+\s+(?:${patterns.join('|')})\s+\S+(?!\S)`

@@ -2,6 +2,7 @@ import { selectServiceHosts, serviceDefinition, type Host, type Lab, type PerHos
 import { acmeCertificate } from '../shared/certificates/acme-certificates.ts'
 import { listPveproxyHttpCertificates } from '../shared/certificates/pveproxy-uses.ts'
 import { haproxyListenIps } from '../shared/certificates/haproxy-listeners.ts'
+import { sortedEntries, unique } from '../shared/collections.ts'
 import { frontendsWithChallengeListeners, httpChallengeNames } from './acme-challenge.ts'
 import {
   haproxyMetricsPort,
@@ -109,7 +110,9 @@ function instanceSettings(lab: Lab, service: HaproxyService, host: Host, rank: n
   return {
     kind: host.kind,
     rank,
-    networks: [...new Set(networks)].filter((network) => host.addresses[network] !== undefined).toSorted(),
+    networks: unique(networks)
+      .filter((network) => host.addresses[network] !== undefined)
+      .toSorted(),
     timeouts: { ...defaultTimeouts, ...service.timeouts },
     frontends,
     backends: sortedEntries(service.backends).map(([name, definition]) => backendSettings(lab, name, definition)),
@@ -127,7 +130,7 @@ function acmeSettings(
   const forNodes = listPveproxyHttpCertificates(lab).flatMap(
     (use) => acmeCertificate(lab, use.certificate)?.names ?? [],
   )
-  const challengeNames = [...new Set([...httpChallengeNames(lab, service), ...forNodes])].toSorted()
+  const challengeNames = unique([...httpChallengeNames(lab, service), ...forNodes]).toSorted()
   const dnsNames = Object.fromEntries(certificates.map((name) => [name, acmeCertificate(lab, name)?.names ?? []]))
   return certificates.length + challengeNames.length === 0 ? {} : { acme: { certificates, dnsNames, challengeNames } }
 }
@@ -135,7 +138,7 @@ function acmeSettings(
 /** Returns the certificates that the frontends use, sorted. */
 export function certificateNames(frontends: readonly HaproxyFrontendSettings[]): readonly string[] {
   const names = frontends.flatMap(({ sockets }) => sockets.flatMap(({ certificate }) => certificate ?? []))
-  return [...new Set(names)].toSorted()
+  return unique(names).toSorted()
 }
 
 function frontendSettings(
@@ -204,8 +207,4 @@ export function haproxyBackendServerIp(
 /** For example "10.0.1.21:8080" or "[fd00:1::21]:8080". */
 export function formatSocketAddress({ ip, port }: Pick<HaproxyListenSocket, 'ip' | 'port'>): string {
   return ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`
-}
-
-function sortedEntries<T>(record: Readonly<Record<string, T>>): readonly (readonly [string, T])[] {
-  return Object.entries(record).toSorted(([a], [b]) => (a < b ? -1 : 1))
 }

@@ -1,6 +1,7 @@
 /** Answers which interfaces a node has, from the stanzas that are rendered and the files that they source. */
 import { hostLabPath, serviceLabPath, type Host, type Lab, type LabPath } from '../renderer.ts'
 import { listInterfaceFileStanzas } from '../shared/network/mesh.ts'
+import { unique } from '../shared/collections.ts'
 import { optionKey, type ExtraIfupdownOptions } from './extra-options.ts'
 import { buildStanzas, nodeInterfaceSettings } from './stanzas.ts'
 
@@ -61,7 +62,7 @@ export function parseVlanDevice(interfaces: NodeInterfaces, name: string): { par
 
 /** Lists every interface that has a stanza or is a port, because ifupdown2 creates a port such as eno1.20 without one. */
 export function listInterfaceNames(interfaces: NodeInterfaces): readonly string[] {
-  return [...new Set([...interfaces.lines.keys()].flatMap((name) => [name, ...listPorts(interfaces, name)]))]
+  return unique([...interfaces.lines.keys()].flatMap((name) => [name, ...listPorts(interfaces, name)]))
 }
 
 /** Returns where the lab names an interface, or null if only a custom file does. */

@@ -15,12 +15,13 @@ import type {
   RunningHost,
 } from '../renderer.ts'
 import { netmaskToPrefixLength } from '../shared/network/subnet.ts'
+import { parseNetworkInterfacesFile, type IfupdownStanzaOption } from '../shared/formats/parse-interfaces.ts'
+import { unique } from '../shared/collections.ts'
 import { interfaces } from './index.ts'
 import type { NetworkInterfacesSettings } from './stanzas.ts'
 import { canBeVlanAware } from './extra-options.ts'
 import { extractVlanAwareBridges } from './vlan-aware.ts'
 import { readHostIfupdownStanzas, type IfupdownStanzaWithFilePath } from './sourced-stanzas.ts'
-import { parseNetworkInterfacesFile, type IfupdownStanzaOption } from '../shared/formats/parse-interfaces.ts'
 
 const path = '/etc/network/interfaces'
 
@@ -35,7 +36,7 @@ export const networkInterfacesImportReader: ImportReader = {
 function readFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
   return hosts.flatMap((host) => {
     const stanzas = readHostIfupdownStanzas(host).filter(({ kind }) => kind === 'iface')
-    const names = [...new Set(stanzas.map(interfaceName))].filter((name) => name !== '')
+    const names = unique(stanzas.map(interfaceName)).filter((name) => name !== '')
     return names.map((name) => {
       const interfaceStanzas = stanzas.filter((stanza) => interfaceName(stanza) === name)
       const first =

@@ -1,4 +1,5 @@
 import { warningFinding, hostLabPath, type Renderer } from '../renderer.ts'
+import { unique } from '../shared/collections.ts'
 
 /**
  * Warns about VLANs and bonds in a lab without the interfaces service, because no installer creates them. Each is
@@ -12,7 +13,7 @@ export const warnOfUnmanagedVlansAndBonds: NonNullable<Renderer['missed']> = ({ 
           port !== null && (bond !== undefined || /\.\d+$/.test(port)) ? [{ host, network, port }] : [],
         ),
   )
-  return [...new Set(virtualPorts.map(({ port }) => port))].map((port) => {
+  return unique(virtualPorts.map(({ port }) => port)).map((port) => {
     const uses = virtualPorts.filter((use) => use.port === port)
     const { host, network } = uses[0]!
     const message = `quorate will not create ${port} on ${uses.map((use) => use.host.name).join(', ')}, because the lab does not manage /etc/network/interfaces`

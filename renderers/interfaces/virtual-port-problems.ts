@@ -1,5 +1,6 @@
 /** Finds interfaces that something uses but nothing creates, and ports that are used twice. */
 import { warningFinding, hostLabPath, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
+import { unique } from '../shared/collections.ts'
 import { ifupdownBondOptionLines } from './bonds.ts'
 import type { BridgeUse } from './bridge-uses.ts'
 import {
@@ -79,7 +80,7 @@ function listUsedPorts(interfaces: NodeInterfaces): readonly string[] {
     ...(parseVlanDevice(interfaces, name) === null ? [] : [name]),
     ...listPorts(interfaces, name),
   ])
-  return [...new Set([...attached, ...others])]
+  return unique([...attached, ...others])
 }
 
 function findBaseInterface(interfaces: NodeInterfaces, name: string): string {

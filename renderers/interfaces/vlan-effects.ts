@@ -1,5 +1,6 @@
 /** Describes bridges on which "VLAN aware" is turned on or off. */
 import { defineEffect, selectServiceHosts, serviceDefinition, type Lab, type LabEffect } from '../renderer.ts'
+import { unique } from '../shared/collections.ts'
 import { describeNodeInterfaces, listBridges } from './node-interfaces.ts'
 import type { InterfacesService } from './schema.ts'
 import { isVlanAware } from './vlan-aware.ts'
@@ -22,7 +23,7 @@ export function describeVlanModeChanges(before: Lab, after: Lab): readonly LabEf
         isVlanAware(old.lines.get(bridge)) !== isVlanAware(next.lines.get(bridge)),
     )
   })
-  return [...new Set(bridges)].map((bridge) =>
+  return unique(bridges).map((bridge) =>
     switched(
       bridge,
       `VLANs that are in use on ${bridge} stop working until the node reboots. If guests have a VLAN tag, shut them down first.`,

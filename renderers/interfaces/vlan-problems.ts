@@ -9,6 +9,7 @@ import {
 } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { nodeBridgeName } from '../shared/network/guest-networks.ts'
+import { unique } from '../shared/collections.ts'
 import type { BridgeUse } from './bridge-uses.ts'
 import { canBeVlanAware } from './extra-options.ts'
 import {
@@ -102,7 +103,7 @@ export function validateVlanAwareBridges(
       applies: canBeVlanAware(lab, node.name, bridge),
     }))
   })
-  const known = [...new Set(bridges.flatMap(({ bridge, applies }) => (applies ? [bridge] : [])))]
+  const known = unique(bridges.flatMap(({ bridge, applies }) => (applies ? [bridge] : [])))
   return names.flatMap((name, index) => {
     const at = serviceLabPath('interfaces', 'vlanAware', index)
     if (known.includes(name)) {

@@ -1,4 +1,5 @@
 import { fullMeshFlow, selectServiceHosts, serviceDefinition, type Flow, type Lab } from '../renderer.ts'
+import { unique } from '../shared/collections.ts'
 import type { K3sService } from './schema.ts'
 import { k3sPodAndServiceCidrs, k3sServerHosts } from './settings.ts'
 
@@ -13,7 +14,7 @@ export function k3sNetworkFlows(lab: Lab): readonly Flow[] {
   if (service === null) return []
   const { network, agents = [], datastore = [] } = service
   const servers = k3sServerHosts(lab, service)
-  const members = [...new Set([...servers, ...selectServiceHosts(lab, agents)])]
+  const members = unique([...servers, ...selectServiceHosts(lab, agents)])
   const tcp = { protocol: 'tcp', ports: [ports.api, ports.kubelet] } as const
   const to = members.map(({ name }) => name)
   return [

@@ -8,8 +8,9 @@ import {
   type Lab,
   type PerHost,
 } from '../renderer.ts'
-import type { K3sService } from './schema.ts'
 import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
+import { unique } from '../shared/collections.ts'
+import type { K3sService } from './schema.ts'
 
 export type K3sSettings = {
   readonly name: string
@@ -95,7 +96,7 @@ function datastoreDependencies(lab: Lab, urls: readonly string[]): Pick<K3sClust
 
 /** In definition order, without duplicates. The hosts of a group are sorted by name. */
 export function k3sServerHosts(lab: Lab, { servers }: K3sService): readonly Host[] {
-  return [...new Set(servers.flatMap((name) => selectServiceHosts(lab, [name])))]
+  return unique(servers.flatMap((name) => selectServiceHosts(lab, [name])))
 }
 
 /** Unset ranges get k3s's defaults (docs.k3s.io/cli/server). */

@@ -1,4 +1,5 @@
 /** Handles user-supplied lines for keepalived.conf, which are statements or blocks in braces. */
+import { sumBy } from '../shared/collections.ts'
 
 /** Groups lines by statement. A statement is a single line or a whole block. */
 export function splitKeepalivedStatements(lines: readonly string[]): readonly (readonly string[])[] {
@@ -17,9 +18,7 @@ export function hasBalancedBraces(lines: readonly string[]): boolean {
   const isPlain = lines.every(
     (line) => line === '}' || !/[{}]/.test(line.replace(/(?<=\S) ?\{$/, '').replaceAll(/"[^"]*"/g, '')),
   )
-  const depths = lines.map((_, index) =>
-    lines.slice(0, index + 1).reduce((depth, line) => depth + depthChange(line), 0),
-  )
+  const depths = lines.map((_, index) => sumBy(lines.slice(0, index + 1), (line) => depthChange(line)))
   return isPlain && depths.every((depth) => depth >= 0) && (depths.at(-1) ?? 0) === 0
 }
 

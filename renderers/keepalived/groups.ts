@@ -8,6 +8,7 @@ import {
 } from '../renderer.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { systemdUnitDependencyId } from '../shared/units/unit-id.ts'
+import { unique } from '../shared/collections.ts'
 import type { VrrpInstance, KeepalivedSettings } from './settings.ts'
 
 /**
@@ -17,18 +18,18 @@ export function keepalivedAvailabilityGroups(byHost: PerHost<KeepalivedSettings>
   const allInstances = Object.entries(byHost).flatMap(([host, { instances }]) =>
     instances.map((instance) => ({ host, instance })),
   )
-  const routers = [...new Set(allInstances.map(({ instance }) => instance.router))].toSorted()
+  const routers = unique(allInstances.map(({ instance }) => instance.router)).toSorted()
   return routers.map((router) => {
     const routerInstances = allInstances.filter(({ instance }) => instance.router === router)
     const priorities = routerInstances[0]?.instance.priorities ?? {}
-    const hosts = [...new Set(routerInstances.map(({ host }) => host))].toSorted(
+    const hosts = unique(routerInstances.map(({ host }) => host)).toSorted(
       (a, b) => (priorities[a] ?? 0) - (priorities[b] ?? 0) || (a < b ? -1 : 1),
     )
     const members = hosts.map((host) => {
       const hostInstances = routerInstances.filter((entry) => entry.host === host).map(({ instance }) => instance)
       return groupMember(host, hostInstances)
     })
-    const vips = [...new Set(routerInstances.flatMap(({ instance }) => instance.addresses))].toSorted()
+    const vips = unique(routerInstances.flatMap(({ instance }) => instance.addresses)).toSorted()
     return {
       id: `keepalived.${router}`,
       kind: 'pool',
@@ -47,14 +48,12 @@ function groupMember(host: string, instances: readonly VrrpInstance[]) {
     host,
     votes: 1,
     // The host releases its virtual IPs if a unit that serves them fails.
-    needs: [
-      ...new Set(
-        instances.flatMap(({ network, answering = [] }) => [
-          networkAttachmentId(network, host),
-          ...answering.map((unit) => systemdUnitDependencyId(unit, host)),
-        ]),
-      ),
-    ].map((id) => [id]),
+    needs: unique(
+      instances.flatMap(({ network, answering = [] }) => [
+        networkAttachmentId(network, host),
+        ...answering.map((unit) => systemdUnitDependencyId(unit, host)),
+      ]),
+    ).map((id) => [id]),
     provides: [],
     up: [
       systemdUnitActiveProbe('keepalived.service', 10),

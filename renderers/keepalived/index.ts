@@ -13,6 +13,7 @@ import {
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { unique } from '../shared/collections.ts'
 import { keepalivedNetworkFlows } from './flows.ts'
 import { keepalivedReloadActions } from './removed-routers.ts'
 import { keepalivedAvailabilityGroups } from './groups.ts'
@@ -59,12 +60,12 @@ function parts(host: string, settings: KeepalivedSettings): readonly Part[] {
   const { kind, instances } = settings
   const node = { name: host, kind }
   const from = [
-    ...[...new Set(instances.map((instance) => instance.router))].map((router) =>
+    ...unique(instances.map((instance) => instance.router)).map((router) =>
       serviceLabPath('keepalived', 'routers', router),
     ),
-    ...[...new Set(instances.map((instance) => instance.network))].flatMap((network) => [
-      ...[...new Set(instances.filter((instance) => instance.network === network).map(({ held }) => held))].map(
-        (vipName) => virtualIpLabPath(network, vipName),
+    ...unique(instances.map((instance) => instance.network)).flatMap((network) => [
+      ...unique(instances.filter((instance) => instance.network === network).map(({ held }) => held)).map((vipName) =>
+        virtualIpLabPath(network, vipName),
       ),
       hostLabPath(node, 'addresses', network),
     ]),
@@ -96,7 +97,7 @@ function parts(host: string, settings: KeepalivedSettings): readonly Part[] {
       ],
       onRemove: {
         acts: stopAndDisableUnitActions(unit),
-        interrupts: [...new Set(instances.map((instance) => `keepalived.${instance.router}@${host}`))],
+        interrupts: unique(instances.map((instance) => `keepalived.${instance.router}@${host}`)),
         maxSeconds: 5,
       },
       needs: { packages: { keepalived: '/usr/sbin/keepalived' }, directories: ['/etc/keepalived'] },

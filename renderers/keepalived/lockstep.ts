@@ -2,10 +2,11 @@
  * Plans a lockstep change, in which all hosts of a router change in one step. Routers that share hosts change together.
  */
 import type { HostEffect, Id, LockstepMove, PerHost } from '../renderer.ts'
+import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import { unique } from '../shared/collections.ts'
 import type { VrrpRouterSettingChange } from './router-changes.ts'
 import { removedVrrpGroupMemberIds } from './removed-routers.ts'
 import type { VrrpInstance, KeepalivedSettings } from './settings.ts'
-import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
 
 const unit = 'keepalived.service'
 
@@ -26,7 +27,7 @@ export function planKeepalivedLockstepChange(
   before: PerHost<KeepalivedSettings>,
   after: PerHost<KeepalivedSettings>,
 ): LockstepMove {
-  const hosts = [...new Set(changes.flatMap(({ next }) => Object.keys(next.priorities)))].toSorted()
+  const hosts = unique(changes.flatMap(({ next }) => Object.keys(next.priorities))).toSorted()
   const master = chooseMaster(changes, hosts)
   const takeoverSeconds = Math.max(
     ...changes.flatMap(({ previous, next }) =>
@@ -53,7 +54,7 @@ export function planKeepalivedLockstepChange(
   ])
   return {
     part: 'keepalived',
-    why: [...new Set(changes.map(({ description }) => description))].join('; '),
+    why: unique(changes.map(({ description }) => description)).join('; '),
     inCharge: master,
     stop: Object.fromEntries(hosts.filter((host) => host !== master).map((host) => [host, [{ unit, do: 'stop' }]])),
     effects: Object.fromEntries(effects),
@@ -102,10 +103,10 @@ function masterReloadInterruption(
         previous.id !== next.id ||
         previous.interface !== next.interface),
   )
-  const routers = [...new Set(recreated.flatMap(({ previous }) => previous?.router ?? []))].toSorted()
+  const routers = unique(recreated.flatMap(({ previous }) => previous?.router ?? [])).toSorted()
   if (routers.length === 0) return { interrupts: removed, maxSeconds: 1 }
   return {
-    interrupts: [...new Set([...routers.map((router) => `keepalived.${router}@${host}`), ...removed])].toSorted(),
+    interrupts: unique([...routers.map((router) => `keepalived.${router}@${host}`), ...removed]).toSorted(),
     maxSeconds: Math.ceil(takeoverSeconds) + 1,
   }
 }
@@ -117,5 +118,5 @@ function hostRouters(
   after: PerHost<KeepalivedSettings>,
 ): readonly string[] {
   const instances = [before, after].flatMap((side) => side[host]?.instances ?? [])
-  return [...new Set(instances.map(({ router }) => router))].toSorted()
+  return unique(instances.map(({ router }) => router)).toSorted()
 }

@@ -13,6 +13,7 @@ import {
 } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts'
+import { unique } from '../shared/collections.ts'
 import { validateKeepalivedCustomLines } from './custom-line-problems.ts'
 import {
   firstHostIpInFamily,
@@ -66,9 +67,7 @@ function checkVirtualAddress(lab: Lab, name: string, router: VrrpRouterDefinitio
 function checkMembers(lab: Lab, name: string, router: VrrpRouterDefinition): readonly Finding[] {
   const network = lab.networks[router.network]
   if (network === undefined) return []
-  const families = [
-    ...new Set(virtualIps(network, vrrpRouterVipName(router)).map((ip): 4 | 6 => (ip.includes(':') ? 6 : 4))),
-  ]
+  const families = unique(virtualIps(network, vrrpRouterVipName(router)).map((ip): 4 | 6 => (ip.includes(':') ? 6 : 4)))
   return Object.keys(router.priorities).flatMap((member) => {
     const at = serviceLabPath('keepalived', 'routers', name, 'priorities', member)
     const host = lab.hosts[member]

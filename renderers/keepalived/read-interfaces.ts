@@ -5,6 +5,7 @@
 import { findBracedConfigSections } from '../shared/formats/parse-braced-config.ts'
 import type { ImportFact, RunningHost } from '../renderer.ts'
 import { isIpAddress, isIpAddressOrCidr, findContainingSubnet } from '../shared/network/subnet.ts'
+import { unique } from '../shared/collections.ts'
 import { findKeepalivedKeywordValue, readVrrpInstances, type ImportedVrrpInstance } from './parse-conf.ts'
 
 /**
@@ -13,7 +14,7 @@ import { findKeepalivedKeywordValue, readVrrpInstances, type ImportedVrrpInstanc
  */
 export function importVrrpInterfaceAddresses(host: RunningHost): readonly ImportFact[] {
   const instances = readVrrpInstances([host])
-  const nics = [...new Set(instances.map((entry) => entry.interface))].filter(
+  const nics = unique(instances.map((entry) => entry.interface)).filter(
     (nic) => nic !== '' && !isInInterfacesFile(host, nic),
   )
   return nics.flatMap((nic): readonly ImportFact[] => {
@@ -26,7 +27,7 @@ export function importVrrpInterfaceAddresses(host: RunningHost): readonly Import
     const addresses =
       kernelAddresses.length > 0
         ? kernelAddresses.map(({ address }) => address)
-        : [...new Set(nicInstances.flatMap(sourceAddressWithPrefix))]
+        : unique(nicInstances.flatMap(sourceAddressWithPrefix))
     if (first === undefined || addresses.length === 0) return []
     return [{ at: first.at, kind: 'link', interface: nic, ports: null, addresses, gateways: [], mtu: null }]
   })

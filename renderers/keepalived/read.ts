@@ -13,6 +13,8 @@ import {
   type ImportRemark,
   type RunningHost,
 } from '../renderer.ts'
+import { isIpAddress, subnetPrefixLength, findContainingSubnet } from '../shared/network/subnet.ts'
+import { unique } from '../shared/collections.ts'
 import { importVrrpInterfaceAddresses } from './read-interfaces.ts'
 import {
   isImportableKeepalivedConf,
@@ -22,7 +24,6 @@ import {
 import { matchVrrpInstancesToRouters } from './read-routers.ts'
 import { findKeepalivedKeywordValue, parseKeepalivedConf, type ImportedVrrpInstance } from './parse-conf.ts'
 import { vrrpPasswordSecretId, keepalivedConfPath, vrrpWaitForPeersScriptPath } from './settings.ts'
-import { isIpAddress, subnetPrefixLength, findContainingSubnet } from '../shared/network/subnet.ts'
 
 export const keepalivedImportReader: ImportReader = {
   paths: [keepalivedConfPath, vrrpWaitForPeersScriptPath],
@@ -51,7 +52,7 @@ function readService(
     routerHosts.length > 0 && routerHosts.every((host) => isImportableKeepalivedConf(host, maySecret))
   const remarks = isHandWritten ? [] : hosts.flatMap(unsupportedStatementRemarks)
   const instances = matchVrrpInstancesToRouters(hosts).filter(({ host }) => lab.hosts[host] !== undefined)
-  const names = [...new Set(instances.map(({ router }) => router))].toSorted()
+  const names = unique(instances.map(({ router }) => router)).toSorted()
   const routers = names.flatMap((name): readonly (readonly [string, Json])[] => {
     const routerInstances = instances.filter(({ router }) => router === name)
     const base = readRouter(name, routerInstances, lab, disagreements)

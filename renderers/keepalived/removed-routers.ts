@@ -1,5 +1,6 @@
 /** Handles hosts that leave a router but keep running others. */
 import type { HostAction, HostEffect, Id, PerHost } from '../renderer.ts'
+import { unique } from '../shared/collections.ts'
 import type { KeepalivedSettings } from './settings.ts'
 
 const unit = 'keepalived.service'
@@ -42,5 +43,7 @@ export function removedVrrpGroupMemberIds(
 ): readonly Id[] {
   const routers = (side: PerHost<KeepalivedSettings>) => side[host]?.instances.map(({ router }) => router) ?? []
   const removed = routers(before).filter((router) => !routers(after).includes(router))
-  return [...new Set(removed)].toSorted().map((router) => `keepalived.${router}@${host}`)
+  return unique(removed)
+    .toSorted()
+    .map((router) => `keepalived.${router}@${host}`)
 }

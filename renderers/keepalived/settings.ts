@@ -1,6 +1,7 @@
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import { isAsFound, virtualIps, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { subnetPrefixLength, findContainingSubnet } from '../shared/network/subnet.ts'
+import { unique } from '../shared/collections.ts'
 import { vipsExcludedFromVrrpAdverts, linesAffectingVrrpProtocol } from './custom-lines.ts'
 import type { KeepalivedService } from './schema.ts'
 
@@ -197,7 +198,7 @@ function unitsServingVips(
     ({ to, moving }) => to.includes(name) && moving?.addresses.some((ip) => addresses.includes(ip)),
   )
   const serviceUnits = vipFlows.flatMap(({ moving }) => moving?.unit ?? [])
-  return [...new Set(unit === undefined ? serviceUnits : [...serviceUnits, unit])].toSorted()
+  return unique(unit === undefined ? serviceUnits : [...serviceUnits, unit]).toSorted()
 }
 
 export function hasWholeSecondAdvertInterval(router: VrrpRouterDefinition): boolean {

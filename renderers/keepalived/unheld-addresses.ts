@@ -13,6 +13,7 @@ import {
 } from '../renderer.ts'
 import { listInheritedGateways } from '../shared/network/guest-networks.ts'
 import { listCustomInterfaceAddresses } from '../shared/network/mesh.ts'
+import { unique } from '../shared/collections.ts'
 import type { KeepalivedService } from './schema.ts'
 import { firstHostIpInFamily, vrrpRouterVipName, type VrrpRouterDefinition } from './settings.ts'
 
@@ -33,7 +34,7 @@ export function findUnheldVirtualIps(lab: Lab): readonly Finding[] {
     const hasRouter = [...routers.values()].some((each) => each.network === network && vrrpRouterVipName(each) === name)
     if (hasRouter || isHeldOtherwise(lab, vip)) return []
     const listeners = listListeners(lab, vip)
-    const users = [...new Set([...listeners.keys(), ...listUsers(lab, vip)])]
+    const users = unique([...listeners.keys(), ...listUsers(lab, vip)])
     const isCertain = listeners.size > 0 || (users.length > 0 && !mayBeHeldByGuests(lab, vip))
     if (service === null && name !== 'router' && !isCertain) return []
     const suggestion = suggestRouter(lab, vip, [...listeners.values()].flat(), routers)
@@ -144,7 +145,7 @@ function suggestRouter(
     (name !== 'router' || host.kind === 'node') &&
     ips.every((ip) => firstHostIpInFamily(host, network, ip.includes(':') ? 6 : 4) !== null)
   const hosts = [listeners, listNodes(lab), Object.values(lab.hosts)]
-    .map((candidates) => [...new Set(candidates.filter(canHold))].slice(0, 20))
+    .map((candidates) => unique(candidates.filter(canHold)).slice(0, 20))
     .find(({ length }) => length > 0)
   if (hosts === undefined) return null
   const base = (name === 'router' ? network : name).slice(0, 28)

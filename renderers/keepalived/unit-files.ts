@@ -1,6 +1,7 @@
 /** Makes keepalived start correctly at boot, in whatever order its interfaces, addresses and peers appear. */
 import { noEffect, type ManagedFile, type LabPath } from '../renderer.ts'
 import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { unique } from '../shared/collections.ts'
 import { vrrpWaitForPeersScriptPath, type VrrpInstance, type KeepalivedSettings } from './settings.ts'
 import waitScript from './wait-for-peers.sh'
 
@@ -20,13 +21,13 @@ export function keepalivedUnitFiles(
   { instances, withoutWaitScript }: KeepalivedSettings,
   from: readonly LabPath[],
 ): readonly ManagedFile[] {
-  const interfaces = [...new Set(instances.map((instance) => instance.interface))].toSorted()
+  const interfaces = unique(instances.map((instance) => instance.interface)).toSorted()
   const waitingInstances = instances.filter(
     ({ preempt, peers }) => !preempt && peers.length > 0 && withoutWaitScript !== true,
   )
   const service = [
     ...waitForPeers(waitingInstances),
-    ...reloadOnNewAddress([...new Set(instances.map(({ source }) => source))]),
+    ...reloadOnNewAddress(unique(instances.map(({ source }) => source))),
   ]
   const dropInSpec = { unit, after: ['networking.service'], interfaces, startPost: null, stopPost: null, service }
   const dropIn = renderSystemdDropIn(dropInSpec, from, {

@@ -1,5 +1,6 @@
 /** The connections over which the nodes tell each other what they have found and sent. */
 import { fullMeshFlow, listNodes, serviceDefinition, type Flow, type Host, type Lab } from '../renderer.ts'
+import { unique } from '../shared/collections.ts'
 
 export const exchangePort = 5490
 
@@ -35,7 +36,7 @@ export function listExchangeRoutes(networks: readonly string[], node: Host, peer
 export function listExchangeNetworks(lab: Lab): readonly string[] {
   const links = listCorosyncNetworks(lab)
   const isComplete = listNodes(lab).every((node) => links.some((network) => Object.hasOwn(node.addresses, network)))
-  return [...new Set([...links, ...(isComplete ? [] : [lab.management.network])])]
+  return unique([...links, ...(isComplete ? [] : [lab.management.network])])
 }
 
 export function listCorosyncNetworks(lab: Lab): readonly string[] {

@@ -4,6 +4,7 @@ import { notifyFolder, notifySecretPlaceholder } from '../shared/model/notify-ta
 import { hostPart, plainFile, unitFile } from '../shared/units/script-part.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { unique } from '../shared/collections.ts'
 import { agentFiles, upsAgentFiles } from './agent-files.ts'
 import { formatSocket, type NotifySettings } from './settings.ts'
 
@@ -83,7 +84,7 @@ function enableAndRestart(unit: string): readonly HostAction[] {
 /** FreeBind lets the socket listen before a VPN has added the address. The trigger limit would close it for good. */
 function formatExchangeSocket({ peers, port }: NotifySettings): string {
   const routes = Object.values(peers).flat()
-  const listen = [...new Set(routes.map(({ from }) => `ListenStream=${formatSocket(from, port)}\n`))]
+  const listen = unique(routes.map(({ from }) => `ListenStream=${formatSocket(from, port)}\n`))
   return `[Unit]
 Description=Exchange alerts with the other nodes
 

@@ -15,6 +15,7 @@ import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { findSwitchOnText } from '../shared/model/power-program.ts'
 import { renderPowerParts } from '../shared/power/power-parts.ts'
 import { powerSettingsByHost, type PowerSettings } from '../shared/power/power-settings.ts'
+import { inflect } from '../shared/words.ts'
 import schema from './schema.json' with { type: 'json' }
 import type { PowerService } from './schema.ts'
 
@@ -52,7 +53,7 @@ function validateSwitchOn(lab: Lab): readonly Finding[] {
       'no-switch-on',
       serviceLabPath('power', 'switchOn'),
       `"quorate shutdown" will refuse, because nothing says how to switch on ${unlisted.join(', ')}`,
-      `add an entry for ${unlisted.length === 1 ? 'that node' : 'each of these nodes'}, or one for "nodes"`,
+      `add an entry for ${inflect(unlisted, 'that node', 'each of these nodes')}, or one for "nodes"`,
     ),
   ]
 }

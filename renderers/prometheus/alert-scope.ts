@@ -1,5 +1,6 @@
 /** The inputs of the built-in alerts, which are identical on every server. */
 import { isHostSelected, serviceDefinition, type Lab } from '../renderer.ts'
+import { unique } from '../shared/collections.ts'
 import { listHostSelfCheckMetrics, nodesAttachedToNetwork } from './facts.ts'
 import { hostsWithMonitoringAddress } from './service.ts'
 import type { PrometheusService } from './schema.ts'
@@ -29,7 +30,7 @@ export function deriveBuiltinAlertParameters(lab: Lab, service: PrometheusServic
   const exporterHosts = new Set(exporters)
   const facts = exporters.flatMap((host) => listHostSelfCheckMetrics(lab, service, host))
   const networks = (kind: 'address' | 'peer') =>
-    [...new Set(facts.flatMap((fact) => (fact.kind === kind ? [fact.network] : [])))].toSorted()
+    unique(facts.flatMap((fact) => (fact.kind === kind ? [fact.network] : []))).toSorted()
   return {
     diskFree: service.diskFree ?? 10,
     quorum: exporters.filter((host) => isHostSelected(host, service.quorum ?? [])).map(({ name }) => name),

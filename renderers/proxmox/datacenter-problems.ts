@@ -1,6 +1,7 @@
 import { errorFinding, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
 import { findContainingSubnet } from '../shared/network/subnet.ts'
 import { unknownNetworkError } from '../shared/unknown-name.ts'
+import { inflect } from '../shared/words.ts'
 import { proxmoxNodes } from './nodes.ts'
 import type { ProxmoxService } from './schema.ts'
 
@@ -54,6 +55,6 @@ function migrationProblems(lab: Lab, { datacenter }: ProxmoxService): readonly F
     .filter((node) => !hasSubnetAddress(node.name))
     .map((node) => node.name)
   if (nodesWithoutAddress.length === 0) return []
-  const message = `"${name}" is the migration network, but ${nodesWithoutAddress.join(', ')} ${nodesWithoutAddress.length === 1 ? 'has' : 'have'} no address in ${subnet ?? 'any of its subnets'}`
+  const message = `"${name}" is the migration network, but ${nodesWithoutAddress.join(', ')} ${inflect(nodesWithoutAddress, 'has', 'have')} no address in ${subnet ?? 'any of its subnets'}`
   return [errorFinding('migration-without-address', at, message, 'choose a network in which every node has an address')]
 }

@@ -2,6 +2,7 @@ import { warningFinding, errorFinding, serviceLabPath, type Finding, type Lab } 
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
 import { unknownNetworkError } from '../shared/unknown-name.ts'
+import { inflect } from '../shared/words.ts'
 import type { PveStorageDefinition } from './definition-types.ts'
 import { proxmoxNodes } from './nodes.ts'
 import { nfsServerAddresses, normalizeStorageFolders, pveStorageTypeKeys as kinds } from './storage.ts'
@@ -135,7 +136,7 @@ function nfsNetworkProblems(lab: Lab, id: string, { nfs, nodes }: PveStorageDefi
   const users = proxmoxNodes(lab).filter((node) => nodes === undefined || nodes.includes(node.name))
   const unconnectedNodes = users.filter(({ addresses }) => addresses[name] === undefined).map((host) => host.name)
   if (unconnectedNodes.length === 0) return []
-  const message = `${unconnectedNodes.join(', ')} ${unconnectedNodes.length === 1 ? 'uses' : 'use'} the storage "${id}" but ${unconnectedNodes.length === 1 ? 'has' : 'have'} no address in its network "${name}"`
+  const message = `${unconnectedNodes.join(', ')} ${inflect(unconnectedNodes, 'uses', 'use')} the storage "${id}" but ${inflect(unconnectedNodes, 'has', 'have')} no address in its network "${name}"`
   return [
     errorFinding(
       'share-out-of-reach',

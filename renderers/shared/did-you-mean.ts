@@ -1,5 +1,6 @@
 /** Suggests corrections for misspelled names. */
-import { joinWithOr } from './join-words.ts'
+import { joinWithOr } from './words.ts'
+import { unique } from './collections.ts'
 
 /** Returns the closest candidate within `limit` edits, or null. Ties go to the first candidate in code-unit order. */
 export function closestNameByEditDistance(
@@ -19,7 +20,7 @@ export function formatDidYouMeanHelp(word: string, candidates: readonly string[]
   if (matches.length > 0 && matches.length <= 3)
     return `did you mean ${joinWithOr(matches.map((name) => `"${name}"`))}?`
   if (candidates.length === 0) return `there is no ${kind} yet: add it, or remove "${truncate(word)}" here`
-  const listed = [...new Set(candidates)].toSorted()
+  const listed = unique(candidates).toSorted()
   if (listed.length === 1) return `the only valid value is "${listed.join('')}"`
   return `choose one of ${listed.slice(0, 12).join(', ')}${listed.length > 12 ? ', …' : ''}`
 }
@@ -35,7 +36,7 @@ function closestMatches(
   limit = defaultEditLimit(word),
 ): readonly string[] {
   // The edit distance is at least the difference in length.
-  const possible = [...new Set(candidates)].filter(({ length }) => Math.abs(length - word.length) <= limit)
+  const possible = unique(candidates).filter(({ length }) => Math.abs(length - word.length) <= limit)
   const scored = possible.map((name) => ({ name, distance: editDistance(word.toLowerCase(), name.toLowerCase()) }))
   const best = Math.min(limit, ...scored.map(({ distance }) => distance))
   return scored

@@ -11,6 +11,7 @@ import { findNodeToNodeSshLockouts } from './node-to-node-ssh.ts'
 import { chooseGuestAccess } from './network/guest-networks.ts'
 import { findLoginUser } from './model/login-user.ts'
 import type { SshdLockout } from './lockout-finding.ts'
+import { unique } from './collections.ts'
 
 /** `lines` are the host's global sshd directives, in the order in which sshd reads them. */
 export function findSshdLockouts(lab: Lab, host: Host, lines: readonly SshdDirective[]): readonly SshdLockout[] {
@@ -37,7 +38,7 @@ function portLockouts({ management }: Lab, lines: readonly SshdDirective[]): rea
   const first = directives[0]
   const missingPorts = [management.port, ...(management.otherPorts ?? [])].filter((port) => !numbers.includes(port))
   if (first === undefined || numbers.length === 0 || missingPorts.length === 0) return []
-  const what = `listens on port ${[...new Set(numbers)].join(', ')}, but quorate connects to port ${missingPorts.join(', ')} (management in lab.yaml)`
+  const what = `listens on port ${unique(numbers).join(', ')}, but quorate connects to port ${missingPorts.join(', ')} (management in lab.yaml)`
   const help = `add "Port ${missingPorts[0]}", or correct the port in lab.yaml; to change the port, first list the old and new ports in both files`
   return [lockout('sshd-port', first, what, help)]
 }

@@ -1,7 +1,8 @@
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import { selectServiceHosts, serviceDefinition, type Host, type Id, type Lab, type PerHost } from '../renderer.ts'
-import type { SlapdService } from './schema.ts'
 import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
+import { unique } from '../shared/collections.ts'
+import type { SlapdService } from './schema.ts'
 
 export type SlapdSettings = {
   readonly kind: 'node' | 'guest'
@@ -50,5 +51,5 @@ export function slapdSettingsByHost(lab: Lab): PerHost<SlapdSettings> {
 
 /** In definition order, without duplicates. */
 export function slapdServerHosts(lab: Lab, { hosts }: SlapdService): readonly Host[] {
-  return [...new Set(hosts.flatMap((name) => selectServiceHosts(lab, [name])))]
+  return unique(hosts.flatMap((name) => selectServiceHosts(lab, [name])))
 }

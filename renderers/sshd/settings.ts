@@ -1,4 +1,5 @@
 import { selectServiceHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { unique } from '../shared/collections.ts'
 import type { SshdService } from './schema.ts'
 
 export type SshdSettings = {
@@ -27,7 +28,7 @@ export function buildSshdSettingsForHost(lab: Lab, service: SshdService, host: H
   const { port, otherPorts = [] } = lab.management
   return {
     kind: host.kind,
-    ports: [...new Set([port, ...otherPorts, ...(isProxmoxNode(host) ? [22] : [])])],
+    ports: unique([port, ...otherPorts, ...(isProxmoxNode(host) ? [22] : [])]),
     listen: (service.listen ?? []).flatMap((network) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []),
     users: service.users ?? [],
     rootLogin: service.rootLogin ?? true,

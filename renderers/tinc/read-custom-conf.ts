@@ -1,6 +1,7 @@
 /** Converts a manually configured VPN into lab settings with "additions: false" that render equivalent files. */
 import type { Json, Lab } from '../renderer.ts'
 import { tincVariableValues, parseTincVariables } from '../shared/formats/parse-tinc-conf.ts'
+import { unique } from '../shared/collections.ts'
 import { hostNameToTincName } from './name.ts'
 import type { TincVpnFoundOnHost } from './running-vpns.ts'
 import { allowedTincHostFileVariables, extraHandWrittenTincVariables, allowedTincConfVariables } from './variables.ts'
@@ -43,7 +44,7 @@ function customNodeSettings(
   over: string,
   lab: Lab,
 ): Json {
-  const connect = [...new Set(tincVariableValues(vpn.conf, 'ConnectTo'))].filter((name) => name !== vpn.name)
+  const connect = unique(tincVariableValues(vpn.conf, 'ConnectTo')).filter((name) => name !== vpn.name)
   const host = lab.hosts[vpn.host]
   const ips = (network: string) => (host?.addresses[network]?.addresses ?? []).map(({ ip }) => ip)
   const vpnWithHostFile = [vpn, ...vpns].find(({ peers }) => peers[vpn.name] !== undefined)
@@ -66,6 +67,6 @@ function customNodeSettings(
   return {
     ...(vpn.name === hostNameToTincName(vpn.host) ? {} : { name: vpn.name }),
     connect,
-    ...(options.length === 0 ? {} : { options: [...new Set(options)] }),
+    ...(options.length === 0 ? {} : { options: unique(options) }),
   }
 }

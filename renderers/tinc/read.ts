@@ -19,6 +19,8 @@ import {
   parseTincVariables,
   type TincConfigVariable,
 } from '../shared/formats/parse-tinc-conf.ts'
+import { parseTincUpScript } from '../shared/formats/parse-tinc-up.ts'
+import { unique } from '../shared/collections.ts'
 import { tincKeySecretId } from './key-change.ts'
 import { isHandWrittenTincVpn, importHandWrittenTincNetwork, extractTincConfOptions } from './read-custom-conf.ts'
 import {
@@ -27,7 +29,6 @@ import {
   tincVpnImportSkipReason,
   type TincVpnFoundOnHost,
 } from './running-vpns.ts'
-import { parseTincUpScript } from '../shared/formats/parse-tinc-up.ts'
 import { extraHandWrittenTincVariables, allowedTincConfVariables } from './variables.ts'
 
 export const tincImportReader: ImportReader = {
@@ -49,7 +50,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   const disagreements: ImportConflict[] = []
   const isMember = ({ host, network }: TincVpnFoundOnHost) => lab.hosts[host]?.addresses[network] !== undefined
   const vpns = hosts.flatMap(importableTincVpns).filter(isMember)
-  const names = [...new Set(vpns.map(({ network }) => network))].toSorted()
+  const names = unique(vpns.map(({ network }) => network)).toSorted()
   const networks = names.map((name) => {
     const own = vpns.filter(({ network }) => network === name)
     return { name, ...readNetwork(name, own, lab, disagreements) }
@@ -93,7 +94,7 @@ function readNetwork(name: string, vpns: readonly TincVpnFoundOnHost[], lab: Lab
       return value === null || (!isHandWritten && generatedOptions[option] === value) ? [] : [[option, value]]
     },
   )
-  const peers = [...new Set(vpns.flatMap((vpn) => Object.keys(vpn.peers)))].toSorted()
+  const peers = unique(vpns.flatMap((vpn) => Object.keys(vpn.peers))).toSorted()
   for (const peer of peers) compareHostFiles(name, peer, vpns, disagreements)
   const over = findUnderlay(vpns, lab)
   return {

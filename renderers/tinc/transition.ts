@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { HostEffect, Id, PerHost, RolloutTransition } from '../renderer.ts'
 import { refuseVpnBridgeChange } from '../shared/network/refuse-vpn-bridge-change.ts'
+import { unique } from '../shared/collections.ts'
 import { idsDownDuringTincDisconnect, tincAddPeerActions, tincReloadActions, tincRestartActions } from './effects.ts'
 import { tincKeyChangeRolloutStrategy } from './key-change.ts'
 import { planTincPortOrUnderlayChange } from './transport-change.ts'
@@ -103,5 +104,5 @@ function refuseAddressChanges(network: string, hosts: readonly string[]): Rollou
 }
 
 function vpnNames(byHost: PerHost<TincSettings>): readonly string[] {
-  return [...new Set(Object.values(byHost).flatMap(({ vpns }) => Object.keys(vpns)))].toSorted()
+  return unique(Object.values(byHost).flatMap(({ vpns }) => Object.keys(vpns))).toSorted()
 }

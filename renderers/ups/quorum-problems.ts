@@ -9,6 +9,7 @@ import {
   type Host,
   type Lab,
 } from '../renderer.ts'
+import { sumBy } from '../shared/collections.ts'
 import { listFedNodes } from './definition.ts'
 
 interface CorosyncVotes {
@@ -46,8 +47,7 @@ function runsProxmox8(lab: Lab, node: Host): boolean {
 
 function hasQuorum(running: readonly Host[], cluster: readonly Host[], corosync: CorosyncVotes | null): boolean {
   if (corosync?.twoNode === true) return true
-  const countVotes = (nodes: readonly Host[]) =>
-    nodes.reduce((sum, { name }) => sum + (corosync?.votes?.[name] ?? 1), 0)
+  const countVotes = (nodes: readonly Host[]) => sumBy(nodes, ({ name }) => corosync?.votes?.[name] ?? 1)
   const total = countVotes(cluster)
   const { algorithm, votes } = corosync?.device ?? { votes: 0 }
   const device = votes ?? (algorithm === 'lms' ? total - 1 : 1)

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { HostEffect, Id, LockstepMove, PerHost, RolloutTransition } from '../renderer.ts'
+import { unique } from '../shared/collections.ts'
 import { idsDownDuringWireguardDisconnect, wireguardPeerUpdateActions, wireguardReloadActions } from './effects.ts'
 import {
   maxNodeIdForWireguardRerouting,
@@ -27,7 +28,7 @@ export function wireguardRolloutStrategy(
   )
   const refused = changes.map(refuseUnsafeChange).find((entry) => entry !== null)
   if (refused !== undefined) return refused
-  const networks = [...new Set(changes.map(({ next }) => next.network))]
+  const networks = unique(changes.map(({ next }) => next.network))
   const moves = networks.flatMap((network) =>
     identityChangeMoves(
       changes.filter(({ next }) => next.network === network),

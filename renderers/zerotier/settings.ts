@@ -1,6 +1,7 @@
 import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/formats/nft-match.ts'
 import { selectServiceHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { isProxmoxContainer } from '../shared/lxc-on-proxmox.ts'
+import { unique } from '../shared/collections.ts'
 import { zerotierRuleTargetAddresses, zerotierRuleAllowedPorts } from './definition.ts'
 import { zerotierMacAddress } from './naming.ts'
 import type { ZerotierService } from './schema.ts'
@@ -65,7 +66,7 @@ function vpnBlacklist(lab: Lab, host: Host, over: readonly string[]): ZerotierSe
   return {
     subnets: vpnNetworks.flatMap(({ subnets }) => subnets),
     // ZeroTier treats these names as prefixes, so vmbr1 also matches vmbr10.
-    interfaces: [...new Set(interfaces)]
+    interfaces: unique(interfaces)
       .filter((name) => !used.some((usedName) => usedName.startsWith(name)))
       .toSorted(),
   }
@@ -79,7 +80,7 @@ function visitorAcceptStatements(lab: Lab, { id, users = {}, access = {} }: Zero
       if (rule === undefined) return []
       const members = rule.users.flatMap((user) => users[user] ?? []).map((member) => zerotierMacAddress(id, member))
       if (members.length === 0) return []
-      const macMatch = `ether saddr { ${[...new Set(members)].toSorted().join(', ')} }`
+      const macMatch = `ether saddr { ${unique(members).toSorted().join(', ')} }`
       return buildNftAddressMatches('daddr', zerotierRuleTargetAddresses(lab, rule)).flatMap(({ text }) =>
         zerotierRuleAllowedPorts(rule).map(
           (traffic) => `${macMatch} ${text} ${buildNftProtocolAndPortMatch(traffic)} accept comment "${name}"`,

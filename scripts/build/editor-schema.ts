@@ -1,6 +1,5 @@
 /** Adapts the schema for editors, which see a guest's file without its defaults. */
-import { asMap } from '../lib/definition/guest-defaults/read-defaults.ts'
-import { isRecord } from '../lib/definition/is-record.ts'
+import { asMap, isRecord } from '../../renderers/shared/collections.ts'
 import type { LabJsonSchema } from '../lib/definition/schema/schema.ts'
 
 export function toEditorSchema(schema: LabJsonSchema): LabJsonSchema {

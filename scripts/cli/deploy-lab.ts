@@ -1,6 +1,5 @@
 /** Runs a deployment and prints it, for `deploy` and for the commands that end with one. */
 import { resolve } from 'node:path'
-import { createRedactingTerminal } from './redacting-terminal.ts'
 import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { refuseUncreatableGuests } from '../lib/bundle/unknown-hosts.ts'
@@ -12,6 +11,17 @@ import type { ExitCode } from '../lib/failure.ts'
 import { formatDeploymentCommitRange } from '../lib/review/text/deployed-commit-text.ts'
 import { listJumpHosts } from '../lib/rollout/planner-options.ts'
 import {
+  describeMissingHistory,
+  readDeploymentGitRefs,
+  createDeploymentGitRefUpdater,
+  createGitHistoryCallbacks,
+  isRollbackToEarlierCommit,
+} from '../lib/deploy/git-refs.ts'
+import { selectHostsToDeploy } from '../lib/deploy/select-hosts.ts'
+import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
+import { unique } from '../../renderers/shared/collections.ts'
+import { createRedactingTerminal } from './redacting-terminal.ts'
+import {
   findHostsThisProcessDependsOn,
   sshConnectorAndClock,
   createLockHolderIdentity,
@@ -20,17 +30,8 @@ import {
 import type { TerminalOutput } from './terminal.ts'
 import { parseTimeLimit, type TimeLimitOptions } from './time-limit.ts'
 import type { HostCommandOptions } from './options.ts'
-import {
-  describeMissingHistory,
-  readDeploymentGitRefs,
-  createDeploymentGitRefUpdater,
-  createGitHistoryCallbacks,
-  isRollbackToEarlierCommit,
-} from '../lib/deploy/git-refs.ts'
 import { createDeployProgressPrinter } from './deploy-output.ts'
-import { selectHostsToDeploy } from '../lib/deploy/select-hosts.ts'
 import { loadDeploySecrets } from './deploy-secrets.ts'
-import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 
 export interface DeployCommandOptions
   extends HostCommandOptions, TimeLimitOptions, Pick<DeployRequest, 'outerCommand' | 'skipReasons'> {
@@ -122,5 +123,5 @@ export async function deployLab(
 /** The jump hosts of guests, plus the hosts that this process runs on or is routed through. */
 async function hostsToDeployLast(rendering: LabRendering, transport: HostConnectorAndClock) {
   const deployerHosts = await findHostsThisProcessDependsOn(rendering, transport)
-  return { deployLast: [...new Set([...listJumpHosts(rendering), ...deployerHosts])].toSorted(), deployerHosts }
+  return { deployLast: unique([...listJumpHosts(rendering), ...deployerHosts]).toSorted(), deployerHosts }
 }

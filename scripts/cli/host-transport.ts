@@ -10,6 +10,7 @@ import { openUserSshConfig } from '../lib/ssh/user-config.ts'
 import { createSshConnectorFromCliOptions, type SshAccessOptions } from '../lib/ssh/trust/access.ts'
 import { wallClock } from '../lib/wall-clock.ts'
 import { findHostsRunningThisProcess } from '../lib/rollout/planner-options.ts'
+import { unique } from '../../renderers/shared/collections.ts'
 
 /** The connection factory and the clock that a command uses for its hosts. */
 export interface HostConnectorAndClock {
@@ -45,5 +46,5 @@ export async function findHostsThisProcessDependsOn(
   const addresses = Object.values(networkInterfaces()).flatMap((all) => all?.map(({ address }) => address) ?? [])
   const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
   const jumpHosts = (await transport.findJumpHosts?.(routes)) ?? []
-  return [...new Set([...findHostsRunningThisProcess(rendering, { hostname: hostname(), addresses }), ...jumpHosts])]
+  return unique([...findHostsRunningThisProcess(rendering, { hostname: hostname(), addresses }), ...jumpHosts])
 }

@@ -21,6 +21,7 @@ import { isInvalidLabError } from '../lib/bundle/revisions/render-with-own-versi
 import { findUndeployedBase, type UndeployedBase } from '../lib/bundle/revisions/undeployed-base.ts'
 import { FailureError, nullForFailure } from '../lib/failure.ts'
 import { formatNeverDeployedWarning, formatUndeployedBase } from '../lib/review/text/deployed-commit-text.ts'
+import { unique } from '../../renderers/shared/collections.ts'
 
 export interface ReviewComparison {
   /** `sides.base` is the commit that was chosen. */
@@ -108,7 +109,7 @@ async function chooseComparison(
   const known = [fromBase, fromDeployed].find((each) => each?.sides.base.commit === unfinished)
   const isMerged = unfinished !== null && (await git.isInHistory(unfinished, base))
   const fromUnfinished = isMerged ? (known ?? (await tryCompare(lab, unfinished))) : null
-  const otherRisks = [...new Set([fromBase, fromUnfinished, fromDeployed])].flatMap((other) => {
+  const otherRisks = unique([fromBase, fromUnfinished, fromDeployed]).flatMap((other) => {
     const commit = other?.sides.base.commit ?? null
     const risks = other && findOtherRisks(other.risks, chosen.risks)
     return commit === null || risks === null ? [] : [{ commit, ...risks }]

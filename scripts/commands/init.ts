@@ -26,7 +26,7 @@ import {
 } from '../lib/repository/write-repository.ts'
 import { quoratePackageRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
-import { pluralize } from '../lib/plural.ts'
+import { pluralize } from '../../renderers/shared/words.ts'
 import { quoteShellWord } from '../lib/quote-shell-word.ts'
 import { printJson } from '../cli/print-result.ts'
 

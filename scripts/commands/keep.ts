@@ -16,6 +16,7 @@ import { sshConnectorAndClock, type HostConnectorAndClock } from '../cli/host-tr
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import { printResult } from '../cli/print-result.ts'
+import { unique } from '../../renderers/shared/collections.ts'
 
 export interface NodeBackupCommandOptions extends HostCommandOptions {
   /** Destination folder for the backups. */
@@ -76,7 +77,7 @@ export async function runNodeBackupCommand(
 }
 
 function combineFailures(failures: readonly FailureError[]): FailureError {
-  const distinct = (key: 'what' | 'where' | 'next') => [...new Set(failures.map(({ failure }) => failure[key]))]
+  const distinct = (key: 'what' | 'where' | 'next') => unique(failures.map(({ failure }) => failure[key]))
   const [what, where, next] = [distinct('what').join('; '), distinct('where').join(', '), distinct('next').join('; ')]
   return failed(failures[0]?.failure.code ?? 'node-backup-failed', where, {
     what,

@@ -15,6 +15,7 @@ import { readNodePublicKeys } from '../cli/peer/node-keys.ts'
 import { readDevicePrivateKey } from '../cli/peer/private-key.ts'
 import { writeProfileFiles, type FilledProfile } from '../cli/peer/profile-files.ts'
 import { printJson } from '../cli/print-result.ts'
+import { unique } from '../../renderers/shared/collections.ts'
 
 export interface PeerProfilesCommandOptions extends HostCommandOptions {
   /** The peer's name. */
@@ -69,7 +70,7 @@ function selectProfiles(
 ): readonly ClientProfile[] {
   const own = all.filter(({ client }) => client === name)
   if (own.length === 0) {
-    const names = [...new Set(all.map(({ client }) => client))]
+    const names = unique(all.map(({ client }) => client))
     const next =
       names.length === 0
         ? 'add it under "peers:" in services/wireguard.yaml'

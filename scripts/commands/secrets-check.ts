@@ -9,8 +9,9 @@ import type { ExitCode } from '../lib/failure.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
-import { pluralize } from '../lib/plural.ts'
+import { pluralize } from '../../renderers/shared/words.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
+import { unique } from '../../renderers/shared/collections.ts'
 
 /** Prints names, never values. Returns 1 if there is an error. */
 export async function runSecretsCheckCommand(options: LabCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
@@ -21,7 +22,7 @@ export async function runSecretsCheckCommand(options: LabCommandOptions, termina
 }
 
 export function buildSecretsCheckJsonOutput({ lab, declared, metadata, rule, problems }: LabSecretsReport) {
-  const ids = [...new Set([...Object.keys(declared), ...Object.keys(metadata.fingerprints)])].toSorted()
+  const ids = unique([...Object.keys(declared), ...Object.keys(metadata.fingerprints)]).toSorted()
   const secrets = ids.map((id) => {
     const { kind = null, madeOn } = Object.hasOwn(declared, id) ? declared[id]! : {}
     const set = Object.hasOwn(metadata.fingerprints, id)

@@ -8,7 +8,7 @@ import { formatBackupKeyCaution } from '../lib/secrets/audit.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
-import { pluralize } from '../lib/plural.ts'
+import { pluralize } from '../../renderers/shared/words.ts'
 import { printJson } from '../cli/print-result.ts'
 
 export async function runSecretsRotateCommand(options: LabCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {

@@ -18,6 +18,7 @@ import { writeDocsSiteAtomically } from '../lib/site/write-site.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import { printJsonLine } from '../cli/print-result.ts'
+import { sumBy } from '../../renderers/shared/collections.ts'
 
 export interface DocsSiteCommandOptions extends HostCommandOptions {
   /** Output folder. */
@@ -60,7 +61,7 @@ export async function runDocsSiteCommand(options: DocsSiteCommandOptions, termin
     rehearsal: review?.rehearsal ?? null,
   })
   await writeDocsSiteAtomically(pages, resolve(options.out))
-  const bytes = pages.reduce((sum, { text }) => sum + Buffer.byteLength(text), 0)
+  const bytes = sumBy(pages, ({ text }) => Buffer.byteLength(text))
   const index = join(options.out, 'index.html')
   terminal.note(`wrote ${pages.length} pages (${Math.ceil(bytes / 1024)} KiB); open ${index}\n`)
   if (options.json) printJsonLine(terminal, { format: 1, lab: lab.name, index, pages: pages.length, bytes })

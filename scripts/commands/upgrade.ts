@@ -8,7 +8,7 @@ import type { ExitCode } from '../lib/failure.ts'
 import { upgradeLabRepoToInstalledVersion, type LabRepoUpgradeResult } from '../lib/repository/upgrade-repository.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
-import { pluralize } from '../lib/plural.ts'
+import { pluralize } from '../../renderers/shared/words.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { printResult } from '../cli/print-result.ts'
 

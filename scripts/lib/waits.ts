@@ -1,4 +1,5 @@
 /** What this process is waiting for, so that a command that has been silent for a while can say so. */
+import { unique } from '../../renderers/shared/collections.ts'
 
 /** The most informative first: a condition that is polled, a call of the host script, and plain SSH. */
 const levels = ['condition', 'call', 'ssh'] as const
@@ -35,7 +36,7 @@ export async function whileWaiting<T>(
 /** The subjects of the most informative level, oldest first. Between two polls, that of the last call. */
 export function listCurrentWaits(): readonly string[] {
   const recent = lastCall !== null && performance.now() - lastCall.endedAt < maxPauseMs ? [lastCall.wait] : []
-  return [...new Set((selectMostInformative([...active]) ?? recent).map(describeSubject))]
+  return unique((selectMostInformative([...active]) ?? recent).map(describeSubject))
 }
 
 /** The waits of the most informative level that have lasted for `minSeconds` or more, oldest first. */

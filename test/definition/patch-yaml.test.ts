@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse, stringify } from 'yaml'
-import { isRecord } from '../../scripts/lib/definition/is-record.ts'
+import { isRecord } from '../../renderers/shared/collections.ts'
 import { patchYaml } from '../../scripts/lib/definition/yaml/patch-yaml.ts'
 
 test('only changed values are edited, and comments and formatting are kept', () => {

@@ -1,8 +1,8 @@
 /** The differences between two labs as edits by path, so that several sets of differences can be combined. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Json } from '../../renderers/shared/model/lab.ts'
+import { isRecord } from '../../renderers/shared/collections.ts'
 import { replaceLabValue, type LabValues, type LabValuePath } from './lab-files.ts'
-import { isRecord } from '../../scripts/lib/definition/is-record.ts'
 
 export interface LabValueEdit {
   readonly path: LabValuePath

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import type { Json } from '../../renderers/shared/model/lab.ts'
 import type { LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import { parseYaml } from '../../scripts/lib/definition/yaml/parse-yaml.ts'
-import { isRecord } from '../../scripts/lib/definition/is-record.ts'
+import { isRecord } from '../../renderers/shared/collections.ts'
 
 /** Parsed file contents by path relative to the lab's folder. */
 export type LabValues = Readonly<Record<string, Json>>

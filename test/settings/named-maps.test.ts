@@ -1,7 +1,7 @@
 /** Every map of the schema either defines its names, or reports a name that refers to nothing. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { isRecord } from '../../scripts/lib/definition/is-record.ts'
+import { isRecord } from '../../renderers/shared/collections.ts'
 import { listLabProblems } from '../renderers/small-lab.ts'
 import { locateAllSettings } from './setting-cases.ts'
 import { getLabValue, replaceLabValue } from './lab-files.ts'

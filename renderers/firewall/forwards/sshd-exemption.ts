@@ -4,6 +4,7 @@
  */
 import { isManagedHost, noEffect, serviceLabPath, type HostEffect, type Lab, type Part } from '../../renderer.ts'
 import { hostPart, plainFile } from '../../shared/units/script-part.ts'
+import { unique } from '../../shared/collections.ts'
 import { findGuest, listGuestTraffic, usesPort, type PortForward } from './routes.ts'
 
 const listPath = '/etc/quorate/forwarding-nodes'
@@ -36,7 +37,7 @@ export function listSshForwardSources(
     const isSsh = [port, ...otherPorts].some((each) => usesPort(listGuestTraffic(forward), 'tcp', each))
     if (guest === null || !isManagedHost(guest) || !isSsh) continue
     const addresses = [...(sources.get(guest.name) ?? []), ...forward.routes.map(({ nodeAddress }) => nodeAddress)]
-    sources.set(guest.name, [...new Set(addresses)].toSorted())
+    sources.set(guest.name, unique(addresses).toSorted())
   }
   return sources
 }

@@ -2,6 +2,7 @@
 import { defineEffect, setDifference, type LabEffect } from '../../renderer.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isExistingPveUser, listEffectiveAccess, listPveTokens, pveRootUser } from '../users/accounts.ts'
+import { unique } from '../../shared/collections.ts'
 
 const accessGranted = defineEffect('access-granted', 'info', 'Grants access to', 'account')
 const accessRevoked = defineEffect('access-revoked', 'notice', 'Revokes access for', 'account')
@@ -24,7 +25,7 @@ type Grants = ReadonlyMap<string, ReadonlyMap<string, Permission>>
 
 export function describeAccessChanges(old: Service, next: Service): readonly LabEffect[] {
   const [before, after] = [listGrants(old, []), listGrants(next, listRemovedAccounts(old, next))]
-  const permissions = [...new Set([...after.keys(), ...before.keys()])].flatMap((account) => {
+  const permissions = unique([...after.keys(), ...before.keys()]).flatMap((account) => {
     const [added, removed] = [subtract(after, before, account), subtract(before, after, account)]
     const allows = ([, { right }]: readonly [string, Permission]) => right !== 'NoAccess'
     const denies = (entry: readonly [string, Permission]) => !allows(entry)

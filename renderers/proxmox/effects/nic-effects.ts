@@ -5,6 +5,7 @@ import { formatNicId, macKind, nicKind } from '../../shared/guests/nics.ts'
 import { getsCloudInitDrive, resolveGuestSource } from '../guests/guest-source.ts'
 import { observedChangeEffect } from '../guests/guest-transition.ts'
 import { buildGuestNics } from '../guests/nics.ts'
+import { inflect } from '../../shared/words.ts'
 import { isRebootedByRename, type GuestChange } from './guest-pairs.ts'
 
 const readdressed = defineEffect('guest-readdressed', 'info', 'Changes the network of', 'guest')
@@ -25,7 +26,7 @@ export function describeNicChanges(change: GuestChange): readonly LabEffect[] {
     .filter((nic) => changed.some((line) => line.name === formatNicId(nic)))
     .map(({ network, at }) => `${network} (${at.join(' ').replaceAll('=', ' ')})`)
     .join(', ')
-  const which = going.length === 1 ? 'that NIC' : 'those NICs'
+  const which = inflect(going, 'that NIC', 'those NICs')
   const fate = coming.length === 0 ? `loses ${which}` : `reuses ${which} for ${coming.join(', ')}`
   const sentences = [
     changed.some((line) => line.next !== undefined) && `${name} is connected to ${networks}.`,

@@ -1,5 +1,5 @@
 /** Reports the PCI devices, USB devices and disks of a node that are claimed twice, by one VM or by two. */
-import { joinWithOr } from '../../shared/join-words.ts'
+import { joinWithOr } from '../../shared/words.ts'
 import { errorFinding, serviceDefinition, warningFinding, type Finding, type Lab } from '../../renderer.ts'
 import { parseGuestLines } from '../../shared/guests/keys.ts'
 import { doClaimsOverlap, listGuestClaims, type GuestClaim } from '../../shared/guests/node-ties.ts'

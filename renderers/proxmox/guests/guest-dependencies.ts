@@ -14,6 +14,7 @@ import {
 import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
 import { listGuestItems } from '../../shared/guests/keys.ts'
 import type { ProxmoxService } from '../schema.ts'
+import { unique } from '../../shared/collections.ts'
 import { listGuestsWithCreateOptions, resolveGuestHardwareSpec } from './guest-spec.ts'
 import { selectGuestsByNameOrTag, type VmOrContainerHost } from './select-guests.ts'
 
@@ -123,7 +124,7 @@ function listStorageUses(lab: Lab): readonly { readonly host: Host; readonly sto
       existing === true ? given : resolveGuestHardwareSpec(lab, host).storage,
       ...listGuestItems(host.guest.create).map(({ storage }) => storage),
     ]
-    return [...new Set(storages)].flatMap((storage) => (storage === undefined ? [] : [{ host, storage }]))
+    return unique(storages).flatMap((storage) => (storage === undefined ? [] : [{ host, storage }]))
   })
 }
 

@@ -4,6 +4,7 @@ import { findBackupInterval } from '../../shared/model/backup-interval.ts'
 import type { OrderedGuest } from '../../shared/model/ordered-guest.ts'
 import { maxBackupAgeHours } from '../health-and-rescue.ts'
 import type { ProxmoxService } from '../schema.ts'
+import { unique } from '../../shared/collections.ts'
 import { findGuestDependencies, listHostIps } from './guest-dependencies.ts'
 import { selectGuestsByNameOrTag } from './select-guests.ts'
 
@@ -21,7 +22,7 @@ export function orderGuests(lab: Lab): readonly OrderedGuest[] {
     const host = byName.get(name)
     if (host === undefined) return []
     if (ordered.has(name)) return [...(ordered.get(name)?.after ?? []), name]
-    const after = [...new Set((needs.get(name) ?? []).flatMap(visit))]
+    const after = unique((needs.get(name) ?? []).flatMap(visit))
     const serves = [...servers].flatMap(([id, server]) => (server === name ? [id] : []))
     const interval = findBackupInterval(lab, host)
     const { vmid, type, node } = host.guest

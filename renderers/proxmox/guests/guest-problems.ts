@@ -1,8 +1,9 @@
 import { errorFinding, keyErrorFinding, serviceLabPath, type Finding, type Lab } from '../../renderer.ts'
 import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
 import type { PveGuestOptionsDefinition } from '../definition-types.ts'
-import { selectGuestsByNameOrTag } from './select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
+import { inflect } from '../../shared/words.ts'
+import { selectGuestsByNameOrTag } from './select-guests.ts'
 
 const vmOnlyOptions = ['display', 'monitors', 'audio', 'usb', 'sharing'] as const
 const spiceOnlyOptions = ['monitors', 'usb', 'sharing'] as const
@@ -39,7 +40,7 @@ function displayProblems(
   const optionPath = (key: string) => serviceLabPath('proxmox', 'guests', selector, key)
   const screen = firstSetOption(vmOnlyOptions)
   if (containers.length > 0 && screen !== undefined) {
-    const message = `${containers.join(', ')} ${containers.length === 1 ? 'is a container' : 'are containers'}, and "${screen}" applies only to VMs`
+    const message = `${containers.join(', ')} ${inflect(containers, 'is a container', 'are containers')}, and "${screen}" applies only to VMs`
     return [errorFinding('container-without-screen', optionPath(screen), message, 'select only VMs')]
   }
   const spice = firstSetOption(spiceOnlyOptions)

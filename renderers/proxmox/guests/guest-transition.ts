@@ -1,7 +1,5 @@
 /** Decides how guests with `create` move from their old to their new settings. */
 import { noEffect, type HostEffect, type PerHost, type RolloutTransition } from '../../renderer.ts'
-import { guestHomeNode, guestConfigServicePartId } from './guest-part.ts'
-import { planGuestRestartForChanges } from './guest-restart.ts'
 import type { ProxmoxSettings } from '../settings.ts'
 import { parseGuestConfigPath, wildcardNodeInGuestConfigPath } from '../../shared/guests/config-path.ts'
 import { hasCloudInitDrive } from '../../shared/guests/disks.ts'
@@ -10,6 +8,9 @@ import { canHotplug, type GuestLines } from '../../shared/guests/kind.ts'
 import { diffGuestIpAddresses, isNicMovedToOtherBridge } from '../../shared/guests/nic-changes.ts'
 import { nicKind } from '../../shared/guests/nics.ts'
 import { describeRestartReasonOfChange, listRestartCandidates } from '../../shared/guests/restarts.ts'
+import { unique } from '../../shared/collections.ts'
+import { guestHomeNode, guestConfigServicePartId } from './guest-part.ts'
+import { planGuestRestartForChanges } from './guest-restart.ts'
 
 export function guestConfigRolloutStrategy(
   before: PerHost<ProxmoxSettings>,
@@ -71,9 +72,9 @@ export function observedChangeEffect(
 
 function changeEffect(previous: GuestEntry, current: GuestEntry): HostEffect {
   const [old, next] = [parseConfig(previous), parseConfig(current)]
-  const { restarts, ...effect } = planGuestRestartForChanges(current, listRestartCandidates(old, next), (keys) => [
-    ...new Set(keys.map((key) => describeRestartReasonOfChange(key, old, next))),
-  ])
+  const { restarts, ...effect } = planGuestRestartForChanges(current, listRestartCandidates(old, next), (keys) =>
+    unique(keys.map((key) => describeRestartReasonOfChange(key, old, next))),
+  )
   const readdresses = diffGuestIpAddresses(current.made ?? '', old, next)
   // A VM's NIC moves to the other bridge immediately, but keeps its old address until the next boot.
   const required = isVm(current) && isNicMovedToOtherBridge(old, next) ? { isRequired: true as const } : {}

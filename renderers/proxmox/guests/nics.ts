@@ -3,6 +3,7 @@ import type { GuestNic } from '../../shared/guests/kind.ts'
 import { findUplinkNetwork, listInheritedGateways, locateGuestNic } from '../../shared/network/guest-networks.ts'
 import { findContainingSubnet } from '../../shared/network/subnet.ts'
 import { networkAttachmentId, type Id, type InterfaceAddress, type Lab } from '../../renderer.ts'
+import { unique } from '../../shared/collections.ts'
 import type { VmOrContainerHost } from './select-guests.ts'
 
 export function buildGuestNics(lab: Lab, host: VmOrContainerHost): readonly GuestNic[] {
@@ -76,7 +77,7 @@ export function listNicNeeds(lab: Lab, node: string, nics: readonly GuestNic[]):
   const others = Object.keys(host?.addresses ?? {}).filter((name) =>
     otherBridges.includes(lab.networks[name]?.bridge ?? ''),
   )
-  return [...new Set([...uplinks, ...others])].map((network) => networkAttachmentId(network, node))
+  return unique([...uplinks, ...others]).map((network) => networkAttachmentId(network, node))
 }
 
 function tagOption(vlan: number | undefined): readonly string[] {

@@ -15,6 +15,8 @@ import type { PveHaDefinition } from '../definition-types.ts'
 import { selectGuestsByNameOrTag, type VmOrContainerHost } from '../guests/select-guests.ts'
 import { proxmoxNodes } from '../nodes.ts'
 import type { ProxmoxService } from '../schema.ts'
+import { inflect } from '../../shared/words.ts'
+import { unique } from '../../shared/collections.ts'
 import { addHaGuestsToPveDefinition, findGuestHaPlacementRule } from './replication-jobs-and-ha-guests.ts'
 
 export function validateAntiAffinity(lab: Lab, service: ProxmoxService): readonly Finding[] {
@@ -39,7 +41,7 @@ function homeNodeErrors(lab: Lab, rule: string, guests: readonly VmOrContainerHo
   const at = serviceLabPath('proxmox', 'antiAffinity', rule)
   const nodes = proxmoxNodes(lab).map(({ name }) => name)
   if (guests.length > nodes.length) {
-    const message = `the rule "${rule}" keeps ${guests.length} guests apart, but the lab has only ${nodes.length} Proxmox VE ${nodes.length === 1 ? 'node' : 'nodes'}`
+    const message = `the rule "${rule}" keeps ${guests.length} guests apart, but the lab has only ${nodes.length} Proxmox VE ${inflect(nodes, 'node')}`
     return [errorFinding('anti-affinity-too-few-nodes', at, message, 'remove guests from the rule, or add nodes')]
   }
   const free = nodes.find((node) => guests.every(({ guest }) => guest.node !== node))
@@ -88,7 +90,7 @@ function placementErrors(rule: string, guests: readonly string[], ha: PveHaDefin
     const message = `the placement of ${ranked.guest} has different priorities, which Proxmox VE does not allow together with anti-affinity`
     return [errorFinding('anti-affinity-with-priorities', at, message, 'give all its nodes the same priority')]
   }
-  const allowed = [...new Set(placed.flatMap(({ nodes }) => Object.keys(nodes)))]
+  const allowed = unique(placed.flatMap(({ nodes }) => Object.keys(nodes)))
   if (allowed.length >= placed.length) return []
   const message = `${placed.map(({ guest }) => guest).join(', ')} cannot be kept apart, because they are placed only on ${allowed.join(', ')}`
   return [errorFinding('anti-affinity-too-few-nodes', at, message, 'allow more nodes in their placements')]

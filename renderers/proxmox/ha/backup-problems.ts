@@ -16,6 +16,7 @@ import { listBackupServers } from '../guests/guest-dependencies.ts'
 import { selectGuestsByNameOrTag } from '../guests/select-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isSharedStorage } from '../storage.ts'
+import { unique } from '../../shared/collections.ts'
 import { listHaGuests } from './replication-jobs-and-ha-guests.ts'
 
 export function validateGuestBackupSettings(lab: Lab): readonly Finding[] {
@@ -62,7 +63,7 @@ function checkStorageNodes(lab: Lab, id: string, nodes: readonly string[] | unde
   const needed = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts))
     .filter((host) => findBackupInterval(lab, host) !== undefined)
     .flatMap(({ name, guest }) => [guest.node, ...(failoverNodes.get(name) ?? [])])
-  const missing = [...new Set(needed)]
+  const missing = unique(needed)
     .filter((node) => !nodes.includes(node))
     .toSorted()
     .join(', ')
@@ -97,7 +98,7 @@ function validateBackupSelection(
     const help = 'add  all: true  here, or  backup: daily  to the files of some guests'
     return [warningFinding('backups-unused', at('storage'), 'no guest is backed up, so there is no backup job', help)]
   }
-  const names = [...new Set(guests.flatMap(({ name, tags }) => [name, ...tags]))]
+  const names = unique(guests.flatMap(({ name, tags }) => [name, ...tags]))
   return exclude.flatMap((name, index) =>
     typeof name === 'number' || names.includes(name)
       ? []

@@ -10,11 +10,12 @@ import {
 } from '../../renderer.ts'
 import type { PveHaDefinition } from '../definition-types.ts'
 import { listGuestsWithCreateOptions, resolveGuestHardwareSpec } from '../guests/guest-spec.ts'
-import { listHaAntiAffinityRules } from './anti-affinity.ts'
-import { haResourceId } from './ha-settings.ts'
 import { proxmoxNodes } from '../nodes.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isSharedStorage } from '../storage.ts'
+import { unique } from '../../shared/collections.ts'
+import { listHaAntiAffinityRules } from './anti-affinity.ts'
+import { haResourceId } from './ha-settings.ts'
 import {
   formatGuestReplicationJobs,
   findGuestHaPlacementRule,
@@ -67,7 +68,7 @@ export function haFailoverPolicy(lab: Lab): FailoverPolicy | null {
 /** A guest's own node, followed by the others that HA may start it on and that have its disks. */
 export function listPossibleNodes(home: string, ha: FailoverGuest | undefined): readonly string[] {
   const others = ha?.ranks.flat().filter((node) => ha.disks?.includes(node) !== false) ?? []
-  return [...new Set([home, ...others])]
+  return unique([home, ...others])
 }
 
 /** A clone has the memory of its template, and an existing guest its own. */
@@ -115,7 +116,7 @@ function rankNodes(
 ): FailoverGuest['ranks'] {
   const rule = Object.values(placement).find(({ guests }) => guests.includes(guest))
   if (rule === undefined) return [nodes]
-  const priorities = [...new Set(Object.values(rule.nodes))].toSorted((a, b) => b - a)
+  const priorities = unique(Object.values(rule.nodes)).toSorted((a, b) => b - a)
   const listed = priorities.map((priority) => Object.keys(rule.nodes).filter((name) => rule.nodes[name] === priority))
   const others = nodes.filter((name) => !Object.hasOwn(rule.nodes, name))
   return rule.only === true || others.length === 0 ? listed : [...listed, others]

@@ -5,6 +5,7 @@ import { parseGuestKey } from '../../shared/guests/keys.ts'
 import { listGuestClaims } from '../../shared/guests/node-ties.ts'
 import type { GuestNodePath } from '../../shared/model/optional-hooks.ts'
 import { listGuestsWithCreateOptions, type GuestWithCreateOptions } from '../guests/guest-spec.ts'
+import { unique } from '../../shared/collections.ts'
 import { haFailoverPolicy, listPossibleNodes } from './failover.ts'
 
 export function listGuestPassthrough(lab: Lab): PerHost<GuestPassthrough> {
@@ -26,7 +27,7 @@ export function listGuestPassthrough(lab: Lab): PerHost<GuestPassthrough> {
         name,
         {
           vmid,
-          nodes: [...new Set([node, ...candidates])],
+          nodes: unique([node, ...candidates]),
           pci: create.pci ?? [],
           usb: create.usb ?? [],
           ...(disks.length > 0 && { disks: Object.fromEntries(disks) }),

@@ -11,6 +11,7 @@ import { isSharedStorage } from '../storage.ts'
 import { findUplinkNetwork } from '../../shared/network/guest-networks.ts'
 import { diskKind, mountKind } from '../../shared/guests/disks.ts'
 import { listGuestItems } from '../../shared/guests/keys.ts'
+import { unique } from '../../shared/collections.ts'
 
 export interface HaGuest {
   readonly host: VmOrContainerHost
@@ -109,7 +110,7 @@ export function findGuestHaPlacementRule(guest: string, ha: PveHaDefinition | un
 /** Returns the storages of all the guest's disks. `first` is that of its first disk, if known. */
 export function listDiskStorages({ guest }: Pick<Host, 'guest'>, first: string | null): readonly string[] {
   const additional = listGuestItems(guest?.create ?? {}, [diskKind, mountKind]).flatMap(({ storage }) => storage ?? [])
-  return [...new Set([...(first === null ? [] : [first]), ...additional])]
+  return unique([...(first === null ? [] : [first]), ...additional])
 }
 
 function diskStorageId(lab: Lab, host: VmOrContainerHost, { ha }: ProxmoxService): string | null {

@@ -6,6 +6,7 @@ import { parseGuestConfigPath, type GuestConfigLocation } from '../../shared/gue
 import { omitEmptyValues } from '../../shared/guests/config-reader.ts'
 import { importGuestSettings, listOtherLeftovers } from '../../shared/guests/import-settings.ts'
 import { readNics } from '../../shared/guests/nics.ts'
+import { unique } from '../../shared/collections.ts'
 
 /** Reports each guest once, although all nodes have the same files. */
 export function importGuestsFromPveConfigs(hosts: readonly RunningHost[]): readonly ImportFact[] {
@@ -37,6 +38,6 @@ function importGuest(config: ParsedGuestConfig, { type, vmid, node }: GuestConfi
     ...(ostype === 'debian' ? {} : { os: ostype === 'ubuntu' ? 'ubuntu' : 'other' }),
     ...(isPveTrue(values.get('template')) ? { isTemplate: true } : {}),
     ...settings,
-    ...omitEmptyValues({ unmanaged, tags: [...new Set(values.get('tags')?.match(/[^;,\s]+/g))] }),
+    ...omitEmptyValues({ unmanaged, tags: unique(values.get('tags')?.match(/[^;,\s]+/g)) }),
   }
 }

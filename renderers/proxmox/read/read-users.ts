@@ -3,9 +3,10 @@ import type { Lab } from '../../renderer.ts'
 import { pveUserRecords } from '../../shared/formats/pve-user-records.ts'
 import type { PveAclEntry } from '../definition-types.ts'
 import { decodePveText } from '../users/field-encoding.ts'
+import type { ProxmoxService } from '../schema.ts'
+import { unique } from '../../shared/collections.ts'
 import { importPveAccounts } from './read-accounts.ts'
 import { splitCommaList } from './compare-entries.ts'
-import type { ProxmoxService } from '../schema.ts'
 import type { ImportablePveConfigEntry, PveConfigFile } from './importable-entry.ts'
 
 type AddToService = (service: ProxmoxService) => ProxmoxService | null
@@ -52,7 +53,7 @@ function readRecords(text: string): readonly UserCfgRecord[] {
     const combined = Array.from({ length: Math.max(first.fields.length, fields.length) }, (_, at) => {
       const [earlier, later] = [first.fields[at] ?? '', fields[at] ?? '']
       if (pveUserRecords.kinds[kind]?.lists.includes(at) !== true) return later || earlier
-      return [...new Set(splitCommaList(`${earlier},${later}`))].join(',')
+      return unique(splitCommaList(`${earlier},${later}`)).join(',')
     })
     records.set(key, { ...first, fields: combined })
   }

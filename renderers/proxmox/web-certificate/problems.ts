@@ -11,6 +11,7 @@ import { listPveproxyHttpCertificates } from '../../shared/certificates/pveproxy
 import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
 import { proxmoxNodes } from '../nodes.ts'
 import type { ProxmoxService } from '../schema.ts'
+import { unique } from '../../shared/collections.ts'
 
 type HaproxyPorts = { readonly frontends: Readonly<Record<string, { readonly listen: readonly { port: number }[] }>> }
 
@@ -47,7 +48,7 @@ function checkSharedHttpCertificates(lab: Lab): readonly Finding[] {
   const frontends = Object.values(serviceDefinition<HaproxyPorts>(lab, 'haproxy')?.frontends ?? {})
   if (frontends.some(({ listen }) => listen.some(({ port }) => port === 80))) return []
   const uses = listPveproxyHttpCertificates(lab)
-  return [...new Set(uses.map(({ certificate }) => certificate))].flatMap((name) => {
+  return unique(uses.map(({ certificate }) => certificate)).flatMap((name) => {
     const nodes = uses.filter(({ certificate }) => certificate === name).map(({ host }) => host)
     if (nodes.length < 2 || haproxyTlsListeners(lab).some(({ certificate }) => certificate === name)) return []
     const message = `${nodes.join(', ')} cannot all order "${name}" by the HTTP challenge, because a name leads to only one of them`

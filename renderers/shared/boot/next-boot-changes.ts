@@ -1,6 +1,7 @@
 /** Finds the files and units of a step whose change takes effect only at the next boot. */
 import { nftablesMainPath } from '../access-paths.ts'
 import type { ChangedFile, NextBootChange, PartActivation } from '../model/rollback.ts'
+import { unique } from '../collections.ts'
 import { accessProvidedByUnit, isEssentialUnit } from './essential-units.ts'
 import { findRootParameter, kernelCommandLinePath } from './kernel-command-line.ts'
 import { listSystemctlCalls, unitOfFile, type SystemctlCall } from './systemctl-calls.ts'
@@ -51,7 +52,7 @@ export function findNextBootChanges({ files, acts }: PartActivation): readonly N
   const loaders = describeLoaders(acts)
   return [
     ...files.filter(({ stays }) => stays !== true).flatMap((file) => describeFile(file, calls, loaders) ?? []),
-    ...[...new Set(calls.map(({ unit }) => unit))].flatMap((unit) => describeUnit(unit, calls) ?? []),
+    ...unique(calls.map(({ unit }) => unit)).flatMap((unit) => describeUnit(unit, calls) ?? []),
   ]
 }
 

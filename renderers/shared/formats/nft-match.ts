@@ -1,5 +1,6 @@
 /** Builds nftables match expressions for incoming traffic (nft(8)). */
 import { portlessProtocolNumbers, type PortOrRange, type Traffic } from '../../renderer.ts'
+import { unique } from '../collections.ts'
 
 /**
  * Returns one set match for each address family in `addresses`, such as "ip saddr { 10.0.1.5 }". Empty if there are no
@@ -9,7 +10,7 @@ export function buildNftAddressMatches(
   field: 'saddr' | 'daddr',
   addresses: readonly string[],
 ): readonly NftAddressMatch[] {
-  const all = [...new Set(addresses)].toSorted()
+  const all = unique(addresses).toSorted()
   return ([4, 6] as const).flatMap((family) => {
     const inFamily = all.filter((ip) => ip.includes(':') === (family === 6))
     const text = `${family === 4 ? 'ip' : 'ip6'} ${field} { ${inFamily.join(', ')} }`

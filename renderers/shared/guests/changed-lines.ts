@@ -1,4 +1,5 @@
 /** Compares two versions of a guest's lines. A step's restart and the plan's sentences both start from this list. */
+import { unique } from '../collections.ts'
 import { parseGuestKey, type GuestKey } from './keys.ts'
 import type { GuestLines } from './kind.ts'
 
@@ -11,7 +12,7 @@ export interface ChangedLine extends GuestKey {
 
 /** In the order of `next`, followed by the lines that leave. */
 export function listChangedLines(old: GuestLines, next: GuestLines): readonly ChangedLine[] {
-  return [...new Set([...next.keys(), ...old.keys()])]
+  return unique([...next.keys(), ...old.keys()])
     .filter((key) => old.get(key) !== next.get(key))
     .map((key) => ({ ...parseGuestKey(key), old: old.get(key), next: next.get(key) }))
 }

@@ -1,5 +1,5 @@
 /** Compares the line of a passed-through option with option-table.ts, for `check` and for the dry run. */
-import { joinWithAnd, joinWithOr } from '../join-words.ts'
+import { joinWithAnd, joinWithOr } from '../words.ts'
 import { closestNameByEditDistance } from '../did-you-mean.ts'
 import { parsePvePropertyString } from '../formats/parse-property-string.ts'
 import { pciKind } from './devices.ts'

@@ -2,7 +2,7 @@
  * Decides which keys and values `create.options` accepts. A key that is not listed here is passed on, and Proxmox VE
  * validates it. Based on qemu-server 9.2.6 and pve-container 6.1.10.
  */
-import { joinWithAnd } from '../join-words.ts'
+import { joinWithAnd } from '../words.ts'
 import { driveKeyPattern } from './disks.ts'
 import { guestKeyKinds } from './keys.ts'
 import type { GuestType } from './kind.ts'

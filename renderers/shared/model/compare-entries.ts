@@ -1,5 +1,6 @@
 /** Compares two versions of a map in the lab. */
 import { isDeepStrictEqual } from 'node:util'
+import { unique } from '../collections.ts'
 
 /** Lists the entries that were added, changed or removed. */
 export function compareEntries<Value>(
@@ -7,7 +8,7 @@ export function compareEntries<Value>(
   after: Readonly<Record<string, Value>> = {},
 ): readonly { readonly name: string; readonly old: Value | undefined; readonly next: Value | undefined }[] {
   const [old, next] = [new Map(Object.entries(before)), new Map(Object.entries(after))]
-  return [...new Set([...next.keys(), ...old.keys()])]
+  return unique([...next.keys(), ...old.keys()])
     .map((name) => ({ name, old: old.get(name), next: next.get(name) }))
     .filter((entry) => !isDeepStrictEqual(entry.old, entry.next))
 }

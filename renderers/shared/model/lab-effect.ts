@@ -1,4 +1,5 @@
 /** Describes how a lab change affects guests, data and users. A review lists these effects first. */
+import { unique } from '../collections.ts'
 
 /**
  * The severities, most severe first:
@@ -55,5 +56,5 @@ export function defineEffect(
 /** Returns the items of `all` that are not in `other`, without duplicates. */
 export function setDifference<T>(all: Iterable<T>, other: Iterable<T>): readonly T[] {
   const excluded = new Set(other)
-  return [...new Set(all)].filter((item) => !excluded.has(item))
+  return unique(all).filter((item) => !excluded.has(item))
 }

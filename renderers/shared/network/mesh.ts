@@ -8,6 +8,7 @@ import {
   type InterfaceAddress,
   type Lab,
 } from '../model/lab.ts'
+import { unique } from '../collections.ts'
 import { nodeInterfaceNameForNetwork } from './node-interface.ts'
 import { findContainingSubnet, isIpAddressOrCidr } from './subnet.ts'
 
@@ -61,7 +62,7 @@ export function listArrivalInterfaces(lab: Lab, host: Host, network: string): re
     )
     return leadsToNode ? devices : []
   })
-  return [...new Set([main, ...others.filter((name) => /^[\w.-]{1,15}$/.test(name)).toSorted()])]
+  return unique([main, ...others.filter((name) => /^[\w.-]{1,15}$/.test(name)).toSorted()])
 }
 
 /** Whether each node has a cable of its own to each neighbour, and nothing reroutes the traffic of a broken one. */

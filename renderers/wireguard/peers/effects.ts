@@ -1,6 +1,7 @@
 /** Describes who gains or loses access, and whose profiles stop matching the lab. */
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
+import { unique } from '../../shared/collections.ts'
 import { resolveRemoteAccess, type PeerAccess, type PeerPorts } from './access.ts'
 import { renderPeerProfiles } from './profiles.ts'
 
@@ -12,7 +13,7 @@ const profilesChanged = defineEffect('peer-profiles-changed', 'notice', 'Changes
 export function describePeerChanges(before: Lab, after: Lab): readonly LabEffect[] {
   const [oldPeers = [], peers = []] = [before, after].map((lab) => resolveRemoteAccess(lab)?.peers)
   const [oldProfiles = [], profiles = []] = [before, after].map(renderPeerProfiles)
-  const names = [...new Set([...oldPeers, ...peers].map(({ name }) => name))]
+  const names = unique([...oldPeers, ...peers].map(({ name }) => name))
   return names.flatMap((name) => {
     const [old, next] = [oldPeers, peers].map((all) => all.find((peer) => peer.name === name))
     const gained = setDifference(describeGrants(next), describeGrants(old)).join('; ')

@@ -1,6 +1,7 @@
 /** The nftables statements for the peers' traffic on one node (nft(8)). */
 import type { Host } from '../../renderer.ts'
 import { buildNftOriginalPortMatches } from '../../shared/formats/nft-match.ts'
+import { unique } from '../../shared/collections.ts'
 import type { PeerGrant, PeerPorts, RemoteAccess } from './access.ts'
 import { createAddressSet, listSubnets, mergeSpans, type AddressSet } from './address-set.ts'
 import { nodeTunnelAddress, tunnelIpv6Subnet, type PeerTunnel } from './tunnel.ts'
@@ -29,7 +30,7 @@ export function buildAcceptRules({ tunnel, peers, dns }: RemoteAccess, node: str
       }),
     ),
   ]
-  return [...new Set(rules)]
+  return unique(rules)
 }
 
 /** The addresses that a grant covers for a peer that is connected to `node`. */

@@ -2,6 +2,7 @@ import { listNodes, type Attachment, type Host, type Lab, type PerHost } from '.
 import { hasIpForwarding } from '../../shared/network/ip-forwarding.ts'
 import { nodeInterfaceNameForNetwork } from '../../shared/network/node-interface.ts'
 import { subnetPrefixLength } from '../../shared/network/subnet.ts'
+import { unique } from '../../shared/collections.ts'
 import { resolveRemoteAccess, type RemoteAccess } from './access.ts'
 import { createAddressSet, hasOverlap, mergeSpans, subtractAddresses, type AddressSet } from './address-set.ts'
 import { buildAcceptRules, buildSourceNatRules } from './rules.ts'
@@ -37,9 +38,8 @@ function nodeSettings(lab: Lab, access: RemoteAccess, node: Host): PeerInterface
   const reached = mergeSpans([dns, ...peers.flatMap(({ grants }) => grants)].flatMap(({ addresses }) => addresses))
   const hasIpv6 = reached.some(({ family }) => family === 6)
   const address = nodeTunnelAddress(tunnel)
-  const interfaceNames = (attachments: readonly Attachment[]) => [
-    ...new Set(attachments.flatMap(({ network }) => nodeInterfaceNameForNetwork(lab, node, network) ?? [])),
-  ]
+  const interfaceNames = (attachments: readonly Attachment[]) =>
+    unique(attachments.flatMap(({ network }) => nodeInterfaceNameForNetwork(lab, node, network) ?? []))
   const allInterfaces = interfaceNames(Object.values(node.addresses))
   return {
     port: tunnel.port,

@@ -2,7 +2,7 @@
 import { sanitizeForDisplay } from '../../lib/definition/display-value.ts'
 import type { DeployEvent } from '../../lib/hosts/event.ts'
 import type { DeployOutcome } from '../../lib/engine/outcome.ts'
-import { pluralize } from '../../lib/plural.ts'
+import { pluralize } from '../../../renderers/shared/words.ts'
 import { formatHostList } from '../../lib/review/rollout-rows.ts'
 import {
   formatDeploymentOutcome,
@@ -13,6 +13,7 @@ import {
 import { listNotableOperations } from '../../lib/review/text/operations-text.ts'
 import { formatRolloutSizeSummary } from '../../lib/review/text/rollout-text.ts'
 import type { Step } from '../../lib/rollout/rollout.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 /** A rollout with more steps than this prints a running count instead of one line per step. */
 const maxProgressLines = 6
@@ -71,7 +72,7 @@ export function formatBriefOutcome(outcome: DeployOutcome): string {
 function formatConfirmedStep(event: PhaseEvent, steps: readonly Step[]): string {
   const ids = [event.step, ...(event.mergedSteps ?? [])]
   const merged = steps.filter(({ id }) => ids.includes(id))
-  const services = [...new Set(merged.map(({ service }) => service))].join(', ')
+  const services = unique(merged.map(({ service }) => service)).join(', ')
   const quorum = merged
     .flatMap(({ groups }) => groups)
     .find(({ kind, before, during }) => kind === 'quorum' && during < before)

@@ -8,6 +8,7 @@ import {
   parseIpRange,
   type IpRange,
 } from '../definition/ip-address.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { hostsInNetwork } from './hosts-in-network.ts'
 
 /** Consecutive addresses that have the same use. */
@@ -92,9 +93,10 @@ function assignedRanges(lab: Lab, network: Network): readonly UsedRange[] {
     addresses.map((ip) => singleAddress(ip, { kind: 'moving', name })),
   )
   const known = new Set([...hostAddresses, ...virtualIps].map(({ range }) => range.first))
-  const gateways = [
-    ...new Set([...(network.gateway ?? []), ...attachments.flatMap(({ attachment }) => attachment.gateways)]),
-  ].map((ip) => singleAddress(ip, { kind: 'gateway' }))
+  const gateways = unique([
+    ...(network.gateway ?? []),
+    ...attachments.flatMap(({ attachment }) => attachment.gateways),
+  ]).map((ip) => singleAddress(ip, { kind: 'gateway' }))
   return [...hostAddresses, ...virtualIps, ...gateways.filter(({ range }) => !known.has(range.first))]
 }
 

@@ -10,7 +10,7 @@ import {
   type GroupMember,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../bundle/canonical.ts'
+import { compareStringsByCodeUnit, unique, sumBy } from '../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
 import { listNodeLinkFailureScenarios, type NodeToNodeLinkFailure } from './link-failures.ts'
@@ -54,7 +54,7 @@ export function analyzeFailureScenarios(
 ): readonly FailureImpact[] {
   const groups = [...collectAvailabilityGroups(rendering).values()]
   const essential = userFacingAvailabilityGroups(lab, groups, renderers)
-  const members = [...new Set([...groups, ...essential].flatMap((group) => group.members))]
+  const members = unique([...groups, ...essential].flatMap((group) => group.members))
   const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
   const failover = running.flatMap((renderer) => renderer.failover?.(lab) ?? [])[0] ?? null
   const diskGroups = running.flatMap((renderer) => Object.entries(renderer.diskGroups?.(lab) ?? {}))
@@ -108,7 +108,7 @@ interface AnalysisContext {
 
 function describeHaAvailability(groups: readonly Group[], failover: FailoverPolicy | null): HaAvailability {
   const expendableNodes = groups.flatMap(({ members, minimum }) => {
-    const spareVotes = members.reduce((sum, { votes }) => sum + votes, 0) - minimum
+    const spareVotes = sumBy(members, ({ votes }) => votes) - minimum
     // With a minimum of one vote, both halves of a split cluster would start the guest.
     return members
       .filter(

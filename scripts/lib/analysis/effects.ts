@@ -11,7 +11,7 @@ import {
   type Renderer,
 } from '../../../renderers/renderer.ts'
 import { parseBackupKeyPath } from '../../../renderers/shared/model/backup-key.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
@@ -144,7 +144,7 @@ function describePorts(before: Lab, after: Lab, renderers: readonly Renderer[]):
 function describeReplacedBackupKeys(steps: readonly Step[]): readonly LabEffect[] {
   const changes = steps.flatMap(({ writes }) => writes.flatMap((write) => write.changes))
   const storages = changes.flatMap(({ kind, path }) => (kind === 'changed' ? (parseBackupKeyPath(path) ?? []) : []))
-  return [...new Set(storages)].map((id) =>
+  return unique(storages).map((id) =>
     backupKeyReplaced(
       id,
       `Earlier backups on ${id} need the old key. Unless the lab still has that key, or no backup needs it, the deployment stops without --accept-loss key@${id}.`,
@@ -171,7 +171,7 @@ function describeInterruptions(steps: readonly Step[]): readonly LabEffect[] {
   )
   return [...groupByKey(members, ({ service }) => service)].map(([service, entries]) => {
     const seconds = entries.reduce((longest, { maxSeconds }) => Math.max(longest, maxSeconds), 1)
-    const hosts = [...new Set(entries.map(({ host }) => host))]
+    const hosts = unique(entries.map(({ host }) => host))
     const where = `${hosts.length > 1 ? 'each of ' : ''}${abbreviate(hosts)}`
     return interrupted(service, `${service} is interrupted for up to ${seconds} s on ${where}.`, seconds)
   })

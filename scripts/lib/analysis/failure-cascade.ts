@@ -1,6 +1,6 @@
 /** Works out what else goes down if a host fails, or a service that provides a network, such as a VPN daemon. */
 import type { Id, Lab, GroupMember } from '../../../renderers/renderer.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
 import {
   indexIdsLostWithEachHost,
   extractHostFromMemberId,

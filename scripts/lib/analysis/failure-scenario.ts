@@ -1,6 +1,6 @@
 /** The failures that are analyzed: each single component, and two nodes at once. */
 import { networkAttachmentId, type Id, type Lab, type GroupMember } from '../../../renderers/renderer.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
 
 export interface FailureScenario {
   /**

@@ -3,7 +3,7 @@
  * if it cannot tell whether its own guests were taken over. Pure.
  */
 import type { FailoverPolicy, Group, Id, Lab } from '../../../renderers/renderer.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import { hasGroupMinimumAvailable } from './group-capacity.ts'
 
 export interface FencingSimulationResult {
@@ -20,7 +20,7 @@ export type ProviderGroupsByDependencyId = (id: Id) => readonly Group[]
 /** Builds the index once, for repeated lookups. */
 export function indexGroupsByProvidedDependency(groups: readonly Group[]): ProviderGroupsByDependencyId {
   const provided = groups.flatMap((group) =>
-    [...new Set(group.members.flatMap(({ provides }) => provides))].map((id) => ({ id, group })),
+    unique(group.members.flatMap(({ provides }) => provides)).map((id) => ({ id, group })),
   )
   const providers = groupByKey(provided, ({ id }) => id)
   return (id) => (providers.get(id) ?? []).map(({ group }) => group)

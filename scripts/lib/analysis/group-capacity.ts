@@ -1,6 +1,6 @@
 /** Computes how many votes or members each group has left during a failure. */
 import type { Group, Id } from '../../../renderers/renderer.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey, sumBy } from '../../../renderers/shared/collections.ts'
 
 export interface GroupCapacityAfterFailure {
   /** For example "corosync", or "guest@web1" for a guest whose workload is unknown to the lab. */
@@ -31,7 +31,7 @@ export type RemainingGroupCapacityCalculator = (
  * Indexes the groups once, so that the cost of each call depends on how much is down and not on the size of the lab.
  */
 export function createGroupCapacityCalculator(groups: readonly Group[]): RemainingGroupCapacityCalculator {
-  const totals = groups.map(({ kind, members }) => members.reduce((sum, member) => sum + memberWeight(kind, member), 0))
+  const totals = groups.map(({ kind, members }) => sumBy(members, (member) => memberWeight(kind, member)))
   const weights = groups.flatMap(({ kind, members }, place) =>
     members.map((member) => ({ id: member.id, place, weight: memberWeight(kind, member) })),
   )
@@ -82,7 +82,7 @@ function effectiveMinimum(minimum: number): number {
 
 /** Whether the group keeps its minimum while the ids in `down` are unavailable. */
 export function hasGroupMinimumAvailable({ kind, minimum, members }: Group, down: ReadonlySet<Id>): boolean {
-  const left = members.reduce((sum, member) => sum + (down.has(member.id) ? 0 : memberWeight(kind, member)), 0)
+  const left = sumBy(members, (member) => (down.has(member.id) ? 0 : memberWeight(kind, member)))
   return left >= effectiveMinimum(minimum)
 }
 

@@ -1,6 +1,6 @@
 /** Looks up the hosts that are attached to a network. */
 import type { Host, Lab } from '../../../renderers/renderer.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
 
 const cache = new WeakMap<Lab['hosts'], ReadonlyMap<string, readonly Host[]>>()
 

@@ -2,7 +2,7 @@
 import { defineEffect, type LabEffect } from '../../../renderers/renderer.ts'
 import type { FileChange } from '../bundle/file-change.ts'
 import { describeLeftoverFile, leftoverFileAdvice, leftoverFileCommand } from '../bundle/leftover-files.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
 import type { Step } from '../rollout/rollout.ts'
 
 const left = defineEffect('file-left', 'notice', 'Does not remove', 'file')

@@ -12,6 +12,7 @@ import {
   type GroupMember,
 } from '../../../renderers/renderer.ts'
 import { isStaticMesh } from '../../../renderers/shared/network/mesh.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { maxNodesForFullPairFailureAnalysis } from './node-pairs.ts'
 
 export interface NodeToNodeLinkFailure {
@@ -43,7 +44,7 @@ export function listNodeLinkFailureScenarios(
         const splitNetworks = findSplitNetworks(lab, group, one, other, carried)
         return splitNetworks.length === 0 ? [] : [{ group, apart: splitNetworks }]
       })
-      const splitNetworks = [...new Set(lost.flatMap((loss) => loss.apart))].toSorted()
+      const splitNetworks = unique(lost.flatMap((loss) => loss.apart)).toSorted()
       const fixes = nodes.length < 3 ? [] : lost.map((loss) => noRerouteWarning(lab, loss.group, loss.apart, carried))
       return { ends: [one, other], splitNetworks, fixes }
     }),

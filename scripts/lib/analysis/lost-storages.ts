@@ -2,6 +2,7 @@
 import { networkAttachmentId, type Id, type Lab } from '../../../renderers/renderer.ts'
 import { findStorageDependants, listStorageUsers } from '../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 export interface LostStorage {
   readonly guest: string
@@ -14,7 +15,7 @@ export type LostStorageFinder = (failedHosts: readonly string[], down: ReadonlyS
 
 export function createLostStorageFinder(lab: Lab, rendering: LabRendering): LostStorageFinder {
   const guestOrder = listStorageUsers(rendering).filter(({ uses }) => uses !== undefined)
-  const servers = [...new Set(guestOrder.flatMap(({ uses = {} }) => Object.values(uses)))]
+  const servers = unique(guestOrder.flatMap(({ uses = {} }) => Object.values(uses)))
   return (failedHosts, down) => {
     const failed = servers.filter((server) => {
       const attachments = Object.keys(lab.hosts[server]?.addresses ?? {}).map((net) => networkAttachmentId(net, server))

@@ -9,7 +9,7 @@ import {
 } from '../../../renderers/renderer.ts'
 import { formatDidYouMeanHelp } from '../../../renderers/shared/did-you-mean.ts'
 import { isPrivateAddress } from '../../../renderers/shared/network/subnet.ts'
-import { formatNamesWithHasOrHave } from './has-or-have.ts'
+import { formatNamesWithHasOrHave } from '../../../renderers/shared/words.ts'
 import { matchesGroupIdOrServiceName, type LabRequirementCheckContext } from './requirement-context.ts'
 
 /** The argument of the `network` check, as described in base.schema.json. */

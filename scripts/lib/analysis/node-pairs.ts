@@ -1,6 +1,5 @@
 /** Selects the pairs of nodes whose simultaneous failure is analyzed. */
-import { compareStringsByCodeUnit } from '../bundle/canonical.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { compareStringsByCodeUnit, groupByKey } from '../../../renderers/shared/collections.ts'
 import type { FailureImpact } from './failure-impact.ts'
 
 /** Above this many nodes there are too many pairs to compute or to read. */

@@ -1,6 +1,7 @@
 /** Compares the risks that a change has for hosts at different commits. Pure. */
 import type { BaseRevisionComparison } from '../bundle/revisions/compare-with-base.ts'
 import type { RisksFromOtherCommit } from '../bundle/revisions/undeployed-base.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { planRolloutAndListChangeEffects } from './plan-with-effects.ts'
 
 export type ChangeRisks = Omit<RisksFromOtherCommit, 'commit'>
@@ -8,7 +9,7 @@ export type ChangeRisks = Omit<RisksFromOtherCommit, 'commit'>
 export function listChangeRisks(sides: BaseRevisionComparison): ChangeRisks {
   const { result, effects } = planRolloutAndListChangeEffects(sides)
   return {
-    refusals: result.kind === 'refused' ? [...new Set(result.refusals.map(({ why }) => why))] : [],
+    refusals: result.kind === 'refused' ? unique(result.refusals.map(({ why }) => why)) : [],
     effects: effects
       .filter(({ severity }) => severity !== 'info')
       .map(({ severity, action, subject, noun, detail }) => ({ severity, action, subject, noun, detail })),

@@ -7,6 +7,7 @@ import {
   type Renderer,
   type Traffic,
 } from '../../../renderers/renderer.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 /** Every source in `from` can reach every host in `to` on every port in `at`. */
 export interface AllowedTrafficRule {
@@ -72,7 +73,7 @@ function expandFlows(lab: Lab, flows: readonly Flow[], unfiltered: readonly stri
   const names = hostNamesByAddress(lab)
   const needed = flows.flatMap((flow) => {
     const sources = flowSources(lab, flow).flatMap((address) => names.get(address) ?? address)
-    const from = [...new Set([...sources.filter((source) => source !== ignoredSource), ...(flow.clients ?? [])])]
+    const from = unique([...sources.filter((source) => source !== ignoredSource), ...(flow.clients ?? [])])
     const via = flow.forwarded === undefined ? '' : ` via ${flow.forwarded.via}`
     const at = flow.traffic.flatMap(portLabels).map((label) => label + via)
     return from.flatMap((source) => flow.to.flatMap((to) => at.map((port) => ({ from: source, to, at: port }))))

@@ -1,11 +1,11 @@
 /** The built-in checks that a lab's requirements can use, as described in base.schema.json. */
 import { selectHosts, listNodes, type RequirementVerdict } from '../../../renderers/renderer.ts'
 import { isPrivateAddress } from '../../../renderers/shared/network/subnet.ts'
-import { formatNamesWithHasOrHave } from './has-or-have.ts'
+import { formatNamesWithHasOrHave } from '../../../renderers/shared/words.ts'
 import {
-  type RequiredNetworkProperties,
   checkRequiredNetworkProperties,
   failRequirementOnUnknownHost,
+  type RequiredNetworkProperties,
 } from './network-requirement.ts'
 import { matchesGroupIdOrServiceName, type LabRequirementCheckContext } from './requirement-context.ts'
 

@@ -7,6 +7,7 @@ import {
   listNodes,
   runsProxmox,
   serviceLabPath,
+  listGuestNodeTies,
   type Finding,
   type Group,
   type Host,
@@ -14,9 +15,9 @@ import {
   type Json,
   type Lab,
   type LabPath,
-  listGuestNodeTies,
 } from '../../../renderers/renderer.ts'
 import { findUplinkNetwork } from '../../../renderers/shared/network/guest-networks.ts'
+import { sumBy } from '../../../renderers/shared/collections.ts'
 import { failureScenarioDisplayName, type FailureScenario } from './failure-scenario.ts'
 import type { LostStorage } from './lost-storages.ts'
 
@@ -44,7 +45,7 @@ export function singlePointOfFailureWarning(
   const warn = (message: string, help: string) =>
     warningFinding(rule, isService ? groupLabPath(lab, group.id) : workKeyPath(first), message, help)
   const failed = failureScenarioDisplayName(failure)
-  const size = group.members.reduce((sum, { votes }) => sum + (group.kind === 'quorum' ? votes : 1), 0)
+  const size = sumBy(group.members, ({ votes }) => (group.kind === 'quorum' ? votes : 1))
   // A group's own suggestions are for a group that cannot spare any member.
   const canSpareMember = size > group.minimum
   const ownHelp = canSpareMember ? undefined : group.waysOut?.join('; ')

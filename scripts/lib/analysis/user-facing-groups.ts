@@ -1,6 +1,6 @@
 /** Selects the groups whose failure users would notice. */
 import { networkAttachmentId, type Group, type Id, type Lab, type Renderer } from '../../../renderers/renderer.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
 
 /**
  * Returns the groups that users rely on:

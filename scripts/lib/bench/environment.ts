@@ -5,6 +5,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
+import { sumBy } from '../../../renderers/shared/collections.ts'
 import type { BenchmarkHostSshEndpoint, BenchmarkSshKeyFiles } from './ssh-baseline.ts'
 import { generateSingleServiceBenchmarkLab } from './synthetic-labs.ts'
 import { startBenchmarkSshServers } from './openssh-servers.ts'
@@ -77,7 +78,7 @@ export async function startBenchEnvironment(hosts: number, delayMs: number): Pro
       identity: servers.identity,
     }),
     commitEdition: (edition) => commit(generateSingleServiceBenchmarkLab(addresses, userInfo().username, edition)),
-    roundTrips: () => proxies.reduce((total, proxy) => total + proxy.roundTrips(), 0),
+    roundTrips: () => sumBy(proxies, (proxy) => proxy.roundTrips()),
     async close() {
       await Promise.all(proxies.map((proxy) => proxy.close()))
       await servers.close()

@@ -3,6 +3,7 @@ import { lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { quoratePackageRoot } from '../roots.ts'
+import { unique, sumBy } from '../../../renderers/shared/collections.ts'
 import { runExternalProgramForBenchmark } from './run-program.ts'
 import { timeTasksRoundRobin, type TimingStats } from './timing.ts'
 import { createBenchmarkCliLauncher } from './installed-launcher.ts'
@@ -46,8 +47,8 @@ async function installedSize(): Promise<NonNullable<InstallSizeAndStartupTime['s
       cwd: quoratePackageRoot,
     },
   )
-  const folders = [...new Set(listed.split('\n').filter((line) => line.includes('node_modules')))]
-  const dependencies = folders.reduce((total, folder) => total + packageBytes(folder), 0)
+  const folders = unique(listed.split('\n').filter((line) => line.includes('node_modules')))
+  const dependencies = sumBy(folders, (folder) => packageBytes(folder))
   return { own: unpackedSize, dependencies, packages: folders.length }
 }
 

@@ -2,6 +2,7 @@
 import type { FileContent, GuestCreationPlan } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { Rollout } from '../rollout/rollout.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 export interface HostWorkload {
   readonly host: string
@@ -26,7 +27,7 @@ export function listRolloutWorkPerHost(
 ): readonly HostWorkload[] {
   const writes = waves.flat().flatMap((step) => step.writes)
   const newGuests = makes.flatMap(({ host }) => guests[host] ?? [])
-  return [...new Set(writes.map(({ host }) => host))].map((host) => {
+  return unique(writes.map(({ host }) => host)).map((host) => {
     const hostWrites = writes.filter((write) => write.host === host)
     const changed = new Set(hostWrites.flatMap(({ changes }) => changes.map(({ path }) => path)))
     const files = (hosts[host]?.parts ?? []).flatMap((part) => part.files).filter(({ path }) => changed.has(path))

@@ -15,6 +15,8 @@ import {
   type LabPath,
   type FileContent,
 } from '../../../renderers/renderer.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
 import {
   parseImportedFilePermissions,
   importedPermissionsFileName,
@@ -151,7 +153,7 @@ function asFoundFindings(asFound: AsFoundFiles, rendered: PartsByHost, parts: Pa
       .filter(({ store }) => store === 'pmxcfs')
       .map(({ path }) => path),
   )
-  const services = [...new Set(overridden.map(({ service }) => service))]
+  const services = unique(overridden.map(({ service }) => service))
   return [
     ...services.map((service) =>
       asFoundWarning(
@@ -185,7 +187,7 @@ function asFoundWarning(service: string, names: readonly string[], all: readonly
   const serviceNames = names.filter((name) => overriddenNames.has(name))
   const [first = ''] = serviceNames
   const files = serviceNames.length === 1 ? 'a file is' : `${serviceNames.length} files are`
-  const message = `${files} kept as found on the hosts, so the settings here do not affect ${serviceNames.length === 1 ? 'it' : 'them'}: lab/${asFoundFolder}${first}${serviceNames.length === 1 ? '' : ', …'}`
+  const message = `${files} kept as found on the hosts, so the settings here do not affect ${inflect(serviceNames, 'it', 'them')}: lab/${asFoundFolder}${first}${serviceNames.length === 1 ? '' : ', …'}`
   const help = 'delete a file from as-found/ to have it generated from the lab; "quorate diff" shows what that changes'
   return warningFinding('as-found', serviceLabPath(service), message, help)
 }

@@ -1,5 +1,6 @@
 /** Canonical JSON and sorting, so that hashed, printed and stored output does not depend on a map's insertion order. */
 import { createHash, hash } from 'node:crypto'
+import { sortedEntries } from '../../../renderers/shared/collections.ts'
 import type { Sha256 } from './rendering.ts'
 
 export { sortKeysDeep } from '../definition/sort-keys.ts'
@@ -48,17 +49,4 @@ export function sha256OfCanonicalJson(value: object): Sha256 {
     add(element)
   }
   return hasher.update('}').digest('hex')
-}
-
-/** A comparator for `sort` that does not depend on the locale. */
-export function compareStringsByCodeUnit(a: string, b: string): number {
-  if (a === b) return 0
-  return a < b ? -1 : 1
-}
-
-/** Returns the entries sorted by key, in code-unit order. */
-export function sortedEntries<T>(map: { readonly [key: string]: T }): [string, T][] {
-  // The default sort order is by code unit.
-  const keys = Object.keys(map).toSorted()
-  return keys.map((key) => [key, map[key] as T])
 }

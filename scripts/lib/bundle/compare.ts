@@ -1,6 +1,6 @@
 /** Compares two renderings file by file. */
 import { isGuestConfigPath, wildcardNodeInGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
-import { compareStringsByCodeUnit } from './canonical.ts'
+import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
 import type { FileChange } from './file-change.ts'
 import { indexHostBundleFilesByPath, type HostBundleFileEntry } from './file-index.ts'
 import type { HostConfigBundle, LabRendering } from './rendering.ts'
@@ -18,9 +18,7 @@ export function listRenderedFileChanges(
   after: Pick<LabRendering, 'hosts'>,
   wasCreated?: CreatedFileLookup,
 ): readonly FileChange[] {
-  const hosts = [...new Set([...Object.keys(before.hosts), ...Object.keys(after.hosts)])].toSorted(
-    compareStringsByCodeUnit,
-  )
+  const hosts = unique([...Object.keys(before.hosts), ...Object.keys(after.hosts)]).toSorted(compareStringsByCodeUnit)
   const services = new Set(Object.values(after.hosts).flatMap((bundle) => Object.keys(bundle.services)))
   const changes = hosts.flatMap((host) =>
     compareBundles(host, findBundle(before.hosts, host), findBundle(after.hosts, host), services, wasCreated),
@@ -55,7 +53,7 @@ function compareBundles(
 ): FileChange[] {
   const next = indexHostBundleFilesByPath(after)
   const old = followMigrations(indexHostBundleFilesByPath(before), next)
-  const paths = [...new Set([...old.keys(), ...next.keys()])].toSorted(compareStringsByCodeUnit)
+  const paths = unique([...old.keys(), ...next.keys()]).toSorted(compareStringsByCodeUnit)
   return paths.flatMap((path) => {
     const [oldValue, newValue] = [old.get(path), next.get(path)]
     const change = compareFile(host, path, oldValue, newValue)

@@ -6,7 +6,8 @@ import {
   type SecretPlaceholder,
   type FileContent,
 } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, canonicalJson, sha256, sortedEntries } from './canonical.ts'
+import { compareStringsByCodeUnit, sortedEntries } from '../../../renderers/shared/collections.ts'
+import { canonicalJson, sha256 } from './canonical.ts'
 import { parseSharedConfigFileEntries } from './entries/format.ts'
 import { hostGeneratedKeyDummyFingerprint } from './host-generated-keys.ts'
 import type {

@@ -1,7 +1,7 @@
 /** Turns file changes into line diffs for review. Secrets appear as placeholders, so a diff never contains a value. */
 import { createRequire } from 'node:module'
 import type { Id } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from './canonical.ts'
+import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
 import type { FileChange } from './file-change.ts'
 import { findFileInHostBundle, type HostBundleFileEntry } from './file-index.ts'
 import type { LabRendering } from './rendering.ts'
@@ -225,7 +225,7 @@ export function isSecretChangeDiffNote(note: string): boolean {
 
 function secretIds(rendering: LabRendering, content: string | null): readonly Id[] {
   const text = content !== null && Object.hasOwn(rendering.contents, content) ? rendering.contents[content] : undefined
-  return [...new Set(listSecretPlaceholders(text ?? []).map(({ secret }) => secret))]
+  return unique(listSecretPlaceholders(text ?? []).map(({ secret }) => secret))
 }
 
 function findChangedFile(rendering: LabRendering, { host, path }: FileChange): HostBundleFileEntry | null {

@@ -1,4 +1,4 @@
-import { compareStringsByCodeUnit } from './canonical.ts'
+import { compareStringsByCodeUnit } from '../../../renderers/shared/collections.ts'
 import type { LabRendering } from './rendering.ts'
 import { listSecretPlaceholders } from './text.ts'
 import { refuseUnknownHostNames } from './unknown-hosts.ts'

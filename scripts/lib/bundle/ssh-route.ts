@@ -1,9 +1,9 @@
 /** Derives the SSH route to a host from the lab. The route is stored in the host's bundle. */
 import { networkAttachmentId, listNodes, type Host, type Lab } from '../../../renderers/renderer.ts'
-import type { SshRouteNetworkDependency, SshRoute } from './rendering.ts'
-import { compareStringsByCodeUnit } from './canonical.ts'
+import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
 import { chooseGuestAccess, nodeBridgeName } from '../../../renderers/shared/network/guest-networks.ts'
 import { findLoginUser } from '../../../renderers/shared/model/login-user.ts'
+import type { SshRouteNetworkDependency, SshRoute } from './rendering.ts'
 
 /**
  * A node is reached at its addresses in the management network. A guest is reached at its addresses in the networks it
@@ -18,7 +18,7 @@ export function buildSshRoute(lab: Lab, host: Host): SshRoute {
   const addresses = networks.flatMap((name) => getOwn(host.addresses, name)?.addresses.map(({ ip }) => ip) ?? [])
   if (indirect !== null && addresses.length === 0) addresses.push(placeholderAddress(indirect.vmid))
   return {
-    addresses: host.reachedAt === undefined ? [...new Set(addresses)] : [host.reachedAt],
+    addresses: host.reachedAt === undefined ? unique(addresses) : [host.reachedAt],
     port,
     ...(otherPorts === undefined ? {} : { otherPorts }),
     user: findLoginUser(lab, host),

@@ -1,6 +1,6 @@
 /** Helpers for a file's text before its placeholders are filled. */
 import type { SecretPlaceholder, SerialPlaceholder, FileContent } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from './canonical.ts'
+import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
 
 /** Large enough for a PEM with a full certificate chain. */
 export const maxSecretBytes = 16_384
@@ -49,7 +49,7 @@ export function endsWithNewline(text: FileContent): boolean {
 export function maxBytesWithPlaceholdersFilled(text: FileContent): number {
   const sizes = text.map(findFixedSize)
   const open = text.filter((_, index) => sizes[index] === null).map(formatSegment)
-  const maxUses = Math.max(0, ...[...new Set(open)].map((name) => open.filter((each) => each === name).length))
+  const maxUses = Math.max(0, ...unique(open).map((name) => open.filter((each) => each === name).length))
   const openBytes = Math.min(open.length * maxSecretBytes, maxUses * maxBytesOfAllSecrets)
   return sizes.reduce((sum: number, size) => sum + (size ?? 0), openBytes)
 }

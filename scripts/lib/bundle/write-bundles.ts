@@ -6,6 +6,7 @@ import { mkdir, readdir, readFile, realpath, rm, writeFile } from 'node:fs/promi
 import { dirname, join } from 'node:path'
 import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
+import { sumBy } from '../../../renderers/shared/collections.ts'
 import { isSafeFilePath } from './file-rules.ts'
 import { sortKeysDeep } from './canonical.ts'
 import type { HostConfigBundle, LabRendering } from './rendering.ts'
@@ -29,7 +30,7 @@ export async function writeHostBundlesToFolder(rendering: LabRendering, out: str
   await rm(join(folder, markerFile), { force: true })
   await writeFile(join(folder, markerFile), `${JSON.stringify({ format: 1, hosts })}\n`, { flag: 'wx' })
   const counts = await Promise.all(bundles.map((bundle) => writeBundle(rendering, bundle, folder)))
-  return counts.reduce((sum, count) => sum + count, 0)
+  return sumBy(counts, (count) => count)
 }
 
 async function writeBundle(rendering: LabRendering, bundle: HostConfigBundle, folder: string): Promise<number> {

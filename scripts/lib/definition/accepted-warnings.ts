@@ -1,6 +1,7 @@
 /** Matches `acceptWarnings` in lab.yaml against the lab's warnings. Pure. */
 import { labFile, warningFinding, type Finding } from '../../../renderers/renderer.ts'
 import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mean.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
 import { formatUntrustedValueForMessage, sanitizeForDisplay } from './display-value.ts'
 
 export interface WarningAcceptance {
@@ -50,7 +51,7 @@ export function findUnusedAcceptances(
         unusedAcceptanceRule,
         { file: labFile, path: ['acceptWarnings', index, 'rule'] },
         `there is no warning ${rule} for ${formatUntrustedValueForMessage(subject)}`,
-        `remove ${acceptances.length === 1 ? '"acceptWarnings"' : 'this entry'}${similar === undefined ? '' : `, or write  rule: ${similar.rule}  and  subject: ${sanitizeForDisplay(suggestSubject(similar))}`}`,
+        `remove ${inflect(acceptances, '"acceptWarnings"', 'this entry')}${similar === undefined ? '' : `, or write  rule: ${similar.rule}  and  subject: ${sanitizeForDisplay(suggestSubject(similar))}`}`,
       ),
     ]
   })

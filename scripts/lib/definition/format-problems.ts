@@ -1,11 +1,11 @@
 /** Formats problems for the terminal. */
 import { styleText } from 'node:util'
+import { pluralize } from '../../../renderers/shared/words.ts'
+import { wrapLine } from '../wrap-lines.ts'
 import type { LabDefinitionWithProblems } from './definition.ts'
 import { sourceExcerptStartOffset } from './excerpt.ts'
 import { omittedProblemsRuleId } from './list-problems.ts'
 import type { Problem } from './problem.ts'
-import { pluralize } from '../plural.ts'
-import { wrapLine } from '../wrap-lines.ts'
 
 export interface LabProblemDisplayOptions {
   readonly colour: boolean

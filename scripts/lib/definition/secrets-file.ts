@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { errorFinding, keyErrorFinding } from '../../../renderers/shared/model/findings.ts'
 import type { Finding, SecretKind } from '../../../renderers/renderer.ts'
-import { isRecord } from './is-record.ts'
+import { isRecord } from '../../../renderers/shared/collections.ts'
 
 export interface SecretsFileMetadata {
   /**

@@ -5,8 +5,10 @@ import {
   pveConfigFileNameFromPath,
   pveConfigFileNames,
   readPveConfigFiles,
+  type PveConfigFiles,
+  type PveConfigChange,
+  type PveConfigProblem,
 } from '../proxmox/cluster/config/config-files.ts'
-import type { PveConfigFiles, PveConfigChange, PveConfigProblem } from '../proxmox/cluster/config/config-files.ts'
 import { findPveConfigConflicts } from '../proxmox/cluster/config/conflicts.ts'
 import type { Session } from '../hosts/session.ts'
 import {
@@ -18,6 +20,7 @@ import { hostsSharingPmxcfs, pmxcfsInstanceId } from '../hosts/state/pmxcfs-shar
 import { listPausedJobs } from '../proxmox/cluster/config/paused-jobs.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
 import { manifestOfChangedFile } from '../engine/step/files/staged-files.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 export interface PlannedPveConfigChange extends PveConfigChange {
   /** The reachable nodes that share the /etc/pve files after the run. */
@@ -66,7 +69,7 @@ export async function planPveClusterConfigChanges(
       )
       if (name === 'jobs.cfg') previousJobs = [...live.names]
     }
-    const members = [...new Set([...nodes, ...sharingNodes.flatMap(({ pve }) => pve?.nodes ?? [])])]
+    const members = unique([...nodes, ...sharingNodes.flatMap(({ pve }) => pve?.nodes ?? [])])
     const remainingNode = nodes.find((host) => state.target.hosts[host]?.leaves !== true) ?? node
     return {
       node,

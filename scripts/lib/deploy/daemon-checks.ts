@@ -21,11 +21,12 @@ import type { ManagedFileMetadata, ServicePartManifest, LabRendering } from '../
 import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import script from './as-host.sh'
 import { describeProbeFailure, hasTimedOut, type CommandResult } from '../hosts/probe-failure.ts'
 import { pregenerateFakeSecrets } from '../secrets/sources.ts'
 import { encodeArgvAsTabSeparatedFields } from '../hosts/encode-command.ts'
 import { nodeBridgeName } from '../../../renderers/shared/network/guest-networks.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
+import script from './as-host.sh'
 
 /** promtool needs about 4 s of processor time for the alert tests, and a busy CI runner gives it only a small share. */
 const checkerTimeoutSeconds = 120
@@ -55,7 +56,7 @@ export async function runDaemonConfigCheckersLocally(
   const folder = await mkdtemp(join(tmpdir(), 'quorate-checkers-')).catch(rethrowDiskError)
   try {
     await writeFile(join(folder, 'as-host.sh'), script.text)
-    const hosts = [...new Set(runnable.map(({ host }) => host))]
+    const hosts = unique(runnable.map(({ host }) => host))
     const secrets = fakeSecrets ?? (await pregenerateFakeSecrets(secretsUsedByHosts(hosts, rendering)))
     const slots = pLimit(availableParallelism())
     // Waits for all checks even if one fails, because the others still need the temporary folder.
@@ -164,7 +165,9 @@ function interfaceList(lab: Lab, rendering: LabRendering, name: string): string 
   })
   const interfaceNames = host?.kind === 'guest' ? findInterfaceNames(rendering.hosts[name]?.services ?? {}) : []
   const existing = new Set(attachments.map((attachment) => attachment.split(' ')[0]))
-  const others = [...new Set(interfaceNames)].filter((nic) => !existing.has(nic)).map((nic) => `${nic} veth`)
+  const others = unique(interfaceNames)
+    .filter((nic) => !existing.has(nic))
+    .map((nic) => `${nic} veth`)
   return [...attachments, ...others].map((line) => `${line}\n`).join('')
 }
 

@@ -2,6 +2,7 @@
 import { abbreviateHostList, isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
 import type { DeployOutcome } from '../engine/outcome.ts'
 import type { DeployRequest } from '../engine/request.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
 
 /** The detail in a host's outcome. */
 export const skippedForMaintenance = 'skipped (maintenance)'
@@ -31,9 +32,7 @@ export function checkAllHostsReachedCommit(
   const omitted = hosts.filter((host) => isSkipped(host) || !isHostSelectedByOnlyOption(request, host))
   const unknown = hosts.filter((host) => !omitted.includes(host) && !isUpToDate(outcome, host))
   const reasons = [
-    ...(omitted.length === 0
-      ? []
-      : [`${abbreviateHostList(omitted)} ${omitted.length === 1 ? 'was' : 'were'} skipped`]),
+    ...(omitted.length === 0 ? [] : [`${abbreviateHostList(omitted)} ${inflect(omitted, 'was', 'were')} skipped`]),
     ...(unknown.length === 0 ? [] : [`the state of ${abbreviateHostList(unknown)} is unknown`]),
   ]
   return reasons.length === 0 ? { kind: 'complete' } : { kind: 'partial', why: reasons.join('; ') }

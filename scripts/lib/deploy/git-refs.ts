@@ -14,6 +14,7 @@ import { commitsSinceDeployment, type CommitsSinceDeployment } from '../bundle/r
 import type { DeployOutcome } from '../engine/outcome.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { hasStartedStep } from '../engine/after-failure/failed-files.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import type { AllHostsDeployedStatus } from './deployment-coverage.ts'
 
 /** The repository as it was when the run began. */
@@ -151,6 +152,6 @@ export async function isRollbackToEarlierCommit(
   hostCommits: readonly string[],
 ): Promise<boolean> {
   if (!isExplicit || git === null || commit === null) return false
-  const others = [...new Set([unfinished ?? deployed ?? commit, ...hostCommits])].filter((other) => other !== commit)
+  const others = unique([unfinished ?? deployed ?? commit, ...hostCommits]).filter((other) => other !== commit)
   return (await Promise.all(others.map((other) => git.isInHistory(commit, other)))).includes(true)
 }

@@ -1,6 +1,6 @@
 /** Derives the parts of a run's outcome that follow from its operations and checks. Pure. */
 import type { Failure } from '../failure.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import type { DurationEstimate } from '../rollout/typical-times.ts'
 import { abbreviateHostList } from '../hosts/host-selection.ts'

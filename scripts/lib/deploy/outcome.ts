@@ -1,22 +1,22 @@
 /** Builds the outcome of a run from its progress so far. */
 import { leftoverFileCommand } from '../bundle/leftover-files.ts'
 import { isFileMissing } from '../hosts/state/assess.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { Step } from '../rollout/rollout.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
 import type { DeploymentRunProgress, DeploymentOutcomeInput } from '../engine/run.ts'
 import { buildJournalctlCommands } from '../engine/after-failure/journal-commands.ts'
 import type { OperationRecord } from '../hosts/operations/operation.ts'
+import { isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
+import type { HostDeployOutcome, DeployOutcome, RolloutStepOutcome, RunFailureWithExitCode } from '../engine/outcome.ts'
+import { findOutdatedFiles, describeOutdatedHost } from '../hosts/state/outdated-files.ts'
+import { pluralize, inflect } from '../../../renderers/shared/words.ts'
+import { toStoppedGuestsKey } from '../proxmox/guests/pending-changes.ts'
+import type { RolloutStepResult } from '../engine/step/step-result.ts'
 import { addOperationsToHostOutcome, buildOperationsOutcome } from './operations-outcome.ts'
 import { addNodeStepsToGuestOutcome } from './guest-outcome.ts'
 import { skippedForMaintenance } from './deployment-coverage.ts'
 import { buildPackageInstallOutcome } from './packages-outcome.ts'
-import { isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
-import type { HostDeployOutcome, DeployOutcome, RolloutStepOutcome, RunFailureWithExitCode } from '../engine/outcome.ts'
-import { findOutdatedFiles, describeOutdatedHost } from '../hosts/state/outdated-files.ts'
-import { pluralize } from '../plural.ts'
-import { toStoppedGuestsKey } from '../proxmox/guests/pending-changes.ts'
-import type { RolloutStepResult } from '../engine/step/step-result.ts'
 
 /** Builds the outcome per host and per step, using only what was observed. */
 export function buildDeploymentOutcome(
@@ -139,7 +139,7 @@ function hostOutcomeFromSteps(
   const hostSteps = steps.filter((step) => affectsHost(progress, step, host))
   const states = hostSteps.map((step) => stepStateOnHost(progress, step, host))
   const stepIds = (state: string) => hostSteps.filter((_, index) => states[index] === state).map(({ id }) => id)
-  const list = (state: string) => `${stepIds(state).length === 1 ? 'step' : 'steps'} ${stepIds(state).join(', ')}`
+  const list = (state: string) => `${inflect(stepIds(state), 'step')} ${stepIds(state).join(', ')}`
   if (stepIds('unknown').length > 0) {
     const result = progress.stepResults.get(stepIds('unknown')[0] as number)
     const reason = result?.kind === 'undone' ? result.hosts[host]?.detail : undefined
@@ -190,7 +190,7 @@ function findOutdatedHosts(run: DeploymentOutcomeInput): ReadonlyMap<string, str
     const reason = describeOutdatedHost(fact, all)
     if (rollout === null || reason === null) return reason
     if (!isHostSelectedByOnlyOption(run, fact.host)) return `skipped (--only), ${reason}`
-    const services = [...new Set(all.flatMap(({ service }) => service ?? []))].filter((item) => byHand.has(item))
+    const services = unique(all.flatMap(({ service }) => service ?? [])).filter((item) => byHand.has(item))
     return services.length === 0 ? null : `${services.join(', ')} unchanged until you make the change manually`
   }
   return new Map(

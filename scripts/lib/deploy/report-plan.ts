@@ -1,9 +1,10 @@
 /** Announces the rollout before its first step. */
 import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import type { Rollout } from '../rollout/rollout.ts'
-import { estimateRemainingRun } from './operations-outcome.ts'
 import { reportDeploymentWarningsOnce } from '../engine/report-warnings.ts'
 import type { DeploymentRun } from '../engine/run.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
+import { estimateRemainingRun } from './operations-outcome.ts'
 
 type ReportingRun = Pick<DeploymentRun, 'apply' | 'deployerHosts' | 'report' | 'progress'>
 
@@ -25,7 +26,7 @@ function warnIfRunAffectsItself({ deployerHosts = [], report }: ReportingRun, ro
     .flat()
     .filter(({ affects }) => affects.some((host) => deployerHosts.includes(host)))
   if (affectingSteps.length === 0) return
-  const steps = `${affectingSteps.length === 1 ? 'step' : 'steps'} ${affectingSteps.map(({ id }) => id).join(', ')}`
+  const steps = `${inflect(affectingSteps, 'step')} ${affectingSteps.map(({ id }) => id).join(', ')}`
   const detail = `this run is running on or connected through ${deployerHosts.join(', ')}, so ${steps} may kill it. If that happens, the rollback timer rolls the step back, and "quorate deploy" resumes from there`
   report({ kind: 'waiting', detail })
 }

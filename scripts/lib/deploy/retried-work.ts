@@ -1,7 +1,7 @@
 /** Finds the work that a step of this run may have to correct before it can succeed. Pure. */
 import type { FileChange } from '../bundle/file-change.ts'
 import type { LabRendering, ServicePartManifest } from '../bundle/rendering.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import { isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
 import { planQuorumDeviceSetup } from '../proxmox/cluster/quorum-device/plan-setup.ts'
 import type { DeployRequest } from '../engine/request.ts'
@@ -18,7 +18,7 @@ export function listFailedParts(
   const record = findLastFailedDeployment([...facts.values()])
   if (record === null || record.commit === commit) return []
   const parts = findRepeatedChanges(record, changes).flatMap((repeated) => repeated.map(({ part }) => part))
-  return [...new Set(parts)]
+  return unique(parts)
 }
 
 /** The guests that an earlier run tried to create. */

@@ -17,6 +17,7 @@ import type { FailureCode } from '../failure-codes.ts'
 import { partitionHostsForSeparateDeploys } from '../rollout/ordering/partition-hosts.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { planRollout } from '../rollout/plan.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 export interface DeploymentCellSelectionInput {
   readonly target: LabRendering
@@ -71,7 +72,7 @@ export async function restrictToIndependentHostCells(
   // A guest that was removed from the lab is no longer managed.
   return restrictRenderingToHosts(
     target,
-    [...new Set(wanted)].filter((host) => Object.hasOwn(target.hosts, host)),
+    unique(wanted).filter((host) => Object.hasOwn(target.hosts, host)),
   )
 }
 

@@ -8,17 +8,10 @@ import { assumeQdeviceCertificatesCopied, predictFactsAfterNodeRemoval } from '.
 import { assumeQuorumDeviceSetUp } from '../proxmox/cluster/quorum-device/plan-setup.ts'
 import { dedupeFilesSharedByPmxcfs } from '../hosts/state/pmxcfs-sharing.ts'
 import { describeGuestChangeNeedingRestart } from '../hosts/state/guest-options.ts'
-import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
 import { findSelectedUnitBootProblems } from '../hosts/state/boot-units/unit-drift.ts'
 import type { LockedDeploymentRun, DeploymentRun } from '../engine/run.ts'
 import { hostReadinessChecks, refuseUnreachableHosts, inspectHostsConcurrently } from '../hosts/state/survey.ts'
 import { addUncreatedGuestsToHostSurvey } from '../proxmox/guests/missing-guests.ts'
-import {
-  excuseRecreatedGuests,
-  refuseUnreachableRestoredGuests,
-  refuseNewMaintenance,
-  skipHostsInMaintenance,
-} from './holds.ts'
 import { skipStoppedGuests } from '../engine/stopped-guests.ts'
 import { listGuestsWithRecordedFiles } from '../hosts/state/guest-files.ts'
 import { inspectLabHosts } from '../hosts/state/inspect-lab.ts'
@@ -26,6 +19,14 @@ import { hostsToInspect } from '../bundle/select-hosts.ts'
 import { describeKilledRunLeftovers } from '../hosts/state/killed-run-leftovers.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import { withLease } from '../hosts/lease/with-lease.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
+import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
+import {
+  excuseRecreatedGuests,
+  refuseUnreachableRestoredGuests,
+  refuseNewMaintenance,
+  skipHostsInMaintenance,
+} from './holds.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
 export async function inspectHostsBeforeLocking(
@@ -80,7 +81,7 @@ export function listSkippedHosts({
   without,
   progress,
 }: Pick<DeploymentRun, 'without' | 'progress'>): readonly string[] {
-  return [...new Set([...without, ...(progress.maintenance?.skipped ?? []), ...(progress.stoppedGuests?.keys() ?? [])])]
+  return unique([...without, ...(progress.maintenance?.skipped ?? []), ...(progress.stoppedGuests?.keys() ?? [])])
 }
 
 function listRunHosts({ target, without, hostsWithManagedFiles = [], progress }: DeploymentRun): readonly string[] {

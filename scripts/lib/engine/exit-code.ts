@@ -5,12 +5,13 @@
 import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
 import { listIrreversibleChanges } from '../rollout/steps/rollback.ts'
 import type { Rollout } from '../rollout/rollout.ts'
+import type { Failure } from '../failure.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
 import type { RunFailureWithExitCode } from './outcome.ts'
 import type { RolloutState } from './step/rollout-state.ts'
 import { exitStatusForHaLeftDisarmed } from './step/proxmox-ha/disarm.ts'
 import type { RolloutStepResult } from './step/step-result.ts'
 import type { DeploymentRunProgress } from './run.ts'
-import type { Failure } from '../failure.ts'
 
 export interface RolloutFailure {
   /** The step that failed, or null if the failure occurred between steps. */
@@ -31,7 +32,7 @@ function stepExitInfo(
   { ids, parts, writes }: MergedRolloutStep,
   result: Exclude<RolloutStepResult, { readonly kind: 'confirmed' }>,
 ): RunFailureWithExitCode {
-  const where = `${ids.length === 1 ? 'step' : 'steps'} ${ids.join(', ')}, ${parts.join(', ')} on ${writes.map(({ host }) => host).join(', ')}`
+  const where = `${inflect(ids, 'step')} ${ids.join(', ')}, ${parts.join(', ')} on ${writes.map(({ host }) => host).join(', ')}`
   if (result.kind === 'not-started') {
     const failure: Failure = {
       code: result.code,

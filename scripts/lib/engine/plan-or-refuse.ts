@@ -9,6 +9,7 @@ import type { RolloutPlanRefusal } from '../rollout/rollout.ts'
 import { adviseToStart } from '../proxmox/guests/stopped-guests.ts'
 import { pmxcfsInstanceIdsByHost } from '../hosts/state/pmxcfs-sharing.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import type { DeploymentRun } from './run.ts'
 
 export interface RolloutPlannerInput {
@@ -68,7 +69,7 @@ export function planSafeRolloutOrThrow(
 
 /** Combines all --accept-outage hints into one command, because accepting only one of the outages would not help. */
 function describeAlternatives(refusals: readonly RolloutPlanRefusal[]): string {
-  const alternatives = [...new Set(refusals.flatMap(({ waysOut }) => waysOut))]
+  const alternatives = unique(refusals.flatMap(({ waysOut }) => waysOut))
   const acceptAllHint = acceptAllOutagesHint(refusals)
   if (acceptAllHint === null) return alternatives.join('; or ')
   return [...alternatives.filter((text) => !text.includes('--accept-outage')), acceptAllHint].join('; or ')

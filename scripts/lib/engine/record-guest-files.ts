@@ -1,7 +1,7 @@
 /** Keeps the nodes' records of the guests' files and volumes up to date, and notes there which deployment a stopped guest has missed. */
 import { listLabDiskKeys } from '../bundle/guests/guest-disks.ts'
 import { reasonOf } from '../failure.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import { abbreviateHostList, isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
 import {
   computeShortDigest,
@@ -73,7 +73,7 @@ export async function writeGuestRecords(run: DeploymentRun, updates: readonly No
     try {
       await writeGuestFiles(run.session, node, onNode)
     } catch (error) {
-      const vmids = abbreviateHostList([...new Set(onNode.map(({ vmid }) => String(vmid)))])
+      const vmids = abbreviateHostList(unique(onNode.map(({ vmid }) => String(vmid))))
       reportDeploymentWarningsOnce(run, [
         `${node} could not record the files of guest ${vmids} (${reasonOf(error)}); until a later deployment does, the pending changes of a stopped guest may be wrong, and a detached disk must be attached by hand`,
       ])

@@ -1,3 +1,4 @@
+import { unique } from '../../../renderers/shared/collections.ts'
 import type { DeploymentRun } from './run.ts'
 
 /** Prints warnings and adds them to the outcome. Each warning is reported once, although a run repeats its checks. */
@@ -6,7 +7,7 @@ export function reportDeploymentWarningsOnce(
   warnings: readonly string[],
 ): void {
   const reported = progress.notices?.warnings ?? []
-  const fresh = [...new Set(warnings)].filter((warning) => !reported.includes(warning))
+  const fresh = unique(warnings).filter((warning) => !reported.includes(warning))
   for (const detail of fresh) report({ kind: 'warning', detail })
   if (fresh.length > 0) progress.notices = { ...progress.notices, warnings: [...reported, ...fresh] }
 }

@@ -1,6 +1,5 @@
 /** The state of a deployment run: its request, its hosts and its progress. */
 import type { Rollout } from '../rollout/rollout.ts'
-
 import type { CephReading } from '../proxmox/ceph/read-cluster.ts'
 import { collectChecks, type CollectedChecks } from '../hosts/operations/checks.ts'
 import type { OperationDescription } from '../hosts/operations/operation.ts'

@@ -1,17 +1,19 @@
 /** Merges the facts read from all hosts into one lab without services. */
-import type {
-  ImportConflict,
-  ImportFact,
-  Host,
-  Lab,
-  PerHost,
-  ImportRemark,
-  RunningHost,
+import {
+  reconcileObservedValues,
+  parseDebianRelease,
+  type ImportConflict,
+  type ImportFact,
+  type Host,
+  type Lab,
+  type PerHost,
+  type ImportRemark,
+  type RunningHost,
 } from '../../../renderers/renderer.ts'
-import { reconcileObservedValues, parseDebianRelease } from '../../../renderers/renderer.ts'
 import type { SshRoute } from '../bundle/rendering.ts'
-import { filterImportFactsByKind, type ImportFactOfKind } from './filter-facts.ts'
 import { parseIpAddress } from '../definition/ip-address.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
+import { filterImportFactsByKind, type ImportFactOfKind } from './filter-facts.ts'
 import { importNodeNetworkAttachments } from './networks/node-attachments.ts'
 import type { ImportedNetworkAttachment } from './networks/attachment.ts'
 import { importGuests } from './import-guests.ts'
@@ -236,7 +238,7 @@ function chooseManagementNetwork(attachments: readonly ImportedNetworkAttachment
       matching.filter(({ gateways }) => gateways.length > 0).length,
     ]
   }
-  const networks = [...new Set(attachments.map(({ network }) => network))].map((network) => ({
+  const networks = unique(attachments.map(({ network }) => network)).map((network) => ({
     network,
     weight: weight(network),
   }))

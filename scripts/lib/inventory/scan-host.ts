@@ -6,6 +6,7 @@ import { formatHostScriptCall, decodeBase64Text } from '../hosts/script-call.ts'
 import type { RemoteHostConnection } from '../ssh/remote.ts'
 import { rootShellCommand } from '../ssh/root-shell.ts'
 import { failed, type FailureError } from '../failure.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { matchesPathGlob } from './path-glob.ts'
 import script from './read-host.sh'
 
@@ -25,7 +26,7 @@ export async function scanHostFiles(
   patterns: readonly string[],
   needs: readonly string[],
 ): Promise<ScannedHost> {
-  const wanted = [...new Set(patterns)].toSorted()
+  const wanted = unique(patterns).toSorted()
   const invalid = wanted.find((pattern) => !/^(\/[A-Za-z0-9._@:+*-]+)+$/.test(pattern) || pattern.includes('/..'))
   if (invalid !== undefined) throw new Error(`${JSON.stringify(invalid)} is not a valid path pattern`)
   const input = [...wanted.map((pattern) => ['path', pattern]), ...needs.map((path) => ['needs', path])]
@@ -68,7 +69,7 @@ function parseRecords(name: string, records: readonly (readonly string[])[]): Sc
     files,
     standing: recordsOfKind('address').map(([, link = '', address = '']) => ({ interface: link, address })),
     missing: recordsOfKind('missing').map(([, path = '']) => path),
-    enabled: [...new Set(recordsOfKind('enabled').map(([, unit = '']) => unit))].toSorted(),
+    enabled: unique(recordsOfKind('enabled').map(([, unit = '']) => unit)).toSorted(),
     unreadableFiles: unread.toSorted((a, b) => (a.path < b.path ? -1 : 1)),
   }
 }

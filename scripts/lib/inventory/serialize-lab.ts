@@ -7,6 +7,7 @@ import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
 import { serializeGuestCreateOptions } from '../definition/resolve/resolve-creation.ts'
 import type { LabSourceFile } from '../definition/read-sources.ts'
 import { formatYamlWithSchemaHeader } from '../definition/yaml/format-yaml.ts'
+import { mapValues } from '../../../renderers/shared/collections.ts'
 
 type HostDefaults = Pick<Host, 'platform' | 'debian'>
 
@@ -118,8 +119,4 @@ function serializeAttachment(
 
 function scalarOrList(texts: readonly string[]): Json {
   return texts.length === 1 ? (texts[0] ?? '') : texts
-}
-
-function mapValues<T>(values: Readonly<Record<string, T>>, transform: (value: T) => Json): Json {
-  return Object.fromEntries(Object.entries(values).map(([key, value]) => [key, transform(value)]))
 }

@@ -1,7 +1,7 @@
 /**
  * Releases hosts from management. Removes quorate's state, while the deployed files and services remain as they are.
  */
-import { type HostOwnershipCheckRequest, refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
+import { refuseIfPreflightCheckFails, type HostOwnershipCheckRequest } from '../deploy/preflight.ts'
 import { findHostsAheadOfCheckout } from '../deploy/refusals/refuse-stale-checkout.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { asFailure, refused, type FailureError, type ExitCode, type Failure } from '../failure.ts'
@@ -21,6 +21,7 @@ import { refuseOpenWork } from '../hosts/open-work/rules.ts'
 import { withHosts, type HostAccess, type Hosts } from '../hosts/hosts.ts'
 import { withLease, type LeaseOptions, type LeaseRequest } from '../hosts/lease/with-lease.ts'
 import { majorityCount } from '../hosts/lease/majority.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 export interface UnmanageHostsRequest
   extends Pick<HostOwnershipCheckRequest, 'isInHistory'>, Omit<LeaseRequest, 'target'>, Omit<HostAccess, 'token'> {
@@ -87,8 +88,8 @@ async function planRelease(
 ): Promise<ReleasePlan> {
   const { rendering } = request
   const nodes = nodeNames(rendering)
-  const hosts = [...new Set(request.hosts)].toSorted((a, b) => Number(nodes.includes(a)) - Number(nodes.includes(b)))
-  const found = await inspectHostsConcurrently(session, { ...rendering, hosts: {} }, [...new Set([...hosts, ...nodes])])
+  const hosts = unique(request.hosts).toSorted((a, b) => Number(nodes.includes(a)) - Number(nodes.includes(b)))
+  const found = await inspectHostsConcurrently(session, { ...rendering, hosts: {} }, unique([...hosts, ...nodes]))
   const { facts, ...down } = await findStoppedGuests(session, rendering, found)
   refuseUnreachable(hosts, down)
   refuseUnfinished([...facts.values()].map((fact) => (unleased === undefined ? fact : { ...fact, lease: null })))

@@ -21,6 +21,7 @@ import { planReplacementOperations } from '../deploy/operation-kinds/node-replac
 import { describeStateAfterFailure } from '../hosts/operations/describe-changes.ts'
 import { resumeEarlierRuns } from '../deploy/execute-run.ts'
 import { withDeploymentRun, type LockedDeploymentRun } from '../engine/run.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 type SharedRequestKeys =
   'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
@@ -56,7 +57,7 @@ export async function planNodeReplacement(request: NodeReplacementRequest): Prom
   return await withDeploymentRun(toDeployRequest(request, request.without), async (run) => {
     const { session } = run
     await refuseUnreachable(session, node)
-    const without = [...new Set([...request.without, ...(await findUnreachableGuests(session, request))])]
+    const without = unique([...request.without, ...(await findUnreachableGuests(session, request))])
     const facts = await inspectHostsBeforeLocking({ ...run, without })
     const found = await inspectReplacement(session, node, facts, request)
     const labGuests = new Map(request.target.guestOrder?.map(({ vmid, name }) => [String(vmid), name]))

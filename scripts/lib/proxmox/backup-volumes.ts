@@ -10,6 +10,7 @@ import {
 import { isPveTrue } from '../../../renderers/shared/formats/parse-property-string.ts'
 import { mountKind } from '../../../renderers/shared/guests/disks.ts'
 import { isProxmoxKeyOfKind } from '../../../renderers/shared/guests/keys.ts'
+import { unique, sumBy } from '../../../renderers/shared/collections.ts'
 
 type Config = readonly GuestConfigSetting[]
 type Volume = ReturnType<typeof listConfiguredVolumes>[number]
@@ -77,7 +78,7 @@ export function listRestoreNeeds(
   chosen: string | undefined,
 ): readonly (StorageNeed & { readonly getsData: boolean })[] {
   const disks = listRestoredDisks(config, vmid, chosen)
-  return [...new Set(disks.map(({ storage }) => storage))].map((storage) => {
+  return unique(disks.map(({ storage }) => storage)).map((storage) => {
     const own = disks.filter((disk) => disk.storage === storage)
     return { storage, neededBytes: sumSizes(own), getsData: own.some((disk) => disk.isInBackup) }
   })
@@ -100,5 +101,5 @@ function findFirstStorage(disks: readonly Volume[]): string {
 }
 
 function sumSizes(disks: readonly Volume[]): number {
-  return disks.reduce((sum, { sizeBytes }) => sum + (sizeBytes || 0), 0)
+  return sumBy(disks, ({ sizeBytes }) => sizeBytes || 0)
 }

@@ -7,6 +7,7 @@ import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest
 import { findDiskPlace } from '../../../renderers/shared/guests/disks.ts'
 import { isProxmoxNicKey } from '../../../renderers/shared/guests/nics.ts'
 import { describeDiskPlace } from '../bundle/guests/guest-disks.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { findCommonStorage, listDisks, listRestoredDisks } from './backup-volumes.ts'
 
 type Config = readonly GuestConfigSetting[]
@@ -25,7 +26,7 @@ export function describeMissingDisks(
 ): readonly string[] {
   const lines = new Map(config.map(({ key, value }) => [key, value]))
   const disks = new Map(listDisks(config).map((disk) => [findDiskPlace(disk.key, disk, lines), disk]))
-  return [...new Set([...disks.keys(), ...labPlaces])].flatMap((place) => {
+  return unique([...disks.keys(), ...labPlaces]).flatMap((place) => {
     const [name, disk] = [describeDiskPlace(place), disks.get(place)]
     if (disk === undefined) return [`${name} is not in the backup`]
     const [owner, isReattached] = [findOtherOwner(disk, vmid), reattached.includes(disk.source)]

@@ -15,8 +15,9 @@ import { isProxmoxKeyOfKind } from '../../../renderers/shared/guests/keys.ts'
 import { nicKind } from '../../../renderers/shared/guests/nics.ts'
 import type { LabRendering, LiveGuest } from '../bundle/rendering.ts'
 import { FailureError } from '../failure.ts'
-import type { PveQueryRunner } from './pvesh.ts'
 import { queryOrFail } from '../hosts/command-runner.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
+import type { PveQueryRunner } from './pvesh.ts'
 
 interface StorageUse {
   readonly storage: string
@@ -81,7 +82,7 @@ export async function readGuestStorageUses(commands: PveQueryRunner, node: strin
     const [tool, isTemplate] = [type === 'lxc' ? 'pct' : 'qm', config.values.get('template') === '1'] as const
     return [{ node: home, vmid, tool, isTemplate, names: config.current.flatMap(listNames), uses }]
   })
-  return { nodes: [...new Set([node, ...[...members].map(([, name]) => name!)])], storages, guests }
+  return { nodes: unique([node, ...[...members].map(([, name]) => name!)]), storages, guests }
 }
 
 /**

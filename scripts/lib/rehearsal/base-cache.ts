@@ -6,7 +6,8 @@ import { createHash, randomBytes } from 'node:crypto'
 import { chmod, mkdir, readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { compareStringsByCodeUnit, canonicalJson, sha256 } from '../bundle/canonical.ts'
+import { compareStringsByCodeUnit, sumBy } from '../../../renderers/shared/collections.ts'
+import { canonicalJson, sha256 } from '../bundle/canonical.ts'
 import { failed, type FailureError } from '../failure.ts'
 import type { SshKeyPair } from '../simulator/ssh-server.ts'
 import type { RehearsalRequest } from './request.ts'
@@ -125,7 +126,7 @@ async function evictOldBases(bases: string, max: number): Promise<void> {
 
 async function folderBytes(folder: string): Promise<number> {
   const sizes = (await readdir(folder)).map(async (name) => (await stat(join(folder, name))).size)
-  return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0)
+  return sumBy(await Promise.all(sizes), (size) => size)
 }
 
 /** Hashes the running code, because one version can have many builds. */

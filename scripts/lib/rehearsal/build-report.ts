@@ -1,5 +1,7 @@
 /** Builds the rehearsal report from everything that was observed. Pure. */
 import type { Group } from '../../../renderers/renderer.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
 import type { NodePowerLossTestResult, InjectedFault } from './faults/inject.ts'
 import { describeRehearsalFault, describeFaultInjectionTiming, type RehearsalFault } from './faults/fault.ts'
 import { listWhatRehearsalDidNotTest, listRehearsalTestDoubles } from './limitations.ts'
@@ -116,9 +118,11 @@ export function buildRehearsalReport(request: RehearsalRequest, observations: Re
  */
 function describeShortenedSoaks(steps: readonly number[]): readonly string[] {
   if (steps.length === 0) return []
-  const ids = [...new Set(steps)].toSorted((a, b) => a - b).join(', ')
+  const ids = unique(steps)
+    .toSorted((a, b) => a - b)
+    .join(', ')
   return [
-    `the full waiting time after ${steps.length === 1 ? 'step' : 'steps'} ${ids}: another host runs the same step with the full wait, so the rollout continued early while the units were monitored`,
+    `the full waiting time after ${inflect(steps, 'step')} ${ids}: another host runs the same step with the full wait, so the rollout continued early while the units were monitored`,
   ]
 }
 

@@ -1,5 +1,6 @@
 /** Lists what a rehearsal only simulates and what it leaves out. Pure. */
 import type { Group, LinkQuality } from '../../../renderers/renderer.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import type { RehearsalPveNodeImageSetup } from './node-image/node-files.ts'
 import type { RehearsalRequest } from './request.ts'
 import { clientServicesWithoutTestClient, type RehearsalAvailabilitySamples } from './sampling/start-sampling.ts'
@@ -118,7 +119,7 @@ function linksNotRehearsed(
     ...(withoutShaping.length === 0
       ? []
       : [
-          `latency and packet loss on the links (${figures.join('; ')}; in each direction): this machine's kernel cannot simulate them (${[...new Set(shapingErrors.values())].join('; ')})`,
+          `latency and packet loss on the links (${figures.join('; ')}; in each direction): this machine's kernel cannot simulate them (${unique(shapingErrors.values()).join('; ')})`,
         ]),
   ]
 }

@@ -8,6 +8,7 @@ import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { DeployEvent } from '../hosts/event.ts'
 import { failed, type FailureError } from '../failure.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
 import { runProcessOrThrow } from './run-process.ts'
 import { startRehearsalDeploySubprocess, type RehearsalDeploySubprocess } from './deployer-process.ts'
 import type { RehearsalRequest, RehearsalProgressListener } from './request.ts'
@@ -171,7 +172,7 @@ export async function deployRehearsalBaseline({
   const deferredGuests = guests.filter((guest) => before.rendering.hosts[guest] !== undefined)
   await deployOrThrow(deferredGuests)
   if (guests.length > 0) {
-    reportStage(`starting ${guests.length} ${guests.length === 1 ? 'guest' : 'guests'}`)
+    reportStage(`starting ${guests.length} ${inflect(guests, 'guest')}`)
     await twin.startGuests()
     if (deferredGuests.length > 0) await deployOrThrow([])
   }

@@ -5,6 +5,7 @@
 import type { ExitCode, Failure } from '../failure.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { networkAttachmentId, type Group } from '../../../renderers/renderer.ts'
+import { sumBy, unique } from '../../../renderers/shared/collections.ts'
 import type { MemberConsensusValueHistory } from './sampling/host-sampler.ts'
 import {
   findAvailabilityGaps,
@@ -164,7 +165,7 @@ function outageViolations(
     return [
       `${id} was down for ${formatOutageSeconds(gap.seconds)} s during ${names}, but no interruption was declared`,
     ]
-  const allowedSeconds = declared.reduce((sum, { maxSeconds }) => sum + maxSeconds, 0)
+  const allowedSeconds = sumBy(declared, ({ maxSeconds }) => maxSeconds)
   if (gap.seconds <= allowedSeconds + intervalMs / 1000) return []
   return [
     `${id} was down for ${formatOutageSeconds(gap.seconds)} s during ${names}, longer than the declared maximum of ${allowedSeconds} s`,
@@ -216,14 +217,11 @@ export function measureGroupAvailability(
           ]
     })
     if (sampledMembers.length === 0) return []
-    const all = group.members.reduce((sum, member) => sum + weight(member), 0)
+    const all = sumBy(group.members, (member) => weight(member))
     const times = sampledMembers.flatMap(({ gaps }) => gaps.map((gap) => (gap.from + gap.to) / 2))
     const availableAt = (time: number) =>
-      sampledMembers.reduce(
-        (sum, { gaps, weight: own }) => sum + (gaps.some((gap) => gap.from < time && gap.to > time) ? 0 : own),
-        0,
-      )
-    const totalWeight = sampledMembers.reduce((sum, { weight: own }) => sum + own, 0)
+      sumBy(sampledMembers, ({ gaps, weight: own }) => (gaps.some((gap) => gap.from < time && gap.to > time) ? 0 : own))
+    const totalWeight = sumBy(sampledMembers, ({ weight: own }) => own)
     const fewest = Math.min(totalWeight, ...times.map(availableAt))
     return [{ id: group.id, kind: group.kind, all, needs: group.minimum, fewest }]
   })
@@ -263,7 +261,7 @@ export function findSplitBrains(
   to: number,
 ): readonly string[] {
   const exclusive = histories.filter(({ across }) => across === 'one')
-  const titles = [...new Set(exclusive.map(({ title }) => title))]
+  const titles = unique(exclusive.map(({ title }) => title))
   return titles.flatMap((title) => {
     const periods = exclusive
       .filter((history) => history.title === title)

@@ -1,6 +1,7 @@
 /** The user's answers to `quorate init`, which describe a new lab. */
 import { newestDebianRelease, type DebianRelease } from '../../../renderers/shared/model/lab.ts'
 import { doSubnetsOverlap, parseIpAddress, subnetOfInterfaceAddress } from '../definition/ip-address.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 export interface InitWizardAnswers {
   readonly name: string
@@ -79,7 +80,7 @@ export function chooseLabDebianRelease({ nodes }: InitWizardAnswers): DebianRele
 }
 
 export function listNodeSubnets(nodes: readonly InitWizardNode[]): readonly string[] {
-  return [...new Set(nodes.flatMap(({ addresses }) => addresses).flatMap(parseSubnet))]
+  return unique(nodes.flatMap(({ addresses }) => addresses).flatMap(parseSubnet))
 }
 
 /** The first subnet 10.N.0.0/24 that overlaps neither the nodes' subnets nor `others`. */

@@ -1,5 +1,5 @@
 /** Summarizes a new lab, so that the user sees every guessed value before it is deployed. */
-import { pluralize } from '../plural.ts'
+import { pluralize } from '../../../renderers/shared/words.ts'
 import { isProxmoxPlatform, type InitWizardAnswers, type InitWizardNode } from './answers.ts'
 import { chooseExampleGuestAddress, exampleGuestPath } from './guest-example.ts'
 import { isOnPrivateLan } from './lab-shape.ts'

@@ -1,6 +1,7 @@
 /** One-line summaries of changes. */
 import { isRemovedFileLeftOnHost, type FileDiff } from '../bundle/diff.ts'
-import { pluralize } from '../plural.ts'
+import { pluralize } from '../../../renderers/shared/words.ts'
+import { sumBy } from '../../../renderers/shared/collections.ts'
 
 const outcomes = ['new', 'changed', 'removed', 'no longer managed'] as const
 
@@ -12,11 +13,12 @@ function classifyFileDiff(diff: FileDiff): (typeof outcomes)[number] {
 export function summarizeFileChangeCounts(diffs: readonly FileDiff[]): string {
   if (diffs.length === 0) return 'no changes'
   const hosts = new Set(diffs.flatMap((diff) => diff.hosts)).size
-  const files = diffs.reduce((sum, diff) => sum + diff.hosts.length, 0)
+  const files = sumBy(diffs, (diff) => diff.hosts.length)
   const kinds = outcomes.flatMap((kind) => {
-    const count = diffs
-      .filter((diff) => classifyFileDiff(diff) === kind)
-      .reduce((sum, diff) => sum + diff.hosts.length, 0)
+    const count = sumBy(
+      diffs.filter((diff) => classifyFileDiff(diff) === kind),
+      (diff) => diff.hosts.length,
+    )
     return count === 0 ? [] : [`${count} ${kind}`]
   })
   return `${pluralize(files, 'file')} on ${pluralize(hosts, 'host')}: ${kinds.join(', ')}`

@@ -1,7 +1,7 @@
 /** Reduces the number and size of the diffs that people read. The JSON documents contain all of them. */
 import { isQuorateProgram, isQuorateUnit } from '../../../renderers/shared/model/own-files.ts'
 import type { FileDiff } from '../bundle/diff.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
 
 /**
  * True for quorate's programs, and for its systemd units while they are added or removed. A changed unit is shown,

@@ -1,9 +1,9 @@
 /**
  * Condenses a long rollout to one screen. Each wave gets one row for its risk-free steps and one for each risky part.
  */
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey, sumBy, unique } from '../../../renderers/shared/collections.ts'
+import { pluralize } from '../../../renderers/shared/words.ts'
 import type { RolloutTableRow } from './rollout-rows.ts'
-import { pluralize } from '../plural.ts'
 
 /** Longer output does not fit on one screen. */
 const screenHeightLines = 40
@@ -13,10 +13,7 @@ const screenHeightLines = 40
  * names.
  */
 export function condenseRolloutTableRows(rows: readonly RolloutTableRow[]): readonly RolloutTableRow[] {
-  const height = rows.reduce(
-    (sum, { changes, actions }) => sum + Math.max(1, Math.min(changes.length, 4), actions.length),
-    0,
-  )
+  const height = sumBy(rows, ({ changes, actions }) => Math.max(1, Math.min(changes.length, 4), actions.length))
   if (height <= screenHeightLines) return rows
   return [...groupByKey(rows, (row) => JSON.stringify([row.wave, isRiskFree(row) ? null : row.part])).values()].map(
     mergeRows,
@@ -30,7 +27,7 @@ function isRiskFree({ interrupts, steps }: RolloutTableRow): boolean {
 
 function mergeRows(rows: readonly RolloutTableRow[]): RolloutTableRow {
   const steps = rows.flatMap((row) => row.steps).toSorted((a, b) => a.id - b.id)
-  const parts = [...new Set(rows.map(({ part }) => part))]
+  const parts = unique(rows.map(({ part }) => part))
   const files = steps.flatMap(({ writes }) => writes.flatMap(({ changes }) => changes)).length
   const summarize = (texts: readonly string[]) => {
     const [first, ...more] = new Set(texts)
@@ -42,12 +39,12 @@ function mergeRows(rows: readonly RolloutTableRow[]): RolloutTableRow {
     wave: rows[0]?.wave ?? 0,
     steps,
     part: parts.join(', '),
-    hosts: [...new Set(rows.flatMap(({ hosts }) => hosts))],
+    hosts: unique(rows.flatMap(({ hosts }) => hosts)),
     fileCount: files,
     changes: [`${parts.join(', ')}: ${pluralize(files, 'file')}`],
     actions: summarize(rows.flatMap(({ actions }) => actions)),
     // Interruptions are never abbreviated.
-    interrupts: [...new Set(rows.flatMap(({ interrupts }) => interrupts))],
+    interrupts: unique(rows.flatMap(({ interrupts }) => interrupts)),
   }
 }
 

@@ -2,8 +2,8 @@
  * Summarizes the effects of a change in a few sentences: "Reboots docker (about 1 min). Creates wiki. Quorum is maintained."
  */
 import type { LabEdit, LabEffect } from '../../../renderers/renderer.ts'
-import { pluralize } from '../plural.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { pluralize } from '../../../renderers/shared/words.ts'
+import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 
 const maxSentences = 4
@@ -110,7 +110,7 @@ function describeGroup(group: readonly LabEdit[], suffix: string): string {
 }
 
 function listSubjects(group: readonly LabEdit[]): readonly string[] {
-  return [...new Set(group.map(({ subject }) => subject.replace(/ via .*/, '')))]
+  return unique(group.map(({ subject }) => subject.replace(/ via .*/, '')))
 }
 
 /** Formats one item in a list of effects. */

@@ -1,6 +1,6 @@
 /** Separates the problems that a change introduces from the warnings that the lab already had. Pure. */
 import type { Problem } from '../definition/problem.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
 
 /** Without its line, which moves with other edits. */
 export type KnownWarning = Pick<Problem, 'rule' | 'file' | 'message'>

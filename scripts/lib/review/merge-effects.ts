@@ -1,6 +1,6 @@
 /** Puts effects that differ only in their subject on one line. Pure. */
 import type { LabEffect } from '../../../renderers/renderer.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
 
 const maxSubjects = 12
 /** What new guests that are otherwise equal differ in. */

@@ -14,7 +14,7 @@ import { estimateRunDuration, type TimedOperation } from '../hosts/operations/es
 import { operationId } from '../hosts/operations/operation.ts'
 import { buildPackageInstallQueues } from '../hosts/packages/install-queues.ts'
 import { renderedCluster } from '../proxmox/cluster/plan-membership.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
 import type { Rollout, RolloutPlan } from '../rollout/rollout.ts'
 import { createLookupOfGuestsNeededByWrites } from '../rollout/steps/new-guests.ts'
 import { typicalTime, type DurationEstimate } from '../rollout/typical-times.ts'

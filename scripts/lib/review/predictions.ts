@@ -3,6 +3,7 @@ import type { Group, Id } from '../../../renderers/renderer.ts'
 import { addCpuOverloadCaveatToFindings } from '../rehearsal/sampling/cpu-load.ts'
 import type { MeasuredInjectedFaultImpact, RehearsalReport } from '../rehearsal/report.ts'
 import type { FailureImpact } from '../analysis/failure-impact.ts'
+import { sumBy } from '../../../renderers/shared/collections.ts'
 
 /**
  * Adds the predicted outcome to the measurement of each node that the rehearsal killed after the rollout.
@@ -36,7 +37,7 @@ export function addPredictionsToRehearsalReport(
 /** Counts the remaining votes of a quorum, or the remaining members of a pool. */
 function remainingCapacity({ kind, members }: Group, down: ReadonlySet<Id>): number {
   const survivors = members.filter(({ id }) => !down.has(id))
-  return survivors.reduce((sum, { votes }) => sum + (kind === 'quorum' ? votes : 1), 0)
+  return sumBy(survivors, ({ votes }) => (kind === 'quorum' ? votes : 1))
 }
 
 function describeMismatches({ host, fewest, predicted = [] }: MeasuredInjectedFaultImpact): readonly string[] {

@@ -2,7 +2,8 @@
 import type { FileDiff } from '../bundle/diff.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import type { RolloutPlan, RolloutPlanRefusal, Step } from '../rollout/rollout.ts'
-import { type RolloutTableRow, buildRolloutTableRows } from './rollout-rows.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
+import { buildRolloutTableRows, type RolloutTableRow } from './rollout-rows.ts'
 
 export interface FileChangeRisk {
   /** Changes with a higher weight are shown first. */
@@ -44,8 +45,8 @@ function rolloutRisks(rows: readonly RolloutTableRow[]): (diff: FileDiff) => Fil
     const matches = hosts.flatMap((host) => stepsByFile.get(JSON.stringify([host, path])) ?? [])
     return {
       weight: matches.reduce((max, { step }) => Math.max(max, riskWeight(step)), 0),
-      reasons: [...new Set(matches.flatMap(({ step }) => riskReasons(step)))],
-      unitActions: [...new Set(matches.flatMap(({ row }) => row.actions))],
+      reasons: unique(matches.flatMap(({ step }) => riskReasons(step))),
+      unitActions: unique(matches.flatMap(({ row }) => row.actions)),
     }
   }
 }
@@ -61,7 +62,7 @@ function riskWeight(step: Step): number {
 }
 
 function riskReasons(step: Step): readonly string[] {
-  const interrupted = [...new Set(step.interrupts.filter((id) => !id.includes(':')).map(stripHostSuffix))]
+  const interrupted = unique(step.interrupts.filter((id) => !id.includes(':')).map(stripHostSuffix))
   return [
     ...quorumsLosingVotes(step).map(
       ({ group, before, during, needs }) => `${group} drops from ${before} to ${during}, needs ${needs}`,

@@ -3,7 +3,7 @@ import type { HostAction } from '../../../renderers/renderer.ts'
 import { isQuorateProgram } from '../../../renderers/shared/model/own-files.ts'
 import type { FileChange } from '../bundle/file-change.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import type { LockstepSwitchoverPlan, Rollout, Step, StepChangesOnHost } from '../rollout/rollout.ts'
 
@@ -155,8 +155,4 @@ function formatInterruptions(step: Step): readonly string[] {
 function formatBatch({ beside, interrupts }: Step): readonly string[] {
   if (beside === undefined || interrupts.length === 0) return []
   return [`together with ${formatHostList(unique(beside.map(extractHostFromMemberId)))}`]
-}
-
-function unique(texts: readonly string[]): readonly string[] {
-  return [...new Set(texts)]
 }

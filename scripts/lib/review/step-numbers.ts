@@ -1,4 +1,5 @@
 /** Formats step numbers and durations. */
+import { unique } from '../../../renderers/shared/collections.ts'
 
 /** For example "4", "4–15" or "2, 5". */
 export function formatStepNumberRanges(ids: readonly number[]): string {
@@ -9,10 +10,10 @@ export function formatStepNumberRanges(ids: readonly number[]): string {
 
 /** For example "step 4", "steps 4 and 5" or "steps 1, 2 and 4 to 6". */
 export function formatStepNumbersAsProse(ids: readonly number[]): string {
-  const sorted = [...new Set(ids)].toSorted((a, b) => a - b)
+  const sorted = unique(ids).toSorted((a, b) => a - b)
   if (sorted.length === 1) return `step ${sorted[0]}`
   const items = consecutiveRanges(sorted).flatMap(([first, final]) =>
-    final - first > 1 ? [`${first} to ${final}`] : [...new Set([first, final])].map(String),
+    final - first > 1 ? [`${first} to ${final}`] : unique([first, final]).map(String),
   )
   return `steps ${items.join(', ').replace(/, (?=[^,]*$)/, ' and ')}`
 }

@@ -2,6 +2,7 @@
 import { isKnownHostsOrSopsConfig } from '../bundle/revisions/code-changes.ts'
 import { canBeHeld, type UndeployedBase } from '../bundle/revisions/undeployed-base.ts'
 import type { Rollout } from '../rollout/rollout.ts'
+import { pluralize, inflect } from '../../../renderers/shared/words.ts'
 import { summarizeFileChangeCounts } from './changes-summary.ts'
 import {
   describeFirstEffects,
@@ -11,7 +12,6 @@ import {
   isSafeText,
   noChangeHeadline,
 } from './headline.ts'
-import { pluralize } from '../plural.ts'
 import { splitProblemsByAge } from './introduced-problems.ts'
 import { getUndeployedBase, type PullRequestReviewCommentData } from './review-data.ts'
 
@@ -73,7 +73,7 @@ function describeUnsetSecrets(secrets: readonly string[]): readonly string[] {
   const [first] = secrets
   if (first === undefined) return []
   const what = secrets.length === 1 && isSafeText(first) ? `the secret ${first}` : pluralize(secrets.length, 'secret')
-  return [`Cannot be deployed, because ${what} ${secrets.length === 1 ? 'is' : 'are'} not set.`]
+  return [`Cannot be deployed, because ${what} ${inflect(secrets, 'is', 'are')} not set.`]
 }
 
 function listRemarks(

@@ -1,6 +1,6 @@
 /** Finds addresses that no host has after a rollout although files of the lab still refer to them. */
 import type { Group, Id } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../bundle/canonical.ts'
+import { compareStringsByCodeUnit } from '../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { virtualIpsOfAvailabilityGroup, findContentsMentioningIps } from './address-references.ts'
 

@@ -1,5 +1,6 @@
 /** Estimates how long a rollout takes. Most of that time is spent watching that changed services stay healthy. */
 import type { Id } from '../../../renderers/renderer.ts'
+import { sumBy } from '../../../renderers/shared/collections.ts'
 import type { DraftRolloutStep } from './steps/draft.ts'
 import type { Rollout, Step } from './rollout.ts'
 import { findRenderedHostBundle, type RolloutPlannerModel } from './planner-model.ts'
@@ -36,7 +37,7 @@ export function estimateRolloutStepSeconds(
 
 /** The steps of a wave run in parallel, so each wave takes as long as its slowest step. */
 export function estimateRolloutSeconds({ waves }: Pick<Rollout, 'waves'>): number {
-  return waves.reduce((sum, wave) => sum + Math.max(...wave.map(({ seconds = 0 }) => seconds)), 0)
+  return sumBy(waves, (wave) => Math.max(...wave.map(({ seconds = 0 }) => seconds)))
 }
 
 /** The step's own `seconds` are part of the rollout's digest, and leave out the reboot of a guest. */

@@ -1,6 +1,6 @@
 /** Merges the availability groups that the hosts' rendered bundles declare. */
 import type { Group, Id } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../bundle/canonical.ts'
+import { compareStringsByCodeUnit } from '../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 
 /**

@@ -1,6 +1,6 @@
 /** Lists the packages that hosts newly need after a change, for plans that do not query the hosts. Pure. */
 import type { PerHost } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../bundle/canonical.ts'
+import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import type { AptPackagesToInstall, RolloutPlan } from './rollout.ts'
 
@@ -23,7 +23,7 @@ function neededPackages(
   if (packages !== 'install') return []
   const all = Object.values(hosts).map((bundle) => {
     const known = new Set(packageNames(before[bundle.host]))
-    const names = [...new Set(packageNames(bundle))].filter((name) => !known.has(name))
+    const names = unique(packageNames(bundle)).filter((name) => !known.has(name))
     return { host: bundle.host, packages: names.toSorted(compareStringsByCodeUnit) }
   })
   return all.filter((entry) => entry.packages.length > 0)

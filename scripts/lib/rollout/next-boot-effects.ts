@@ -1,6 +1,6 @@
 /** Describes the changes of a rollout that take effect only at the next boot. */
 import { defineEffect, type LabEffect, type NextBootChange } from '../../../renderers/renderer.ts'
-import { groupByKey } from './group-by-key.ts'
+import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { Rollout } from './rollout.ts'
 
 const actsAtNextBoot = defineEffect('next-boot', 'notice', 'Affects the next boot with', 'untested change')
@@ -13,7 +13,7 @@ export function listNextBootEffects({ waves }: Rollout): readonly LabEffect[] {
   )
   return [...groupByKey(changes, ({ what, note }) => `${what} ${note}`).values()].map((group) => {
     const { subject, what, note } = group[0] as NextBootChange
-    const hosts = [...new Set(group.map(({ host }) => host))].toSorted()
+    const hosts = unique(group.map(({ host }) => host)).toSorted()
     const where = hosts.length > 4 ? `${hosts.slice(0, 3).join(', ')} and ${hosts.length - 3} more` : hosts.join(', ')
     const detail = `${what} takes effect at the next boot of ${where}. The step cannot test that, and no rollback covers the reboot.`
     return actsAtNextBoot(subject, note === undefined ? detail : `${detail} ${note}`)

@@ -1,6 +1,7 @@
 /** The planner turns changes into a rollout, or into the reasons why no safe rollout exists. Pure. */
 import type { GuestCreationPlan, PerHost, Renderer } from '../../../renderers/renderer.ts'
-import { sha256OfCanonicalJson, compareStringsByCodeUnit } from '../bundle/canonical.ts'
+import { sha256OfCanonicalJson } from '../bundle/canonical.ts'
+import { compareStringsByCodeUnit, groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { FileChange } from '../bundle/file-change.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { findNewVirtualIpRolloutSteps, newVirtualIpOrderingLocks } from './ordering/new-virtual-ips.ts'
@@ -11,8 +12,7 @@ import { relatedGuestOrderingLocks } from './ordering/related-guests.ts'
 import { computeStepResourceLocks, relaxLocksForBatch, type StepResourceLocks } from './safety/claims.ts'
 import { rolloutStepMergeKey } from './steps/merge-key.ts'
 import { findSafeStepOrder } from './ordering/find-safe-order.ts'
-import { type DraftRolloutStep, draftRolloutStepsForService } from './steps/draft.ts'
-import { groupByKey } from './group-by-key.ts'
+import { draftRolloutStepsForService, type DraftRolloutStep } from './steps/draft.ts'
 import { findSshAccessChanges } from './safety/ssh-access.ts'
 import { createNewGuestPrerequisiteLookup, isNewGuestConfig, findNewGuests } from './steps/new-guests.ts'
 import { newQuorumOrderingLocks } from './ordering/new-groups.ts'
@@ -22,7 +22,7 @@ import { buildStepOrderingRules } from './ordering/precedence.ts'
 import { guestIpChangeOrderingLocks, findGuestIpChangeSteps } from './ordering/guest-address-changes.ts'
 import { sortRolloutRefusals } from './refusals.ts'
 import type { RolloutManualTask, GuestToCreate, RolloutPlan, RolloutPlanRefusal, Step } from './rollout.ts'
-import { type FinalizedRolloutWaves, finalizeDraftRolloutSteps } from './steps/finalize-steps.ts'
+import { finalizeDraftRolloutSteps, type FinalizedRolloutWaves } from './steps/finalize-steps.ts'
 import { assignRetryPhases } from './ordering/retried-steps.ts'
 import { sortStepsByOrderingRules } from './ordering/sort-steps.ts'
 import { findReloadChecks } from './steps/reload-checks.ts'
@@ -37,7 +37,7 @@ import {
 } from './steps/transition.ts'
 import { packStepsIntoParallelWaves } from './ordering/pack-into-waves.ts'
 import { keepServicesAtOldRevision } from './steps/withhold-services.ts'
-import { findRenderedHostBundle, type RolloutPlannerModel, buildRolloutPlannerModel } from './planner-model.ts'
+import { findRenderedHostBundle, buildRolloutPlannerModel, type RolloutPlannerModel } from './planner-model.ts'
 import { omitFilesOfOtherGuests } from './steps/other-guests.ts'
 import { buildUnsafeServiceChangeRefusal } from './unsafe-change-refusal.ts'
 
@@ -104,7 +104,7 @@ function serviceTransitions(
   renderers: readonly Renderer[],
   { lost = [], undoneSteps, liveGuestSettings }: RolloutPlannerOptions,
 ): ReadonlyMap<string, PlannedServiceRolloutStrategy> {
-  const services = [...new Set(changes.map(({ service }) => service))].toSorted(compareStringsByCodeUnit)
+  const services = unique(changes.map(({ service }) => service)).toSorted(compareStringsByCodeUnit)
   const live = liveGuestSettings ?? (undoneSteps === undefined ? assumeGuestsWithoutCloudInit(before, after) : {})
   return new Map(
     services.map((service) => {

@@ -3,22 +3,23 @@
  * define it.
  */
 import type { Group, Id, GroupMember } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, canonicalJson } from '../bundle/canonical.ts'
+import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
+import { canonicalJson } from '../bundle/canonical.ts'
 import type { ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups } from './groups.ts'
 import { applyGroupsWithoutFiles } from './probed-guest-groups.ts'
 import {
   indexIdsLostWithEachHost,
-  type OutagePropagationModel,
   createOutagePropagationModel,
   excludeAlreadyDownFromOutages,
+  type OutagePropagationModel,
 } from './safety/interruption.ts'
 import {
   findIpsDroppedByRollout,
-  type RemovedButReferencedIps,
   findRemovedButReferencedIps,
+  type RemovedButReferencedIps,
 } from './dangling-addresses.ts'
-import { type GroupMemberLookupIndex, indexGroupMembersById } from './safety/member-index.ts'
+import { indexGroupMembersById, type GroupMemberLookupIndex } from './safety/member-index.ts'
 
 export interface RolloutPlannerModel {
   readonly before: PlannerRevisionSnapshot
@@ -213,7 +214,7 @@ export function isNewAvailabilityGroup({ before }: RolloutPlannerModel, group: I
 
 /** The ids of the groups that exist before or after the change, sorted. */
 export function allAvailabilityGroupIds(model: RolloutPlannerModel): readonly Id[] {
-  return [...new Set(sides(model).flatMap((side) => [...side.groups.keys()]))].toSorted(compareStringsByCodeUnit)
+  return unique(sides(model).flatMap((side) => [...side.groups.keys()])).toSorted(compareStringsByCodeUnit)
 }
 
 function sides(model: RolloutPlannerModel): readonly PlannerRevisionSnapshot[] {

@@ -1,6 +1,7 @@
 /** The planner's inputs besides the two renderings. */
 import type { Id, PerHost } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import type { Step } from './rollout.ts'
 
 export interface RolloutPlannerOptions {
@@ -39,7 +40,7 @@ export interface RolloutPlannerOptions {
  * as possible.
  */
 export function listJumpHosts(rendering: LabRendering): readonly string[] {
-  return [...new Set(Object.values(rendering.hosts).flatMap(({ way }) => way.via.slice(0, 1)))].toSorted()
+  return unique(Object.values(rendering.hosts).flatMap(({ way }) => way.via.slice(0, 1))).toSorted()
 }
 
 /** The machine that runs the deployment: its hostname and its addresses without prefix length. */
@@ -60,5 +61,5 @@ export function findHostsRunningThisProcess(
   const isDeployer = ({ host, way }: HostConfigBundle) =>
     host === hostname.split('.')[0] || way.addresses.some((address) => addresses.includes(address))
   const matching = bundles.filter(isDeployer)
-  return [...new Set(matching.flatMap(({ host, way }) => [host, ...way.via.slice(0, 1)]))].toSorted()
+  return unique(matching.flatMap(({ host, way }) => [host, ...way.via.slice(0, 1)])).toSorted()
 }

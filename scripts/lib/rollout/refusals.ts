@@ -1,9 +1,10 @@
 /** Builds refusals, which explain why no safe rollout exists and what the user can do about it. */
-import { compareStringsByCodeUnit } from '../bundle/canonical.ts'
+import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
+import type { Id } from '../../../renderers/renderer.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
 import type { DraftRolloutStep } from './steps/draft.ts'
 import type { RemovedButReferencedIps } from './dangling-addresses.ts'
 import type { GroupFailureMargin, RolloutPlanRefusal } from './rollout.ts'
-import type { Id } from '../../../renderers/renderer.ts'
 
 /**
  * Refuses a step that takes a group below its minimum in any order. `total` is the group's votes or members, and
@@ -45,7 +46,7 @@ export function buildIpStillReferencedRefusal(
   group: Id,
   { addresses, referencedBy }: RemovedButReferencedIps,
 ): RolloutPlanRefusal {
-  const [which, it] = [addresses.join(', '), addresses.length === 1 ? 'it' : 'them']
+  const [which, it] = [addresses.join(', '), inflect(addresses, 'it', 'them')]
   const others = referencedBy.length > 2 ? ` and ${referencedBy.length - 2} more files` : ''
   return {
     group,
@@ -73,7 +74,7 @@ export function acceptAllOutagesHint(refusals: readonly RolloutPlanRefusal[]): s
   const groups = refusals.map(({ group, waysOut }) =>
     group !== null && waysOut.some((hint) => hint.startsWith(acceptOutageHint(group))) ? group : null,
   )
-  const all = [...new Set(groups)]
+  const all = unique(groups)
   return all.length < 2 || all.includes(null)
     ? null
     : `accept all these outages together with  deploy --accept-outage ${all.join(' ')}`

@@ -1,4 +1,5 @@
 /** How long the work outside the steps typically takes, and which work has no typical time. */
+import { sumBy } from '../../../renderers/shared/collections.ts'
 
 /**
  * In seconds. "Measured" is from `npm run test:proxmox`, which runs the real Proxmox VE programs on two cores, with
@@ -87,7 +88,7 @@ export function addDurations(durations: readonly (DurationEstimate | false | und
   const all = durations.filter((duration) => typeof duration === 'object')
   const plus = new Map(all.flatMap((each) => each.plus ?? []).map((work) => [`${work.kind} ${work.subject}`, work]))
   return {
-    seconds: all.reduce((sum, { seconds }) => sum + seconds, 0),
+    seconds: sumBy(all, ({ seconds }) => seconds),
     ...(plus.size > 0 && { plus: [...plus.values()] }),
   }
 }

@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises'
 import { dirname, join, relative, sep } from 'node:path'
 import { parseYaml } from '../definition/yaml/parse-yaml.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { compileGoRegExp } from './go-regexp.ts'
 import { isOrderedYamlMap, nonAgeKeyTypes, arrayOrEmpty, type OrderedYamlMap } from './yaml-values.ts'
 
@@ -60,8 +61,8 @@ export function parseSopsCreationRule(text: string, path: string): Omit<SopsCrea
   const threshold = Number(rule.get('shamir_threshold') ?? 0)
   const groupThreshold = keyGroups.length > 1 ? threshold || keyGroups.length : 1
   return {
-    recipients: [...new Set(recipients)].toSorted(),
-    otherKeys: [...new Set(otherKeys)],
+    recipients: unique(recipients).toSorted(),
+    otherKeys: unique(otherKeys),
     ...(groupThreshold > 1 ? { groupThreshold } : {}),
     problem: null,
   }

@@ -7,6 +7,7 @@ import { readFile } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { failed } from '../failure.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { decryptSopsDataKey } from './data-key.ts'
 import { decryptSopsFile } from './decrypt-file.ts'
 import { installSopsHelp, notAnAgeRecipientError, missingAgeIdentityError } from './errors.ts'
@@ -50,7 +51,7 @@ export async function findDataKey(
     if ('key' in fromCommand) return { key: fromCommand.key, unmatchedKeys: [] }
     unmatchedKeys.push(...fromCommand.unmatchedKeys)
   }
-  return { key: null, unmatchedKeys: [...new Set(unmatchedKeys)] }
+  return { key: null, unmatchedKeys: unique(unmatchedKeys) }
 }
 
 function describeOtherKeys({ otherKeys }: SopsFile): string {

@@ -2,6 +2,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { failed, type FailureError } from '../failure.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { createSecretMasker, type SecretValueToMask } from './mask.ts'
 
 /** A stream or file that a run wrote. */
@@ -39,7 +40,7 @@ export function findSecretLeak(
   const leaks = outputs.flatMap(({ name, text }) =>
     matcher.find(text).map(({ id, at }) => ({ id, place: `${name}:${lineNumber(text, at)} ("${id}")` })),
   )
-  const [ids, locations] = [sortedUnique(leaks.map(({ id }) => id)), [...new Set(leaks.map(({ place }) => place))]]
+  const [ids, locations] = [sortedUnique(leaks.map(({ id }) => id)), unique(leaks.map(({ place }) => place))]
   const [first, ...others] = ids
   if (first === undefined) return null
   const more = locations.length > maxListedLocations ? `, and ${locations.length - maxListedLocations} more` : ''
@@ -52,7 +53,7 @@ export function findSecretLeak(
 }
 
 function sortedUnique(ids: readonly string[]): readonly string[] {
-  return [...new Set(ids)].toSorted()
+  return unique(ids).toSorted()
 }
 
 function lineNumber(text: string, at: number): number {

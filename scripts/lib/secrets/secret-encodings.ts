@@ -1,5 +1,6 @@
 /** The encodings in which a secret can appear in a text: verbatim, line by line, as displayed, JSON, URL and base64. */
 import { sanitizeForDisplay } from '../definition/display-value.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 export interface EncodedFormOfSecret {
   readonly text: string
@@ -22,10 +23,10 @@ export function listEncodedFormsOfSecret(value: string): readonly EncodedFormOfS
     .filter(isDistinctive)
   const plain = lines.flatMap((line) => [line, sanitizeForDisplay(line), jsonEncoding(line), ...urlEncodings(line)])
   const encoded = [value, value.trim(), ...lines].filter(isDistinctive).flatMap(base64Encodings)
-  return [...new Set(plain)]
+  return unique(plain)
     .filter(isDistinctive)
     .map((text): EncodedFormOfSecret => ({ text, isBase64: false }))
-    .concat([...new Set(encoded)].map((text) => ({ text, isBase64: true })))
+    .concat(unique(encoded).map((text) => ({ text, isBase64: true })))
 }
 
 /** Excludes PEM header and footer lines, which are the same for all keys. */

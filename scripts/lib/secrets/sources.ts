@@ -20,6 +20,7 @@ import type { LabRendering } from '../bundle/rendering.ts'
 import { secretsFileName } from '../definition/secrets-file.ts'
 import { isX25519Key } from '../bundle/text.ts'
 import { failed, type FailureError } from '../failure.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
 import { requireSecretFormat } from './secret-format.ts'
 import { formatGenerateSecretsHelp, formatSetSecretCommandLine } from './audit.ts'
 import type { SecretValueToMask } from './mask.ts'
@@ -170,6 +171,6 @@ function unsetSecretsError(ids: readonly Id[], file: string, declared: LabRender
   const what = ids.length === 1 ? `the secret ${names} has no value` : `${ids.length} secrets have no value: ${names}`
   const next =
     formatGenerateSecretsHelp(ids, declared) ??
-    `set ${ids.length === 1 ? 'it' : 'each'}: ${formatSetSecretCommandLine(ids.length === 1 ? ids[0]! : 'NAME')}`
+    `set ${inflect(ids, 'it', 'each')}: ${formatSetSecretCommandLine(ids.length === 1 ? ids[0]! : 'NAME')}`
   return failed('secret-missing', file, { what, now: 'no host was changed', next, exit: 1 })
 }

@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path'
 import type { HostAction } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { listLabUnits } from '../hosts/state/boot-units/lab-units.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { writeSimulatedPackageDatabase } from './package-database.ts'
 import { deriveHostingProviderNetwork } from './provider-network.ts'
 
@@ -98,7 +99,9 @@ function requiredUnits(bundle: HostConfigBundle): readonly string[] {
     .flatMap(({ acts }) => acts)
     .flatMap((action: HostAction) => ('unit' in action ? [action.unit] : []))
   const provided = new Set(bundle.parts.flatMap((part) => part.files.map((file) => file.path.split('/').at(-1))))
-  return [...new Set([...debianUnits, ...actionUnits])].filter((unit) => !provided.has(unit)).toSorted()
+  return unique([...debianUnits, ...actionUnits])
+    .filter((unit) => !provided.has(unit))
+    .toSorted()
 }
 
 /** For an instance such as tinc@cluster.service, writes the template tinc@.service. */

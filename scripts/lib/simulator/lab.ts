@@ -11,6 +11,7 @@ import { listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-endpoint.
 import type { SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import type { HostConfigBundle, LabRendering, SshRoute } from '../bundle/rendering.ts'
 import { quoratePackageRoot } from '../roots.ts'
+import { sumBy } from '../../../renderers/shared/collections.ts'
 import { createSimulatedClock, type SimulatedClock } from './clock.ts'
 import { preconfigureSimulatedHost } from './preconfigure-host.ts'
 import { createSimulatedCluster } from './preformed-cluster.ts'
@@ -244,7 +245,7 @@ export async function startSimulatedLab({
     clock,
     folder: (host) => node(host).folder,
     node,
-    messages: () => [...nodes.values()].reduce((sum, host) => sum + host.node.messages(), 0),
+    messages: () => sumBy([...nodes.values()], (host) => host.node.messages()),
     async close(how) {
       clearInterval(poller)
       await Promise.all([...nodes.values()].map((host) => host.close(how === undefined)))

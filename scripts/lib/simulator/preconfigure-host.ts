@@ -6,6 +6,7 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import type { HostConfigBundle, ManagedFileMetadata, LabRendering } from '../bundle/rendering.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { ensureSymlinkInSimulatedHost } from './symlink.ts'
 
 const wantsFolder = 'etc/systemd/system/multi-user.target.wants'
@@ -42,7 +43,7 @@ function writeBundleFile(
 
 function enabledUnits(files: readonly ManagedFileMetadata[]): readonly string[] {
   const actions = files.flatMap(({ onChange }) => onChange.acts)
-  return [
-    ...new Set(actions.flatMap((action) => ('unit' in action && action.do === 'enable' ? [action.unit] : []))),
-  ].toSorted()
+  return unique(
+    actions.flatMap((action) => ('unit' in action && action.do === 'enable' ? [action.unit] : [])),
+  ).toSorted()
 }

@@ -2,12 +2,12 @@
 import { collectFaultToleranceSuggestions } from '../analysis/failure-fixes.ts'
 import type { Problem } from '../definition/problem.ts'
 import { groupNotableFailuresByImpact } from '../review/text/failures-text.ts'
+import { pluralize } from '../../../renderers/shared/words.ts'
 import type { DocsSiteInputData } from './site-data.ts'
 import { failureImpactHtmlTable } from './failure-table.ts'
 import { html, type Markup } from './markup.ts'
 import type { DocsSitePageContent } from './page-layout.ts'
 import { htmlTable } from './table.ts'
-import { pluralize } from '../plural.ts'
 
 export function failureAnalysisHtmlPage(site: DocsSiteInputData): DocsSitePageContent {
   const { pairsLeftOut } = groupNotableFailuresByImpact(site.failures)

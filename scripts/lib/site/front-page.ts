@@ -1,5 +1,5 @@
 /** The front page: an overview of the lab, whether it meets its requirements, and its machines. */
-import { joinWithAnd } from '../../../renderers/shared/join-words.ts'
+import { joinWithAnd, pluralize } from '../../../renderers/shared/words.ts'
 import { listNodes } from '../../../renderers/renderer.ts'
 import { formatMandatoryRequirementsMet, type AvailabilityRequirementReport } from '../review/text/requirements-text.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
@@ -9,7 +9,6 @@ import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
 import type { DocsSitePageContent } from './page-layout.ts'
 import { physicalTopologyDiagram, type QuorumVotingNetwork } from './physical-diagram.ts'
 import { htmlTable } from './table.ts'
-import { pluralize } from '../plural.ts'
 
 export function labOverviewHtmlPage(site: DocsSiteInputData): DocsSitePageContent {
   const { lab, title, requirements, problems, live } = site

@@ -1,5 +1,5 @@
 /** The sections that only a guest's page has: HA, backups, disks and devices. */
-import { joinWithAnd } from '../../../renderers/shared/join-words.ts'
+import { joinWithAnd } from '../../../renderers/shared/words.ts'
 import type { FailoverGuest, Guest, GuestCreateOptions, Host } from '../../../renderers/renderer.ts'
 import {
   findBackupSchedule,

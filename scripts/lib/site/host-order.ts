@@ -1,6 +1,6 @@
 /** Groups and orders the lab's hosts for display. */
 import { listNodes, type Host, type Lab } from '../../../renderers/renderer.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
 
 const guestsByNodeCache = new WeakMap<Lab['hosts'], ReadonlyMap<string | undefined, readonly Host[]>>()
 

@@ -3,7 +3,9 @@ import { hostDefinitionFile, type HostAction, type Host } from '../../../rendere
 import type { HostConfigBundle, ServicePartManifest, Sha256 } from '../bundle/rendering.ts'
 import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import type { FailureImpact } from '../analysis/failure-impact.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
 import type { DocsSiteInputData } from './site-data.ts'
 import { failureImpactHtmlTable } from './failure-table.ts'
 import { createGuestSectionLookup } from './guest-sections.ts'
@@ -14,7 +16,6 @@ import type { DocsSitePageContent } from './page-layout.ts'
 import { findLongFilesIdenticalOnManyHosts, type SharedFileDocsPageLocation } from './shared-files.ts'
 import { guestsOfNode, hostsGroupedByNode } from './host-order.ts'
 import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable } from './table.ts'
-import type { FailureImpact } from '../analysis/failure-impact.ts'
 
 /** Lists all hosts in one table. */
 export function hostListHtmlPage({ lab, rendering }: DocsSiteInputData): DocsSitePageContent {
@@ -100,9 +101,9 @@ function addressRows({ lab }: DocsSiteInputData, { addresses }: Host): readonly 
 function dependentHosts(host: Host, failures: readonly FailureImpact[]): Markup {
   const hostFailure = failures.find(({ carrier }) => carrier === null)
   const affected = (hostFailure?.down ?? []).map((id) => id.split('@')[1] ?? '')
-  const others = [...new Set(affected)].filter((name) => name !== '' && name !== host.name)
+  const others = unique(affected).filter((name) => name !== '' && name !== host.name)
   if (others.length === 0) return html`<p>No other host depends on it.</p>`
-  return html`<p>${htmlLinksToDetailPages('host', others)} ${others.length === 1 ? 'depends' : 'depend'} on it.</p>`
+  return html`<p>${htmlLinksToDetailPages('host', others)} ${inflect(others, 'depends', 'depend')} on it.</p>`
 }
 
 function partsSection({ parts }: HostConfigBundle): Markup {
@@ -122,7 +123,7 @@ export function systemdUnitsOfServicePart({
   onRemove,
 }: Pick<ServicePartManifest, 'files' | 'onRemove'>): readonly string[] {
   const acts: readonly HostAction[] = [...files.flatMap(({ onChange }) => onChange.acts), ...onRemove.acts]
-  return [...new Set(acts.flatMap((act) => ('unit' in act ? [act.unit] : [])))].toSorted()
+  return unique(acts.flatMap((act) => ('unit' in act ? [act.unit] : []))).toSorted()
 }
 
 function filesSection(

@@ -6,10 +6,10 @@ import type { Host } from '../../../renderers/renderer.ts'
 import type { HostDriftStatus, LabDriftStatus } from '../procedures/status/drift.ts'
 import { describeUnitDrift } from '../hosts/state/boot-units/unit-drift.ts'
 import { driftKindLabels, formatOtherGuestStatus, formatTroubles } from '../review/text/lab-state-text.ts'
+import { pluralize } from '../../../renderers/shared/words.ts'
 import { htmlLinkToDetailPage } from './links.ts'
 import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
 import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable } from './table.ts'
-import { pluralize } from '../plural.ts'
 
 export interface LiveLabState {
   /** Time of the query, in ISO 8601 and UTC. */

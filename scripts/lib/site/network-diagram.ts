@@ -4,7 +4,7 @@
  */
 import type { Host, Lab, Network } from '../../../renderers/renderer.ts'
 import { hostsInNetwork } from '../analysis/hosts-in-network.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey, sumBy } from '../../../renderers/shared/collections.ts'
 import {
   responsiveDiagram,
   svgText,
@@ -122,7 +122,7 @@ function layOutColumns(left: number, lab: Lab): readonly Column[] {
       )
     )
   })
-  const rest = maxUnscrolledDiagramWidthPx - left - widths.reduce((sum, width) => sum + width, 0)
+  const rest = maxUnscrolledDiagramWidthPx - left - sumBy(widths, (width) => width)
   const more = Math.max(0, Math.min(110, Math.floor(rest / networks.length)))
   let x = left
   return networks.map((network, index) => {

@@ -9,14 +9,14 @@ import {
   type RolloutTableRow,
 } from '../review/rollout-rows.ts'
 import { formatStepNumberRanges, formatStepNumbersAsProse } from '../review/step-numbers.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { RolloutPlan, RolloutPlanRefusal } from '../rollout/rollout.ts'
+import { pluralize } from '../../../renderers/shared/words.ts'
 import { htmlLinkToDetailPage, joinHtmlWithCommas } from './links.ts'
 import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
 import type { DocsSitePageContent } from './page-layout.ts'
 import { htmlPlainList, htmlTable } from './table.ts'
 import { rolloutTimelineSvg } from './timeline.ts'
-import { pluralize } from '../plural.ts'
 
 export function rolloutPlanHtmlPage(lab: Lab, plan: RolloutPlan): DocsSitePageContent {
   const content = plan.kind === 'rollout' ? rolloutContent(lab, plan) : refusalContent(plan.refusals)
@@ -93,7 +93,7 @@ function rowSection({ hosts }: Lab, row: RolloutTableRow): Markup {
   return html`<h2>${row.part} on ${joinHtmlWithCommas(names)}</h2>
     <p>${row.actions.length === 0 ? 'nothing is restarted' : row.actions.join(', ')}</p>
     ${interrupts.length === 0 ? null : html`<p>interrupts ${interrupts.join('; ')}</p>`}
-    ${[...new Set(voteWarnings)].map((text) => html`<p class="doubtful">${text}</p>`)}
+    ${unique(voteWarnings).map((text) => html`<p class="doubtful">${text}</p>`)}
     <details>
       <summary>
         ${formatStepNumbersAsProse(row.steps.map(({ id }) => id))}, ${pluralize(countPaths(row), 'file')}

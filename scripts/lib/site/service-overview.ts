@@ -1,6 +1,6 @@
 /** What the site shows about a service: its purpose, its hosts, and how many of them have to be up. */
 import type { Flow, Group, Lab, Renderer } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../bundle/canonical.ts'
+import { compareStringsByCodeUnit, unique, sumBy } from '../../../renderers/shared/collections.ts'
 import type { ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
 import { sortHostNamesInLabOrder } from './host-order.ts'
@@ -51,7 +51,7 @@ export function buildDocsSiteServiceOverviews(
  * the standby hosts.
  */
 export function hostsOfAvailabilityGroup(lab: Lab, group: Group): readonly string[] {
-  const hosts = [...new Set(group.members.map(({ host }) => host))]
+  const hosts = unique(group.members.map(({ host }) => host))
   if (failoverIpsOfAvailabilityGroup(group).length > 0) return hosts.toReversed()
   return sortHostNamesInLabOrder(lab, hosts)
 }
@@ -59,18 +59,18 @@ export function hostsOfAvailabilityGroup(lab: Lab, group: Group): readonly strin
 /** Returns the addresses that fail over to another member if their holder goes down. */
 export function failoverIpsOfAvailabilityGroup({ offers = [], agree }: Group): readonly string[] {
   if (!agree.some(({ across }) => across === 'one')) return []
-  return [...new Set(offers.flatMap((offer) => (offer.kind === 'address' ? [offer.address] : [])))]
+  return unique(offers.flatMap((offer) => (offer.kind === 'address' ? [offer.address] : [])))
 }
 
 /** Says in a few words how many members have to be up. */
 export function describeMinimumMembersUp(group: Group): string {
   const { kind, minimum, members } = group
   if (kind === 'quorum') {
-    const votes = members.reduce((sum, member) => sum + member.votes, 0)
+    const votes = sumBy(members, (member) => member.votes)
     return `needs ${minimum} of ${votes} votes`
   }
   const carried = members.flatMap(({ provides }) => provides.flatMap((id) => /^net:(.*)@/.exec(id)?.[1] ?? []))
-  if (carried.length > 0) return `carries ${[...new Set(carried)].toSorted(compareStringsByCodeUnit).join(', ')}`
+  if (carried.length > 0) return `carries ${unique(carried).toSorted(compareStringsByCodeUnit).join(', ')}`
   if (members.length === 1) return 'single instance'
   if (minimum === 0) return 'independent hosts'
   return failoverIpsOfAvailabilityGroup(group).length > 0 ? 'active/standby' : `needs ${minimum} of ${members.length}`

@@ -1,7 +1,6 @@
 /** One page per service: its hosts, how many members have to be up, and its files. */
 import type { Group } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../bundle/canonical.ts'
-import { groupByKey } from '../rollout/group-by-key.ts'
+import { compareStringsByCodeUnit, groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { DocsSiteInputData } from './site-data.ts'
 import { failureImpactHtmlTable } from './failure-table.ts'
 import { systemdUnitsOfServicePart } from './host-pages.ts'
@@ -36,7 +35,7 @@ export function serviceListHtmlPage(
 
 export function serviceDetailHtmlPage(site: DocsSiteInputData, service: DocsSiteServiceOverview): DocsSitePageContent {
   const { name, description, definedIn, hosts, groups, flows } = service
-  const units = [...new Set(service.parts.flatMap(({ part }) => systemdUnitsOfServicePart(part)))].toSorted()
+  const units = unique(service.parts.flatMap(({ part }) => systemdUnitsOfServicePart(part))).toSorted()
   const groupIds = new Set(groups.map(({ id }) => id))
   const relatedFailures = site.failures.filter(
     ({ kind, groups: affected }) => kind !== 'two-nodes' && affected.some(({ group }) => groupIds.has(group)),

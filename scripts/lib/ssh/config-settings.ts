@@ -1,6 +1,7 @@
 /** Parses the output of "ssh -G". Observed with OpenSSH 9.2, which leaves "~" and tokens in some paths unexpanded. */
 import { hostname, userInfo } from 'node:os'
 import { join } from 'node:path'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 export interface SshSettings {
   /** The address, port, user and host key settings apply only to jump hosts. */
@@ -104,7 +105,7 @@ export function mergeSshSettings(dumps: readonly NamedDump[], general: string, a
   const keys = (ownKeys.length > 0 ? ownKeys : dumps).flatMap((dump) => parseSshSettings(dump, account).identityFiles)
   return {
     ...pick('identityagent'),
-    identityFiles: [...new Set(keys)],
+    identityFiles: unique(keys),
     certificateFiles: pick('certificatefile').certificateFiles,
     identitiesOnly: pick('identitiesonly').identitiesOnly,
     jumps,

@@ -1,5 +1,6 @@
 /** Pinned host keys, in the format of OpenSSH's known_hosts (sshd(8), "SSH_KNOWN_HOSTS FILE FORMAT"). */
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 export interface KnownHosts {
   /**
@@ -66,7 +67,7 @@ function findPinnedKeys(lines: readonly KnownHostsLine[], address: string, port:
   const trusted = matching.filter((line) => line.marker === null)
   const revoked = lines.filter((line) => line.marker === '@revoked')
   return {
-    types: [...new Set(trusted.map((line) => line.type))].toSorted(),
+    types: unique(trusted.map((line) => line.type)).toSorted(),
     keys: trusted.map((line) => line.key),
     checkKey(key) {
       if (revoked.some((line) => line.key.equals(key))) return 'revoked'

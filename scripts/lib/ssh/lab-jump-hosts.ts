@@ -1,4 +1,5 @@
 /** Finds the lab's hosts that are a ProxyJump for its other hosts. A run loses those others while such a host is down. */
+import { unique } from '../../../renderers/shared/collections.ts'
 import { createHostAccess } from './host-access.ts'
 import { resolveJumpHosts } from './jump-hosts.ts'
 import { parseKnownHosts } from './known-hosts.ts'
@@ -27,5 +28,5 @@ export async function findLabJumpHosts(
       )
     }),
   )
-  return [...new Set(found.flat())].toSorted()
+  return unique(found.flat()).toSorted()
 }

@@ -1,5 +1,6 @@
 /** Chooses the keys to offer to a host, in the order that ssh uses (ssh_config(5), IdentityFile and IdentitiesOnly). */
 import type { AnyAuthMethod, ParsedKey } from 'ssh2'
+import { unique } from '../../../renderers/shared/collections.ts'
 import type { SshSettings } from './config-settings.ts'
 import { loadSsh2 } from './load-ssh2.ts'
 import { findUnsupportedKeyKind, listAgentKeys, privateKeyHasPassphrase, readPublicKey } from './private-key.ts'
@@ -73,7 +74,7 @@ export function createLoginKeySelector(): (
     const certificates = settings.flatMap(({ certificateFiles }) => certificateFiles)
     return {
       attempts,
-      files: [...new Set([...keyFiles, ...keyFiles.map((file) => `${file}-cert.pub`), ...certificates])],
+      files: unique([...keyFiles, ...keyFiles.map((file) => `${file}-cert.pub`), ...certificates]),
       agents: [...new Set(settings.map(({ agent }) => agent ?? defaultAgent)).add(defaultAgent)].filter(Boolean),
     }
   }

@@ -1,8 +1,9 @@
 /** The addresses and ports at which hosts are reached while a deployment changes them. */
 import type { PerHost } from '../../../renderers/renderer.ts'
 import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
-import { type SshEndpoint, intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../bundle/ssh-endpoint.ts'
+import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-endpoint.ts'
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 /** An SSH route with an explicit order in which to try its endpoints. */
 export interface OrderedSshRoute extends SshRoute {
@@ -37,7 +38,7 @@ function mergeRoute(route: SshRoute, previous: SshRoute | undefined): OrderedSsh
     ...intersectOrSubtractSshEndpoints(next, 'subtract', old),
   ]
   // A host that is now a node is reached directly, even if it was a guest before.
-  const via = route.via.length === 0 ? [] : [...new Set([...route.via, ...previous.via])]
+  const via = route.via.length === 0 ? [] : unique([...route.via, ...previous.via])
   const previousIndirect =
     previous.indirect === undefined || via.length === 0
       ? {}

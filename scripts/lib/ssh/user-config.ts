@@ -5,6 +5,7 @@ import { readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import pLimit from 'p-limit'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { createSshConfigGrouper } from './config-groups.ts'
 import { defaultSshSettings, mergeSshSettings, parseSshSettings, type SshSettings } from './config-settings.ts'
 
@@ -69,7 +70,7 @@ export function openUserSshConfig(
     if (!usedKeywords.test(await readTextIfPossible(file))) return null
     const general = await lookUp('general', { name: unmatchedName })
     if (general === null) return null
-    const texts = await Promise.all([...new Set([file, ...general.files])].map(readTextIfPossible))
+    const texts = await Promise.all(unique([file, ...general.files]).map(readTextIfPossible))
     return { general: general.output, groupOf: createSshConfigGrouper(texts.join('\n')) }
   }
   const defaults = defaultSshSettings(home)

@@ -5,6 +5,7 @@
  * (pve-access-control, AccessControl.pm parse_user_config).
  */
 import type { RecordLayout } from '../../../../renderers/renderer.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { SharedConfigFileEntry, SharedConfigFileFormat } from './format.ts'
 import { scalarConfigValueFormat } from './field-layout.ts'
 import { splitLinesKeepEnds } from './split-lines.ts'
@@ -130,5 +131,5 @@ function canJoin({ name, lists, pairs }: RecordLayout, one: Fields, other: Field
 }
 
 function joinField({ lists }: RecordLayout, at: number, one: string, other: string): string {
-  return lists.includes(at) ? [...new Set([...splitList(one), ...splitList(other)])].join(',') : one
+  return lists.includes(at) ? unique([...splitList(one), ...splitList(other)]).join(',') : one
 }

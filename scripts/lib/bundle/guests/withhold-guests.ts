@@ -5,6 +5,7 @@ import type { SharedConfigFileEntry } from '../entries/format.ts'
 import { pveSectionConfigFormat } from '../entries/section-format.ts'
 import type { LabRendering, ManagedFileMetadata, ServicePartManifest } from '../rendering.ts'
 import { selectSharedConfigFileFormat } from '../entries/select-format.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** Returns the entry's text without the guests, or null if nothing of it remains. */
 type EntryFilter = (name: string, text: string, vmids: readonly string[]) => string | null
@@ -16,7 +17,9 @@ const filters: Readonly<Record<string, EntryFilter>> = {
   [backupJobsPath](_name, text, vmids) {
     const [job] = parsePveSections(text)
     if (job?.isSet('all') !== true) return removeFromList(text, 'vmid', vmids, 1)
-    const exclude = [...new Set([...job.list('exclude'), ...vmids])].toSorted().join(',')
+    const exclude = unique([...job.list('exclude'), ...vmids])
+      .toSorted()
+      .join(',')
     return pveSectionConfigFormat.withFields(text, new Map([['exclude', exclude]]))
   },
   [haResourcesPath]: (name, text, vmids) => (vmids.includes(name) ? null : text),

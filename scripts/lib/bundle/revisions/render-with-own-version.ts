@@ -11,7 +11,7 @@ import { promisify } from 'node:util'
 import { failed, FailureError } from '../../failure.ts'
 import { sha256 } from '../canonical.ts'
 import type { LabRendering } from '../rendering.ts'
-import { isRecord } from '../../definition/is-record.ts'
+import { isRecord } from '../../../../renderers/shared/collections.ts'
 
 export interface WorktreeRenderRequest {
   /** The repository whose packages are installed. */

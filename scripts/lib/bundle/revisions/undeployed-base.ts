@@ -1,5 +1,6 @@
 /** Finds what a merge does besides its own change, if the hosts are not at its base. */
 import type { LabEffect } from '../../../../renderers/renderer.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { CommitSummary, GitRepository } from './git.ts'
 
 /** The lists are newest first. */
@@ -67,7 +68,7 @@ async function classifyCommits(
     git.changedPaths(deployed, paths).then((all) => new Set(all)),
     git.head(),
   ])
-  const differing = [...new Set([...onHosts.keys(), ...inBase.keys()])].filter(
+  const differing = unique([...onHosts.keys(), ...inBase.keys()]).filter(
     (path) => onHosts.get(path) !== inBase.get(path),
   )
   const remaining = differing.filter((path) => changed.has(path))

@@ -4,8 +4,8 @@ import type { Finding, LabPath } from '../../../../renderers/renderer.ts'
 import { findKeySpelling, normalizePathKey } from '../../../../renderers/shared/formats/normalize-path.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
 import { hostOrServiceNameFromYamlPath } from '../file-kind.ts'
-import { isRecord } from '../is-record.ts'
-import { asMap, guestDefaultsFile, type GuestDefaults, type SettingLayer } from './read-defaults.ts'
+import { isRecord, asMap, unique } from '../../../../renderers/shared/collections.ts'
+import { guestDefaultsFile, type GuestDefaults, type SettingLayer } from './read-defaults.ts'
 
 export interface GuestWithDefaults {
   readonly value: unknown
@@ -26,7 +26,7 @@ const sourceKeys = ['clone', 'existing', 'image', 'iso', 'template']
 /** The first one wins. */
 export function listInheritedLayers(own: unknown, { byType, byTag }: GuestDefaults): readonly SettingLayer[] {
   const { type, tags } = asMap(own)
-  const names = [...new Set([tags].flat())].filter((tag) => typeof tag === 'string')
+  const names = unique([tags].flat()).filter((tag) => typeof tag === 'string')
   const inherited = [...names.map((tag) => byTag.get(tag)), typeof type === 'string' ? byType.get(type) : undefined]
   return inherited.filter((layer) => layer !== undefined)
 }
@@ -77,7 +77,7 @@ function mergeMaps(maps: readonly SettingLayer[], path: readonly string[], log: 
       const [map, own] = [asMap(value), findKeySpelling(asMap(value), key)]
       return Object.hasOwn(map, own) ? [{ at: { ...at, path: [...at.path, own] }, value: map[own] }] : []
     })
-  const entries = [...new Set(maps.flatMap(({ value }) => Object.keys(asMap(value))))].map((key) => {
+  const entries = unique(maps.flatMap(({ value }) => Object.keys(asMap(value)))).map((key) => {
     const layers = findLayers(key)
     return [key, layers[0]?.at.path.at(-1) === key ? merge(layers, [...path, key], log) : undefined] as const
   })

@@ -6,7 +6,8 @@ import { networksFile } from '../../../../renderers/shared/model/lab.ts'
 import { formatUntrustedValueForMessage as show } from '../display-value.ts'
 import type { ParsedLabFiles } from '../parse-lab-files.ts'
 import { formatYaml } from '../yaml/format-yaml.ts'
-import { asMap, guestDefaultsFile, readGuestDefaults } from './read-defaults.ts'
+import { asMap } from '../../../../renderers/shared/collections.ts'
+import { guestDefaultsFile, readGuestDefaults } from './read-defaults.ts'
 
 /** Moves each finding to the line that its value came from. One that many guests share is reported once. */
 export function traceInheritedFindings(findings: readonly Finding[], { byPath }: ParsedLabFiles): readonly Finding[] {

@@ -1,7 +1,7 @@
 /** Shows a guest's file together with its defaults. */
 import { Document, isCollection, isNode } from 'yaml'
 import type { LabFileWithLineLocator } from '../parse-lab-files.ts'
-import { isRecord } from '../is-record.ts'
+import { isRecord } from '../../../../renderers/shared/collections.ts'
 import { guestDefaultsFile } from './read-defaults.ts'
 
 export interface GuestExplanation {

@@ -2,7 +2,7 @@
 import type { Finding, LabPath } from '../../../../renderers/renderer.ts'
 import { findCreateKeyKind } from '../../../../renderers/shared/guests/keys.ts'
 import { keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
-import { isRecord } from '../is-record.ts'
+import { isRecord, asMap } from '../../../../renderers/shared/collections.ts'
 import type { SchemaValidator } from '../schema/schema-validator.ts'
 
 export const guestDefaultsFile = 'guest-defaults.yaml'
@@ -40,10 +40,6 @@ export function readGuestDefaults(file: unknown, check: SchemaValidator): GuestD
     byTag,
     findings: [...byType.values(), ...byTag.values()].flatMap((layer) => validateLayer(layer, check)),
   }
-}
-
-export function asMap(value: unknown): Readonly<Record<string, unknown>> {
-  return isRecord(value) ? value : {}
 }
 
 /** A layer is an incomplete guest, so what it lacks is reported only for the guests that still lack it. */

@@ -7,6 +7,7 @@ import type { GuestCreateOptions, Json } from '../../../../renderers/shared/mode
 import { sortEntriesByKey } from '../definition-file.ts'
 import { formatUntrustedValueForMessage as quote } from '../display-value.ts'
 import { valueAtPath } from '../value-at-path.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { parseMebibytes, formatMebibytes } from './mebibytes.ts'
 
 type RawDisks = Readonly<Record<string, Omit<VmDisk, 'diskGiB'> & { readonly disk: string }>>
@@ -33,7 +34,7 @@ export function resolveGuestCreateOptions(raw: RawGuestCreateSection): GuestCrea
     ...(raw.devices && { devices: resolvePaths(raw.devices, (device) => device) }),
     ...(disk === undefined ? {} : { diskGiB: parseGibibytes(disk) }),
     ...(swap === undefined ? {} : { swapMiB: parseMebibytes(swap) }),
-    ...(features && { features: [...new Set(features.map((feature) => feature.replace(/=1$/, '')))].toSorted() }),
+    ...(features && { features: unique(features.map((feature) => feature.replace(/=1$/, ''))).toSorted() }),
     ...(usb && { usb: usb.map(normalizeUsbId) }),
     ...(mounts === undefined ? {} : { mounts: resolveDisks(mounts) }),
     ...(disks === undefined ? {} : { disks: resolveDisks(disks) }),

@@ -1,4 +1,4 @@
-import { joinWithOr } from '../../../../renderers/shared/join-words.ts'
+import { joinWithOr } from '../../../../renderers/shared/words.ts'
 import { resolveSchemaRef, type JsonSchemaDefinitions, type JsonSchemaNode } from './schema-keys.ts'
 
 /** Briefly describes the values that a schema allows: "text", "1–65535", "http or tcp", "list", "map by name". */

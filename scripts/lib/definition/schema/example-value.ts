@@ -1,5 +1,5 @@
 /** Finds a value that a schema accepts, for the help text of an error. */
-import { isRecord } from '../is-record.ts'
+import { isRecord } from '../../../../renderers/shared/collections.ts'
 import { resolveSchemaRef, type JsonSchemaNode, type JsonSchemaDefinitions } from './schema-keys.ts'
 
 /** Tried in order if the schema offers no example that matches its pattern. */

@@ -1,6 +1,7 @@
 /** Finds the character or the limit for which a text fails a schema's pattern. Pure. */
 import { nameCharacter } from '../../../../renderers/shared/formats/name-character.ts'
 import { formatUntrustedValueForMessage } from '../display-value.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** One part of a pattern: syntax, or (captured) something that matches one character. */
 const patternPart = /\(\?<?[:=!]|\{[\d,]+\}|[()|^$*+?]|(\[(?:\\.|[^\]\\])*\]|\\[pP]\{\w+\}|\\u\w{4}|\\x\w\w|\\?.)/gu
@@ -25,7 +26,7 @@ function findForeignCharacters(text: string, pattern: string): string | null {
   const atoms = [...pattern.matchAll(patternPart)].flatMap(([, atom]) => atom ?? [])
   const [known, whole] = [new RegExp(atoms.join('|'), 'u'), new RegExp(pattern, 'u')]
   const characters = Array.from(text)
-  const foreign = new Set([...new Set(characters)].filter((each) => !known.test(each)))
+  const foreign = new Set(unique(characters).filter((each) => !known.test(each)))
   const isOnlyFault = ordinaryCharacters.some((other) =>
     whole.test(characters.map((each) => (foreign.has(each) ? other : each)).join('')),
   )

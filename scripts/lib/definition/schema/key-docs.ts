@@ -1,10 +1,10 @@
 /** Extracts readable documentation of the lab's files, services and keys from the schema. */
+import { formatYaml } from '../yaml/format-yaml.ts'
+import { isRecord } from '../../../../renderers/shared/collections.ts'
 import { listSchemaKeys, resolveSchemaRef, type JsonSchemaDefinitions, type JsonSchemaNode } from './schema-keys.ts'
 import type { LabJsonSchema } from './schema.ts'
 import { resolveExplainCommandTopic, listExplainCommandTopics } from './explain-topics.ts'
 import { describeSchemaType } from './describe-type.ts'
-import { formatYaml } from '../yaml/format-yaml.ts'
-import { isRecord } from '../is-record.ts'
 
 export interface SchemaKeyDoc {
   /** The key's path, such as "haproxy" or "haproxy.backends.NAME.port". NAME stands for any user-chosen name. */

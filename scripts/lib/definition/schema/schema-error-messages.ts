@@ -1,7 +1,7 @@
 /** Turns ajv errors into readable findings. */
-import { joinWithOr } from '../../../../renderers/shared/join-words.ts'
 import type { ErrorObject } from 'ajv/dist/2020.js'
 import { stringify } from 'yaml'
+import { joinWithOr } from '../../../../renderers/shared/words.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
 import { listOptionsNamed } from '../../../../renderers/shared/guests/option-table.ts'

@@ -1,5 +1,5 @@
 /** Lists the keys that a schema allows, following references, lists, user-chosen names and alternatives. */
-import { isRecord } from '../is-record.ts'
+import { isRecord } from '../../../../renderers/shared/collections.ts'
 
 /** The subset of JSON Schema that is needed to document a key. */
 export interface JsonSchemaNode {

@@ -1,4 +1,5 @@
 /** Finds keys of the lab by a word. */
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { SchemaKeyDoc } from './key-docs.ts'
 
 /**
@@ -14,7 +15,7 @@ export function searchKeys(word: string, keys: readonly SchemaKeyDoc[]): readonl
     return hasMatch(name) || hasMatch(name.replaceAll(/(?<=[a-z])(?=[A-Z])/g, ' '))
   })
   const byDescription = keys.filter(({ title, description }) => hasMatch(title) || hasMatch(description))
-  return [...new Set([...byName, ...byDescription])]
+  return unique([...byName, ...byDescription])
 }
 
 /** Returns lowercase words separated by single spaces. */

@@ -1,7 +1,7 @@
 /** Detects under-indented keys, which are siblings of the key that they should be nested in. */
 import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
+import { isRecord } from '../../../../renderers/shared/collections.ts'
 import { resolveSchemaRef, type JsonSchemaDefinitions, type JsonSchemaNode } from './schema-keys.ts'
-import { isRecord } from '../is-record.ts'
 
 export interface UnderIndentedYamlKeys {
   /** The path of the map that contains both the under-indented keys and their intended parent, `owner`. */

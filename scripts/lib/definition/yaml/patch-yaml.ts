@@ -14,7 +14,7 @@ import {
   type YAMLMap,
   type YAMLSeq,
 } from 'yaml'
-import { isRecord } from '../is-record.ts'
+import { isRecord } from '../../../../renderers/shared/collections.ts'
 import { convertToBlockScalar } from './block-scalar.ts'
 import type { YamlPath } from './edit-yaml.ts'
 import { parseYaml } from './parse-yaml.ts'

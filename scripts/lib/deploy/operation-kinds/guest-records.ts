@@ -7,6 +7,7 @@ import { typicalTime } from '../../rollout/typical-times.ts'
 import { markGuestsAsCreated } from '../../hosts/client/proxmox-guests.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 export const guestRecords: OperationKind = {
   plan: ({ run, facts }) =>
@@ -37,7 +38,7 @@ function findGuestsWithoutCreationRecord(
     )
     return existing?.node == null || isRecorded ? [] : [[existing.node, vmid, name] as const]
   })
-  const nodes = [...new Set(found.map(([node]) => node))]
+  const nodes = unique(found.map(([node]) => node))
   return new Map(
     nodes.map((node) => [
       node,

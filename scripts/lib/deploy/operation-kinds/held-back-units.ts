@@ -10,6 +10,7 @@ import { findUnitsNotStartedByRollout } from '../packages-outcome.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import { updateUnitsDisabledUntilDeployed } from '../../hosts/client/packages.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 export const heldBackUnits: OperationKind = {
   plan({ state, hasWork }) {
@@ -70,5 +71,5 @@ function listHostsWithHeldBackUnits(
   { facts }: RolloutState,
 ): readonly string[] {
   const all = [...facts.values(), ...progress.installed]
-  return [...new Set(all.flatMap(({ host, heldBack = [] }) => (heldBack.length > 0 ? [host] : [])))]
+  return unique(all.flatMap(({ host, heldBack = [] }) => (heldBack.length > 0 ? [host] : [])))
 }

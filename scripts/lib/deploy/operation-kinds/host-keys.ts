@@ -1,13 +1,14 @@
 /** Generates the key pairs that never leave their hosts. The files that contain their public keys are planned afterwards. */
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
 import { generateMissingKeys, listMissingKeyPairs } from '../../engine/step/files/generated-keys.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
 
 export const hostKeys: OperationKind = {
   plan: ({ run, facts }) =>
     [...groupByKey(listMissingKeyPairs(run, facts), ({ host }) => host)].map(([host, pairs]) => {
-      const keys = `the ${pairs.length === 1 ? 'key' : 'keys'} ${pairs.map(({ id }) => id).join(', ')}`
+      const keys = `the ${inflect(pairs, 'key')} ${pairs.map(({ id }) => id).join(', ')}`
       return {
         kind: 'host-keys',
         subject: host,

@@ -1,7 +1,7 @@
 /** Runs the tasks of parts after the last step. See `PartTask`. */
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { failed, type FailureError, type Failure } from '../../failure.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { variableTime } from '../../rollout/typical-times.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import type { CommandResult } from '../../hosts/probe-failure.ts'
@@ -27,7 +27,7 @@ export const partTasks: OperationKind = {
     if (!run.apply || due.length === 0) reportTaskProblems(run, statuses)
     const tasks = hasSteps ? bundles.flatMap(({ parts }) => parts.flatMap(({ task }) => task ?? [])) : due
     if (tasks.length === 0) return []
-    const titles = [...new Set(tasks.map(({ title }) => title))].join(', ')
+    const titles = unique(tasks.map(({ title }) => title)).join(', ')
     return [
       {
         kind: 'tasks',
@@ -130,6 +130,6 @@ function taskFailure(unfinished: readonly PartTaskStatus[], what: string, next: 
 }
 
 function combineFailures(first: Failure, failures: readonly Failure[]): FailureError {
-  const join = (field: 'what' | 'where' | 'next') => [...new Set(failures.map((failure) => failure[field]))].join('; ')
+  const join = (field: 'what' | 'where' | 'next') => unique(failures.map((failure) => failure[field])).join('; ')
   return failed(first.code, join('where'), { what: join('what'), now: first.now, next: join('next') })
 }

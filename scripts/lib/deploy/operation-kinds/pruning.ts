@@ -17,6 +17,7 @@ import {
 import type { DeployOperation, OperationKind, PlanInput } from '../../engine/operation-kind.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import { describePausedPruning } from '../../proxmox/cluster/config/paused-jobs.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 export const pruning: OperationKind = {
   plan: (input) =>
@@ -61,7 +62,7 @@ function resumePausedJobs(
   check: PruneCheck,
 ): readonly DeployOperation[] {
   const { newJobs, pausedJobs, needsListing, error } = check
-  const jobs = [...new Set([...pausedJobs, ...newJobs])]
+  const jobs = unique([...pausedJobs, ...newJobs])
   const isSelected = nodes.some((host) => isHostSelectedByOnlyOption(planned, host))
   const isDue = jobs.length > 0 && isSelected && (hasWork || !needsListing)
   if (error !== undefined && !(isDue && planned.apply)) warnAboutPause(planned, jobs, check, error)

@@ -7,6 +7,7 @@ import { recordStartedRelocation, removeRelocationRecords } from '../../hosts/cl
 import type { DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
 import { collectStartedRelocations, type GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 export function planRelocationRecords(
   facts: LabFacts,
@@ -17,7 +18,7 @@ export function planRelocationRecords(
     if (!needsMove && !needsRename) return []
     const earlier = started.get(vmid)
     const isMove = needsMove || earlier?.isMove === true
-    const names = [...new Set([...(earlier?.names ?? []), ...(needsRename ? [host] : [])])]
+    const names = unique([...(earlier?.names ?? []), ...(needsRename ? [host] : [])])
     return {
       kind: 'record-relocation',
       subject: host,
@@ -41,7 +42,7 @@ export const finishedRelocations: OperationKind = {
     const toVmids = (hosts: readonly string[]) => hosts.flatMap((host) => planned.target.guests?.[host]?.vmid ?? [])
     const added = toVmids(earlier.flatMap(({ kind, subject }) => (kind === 'record-relocation' ? [subject] : [])))
     const excluded = toVmids(planned.without)
-    const vmids = [...new Set([...collectStartedRelocations(facts).keys(), ...added])].filter(
+    const vmids = unique([...collectStartedRelocations(facts).keys(), ...added]).filter(
       (vmid) => !excluded.includes(vmid),
     )
     if (vmids.length === 0) return []

@@ -5,6 +5,7 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import { runOrFail } from '../../hosts/command-runner.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 const files = { u: '/etc/subuid', g: '/etc/subgid' }
 const appendScript =
@@ -61,5 +62,5 @@ function listMissingLines(text: string, ranges: readonly string[]): readonly str
     const end = allowed.reduce((next, [from, length]) => (from <= next ? Math.max(next, from + length) : next), first)
     return end >= first + count ? [] : [`root:${first}:${count}`]
   })
-  return [...new Set(lines)]
+  return unique(lines)
 }

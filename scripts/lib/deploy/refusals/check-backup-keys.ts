@@ -10,7 +10,7 @@ import { abbreviateFingerprint, fingerprintLabKey, queryBackupKeys, readsBackup 
 import { listBackupsOnStorage } from '../../proxmox/backups.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
-import { pluralize } from '../../plural.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
 import type { PlannedPveConfigChange } from '../config-changes.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { DeploymentRun } from '../../engine/run.ts'

@@ -1,6 +1,6 @@
 /** Checks what a change of the cluster's configuration does to backups. */
 import { describeBackupPlace, parsePveStorageCfg } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import {
   findGuestsLosingTheirLastJob,
@@ -98,7 +98,7 @@ function listLeavingJobs(
       id,
       place,
       retention: formatBackupRetention(retention),
-      vmids: [...new Set([...section.list('vmid'), ...vmids])].filter((vmid) =>
+      vmids: unique([...section.list('vmid'), ...vmids]).filter((vmid) =>
         selectsGuest(section, { vmid, pool: pools.get(vmid) }),
       ),
     }))
@@ -146,9 +146,9 @@ async function checkPlace(
     .map((job) => job.id)
   const pausedJobs = jobs.filter(({ pausedAt }) => pausedAt !== null).map((job) => job.id)
   const canWait = ({ job }: BackupRetentionChange) => newJobs.includes(job) || pausedJobs.includes(job)
-  const unchecked = [...new Set(changes.filter((each) => !canWait(each)).map(({ vmid }) => vmid))]
+  const unchecked = unique(changes.filter((each) => !canWait(each)).map(({ vmid }) => vmid))
   reportDeploymentWarningsOnce(run, [
-    ...[...new Set(changes.map(({ job }) => job))]
+    ...unique(changes.map(({ job }) => job))
       .filter((job) => !isLabJob(job))
       .map(
         (job) =>

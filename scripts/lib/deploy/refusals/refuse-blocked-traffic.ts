@@ -10,6 +10,7 @@ import type { FirewallCheckFindings } from '../traffic/findings.ts'
 import { checkFlowsPassPveFirewall } from '../traffic/proxmox-firewall/check-pve-firewall.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 const portChecks = new WeakMap<RolloutState, FirewallPortClosureCheck>()
 
@@ -51,8 +52,8 @@ function refuseFindings(
   for (const findings of all) recordNotices(run, findings)
   const blockers = all.flatMap((findings) => findings.blockers)
   if (blockers.length === 0) return
-  const ids = [...new Set(blockers.flatMap((blocker) => blocker.ids))].join(' ')
-  throw refused('traffic-blocked', [...new Set(blockers.flatMap(({ hosts }) => hosts))].join(', '), {
+  const ids = unique(blockers.flatMap((blocker) => blocker.ids)).join(' ')
+  throw refused('traffic-blocked', unique(blockers.flatMap(({ hosts }) => hosts)).join(', '), {
     what: blockers.map(({ what }) => what).join('; '),
     next: `${blockers.map(({ fix }) => fix).join('; ')}; then deploy again. To deploy anyway, add --accept-outage ${ids}`,
     exit,

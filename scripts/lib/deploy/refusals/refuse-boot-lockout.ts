@@ -2,7 +2,7 @@
 import { accessProvidedByUnit, accessProviderUnits } from '../../../../renderers/shared/boot/essential-units.ts'
 import { listSystemctlCalls, type SystemctlCall } from '../../../../renderers/shared/boot/systemctl-calls.ts'
 import { refused } from '../../failure.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import type { StepChangesOnHost } from '../../rollout/rollout.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
@@ -43,7 +43,7 @@ export async function refuseLockoutAtNextBoot(
   if (lockedOut.length > 0) {
     const hosts = lockedOut.map(({ host }) => host).join(', ')
     throw refused('ssh-lockout', hosts, {
-      what: `quorate would be locked out of ${hosts} after the next boot, because this change turns off ${[...new Set(lockedOut.flatMap(({ losses }) => losses))].join('; ')}`,
+      what: `quorate would be locked out of ${hosts} after the next boot, because this change turns off ${unique(lockedOut.flatMap(({ losses }) => losses)).join('; ')}`,
       next: 'keep the unit enabled, or enable its replacement in the same change with "{ unit: NAME, do: enable }". If the action is in "onRemove", first deploy the item without it. If a unit that quorate does not know takes over, disable the old one on the host first',
     })
   }

@@ -28,10 +28,11 @@ import {
   planPveClusterConfigChanges,
   type PlannedPveConfigChange,
 } from '../config-changes.ts'
-import { checkBackupKeys } from './check-backup-keys.ts'
-import { checkBackups, isLossAccepted, warnAboutUnmountedFolders } from './check-backups.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { checkBackupKeys } from './check-backup-keys.ts'
+import { checkBackups, isLossAccepted, warnAboutUnmountedFolders } from './check-backups.ts'
 
 interface ConfigCheckResult {
   readonly objections: readonly PveConfigProblem[]
@@ -143,7 +144,7 @@ async function checkJoins(
 }
 
 function toFailure(objections: readonly PveConfigProblem[], nodes: readonly string[]): FailureError {
-  return failed('cluster-config-unsafe', [...new Set(nodes)].join(', '), {
+  return failed('cluster-config-unsafe', unique(nodes).join(', '), {
     what: objections.map(({ what }) => what).join('; '),
     now: 'no step was started',
     next: adviseOnPveConfigProblems(objections),

@@ -10,6 +10,7 @@ import { describeLentVolume } from '../../proxmox/guests/disks/lent-volumes.ts'
 import type { TargetVsHostsComparison } from '../compare-with-hosts.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** A problem of a guest that the run has no reason to change is only a warning. */
 export function refuseDiskProblems(
@@ -37,8 +38,8 @@ export function refuseDiskProblems(
     ...lent,
   ])
   if (blocking.length === 0) return
-  throw refused('hardware-conflict', [...new Set(blocking.map(({ guest }) => guest.name))].join(', '), {
+  throw refused('hardware-conflict', unique(blocking.map(({ guest }) => guest.name)).join(', '), {
     what: blocking.map(({ what }) => what).join('; '),
-    next: [...new Set(blocking.map(({ next }) => next))].join('; '),
+    next: unique(blocking.map(({ next }) => next)).join('; '),
   })
 }

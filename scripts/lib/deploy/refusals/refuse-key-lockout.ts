@@ -5,6 +5,7 @@ import type { Rollout } from '../../rollout/rollout.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** Matches the files of any service, such as /root/.ssh/authorized_keys2 or /etc/ssh/authorized_keys/anna. */
 const authorizedKeysPattern = /\/authorized_keys(?:2?$|\/)/
@@ -24,7 +25,9 @@ export async function refuseSshKeyLockout(session: Session, target: LabRendering
   const keyFileChanges = changes.filter(({ path, stays }) => authorizedKeysPattern.test(path) && stays !== true)
   // A guest that does not exist yet cannot be asked. Its step still tests the login.
   const isNew = (host: string) => rollout.makes?.some((guest) => guest.host === host) === true
-  const hosts = [...new Set(keyFileChanges.map(({ host }) => host))].filter((host) => !isNew(host)).toSorted()
+  const hosts = unique(keyFileChanges.map(({ host }) => host))
+    .filter((host) => !isNew(host))
+    .toSorted()
   const checks = hosts.map(async (host) => {
     const paths = keyFileChanges.filter((change) => change.host === host).map(({ path }) => path)
     const planned = new Map(paths.map((path) => [path, targetFileText(target, host, path)]))

@@ -6,6 +6,8 @@ import { readLastCommit } from '../host-commits.ts'
 import { isHostManifestUpToDate } from '../../engine/record-manifests.ts'
 import type { DeployRequest } from '../../engine/request.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
 
 /** The commit deployed on a host. */
 export interface HostDeployedCommit {
@@ -27,10 +29,10 @@ export async function findHostsAheadOfCheckout<T extends HostDeployedCommit>(
 
 /** For example "n1, n2 are at 1234567, which …". Requires at least one host. */
 export function describeHostsAheadOfCheckout(newer: readonly HostDeployedCommit[]): string {
-  const commits = [...new Set(newer.map(({ commit }) => commit))]
+  const commits = unique(newer.map(({ commit }) => commit))
   const texts = commits.map((commit) => {
     const hosts = newer.filter((entry) => entry.commit === commit).map(({ host }) => host)
-    return `${abbreviateHostList(hosts)} ${hosts.length === 1 ? 'is' : 'are'} at ${commit?.slice(0, 7)}`
+    return `${abbreviateHostList(hosts)} ${inflect(hosts, 'is', 'are')} at ${commit?.slice(0, 7)}`
   })
   return `${texts.join('; ')}, which is not in the history of this checkout`
 }

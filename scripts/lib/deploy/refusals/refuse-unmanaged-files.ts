@@ -28,6 +28,7 @@ import {
 } from '../../hosts/state/setting-drift.ts'
 import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
 
 type UnmanagedCheckInput = Pick<TargetVsHostsComparison, 'facts' | 'target' | 'assessment' | 'membershipPlan'>
 
@@ -129,7 +130,7 @@ export function refuseNeedlessOverrides(
       : defaultHint
     throw refusalError(
       'nothing-to-override',
-      `${needless.join(', ')} ${needless.length === 1 ? 'has' : 'have'} not been edited`,
+      `${needless.join(', ')} ${inflect(needless, 'has', 'have')} not been edited`,
       needless.join(', '),
       nothingChangedMessage,
       next,

@@ -3,6 +3,7 @@
  * exist now. Pure.
  */
 import type { PortOrRange } from '../../../../renderers/renderer.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { InboundConnection } from './inbound-connections.ts'
 import { portListContainsRange, isWithinSubnet, toPortRange } from './address-and-port-ranges.ts'
 import type { HostSocketsAndAddresses } from './read-network.ts'
@@ -44,13 +45,13 @@ export function expectedCephConnections(
   const open = listCephListeners(listeners)
   if (isDescribed && open.length === 0) return []
   const ports = open.length > 0 ? open.map(({ local }) => local.port) : cephPorts.map((range) => toPortRange(range)[0])
-  return [...new Set(peers)]
+  return unique(peers)
     .filter((peer) => !addresses.some(({ ip }) => ip === peer))
     .flatMap((peer) => {
       const shared = cephNetworks.filter((net) => isWithinSubnet(peer, net))
       const routed = addresses.find(({ ip }) => shared.some((net) => isWithinSubnet(ip, net)))
       const local = (addresses.find(({ subnet }) => isWithinSubnet(peer, subnet)) ?? routed)?.ip ?? ''
       if (isDescribed && local === '') return []
-      return [...new Set(ports)].map((port): InboundConnection => ({ protocol: 'tcp', peer, local, port }))
+      return unique(ports).map((port): InboundConnection => ({ protocol: 'tcp', peer, local, port }))
     })
 }

@@ -1,6 +1,6 @@
 /** Turns closed connections into blockers, warnings and suggested flows. Pure. */
 import type { FlowSnippet, SuggestedFlow } from '../../../../renderers/renderer.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { cephPorts } from './ceph.ts'
 import type { ConnectionBlockedByNewFilter } from './closed-connections.ts'
 import { formatSortedShortList, type BlockingFirewallFinding, type FirewallCheckFindings } from './findings.ts'
@@ -33,7 +33,7 @@ export function findingsForBlockedConnections(
   ]
   if (blocking.length === 0) return { blockers: [], warnings, snippets: [] }
   const { snippet, oneLine } = toSnippet(suggestFlows(blocking))
-  const hosts = [...new Set(blocking.map(({ host }) => host))].toSorted()
+  const hosts = unique(blocking.map(({ host }) => host)).toSorted()
   const blocker: BlockingFirewallFinding = {
     hosts,
     what: `${describeConnections(blocking).join('; ')}; open connections would continue, but the next reconnect would fail`,
@@ -64,8 +64,8 @@ function suggestFlows(closed: readonly ConnectionBlockedByNewFilter[]): readonly
   return [...groupByKey(closed, flowName)].flatMap(([name, group]) => {
     const [first] = group
     if (first === undefined) return []
-    const from = [...new Set(group.flatMap(({ client }) => client?.sources ?? []))].toSorted()
-    const to = [...new Set(group.map(({ host }) => host))].toSorted()
+    const from = unique(group.flatMap(({ client }) => client?.sources ?? [])).toSorted()
+    const to = unique(group.map(({ host }) => host)).toSorted()
     return [{ name, from, to, protocol: first.protocol, ports: first.isCeph ? cephPorts : [first.port] }]
   })
 }

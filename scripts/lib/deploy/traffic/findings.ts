@@ -1,5 +1,6 @@
 /** The result of a traffic check. */
 import type { ConfigSnippet } from '../../../../renderers/renderer.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 export interface FirewallCheckFindings {
   /** The findings that stop the run. */
@@ -20,6 +21,6 @@ export const emptyFirewallCheckFindings: FirewallCheckFindings = { blockers: [],
 
 /** Sorts and deduplicates the items, and formats them like "a, b, c and 4 more". */
 export function formatSortedShortList(items: readonly string[], maximum = 6): string {
-  const all = [...new Set(items)].toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
+  const all = unique(items).toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
   return all.length <= maximum ? all.join(', ') : `${all.slice(0, maximum).join(', ')} and ${all.length - maximum} more`
 }

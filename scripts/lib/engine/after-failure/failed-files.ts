@@ -8,7 +8,8 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOutcome } from '../outcome.ts'
 import type { RolloutStepResult } from '../step/step-result.ts'
 import type { DeploymentRun } from '../run.ts'
-import { type FailedDeploymentRecord } from '../../hosts/open-work/records.ts'
+import type { FailedDeploymentRecord } from '../../hosts/open-work/records.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /**
  * Stores the failed steps, and adds their files to the outcome. Stores nothing outside a repository, if the run started
@@ -27,7 +28,7 @@ export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutco
   )
   const json = `${canonicalJson({ commit, fence: session.fence, steps })}\n`
   // A host whose state is unknown may not answer, and the run would only wait for it again.
-  const hosts = [...new Set(changes.flat().map(({ host }) => host))].filter(
+  const hosts = unique(changes.flat().map(({ host }) => host)).filter(
     (host) => outcome.hosts[host]?.outcome !== 'unknown',
   )
   const stored = await mapConcurrently(hosts, async (host) => {

@@ -1,5 +1,6 @@
 /** Builds the journalctl commands that show what the units logged during a step. */
 import type { StepChangesOnHost } from '../../rollout/rollout.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /**
  * Returns one command per host with actions. `since` is in ISO 8601. If an action is not for a unit, the whole journal
@@ -10,7 +11,7 @@ export function buildJournalctlCommands(writes: readonly StepChangesOnHost[], si
   return writes.flatMap(({ host, acts }) => {
     if (acts.length === 0) return []
     const units = acts.flatMap((action) => ('unit' in action ? [action.unit] : []))
-    const unitOptions = units.length < acts.length ? [] : [...new Set(units)].map((unit) => `-u ${unit}`)
+    const unitOptions = units.length < acts.length ? [] : unique(units).map((unit) => `-u ${unit}`)
     return [`${host}: ${['journalctl', ...unitOptions, `--since "${time}"`].join(' ')}`]
   })
 }

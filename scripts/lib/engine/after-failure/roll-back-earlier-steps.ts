@@ -17,7 +17,6 @@ import {
   markFailureAsNeedingAdminCheck,
   type RolloutFailure,
 } from '../exit-code.ts'
-import { retryStuckGuestRollbacks, isRollbackBlockedByGuestIpChange } from './readdressed-guests.ts'
 import { observeHosts, planRolloutOnHosts } from '../plan-or-refuse.ts'
 import type { StepWrapper } from '../restart-storage-server.ts'
 import { findStopReason, isStop } from '../../hosts/stop.ts'
@@ -35,6 +34,8 @@ import { markRolloutStepConfirmed, changedServicePartsByHost, type RolloutState 
 import type { RolloutStepResult } from '../step/step-result.ts'
 import type { RunFailureWithExitCode } from '../outcome.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { retryStuckGuestRollbacks, isRollbackBlockedByGuestIpChange } from './readdressed-guests.ts'
 
 /** Returns exit code 3 if everything is as before, or 4 if changes remain that an administrator must check. */
 export async function rollBackConfirmedSteps(
@@ -124,8 +125,8 @@ function addRollbackActionFailures(
   { failure, exit }: RunFailureWithExitCode,
   ends: DeploymentRunProgress['stepResults'],
 ): RunFailureWithExitCode {
-  const failures = [...new Set(ends.values())].flatMap((end) => (end.kind === 'confirmed' ? (end.failures ?? []) : []))
-  const toCheck = [...new Set(failures.filter(({ usedToWork }) => usedToWork).map(({ host }) => host))]
+  const failures = unique(ends.values()).flatMap((end) => (end.kind === 'confirmed' ? (end.failures ?? []) : []))
+  const toCheck = unique(failures.filter(({ usedToWork }) => usedToWork).map(({ host }) => host))
   const now = [failure.now, ...failures.map((each) => `${each.host}: ${describeActionFailure(each)}`)].join('; ')
   const next = `${adviseOnFailedActions(toCheck)}${failure.next}`
   return { failure: { ...failure, now, next }, exit: toCheck.length > 0 ? 4 : exit }
@@ -160,7 +161,7 @@ function waitForHealthyGroups(
   state: RolloutState,
   confirmed: readonly Step[],
 ): Promise<GroupHealthCheckFailure | null> {
-  const ids = [...new Set(state.rollout.waves.flat().flatMap(({ gate }) => gate))]
+  const ids = unique(state.rollout.waves.flat().flatMap(({ gate }) => gate))
   const missing = confirmed.flatMap((step) => step.missing)
   const groups = buildMidRolloutGroupSpecs(stateAfterSteps(state, confirmed), ids, () => missing)
   return waitUntilGroupsStayHealthy(run, {
@@ -231,7 +232,7 @@ async function planRollback(
     confirmedParts: new Map(),
     rollbackSources: locatePreviousFiles(state.rollout, run.progress.stepResults),
     unmanagedBySteps: new Set(listChangedFiles(confirmed, ({ stays }) => stays === true)),
-    sharedWrites: [...new Set(run.progress.stepResults.values())].flatMap((stepResult) =>
+    sharedWrites: unique(run.progress.stepResults.values()).flatMap((stepResult) =>
       stepResult.kind === 'confirmed' ? (stepResult.sharedWrites ?? []) : [],
     ),
     readBacks: [],

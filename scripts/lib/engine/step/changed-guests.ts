@@ -11,9 +11,10 @@ import type { GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
 import { disableHostKeyRegeneration, saveVmSshHostKeysOnNode } from '../../proxmox/guests/vm-host-keys.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
+import { runChangingHostCommand } from '../../hosts/client/commands.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { RolloutStepContext } from './context.ts'
 import { currentRolloutPosition, type RolloutState } from './rollout-state.ts'
-import { runChangingHostCommand } from '../../hosts/client/commands.ts'
 import type { CoManagedFileWrite } from './files/co-managed-write.ts'
 
 export interface RestartedOrReaddressedGuest {
@@ -32,7 +33,7 @@ export function findRestartedOrReaddressedGuests(
   { target, facts }: RolloutState,
   { restarts = [], readdresses = [] }: MergedRolloutStep,
 ): readonly RestartedOrReaddressedGuest[] {
-  return [...new Set([...restarts, ...readdresses.map(({ guest }) => guest)])].flatMap((host) => {
+  return unique([...restarts, ...readdresses.map(({ guest }) => guest)]).flatMap((host) => {
     const route = target.hosts[host]?.way
     if (route?.guest === undefined) return []
     const addedAddresses = readdresses.flatMap((change) =>
@@ -48,11 +49,9 @@ export function findRestartedOrReaddressedGuests(
 
 function listGuestUnits(bundle: HostConfigBundle | undefined): readonly string[] {
   const actions = bundle?.parts.flatMap(({ files }) => files.flatMap(({ onChange }) => onChange.acts)) ?? []
-  return [
-    ...new Set(
-      actions.flatMap((action) => ('unit' in action && !['stop', 'disable'].includes(action.do) ? [action.unit] : [])),
-    ),
-  ]
+  return unique(
+    actions.flatMap((action) => ('unit' in action && !['stop', 'disable'].includes(action.do) ? [action.unit] : [])),
+  )
 }
 
 const restartFailedScript =

@@ -4,6 +4,7 @@ import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { isFileOfUnit, parseUnitCommands } from '../../hosts/state/boot-units/lab-units.ts'
 import { findUnitBootProblems } from '../../hosts/state/boot-units/unit-drift.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** Units whose files the lab writes are left to the end of the run, because the facts may describe an older file. */
 export function addBootUnitActions(
@@ -19,5 +20,5 @@ export function addBootUnitActions(
     .flatMap(({ repairs }) => (repairs.some(({ unit }) => isLabFile(unit)) ? [] : repairs))
     .flatMap(({ command, unit }) => (command === 'enable' ? [unit] : []))
     .filter((unit) => !commands.some((each) => each.unit === unit && each.command === 'enable'))
-  return [...actions, ...[...new Set(units)].map((unit) => ({ unit, do: 'enable' }) as const)]
+  return [...actions, ...unique(units).map((unit) => ({ unit, do: 'enable' }) as const)]
 }

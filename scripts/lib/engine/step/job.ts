@@ -12,6 +12,15 @@ import {
 import { findStorageWriter, type PruneCheck } from '../../proxmox/cluster/config/prune-check.ts'
 import type { PveConfigReadBackCheck } from '../../proxmox/cluster/config/api-read-back.ts'
 import { nodesSharingPmxcfs } from '../../proxmox/cluster/pmxcfs-read-only.ts'
+import { buildGroupHealthCheckSpec, type GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
+import { findGroupsAtRiskOnAnyNode, probedMembersOnGuests } from '../../hosts/groups/moved-members.ts'
+import { buildHostHealthCheckSpec } from '../../hosts/groups/host-health.ts'
+import { buildRestartedGuestHealthCheck } from '../../hosts/groups/restarted-guest.ts'
+import { buildMidRolloutHostBundle } from '../../hosts/state/deployed-rendering.ts'
+import type { Session } from '../../hosts/session.ts'
+import type { FileStagingRequest, StagedFile } from '../../hosts/client/stage.ts'
+import { findBundleServicePartById } from '../../hosts/state/bundle-lookup.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import {
   findRestartedOrReaddressedGuests,
   groupMembersOnReaddressedGuests,
@@ -21,27 +30,19 @@ import {
   type VmWithChangedNics,
 } from './changed-guests.ts'
 import { stageLocalCopiesOfPmxcfsFiles } from './files/local-copies.ts'
-import { buildGroupHealthCheckSpec, type GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
-import { findGroupsAtRiskOnAnyNode, probedMembersOnGuests } from '../../hosts/groups/moved-members.ts'
 import { listBootChecks } from './boot-checks/boot-checks.ts'
 import { formatConfigGenerationName } from './generation-name.ts'
 import { findRemovedGroupMembers, isAvailabilityGroupDissolved } from './removed-members.ts'
-import { buildHostHealthCheckSpec } from '../../hosts/groups/host-health.ts'
-import { buildRestartedGuestHealthCheck } from '../../hosts/groups/restarted-guest.ts'
-import { buildMidRolloutHostBundle } from '../../hosts/state/deployed-rendering.ts'
 import { omitAbsentGroupMembers } from './omit-absent-members.ts'
-import type { Session } from '../../hosts/session.ts'
-import type { FileStagingRequest, StagedFile } from '../../hosts/client/stage.ts'
 import type { StagedFileValidationResult } from './files/validate.ts'
 import {
   markRolloutStepConfirmed,
   changedServicePartsByHost,
-  type RolloutState,
   currentRolloutPosition,
+  type RolloutState,
 } from './rollout-state.ts'
 import { buildHostFileStagingRequest, manifestOfChangedFile } from './files/staged-files.ts'
 import { listPreviousLoginTexts } from './files/user-logins.ts'
-import { findBundleServicePartById } from '../../hosts/state/bundle-lookup.ts'
 import { listAccessFileChecks } from './access/access-checks.ts'
 import { findNodeWithPeers, type NodeWithPeers } from './access/peer-logins.ts'
 import type { CoManagedFileWrite } from './files/co-managed-write.ts'
@@ -159,7 +160,7 @@ export async function prepareRolloutStep(
     ]),
     verifyHealthChecks: buildMidRolloutGroupSpecs(
       markRolloutStepConfirmed(state, step),
-      [...new Set([...step.whole, ...unplanned])],
+      unique([...step.whole, ...unplanned]),
       (id) => (step.completes.includes(id) ? [] : unprobed),
     ),
     lost,

@@ -2,6 +2,7 @@
 import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
 import type { GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
 import { isServicePartOfGroupMember } from '../../hosts/state/intermediate-member.ts'
+import { sumBy } from '../../../../renderers/shared/collections.ts'
 import type { RolloutState } from './rollout-state.ts'
 
 export interface RemovedGroupMember extends Pick<GroupMember, 'id' | 'host'> {
@@ -51,7 +52,7 @@ export function isAvailabilityGroupDissolved(
   const isInTarget = Object.values(target.hosts).some(({ groups }) => groups.some((group) => group.id === id))
   if (isInTarget) return false
   const remaining = members.filter((member) => !removed.some((entry) => entry.group === id && entry.id === member.id))
-  return remaining.length === 0 || (kind === 'quorum' && remaining.reduce((sum, { votes }) => sum + votes, 0) < minimum)
+  return remaining.length === 0 || (kind === 'quorum' && sumBy(remaining, ({ votes }) => votes) < minimum)
 }
 
 function listMembers(bundles: RolloutState['assumed']): readonly RemovedGroupMember[] {

@@ -1,8 +1,9 @@
 /** Describes a step's phases for the progress output. */
 import type { RolloutStepPhase } from '../../hosts/event.ts'
 import type { GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
+import { sumBy, unique } from '../../../../renderers/shared/collections.ts'
 import type { RolloutStepContext } from './context.ts'
-import { type PreparedRolloutStep, stepNumbersForProgressEvents } from './job.ts'
+import { stepNumbersForProgressEvents, type PreparedRolloutStep } from './job.ts'
 
 export function reportPhase(
   context: RolloutStepContext,
@@ -22,9 +23,9 @@ export function reportPhase(
 }
 
 export function formatFileCount(job: PreparedRolloutStep): string {
-  const count = job.stages.reduce(
-    (sum, { files: staged }) => sum + staged.filter(({ op }) => op !== 'keep' && op !== 'copy').length,
-    0,
+  const count = sumBy(
+    job.stages,
+    ({ files: staged }) => staged.filter(({ op }) => op !== 'keep' && op !== 'copy').length,
   )
   return `${count} ${count === 1 ? 'file' : 'files'}`
 }
@@ -33,7 +34,7 @@ export function describeActions(job: PreparedRolloutStep): string {
   const actions = job.stages
     .flatMap(({ actions: stageActions, lockstep }) => [...(lockstep?.preActions ?? []), ...stageActions])
     .map((action) => ('run' in action ? action.run.join(' ') : `${action.do} ${action.unit}`))
-  return actions.length === 0 ? 'files installed' : [...new Set(actions)].join(', ')
+  return actions.length === 0 ? 'files installed' : unique(actions).join(', ')
 }
 
 export function formatGroupNames(specs: readonly GroupHealthCheckSpec[]): string {

@@ -9,17 +9,18 @@ import {
   describeHostWithStuckRollback,
   describeRollbackRetries,
 } from '../../hosts/state/stuck-rollback.ts'
-import { type PreparedRolloutStep, stepNumbersForProgressEvents } from './job.ts'
 import {
+  rollBackHostFileGeneration,
   type ActionFailure,
   type HostFileGenerationRef,
-  rollBackHostFileGeneration,
   type CompletedRollback,
   type StuckRollback,
 } from '../../hosts/client/generation.ts'
-import type { RolloutStepContext } from './context.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { whileWaiting } from '../../waits.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
+import { stepNumbersForProgressEvents, type PreparedRolloutStep } from './job.ts'
+import type { RolloutStepContext } from './context.ts'
 import type { HostRollbackOutcome } from './step-result.ts'
 
 /** How long a timer's rollback may take, including its unit actions, before the host's state counts as unknown. */
@@ -193,7 +194,7 @@ export function describeIncompleteRollback(host: string, rollback: CompletedRoll
     ...(unrestorable.length === 0
       ? []
       : [
-          `${unrestorable.join(', ')}: the saved previous content is damaged, so the new ${unrestorable.length === 1 ? 'file stays' : 'files stay'} in place until you deploy with ${unrestorable.map((path) => `--override ${host}:${path}`).join(' ')}`,
+          `${unrestorable.join(', ')}: the saved previous content is damaged, so the new ${inflect(unrestorable, 'file stays', 'files stay')} in place until you deploy with ${unrestorable.map((path) => `--override ${host}:${path}`).join(' ')}`,
         ]),
   ]
   return texts.length === 0 ? null : texts.join('; ')

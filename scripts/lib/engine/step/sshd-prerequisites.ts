@@ -3,13 +3,14 @@
  * host's sshd.
  */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import { type SshEndpoint, listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
+import { listSshRouteEndpoints, type SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import type { HostConfigBundle, SshRoute } from '../../bundle/rendering.ts'
 import { refused } from '../../failure.ts'
 import type { Rollout, StepChangesOnHost } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /**
  * Matches the files that configure or start sshd, such as /etc/ssh/sshd_config.d/lab.conf or
@@ -50,11 +51,11 @@ export async function refuseLoginsThatSshdWouldReject(
   const all = found.flat()
   if (all.length === 0) return
   const groupHostsByText = (key: 'what' | 'fix') =>
-    [...new Set(all.map((item) => item[key]))].map((text) => {
+    unique(all.map((item) => item[key])).map((text) => {
       const hosts = all.filter((item) => item[key] === text).map(({ host }) => host)
       return `on ${hosts.join(', ')}: ${text}`
     })
-  throw refused('ssh-lockout', [...new Set(all.map(({ host }) => host))].join(', '), {
+  throw refused('ssh-lockout', unique(all.map(({ host }) => host)).join(', '), {
     what: `the lab changes how quorate logs in, but no step of this rollout reconfigures sshd; ${groupHostsByText('what').join('; ')}`,
     next: `${groupHostsByText('fix').join('; ')}; then deploy again`,
   })
@@ -118,5 +119,5 @@ async function checkNewUser(
 }
 
 function uniquePorts(endpoints: readonly SshEndpoint[]): readonly number[] {
-  return [...new Set(endpoints.map(({ port }) => port))]
+  return unique(endpoints.map(({ port }) => port))
 }

@@ -2,10 +2,10 @@
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import {
-  type SshEndpoint,
   intersectOrSubtractSshEndpoints,
   listSshRouteEndpoints,
   formatSshEndpoints,
+  type SshEndpoint,
 } from '../../bundle/ssh-endpoint.ts'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
@@ -13,9 +13,10 @@ import type { Rollout, Step, SshAccessChange } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { Session } from '../../hosts/session.ts'
 import { UntrustedSshHostKeyError } from '../../ssh/connect-errors.ts'
-import type { RolloutStepContext } from './context.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../hosts/poll-until.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import type { RolloutStepContext } from './context.ts'
 
 /** The endpoints at which each host must accept the deployer after the step. */
 export type RequiredSshEndpoints = readonly { readonly host: string; readonly endpoints: readonly SshEndpoint[] }[]
@@ -172,7 +173,7 @@ function addressFamily({ address }: SshEndpoint): 4 | 6 {
 
 function describeLoginFailure(host: string, endpoints: readonly SshEndpoint[], results: LoginResults): string {
   const reasons = endpoints.map((endpoint) => results.get(endpoint)?.failure.what ?? '')
-  return `quorate cannot log in to ${host} at ${formatSshEndpoints(endpoints)} (${[...new Set(reasons)].join('; ')})`
+  return `quorate cannot log in to ${host} at ${formatSshEndpoints(endpoints)} (${unique(reasons).join('; ')})`
 }
 
 function sshAccessError(code: FailureCode, host: string, what: string, next: string): FailureError {

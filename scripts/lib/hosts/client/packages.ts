@@ -2,6 +2,7 @@
 import { createMalformedHostReplyError } from '../malformed-reply.ts'
 import { callHostScriptVerb, hostScriptUploadInputLine } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 export interface AptJob {
   /** "plan" refreshes outdated package lists and simulates the installation. "install" carries that plan out, unless it has changed since. */
@@ -55,7 +56,7 @@ export async function queryAptJob(
     plan: reply.plan?.text ?? '',
     running: reply.running.map(({ name }) => name),
     room: reply.room ?? null,
-    heldBack: [...new Set(reply.held.map(({ unit }) => unit))],
+    heldBack: unique(reply.held.map(({ unit }) => unit)),
   }
   return { log, result }
 }

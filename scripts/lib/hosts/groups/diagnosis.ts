@@ -1,5 +1,6 @@
 /** Summarizes why a step's probes failed, with the root cause first and each host's failure listed once. */
 import type { Id } from '../../../../renderers/renderer.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { AvailabilityGroupHealth, GroupHealthCheckSpec } from './group-health.ts'
 
 export interface ProbeFailureDiagnosis {
@@ -34,7 +35,7 @@ export function diagnoseProbeFailures(
     .flatMap((result) => listGroupFailures(result, lost))
     .filter(({ host }) => !unreachable.has(host ?? ''))
   const groupFailures = groupResults.flatMap((result) => listGroupFailures(result, lost))
-  const unhealthyGroups = [...new Set(groupFailures.map(({ group }) => group))]
+  const unhealthyGroups = unique(groupFailures.map(({ group }) => group))
   const faults = [
     ...unreachable.values(),
     ...probeFailures.map(({ text }) => text),
@@ -69,8 +70,4 @@ function summarizeCauses(roots: readonly string[], unhealthyGroups: readonly Id[
   return unhealthyGroups.length === 0
     ? `${shown}${rest}`
     : `${shown}${rest}; also unhealthy: ${unhealthyGroups.join(', ')}`
-}
-
-function unique(texts: readonly string[]): readonly string[] {
-  return [...new Set(texts)]
 }

@@ -11,13 +11,14 @@ import type {
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { asFailure } from '../../failure.ts'
 import { isGroupWithoutFiles, omitNewGuestsFromGroup } from '../../rollout/probed-guest-groups.ts'
-import { probeGuestEndpoints } from './endpoint-probe.ts'
-import { updatePeerAddressProbes } from './peer-address-probes.ts'
 import { buildMidRolloutGroupMember } from '../state/intermediate-member.ts'
 import { matchRegexWithTimeout } from '../regex-timeout.ts'
 import { runBatchedHostCommands } from '../probe.ts'
 import { describeProbeFailure, isProbeFailureFinal, type CommandResult } from '../probe-failure.ts'
 import type { Session } from '../session.ts'
+import { sumBy } from '../../../../renderers/shared/collections.ts'
+import { probeGuestEndpoints } from './endpoint-probe.ts'
+import { updatePeerAddressProbes } from './peer-address-probes.ts'
 import type { RolloutProgressLookup } from './rollout-progress.ts'
 
 export interface GroupHealthCheckSpec {
@@ -290,8 +291,7 @@ export function checkGroupKeepsMinimumMembers(
   interrupted: readonly Id[],
 ): string | null {
   const remaining = spec.members.filter((member) => !health.down.has(member.id) && !interrupted.includes(member.id))
-  const count =
-    spec.group.kind === 'quorum' ? remaining.reduce((sum, member) => sum + member.votes, 0) : remaining.length
+  const count = spec.group.kind === 'quorum' ? sumBy(remaining, (member) => member.votes) : remaining.length
   if (count >= spec.group.minimum) return null
   return `${spec.group.id} would drop to ${count}, below its minimum of ${spec.group.minimum}`
 }

@@ -5,6 +5,7 @@
 import type { HostAction, AgreementCheck, Probe } from '../../../../renderers/renderer.ts'
 import { systemdUnitMinUptimeSeconds } from '../../rollout/duration.ts'
 import type { ReloadedUnit } from '../../rollout/rollout.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { GroupHealthCheckSpec } from './group-health.ts'
 
 /**
@@ -65,11 +66,9 @@ function isProbedAsActive(unit: string, probes: readonly Probe[]): boolean {
 
 function startedOrReloadedUnits(actions: readonly HostAction[]): readonly string[] {
   const startActions: readonly string[] = ['start', 'restart', 'reload']
-  return [
-    ...new Set(
-      actions.flatMap((action) => ('unit' in action && startActions.includes(action.do) ? [action.unit] : [])),
-    ),
-  ]
+  return unique(
+    actions.flatMap((action) => ('unit' in action && startActions.includes(action.do) ? [action.unit] : [])),
+  )
 }
 
 /**

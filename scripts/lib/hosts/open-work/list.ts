@@ -5,14 +5,15 @@ import type { RecoveryRecord } from '../client/recovery.ts'
 import type { HostFacts, LabFacts } from '../state/facts.ts'
 import { collectStartedRelocations } from '../state/guest-edits.ts'
 import { listDriftedSettings } from '../state/setting-drift.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import {
   listHaVmids,
   parseFailedRun,
+  DamagedMaintenanceError,
+  maintenanceRecordPath,
   type FailedDeploymentRecord,
   type GuestRecovery,
   type MaintenanceRecord,
-  DamagedMaintenanceError,
-  maintenanceRecordPath,
 } from './records.ts'
 
 export type OpenWorkKind =
@@ -103,7 +104,7 @@ function listWorkOfHost(fact: HostFacts, facts: LabFacts, target: LabRendering):
   const withGuests = (kind: 'update' | 'stopped-guests', what: string, command: string): OpenWork => {
     const { drained = [], dependants = [], ignoredByHa = [], isDamaged } = fact.recordedGuests?.[kind] ?? {}
     const staying = drained.filter((vmid) => (locateGuests(facts).get(vmid) ?? host) === host)
-    const down = [...new Set([...staying, ...dependants])].map((vmid) => nameGuest(target, vmid))
+    const down = unique([...staying, ...dependants]).map((vmid) => nameGuest(target, vmid))
     const entry = createEntry(kind, [host], isDamaged ? `${what}, and its record is damaged` : what, command)
     return { ...entry, down, ignoredByHa }
   }
@@ -201,7 +202,7 @@ export function listHostsDownForMaintenance(
   const guestsOnNode = Object.keys(guests).filter(
     (name) => (currentNodes.get(guests[name]!.vmid) ?? guests[name]!.node) === node,
   )
-  return [...new Set([node, ...down, ...guestsOnNode])].filter((host) => Object.hasOwn(hosts, host))
+  return unique([node, ...down, ...guestsOnNode]).filter((host) => Object.hasOwn(hosts, host))
 }
 
 /** By VMID. */

@@ -1,6 +1,6 @@
 /** Says what a run's operations have changed. Pure. */
 import { nothingChangedMessage } from '../../failure.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { abbreviateHostList } from '../host-selection.ts'
 import type { OperationRecord } from './operation.ts'
 

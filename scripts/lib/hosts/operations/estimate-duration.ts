@@ -1,9 +1,9 @@
 /** Estimates the duration of a run, by following the order of runner.ts and run/execute-run.ts. Pure. */
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
 import { addDurations, type DurationEstimate } from '../../rollout/typical-times.ts'
-import { operationId, type OperationDescription, type OperationTiming } from './operation.ts'
 import { addRebootToStepSeconds } from '../../rollout/duration.ts'
+import { operationId, type OperationDescription, type OperationTiming } from './operation.ts'
 
 export type TimedOperation = Pick<
   OperationDescription,

@@ -1,7 +1,7 @@
 /** Runs operations, each at most once, and records how they ended. Only a cleanup starts after a failure. */
 import pLimit, { type LimitFunction } from 'p-limit'
 import { FailureError, nothingChangedMessage } from '../../failure.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import {
   operationId,

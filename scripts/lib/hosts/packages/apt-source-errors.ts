@@ -1,5 +1,6 @@
 /** Interprets the errors of "apt-get update" about unreadable package sources. Pure. */
 import { truncateOutput } from '../truncate-output.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** The host script prints this line for each file that lists a failing source. */
 const fileLine = /(?<=^source-file ).*/gm
@@ -9,7 +10,7 @@ export function describeAptSourceErrors(output: string): { readonly what: string
   const failed = output.match(/(?<=^E: )(?:Failed to fetch|The repository|Could not get lock \S*\/lists\/).*/gm) ?? []
   const [first] = failed
   if (first === undefined) return null
-  const files = [...new Set(output.match(fileLine) ?? [])].join(', ')
+  const files = unique(output.match(fileLine) ?? []).join(', ')
   const source = files === '' ? 'a package source' : `the package source in ${files}`
   if (failed.some((line) => /\b401\b/.test(line))) {
     return {

@@ -2,6 +2,8 @@
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { truncateOutput } from '../truncate-output.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { describeAptSourceErrors } from './apt-source-errors.ts'
 
 /** packages.sh prints this line and continues with the existing package lists. */
@@ -23,7 +25,7 @@ export function adviseOnRemovingPackages(host: string, names: readonly string[])
 
 /** `objection` describes what the installation would do, for example "would remove exim4". */
 export function packageInstallRefusedError(host: string, wanted: readonly string[], objection: string): FailureError {
-  const what = `${host} needs ${wanted.join(', ')}, but installing ${wanted.length === 1 ? 'it' : 'them'} ${objection}`
+  const what = `${host} needs ${wanted.join(', ')}, but installing ${inflect(wanted, 'it', 'them')} ${objection}`
   return installError(
     'package-plan-refused',
     host,
@@ -40,7 +42,7 @@ export function packageInstallFailedError(
   log: readonly string[],
 ): FailureError {
   const errors = log.filter((line) => /^(?:E|Err|dpkg): ?/.test(line))
-  const aptErrors = truncateOutput([...new Set(errors)].slice(-3).join(' | '), 600)
+  const aptErrors = truncateOutput(unique(errors).slice(-3).join(' | '), 600)
   const names = wanted.join(', ') || 'the packages of an earlier run'
   const removed = listPackagesAfter('W: removed again:', log)
   const unconfigured = listUnconfiguredPackages(log)
@@ -79,7 +81,7 @@ export function packageFilesMissingError(
   paths: readonly string[],
 ): FailureError {
   const names = missing.join(' ')
-  const what = `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} installed on ${host}, but ${paths.join(', ')} ${paths.length === 1 ? 'is' : 'are'} still missing`
+  const what = `${missing.join(', ')} ${inflect(missing, 'is', 'are')} installed on ${host}, but ${paths.join(', ')} ${inflect(paths, 'is', 'are')} still missing`
   return installError(
     'prerequisite-missing',
     host,

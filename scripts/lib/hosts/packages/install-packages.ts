@@ -4,6 +4,9 @@
  */
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { packagesToInstall } from '../state/prerequisites.ts'
+import { queryFileStatus } from '../client/inspection.ts'
+import type { AptJob } from '../client/packages.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import {
   listUnconfiguredPackages,
   packageFilesMissingError,
@@ -12,9 +15,7 @@ import {
 } from './install-errors.ts'
 import { findUnsafeAptInstallReason } from './install-safety.ts'
 import { parseAptSimulation } from './parse-apt-simulation.ts'
-import { runAptJob, type FinishedAptJob, waitForAptJob, type PackageInstallContext } from './apt-job.ts'
-import { queryFileStatus } from '../client/inspection.ts'
-import type { AptJob } from '../client/packages.ts'
+import { runAptJob, waitForAptJob, type FinishedAptJob, type PackageInstallContext } from './apt-job.ts'
 
 export interface PackageInstallResult {
   readonly host: string
@@ -134,5 +135,5 @@ function managedUnitsAndPaths({ parts }: HostConfigBundle): Pick<AptJob, 'startA
   const units = actions.flatMap((action) => ('unit' in action && !action.unit.includes('@') ? [action.unit] : []))
   const files = parts.flatMap((part) => part.files).filter(({ store, own }) => store === 'disk' && own === undefined)
   const starting = parts.flatMap(({ needs }) => (needs.replaces === undefined ? [] : Object.keys(needs.packages)))
-  return { startAtOnce: starting, units: [...new Set(units)], paths: [...new Set(files.map(({ path }) => path))] }
+  return { startAtOnce: starting, units: unique(units), paths: unique(files.map(({ path }) => path)) }
 }

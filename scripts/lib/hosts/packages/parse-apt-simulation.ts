@@ -1,4 +1,5 @@
 /** Parses the output of "apt-get -s install". Pure. */
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 export interface AptSimulation {
   /** The packages that would be newly installed, in apt's order. */
@@ -21,6 +22,6 @@ export function parseAptSimulation(text: string): AptSimulation {
   return {
     installed: packageNames(['Inst'], (thirdWord) => !thirdWord.startsWith('[')),
     upgraded: packageNames(['Inst'], (thirdWord) => thirdWord.startsWith('[')),
-    removed: [...new Set(packageNames(['Remv', 'Purg']))],
+    removed: unique(packageNames(['Remv', 'Purg'])),
   }
 }

@@ -2,6 +2,8 @@
 import type { Group, GroupMember } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { refused } from '../../failure.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { HostFacts } from './facts.ts'
 import { isServicePartOfGroupMember, buildMidRolloutGroupMember } from './intermediate-member.ts'
 
@@ -28,7 +30,7 @@ function refuseOtherLabName(
   if (old === undefined || old === lab || others.length > 0) return
   const hosts = deployed.map(({ host }) => host)
   throw refused('foreign-lab', 'lab.yaml: name', {
-    what: `${hosts.join(', ')} ${hosts.length === 1 ? 'belongs' : 'belong'} to the lab "${old}", but this lab is called "${lab}"`,
+    what: `${hosts.join(', ')} ${inflect(hosts, 'belongs', 'belong')} to the lab "${old}", but this lab is called "${lab}"`,
     next: `if "${old}" is the old name of this lab, run quorate release ${hosts.join(' ')} --apply, then quorate deploy --apply, which adopts the hosts as they are; otherwise, correct the hosts' addresses`,
   })
 }
@@ -54,7 +56,7 @@ export function buildMidRolloutHostBundle(
   if ([...changed].every((part) => done.has(part))) return after
   const old = new Map((before?.parts ?? []).map((part) => [part.id, part]))
   const next = new Map(after.parts.map((part) => [part.id, part]))
-  const ids = [...new Set([...old.keys(), ...next.keys()])].toSorted()
+  const ids = unique([...old.keys(), ...next.keys()]).toSorted()
   const parts = ids.flatMap((id) => (changed.has(id) && !done.has(id) ? old.get(id) : next.get(id)) ?? [])
   const waiting = new Set([...changed].filter((part) => !done.has(part)).map((part) => partService(part, old, next)))
   const services = Object.entries({ ...before?.services, ...after.services }).flatMap(([service, settings]) => {

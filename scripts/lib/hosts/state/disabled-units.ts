@@ -3,9 +3,10 @@ import type { HostEffect } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { refused } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
-import type { AdoptedExistingFile } from './adopted.ts'
 import { runBatchedHostCommands } from '../probe.ts'
 import type { Session } from '../session.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import type { AdoptedExistingFile } from './adopted.ts'
 
 /**
  * If a file is adopted unchanged, no step enables its systemd unit. Throws a FailureError, with the command to run, if
@@ -17,7 +18,7 @@ export async function refuseDisabledAdoptedUnits(
   rollout: Rollout,
   adopted: readonly AdoptedExistingFile[],
 ): Promise<void> {
-  const queries = [...new Set(adopted.map(({ host }) => host))].map(async (host) => {
+  const queries = unique(adopted.map(({ host }) => host)).map(async (host) => {
     const paths = new Set(adopted.filter((file) => file.host === host).map(({ path }) => path))
     const files = hosts[host]?.parts.flatMap((part) => part.files).filter(({ path }) => paths.has(path)) ?? []
     const hostWrites = rollout.waves.flat().flatMap(({ writes }) => writes.filter((write) => write.host === host))
@@ -34,7 +35,7 @@ export async function refuseDisabledAdoptedUnits(
   })
   const disabled = (await Promise.all(queries)).flat()
   if (disabled.length === 0) return
-  throw refused('unit-disabled', [...new Set(disabled.map(({ host }) => host))].join(', '), {
+  throw refused('unit-disabled', unique(disabled.map(({ host }) => host)).join(', '), {
     what: disabled
       .map(({ host, unit }) => `${unit} is not enabled on ${host}, so it would not start after a reboot`)
       .join('; '),

@@ -5,6 +5,8 @@ import type { FileChange } from '../../bundle/file-change.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import { isEquivalentConfig } from '../../bundle/meaning/equivalent-config.ts'
 import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
+import type { Session } from '../session.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { isCoManagedFile, currentCoManagedFileOnHost } from './shared-entries.ts'
 import {
   wouldOverwriteUnmanagedFile,
@@ -15,7 +17,6 @@ import {
 import { findBundleFileByPath } from './bundle-lookup.ts'
 import { inspectFilesOnHost } from './inspect.ts'
 import type { InspectedPathState, LabFacts } from './facts.ts'
-import type { Session } from '../session.ts'
 import { buildDesiredFile, type DesiredFile } from './desired-file.ts'
 
 interface Candidate {
@@ -45,7 +46,7 @@ export async function keepEquivalentHandWrittenFiles(
   const exposed = equivalent.filter(({ wanted, onDisk }) => !hasSafePermissions(onDisk, wanted.file))
   const accepted = equivalent.filter((candidate) => !exposed.includes(candidate))
   const names = new Set(accepted.map(({ change }) => hostPath(change)))
-  const hosts = [...new Set([...Object.keys(assessment.upToDateFiles), ...accepted.map(({ change }) => change.host)])]
+  const hosts = unique([...Object.keys(assessment.upToDateFiles), ...accepted.map(({ change }) => change.host)])
   const keptFiles = (host: string) => accepted.filter(({ change }) => change.host === host).map(toKeptFile)
   return {
     ...assessment,
@@ -100,7 +101,7 @@ async function filterEquivalent(session: Session, candidates: readonly Candidate
   const unread = candidates.filter(
     ({ wanted, onDisk }) => !hasSameHash(wanted, onDisk) && wanted.file.syntax !== undefined,
   )
-  const hosts = [...new Set(unread.map(({ change }) => change.host))]
+  const hosts = unique(unread.map(({ change }) => change.host))
   const queries = hosts.map(async (host) => {
     const paths = unread.filter(({ change }) => change.host === host).map(({ change }) => change.path)
     return [host, (await inspectFilesOnHost(host, session, [], paths)).texts] as const

@@ -10,15 +10,16 @@ import {
 import { parseGuestFilesHeader } from '../client/guest-files.ts'
 import { createMalformedHostReplyError } from '../malformed-reply.ts'
 import type { Session } from '../session.ts'
+import { parseMaintenanceRecord, toGuestRecovery, parseRecordedGuests } from '../open-work/records.ts'
+import { timeoutAdvice } from '../../ssh/too-slow.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { DeployedCommitRecord, HostFacts, HostConfigGeneration, InspectedPathState } from './facts.ts'
 import { toGuestCreationStatus } from './guest-facts.ts'
 import { parseHostKeyPairRecords } from './key-pairs.ts'
-import { parseMaintenanceRecord, toGuestRecovery, parseRecordedGuests } from '../open-work/records.ts'
 import { toPveNodeClusterFacts } from './pve-facts.ts'
 import { parseHostManifest, parseHostStateJsonFile } from './state-files.ts'
 import { parseHealthCheck } from './health-findings.ts'
 import { describeHostProblems } from './host-problems.ts'
-import { timeoutAdvice } from '../../ssh/too-slow.ts'
 
 export interface HostInspectionQuery extends HostStatusQuery {
   /** The host's own VMID. A manifest with that VMID belongs to it, even under another name. */
@@ -118,7 +119,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     ...(status['install-failed'] !== undefined && { hasFailedInstallation: true }),
     ...(repositoryFiles.length > 0 && { repositoryFiles: repositoryFiles.map(({ path }) => path) }),
     ...(unavailable.length > 0 && { unavailable: unavailable.map(({ name }) => name) }),
-    ...(held.length > 0 && { heldBack: [...new Set(held.map(({ unit }) => unit))] }),
+    ...(held.length > 0 && { heldBack: unique(held.map(({ unit }) => unit)) }),
     ...(status.unit.some(({ state }) => state !== 'starts') && {
       units: {
         states: Object.fromEntries(status.unit.map(({ name, state }) => [name, state])),

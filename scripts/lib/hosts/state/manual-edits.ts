@@ -7,6 +7,10 @@ import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
 import { listSecretPlaceholders, formatTextWithPlaceholderNames } from '../../bundle/text.ts'
 import { nullForFailure } from '../../failure.ts'
+import { maskSecrets } from '../../secrets/mask.ts'
+import type { Session } from '../session.ts'
+import { readLiveAndDeployedFiles } from '../client/inspection.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import {
   mergeEntriesIntoCoManagedFile,
   isCoManagedFile,
@@ -17,9 +21,6 @@ import {
 import type { FileDrift } from './assess.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
-import { maskSecrets } from '../../secrets/mask.ts'
-import type { Session } from '../session.ts'
-import { readLiveAndDeployedFiles } from '../client/inspection.ts'
 
 export interface ManualFileEditDiff {
   readonly host: string
@@ -65,7 +66,7 @@ export async function diffManualEdits(
   secrets: SecretValueProvider | null,
 ): Promise<readonly ManualFileEditDiff[]> {
   const secretValues = secretValuesToMask(target, secrets)
-  const hosts = [...new Set(files.map(({ host }) => host))]
+  const hosts = unique(files.map(({ host }) => host))
   const queries = hosts.map(async (host) => {
     const hostFiles = files
       .filter((file) => file.host === host)

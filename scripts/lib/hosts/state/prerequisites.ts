@@ -3,6 +3,7 @@
  * provide them. Pure.
  */
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { HostFacts } from './facts.ts'
 
 /** `missing` lists the required paths that do not exist on the host. */
@@ -15,7 +16,7 @@ export function packagesToInstall(
 ): readonly string[] {
   if (packages !== 'install') return []
   const names = requiredPackages(hosts[host]).flatMap(([name, path]) => (missing.includes(path) ? [name] : []))
-  return [...new Set(names)].toSorted()
+  return unique(names).toSorted()
 }
 
 /** Returns each unmet prerequisite with the command that fixes it. */

@@ -15,19 +15,20 @@ import {
   type DeployedConfigEntryVersions,
 } from '../../bundle/entries/merge-file.ts'
 import type { HostConfigBundle, ManagedFileMetadata } from '../../bundle/rendering.ts'
+import type { Session } from '../session.ts'
+import { isSamePathIgnoringGuestNode } from '../../../../renderers/shared/guests/config-path.ts'
+import { parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
+import { keepUnreadAddresses, removeManagedNicAliases } from '../../../../renderers/shared/guests/nic-aliases.ts'
+import { isPermanentSubOption } from '../../../../renderers/shared/guests/sub-options.ts'
+import { selectSharedConfigFileFormat } from '../../bundle/entries/select-format.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { listVolumeRecordPaths } from './volume-record.ts'
 import { renameConvertedHaRules } from './rename-converted-rules.ts'
 import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
 import { inspectFilesOnHost } from './inspect.ts'
 import type { HostFacts, ManagedFileStatus, LabFacts } from './facts.ts'
-import type { Session } from '../session.ts'
-import { isSamePathIgnoringGuestNode } from '../../../../renderers/shared/guests/config-path.ts'
-import { parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
-import { keepUnreadAddresses, removeManagedNicAliases } from '../../../../renderers/shared/guests/nic-aliases.ts'
-import { isPermanentSubOption } from '../../../../renderers/shared/guests/sub-options.ts'
 import type { CoManagedFileOnHost } from './co-managed-file.ts'
-import { selectSharedConfigFileFormat } from '../../bundle/entries/select-format.ts'
 
 export type CoManagedFileManifest = ManagedFileMetadata & { readonly own: EntryOwnership }
 
@@ -114,7 +115,7 @@ function entryVersions(
 ): DeployedConfigEntryVersions {
   const versions = new Map<string, readonly string[]>()
   for (const [name, text] of files.flatMap((file) => [...fileEntries(file)]))
-    if (isManagedEntry(name)) versions.set(name, [...new Set([...(versions.get(name) ?? []), text])])
+    if (isManagedEntry(name)) versions.set(name, unique([...(versions.get(name) ?? []), text]))
   return versions
 }
 

@@ -1,6 +1,7 @@
 /** Parses the JSON files in a host's /var/lib/quorate. */
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { createMalformedHostReplyError } from '../malformed-reply.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /**
  * Parses a file that the host script wrote. Invalid JSON means that disk damage or a manual edit corrupted both the
@@ -21,7 +22,7 @@ export function parseHostStateJsonFile(host: string, name: string, json: string)
 
 /** Always removes the manifest, because a deployment records the commit again only if the manifest changes. */
 function removalHint(host: string, name: string): string {
-  const paths = [...new Set(['copy', name, 'manifest.json'])].map((each) => `/var/lib/quorate/${each}`)
+  const paths = unique(['copy', name, 'manifest.json']).map((each) => `/var/lib/quorate/${each}`)
   return `as root on ${host}: rm -rf ${paths.join(' ')}; quorate then compares the host's files with the lab from scratch`
 }
 

@@ -4,23 +4,25 @@ import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { reasonOf, refused, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
+import { HostRespondedButUnusableError } from '../../ssh/reachable-host-error.ts'
+import { excuseIgnoredHaGuests } from '../open-work/list.ts'
+import { HostRefusedCallError } from '../host-refusal.ts'
+import type { Session } from '../session.ts'
+import { canLockWithout } from '../lease/majority.ts'
+import { UntrustedSshHostKeyError, pinHostKeysHint } from '../../ssh/connect-errors.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
 import { isCoManagedFile, recheckDriftInCoManagedFiles } from './shared-entries.ts'
 import { applyHaGroupConversionToFacts } from './converted-ha-groups.ts'
-import { HostRespondedButUnusableError } from '../../ssh/reachable-host-error.ts'
 import { listVolumeRecordPaths } from './volume-record.ts'
 import { listLabUnits } from './boot-units/lab-units.ts'
 import { releaseDepartedGuests } from './departed-guests.ts'
 import { applyRecoveriesToFacts } from './recovering-guests.ts'
 import { applyGuestRenamesToFacts } from './guest-edits.ts'
-import { excuseIgnoredHaGuests } from '../open-work/list.ts'
 import { emptyHostInspectionQuery, inspectHost, type HostInspectionQuery } from './inspect.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
-import { HostRefusedCallError } from '../host-refusal.ts'
-import type { Session } from '../session.ts'
-import { canLockWithout } from '../lease/majority.ts'
 import { packagesToInstall, findUnmetHostPrerequisites } from './prerequisites.ts'
 import { findFileSerialNumber, type FileSerialNumber } from './desired-file.ts'
-import { UntrustedSshHostKeyError, pinHostKeysHint } from '../../ssh/connect-errors.ts'
 
 export interface HostInspectionResults {
   readonly facts: LabFacts
@@ -103,7 +105,7 @@ function buildInspectionQuery(target: LabRendering, host: string): HostInspectio
     texts: bundleFiles(bundle)
       .filter(isCoManagedFile)
       .flatMap(({ path }) => [path, ...listVolumeRecordPaths(path)]),
-    requiredPaths: [...new Set(needs)].toSorted(),
+    requiredPaths: unique(needs).toSorted(),
     ...(target.packages === 'install' ? { packages: packagesByPath(bundle) } : {}),
     serials: serials.map(([path, { prefix }]) => ({ path, prefix })),
     keys: hostGeneratedKeyIds(target, bundle),
@@ -168,7 +170,7 @@ export function refuseUnreachableHosts(
       ],
       unresponsive.length === 0 || command === 'rebuild' || !canLockWithout(target, [...without, ...unresponsive])
         ? ''
-        : `; or use --without ${unresponsive.join(' ')} to treat ${unresponsive.length === 1 ? 'it' : 'them'} as down and continue if that is safe`,
+        : `; or use --without ${unresponsive.join(' ')} to treat ${inflect(unresponsive, 'it', 'them')} as down and continue if that is safe`,
       command === 'deploy' ? 'deploy' : 'run',
     )
 }
@@ -227,7 +229,7 @@ function reachableHostRemedies(errors: readonly HostRespondedButUnusableError[])
   return [
     ...(refusingHosts.length === 0
       ? []
-      : [`fix the ${refusingHosts.length === 1 ? 'problem' : 'problems'} reported by ${joinNames(refusingHosts)}`]),
+      : [`fix the ${inflect(refusingHosts, 'problem')} reported by ${joinNames(refusingHosts)}`]),
     ...(unpinned.length === 0 ? [] : [pinHostKeysHint]),
     ...others.map(({ failure }) => failure.next),
   ]
@@ -240,11 +242,11 @@ function unreachableHostRemedy(hosts: readonly string[], target: LabRendering): 
   const remedies = [
     ...(nodes.length === 0
       ? []
-      : [`check that ${joinNames(nodes)} ${nodes.length === 1 ? 'is' : 'are'} powered on and reachable`]),
+      : [`check that ${joinNames(nodes)} ${inflect(nodes, 'is', 'are')} powered on and reachable`]),
     ...(guests.length === 0
       ? []
       : [
-          `start ${joinNames(guests)}, or first create ${guests.length === 1 ? 'it' : 'the missing guests'} with the address given in the lab, and check the SSH port (management.port)`,
+          `start ${joinNames(guests)}, or first create ${inflect(guests, 'it', 'the missing guests')} with the address given in the lab, and check the SSH port (management.port)`,
         ]),
   ]
   return remedies.join('; ')
@@ -263,9 +265,9 @@ function unreadyError(
   alternative = '',
   verb = 'deploy',
 ): FailureError {
-  return refused(code, [...new Set(problems.map(({ host }) => host))].join(', '), {
+  return refused(code, unique(problems.map(({ host }) => host)).join(', '), {
     what: problems.map(({ what }) => what).join('; '),
-    next: `${[...new Set(remedies)].join('; ')}; then ${verb} again${alternative}`,
+    next: `${unique(remedies).join('; ')}; then ${verb} again${alternative}`,
   })
 }
 

@@ -1,5 +1,6 @@
 /** Groups physical attachments into networks by subnet, because NIC names differ from server to server. */
 import { doIpRangesOverlap, subnetToIpRange, subnetOfInterfaceAddress } from '../../definition/ip-address.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { PhysicalNetworkAttachment } from './attachment.ts'
 import { hasOnlyRoutedAddresses } from './mesh-attachments.ts'
 import { parseCidrAddress } from './parse-cidr-address.ts'
@@ -75,7 +76,7 @@ function managementPredicate(
   attachments: readonly PhysicalNetworkAttachment[],
 ): (attachment: PhysicalNetworkAttachment) => boolean {
   const chosen = new Set(
-    [...new Set(attachments.map(({ host }) => host))].map((host) => {
+    unique(attachments.map(({ host }) => host)).map((host) => {
       const group = attachments.filter((attachment) => attachment.host === host)
       return (
         group.find(({ isReached }) => isReached === true) ??

@@ -1,11 +1,12 @@
 /** Adds the networks that only guests' NICs reveal: VLANs, and bridges on which no node has an address. */
 import type { GuestImportFact, Lab, Network } from '../../../../renderers/renderer.ts'
 import { subnetOfInterfaceAddress } from '../../definition/ip-address.ts'
+import type { ImportFactOfKind } from '../filter-facts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { sanitizeNetworkName, uniqueName } from './assign-network-names.ts'
 import type { ImportedNetworkAttachment } from './attachment.ts'
 import { isDegenerateSubnet, subnetsOverlap } from './import-networks.ts'
 import { parseCidrAddress } from './parse-cidr-address.ts'
-import type { ImportFactOfKind } from '../filter-facts.ts'
 
 export type ImportedGuestNic = GuestImportFact['feet'][number]
 
@@ -77,5 +78,5 @@ function findVlanInterfaceNetwork(
 
 function subnetsOf(holders: readonly { readonly addresses: readonly string[] }[]): readonly string[] {
   const addresses = holders.flatMap((holder) => holder.addresses).flatMap(parseCidrAddress)
-  return [...new Set(addresses.map(subnetOfInterfaceAddress))].toSorted()
+  return unique(addresses.map(subnetOfInterfaceAddress)).toSorted()
 }

@@ -1,7 +1,7 @@
 /** Builds the lab's networks from the attachments of all nodes. */
-import type { ImportConflict, Lab, Network } from '../../../../renderers/renderer.ts'
+import { reconcileObservedValues, type ImportConflict, type Lab, type Network } from '../../../../renderers/renderer.ts'
 import { doIpRangesOverlap, subnetToIpRange, subnetOfInterfaceAddress } from '../../definition/ip-address.ts'
-import { reconcileObservedValues } from '../../../../renderers/renderer.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { ImportedNetworkAttachment } from './attachment.ts'
 import { parseCidrAddress } from './parse-cidr-address.ts'
 
@@ -11,7 +11,7 @@ export function importNetworks(
   guestBridges: ReadonlySet<string>,
   disagreements: ImportConflict[],
 ): Lab['networks'] {
-  const names = [...new Set(attachments.map(({ network }) => network))].toSorted()
+  const names = unique(attachments.map(({ network }) => network)).toSorted()
   const bridges = new Set<string | null>()
   const networks = names.map((name): Network => {
     const entries = attachments.filter(({ network }) => network === name)
@@ -57,17 +57,17 @@ function chooseBridge(
   attachments: readonly ImportedNetworkAttachment[],
   guestBridges: ReadonlySet<string>,
 ): string | null {
-  const bridges = [...new Set(attachments.map(({ bridge }) => bridge))]
+  const bridges = unique(attachments.map(({ bridge }) => bridge))
   if (bridges.length === 1) return bridges[0] ?? null
   return bridges.find((bridge) => bridge !== null && guestBridges.has(bridge)) ?? null
 }
 
 /** Empty if the hosts are in separate subnets, as rented servers are, or disagree on the prefix length. */
 function commonSubnets(attachments: readonly ImportedNetworkAttachment[]): readonly string[] {
-  const perHost = attachments.map(({ addresses }) => [
-    ...new Set(addresses.flatMap(parseCidrAddress).map(subnetOfInterfaceAddress)),
-  ])
-  const all = [...new Set(perHost.flat())].toSorted()
+  const perHost = attachments.map(({ addresses }) =>
+    unique(addresses.flatMap(parseCidrAddress).map(subnetOfInterfaceAddress)),
+  )
+  const all = unique(perHost.flat()).toSorted()
   if (
     all.some(
       (subnet) => isDegenerateSubnet(subnet) || all.some((other) => other !== subnet && subnetsOverlap(other, subnet)),

@@ -14,6 +14,7 @@ import {
   subnetOfInterfaceAddress,
   unassignableIpReason,
 } from '../../definition/ip-address.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import {
   createPhysicalNetworkAttachment,
   type ImportedNetworkAttachment,
@@ -114,7 +115,7 @@ function carriedAttachment(
     interface: fact.interface,
     bridge,
     port: null,
-    addresses: [...new Set([...ownLinks.flatMap(({ addresses }) => addresses), ...fact.addresses])],
+    addresses: unique([...ownLinks.flatMap(({ addresses }) => addresses), ...fact.addresses]),
     gateways: ownLinks.flatMap(({ gateways }) => gateways),
     mtu: fact.mtu ?? ownLinks.find(({ mtu }) => mtu !== null)?.mtu ?? null,
     at,

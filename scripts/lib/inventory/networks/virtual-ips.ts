@@ -2,6 +2,7 @@
 import type { Host, Lab, Network, ImportRemark } from '../../../../renderers/renderer.ts'
 import { isIpInSubnet, parseIpAddress, subnetOfInterfaceAddress } from '../../definition/ip-address.ts'
 import type { ImportFactOfKind } from '../filter-facts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 interface AssignedVip {
   readonly network: string
@@ -54,8 +55,8 @@ export function importVirtualIps(
 
 function addVips(network: Network, assigned: readonly AssignedVip[], routers: ReadonlySet<string>): Network {
   const networkVips = assigned.filter((vip) => vip.network === network.name)
-  const ips = (name: string) => [...new Set(networkVips.filter((vip) => vip.name === name).map(({ ip }) => ip))]
-  const names = [...new Set(networkVips.map(({ name }) => name))].toSorted()
+  const ips = (name: string) => unique(networkVips.filter((vip) => vip.name === name).map(({ ip }) => ip))
+  const names = unique(networkVips.map(({ name }) => name)).toSorted()
   const router = names.find((name) => ips(name).some((ip) => routers.has(ip)))
   const virtual: Record<string, readonly string[]> = {}
   for (const name of names) if (name !== router) virtual[uniqueName(toYamlKey(name), virtual)] = ips(name)
@@ -89,7 +90,7 @@ function inferSubnets(
   const hostSubnets = Object.values(hosts).flatMap(({ addresses }) =>
     (addresses[name]?.addresses ?? []).map(subnetOfInterfaceAddress),
   )
-  const all = [...new Set(hostSubnets)]
+  const all = unique(hostSubnets)
   const [first] = all
   const containsVip = first !== undefined && all.length === 1 && facts.some(({ address }) => isInside(address, first))
   return { subnets: containsVip ? all : [] }

@@ -1,7 +1,7 @@
 /** Lists the edits of services/proxmox.yaml for a change in user.cfg. Pure. */
 import type { Lab } from '../../../../renderers/renderer.ts'
 import { decodeDescription } from '../../../../renderers/shared/guests/options.ts'
-import { asMap } from '../../definition/guest-defaults/read-defaults.ts'
+import { asMap } from '../../../../renderers/shared/collections.ts'
 import { valueAtPath } from '../../definition/value-at-path.ts'
 import { labKeysByField } from '../../hosts/state/describe-setting.ts'
 import type { SettingDifference } from '../../hosts/state/setting-drift.ts'

@@ -11,7 +11,7 @@ import { machineKind, unpinnedMachineKey } from '../../../../renderers/shared/gu
 import type { GuestDefaults } from '../../definition/guest-defaults/read-defaults.ts'
 import { valueAtPath } from '../../definition/value-at-path.ts'
 import type { SettingDifference } from '../../hosts/state/setting-drift.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { listChangedSettings, type FileVersions } from './changed-settings.ts'
 import { fitNicsToNetworks, indexGuestFile, setGuestValues } from './guest-file.ts'
 import { describeGuestChange, findGuestObstacle, type PulledGuest } from './guest-obstacles.ts'

@@ -1,6 +1,6 @@
 /** Edits of the lab's files, as values. Pure. */
 import { findKeySpelling } from '../../../../renderers/shared/formats/normalize-path.ts'
-import { asMap } from '../../definition/guest-defaults/read-defaults.ts'
+import { asMap, unique } from '../../../../renderers/shared/collections.ts'
 import { valueAtPath } from '../../definition/value-at-path.ts'
 
 export type KeyPath = readonly string[]
@@ -59,6 +59,6 @@ export function asList(value: unknown): readonly unknown[] {
 
 /** Keeps the order of the items that stay. Returns undefined for an empty list. */
 export function updateList(old: unknown, items: readonly unknown[]): readonly unknown[] | undefined {
-  const list = [...new Set([...asList(old).filter((item) => items.includes(item)), ...items])]
+  const list = unique([...asList(old).filter((item) => items.includes(item)), ...items])
   return list.length === 0 ? undefined : list
 }

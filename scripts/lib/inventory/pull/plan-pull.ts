@@ -18,6 +18,7 @@ import type { LabFacts } from '../../hosts/state/facts.ts'
 import { usageError } from '../../failure.ts'
 import type { ScannedHost } from '../scan-host.ts'
 import { mayContainSecret } from '../secrets/detect-secrets.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { findAccountEdit } from './account-edits.ts'
 import { hasUndeployedEdit, listChangedSettings } from './changed-settings.ts'
 import { storageCfgPath, takeClusterSnapshot, userCfgPath, type ClusterSnapshot } from './cluster-snapshot.ts'
@@ -61,7 +62,7 @@ export function planPull(input: PullInput): PullPlan {
   const files = state.tree.sources.flatMap(({ path, text }) =>
     old.get(path) === text ? [] : [{ path, before: old.get(path) ?? null, after: text }],
   )
-  return { files, permissions: state.permissions, conflicts: state.conflicts, left, notes: [...new Set(state.notes)] }
+  return { files, permissions: state.permissions, conflicts: state.conflicts, left, notes: unique(state.notes) }
 }
 
 function findVmids({ lab }: WorkingTree, { guests }: ClusterSnapshot, word: string): readonly number[] {
@@ -71,7 +72,7 @@ function findVmids({ lab }: WorkingTree, { guests }: ClusterSnapshot, word: stri
   const all = own.some(({ name }) => name === word) ? own : [...own, ...guests.map(({ fact }) => fact)]
   const vmids = all.flatMap(({ name, vmid }) => (name === word || String(vmid) === word ? [vmid] : []))
   if (vmids.length > 0) return vmids
-  const help = formatDidYouMeanHelp(word, [...new Set(all.map(({ name }) => name))], 'guest')
+  const help = formatDidYouMeanHelp(word, unique(all.map(({ name }) => name)), 'guest')
   throw usageError('unknown-host', 'quorate pull', {
     what: `neither the lab nor its nodes have a guest "${word}"`,
     next: help,

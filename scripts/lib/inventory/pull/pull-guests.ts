@@ -2,8 +2,8 @@
 import { listNodes, type Host, type ImportRemark } from '../../../../renderers/renderer.ts'
 import { bootDiskSlot } from '../../../../renderers/shared/guests/disks.ts'
 import { importGuestSettings } from '../../../../renderers/shared/guests/import-settings.ts'
+import { asMap } from '../../../../renderers/shared/collections.ts'
 import {
-  asMap,
   guestDefaultsFile,
   readGuestDefaults,
   type GuestDefaults,

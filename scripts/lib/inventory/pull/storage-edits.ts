@@ -1,8 +1,7 @@
 /** Finds the edit of services/proxmox.yaml for a change in storage.cfg. Pure. */
 import type { Lab } from '../../../../renderers/renderer.ts'
 import { formatFlag } from '../../../../renderers/shared/guests/properties.ts'
-import { asMap } from '../../definition/guest-defaults/read-defaults.ts'
-import { isRecord } from '../../definition/is-record.ts'
+import { asMap, isRecord } from '../../../../renderers/shared/collections.ts'
 import { valueAtPath } from '../../definition/value-at-path.ts'
 import { labKeysByField } from '../../hosts/state/describe-setting.ts'
 import type { SettingDifference } from '../../hosts/state/setting-drift.ts'

@@ -8,7 +8,7 @@ import type { Checks } from '../../hosts/operations/checks.ts'
 import type { Dependant } from '../../proxmox/guests/dependants.ts'
 import { isPaused, isStopped } from '../../proxmox/guest-power.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
-import { type MaintenanceRecord } from '../../hosts/open-work/records.ts'
+import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import {
   findCephObstaclesToUpdate,
   isCephMember,
@@ -23,6 +23,9 @@ import { listRunningVmids } from '../upkeep/guest-status.ts'
 import { adviseToRunAgain, requireHostCanGoDown, rollingUpdateAbortedError } from '../upkeep/health-gates.ts'
 import { addDependantsToMigration } from '../upkeep/migrate-drained-guest.ts'
 import { hostRunsProxmox, queryCurrentNodeOfEachGuest } from '../upkeep/survey-updates.ts'
+import { listOpenWork } from '../../hosts/open-work/list.ts'
+import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import {
   changeMaintenanceNoout,
   createNodeOperation,
@@ -34,8 +37,6 @@ import type { MaintenancePlan } from './plan.ts'
 import { refuseDisarmedHa, refuseOwnInterruption } from './refusals.ts'
 import type { MaintenanceRequest } from './request.ts'
 import { listRouterUnits, waitForRouterHandover } from './routers.ts'
-import { listOpenWork } from '../../hosts/open-work/list.ts'
-import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
 
 const defaultHoldHours = 24
 
@@ -62,13 +63,12 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
   )
   const dependants = await listDependantsToStop(request, node, [...vmidsToShutDown], [])
   const guestsOnNode = Object.keys(guestNodes).filter((guest) => guestNodes[guest] === node)
-  const listDown = (stopped: readonly Dependant[]) => [
-    ...new Set([
+  const listDown = (stopped: readonly Dependant[]) =>
+    unique([
       ...(earlier?.down ?? []),
       ...(runsProxmox ? [...vmidsToShutDown].map((vmid) => nameGuest(request, vmid)) : guestsOnNode),
       ...stopped.map(({ name }) => name),
-    ]),
-  ]
+    ])
   const reading = await readCephFromMember(request, node)
   const units = await listRouterUnits(request)
   const record: RecordKeeper = {
@@ -148,9 +148,8 @@ function buildRecord(
   { placement, reading, units, down }: NodeSurvey,
 ): MaintenanceRecord {
   const now = Math.round(clock.now())
-  const merge = (key: 'units' | 'cephDaemons' | 'nooutOsds', found: readonly string[]) => [
-    ...new Set([...(earlier?.[key] ?? []), ...found]),
-  ]
+  const merge = (key: 'units' | 'cephDaemons' | 'nooutOsds', found: readonly string[]) =>
+    unique([...(earlier?.[key] ?? []), ...found])
   // Ceph should still replace an OSD that is down, and a flag that is already set is not quorate's to remove.
   const osds = (reading.kind === 'answered' ? reading.report.osds : []).filter(
     (osd) => osd.node === node && osd.isUp && !osd.flags.includes('noout'),
@@ -264,7 +263,7 @@ function planDependantStop(
   { vmidsToShutDown, dependants }: Omit<DrainSurvey, 'placement'>,
 ): GuestOperation {
   const recorded = record.current.dependants
-  const names = [...new Set([...recorded, ...dependants].map(({ name }) => name))]
+  const names = unique([...recorded, ...dependants].map(({ name }) => name))
   const save = (all: readonly Dependant[]) => record.save({ dependants: all })
   const operation = planDependantShutdown(node, () => [...vmidsToShutDown], { recorded, save })
   return names.length === 0

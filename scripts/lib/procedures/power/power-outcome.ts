@@ -1,5 +1,6 @@
 /** Derives the result of a shutdown or a startup from what the nodes last reported. Pure. */
 import type { Failure } from '../../failure.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { FollowedNode } from './follow-nodes.ts'
 
 export interface NodePowerResult {
@@ -29,7 +30,7 @@ export function judgeShutdown(followed: readonly FollowedNode[], isRouteStopped:
   })
   const [stopped, unknown] = [listNames(nodes, 'unchanged', 'unfinished'), listNames(nodes, 'unknown')]
   if (stopped !== '') {
-    const reasons = [...new Set(nodes.flatMap(({ notes }) => notes))]
+    const reasons = unique(nodes.flatMap(({ notes }) => notes))
     // The other nodes only report that one has stopped.
     const causes = reasons.filter((reason) => !reason.startsWith('the shutdown has stopped on'))
     const why = (causes.length > 0 ? causes : reasons).join('; ') || 'see "journalctl -u quorate-shutdown" there'
@@ -60,7 +61,7 @@ export function judgeStartup(followed: readonly FollowedNode[], without: readonl
   const where = listNames(nodes, 'unfinished', 'unknown')
   if (where === '') return { nodes, failure: null }
   const what = `the startup did not finish on ${where}`
-  const now = [...new Set(nodes.flatMap(({ notes }) => notes))].join('; ') || 'guests may still be shut down'
+  const now = unique(nodes.flatMap(({ notes }) => notes)).join('; ') || 'guests may still be shut down'
   const next = 'see "journalctl -u quorate-startup" there, fix the problem, and run the same command again'
   return { nodes, failure: { code: 'startup-unfinished', what, where, now, next } }
 }

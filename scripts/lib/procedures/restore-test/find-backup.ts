@@ -15,6 +15,7 @@ import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { querySpareMemoryBytes } from '../../proxmox/spare-memory.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 export interface RestorableBackup {
   /** The volume ID, for example "safe:backup/ct/110/2026-01-04T02:30:00Z". */
@@ -44,7 +45,7 @@ export async function findRestorableBackup(
 ): Promise<RestorableBackup> {
   const { name, vmid } = guest
   const owner = { name, vmid, tool: kindOf(guest).tool }
-  const nodes = [...new Set([guest.node, ...(search.nodes ?? [])])]
+  const nodes = unique([guest.node, ...(search.nodes ?? [])])
   const catalog = await listBackups(commands, nodes, [vmid])
   const withVmid = await markBackupsWithoutKey(commands, guest.node, selectBackupsByVmid(owner, catalog.backups))
   const [newest] = await findGuestBackups(commands, owner, withVmid, search)
@@ -92,6 +93,6 @@ export async function findRestorableBackup(
       'free up memory or disk space on the node and run again',
     )
   }
-  const offline = [...new Set(catalog.unreadable.map((each) => each.storage ?? each.node))]
+  const offline = unique(catalog.unreadable.map((each) => each.storage ?? each.node))
   return { volume, node, config, storage, diskGiB: Math.ceil(diskBytes / gibibyte), offline }
 }

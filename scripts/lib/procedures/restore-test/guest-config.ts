@@ -5,6 +5,7 @@ import {
   parseGuestVolume,
   type GuestConfigSetting,
 } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /**
  * The options that give no access to anything outside the guest (pct.conf(5), qm.conf(5)). Options added by later
@@ -29,5 +30,5 @@ export function findGuestOptionsBreakingIsolation(
     isGuestVolumeKey(key)
       ? findVolumeOwner(parseGuestVolume(value)) === vmid
       : isolatedOptions.has(key) || (/^serial\d$/.test(key) && value === 'socket')
-  return [...new Set(config.filter((line) => !isIsolated(line)).map(({ key }) => key))]
+  return unique(config.filter((line) => !isIsolated(line)).map(({ key }) => key))
 }

@@ -12,6 +12,7 @@ import {
   type StoredBackup,
 } from '../../proxmox/backups.ts'
 import { findGuestBackups, selectBackupsByVmid } from '../../proxmox/guest-backups.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { RestoreContext } from './restore-context.ts'
 
 export interface ChosenBackup extends StoredBackup {
@@ -27,7 +28,7 @@ export async function chooseBackup(
   offline: readonly string[],
 ): Promise<ChosenBackup> {
   const { commands, nodes, backup: wanted, beforeMs = Infinity } = search
-  const asked = [...new Set([guest.node, ...nodes])]
+  const asked = unique([guest.node, ...nodes])
   const catalog = await listBackups(commands, asked, [guest.vmid])
   const withVmid = selectBackupsByVmid(guest, catalog.backups)
   const matching = withVmid.filter(({ createdAt }) => createdAt * 1000 < beforeMs)

@@ -6,6 +6,7 @@ import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/gu
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
 import { collectRecoveries, unfinishedStates } from '../../hosts/open-work/list.ts'
 import { inspectHostsConcurrently, refuseUnreachableHosts } from '../../hosts/state/survey.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { GuestWhereabouts } from './plan-restore.ts'
 import type { RestoreContext } from './restore-context.ts'
 
@@ -49,7 +50,7 @@ export function needsRestore({ node, record }: GuestWhereabouts): boolean {
 
 export function refuseForeignGuests({ foreign }: GuestSurvey): void {
   if (foreign.length === 0) return
-  throw refused('node-has-guests', [...new Set(foreign.map(({ node }) => node))].join(', '), {
+  throw refused('node-has-guests', unique(foreign.map(({ node }) => node)).join(', '), {
     what: `a rebuild needs freshly installed nodes, but these have guests: ${foreign.map(({ vmid, node }) => `${vmid} on ${node}`).join(', ')}`,
     next: 'for single guests run "quorate restore GUEST", for a dead node "quorate replace NODE", and to test the backups "quorate restore-test"',
   })

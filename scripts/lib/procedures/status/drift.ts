@@ -20,7 +20,7 @@ import {
 } from '../../hosts/state/boot-units/unit-drift.ts'
 import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
-import { type MaintenanceRecord } from '../../hosts/open-work/records.ts'
+import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import {
   describeUbuntuMismatch,
   findDebianReleaseMismatch,
@@ -38,8 +38,6 @@ import { queryOtherGuestStatus, type OtherGuestStatus } from '../../proxmox/gues
 import type { RebuildReadiness, SecretsReader } from '../restore/rebuild-readiness.ts'
 import { mergeOldAndNewSshRoutes } from '../../ssh/routes.ts'
 import { findStuckRollbackProblem } from '../../hosts/state/stuck-rollback.ts'
-import { describeDrift, type DriftDetails } from './drift-details.ts'
-import { queryGuestsAndBackups, type GuestOverview } from './guest-overview.ts'
 import {
   listPendingChanges,
   toStoppedGuestsKey,
@@ -66,6 +64,9 @@ import {
 import { hostsToInspect } from '../../bundle/select-hosts.ts'
 import { describeKilledRunLeftovers } from '../../hosts/state/killed-run-leftovers.ts'
 import { withHosts } from '../../hosts/hosts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { describeDrift, type DriftDetails } from './drift-details.ts'
+import { queryGuestsAndBackups, type GuestOverview } from './guest-overview.ts'
 
 export interface HostDriftStatus {
   readonly reachable: boolean
@@ -245,7 +246,7 @@ async function inspectSelectedHosts(
   const nodes = [...found.unreachable.keys()]
     .flatMap((host) => rendering.hosts[host]?.way.via ?? [])
     .filter((node) => runsProxmox(rendering.hosts[node]) && selected?.includes(node) === false)
-  const all = nodes.length === 0 ? found : await inspectLab([...new Set([...(selected ?? []), ...nodes])])
+  const all = nodes.length === 0 ? found : await inspectLab(unique([...(selected ?? []), ...nodes]))
   return await findStoppedGuests(session, rendering, all)
 }
 

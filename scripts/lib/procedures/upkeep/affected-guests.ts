@@ -2,6 +2,7 @@
 import { findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { PerHost } from '../../../../renderers/renderer.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** The lab's guests on the host, and those that use a storage which the host or one of its guests serves. */
 export function listGuestsDownWithHost(
@@ -14,5 +15,5 @@ export function listGuestsDownWithHost(
     node === host && !Object.hasOwn(target.hosts, name) ? [name] : [],
   )
   const dependants = findStorageDependants(target, [host, ...guestsOnHost, ...outsideLab])
-  return [...new Set([...guestsOnHost, ...dependants.map(({ name }) => name)])]
+  return unique([...guestsOnHost, ...dependants.map(({ name }) => name)])
 }

@@ -6,6 +6,7 @@ import { readCephCluster, type CephReading } from '../../proxmox/ceph/read-clust
 import { listCephMemberNodes } from '../../proxmox/ceph/report.ts'
 import type { Session } from '../../hosts/session.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 export interface CephUpdateAccess {
   readonly session: Session
@@ -29,7 +30,7 @@ export async function detectCephForUpdate(
   const firstReading = await readCephCluster(session, nodes)
   if (firstReading.kind === 'none') return {}
   const reported = firstReading.kind === 'answered' ? listCephMemberNodes(firstReading.report) : []
-  const known = [...new Set([...reported, ...listHostsWithCephDaemons(nodes)])]
+  const known = unique([...reported, ...listHostsWithCephDaemons(nodes)])
   return {
     ceph: {
       session,

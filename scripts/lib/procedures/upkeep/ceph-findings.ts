@@ -1,5 +1,6 @@
 /** Adds what Ceph means for each node's update to the survey and the plan. */
 import { mapConcurrently } from '../../map-concurrently.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { findCephPackageRisks, findCephReleaseChange, listCephPackageUpdates } from './ceph-releases.ts'
 import { findCephObstaclesToUpdate, isCephMember } from './ceph-waits.ts'
 import type { HostUpdateAndKernelStatus } from './host-status.ts'
@@ -60,7 +61,7 @@ export function addCephNotesToPlan(
   return {
     ...plan,
     ...(isOutdated && plan.state === 'up-to-date' && due),
-    notes: [...new Set([...plan.notes, ...notes])],
+    notes: unique([...plan.notes, ...notes]),
   }
 }
 

@@ -15,6 +15,7 @@ import {
 } from '../../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { lockedByReplication, migrationTimeoutSeconds, watchMigrationTasks } from '../../proxmox/migrate-guest.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
 import { listMigrationDependants, planDependantShutdown, type DependantsRecord } from './drain-dependants.ts'
 import { refuseStuckVms, waitForKnownGuestStatus } from './guest-status.ts'
@@ -80,9 +81,9 @@ export function mergeDrainedGuests(
   earlier: DrainedGuests | undefined,
   found: DrainedGuests,
 ): Required<Pick<DrainedGuests, 'managed' | 'guests' | 'unmovable'>> {
-  const unmovable = [...new Set([...(earlier?.unmovable ?? []), ...(found.unmovable ?? [])])]
+  const unmovable = unique([...(earlier?.unmovable ?? []), ...(found.unmovable ?? [])])
   const notManaged = [...found.guests, ...unmovable.map(parseHaResourceVmid)]
-  const haGuests = [...new Set([...(earlier?.managed ?? []), ...found.managed])]
+  const haGuests = unique([...(earlier?.managed ?? []), ...found.managed])
   const managed = haGuests.filter((vmid) => !notManaged.includes(vmid))
   const all = new Set([...(earlier?.guests ?? []), ...found.guests, ...haGuests])
   return { managed, guests: [...all].filter((vmid) => !managed.includes(vmid)), unmovable }

@@ -1,7 +1,8 @@
 /** Runs nic-names.sh to keep a node's NIC names stable across updates. */
+import { runOrFail, queryOrFail } from '../../hosts/command-runner.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import script from './nic-names.sh'
 import type { RollingUpdateRequest } from './request.ts'
-import { runOrFail, queryOrFail } from '../../hosts/command-runner.ts'
 
 /**
  * Returns a node's ports in the lab, with and without VLAN suffixes. Guests have none, because Proxmox VE or cloud-init
@@ -9,7 +10,7 @@ import { runOrFail, queryOrFail } from '../../hosts/command-runner.ts'
  */
 function listPorts({ lab }: RollingUpdateRequest, host: string): readonly string[] {
   const attachments = lab.hosts[host]?.kind === 'node' ? Object.values(lab.hosts[host].addresses) : []
-  return [...new Set(attachments.flatMap(({ port }) => (port === null ? [] : [port, port.replace(/\.\d+$/, '')])))]
+  return unique(attachments.flatMap(({ port }) => (port === null ? [] : [port, port.replace(/\.\d+$/, '')])))
 }
 
 /** Returns warnings about NICs whose names cannot be pinned. Changes nothing. */

@@ -1,6 +1,7 @@
 /** Parses the updates that apt would install, and finds reasons not to install them. Pure. */
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { parseAptSimulation } from '../../hosts/packages/parse-apt-simulation.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 export interface PackageUpdate {
   readonly name: string
@@ -121,7 +122,7 @@ export function packagesToUpgradeFirst(
     ...networkAndQuorumParts.flatMap(({ needs }) => Object.keys({ ...needs.packages, ...needs.installed })),
     'pve-cluster',
   ]
-  return [...new Set(names)].filter((name) => packages.some((each) => each.name === name && each.from !== null))
+  return unique(names).filter((name) => packages.some((each) => each.name === name && each.from !== null))
 }
 
 export function includesKernelUpdate({ packages }: PendingAptUpdates): boolean {

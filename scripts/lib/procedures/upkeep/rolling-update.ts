@@ -1,6 +1,8 @@
 /** Updates and reboots the hosts one at a time. The run stops at the first host that fails. */
 import { failed, FailureError, type ExitCode, type Failure } from '../../failure.ts'
 import { refuseIfStopped } from '../../hosts/stop.ts'
+import { hostsToInspect } from '../../bundle/select-hosts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { addCephFindingsToSurveys, addCephNotesToPlan } from './ceph-findings.ts'
 import { removeLeftoverNoout, removeNooutAfterFailure, removeNooutFromNode } from './ceph-noout.ts'
 import { listCephPackageUpdates } from './ceph-releases.ts'
@@ -34,7 +36,6 @@ import {
   type HostPendingUpdatesReport,
 } from './survey-updates.ts'
 import { KernelBootFailedError, completeHostUpdate, beginHostUpdate, recordNewGuests } from './update-and-trial-boot.ts'
-import { hostsToInspect } from '../../bundle/select-hosts.ts'
 
 /** The document that --json prints. */
 export interface RollingUpdateOutcome {
@@ -274,10 +275,8 @@ function refuseSourceErrors(surveys: readonly HostPendingUpdatesReport[]): void 
   const failures = surveys.flatMap(({ sourceError }) => sourceError ?? [])
   if (failures[0] === undefined) return
   const hostsWith = (what: string) => failures.filter((each) => each.what === what).map(({ where }) => where)
-  const what = [...new Set(failures.map((each) => each.what))].map(
-    (each) => `on ${hostsWith(each).join(', ')}: ${each}`,
-  )
-  const next = `${[...new Set(failures.map((each) => each.next))].join('; ')}; then run again`
+  const what = unique(failures.map((each) => each.what)).map((each) => `on ${hostsWith(each).join(', ')}: ${each}`)
+  const next = `${unique(failures.map((each) => each.next)).join('; ')}; then run again`
   const where = failures.map((each) => each.where).join(', ')
   throw failed(failures[0].code, where, { what: what.join('; '), now: failures[0].now, next })
 }

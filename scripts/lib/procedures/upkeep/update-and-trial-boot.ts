@@ -8,6 +8,9 @@ import { findBackupInterval } from '../../../../renderers/shared/model/backup-in
 import { FailureError, type Failure } from '../../failure.ts'
 import { backUpGuest } from '../../proxmox/guests/back-up-guest.ts'
 import { listGuestsOnNode } from '../../proxmox/guests.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { runOrFail } from '../../hosts/command-runner.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { removeNooutFromNode, setNooutOnNode } from './ceph-noout.ts'
 import { findCephPackageRisks } from './ceph-releases.ts'
 import { mustRebootWaitForCephRestarts } from './ceph-restarts.ts'
@@ -56,9 +59,7 @@ import {
   queryUnpackagedProgramVersions,
 } from './survey-updates.ts'
 import { isInMaintenanceWindow } from './maintenance-window.ts'
-import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { listGuestsDownWithHost } from './affected-guests.ts'
-import { runOrFail } from '../../hosts/command-runner.ts'
 
 const maxDrainAttempts = 3
 
@@ -272,7 +273,7 @@ async function listGuestsHarmedByReboot(
     .map(({ vmid }) => vmid)
     .filter((vmid) => guests.includes(vmid))
   const dependants = await listDependantsToStop(request, host, staying, [])
-  return [...new Set([...dependants.map(({ vmid }) => vmid), ...(await listRunningVmids(request, host))])]
+  return unique([...dependants.map(({ vmid }) => vmid), ...(await listRunningVmids(request, host))])
 }
 
 function addGuestsToUpdate(turn: UnfinishedHostUpdate, found: DrainedGuests): UnfinishedHostUpdate {

@@ -1,5 +1,6 @@
 /** Finds the hosts that may belong to a Ceph cluster, and the host on which each daemon runs. Pure. */
 import type { HostFacts } from '../../hosts/state/facts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** The lab's nodes. A node that was not inspected has only its name. */
 export interface CephCandidate extends Pick<HostFacts, 'host' | 'ceph'> {
@@ -10,7 +11,7 @@ export interface CephCandidate extends Pick<HostFacts, 'host' | 'ceph'> {
 /** The hosts on which `ceph` is worth running, those with daemons first. Empty in a lab without Ceph. */
 export function listHostsWithCeph(nodes: readonly CephCandidate[]): readonly string[] {
   const clients = nodes.filter(({ ceph }) => ceph?.daemons.length === 0).map(({ host }) => host)
-  return [...new Set([...listHostsWithCephDaemons(nodes), ...clients])]
+  return unique([...listHostsWithCephDaemons(nodes), ...clients])
 }
 
 /** The members according to their disks and the lab, which is all that is known while Ceph does not answer. */

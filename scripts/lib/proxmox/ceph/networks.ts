@@ -1,6 +1,7 @@
 /** Matches Ceph's addresses with the lab's networks. Pure. */
 import { isIpAddressOrCidr, subnetsOverlap } from '../../../../renderers/shared/network/subnet.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { CephReport } from './report.ts'
 
 export function listCephAddresses({ monitors, osds }: CephReport, side: 'public' | 'cluster'): readonly string[] {
@@ -8,7 +9,7 @@ export function listCephAddresses({ monitors, osds }: CephReport, side: 'public'
     side === 'public'
       ? [...monitors, ...osds].flatMap((daemon) => (daemon.node === null ? [] : daemon.endpoints))
       : osds.flatMap((osd) => (osd.node === null ? [] : osd.clusterEndpoints))
-  return [...new Set(endpoints.map(({ ip }) => ip))]
+  return unique(endpoints.map(({ ip }) => ip))
 }
 
 /** Returns the networks that contain the addresses or subnets, or null if the lab does not have them all. */
@@ -24,5 +25,5 @@ export function findLabNetworksOfAddresses(
         subnets.some((subnet) => subnetsOverlap(address, subnet)) ? [network] : [],
       ),
     ])
-  return matches.length === 0 || matches.some(({ length }) => length === 0) ? null : [...new Set(matches.flat())]
+  return matches.length === 0 || matches.some(({ length }) => length === 0) ? null : unique(matches.flat())
 }

@@ -1,4 +1,5 @@
 /** What a Ceph cluster reports about itself, parsed from the JSON output of `ceph`. Pure. */
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { findCephDaemonNode, type CephCandidate } from './members.ts'
 
 export interface CephReport {
@@ -111,7 +112,7 @@ export function listCephMemberNodes({ monitors, osds, managers, metadataServers 
 }
 
 export function listCephDaemonNodes(daemons: readonly CephDaemon[]): readonly string[] {
-  return [...new Set(daemons.flatMap(({ node }) => node ?? []))].toSorted()
+  return unique(daemons.flatMap(({ node }) => node ?? [])).toSorted()
 }
 
 export function selectCephDaemonsOnNodes<Daemon extends CephDaemon>(

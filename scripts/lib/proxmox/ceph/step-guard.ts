@@ -3,6 +3,8 @@ import { failed, type FailureError } from '../../failure.ts'
 import type { Clock } from '../../clock.ts'
 import type { DeployEventListener } from '../../hosts/event.ts'
 import type { Session } from '../../hosts/session.ts'
+import { pollUntil } from '../../hosts/poll-until.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import {
   adviseOnCephObstacles,
   findObstaclesToStoppingCephNodes,
@@ -14,7 +16,6 @@ import { testNewCephConnections } from './new-connections.ts'
 import { readCephCluster } from './read-cluster.ts'
 import { listCephRegressions, type CephSnapshot } from './regressions.ts'
 import { listCephMemberNodes, type CephReport } from './report.ts'
-import { pollUntil } from '../../hosts/poll-until.ts'
 
 export interface CephStepGuard {
   /** Throws a FailureError if Ceph cannot spare the step's nodes. Returns a summary for the progress output. */
@@ -49,7 +50,7 @@ export function createCephStepGuard(
   const untouched = listHostsWithCeph(nodes).find((host) => !touched.includes(host))
   const read = () => readCephCluster(session, nodes, untouched)
   const takeSnapshot = async (report: CephReport): Promise<CephSnapshot> => {
-    const peers = [...new Set([...listCephMemberNodes(report), ...listHostsWithCeph(nodes)])]
+    const peers = unique([...listCephMemberNodes(report), ...listHostsWithCeph(nodes)])
     const sources = peers.filter((host) => !lost.includes(host))
     return { report, connections: await testNewCephConnections(session, report, sources, touched) }
   }

@@ -1,7 +1,8 @@
 /** Checks whether a new server can replace a permanently dead node. Pure. */
 import { refused } from '../../failure.ts'
-import { parsePmxcfsMembersFile } from './members-file.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
+import { parsePmxcfsMembersFile } from './members-file.ts'
 
 export interface ReplacedNodeMembership {
   readonly node: string
@@ -51,7 +52,7 @@ export function checkNodeCanBeReplaced(
   const memberFiles = onlineNodes.map((host) => parsePmxcfsMembersFile(members.get(host)))
   if (!memberFiles.every(({ isQuorate }) => isQuorate))
     throw refused('cluster-not-quorate', names, {
-      what: `${names} ${onlineNodes.length === 1 ? 'has' : 'have'} no quorum`,
+      what: `${names} ${inflect(onlineNodes, 'has', 'have')} no quorum`,
       next: "restore the quorum as described in quorate's docs/quorum-lost.md, then run again",
     })
   if (pve.cluster !== null) {
@@ -102,7 +103,7 @@ function refuseQuorumLoss(node: string, onlineNodes: readonly string[], listed: 
   if (onlineNodes.length >= needed) return
   const names = onlineNodes.join(', ')
   throw refused('quorum-at-risk', names, {
-    what: `of the ${listed - 1} other nodes, only ${names} ${onlineNodes.length === 1 ? 'is' : 'are'} online, so the cluster would lose its quorum without the old ${node} and no node could join`,
+    what: `of the ${listed - 1} other nodes, only ${names} ${inflect(onlineNodes, 'is', 'are')} online, so the cluster would lose its quorum without the old ${node} and no node could join`,
     next: `bring the other nodes back online first; at least ${needed} must be online`,
   })
 }

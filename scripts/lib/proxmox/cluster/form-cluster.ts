@@ -3,20 +3,21 @@ import { failed } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployEventListener } from '../../hosts/event.ts'
 import { inspectHost } from '../../hosts/state/inspect.ts'
-import type { ClusterMembershipPlan } from './plan-membership.ts'
-import { joinProxmoxCluster, pvecmNodeArgs, type ClusterJoinContext } from './join-cluster.ts'
-import { saveSettingsBeforeClusterJoin } from './join-settings.ts'
-import { leaveProxmoxCluster } from './leave-cluster.ts'
 import {
   startPvecmCreateOrJoin,
   finalizePvecmCreateOrJoin,
   preserveDeployerSshAccess,
 } from '../../hosts/client/proxmox-cluster.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
+import type { ClusterMembershipPlan } from './plan-membership.ts'
+import { joinProxmoxCluster, pvecmNodeArgs, type ClusterJoinContext } from './join-cluster.ts'
+import { saveSettingsBeforeClusterJoin } from './join-settings.ts'
+import { leaveProxmoxCluster } from './leave-cluster.ts'
 import { waitForPvecmCreateOrJoin } from './wait-for-cluster-job.ts'
 import { findReadOnlyPmxcfsNodes } from './pmxcfs-read-only.ts'
 import { waitForStableQuorum } from './wait-for-quorum.ts'
-import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 
 const quorumTimeoutMs = 300_000
 
@@ -57,7 +58,7 @@ export async function formProxmoxCluster(
     await leaveProxmoxCluster(tools, host, { peer: peer.host, members, role: 'member' })
     await requireStableQuorum(tools, members, Math.max(0, otherNodeCount))
   }
-  const are = members.length === 1 ? 'is' : 'are'
+  const are = inflect(members, 'is', 'are')
   report({ kind: 'waiting', detail: `${members.join(', ')} ${are} in the cluster, which has quorum` })
 }
 

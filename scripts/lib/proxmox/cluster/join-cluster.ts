@@ -13,10 +13,11 @@ import {
   ensureRootSshKey,
   setKnownHostsForClusterJoin,
 } from '../../hosts/client/proxmox-cluster.ts'
-import { waitForPvecmCreateOrJoin } from './wait-for-cluster-job.ts'
-import { leaveProxmoxCluster } from './leave-cluster.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
+import { waitForPvecmCreateOrJoin } from './wait-for-cluster-job.ts'
+import { leaveProxmoxCluster } from './leave-cluster.ts'
 
 export interface ClusterJoinContext {
   readonly session: Session
@@ -48,7 +49,7 @@ export async function joinProxmoxCluster(
     await leaveProxmoxCluster({ session, clock }, node.host, { peer: peer.host, members, role: 'joined' })
     throw failed('cluster-join-failed', node.host, {
       what: `${node.host} failed to join the cluster of ${peer.host}: ${output}`,
-      now: `${node.host} is still a standalone node; ${members.join(', ')} ${members.length === 1 ? 'is' : 'are'} in the cluster`,
+      now: `${node.host} is still a standalone node; ${members.join(', ')} ${inflect(members, 'is', 'are')} in the cluster`,
       next: `fix the error that pvecm reported on ${node.host}, then run quorate deploy again to resume`,
     })
   }

@@ -8,6 +8,8 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { refused, type FailureError } from '../../failure.ts'
 import type { PveNodeClusterFacts } from '../../hosts/state/pve-facts.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
+import { sumBy } from '../../../../renderers/shared/collections.ts'
 import type { SettingsKeptOnClusterJoin } from './join-settings.ts'
 
 export interface ClusterMembershipPlan {
@@ -76,7 +78,7 @@ export function refusePartialClusterJoinOrLeave(plan: ClusterMembershipPlan | nu
   if (excluded.length === 0) return
   const names = excluded.join(', ')
   throw refused('node-excluded', '--only', {
-    what: `${names} would join or leave the cluster, but --only excludes ${excluded.length === 1 ? 'it' : 'them'}`,
+    what: `${names} would join or leave the cluster, but --only excludes ${inflect(excluded, 'it', 'them')}`,
     next: `deploy without --only, or add ${names} to it`,
     exit: 2,
   })
@@ -109,7 +111,7 @@ function findLeavingNodes(
   if (nodesWithGuests.length > 0) {
     const names = nodesWithGuests.join(', ')
     throw refused('node-has-guests', names, {
-      what: `${names} would leave the cluster but still ${nodesWithGuests.length === 1 ? 'has' : 'have'} guests, which would end up outside the cluster`,
+      what: `${names} would leave the cluster but still ${inflect(nodesWithGuests, 'has', 'have')} guests, which would end up outside the cluster`,
       next: `migrate the guests to another node (qm migrate, pct migrate), remove any replication job to ${names} that is not the lab's (pvesr delete), and run quorate deploy again`,
     })
   }
@@ -210,7 +212,7 @@ function refuseUninspectedNodes(
   if (missing.length === 0) return
   const names = missing.map(({ host }) => host).join(', ')
   throw refused('node-excluded', names, {
-    what: `${names} should be in the cluster, but ${missing.length === 1 ? 'was' : 'were'} not contacted or ${missing.length === 1 ? 'does' : 'do'} not run Proxmox VE`,
+    what: `${names} should be in the cluster, but ${inflect(missing, 'was', 'were')} not contacted or ${inflect(missing, 'does', 'do')} not run Proxmox VE`,
     next: 'include all nodes in this run, or remove the nodes that no longer exist from the lab',
   })
 }
@@ -240,7 +242,7 @@ function refuseUnreadyNodes(nodeStates: readonly NodeState[], existingMembers: r
   if (withStrayConf.length > 0) {
     const names = formatNodeNames(withStrayConf)
     throw refused('cluster-mismatch', names, {
-      what: `${names} ${withStrayConf.length === 1 ? 'is not in a cluster but has' : 'are not in a cluster but have'} a corosync.conf in /etc/pve that lists ${withStrayConf[0]?.nodes.join(', ')}, so /etc/pve would be read-only after the next restart`,
+      what: `${names} ${inflect(withStrayConf, 'is not in a cluster but has', 'are not in a cluster but have')} a corosync.conf in /etc/pve that lists ${withStrayConf[0]?.nodes.join(', ')}, so /etc/pve would be read-only after the next restart`,
       next: `on ${names}, before anything restarts there: rm /etc/pve/corosync.conf`,
     })
   }
@@ -304,7 +306,7 @@ function nodesHaveGuestsError(
 
 /** Counts the guests in the node's entire /etc/pve, as pvecm does. */
 function countGuests({ guests }: NodeState): number {
-  return Object.values(guests).reduce((sum, count) => sum + count, 0)
+  return sumBy(Object.values(guests), (count) => count)
 }
 
 function hasGuests(node: NodeState): boolean {

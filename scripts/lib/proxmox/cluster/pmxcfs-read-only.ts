@@ -7,6 +7,7 @@ import { hostsSharingPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../hosts/poll-until.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** pmxcfs starts before corosync and tries to connect to it every 6 s (loop.c, pve-cluster 9.1.6). */
 const timeoutMs = 15_000
@@ -17,7 +18,7 @@ const corosyncConfPath = '/etc/pve/corosync.conf'
 export function nodesSharingPmxcfs(facts: LabFacts, writers: readonly string[]): readonly string[] {
   const all = writers.flatMap((host) => hostsSharingPmxcfs(facts, host)).filter(({ pve }) => pve !== null)
   // If pmxcfs is not mounted on any of the nodes, there is nothing to check.
-  return all.some(({ pve }) => pve?.isMounted === true) ? [...new Set(all.map(({ host }) => host))] : []
+  return all.some(({ pve }) => pve?.isMounted === true) ? unique(all.map(({ host }) => host)) : []
 }
 
 /**

@@ -3,9 +3,10 @@ import { failed } from '../../failure.ts'
 import type { DeployEventListener } from '../../hosts/event.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { inspectHost } from '../../hosts/state/inspect.ts'
+import { finalizePvecmCreateOrJoin, restartCorosyncAndPveCluster } from '../../hosts/client/proxmox-cluster.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
 import { isPvecmJoinSuccessOutput, type ClusterJoinContext } from './join-cluster.ts'
 import { waitForPvecmCreateOrJoin } from './wait-for-cluster-job.ts'
-import { finalizePvecmCreateOrJoin, restartCorosyncAndPveCluster } from '../../hosts/client/proxmox-cluster.ts'
 import { leaveProxmoxCluster } from './leave-cluster.ts'
 import { waitForStableQuorum } from './wait-for-quorum.ts'
 
@@ -46,9 +47,11 @@ async function recoverNode(
     if (pve.nodes.length === 1 && pve.cluster === null) await restartCorosyncAndPveCluster(session, host)
     await finalizePvecmCreateOrJoin(session, host)
     reportRecovery(
-      pve.nodes.length === 1
-        ? 'finished creating the cluster, which an earlier run had started'
-        : 'an earlier run started to create a cluster, but left nothing behind',
+      inflect(
+        pve.nodes,
+        'finished creating the cluster, which an earlier run had started',
+        'an earlier run started to create a cluster, but left nothing behind',
+      ),
     )
     return
   }

@@ -3,6 +3,7 @@ import { refused } from '../../failure.ts'
 import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Renderer } from '../../../../renderers/renderer.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
 
 /**
  * Throws a FailureError if a new or reinstalled server has the name of a node that the cluster still lists. Must run
@@ -27,7 +28,7 @@ export function refuseReinstalledClusterNode(
   if (reinstalled === undefined) return
   const others = clustered.map(({ host }) => host)
   throw refused('node-needs-replace', reinstalled.host, {
-    what: `${others.join(', ')} ${others.length === 1 ? 'lists' : 'list'} ${reinstalled.host} as a member, but that server is not in a cluster, so it is new or was reinstalled`,
+    what: `${others.join(', ')} ${inflect(others, 'lists', 'list')} ${reinstalled.host} as a member, but that server is not in a cluster, so it is new or was reinstalled`,
     next: `if the old server is permanently gone: quorate replace ${reinstalled.host}`,
   })
 }

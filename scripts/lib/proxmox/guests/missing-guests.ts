@@ -6,8 +6,10 @@ import { refused, type FailureError } from '../../failure.ts'
 import type { GuestCreationStatus } from '../../hosts/state/guest-facts.ts'
 import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
-import { adviseOnLostGuests } from './recovery-advice.ts'
 import type { HostInspectionResults } from '../../hosts/state/survey.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
+import { adviseOnLostGuests } from './recovery-advice.ts'
 
 /** A guest that the lab can create, with what the cluster reports about it. */
 interface DeclaredGuest {
@@ -167,7 +169,7 @@ export function isNamedAs(name: string | null | undefined, vmid: number, labName
 
 /** A node reports no guests while its /etc/pve is not mounted. */
 function existenceUnknownError(undetermined: readonly DeclaredGuest[]): FailureError {
-  const nodes = [...new Set(undetermined.map(({ guest }) => guest.node))].join(', ')
+  const nodes = unique(undetermined.map(({ guest }) => guest.node)).join(', ')
   const names = undetermined.map(({ host }) => host).join(', ')
   return refused('pmxcfs-unavailable', nodes, {
     what: `${names} cannot be reached and may not exist; quorate cannot check, because /etc/pve is not mounted on ${nodes}`,
@@ -192,7 +194,7 @@ function missingExistingGuestsError(missing: readonly DeclaredGuest[]): FailureE
 function lostGuestsError(lost: readonly DeclaredGuest[]): FailureError {
   const names = lost.map(({ host }) => host).join(', ')
   return refused('guest-missing', names, {
-    what: `${lost.map(({ host, guest }) => `${host} (${formatGuestLabel(guest)})`).join(', ')} no longer ${lost.length === 1 ? 'exists' : 'exist'} on any node, and quorate does not replace a lost guest with an empty one`,
+    what: `${lost.map(({ host, guest }) => `${host} (${formatGuestLabel(guest)})`).join(', ')} no longer ${inflect(lost, 'exists', 'exist')} on any node, and quorate does not replace a lost guest with an empty one`,
     next: adviseOnLostGuests(lost.map(({ host }) => host)),
   })
 }
@@ -242,7 +244,7 @@ function refuseManualPackages(uncreated: readonly DeclaredGuest[], { hosts, pack
   if (packages === 'install') return
   const needingPackages = uncreated.flatMap(({ host }) => {
     const names = hosts[host]?.parts.flatMap(({ needs }) => Object.keys(needs.packages)) ?? []
-    return names.length === 0 ? [] : [{ host, names: [...new Set(names)].toSorted() }]
+    return names.length === 0 ? [] : [{ host, names: unique(names).toSorted() }]
   })
   if (needingPackages.length === 0) return
   throw refused('prerequisite-missing', needingPackages.map(({ host }) => host).join(', '), {

@@ -5,6 +5,7 @@ import type { GuestFiles } from '../../hosts/client/guest-files.ts'
 import type { Session } from '../../hosts/session.ts'
 import { findNewestDeployedCommit } from '../../hosts/outdated-hosts.ts'
 import { listGuestVmids, readGuestFiles, summarizeGuestFiles } from '../../hosts/state/guest-files.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { InspectionWithStoppedGuests, StoppedGuest } from './stopped-guests.ts'
 
 /** An entry of `stoppedGuests` in the JSON documents. */
@@ -98,7 +99,7 @@ function compareWithBundle(
     })
   const describeFile = ({ path, kind }: PendingChange) =>
     `${path} ${kind === 'removed' ? 'is removed' : 'changes'}, which may revoke access`
-  const pendingRevocations = [...new Set(pendingChanges.map(({ service }) => service))].flatMap((service) => {
+  const pendingRevocations = unique(pendingChanges.map(({ service }) => service)).flatMap((service) => {
     const renderer = renderers.find((each) => each.service === service)
     const [old, next] = [deployed.services[service], wanted.services[service]]
     // Settings of another version may have another form.

@@ -18,11 +18,12 @@ import { findMaintenance, listVmidsInState, unfinishedStates } from '../../hosts
 import { findNodeWithGuestConfig, listGuestVmids } from '../../hosts/state/guest-files.ts'
 import type { HostInspectionResults } from '../../hosts/state/survey.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
-import { readStoppedDependants } from './dependants-record.ts'
-import { isCreationUnfinished } from './missing-guests.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import { createQueryRunner } from '../../hosts/command-runner.ts'
 import { kindOf } from '../guest-kinds.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { readStoppedDependants } from './dependants-record.ts'
+import { isCreationUnfinished } from './missing-guests.ts'
 
 export interface StoppedGuest {
   readonly node: string
@@ -60,7 +61,7 @@ export async function findStoppedGuests(
   const commands = cacheQueries(createQueryRunner(session))
   const [limit, vmids] = [pLimit(maxConcurrentQueries), listGuestVmids(target)]
   // If something answers at a guest's address, the lab may have the wrong VMID.
-  const names = [...new Set([...unreachable.keys(), ...uninspected])].filter((name) => !reachableErrors.has(name))
+  const names = unique([...unreachable.keys(), ...uninspected]).filter((name) => !reachableErrors.has(name))
   const verdicts = await mapConcurrently(names.toSorted(), async (name) => {
     const [bundle, vmid] = [target.hosts[name], vmids.get(name)]
     const node = bundle === undefined ? undefined : findNodeWithGuestConfig(facts, bundle)

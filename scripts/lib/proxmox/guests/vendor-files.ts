@@ -3,6 +3,7 @@ import type { GuestCreationPlan, PerHost } from '../../../../renderers/renderer.
 import { writeVendorFiles } from '../../hosts/client/proxmox-guests.ts'
 import type { Session } from '../../hosts/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 export async function writeNewVendorFile(session: Session, { vmid, vendorData }: GuestCreationPlan): Promise<void> {
   if (vendorData === undefined) return
@@ -18,6 +19,6 @@ export async function writeMissingVendorFiles(
   const files = Object.values(guests).flatMap(({ vmid, vendorData }) =>
     vendorData === undefined ? [] : [{ vmid, ...vendorData }],
   )
-  const nodes = [...new Set(files.flatMap((file) => file.nodes))].filter((node) => hosts.has(node))
+  const nodes = unique(files.flatMap((file) => file.nodes)).filter((node) => hosts.has(node))
   await mapConcurrently(nodes, (node) => writeVendorFiles(session, node, 'known', files))
 }

@@ -5,7 +5,7 @@
 import { access, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defaultDebianRelease, type DebianRelease } from '../../../../renderers/shared/model/lab.ts'
-import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit } from '../../../../renderers/shared/collections.ts'
 import { failed } from '../../failure.ts'
 import { debianCodenames } from '../debian-codenames.ts'
 

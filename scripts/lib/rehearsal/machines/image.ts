@@ -5,9 +5,10 @@
 import { mkdir, readdir, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { compareStringsByCodeUnit, canonicalJson, sha256 } from '../../bundle/canonical.ts'
-import { resolveRehearsalImageAptSources } from './apt-sources.ts'
+import { compareStringsByCodeUnit, unique } from '../../../../renderers/shared/collections.ts'
+import { canonicalJson, sha256 } from '../../bundle/canonical.ts'
 import { runProcessOrThrow } from '../run-process.ts'
+import { resolveRehearsalImageAptSources } from './apt-sources.ts'
 
 /** Increment this when the way images are built changes. */
 const recipeVersion = 1
@@ -24,9 +25,7 @@ export function rehearsalImageAptPackages(bundles: readonly HostConfigBundle[]):
   const doubles = bundles.some(({ platform, kind }) => platform === 'proxmox' && kind === 'node')
     ? pmxcfsDoublePackages
     : []
-  return [...new Set([...basePackages, ...requiredServicePackages(bundles), ...doubles])].toSorted(
-    compareStringsByCodeUnit,
-  )
+  return unique([...basePackages, ...requiredServicePackages(bundles), ...doubles]).toSorted(compareStringsByCodeUnit)
 }
 
 /**
@@ -37,7 +36,7 @@ export function requiredServicePackages(bundles: readonly HostConfigBundle[]): r
     parts.flatMap(({ needs }) => Object.keys({ ...needs.packages, ...needs.installed })),
   )
   const sudo = bundles.some(({ way }) => way.user !== 'root') ? ['sudo'] : []
-  return [...new Set([...needed, ...sudo])].toSorted(compareStringsByCodeUnit)
+  return unique([...needed, ...sudo]).toSorted(compareStringsByCodeUnit)
 }
 
 /** The root file system that a machine boots from. */

@@ -1,11 +1,14 @@
 /** Handles services whose program must be installed manually and is therefore in no rehearsal image. Pure. */
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** Returns the sorted names of the services whose parts all need a manually installed program. */
 export function manuallyInstalledServices(renderings: readonly LabRendering[]): readonly string[] {
   const parts = renderings.flatMap(({ hosts }) => Object.values(hosts).flatMap((bundle) => bundle.parts))
   const automatic = new Set(parts.filter(({ needs }) => needs.byHand === undefined).map(({ service }) => service))
-  return [...new Set(parts.map(({ service }) => service))].filter((service) => !automatic.has(service)).toSorted()
+  return unique(parts.map(({ service }) => service))
+    .filter((service) => !automatic.has(service))
+    .toSorted()
 }
 
 /** Returns the rendering as if the lab did not have these services. */

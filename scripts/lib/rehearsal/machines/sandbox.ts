@@ -8,6 +8,7 @@ import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { failed, type FailureError } from '../../failure.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { removeCgroupInAllHierarchies } from './machine.ts'
 
 /** Stored on disk while a rehearsal runs, so that the next rehearsal can clean up if this one is killed. */
@@ -58,7 +59,7 @@ export async function checkRehearsalPrerequisites(
   const found = await Promise.all(Object.keys(requiredPrograms).map(hasProgram))
   const missing = Object.values(requiredPrograms).filter((_, index) => found[index] !== true)
   if (missing.length === 0) return null
-  const packages = [...new Set(missing)].join(' ')
+  const packages = unique(missing).join(' ')
   return {
     what: `a rehearsal needs programs that are not installed (packages: ${packages})`,
     next: `apt-get install ${packages}`,

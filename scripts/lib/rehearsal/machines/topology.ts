@@ -13,7 +13,7 @@ import {
   doSubnetsOverlap,
   subnetOfInterfaceAddress,
 } from '../../definition/ip-address.ts'
-import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit } from '../../../../renderers/shared/collections.ts'
 import { failed } from '../../failure.ts'
 import { listInheritedGateways, nodeBridgeName } from '../../../../renderers/shared/network/guest-networks.ts'
 import { buildSshRoute, isPlaceholderAddress } from '../../bundle/ssh-route.ts'

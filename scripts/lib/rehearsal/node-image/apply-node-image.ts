@@ -8,6 +8,7 @@ import {
   type RehearsalImageCache,
 } from '../machines/image.ts'
 import type { RehearsalRequest } from '../request.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { inspectPveNodeRootfsImage } from './read-node-image.ts'
 import {
   rehearsalStorageConfig,
@@ -55,7 +56,7 @@ export async function usePveNodeImageInRehearsal(
     const { debian } = bundles.findLast(({ host }) => host === name) ?? {}
     files[rehearsalLxcTemplatePath(name)] = await buildLxcTemplateArchive(guestPackages, debian, cache)
   }
-  const datasets = [...new Set([before, after].flatMap((rendering) => [...zfsDatasetsByStorage(rendering).values()]))]
+  const datasets = unique([before, after].flatMap((rendering) => [...zfsDatasetsByStorage(rendering).values()]))
   return {
     before,
     after,

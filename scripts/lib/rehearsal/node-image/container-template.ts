@@ -4,6 +4,7 @@ import { rename, utimes } from 'node:fs/promises'
 import type { DebianRelease } from '../../../../renderers/renderer.ts'
 import { runProcessOrThrow } from '../run-process.ts'
 import { ensureRootfsImageWithPackages, type RehearsalImageCache } from '../machines/image.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** Included because pct writes /etc/network/interfaces. Proxmox VE's own Debian template has it too. */
 const networkPackage = 'ifupdown2'
@@ -15,7 +16,7 @@ export async function buildLxcTemplateArchive(
   images: RehearsalImageCache,
 ): Promise<string> {
   const image = await ensureRootfsImageWithPackages(
-    { packages: [...new Set([...packages, networkPackage])].toSorted(), debian },
+    { packages: unique([...packages, networkPackage]).toSorted(), debian },
     images,
   )
   const archive = `${image}.tar.gz`

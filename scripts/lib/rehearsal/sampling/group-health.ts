@@ -4,6 +4,7 @@ import type { Group } from '../../../../renderers/renderer.ts'
 import { describeDisagreement, extractValueMembersMustAgreeOn } from '../../hosts/groups/group-health.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import type { RehearsalMachine } from '../machines/machine.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 type ProbedMachine = Pick<RehearsalMachine, 'name' | 'isOn' | 'exec'>
 
@@ -12,7 +13,7 @@ async function findUnhealthyGroups(
   groups: readonly Group[],
   machine: (host: string) => ProbedMachine,
 ): Promise<readonly { readonly group: Group; readonly failures: readonly string[] }[]> {
-  const hosts = [...new Set(groups.flatMap(({ members }) => members.map(({ host }) => host)))]
+  const hosts = unique(groups.flatMap(({ members }) => members.map(({ host }) => host)))
   const results = new Map(
     await Promise.all(hosts.map(async (host) => [host, await runProbes(groups, machine(host))] as const)),
   )

@@ -8,6 +8,7 @@ import type { AgreementCheck, Group, GroupMember, Probe } from '../../../../rend
 import { extractValueMembersMustAgreeOn } from '../../hosts/groups/group-health.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import type { RehearsalMachine } from '../machines/machine.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import script from './host-sampler.sh'
 import type { AvailabilitySample, AvailabilityTimeSeries } from './series.ts'
 
@@ -50,7 +51,7 @@ const cycleMs = 700
  */
 export function planHostHealthSampling(groups: readonly Group[]): readonly HostHealthSamplingPlan[] {
   const members = groups.flatMap((group) => group.members.map((member) => ({ group, member })))
-  const hosts = [...new Set(members.map(({ member }) => member.host))].filter((host) => host !== '')
+  const hosts = unique(members.map(({ member }) => member.host)).filter((host) => host !== '')
   return hosts.flatMap((host) => {
     const hostMembers = members.filter(({ member }) => member.host === host && member.up.length > 0)
     if (hostMembers.length === 0) return []

@@ -3,6 +3,10 @@
  * clients.
  */
 import type { Group, ClientFacingService } from '../../../../renderers/renderer.ts'
+import type { RehearsalEnvironment } from '../twin.ts'
+import { testClientNetnsName } from '../machines/network-commands.ts'
+import type { RehearsalNetworkTopology } from '../machines/topology.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import {
   planHostHealthSampling,
   startHostHealthSampler,
@@ -11,14 +15,11 @@ import {
 } from './host-sampler.ts'
 import { pingIntervalMs, startPingSampler, type PingSampler } from './ping.ts'
 import type { AvailabilityTimeSeries } from './series.ts'
-import type { RehearsalEnvironment } from '../twin.ts'
 import {
   spawnRehearsalTestClient,
   type ServiceTestableByRequest,
   type RehearsalTestClientProcess,
 } from './test-client.ts'
-import { testClientNetnsName } from '../machines/network-commands.ts'
-import type { RehearsalNetworkTopology } from '../machines/topology.ts'
 
 export interface RehearsalAvailabilitySamples {
   readonly series: readonly AvailabilityTimeSeries[]
@@ -137,7 +138,7 @@ function mergePingSamples(all: readonly Pick<AvailabilityTimeSeries, 'samples'>[
 
 /** Joins a machine's series from before and after a power cycle. */
 function joinSeries(series: readonly AvailabilityTimeSeries[]): readonly AvailabilityTimeSeries[] {
-  const ids = [...new Set(series.map(({ id }) => id))]
+  const ids = unique(series.map(({ id }) => id))
   return ids.flatMap((id) => {
     const parts = series.filter((part) => part.id === id)
     const first = parts[0]
@@ -148,7 +149,7 @@ function joinSeries(series: readonly AvailabilityTimeSeries[]): readonly Availab
 function joinAgreementHistories(
   agreementHistories: readonly MemberConsensusValueHistory[],
 ): readonly MemberConsensusValueHistory[] {
-  const keys = [...new Set(agreementHistories.map(({ group, title, host }) => JSON.stringify([group, title, host])))]
+  const keys = unique(agreementHistories.map(({ group, title, host }) => JSON.stringify([group, title, host])))
   return keys.flatMap((key) => {
     const parts = agreementHistories.filter(({ group, title, host }) => JSON.stringify([group, title, host]) === key)
     const first = parts[0]

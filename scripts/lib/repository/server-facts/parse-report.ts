@@ -4,6 +4,7 @@ import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import { formatUntrustedValueForMessage as quote } from '../../definition/display-value.ts'
 import { parseIpAddress } from '../../definition/ip-address.ts'
 import base from '../../definition/schema/base.schema.json' with { type: 'json' }
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { ServerFacts, ServerProxmoxFacts } from './facts.ts'
 import { parseServerNetwork } from './parse-network.ts'
 import { parseServerProxmox } from './parse-proxmox.ts'
@@ -56,5 +57,5 @@ function parseDnsServers(report: ReadonlyMap<string, string>): readonly string[]
 
 function parseNameservers(text: string): readonly string[] {
   const ips = [...text.matchAll(/^nameserver[ \t]+(\S+)/gm)].flatMap(([, ip = '']) => parseIpAddress(ip)?.ip ?? [])
-  return [...new Set(ips)].filter((ip) => !ip.startsWith('127.') && ip !== '::1')
+  return unique(ips).filter((ip) => !ip.startsWith('127.') && ip !== '::1')
 }

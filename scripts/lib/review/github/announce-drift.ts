@@ -1,14 +1,14 @@
 /** Reports drift on GitHub, in one issue that stays open while there is drift. */
 import type { FileDrift } from '../../hosts/state/assess.ts'
 import type { UnitDrift } from '../../hosts/state/boot-units/unit-drift.ts'
-import { buildHiddenCommentMarker } from './comment-marker.ts'
-import { type GitHubReportTarget } from './announce-deployment.ts'
 import { driftKindLabels } from '../text/lab-state-text.ts'
 import { truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'
-import { closeIssue, createOrUpdateTrackingIssue, findOpenTrackingIssue } from './tracking-issue.ts'
 import { truncatedMarkdownTable } from '../markdown/outcome-markdown.ts'
-import { pluralize } from '../../plural.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
 import type { DriftDetails } from '../../procedures/status/drift-details.ts'
+import { buildHiddenCommentMarker } from './comment-marker.ts'
+import type { GitHubReportTarget } from './announce-deployment.ts'
+import { closeIssue, createOrUpdateTrackingIssue, findOpenTrackingIssue } from './tracking-issue.ts'
 
 /** The fields of the `drift --json` output that are used here. */
 export interface DriftJsonOutput extends DriftDetails {

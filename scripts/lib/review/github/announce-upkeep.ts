@@ -4,10 +4,10 @@ import type { RollingUpdateOutcome } from '../../procedures/upkeep/rolling-updat
 import { truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'
 import { truncatedMarkdownTable } from '../markdown/outcome-markdown.ts'
 import { summarizeHostPackageUpdate, formatPackageUpdates, formatHostUpdateNotes } from '../text/upkeep-text.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
 import type { GitHubReportTarget } from './announce-deployment.ts'
 import { buildHiddenCommentMarker } from './comment-marker.ts'
 import { closeIssue, createOrUpdateTrackingIssue, findOpenTrackingIssue } from './tracking-issue.ts'
-import { pluralize } from '../../plural.ts'
 
 /** GitHub-flavoured Markdown, ending with a newline. `run` is the URL of the workflow run, and must be safe to link. */
 export function rollingUpdateSummaryMarkdown({ hosts, failure }: RollingUpdateOutcome, run: string | null): string {

@@ -2,6 +2,7 @@
 import type { DeployOutcome } from '../../engine/outcome.ts'
 import type { Failure } from '../../failure.ts'
 import { markdownCodeSpan, truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 export const manualRunInputNames = ['at', 'adopt', 'override', 'without'] as const
 
@@ -32,7 +33,7 @@ export function findAnsweringInputs(
 export function mergeManualRunInputs(all: readonly ManualRunInputs[]): ManualRunInputs {
   const entries = manualRunInputNames.map((name) => {
     const words = all.flatMap((inputs) => inputs[name]?.match(/\S+/g) ?? [])
-    return [name, (name === 'at' || name === 'adopt' ? words.slice(-1) : [...new Set(words)]).join(' ')] as const
+    return [name, (name === 'at' || name === 'adopt' ? words.slice(-1) : unique(words)).join(' ')] as const
   })
   return Object.fromEntries(entries.filter(([, value]) => value !== ''))
 }

@@ -4,6 +4,7 @@ import type { FailureCode } from '../../failure-codes.ts'
 import type { Failure } from '../../failure.ts'
 import { markdownCodeSpan, truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'
 import type { DeploymentExitInfo } from '../text/deployment-status.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { findAnsweringInputs, manualRunMarkdown, mergeManualRunInputs, type ManualRunInputs } from './manual-run.ts'
 import { revertCommitInstructionsMarkdown, type RevertBranchState } from './revert-branch.ts'
 
@@ -155,7 +156,7 @@ function listFixSteps(
     fixes.unshift(
       `the workflow logs in with the secret ${markdownCodeSpan('SSH_KEY')}, which must be a private key that the hosts accept`,
     )
-  return [...new Set(fixes)].map((fix) => `Fix: ${fix}`)
+  return unique(fixes).map((fix) => `Fix: ${fix}`)
 }
 
 function listRetrySteps({ outcome, exit, head }: DeploymentExitInfo, failures: readonly Failure[]): readonly string[] {
@@ -175,7 +176,7 @@ function listWorkstationSteps(failures: readonly Failure[]): readonly string[] {
     // Only the replaced advice would have offered --only.
     (failure.next.match(workstationPattern) ?? []).filter((name) => name !== '--only' || !isAdviceReplaced(failure)),
   )
-  const names = [...new Set(all)].map((name) => markdownCodeSpan(name))
+  const names = unique(all).map((name) => markdownCodeSpan(name))
   if (names.length === 0) return []
   return [`Workstation: the workflow cannot use ${names.join(' or ')}, so that needs a clone with your keys`]
 }

@@ -3,8 +3,11 @@
  * changed secrets.
  */
 import { isRemovedFileLeftOnHost, isSecretChangeDiffNote, type FileDiff } from '../../bundle/diff.ts'
-import { diffHeaderMarkdown, diffHunksMarkdown } from './changes-markdown.ts'
 import { summarizeFileDiff } from '../changes-summary.ts'
+import type { FileChangeRisk } from '../risk.ts'
+import { escapeInvisibleChars } from '../escape-invisible.ts'
+import { sumBy } from '../../../../renderers/shared/collections.ts'
+import { diffHeaderMarkdown, diffHunksMarkdown } from './changes-markdown.ts'
 import {
   joinTextBlocksWithinLimit,
   countTextBlocksWithinLimit,
@@ -17,8 +20,6 @@ import {
   formatTrustedTextAsMarkdown,
   truncatedMarkdownCodeSpan,
 } from './markdown.ts'
-import type { FileChangeRisk } from '../risk.ts'
-import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 /** Limit for one diff. The artifact has longer ones in full. */
 const maxDiffChars = 6000
@@ -61,7 +62,7 @@ export function changedFilesMarkdownSection(
 
 /** For example "… and 412 more files on 1,980 hosts: in the artifact". */
 function omittedFilesNote(diffs: readonly FileDiff[], artifactHint: string): string {
-  const files = diffs.reduce((sum, { hosts }) => sum + hosts.length, 0)
+  const files = sumBy(diffs, ({ hosts }) => hosts.length)
   const hosts = new Set(diffs.flatMap((diff) => diff.hosts)).size
   return formatTruncationNote(files, 'file', '').replace(
     /: $/,

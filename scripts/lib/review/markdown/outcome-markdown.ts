@@ -3,14 +3,6 @@
  * code spans.
  */
 import type { HostDeployOutcome, DeployOutcome, OperationOutcome, RolloutStepOutcome } from '../../engine/outcome.ts'
-import {
-  joinTextBlocksWithinLimit,
-  truncatedCodeBlock,
-  countTextBlocksWithinLimit,
-  maxTruncationNoteChars,
-  formatTruncationNote,
-} from './size-limits.ts'
-import { truncatedMarkdownCodeSpan, markdownTable } from './markdown.ts'
 import { formatManualFileEditDiff } from '../text/manual-edit-text.ts'
 import { describeFilesStillInEffect } from '../text/adopted-text.ts'
 import { describeOperationTiming, listNotableOperations } from '../text/operations-text.ts'
@@ -19,7 +11,15 @@ import { formatPasteableConfigSnippets } from '../text/snippets-text.ts'
 import { formatPendingChanges } from '../text/stopped-guests-text.ts'
 import { formatCommitList } from '../text/deployed-commit-text.ts'
 import type { Failure } from '../../failure.ts'
-import { pluralize } from '../../plural.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
+import {
+  joinTextBlocksWithinLimit,
+  truncatedCodeBlock,
+  countTextBlocksWithinLimit,
+  maxTruncationNoteChars,
+  formatTruncationNote,
+} from './size-limits.ts'
+import { truncatedMarkdownCodeSpan, markdownTable } from './markdown.ts'
 
 /** The size limit of each section. Their sum stays below GitHub's limit for a comment. */
 const maxSectionChars = {

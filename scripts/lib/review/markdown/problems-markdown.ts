@@ -1,10 +1,10 @@
 /** Lists the lab's problems in a pull request comment. Each also appears as an annotation on its line. */
 import type { Problem } from '../../definition/problem.ts'
+import type { splitProblemsByAge } from '../introduced-problems.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
 import { joinTextBlocksWithinLimit, formatTruncationNote } from './size-limits.ts'
 import { truncatedMarkdownCodeSpan, formatTrustedTextAsMarkdown } from './markdown.ts'
-import type { splitProblemsByAge } from '../introduced-problems.ts'
 import { collapsibleMarkdownSection } from './summary-markdown.ts'
-import { pluralize } from '../../plural.ts'
 
 /** Older warnings are folded. At most `maxChars` characters, and empty if there are no problems. */
 export function labProblemsMarkdownSection(

@@ -6,6 +6,23 @@ import { createHash } from 'node:crypto'
 import type { AllowedTrafficDiff } from '../../analysis/reachability.ts'
 import type { FileDiff } from '../../bundle/diff.ts'
 import type { RehearsalReport } from '../../rehearsal/report.ts'
+import {
+  parseReviewedChangesMarker,
+  buildHiddenCommentMarker,
+  formatReviewedChangesMarker,
+  type LastReviewedChangesMarker,
+} from '../github/comment-marker.ts'
+import { createChangedLineCountLookup } from '../line-counts.ts'
+import { summarizeFileChangeCounts } from '../changes-summary.ts'
+import { isQuorateOwnFile, mergeDiffsIgnoringHashes } from '../condense-diffs.ts'
+import { createFileDiffRiskLookup } from '../risk.ts'
+import { formatNetworkReachabilityDiff } from '../text/reachability-text.ts'
+import { formatUndeployedBase } from '../text/deployed-commit-text.ts'
+import { formatReviewVerdict } from '../verdict.ts'
+import { escapeInvisibleChars } from '../escape-invisible.ts'
+import { splitProblemsByAge } from '../introduced-problems.ts'
+import { getUndeployedBase, type PullRequestReviewCommentData } from '../review-data.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { pullRequestCodeChangeWarning } from './code-warning.ts'
 import {
   changedFilesMarkdownSection,
@@ -14,12 +31,6 @@ import {
   unsetSecretsMarkdownSection,
 } from './changes-sections.ts'
 import {
-  parseReviewedChangesMarker,
-  buildHiddenCommentMarker,
-  formatReviewedChangesMarker,
-  type LastReviewedChangesMarker,
-} from '../github/comment-marker.ts'
-import {
   joinTextBlocksWithinLimit,
   truncatedCodeBlock,
   truncatedBulletList,
@@ -27,22 +38,12 @@ import {
 } from './size-limits.ts'
 import type { TopologyDiff } from './topology-diff.ts'
 import { labMermaidDiagram } from './lab-mermaid.ts'
-import { createChangedLineCountLookup } from '../line-counts.ts'
 import { truncatedMarkdownCodeSpan } from './markdown.ts'
 import { labProblemsMarkdownSection } from './problems-markdown.ts'
 import { rehearsalReportMarkdownBlocks } from './rehearsal-markdown.ts'
 import { labRequirementsMarkdownSection } from './requirements-markdown.ts'
-import { summarizeFileChangeCounts } from '../changes-summary.ts'
-import { isQuorateOwnFile, mergeDiffsIgnoringHashes } from '../condense-diffs.ts'
 import { labChangeEffectsMarkdown, collapsibleMarkdownSection } from './summary-markdown.ts'
-import { createFileDiffRiskLookup } from '../risk.ts'
 import { formatRolloutAsMarkdown } from './rollout-markdown.ts'
-import { formatNetworkReachabilityDiff } from '../text/reachability-text.ts'
-import { formatUndeployedBase } from '../text/deployed-commit-text.ts'
-import { formatReviewVerdict } from '../verdict.ts'
-import { escapeInvisibleChars } from '../escape-invisible.ts'
-import { splitProblemsByAge } from '../introduced-problems.ts'
-import { getUndeployedBase, type PullRequestReviewCommentData } from '../review-data.ts'
 
 /** GitHub's limit is 65,536 characters. This leaves a margin. */
 export const maxGitHubCommentChars = 60_000
@@ -122,7 +123,7 @@ function joinBlocks(blocks: readonly string[]): string {
 
 /** Lists only the file names. */
 function quorateFilesSection(diffs: readonly FileDiff[], artifactHint: string): string {
-  const paths = [...new Set(diffs.map(({ path }) => path))]
+  const paths = unique(diffs.map(({ path }) => path))
   const names = paths.slice(0, 8).map((path) => truncatedMarkdownCodeSpan(path, 100))
   return collapsibleMarkdownSection(
     "quorate's own files",

@@ -4,14 +4,14 @@
  */
 import { formatExternalGroupCounts } from '../external-group-counts.ts'
 import type { LabEffect } from '../../../../renderers/renderer.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import { describeLabChangeEffect } from '../headline.ts'
 import { formatHostList, buildRolloutTableRows, type RolloutTableRow } from '../rollout-rows.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'
+import { mergeSimilarEffects } from '../merge-effects.ts'
 import { formatTruncationNote } from './size-limits.ts'
 import { formatTrustedTextAsMarkdown, truncatedMarkdownCodeSpan } from './markdown.ts'
-import { mergeSimilarEffects } from '../merge-effects.ts'
 
 const maxEffects = 8
 const maxSteps = 6
@@ -42,7 +42,7 @@ export function rolloutStepSummaryMarkdown(rollout: Rollout): string {
 function describeSteps(rows: readonly RolloutTableRow[]): string {
   const { part, actions } = rows[0] as RolloutTableRow
   const steps = rows.flatMap((row) => row.steps)
-  const hosts = [...new Set(rows.flatMap((row) => row.hosts))]
+  const hosts = unique(rows.flatMap((row) => row.hosts))
   const isRolling = hosts.length > 1 && new Set(rows.map(({ wave }) => wave)).size === hosts.length
   const lost = steps
     .flatMap(({ groups }) => groups)

@@ -2,7 +2,7 @@
  * The lab's hosts and networks, each marked with how a change affects it. Plain data, because it is part of the
  * `quorate diff --json` output.
  */
-import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit, unique } from '../../../../renderers/shared/collections.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../../rollout/groups.ts'
@@ -59,7 +59,7 @@ export function diffTopology(before: LabRendering, after: LabRendering, changes:
 }
 
 function networkNames(attachments: ReadonlyMap<string, ReadonlySet<string>>): readonly string[] {
-  return [...new Set([...attachments.values()].flatMap((names) => [...names]))]
+  return unique([...attachments.values()].flatMap((names) => [...names]))
 }
 
 function addedOrRemoved(existedBefore: boolean, existsNow: boolean): 'added' | 'removed' | null {
@@ -81,7 +81,7 @@ function networksByHost(rendering: LabRendering): ReadonlyMap<string, ReadonlySe
 }
 
 function sortedUnion(a: readonly string[], b: readonly string[]): readonly string[] {
-  return [...new Set([...a, ...b])].toSorted(compareStringsByCodeUnit)
+  return unique([...a, ...b]).toSorted(compareStringsByCodeUnit)
 }
 
 function getOwn<T>(map: Readonly<Record<string, T>>, key: string): T | undefined {

@@ -3,7 +3,7 @@
  * longer has them.
  */
 import { describeLeftoverFile } from '../../bundle/leftover-files.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { AdoptedExistingFile } from '../../hosts/state/adopted.ts'
 import type { DeployOutcome } from '../../engine/outcome.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'

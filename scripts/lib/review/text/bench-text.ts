@@ -2,6 +2,7 @@
 import type { BenchReport, BenchmarkBaselineComparison } from '../../bench/report.ts'
 import type { RolloutFigures } from '../../bench/rollout-times.ts'
 import type { TimingStats } from '../../bench/timing.ts'
+import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { formatTextTable } from './text-table.ts'
 
 /** `columns` is the available width in characters. */
@@ -28,7 +29,7 @@ export function formatBenchmarkReport(report: BenchReport, columns: number): str
   }).map(([name, times]) => [
     name,
     ...Object.values(times).map(formatInteger),
-    formatInteger(Object.values(times).reduce((sum, value) => sum + value, 0)),
+    formatInteger(sumBy(Object.values(times), (value) => value)),
   ])
   const cells = (all: readonly (readonly string[])[]) => all.map((row) => row.map((cell) => [cell]))
   return [

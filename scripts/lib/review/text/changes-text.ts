@@ -1,7 +1,7 @@
 /** Formats file diffs for a terminal or a log. */
 import { posix } from 'node:path'
 import type { FileDiff } from '../../bundle/diff.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { summarizeFileChangeCounts, summarizeFileDiff, describeOmittedDiff } from '../changes-summary.ts'
 import { foldQuoratePrograms, type FoldedDiffs } from '../condense-diffs.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'

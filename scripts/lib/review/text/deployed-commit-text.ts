@@ -8,7 +8,7 @@ import {
   type UndeployedBase,
 } from '../../bundle/revisions/undeployed-base.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
-import { pluralize } from '../../plural.ts'
+import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
 
 const maxCommits = 10
 const maxRisks = 8
@@ -76,7 +76,7 @@ export function formatDeployedCommit(since: CommitsSinceDeployment | null): stri
     return `no deployment is recorded, because this clone has no ${lastDeployedCommitGitRef} (${fetchHint})\n`
   const head = `the last deployed commit is ${shortHash(deployed)}`
   if (ahead.length === 0) return `${head}; no later commit changes the lab\n`
-  return `${head}; ${pluralize(ahead.length, 'later commit')} ${ahead.length === 1 ? 'changes' : 'change'} the lab:\n${formatCommitList(ahead)}`
+  return `${head}; ${pluralize(ahead.length, 'later commit')} ${inflect(ahead, 'changes', 'change')} the lab:\n${formatCommitList(ahead)}`
 }
 
 /** For `status`: `unfinished` is the full commit hash of a deployment that did not finish. Empty if there is none. */
@@ -103,7 +103,7 @@ export function formatDeploymentCommitRange(
     ...(ahead.length === 0
       ? []
       : [
-          `${pluralize(ahead.length, 'commit')} ${ahead.length === 1 ? 'changes' : 'change'} the lab:\n${formatCommitList(ahead)}`,
+          `${pluralize(ahead.length, 'commit')} ${inflect(ahead, 'changes', 'change')} the lab:\n${formatCommitList(ahead)}`,
         ]),
     ...(behind.length === 0 ? [] : [`this undoes ${pluralize(behind.length, 'commit')}:\n${formatCommitList(behind)}`]),
   ]

@@ -1,15 +1,15 @@
 /** Formats a deployment for a terminal: one progress line per event, and the final outcome. */
+import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import type { DeployEvent, RolloutStepPhase } from '../../hosts/event.ts'
+import type { DeployOutcome, HostDeployOutcome } from '../../engine/outcome.ts'
+import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
+import { formatStepNumberRanges } from '../step-numbers.ts'
 import { formatAdoptedHostFileList, formatNoLongerManagedFiles } from './adopted-text.ts'
 import { formatPackageInstallOutcomes } from './packages-text.ts'
 import { formatPlannedOperations, formatUnchecked, listNotableOperations } from './operations-text.ts'
 import { formatPasteableConfigSnippets } from './snippets-text.ts'
 import { formatPendingChanges } from './stopped-guests-text.ts'
 import { formatManualFileEditDiff } from './manual-edit-text.ts'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { DeployEvent, RolloutStepPhase } from '../../hosts/event.ts'
-import type { DeployOutcome, HostDeployOutcome } from '../../engine/outcome.ts'
-import { pluralize } from '../../plural.ts'
-import { formatStepNumberRanges } from '../step-numbers.ts'
 import { formatFurtherRefusals, formatFailure } from './error-text.ts'
 
 export interface DeployProgressFormatter {
@@ -193,7 +193,7 @@ function formatInspection({
   driftCount,
   hasUnitDrift,
 }: Extract<DeployEvent, { readonly kind: 'inspected' }>): string {
-  const count = `${hosts.length} ${hosts.length === 1 ? 'host' : 'hosts'}`
+  const count = `${hosts.length} ${inflect(hosts, 'host')}`
   const unreachableNote = unreachable.length === 0 ? '' : ` · unreachable: ${unreachable.join(' ')}`
   if (hosts.length === 0) return `${count}${unreachableNote}`
   const withoutFiles = hasUnitDrift === true ? 'drift in units' : 'no drift'

@@ -1,6 +1,6 @@
 /** Puts an estimate into words. The result is safe in Markdown and HTML, because a pull request's author controls it. */
-import { pluralize } from '../../plural.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import type { DurationEstimate, VariableWork } from '../../rollout/typical-times.ts'
 import { isSafeText } from '../headline.ts'
 import { formatRoundedSeconds } from '../step-numbers.ts'
@@ -33,7 +33,7 @@ export function formatDurationEstimate({ seconds, plus = [] }: DurationEstimate)
   const byKind = groupByKey(plus, ({ kind }) => kind as string)
   const known = Object.entries(descriptions).flatMap(([kind, describe]) => {
     const subjects = byKind.get(kind)?.map(({ subject }) => subject)
-    return subjects === undefined ? [] : [describe([...new Set(subjects)])]
+    return subjects === undefined ? [] : [describe(unique(subjects))]
   })
   // A newer version may have written the document.
   const items = known.length < byKind.size ? [...known, 'other work'] : known

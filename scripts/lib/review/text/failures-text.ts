@@ -1,14 +1,13 @@
 /** Formats the failure analysis for a terminal. */
-import { joinWithOr } from '../../../../renderers/shared/join-words.ts'
+import { joinWithOr, pluralize } from '../../../../renderers/shared/words.ts'
 import type { Problem } from '../../definition/problem.ts'
 import { failureScenarioDisplayName } from '../../analysis/failure-scenario.ts'
 import type { FaultToleranceSuggestions } from '../../analysis/failure-fixes.ts'
 import { doesGroupRecoverAfterFailover, type GroupCapacityAfterFailure } from '../../analysis/group-capacity.ts'
 import { maxNodesForFullPairFailureAnalysis } from '../../analysis/node-pairs.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
-import { formatTextTable } from './text-table.ts'
-import { pluralize } from '../../plural.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import type { FailureImpact } from '../../analysis/failure-impact.ts'
+import { formatTextTable } from './text-table.ts'
 
 const outcomeLabels = { outage: 'OUTAGE', pause: 'short outage', 'no-margin': 'no margin', fine: 'fine' } as const
 
@@ -50,7 +49,7 @@ function formatStorageChains(all: readonly FailureImpact[]): readonly string[] {
   const lines = [...groupByKey(links, ({ storage }) => storage)].map(([storage, same]) => {
     const chain = new Set([same[0]!.server])
     for (const host of chain) chain.add(servers.get(host) ?? host)
-    const guests = abbreviate([...new Set(same.map(({ guest }) => guest))].toSorted()).join(', ')
+    const guests = abbreviate(unique(same.map(({ guest }) => guest)).toSorted()).join(', ')
     return { depth: chain.size, text: `  ${[...chain].toReversed().join(' → ')} → ${guests} (storage "${storage}")\n` }
   })
   const texts = lines.toSorted((a, b) => a.depth - b.depth).map(({ text }) => text)

@@ -9,7 +9,8 @@ import type { ImportFileComparison } from '../../inventory/compare-files.ts'
 import { formatSetSecretCommandLine } from '../../secrets/audit.ts'
 import { isImportedLabDeployable, type ImportJsonOutput } from '../import-document.ts'
 import { formatLabOption } from '../../secrets/first-recipient.ts'
-import { pluralize } from '../../plural.ts'
+import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 const generatedValuesNote =
   '\nThe values that Proxmox VE generates stay on the guests: volume names, MAC addresses, meta, smbios1 and vmgenid.\n'
@@ -72,7 +73,7 @@ function formatComparison(files: readonly ImportFileComparison[]): string {
       return { host, path, text: changed.map((line) => `\n      ${sanitizeForDisplay(line)}`).join('') }
     })
     return [
-      `${pluralize(matching.length, 'file')} ${matching.length === 1 ? 'is' : 'are'} ${what}`,
+      `${pluralize(matching.length, 'file')} ${inflect(matching, 'is', 'are')} ${what}`,
       ...mergeAcrossHosts(texts).map(indent),
     ]
   })
@@ -96,7 +97,7 @@ function mergeAcrossHosts(lines: readonly HostLine[]): readonly string[] {
 }
 
 function formatSecrets({ kept, unset }: ImportJsonOutput['secrets'], folder: string): string {
-  const reasons = [...new Set(unset.map(({ why }) => why))]
+  const reasons = unique(unset.map(({ why }) => why))
   return section('Secrets', [
     ...(kept.length === 0 ? [] : [`encrypted in secrets.yaml: ${kept.join(', ')}`]),
     ...reasons.flatMap((why) => [
@@ -128,7 +129,7 @@ function formatSummary({ files, left, remarks }: ImportJsonOutput): string {
 }
 
 function formatServices(files: readonly ImportFileComparison[]): string {
-  const services = [...new Set(files.map(({ service }) => service))].toSorted()
+  const services = unique(files.map(({ service }) => service)).toSorted()
   return services.length === 0 ? '' : ` (${services.join(', ')})`
 }
 

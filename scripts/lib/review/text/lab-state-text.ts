@@ -5,16 +5,17 @@ import type { HostDriftStatus, LabDriftStatus, MaintenanceStatus } from '../../p
 import type { OtherGuestStatus } from '../../proxmox/guests/other-guest-status.ts'
 import type { GuestGroupStatus } from '../../hosts/groups/guest-group-status.ts'
 import { adviseOnUnitDrift, describeUnitDrift } from '../../hosts/state/boot-units/unit-drift.ts'
-import { pluralize } from '../../plural.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
 import { isPullablePath } from '../../hosts/state/setting-drift.ts'
 import type { GuestOverview } from '../../procedures/status/guest-overview.ts'
 import type { BackupState } from '../../procedures/restore/rate-backups.ts'
 import { abbreviateFingerprint } from '../../proxmox/backup-keys.ts'
 import { describePausedPruning, type PausedJob } from '../../proxmox/cluster/config/paused-jobs.ts'
+import type { OpenWork } from '../../hosts/open-work/list.ts'
+import { isAboutOpenWork } from '../../hosts/state/host-problems.ts'
+import { unique, sumBy } from '../../../../renderers/shared/collections.ts'
 import { formatUtcMinute } from './maintenance-text.ts'
 import { formatPendingChanges } from './stopped-guests-text.ts'
-import { type OpenWork } from '../../hosts/open-work/list.ts'
-import { isAboutOpenWork } from '../../hosts/state/host-problems.ts'
 
 export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed', missing: 'removed' } as const
 
@@ -85,7 +86,7 @@ function adviseOnSettings(
   const undoable = settings.filter(
     ({ path, isPermanent }) => isPermanent !== true && !disks.some((disk) => disk.needsDecision && disk.path === path),
   )
-  const files = [...new Set(undoable.map(({ host, path }) => `--override ${host}:${path}`))]
+  const files = unique(undoable.map(({ host, path }) => `--override ${host}:${path}`))
   return [
     `to keep these settings, ${settings.some(({ path }) => isPullablePath(path)) ? 'run: quorate pull' : 'write them in the lab'}`,
     ...(disks.length === 0
@@ -105,7 +106,7 @@ function formatBehind({ commit, behind = '' }: HostDriftStatus): string {
 }
 
 function driftSummary(states: readonly HostDriftStatus[], missingGuests: number, disks: number): string {
-  const drifted = states.reduce((sum, { drift }) => sum + drift.length, 0)
+  const drifted = sumBy(states, ({ drift }) => drift.length)
   const unreachable = states.filter(({ reachable }) => !reachable).length
   const unreachableNote =
     unreachable === 0 ? '' : `, ${unreachable} ${unreachable === 1 ? 'host' : 'hosts'} unreachable`

@@ -4,14 +4,14 @@ import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { PowerCycledGuest } from '../../procedures/power/node-program.ts'
 import type { NodePowerResult } from '../../procedures/power/power-outcome.ts'
 import type { PowerSurvey } from '../../procedures/power/survey-nodes.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { formatRoundedSeconds } from '../step-numbers.ts'
 
 export function formatShutdownPlan(survey: PowerSurvey): string {
   const { lab, plans } = survey
   const all = [...plans.values()]
   const tasks = [...plans].flatMap(([node, plan]) => plan.tasks.map((task) => `${task} on ${node}`))
-  const checks = [...new Set(all.flatMap(({ cephChecks }) => cephChecks ?? ['no answer']))]
+  const checks = unique(all.flatMap(({ cephChecks }) => cephChecks ?? ['no answer']))
   const stages = listStages(survey, ({ isRunning }) => isRunning).toReversed()
   const steps = [
     tasks.length > 0 && `wait up to an hour for ${tasks.join(', ')}`,

@@ -2,7 +2,7 @@
 import { unifiedDiff } from '../../bundle/diff.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { PullPlan } from '../../inventory/pull/plan-pull.ts'
-import { pluralize } from '../../plural.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
 
 export interface PullDocument extends Omit<PullPlan, 'files'> {
   readonly format: 1

@@ -3,6 +3,7 @@ import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { acceptAllOutagesHint } from '../../rollout/refusals.ts'
 import type { RolloutPlanRefusal } from '../../rollout/rollout.ts'
 import { formatHostList } from '../rollout-rows.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { noPaint, type Paint } from './paint.ts'
 
 /** A reason that applies to several hosts is shown once. Ends with a newline. */
@@ -20,7 +21,7 @@ export function formatRolloutRefusals(refusals: readonly RolloutPlanRefusal[], p
 function formatRefusalGroup(refusals: readonly RolloutPlanRefusal[], paint: Paint): string {
   const [first, ...others] = refusals
   if (first === undefined) return ''
-  const hosts = [...new Set(others.map((refusal) => refusal.host))].filter((host) => host !== first.host)
+  const hosts = unique(others.map((refusal) => refusal.host)).filter((host) => host !== first.host)
   const also = hosts.length > 0 ? [`  the same applies to ${formatHostList(hosts)}, in any order`] : []
   const [firstRemedy, ...otherRemedies] = first.waysOut.map((text) => sanitizeForDisplay(text))
   const lines = [

@@ -1,5 +1,6 @@
 /** Formats a rehearsal report for a terminal. */
 import { formatOutageSeconds, type MeasuredInjectedFaultImpact, type RehearsalReport } from '../../rehearsal/report.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
 import { formatTextTable } from './text-table.ts'
 
 /** `columns` is the available width in characters. */
@@ -43,7 +44,7 @@ export function formatRehearsalVerdict({
   const where = `${machines.nodes} nodes and ${machines.guests} ${machines.guests === 1 ? 'guest' : 'guests'} in ${formatMinutesAndSeconds(seconds.total)}`
   return well
     ? `rehearsed on ${where}: ${cost.join(' · ')}`
-    : `the rehearsal on ${where} found ${violations.length} ${violations.length === 1 ? 'problem' : 'problems'} with this rollout`
+    : `the rehearsal on ${where} found ${violations.length} ${inflect(violations, 'problem')} with this rollout`
 }
 
 function stepTable({ steps }: RehearsalReport, columns: number): string {

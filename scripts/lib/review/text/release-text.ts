@@ -1,6 +1,7 @@
 /** Formats the result of `quorate release` for a terminal. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { UnmanagedHostResult, UnmanageHostsOutcome } from '../../procedures/release.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
 
 const outcomeLabels: Readonly<Record<UnmanagedHostResult['outcome'], string>> = {
   held: 'would be released',
@@ -36,5 +37,5 @@ function describeRemainingFiles(files: number): string {
 function nextStepHint(hosts: readonly string[], nodes: readonly string[]): string {
   const releasedNodes = hosts.filter((host) => nodes.includes(host))
   const without = releasedNodes.length === 0 ? '' : `, and deploy that change with --without ${releasedNodes.join(' ')}`
-  return `the next deployment will manage ${hosts.join(', ')} again; to prevent that, remove ${hosts.length === 1 ? 'it' : 'them'} from the lab${without}`
+  return `the next deployment will manage ${hosts.join(', ')} again; to prevent that, remove ${inflect(hosts, 'it', 'them')} from the lab${without}`
 }

@@ -4,28 +4,28 @@ import type { Id, LabEdit, LabEffect } from '../../../../renderers/renderer.ts'
 import { findLeftoverCommand } from '../../analysis/leftover-effects.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { estimateRunDuration } from '../../hosts/operations/estimate-duration.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey, sumBy, unique } from '../../../../renderers/shared/collections.ts'
 import type { GroupFailureMargin, RolloutPlan, Rollout, Step } from '../../rollout/rollout.ts'
 import {
   formatHostList,
+  buildRolloutTableRows,
   type ChangedLineCountLookup,
   type RolloutTableRow,
-  buildRolloutTableRows,
 } from '../rollout-rows.ts'
-import { formatRolloutRefusals } from './refusal-text.ts'
 import { condenseRolloutTableRows } from '../condense-rows.ts'
 import { formatRoundedSeconds, formatStepNumberRanges, formatStepNumbersAsProse } from '../step-numbers.ts'
 import { describeLabChangeEffect, formatLabChangeHeadline } from '../headline.ts'
-import { createTerminalColorizer, noPaint, type Paint, type TextStyle } from './paint.ts'
-import { formatMargin, formatStepLayout, type RolloutStepTextTable } from './steps-text.ts'
 import { wrapLines } from '../../wrap-lines.ts'
 import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
-import { describeRolloutSshAccessChanges } from './ssh-access-text.ts'
-import { pluralize } from '../../plural.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
 import { mergeSimilarEffects } from '../merge-effects.ts'
-import { formatDurationEstimate, formatDurationLines } from './duration-text.ts'
 import { addRebootToStepSeconds } from '../../rollout/duration.ts'
+import { formatRolloutRefusals } from './refusal-text.ts'
+import { createTerminalColorizer, noPaint, type Paint, type TextStyle } from './paint.ts'
+import { formatMargin, formatStepLayout, type RolloutStepTextTable } from './steps-text.ts'
+import { describeRolloutSshAccessChanges } from './ssh-access-text.ts'
+import { formatDurationEstimate, formatDurationLines } from './duration-text.ts'
 
 export interface RolloutTextOptions {
   /** Width of the terminal, in characters. */
@@ -133,7 +133,7 @@ function formatHeader(
 export function formatRolloutSizeSummary({ waves }: Rollout, estimate: DurationEstimate | undefined): string {
   const steps = waves.flat()
   const writes = steps.flatMap((step) => step.writes)
-  const files = writes.reduce((sum, write) => sum + write.changes.length, 0)
+  const files = sumBy(writes, (write) => write.changes.length)
   return [
     pluralize(new Set(writes.map((write) => write.host)).size, 'host'),
     pluralize(files, 'file'),
@@ -158,7 +158,7 @@ export function buildRolloutStepTable(rollout: Rollout, lines: ChangedLineCountL
     'time',
     ...[...quorums].map(
       ([id, { total, needs }]) =>
-        `${id}, of ${total} (needs ${[...new Set([Math.min(...needs), Math.max(...needs)])].join(' to ')})`,
+        `${id}, of ${total} (needs ${unique([Math.min(...needs), Math.max(...needs)]).join(' to ')})`,
     ),
     ...(services.size === 0 ? [] : [sanitizeForDisplay([...services].join(', '))]),
   ]
@@ -240,7 +240,7 @@ function formatSafety(steps: readonly Step[], paint: Paint): string {
 function listOrderReasons(steps: readonly Step[]): readonly string[] {
   const names = new Set(steps.flatMap(({ part, writes }) => [part, ...writes.map(({ host }) => host)]))
   const findSubject = (reason: string) => reason.replace(/^the /, '').split(' ')[0] ?? ''
-  const all = [...new Set(steps.flatMap((step) => step.because))]
+  const all = unique(steps.flatMap((step) => step.because))
   const jumpHosts = all.flatMap(
     (reason) => /^(.*) are changed last, because quorate/.exec(reason)?.[1]?.split(', ') ?? [],
   )
@@ -260,7 +260,7 @@ function formatZeroMarginWarning(margins: readonly (GroupFailureMargin & { reado
   const pools = zeroMargin.filter(
     (margin) => margin.external !== undefined || (margin.kind === 'pool' && !isRollingPool(margin)),
   )
-  const names = [...new Set(pools.map((margin) => margin.group))].toSorted()
+  const names = unique(pools.map((margin) => margin.group)).toSorted()
   return [
     ...(quorum.length > 0
       ? [` During ${formatStepNumbersAsProse(quorum)}, the cluster loses quorum if one more vote is lost.`]

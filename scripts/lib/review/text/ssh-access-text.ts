@@ -4,7 +4,7 @@
  */
 import { formatSshEndpoints } from '../../bundle/ssh-endpoint.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import { groupByKey } from '../../rollout/group-by-key.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { Step, SshAccessChange } from '../../rollout/rollout.ts'
 import { formatStepNumbersAsProse } from '../step-numbers.ts'
 

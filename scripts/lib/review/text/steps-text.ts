@@ -3,10 +3,10 @@ import { formatExternalGroupCounts } from '../external-group-counts.ts'
 import type { GroupFailureMargin } from '../../rollout/rollout.ts'
 import { formatHostList, nonBreakingSpace, type RolloutTableRow } from '../rollout-rows.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'
+import { visibleWidth, wrapLine } from '../../wrap-lines.ts'
+import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
 import type { Paint, TextStyle } from './paint.ts'
 import { formatTextTable } from './text-table.ts'
-import { visibleWidth, wrapLine } from '../../wrap-lines.ts'
-import { pluralize } from '../../plural.ts'
 
 export interface RolloutStepTextTable {
   readonly headers: readonly string[]
@@ -57,7 +57,7 @@ function formatListItem(
       const start = paint('dim', `  ${index === 0 ? label : ''}`.padEnd(labelWidth))
       return wrapLine(`${start}${value}`, columns, labelWidth + 2)
     })
-  const numbers = `${steps.length === 1 ? 'step' : 'steps'} ${formatStepNumberRanges(steps.map(({ id }) => id))}`
+  const numbers = `${inflect(steps, 'step')} ${formatStepNumberRanges(steps.map(({ id }) => id))}`
   const time = cells[timeColumn]?.join('').replace(' ', nonBreakingSpace)
   const groups = steps[0]?.groups ?? []
   const votes = groups.filter(

@@ -2,7 +2,7 @@
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { StoppedGuestStatus } from '../../proxmox/guests/pending-changes.ts'
-import { pluralize } from '../../plural.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
 
 /** Returns lines without a newline, and none for a guest that is up to date. Revocations come first. */
 export function formatPendingChanges(guests: PerHost<StoppedGuestStatus> = {}): readonly string[] {

@@ -1,5 +1,6 @@
 /** A plain-text table that fits a given width. Long cells are wrapped and never truncated. */
 import { visibleWidth } from '../../wrap-lines.ts'
+import { sumBy } from '../../../../renderers/shared/collections.ts'
 
 /** Columns do not shrink below this, even if the table then exceeds the requested width. */
 const minColumnWidth = 12
@@ -32,7 +33,7 @@ export function formatTextTable(
 /** Repeatedly shrinks the widest column by one character. */
 function fitWidths(natural: readonly number[], available: number): readonly number[] {
   const widths = [...natural]
-  for (let excess = widths.reduce((sum, width) => sum + width, 0) - available; excess > 0; excess -= 1) {
+  for (let excess = sumBy(widths, (width) => width) - available; excess > 0; excess -= 1) {
     const widest = Math.max(...widths)
     if (widest <= minColumnWidth) break
     widths[widths.indexOf(widest)] = widest - 1

@@ -4,7 +4,7 @@ import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { PackageUpdate } from '../../procedures/upkeep/pending-updates.ts'
 import type { HostUpdatePlan } from '../../procedures/upkeep/plan-updates.ts'
 import type { RollingUpdateOutcome } from '../../procedures/upkeep/rolling-update.ts'
-import { pluralize } from '../../plural.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
 import { addDurations } from '../../rollout/typical-times.ts'
 import { formatDurationEstimate } from './duration-text.ts'
 

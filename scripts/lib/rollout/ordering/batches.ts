@@ -4,7 +4,7 @@
  */
 import type { Id } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
-import { groupByKey } from '../group-by-key.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { findRenderedHostBundle, hasDeployedFiles, type RolloutPlannerModel } from '../planner-model.ts'
 import type { RolloutPlannerOptions } from '../planner-options.ts'
 import { createBatchGroupRules, type BatchGroupRules } from '../safety/batch-groups.ts'

@@ -1,10 +1,11 @@
 /** A change that could lock quorate out of several hosts is applied to one of them first, the canary. */
-import { groupByKey } from '../group-by-key.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { findRenderedHostBundle, type RolloutPlannerModel } from '../planner-model.ts'
 import { exclusiveStepLockMode, type StepResourceLocks } from '../safety/claims.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
-import type { BatchMembership } from './batches.ts'
 import type { SshAccessChange } from '../rollout.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
+import type { BatchMembership } from './batches.ts'
 
 /**
  * Maps each step that affects SSH access to its canary: the first such step of the same part on a host of the same kind.
@@ -77,7 +78,7 @@ export function explainCanarySteps(
   for (const [canary, waiting] of groupByKey([...canaryByStep], ([, first]) => first)) {
     const others = hosts(waiting.map(([other]) => other))
     const rest = others.length > 3 ? `${others.length} other hosts` : others.join(', ')
-    const are = others.length === 1 ? 'is' : 'are'
+    const are = inflect(others, 'is', 'are')
     reasons.set(canary, `${describeCanary(canary)}; if that breaks SSH access, ${rest} ${are} left unchanged`)
   }
   return reasons

@@ -1,5 +1,5 @@
 /** Groups hosts that can affect each other into cells. Steps in different cells may run in parallel. */
-import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit, unique } from '../../../../renderers/shared/collections.ts'
 import { findConnectedComponents } from '../connected-components.ts'
 import { extractHostFromMemberId } from '../safety/interruption.ts'
 import { isNewAvailabilityGroup, type RolloutPlannerModel } from '../planner-model.ts'
@@ -30,7 +30,7 @@ export function computeIndependentHostCells(
   const all = [...memberHosts(withMinimum), ...needed, ...extraLinks].map((hosts) =>
     hosts.filter((host) => host !== ''),
   )
-  const hosts = [...new Set(all.flat())].toSorted(compareStringsByCodeUnit)
+  const hosts = unique(all.flat()).toSorted(compareStringsByCodeUnit)
   return {
     findCell: findConnectedComponents(hosts, all),
     criticalHosts: new Set(memberHosts(withMinimum.filter(({ id }) => !isNewAvailabilityGroup(model, id))).flat()),

@@ -4,14 +4,15 @@ import type { Group, Id } from '../../../../renderers/renderer.ts'
 import { groupsAffectedByStep } from '../safety/claims.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
 import type { RolloutPlannerOptions } from '../planner-options.ts'
-import type { StepOrderingRules } from './precedence.ts'
 import {
-  type GroupCapacityAndMinimum,
   wasGroupWorkingBeforeRollout,
   computeGroupStateMidRollout,
+  type GroupCapacityAndMinimum,
 } from '../safety/progress.ts'
 import { guestsLosingIpInStep, guestsWithChangedIpAddress } from '../safety/stale-members.ts'
 import { allAvailabilityGroupIds, type RolloutPlannerModel } from '../planner-model.ts'
+import { sumBy } from '../../../../renderers/shared/collections.ts'
+import type { StepOrderingRules } from './precedence.ts'
 
 /**
  * The search explores at most this many sets of completed steps for each set of ordering rules. Nine steps have 512
@@ -167,7 +168,7 @@ function createSafetyCheck(
 
 function fallsBelowMinimum({ available, needs }: GroupCapacityAndMinimum, draft: DraftRolloutStep): boolean {
   const remaining = [...available].filter(([id]) => !draft.down.has(id))
-  return remaining.reduce((sum, [, weight]) => sum + weight, 0) < needs
+  return sumBy(remaining, ([, weight]) => weight) < needs
 }
 
 /**

@@ -3,9 +3,9 @@
  * of a quorum goes alone.
  */
 import type { Id } from '../../../../renderers/renderer.ts'
-import { exclusiveStepLockMode, type StepResourceLocks, joinNewGroupLockMode } from '../safety/claims.ts'
+import { exclusiveStepLockMode, joinNewGroupLockMode, type StepResourceLocks } from '../safety/claims.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
-import { groupByKey } from '../group-by-key.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { isNewAvailabilityGroup, type RolloutPlannerModel } from '../planner-model.ts'
 
 /**

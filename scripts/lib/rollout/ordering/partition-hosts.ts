@@ -3,13 +3,12 @@
  * separate run.
  */
 import type { Id, PerHost } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit, groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { computeIndependentHostCells } from './cells.ts'
-import { groupByKey } from '../group-by-key.ts'
 import type { Step } from '../rollout.ts'
+import { buildRolloutPlannerModel, type RolloutPlannerModel } from '../planner-model.ts'
+import { computeIndependentHostCells } from './cells.ts'
 import type { IndependentStepSequence } from './step-sequences.ts'
-import { type RolloutPlannerModel, buildRolloutPlannerModel } from '../planner-model.ts'
 
 /**
  * Returns the old and new hosts by cell (a set of hosts that can be deployed on its own), sorted. A cell is named after
@@ -28,7 +27,7 @@ export function partitionHostsForSeparateDeploys(
   const sequenceHosts = sequences.map((sequence) =>
     sequence.flat().flatMap((step) => [...stepHosts(step), ...[...step.gate, ...step.whole].flatMap(groupHosts)]),
   )
-  const hosts = [...new Set(bundles.map(({ host }) => host))].toSorted(compareStringsByCodeUnit)
+  const hosts = unique(bundles.map(({ host }) => host)).toSorted(compareStringsByCodeUnit)
   const byCell = groupByKey(hosts, computeIndependentHostCells(model, [...routeHosts, ...sequenceHosts]).findCell)
   return Object.fromEntries([...byCell].toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)))
 }

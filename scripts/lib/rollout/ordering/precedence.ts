@@ -1,19 +1,19 @@
 /** Defines which steps should, and which must, come before others. */
 import type { Id } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
-import { findNewVirtualIpRolloutSteps } from './new-virtual-ips.ts'
 import { stepRiskRank } from '../safety/step-risk.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
-import { groupByKey } from '../group-by-key.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { findFailoverGroupMasters } from '../safety/pool-masters.ts'
 import { createNewGuestPrerequisiteLookup } from '../steps/new-guests.ts'
+import { restartedGuestNames } from '../steps/guest-restarts.ts'
+import type { RolloutPlannerModel } from '../planner-model.ts'
+import { findNewVirtualIpRolloutSteps } from './new-virtual-ips.ts'
 import {
   mustWaitForGuestNicChange,
   findGuestIpChangeSteps,
   mustWaitForReferencedGuestIp,
 } from './guest-address-changes.ts'
-import { restartedGuestNames } from '../steps/guest-restarts.ts'
-import type { RolloutPlannerModel } from '../planner-model.ts'
 
 /** The steps of one service part: either all steps that add or change the part, or all steps that remove it. */
 export interface ServicePartStepBatch {

@@ -1,11 +1,12 @@
 /** Explains to the user why a step has its position in the rollout. */
 import type { Group, LockstepMove } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit } from '../../../../renderers/shared/collections.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
 import { findFailoverGroupMasters } from '../safety/pool-masters.ts'
 import { explainGuestRestart } from '../steps/guest-restarts.ts'
 import { requireServicePartManifest } from '../steps/host-changes.ts'
 import { findServicePartOnHost, type RolloutPlannerModel } from '../planner-model.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
 
 /** `steps` has all steps of the rollout, in order. */
 export function explainStepOrder(
@@ -25,7 +26,7 @@ export function explainStepOrder(
   return [
     ...(jump.length > 0 && hasOthers && draft.lockstep === null
       ? [
-          `${jump.join(', ')} ${jump.length === 1 ? 'is' : 'are'} changed last, because quorate connects to other hosts through ${jump.length === 1 ? 'it' : 'them'}`,
+          `${jump.join(', ')} ${inflect(jump, 'is', 'are')} changed last, because quorate connects to other hosts through ${inflect(jump, 'it', 'them')}`,
         ]
       : []),
     ...(isFinal && siblings && jump.length === 0 ? masterLastReasons(model, draft) : []),
@@ -35,7 +36,7 @@ export function explainStepOrder(
       gains.length === 0
         ? []
         : [
-            `${guest} gets ${gains.join(', ')} before any file refers to ${gains.length === 1 ? 'that address' : 'those addresses'}`,
+            `${guest} gets ${gains.join(', ')} before any file refers to ${inflect(gains, 'that address', 'those addresses')}`,
           ],
     ),
     ...(draft.reach === 'cluster' ? [`${draft.part} is shared by all its hosts, so it is deployed in one step`] : []),
@@ -76,7 +77,7 @@ function abandonedAddressNotes(
     const members = new Set(before.groups.get(group)?.members.map(({ id }) => id))
     const touchesGroup = ({ ownMembers }: DraftRolloutStep) => ownMembers.some((id) => members.has(id))
     if (!touchesGroup(draft) || later.some(touchesGroup)) return []
-    const it = addresses.length === 1 ? 'it' : 'them'
+    const it = inflect(addresses, 'it', 'them')
     const leaseHint = after.groups.has(group)
       ? `; to avoid that, keep ${it} in the lab until all DHCP leases have expired`
       : ''
@@ -117,7 +118,7 @@ function lockstepReasons(
   if (isLast) {
     return [
       `${why}, so hosts with the old and the new ${part} configuration would reject each other`,
-      `${names} therefore ${others.length === 1 ? 'gets' : 'get'} the new configuration first, and ${master} follows`,
+      `${names} therefore ${inflect(others, 'gets', 'get')} the new configuration first, and ${master} follows`,
     ]
   }
   return [

@@ -1,5 +1,5 @@
 /** Guests that are redundant (anti-affinity) or depend on each other (`after`) never get a change together. */
-import { groupByKey } from '../group-by-key.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { hasDeployedFiles, type RolloutPlannerModel } from '../planner-model.ts'
 import type { StepResourceLocks } from '../safety/claims.ts'
 import { isLowRiskStep } from '../safety/step-risk.ts'

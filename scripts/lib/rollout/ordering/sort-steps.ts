@@ -1,5 +1,5 @@
 /** The default order of steps: the least risky first, and none before its dependencies. */
-import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit } from '../../../../renderers/shared/collections.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
 import type { ServicePartStepBatch, StepOrderingRules } from './precedence.ts'
 

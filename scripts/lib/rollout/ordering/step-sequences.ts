@@ -2,9 +2,9 @@
  * Splits a rollout into sequences of steps that must keep their order. Steps of different sequences are independent,
  * whichever waves they are in.
  */
-import { exclusiveStepLockMode, type StepResourceLocks, joinNewGroupLockMode } from '../safety/claims.ts'
+import { exclusiveStepLockMode, joinNewGroupLockMode, type StepResourceLocks } from '../safety/claims.ts'
 import { findConnectedComponents } from '../connected-components.ts'
-import { groupByKey } from '../group-by-key.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import type { Rollout, Step } from '../rollout.ts'
 
 /** The waves of a chain of steps that depend on each other, in order. */
@@ -53,6 +53,6 @@ function stepsSharingHost(steps: readonly Step[]): readonly (readonly Step[])[] 
 }
 
 function stepsSharingGroup(steps: readonly Step[]): readonly (readonly Step[])[] {
-  const probed = steps.flatMap((step) => [...new Set([...step.gate, ...step.whole])].map((group) => ({ step, group })))
+  const probed = steps.flatMap((step) => unique([...step.gate, ...step.whole]).map((group) => ({ step, group })))
   return [...groupByKey(probed, ({ group }) => group).values()].map((entries) => entries.map(({ step }) => step))
 }

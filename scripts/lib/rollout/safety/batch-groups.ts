@@ -1,7 +1,7 @@
 /** Decides whether steps on different guests may put members of one group at risk together. */
 import type { Group, Id } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
-import { groupByKey } from '../group-by-key.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import type { RolloutPlannerModel } from '../planner-model.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
 import { groupsAffectedByStep } from './claims.ts'
@@ -49,7 +49,7 @@ export function createBatchGroupRules(model: RolloutPlannerModel, lost: readonly
       const groups = [...model.index.memberships(weakened)]
         .filter(({ group, member }) => group.minimum > 0 && weakened.has(member.id))
         .map(({ group }) => group.id)
-      return [...new Set([...groups, ...groupsAffectedByStep(model, draft, false)])]
+      return unique([...groups, ...groupsAffectedByStep(model, draft, false)])
     },
     canShareGroup(group, drafts) {
       if (!pools.has(group)) pools.set(group, describePlainPool(model, group, listFailures))
@@ -82,7 +82,7 @@ function listHostFailures(
   const guests = Object.values(rendering.hosts).filter(({ kind }) => kind === 'guest')
   const nodes = new Map(rendering.guestOrder?.map(({ name, node }) => [name, node]))
   const guestsByNode = groupByKey(guests, ({ host, way }) => nodes.get(host) ?? way.via[0] ?? '')
-  const hosts = [...new Set([...losses.keys(), ...guestsByNode.keys()])]
+  const hosts = unique([...losses.keys(), ...guestsByNode.keys()])
   return hosts
     .filter((host) => host !== '' && !lost.includes(host))
     .map((host) => {

@@ -1,12 +1,12 @@
 /** A claim is a lock that a step holds on a resource. Steps with conflicting claims are never in the same wave. */
 import type { Id } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit, unique } from '../../../../renderers/shared/collections.ts'
 import type { IndependentHostCells } from '../ordering/cells.ts'
-import { stepRiskRank, memberKindAddedToNewGroups } from './step-risk.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
 import { stoppedDependantNames } from '../steps/guest-restarts.ts'
-import { hasLostMemberDependency } from './interruption.ts'
 import { isNewAvailabilityGroup, type RolloutPlannerModel } from '../planner-model.ts'
+import { stepRiskRank, memberKindAddedToNewGroups } from './step-risk.ts'
+import { hasLostMemberDependency } from './interruption.ts'
 
 /**
  * Maps each resource that a step claims to a lock mode. Two steps conflict if they claim the same resource in different
@@ -81,7 +81,9 @@ export function stepAffectedHosts(
 ): readonly string[] {
   const members = [...model.index.members(down)].filter((member) => down.has(member.id))
   const hosts = [...draft.writes.map((write) => write.host), ...members.map((member) => member.host)]
-  return [...new Set(hosts)].filter((host) => host !== '').toSorted(compareStringsByCodeUnit)
+  return unique(hosts)
+    .filter((host) => host !== '')
+    .toSorted(compareStringsByCodeUnit)
 }
 
 /**
@@ -103,7 +105,7 @@ export function groupsAffectedByStep(
       ownMembers.has(member.id) ||
       (!(onlyWithMinimum && group.minimum === 0) && (isAffected(member, draft) || fallbacks.has(member.id))),
   )
-  return [...new Set(touched.map(({ group }) => group.id))].toSorted(compareStringsByCodeUnit)
+  return unique(touched.map(({ group }) => group.id)).toSorted(compareStringsByCodeUnit)
 }
 
 /** If the step cuts one of a member's redundant paths, returns the members that provide the remaining paths. */

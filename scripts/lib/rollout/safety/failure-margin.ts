@@ -1,7 +1,8 @@
 /** Computes how many more hosts could fail during a step without taking a group down. */
 import type { Id } from '../../../../renderers/renderer.ts'
-import { indexIdsLostWithEachHost, extractHostFromMemberId } from './interruption.ts'
 import type { RolloutPlannerModel } from '../planner-model.ts'
+import { unique, sumBy } from '../../../../renderers/shared/collections.ts'
+import { indexIdsLostWithEachHost, extractHostFromMemberId } from './interruption.ts'
 
 /**
  * The maximum number of host failures to simulate, summed over all combinations of the same size. Above this limit, the
@@ -25,7 +26,7 @@ export function createFailureMarginCalculator(
   lost: readonly string[],
 ): (down: ReadonlySet<Id>) => FailureMarginCalculator {
   const names = model.members.flatMap((member) => [member.host, ...member.needs.flat().map(extractHostFromMemberId)])
-  const hosts = [...new Set(names)].filter((host) => host !== '' && !lost.includes(host))
+  const hosts = unique(names).filter((host) => host !== '' && !lost.includes(host))
   const losses = indexIdsLostWithEachHost(model.members)
   const hostsAffectingId = new Map<Id, string[]>()
   for (const host of hosts) {
@@ -49,13 +50,13 @@ export function createFailureMarginCalculator(
       const during = sumAvailable(available, down)
       if (during < needs) return { during, margin: -1 }
       const up = [...available.keys()].filter((id) => !down.has(id))
-      const relevant = [...new Set(up.flatMap((id) => hostsAffectingId.get(id) ?? []))]
+      const relevant = unique(up.flatMap((id) => hostsAffectingId.get(id) ?? []))
       if (remaining(relevant) >= needs) return { during, margin: relevant.length }
       const singleLosses = relevant.map((host) => during - remaining([host])).toSorted((a, b) => b - a)
       const isFatal = (count: number) => {
         if (count > 1 && count * binomial(relevant.length, count) <= maxSimulatedFailures)
           return subsets(relevant, count).some((failedHosts) => remaining(failedHosts) < needs)
-        return during - singleLosses.slice(0, count).reduce((total, value) => total + value, 0) < needs
+        return during - sumBy(singleLosses.slice(0, count), (value) => value) < needs
       }
       const fatalCount = Array.from(relevant, (_, index) => index + 1).find(isFatal)
       return { during, margin: (fatalCount ?? relevant.length) - 1 }
@@ -64,7 +65,7 @@ export function createFailureMarginCalculator(
 }
 
 function sumAvailable(available: ReadonlyMap<Id, number>, down: ReadonlySet<Id>): number {
-  return [...available].reduce((total, [id, weight]) => total + (down.has(id) ? 0 : weight), 0)
+  return sumBy([...available], ([id, weight]) => (down.has(id) ? 0 : weight))
 }
 
 function binomial(size: number, count: number): number {

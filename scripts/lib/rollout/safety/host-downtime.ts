@@ -2,9 +2,10 @@
  * Works out what is interrupted while a whole host is down, and in which order to take hosts down. Uses the same
  * dependency model as rollout steps.
  */
-import { type Group, type Id, type GroupMember, type PerHost } from '../../../../renderers/renderer.ts'
+import type { Group, Id, GroupMember, PerHost } from '../../../../renderers/renderer.ts'
 import type { RenderedGroup } from '../../bundle/list-groups.ts'
 import { labelExternalGroup, type ExternalGroupLabel } from '../external-groups.ts'
+import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { extractHostFromMemberId, indexIdsLostWithEachHost, createOutagePropagationModel } from './interruption.ts'
 
 export interface HostDowntimeImpact {
@@ -77,5 +78,5 @@ function relocateMember(member: GroupMember, nodes: PerHost<string>): GroupMembe
 }
 
 function remainingWeight({ kind, members }: Group, down: ReadonlySet<Id>): number {
-  return members.reduce((sum, { id, votes }) => sum + (down.has(id) ? 0 : kind === 'quorum' ? votes : 1), 0)
+  return sumBy(members, ({ id, votes }) => (down.has(id) ? 0 : kind === 'quorum' ? votes : 1))
 }

@@ -1,6 +1,6 @@
 /** The single dependency model, which works out what else is down while some members or networks are interrupted. */
 import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
-import { groupByKey } from '../group-by-key.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 
 /**
  * Selects what counts as down. "lost" counts only what is certainly down. "degraded" also counts whatever has lost one
@@ -21,7 +21,7 @@ export type OutagePropagationModel = (start: Iterable<Id>, mode?: OutagePropagat
  */
 export function createOutagePropagationModel(members: readonly GroupMember[]): OutagePropagationModel {
   const definitions = groupByKey(members, (member) => member.id)
-  const uses = members.flatMap((member) => [...new Set(member.needs.flat())].map((id) => ({ id, member })))
+  const uses = members.flatMap((member) => unique(member.needs.flat()).map((id) => ({ id, member })))
   const dependents = groupByKey(uses, (use) => use.id)
   const conditional = members.filter(({ needsWhile }) => needsWhile !== undefined)
   return (start, mode = 'lost') => {

@@ -2,6 +2,7 @@
 import type { Group, Id } from '../../../../renderers/renderer.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
 import type { RolloutPlannerModel } from '../planner-model.ts'
+import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { guestsWithChangedIpAddress, findMembersConfiguredForOldIp } from './stale-members.ts'
 
 export interface GroupStateMidRollout {
@@ -115,5 +116,5 @@ function transitionalPoolDemand(
 }
 
 function sum(weights: ReadonlyMap<Id, number>): number {
-  return [...weights.values()].reduce((total, weight) => total + weight, 0)
+  return sumBy([...weights.values()], (weight) => weight)
 }

@@ -4,15 +4,16 @@
  */
 import type { Id } from '../../../../renderers/renderer.ts'
 import {
-  type SshEndpoint,
   intersectOrSubtractSshEndpoints,
   listSshRouteEndpoints,
   formatSshEndpoints,
+  type SshEndpoint,
 } from '../../bundle/ssh-endpoint.ts'
 import type { DraftRolloutStep } from '../steps/draft.ts'
 import type { RolloutPlannerOptions } from '../planner-options.ts'
 import type { RolloutPlanRefusal, SshAccessChange } from '../rollout.ts'
 import { findRenderedHostBundle, type RolloutPlannerModel } from '../planner-model.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** The layers that control SSH access: sshd, firewall, keys and network interfaces. */
 const accessLayers: readonly number[] = [5, 7, 9]
@@ -57,12 +58,14 @@ export function findSshLockoutRefusals(
 
 function hostsWithAccessRisk(model: RolloutPlannerModel, draft: DraftRolloutStep): readonly string[] {
   const hosts = draft.writes.filter(({ changes }) => changes.length > 0).map(({ host }) => host)
-  return [...new Set(hosts)].toSorted().filter((host) => {
-    const sides = oldAndNewRoutes(model, host)
-    if (sides.every(({ addresses }) => addresses.length === 0)) return false
-    const carriers = sides.flatMap((route) => route.carriers ?? [])
-    return accessLayers.includes(draft.layer) || carriers.some(({ net }) => draft.down.has(net))
-  })
+  return unique(hosts)
+    .toSorted()
+    .filter((host) => {
+      const sides = oldAndNewRoutes(model, host)
+      if (sides.every(({ addresses }) => addresses.length === 0)) return false
+      const carriers = sides.flatMap((route) => route.carriers ?? [])
+      return accessLayers.includes(draft.layer) || carriers.some(({ net }) => draft.down.has(net))
+    })
 }
 
 /** A new host is reached by its new route from the start, and a removed host by its old route. */
@@ -105,7 +108,7 @@ function lockoutRefusal({ service, part }: DraftRolloutStep, change: SshAccessCh
 /** Suggests how to define the old and the new endpoint at the same time. */
 function overlapHint({ host, opens, closes }: SshAccessChange): string {
   const listChanged = (key: 'address' | 'port') =>
-    [...new Set([...opens, ...closes].map((endpoint) => endpoint[key]))].join(', ')
+    unique([...opens, ...closes].map((endpoint) => endpoint[key])).join(', ')
   const isSame = (key: keyof SshEndpoint) => closes.every((old) => opens.some((next) => next[key] === old[key]))
   if (!isSame('address')) return `temporarily list both addresses in ${host}.yaml: [${listChanged('address')}]`
   if (!isSame('port'))

@@ -3,6 +3,7 @@ import type { Id } from '../../../../renderers/renderer.ts'
 import type { BatchMembership } from '../ordering/batches.ts'
 import type { RolloutPlannerModel } from '../planner-model.ts'
 import type { Step } from '../rollout.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { DraftRolloutStep } from './draft.ts'
 
 export interface BatchPeers {
@@ -28,7 +29,7 @@ export function findBatchPeers(
     down: interruption([draft, ...peers].flatMap(({ down }) => [...down])),
     fields(gate) {
       const members = gate.flatMap((group) => before.groups.get(group)?.members ?? [])
-      const peerMembers = [...new Set(members.flatMap(({ id, host }) => (hosts.has(host) ? [id] : [])))].toSorted()
+      const peerMembers = unique(members.flatMap(({ id, host }) => (hosts.has(host) ? [id] : []))).toSorted()
       const batchGroups = shared.flatMap(([group]) => (gate.includes(group) ? [] : [group])).toSorted()
       return {
         ...(peerMembers.length === 0 ? {} : { beside: peerMembers }),

@@ -1,6 +1,6 @@
 /** Tells which steps make the same change on different hosts, so that one of them can be the canary for the others. */
-import { canonicalJson, sortedEntries } from '../../bundle/canonical.ts'
-import { isRecord } from '../../definition/is-record.ts'
+import { canonicalJson } from '../../bundle/canonical.ts'
+import { sortedEntries, isRecord } from '../../../../renderers/shared/collections.ts'
 import { findRenderedHostBundle, type RolloutPlannerModel } from '../planner-model.ts'
 import type { DraftRolloutStep } from './draft.ts'
 import { requireChangedFileManifest } from './host-changes.ts'

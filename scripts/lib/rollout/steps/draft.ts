@@ -7,12 +7,14 @@ import type {
   LockstepMove,
   GuestRestart,
 } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, canonicalJson } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit, groupByKey, unique, sumBy } from '../../../../renderers/shared/collections.ts'
+import { canonicalJson } from '../../bundle/canonical.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
 import type { ServicePartManifest } from '../../bundle/rendering.ts'
-import { mergeSystemdUnitActions } from './merge-unit-actions.ts'
 import type { RolloutPlannerOptions } from '../planner-options.ts'
-import { groupByKey } from '../group-by-key.ts'
+import type { Step, StepChangesOnHost } from '../rollout.ts'
+import { groupMemberIdsOfServicePart, type RolloutPlannerModel } from '../planner-model.ts'
+import { mergeSystemdUnitActions } from './merge-unit-actions.ts'
 import {
   restartedGuestNames,
   collectGuestRestarts,
@@ -20,16 +22,14 @@ import {
   groupMemberIdsOnGuests,
   stoppedDependantNames,
 } from './guest-restarts.ts'
-import type { Step, StepChangesOnHost } from '../rollout.ts'
 import {
   requireChangedFileManifest,
   removalLeavesAllFilesOnHost,
   requireServicePartManifest,
-  type ServicePartChangeOnHost,
   splitFileChangesByHost,
+  type ServicePartChangeOnHost,
   type ServiceReloadEffectOverrides,
 } from './host-changes.ts'
-import { groupMemberIdsOfServicePart, type RolloutPlannerModel } from '../planner-model.ts'
 import { matchEffectsToUndoneSteps } from './undo-effects.ts'
 
 export interface DraftRolloutStep {
@@ -164,9 +164,9 @@ function buildDraft(
     ...stoppedDependantNames(restarts),
     ...readdresses.flatMap(({ guest, loses }) => (loses.length > 0 ? [guest] : [])),
   ]
-  const ownMembers = [
-    ...new Set(hostChanges.flatMap((hostChange) => groupMemberIdsOfServicePart(model, hostChange.host, part))),
-  ].toSorted(compareStringsByCodeUnit)
+  const ownMembers = unique(
+    hostChanges.flatMap((hostChange) => groupMemberIdsOfServicePart(model, hostChange.host, part)),
+  ).toSorted(compareStringsByCodeUnit)
   const removedMembers = hostChanges.flatMap((hostChange) =>
     hostChange.kind === 'removed' && !removalLeavesAllFilesOnHost(hostChange.changes)
       ? groupMemberIdsOfServicePart(model, hostChange.host, part)
@@ -254,7 +254,7 @@ function totalInterruptionSeconds(effects: readonly HostEffect[]): number {
     const acts = canonicalJson(effect.acts)
     longest.set(acts, Math.max(longest.get(acts) ?? 0, effect.maxSeconds))
   }
-  return [...longest.values()].reduce((sum, value) => sum + value, 0)
+  return sumBy([...longest.values()], (value) => value)
 }
 
 /** Whether a quorum depends on members that the part defines. */

@@ -3,28 +3,27 @@
  * afterwards.
  */
 import type { Id, LockstepMove } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit, groupByKey, sumBy, unique } from '../../../../renderers/shared/collections.ts'
 import type { BatchMembership } from '../ordering/batches.ts'
 import { findCanarySteps, explainCanarySteps } from '../ordering/canary.ts'
 import { stepAffectedHosts, groupsAffectedByStep } from '../safety/claims.ts'
-import { findBatchPeers } from './batch-peers.ts'
-import type { DraftRolloutStep } from './draft.ts'
 import { isGroupOutageAccepted, labelExternalGroup } from '../external-groups.ts'
-import { groupByKey } from '../group-by-key.ts'
 import { estimateRolloutStepSeconds } from '../duration.ts'
 import { findSshLockoutRefusals, findSshAccessChanges } from '../safety/ssh-access.ts'
-import { type FailureMarginCalculator, createFailureMarginCalculator } from '../safety/failure-margin.ts'
+import { createFailureMarginCalculator, type FailureMarginCalculator } from '../safety/failure-margin.ts'
 import type { RolloutPlannerOptions } from '../planner-options.ts'
 import {
   wasGroupWorkingBeforeRollout,
-  type GroupStateMidRollout,
   computeGroupStateMidRollout,
+  type GroupStateMidRollout,
 } from '../safety/progress.ts'
 import { explainStepOrder } from '../ordering/reasons.ts'
 import { buildIpStillReferencedRefusal, buildGroupOutageRefusal } from '../refusals.ts'
-import { restartedGuestNames, stoppedDependantNames } from './guest-restarts.ts'
 import type { GroupFailureMargin, LockstepSwitchoverPlan, ReloadedUnit, RolloutPlanRefusal, Step } from '../rollout.ts'
 import { allAvailabilityGroupIds, type RolloutPlannerModel } from '../planner-model.ts'
+import { findBatchPeers } from './batch-peers.ts'
+import type { DraftRolloutStep } from './draft.ts'
+import { restartedGuestNames, stoppedDependantNames } from './guest-restarts.ts'
 
 export interface FinalizedRolloutWaves {
   readonly waves: readonly (readonly Step[])[]
@@ -128,7 +127,7 @@ function groupMargins(
     const kind = model.before.groups.get(group)?.kind ?? 'pool'
     const label = labelExternalGroup(model.before.groups.get(group))
     const results = state.demands(group, draft).map(({ available, needs, total }): MarginWithTotal => {
-      const before = [...available.values()].reduce((sum, value) => sum + value, 0)
+      const before = sumBy([...available.values()], (value) => value)
       return { margin: { group, kind, before, needs, ...margin(available, needs), ...label }, total }
     })
     // If two demands apply, report the stricter one.
@@ -203,5 +202,5 @@ function completedGroupsByStep(
 }
 
 function sortUnique(ids: readonly Id[]): readonly Id[] {
-  return [...new Set(ids)].toSorted(compareStringsByCodeUnit)
+  return unique(ids).toSorted(compareStringsByCodeUnit)
 }

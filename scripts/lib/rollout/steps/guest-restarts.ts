@@ -1,12 +1,13 @@
 /** Handles the guests that a step restarts: what that interrupts, and which restarts are left to the administrator. */
-import { joinWithAnd } from '../../../../renderers/shared/join-words.ts'
+import { joinWithAnd } from '../../../../renderers/shared/words.ts'
 import type { HostEffect, Id, GuestRestart } from '../../../../renderers/renderer.ts'
 import { findRestartBlocker, findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { RolloutPlanRefusal } from '../rollout.ts'
-import type { ServicePartChangeOnHost } from './host-changes.ts'
 import type { RolloutPlannerModel } from '../planner-model.ts'
 import { buildUnsafeServiceChangeRefusal } from '../unsafe-change-refusal.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import type { ServicePartChangeOnHost } from './host-changes.ts'
 
 /**
  * Adds the dependants to each restart, and removes the actions and interruptions of restarts that are manual.
@@ -47,7 +48,7 @@ export function restartedGuestNames(restarts: readonly GuestRestart[]): readonly
 
 /** The guests that are shut down for the automatic restarts. */
 export function stoppedDependantNames(restarts: readonly GuestRestart[]): readonly string[] {
-  return [...new Set(restarts.flatMap(({ dependants = [], byHand }) => (byHand === true ? [] : dependants)))]
+  return unique(restarts.flatMap(({ dependants = [], byHand }) => (byHand === true ? [] : dependants)))
 }
 
 /** Refuses to postpone a restart without which the guest would be unreachable. */

@@ -1,10 +1,9 @@
 /** Splits a part's changes by host and works out the effects on each. */
 import type { HostEffect, PerHost } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit, groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
 import { findFileInHostBundle } from '../../bundle/file-index.ts'
 import type { ManagedFileMetadata, ServicePartManifest } from '../../bundle/rendering.ts'
-import { groupByKey } from '../group-by-key.ts'
 import { findServicePartOnHost, type RolloutPlannerModel } from '../planner-model.ts'
 import { addSshdReload } from './sshd-reload.ts'
 

@@ -3,11 +3,10 @@
  * derived. Storing merged steps would duplicate that information and change the format of older plans.
  */
 import type { Id } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit, groupByKey, unique, sumBy } from '../../../../renderers/shared/collections.ts'
+import type { GroupFailureMargin, Rollout, Step } from '../rollout.ts'
 import { mergeSystemdUnitActions } from './merge-unit-actions.ts'
 import { mergeRollbackScopes } from './rollback.ts'
-import { groupByKey } from '../group-by-key.ts'
-import type { GroupFailureMargin, Rollout, Step } from '../rollout.ts'
 
 /**
  * One change to a host, or to several hosts together, that is applied, tested and then confirmed or rolled back as a
@@ -36,8 +35,7 @@ function mergeSteps(steps: readonly Step[]): MergedRolloutStep {
   const { service: _, part, ...single } = steps[0] as Step
   if (steps.length === 1) return { ...single, ids: [single.id], parts: [part] }
   const { reloaded: _reloaded, ...first } = single
-  const union = (ids: (step: Step) => readonly Id[]) =>
-    [...new Set(steps.flatMap(ids))].toSorted(compareStringsByCodeUnit)
+  const union = (ids: (step: Step) => readonly Id[]) => unique(steps.flatMap(ids)).toSorted(compareStringsByCodeUnit)
   const writes = steps.flatMap((step) => step.writes)
   const restarts = union((step) => step.restarts ?? [])
   const readdresses = steps.flatMap((step) => step.readdresses ?? [])
@@ -63,7 +61,7 @@ function mergeSteps(steps: readonly Step[]): MergedRolloutStep {
     affects: union(({ affects }) => affects),
     interrupts: union(({ interrupts }) => interrupts),
     // The durations add up, because unit actions run one after another.
-    maxSeconds: steps.reduce((sum, { maxSeconds }) => sum + maxSeconds, 0),
+    maxSeconds: sumBy(steps, ({ maxSeconds }) => maxSeconds),
     seconds: Math.max(...steps.map(({ seconds = 0 }) => seconds)),
     groups: smallestMargins(steps.flatMap(({ groups }) => groups)),
     gate: union(({ gate }) => gate),
@@ -76,7 +74,7 @@ function mergeSteps(steps: readonly Step[]): MergedRolloutStep {
     ways: steps.flatMap(({ ways }) => ways),
     ...(restarts.length === 0 ? {} : { restarts }),
     ...(readdresses.length === 0 ? {} : { readdresses }),
-    because: [...new Set(steps.flatMap(({ because }) => because))],
+    because: unique(steps.flatMap(({ because }) => because)),
   }
 }
 

@@ -1,6 +1,7 @@
 /** Merges the unit actions that a step's files trigger on one host. */
 import type { HostAction } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** The order of actions on the same unit. */
 const ranks = { stop: 0, disable: 1, enable: 2, start: 3, reload: 4, restart: 4 } as const
@@ -12,7 +13,7 @@ const ranks = { stop: 0, disable: 1, enable: 2, start: 3, reload: 4, restart: 4 
 export function mergeSystemdUnitActions(lists: readonly (readonly HostAction[])[]): readonly HostAction[] {
   const restarted = new Set(lists.flat().flatMap((act) => ('unit' in act && act.do === 'restart' ? [act.unit] : [])))
   // Deduplicate first, because the files of a part usually share one list.
-  const chains = [...new Set(lists)].map((list) => list.map((act) => promoteToRestart(act, restarted)))
+  const chains = unique(lists).map((list) => list.map((act) => promoteToRestart(act, restarted)))
   const acts = new Map(chains.flat().map((act) => [canonicalJson(act), act]))
   return topologicalSort([...acts.keys()], orderingEdges(chains, acts)).map((key) => acts.get(key) as HostAction)
 }
@@ -27,7 +28,7 @@ function orderingEdges(
   acts: ReadonlyMap<string, HostAction>,
 ): readonly [string, string][] {
   const listed = chains.flatMap((chain) => {
-    const keys = [...new Set(chain.map((act) => canonicalJson(act)))]
+    const keys = unique(chain.map((act) => canonicalJson(act)))
     return keys.slice(1).map((key, index): [string, string] => [keys[index] as string, key])
   })
   const pairs = [...acts].flatMap(([a, first]) =>

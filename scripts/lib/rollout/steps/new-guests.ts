@@ -5,9 +5,10 @@ import { interfacesMemberId } from '../../../../renderers/shared/network/option-
 import type { FileChange } from '../../bundle/file-change.ts'
 import { isBridgeAdded } from '../../bundle/guests/defined-bridges.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { DraftRolloutStep } from './draft.ts'
 import type { StepChangesOnHost } from '../rollout.ts'
 import type { RolloutPlannerModel } from '../planner-model.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import type { DraftRolloutStep } from './draft.ts'
 
 /**
  * Returns the guests to which nothing has been deployed yet, by name. Such a guest may already exist, which only a
@@ -41,7 +42,7 @@ export function createLookupOfGuestsNeededByWrites(
   for (const [name, { namedIn = [] }] of Object.entries(guests))
     for (const file of namedIn) guestsByFile.set(file, [...(guestsByFile.get(file) ?? []), name])
   const addDependencies = (names: readonly string[]) =>
-    [...new Set(names.flatMap((name) => [...(guests[name]?.after ?? []), name]))].filter((name) =>
+    unique(names.flatMap((name) => [...(guests[name]?.after ?? []), name])).filter((name) =>
       Object.hasOwn(guests, name),
     )
   return (writes) => {

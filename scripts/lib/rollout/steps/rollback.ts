@@ -2,6 +2,7 @@
 import { inferRollbackScope, type Renderer, type RollbackScope } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Step, StepChangesOnHost } from '../rollout.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { describePartActivation } from './part-activation.ts'
 
 type Sides = { readonly before: LabRendering; readonly after: LabRendering }
@@ -24,9 +25,9 @@ export function addRollbackScopesToSteps(
  * Merges rollbacks into the `rollback` field of one write. Omits empty lists, and the field itself if nothing remains.
  */
 export function mergeRollbackScopes(all: readonly RollbackScope[]): Pick<StepChangesOnHost, 'rollback'> {
-  const state = [...new Set(all.flatMap((item) => item.state ?? []))].toSorted()
+  const state = unique(all.flatMap((item) => item.state ?? [])).toSorted()
   const created = all.flatMap((item) => item.created ?? [])
-  const irreversible = [...new Set(all.flatMap((item) => item.irreversible ?? []))]
+  const irreversible = unique(all.flatMap((item) => item.irreversible ?? []))
   const nextBoot = all.flatMap((item) => item.nextBoot ?? [])
   const rollback: RollbackScope = {
     ...(state.length === 0 ? {} : { state }),
@@ -40,5 +41,5 @@ export function mergeRollbackScopes(all: readonly RollbackScope[]): Pick<StepCha
 
 /** Lists what a rollback of these steps cannot undo, without duplicates. */
 export function listIrreversibleChanges(steps: readonly Pick<Step, 'writes'>[]): readonly string[] {
-  return [...new Set(steps.flatMap(({ writes }) => writes.flatMap(({ rollback }) => rollback?.irreversible ?? [])))]
+  return unique(steps.flatMap(({ writes }) => writes.flatMap(({ rollback }) => rollback?.irreversible ?? [])))
 }

@@ -3,7 +3,7 @@
  * communicate.
  */
 import type { Id, LockstepMove } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../../bundle/canonical.ts'
+import { compareStringsByCodeUnit, unique } from '../../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { RolloutPlanRefusal } from '../rollout.ts'
 import { buildUnsafeServiceChangeRefusal } from '../unsafe-change-refusal.ts'
@@ -31,7 +31,7 @@ export function findMultiHostSecretChangeRefusal(
     // A certificate can change one host at a time, because hosts present it only to clients and not to each other.
     if (after.secrets[id]?.kind === 'certificate-and-key') continue
     if (all.every(({ isClusterWide }) => isClusterWide)) continue
-    const hosts = [...new Set(all.map(({ host }) => host))]
+    const hosts = unique(all.map(({ host }) => host))
     const isLockstep = moves.some((move) =>
       all.every(({ host, part }) => part === move.part && Object.hasOwn(move.effects, host)),
     )

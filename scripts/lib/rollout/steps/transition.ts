@@ -1,7 +1,7 @@
 /** Determines how a service moves from its old settings to its new ones. */
 import type { Json, PerHost, Renderer, RolloutTransition } from '../../../../renderers/renderer.ts'
 import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
-import { sortedEntries } from '../../bundle/canonical.ts'
+import { sortedEntries } from '../../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { RolloutPlannerOptions } from '../planner-options.ts'
 import { changedSecretIds } from './shared-secret.ts'

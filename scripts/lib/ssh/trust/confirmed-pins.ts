@@ -1,13 +1,14 @@
 /** Determines which keys to pin for a host after the user has checked a fingerprint on the host's console. */
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
+import { sshKeyFingerprint, sshKeyType } from '../known-hosts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import {
   includesSshPublicKey,
   findOutdatedHostKeyPins,
   listPresentedSshHostKeys,
   type HostKeyComparison,
 } from './host-keys.ts'
-import { sshKeyFingerprint, sshKeyType } from '../known-hosts.ts'
 import type { HostKeyPin } from './edit-known-hosts.ts'
 
 export interface HostKeyPinChange {
@@ -84,7 +85,7 @@ function refuseMismatchedEndpoints({ host, endpoints }: HostKeyComparison, confi
 }
 
 function changedKeyError({ host, ...keys }: HostKeyComparison, old: readonly HostKeyPin[]): FailureError {
-  const pinned = [...new Set(old.map(({ endpointName, key }) => `${formatKeys([key])} at ${endpointName}`))].join(', ')
+  const pinned = unique(old.map(({ endpointName, key }) => `${formatKeys([key])} at ${endpointName}`)).join(', ')
   return trustError(
     'host-key-changed',
     host,

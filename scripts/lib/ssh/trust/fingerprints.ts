@@ -1,5 +1,6 @@
 /** Parses the fingerprints that the user confirmed, given as HOST=FINGERPRINT arguments or in a file. */
 import { usageError } from '../../failure.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** The fingerprints of each host, in the order given. */
 export type ConfirmedFingerprints = ReadonlyMap<string, readonly string[]>
@@ -28,7 +29,7 @@ export function parseFingerprintArgs(args: readonly string[]): {
   const given = pairs.flatMap(([arg = '', host = '', text]) =>
     text === undefined ? [] : [[host, parseSshKeyFingerprint(text, arg)] as const],
   )
-  return { hosts: [...new Set(pairs.map(([, host = '']) => host))], confirmed: groupByHost(given) }
+  return { hosts: unique(pairs.map(([, host = '']) => host)), confirmed: groupByHost(given) }
 }
 
 /**
@@ -46,6 +47,6 @@ export function parseFingerprintFile(text: string, file: string): ConfirmedFinge
 
 function groupByHost(pairs: readonly (readonly [host: string, fingerprint: string])[]): ConfirmedFingerprints {
   const all = new Map<string, readonly string[]>()
-  for (const [host, fingerprint] of pairs) all.set(host, [...new Set([...(all.get(host) ?? []), fingerprint])])
+  for (const [host, fingerprint] of pairs) all.set(host, unique([...(all.get(host) ?? []), fingerprint]))
   return all
 }

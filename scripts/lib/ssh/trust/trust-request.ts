@@ -2,6 +2,10 @@
 import { readFile } from 'node:fs/promises'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { usageError } from '../../failure.ts'
+import type { KnownHosts } from '../known-hosts.ts'
+import { refuseOtherGuestNames, refuseUnknownHostNames } from '../../bundle/unknown-hosts.ts'
+import { hostsToInspect } from '../../bundle/select-hosts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { parseKnownHostsFile } from './access.ts'
 import {
   parseFingerprintArgs,
@@ -9,9 +13,6 @@ import {
   parseSshKeyFingerprint,
   type ConfirmedFingerprints,
 } from './fingerprints.ts'
-import type { KnownHosts } from '../known-hosts.ts'
-import { refuseOtherGuestNames, refuseUnknownHostNames } from '../../bundle/unknown-hosts.ts'
-import { hostsToInspect } from '../../bundle/select-hosts.ts'
 
 export interface TrustCommandArguments {
   /** Each is HOST or HOST=FINGERPRINT. Empty means all hosts that are deployed to. */
@@ -45,7 +46,7 @@ export async function parseHostKeyTrustRequest(
   const listed = list === undefined ? new Map() : parseFingerprintFile(await readTextFile(list), list)
   const single = fingerprint === undefined ? new Map() : singleHostFingerprint(fingerprint, positionals)
   const confirmed: ConfirmedFingerprints = new Map([...listed, ...named.confirmed, ...single])
-  const requested = [...new Set([...named.hosts, ...confirmed.keys()])]
+  const requested = unique([...named.hosts, ...confirmed.keys()])
   const device = rendering.quorumDevice?.host
   const exceptDevice = (names: readonly string[]) => names.filter((name) => name !== device)
   refuseUnknownHostNames(rendering, exceptDevice(requested), 'quorate trust')

@@ -2,6 +2,7 @@
 import { failed } from '../../failure.ts'
 import { sshKeyFingerprint, formatKnownHostsEndpoint, type KnownHosts } from '../known-hosts.ts'
 import type { SshKeyScanResult } from '../key-scan.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /**
  * Returns the fingerprints of the presented keys that the file pins for one of the host's endpoints or for its name.
@@ -25,5 +26,5 @@ export function findKeysInUserKnownHosts(
       })
     return trusted.map(sshKeyFingerprint)
   })
-  return [...new Set(found)]
+  return unique(found)
 }

@@ -1,5 +1,5 @@
 /** Turns dropped flows into blockers, warnings and firewall rules to paste. Pure. */
-import { groupByKey } from '../../../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../../../renderers/shared/collections.ts'
 import { formatSortedShortList, type BlockingFirewallFinding, type FirewallCheckFindings } from '../findings.ts'
 import { mergePortRanges } from '../address-and-port-ranges.ts'
 import type { FlowDroppedByPveFirewall } from './dropped-flows.ts'
@@ -21,12 +21,12 @@ export function findingsForFirewallDroppedFlows(
   const warnings = describeDrops(drops.filter((drop) => !isBlocking(drop)))
   const snippets = suggestFirewallRules(drops, nodes)
   if (blocking.length === 0) return { blockers: [], warnings, snippets }
-  const hosts = [...new Set(blocking.map(({ filteringHost }) => filteringHost.host))].toSorted()
+  const hosts = unique(blocking.map(({ filteringHost }) => filteringHost.host)).toSorted()
   const additions = suggestFirewallRules(blocking, nodes).map(
     ({ file, position, lines }) => `add to ${file}, ${position}: ${lines.map((line) => `"${line}"`).join(', ')}`,
   )
   const unfixable = blocking.filter(({ rule }) => rule.overriddenIn === null).map(({ rule }) => rule.origin)
-  const changes = [...new Set(unfixable)].map(
+  const changes = unique(unfixable).map(
     (origin) => `no rule overrides ${origin}: change the flow or the firewall's configuration`,
   )
   const blocker: BlockingFirewallFinding = {

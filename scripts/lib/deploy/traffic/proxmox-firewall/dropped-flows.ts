@@ -5,6 +5,7 @@ import type {
   ServiceNetworkFlow,
 } from '../../../bundle/lab-traffic.ts'
 import { parseIpOrSubnetAsRange, toPortRange, type IpAddressRange, type PortRange } from '../address-and-port-ranges.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
 import { ipProtocolNumbers, type FirewallDirection, type PveFirewallRule } from './compile-rules.ts'
 import type { HostBehindPveFirewall } from './filtered-hosts.ts'
 import {
@@ -62,7 +63,7 @@ export function findFlowsDroppedByPveFirewall(
   const filteredOut = new Map([...filtered].filter(([, { ruleset }]) => ruleset.out.some(({ accepts }) => !accepts)))
   return traffic.flows.flatMap((flow) => {
     const clients = paths.listClients(flow)
-    const destinations = [...new Set(flow.to)]
+    const destinations = unique(flow.to)
     const inbound = destinations
       .flatMap((to) => filtered.get(to) ?? [])
       .flatMap((filteringHost) =>

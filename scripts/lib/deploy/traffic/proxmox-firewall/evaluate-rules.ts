@@ -1,5 +1,6 @@
 /** Evaluates a list of firewall rules for the first packet of a connection. Pure. */
 import { portListContainsRange, type IpAddressRange, type PortRange } from '../address-and-port-ranges.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
 import { addressSetContainsIp } from './address-set.ts'
 import type { PveFirewallRule } from './compile-rules.ts'
 
@@ -46,9 +47,7 @@ export function splitPortRangeAtRuleBoundaries(
   const edges = rules
     .flatMap(({ dport = [], sport = [] }) => [...dport, ...sport])
     .flatMap(([from, to]) => [from, to + 1])
-  const starts = [...new Set([first, ...edges.filter((edge) => first < edge && edge <= last)])].toSorted(
-    (a, b) => a - b,
-  )
+  const starts = unique([first, ...edges.filter((edge) => first < edge && edge <= last)]).toSorted((a, b) => a - b)
   return starts.map((start, index) => [start, (starts[index + 1] ?? last + 1) - 1])
 }
 

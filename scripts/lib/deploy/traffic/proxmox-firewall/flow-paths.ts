@@ -4,7 +4,7 @@ import type {
   LabAddressesAndNetworkFlows,
   ServiceNetworkFlow,
 } from '../../../bundle/lab-traffic.ts'
-import { groupByKey } from '../../../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../../../renderers/shared/collections.ts'
 import { canonicalIpAddressKey, isWithinSubnet } from '../address-and-port-ranges.ts'
 
 /** A client of a flow: a host of the lab with its addresses, a subnet, or anywhere. */
@@ -48,7 +48,7 @@ export function createTrafficFlowEndpointResolver({
             sources: ['0.0.0.0/0', '::/0'].map((text) => ({ text, address: null })),
           },
         ]
-      const all = [...new Set(from)].map((text) => ({
+      const all = unique(from).map((text) => ({
         text,
         address: text.includes('/') ? null : (byKey.get(canonicalIpAddressKey(text)) ?? null),
       }))

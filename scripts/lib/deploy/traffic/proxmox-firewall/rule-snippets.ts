@@ -1,6 +1,6 @@
 /** Generates the rules to paste into the Proxmox VE firewall files so that dropped flows pass. Pure. */
 import type { PortOrRange, ConfigSnippet } from '../../../../../renderers/renderer.ts'
-import { groupByKey } from '../../../rollout/group-by-key.ts'
+import { groupByKey, unique } from '../../../../../renderers/shared/collections.ts'
 import { parseIpOrSubnetAsRange, mergePortRanges } from '../address-and-port-ranges.ts'
 import { ipProtocolNumbers } from './compile-rules.ts'
 import type { FlowDroppedByPveFirewall } from './dropped-flows.ts'
@@ -48,7 +48,9 @@ function ruleLines(drops: readonly FlowDroppedByPveFirewall[]): readonly string[
     const [first] = group
     if (first === undefined) return []
     const { flow, direction, protocol, ports } = first
-    const peers = [...new Set(group.flatMap((drop) => peerAddress(drop) ?? []))].toSorted().join(',')
+    const peers = unique(group.flatMap((drop) => peerAddress(drop) ?? []))
+      .toSorted()
+      .join(',')
     const head = [
       `${direction.toUpperCase()} ACCEPT`,
       ...(peers === '' ? [] : [`${direction === 'in' ? '-source' : '-dest'} ${peers}`]),

@@ -13,6 +13,7 @@ import type { RolloutStepContext } from '../context.ts'
 import { manifestOfChangedFile } from '../files/staged-files.ts'
 import type { RolloutState } from '../rollout-state.ts'
 import { pollUntil } from '../../../hosts/poll-until.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
 
 export interface NodeWithPeers {
   readonly host: string
@@ -52,7 +53,7 @@ export function findNodeWithPeers(state: RolloutState, { host, changes }: StepCh
   const members = isProxmox
     ? Object.keys(hosts).filter(runsProxmox)
     : bundle.groups.flatMap((group) => (group.kind === 'quorum' ? group.members.map((member) => member.host) : []))
-  const peers = [...new Set(members)].filter(
+  const peers = unique(members).filter(
     (name) => name !== host && hosts[name]?.kind === 'node' && state.facts.has(name) && !state.lost.has(name),
   )
   return peers.length === 0 ? [] : [{ host, isProxmox, peers: peers.slice(0, maxPeers) }]
@@ -100,7 +101,7 @@ async function listPeerLogins(
     ? ['sh', '-c', proxmoxAddressScript, 'sh', host]
     : ['ip', '-o', 'addr', 'show', 'scope', 'global']
   const [result] = await runBatchedHostCommands(host, session, [query])
-  const addresses = [...new Set(result?.stdout.match(/(?<=\binet6? )[^\s/]+/g))].filter((text) => isIP(text) !== 0)
+  const addresses = unique(result?.stdout.match(/(?<=\binet6? )[^\s/]+/g)).filter((text) => isIP(text) !== 0)
   const alternatives = (factor: number) =>
     isProxmox
       ? addresses.map((address) => [nodeSshLoginCommand(host, address, factor), plainLoginCommand(address, factor)])

@@ -12,6 +12,7 @@ import { unitOfFile } from '../../../../../renderers/shared/boot/systemctl-calls
 import { findFileInHostBundle } from '../../../bundle/file-index.ts'
 import type { LabRendering } from '../../../bundle/rendering.ts'
 import type { StepChangesOnHost } from '../../../rollout/rollout.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
 import verifyMounts from './verify-mounts.sh'
 import verifyUnits from './verify-units.sh'
 
@@ -37,7 +38,7 @@ export function listBootChecks(target: LabRendering, { host, changes }: StepChan
 
 /** SSH and the network are always included, because they may depend on a unit that is changed or removed. */
 function unitCheck(paths: readonly string[]): Probe {
-  const units = [...new Set(paths.flatMap((path) => unitOfFile(path) ?? []))]
+  const units = unique(paths.flatMap((path) => unitOfFile(path) ?? []))
   const essential = new Set([...units.filter(isEssentialUnit), ...Object.values(accessProviderUnits).flat()])
   const others = units.filter((unit) => !essential.has(unit))
   return {

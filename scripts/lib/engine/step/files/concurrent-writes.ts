@@ -6,6 +6,7 @@ import { HostRefusedCallError } from '../../../hosts/host-refusal.ts'
 import type { Session } from '../../../hosts/session.ts'
 import type { RolloutStepResult } from '../step-result.ts'
 import type { RolloutStepContext } from '../context.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
 import type { CoManagedFileWrite } from './co-managed-write.ts'
 
 /** Slightly longer than any process can hold the lock on such a file (pve-cluster 9.1.6, memdb.c). */
@@ -52,7 +53,7 @@ export async function detectOverwrittenConfigEntries(
   session: Session,
   files: readonly CoManagedFileWrite[],
 ): Promise<string | null> {
-  const hosts = [...new Set(files.map(({ host }) => host))]
+  const hosts = unique(files.map(({ host }) => host))
   const changed = await mapConcurrently(hosts, async (host) => {
     const hostFiles = files.filter((file) => file.host === host)
     const paths = hostFiles.map(({ path }) => path)

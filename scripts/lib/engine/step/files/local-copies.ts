@@ -9,6 +9,7 @@ import { inspectFilesOnHost } from '../../../hosts/state/inspect.ts'
 import type { Session } from '../../../hosts/session.ts'
 import type { FileStagingRequest, StagedFile } from '../../../hosts/client/stage.ts'
 import type { RolloutState } from '../rollout-state.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
 
 type PutFile = Extract<StagedFile, { readonly op: 'put' }>
 
@@ -30,7 +31,7 @@ export async function stageLocalCopiesOfPmxcfsFiles(
 ): Promise<readonly FileStagingRequest[]> {
   const replicated = stages.flatMap(({ files }) => files.flatMap((file) => findReplicatedFile(state, file) ?? []))
   if (replicated.length === 0) return stages
-  const hosts = [...new Set(replicated.flatMap(({ copies }) => [...copies.keys()]))].toSorted()
+  const hosts = unique(replicated.flatMap(({ copies }) => [...copies.keys()])).toSorted()
   const copies = new Map(
     await Promise.all(hosts.map(async (host) => [host, await stageLocalCopies(session, host, replicated)] as const)),
   )

@@ -4,9 +4,10 @@ import { mapConcurrently } from '../../../map-concurrently.ts'
 import { HostRefusedCallError } from '../../../hosts/host-refusal.ts'
 import type { PreparedRolloutStep } from '../job.ts'
 import { uploadAndStageHostFiles } from '../../../hosts/client/stage.ts'
-import { validateStagedFiles, type StagedFileValidationResult } from './validate.ts'
-import { type HostFileGenerationRef, discardStagedGeneration } from '../../../hosts/client/generation.ts'
+import { discardStagedGeneration, type HostFileGenerationRef } from '../../../hosts/client/generation.ts'
 import type { RolloutStepContext } from '../context.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
+import { validateStagedFiles, type StagedFileValidationResult } from './validate.ts'
 
 export async function stageStepFiles({ session }: RolloutStepContext, { stages }: PreparedRolloutStep): Promise<void> {
   await mapConcurrently(stages, (hostStage) => uploadAndStageHostFiles(session, hostStage))
@@ -22,8 +23,8 @@ export async function validateStepFilesOnAllHosts(
   )
   return {
     atRealPaths: results.every(({ atRealPaths }) => atRealPaths),
-    passed: [...new Set(results.flatMap(({ passed }) => passed))],
-    warnings: [...new Set(results.flatMap(({ warnings }) => warnings))],
+    passed: unique(results.flatMap(({ passed }) => passed)),
+    warnings: unique(results.flatMap(({ warnings }) => warnings)),
   }
 }
 

@@ -15,13 +15,13 @@ import type { FileStagingRequest, StagedFile } from '../../../hosts/client/stage
 import {
   isCoManagedFile,
   currentCoManagedFileOnHost,
-  type CoManagedFileManifest,
   formatManagedConfigEntries,
   deployedAndDesiredEntryTexts,
   haveSameConfigFileEntries,
   mergeEntriesIntoCoManagedFile,
   sha256Hex,
   isFileCreatedByOtherProgram,
+  type CoManagedFileManifest,
 } from '../../../hosts/state/shared-entries.ts'
 import { inspectFilesOnHost, type InspectedHostFiles } from '../../../hosts/state/inspect.ts'
 import { buildMidRolloutHostBundle } from '../../../hosts/state/deployed-rendering.ts'
@@ -40,9 +40,10 @@ import { failed, type FailureError } from '../../../failure.ts'
 import { buildActionNotes } from '../action-notes.ts'
 import { addBootUnitActions } from '../enable-at-boot.ts'
 import { addFirstStartUnitActions } from '../first-start.ts'
+import { selectSharedConfigFileFormat } from '../../../bundle/entries/select-format.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
 import { describeFileOrigin } from './file-origins.ts'
 import { stageUserLoginFiles } from './user-logins.ts'
-import { selectSharedConfigFileFormat } from '../../../bundle/entries/select-format.ts'
 
 export async function buildHostFileStagingRequest(
   session: Session,
@@ -125,7 +126,7 @@ function undoneGenerations(
 ): readonly string[] {
   if (rollbackSources === null || layer === 8) return []
   const generations = changes.flatMap(({ path }) => rollbackSources.get(`${host}:${path}`)?.split('/')[0] ?? [])
-  return [...new Set(generations)].toSorted()
+  return unique(generations).toSorted()
 }
 
 function buildStagedFile(state: RolloutState, change: FileChange, fresh: InspectedHostFiles): StagedFile {

@@ -7,7 +7,6 @@ import { failed, FailureError, nullForFailure, type Failure } from '../../../fai
 import type { FailureCode } from '../../../failure-codes.ts'
 import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
-import { rearmHa, haStillDisarmedError } from './rearm.ts'
 import { pruneCheckSeconds } from '../../../proxmox/cluster/config/prune-check.ts'
 import { estimatePveApiReadBackSeconds } from '../../../proxmox/cluster/config/api-read-back.ts'
 import { estimateGuestReconfigureSeconds } from '../../../hosts/state/guest-options.ts'
@@ -17,9 +16,8 @@ import {
   isQuorumAtRisk,
   type StepRollbackDeadline,
 } from '../deadline.ts'
-import { hostsWithActiveWatchdog, readCurrentHaStates, type HostHaState } from './read-state.ts'
 import { HostRefusedCallError } from '../../../hosts/host-refusal.ts'
-import { type PreparedRolloutStep, stepNumbersForProgressEvents } from '../job.ts'
+import { stepNumbersForProgressEvents, type PreparedRolloutStep } from '../job.ts'
 import type { RolloutStepResult, HaRearmResult } from '../step-result.ts'
 import type { RolloutStepContext } from '../context.ts'
 import type { RunFailureWithExitCode } from '../../outcome.ts'
@@ -29,6 +27,9 @@ import { ifOnlyTooSlow, raiseTimeoutFactor } from '../../../ssh/too-slow.ts'
 import { stepTimeoutFactor } from '../slow-step.ts'
 import { disarmAnyHaVersionAdvice, disarmHaAdvice, stopHaServicesAdvice } from '../../../proxmox/disarm-advice.ts'
 import { pollUntil } from '../../../hosts/poll-until.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
+import { rearmHa, haStillDisarmedError } from './rearm.ts'
+import { hostsWithActiveWatchdog, readCurrentHaStates, type HostHaState } from './read-state.ts'
 
 /** How long the step may stay unconfirmed, and for how much of that time the groups must stay stable. In seconds. */
 export type StepDeadlineAndSoakSeconds = Pick<
@@ -120,7 +121,7 @@ function refuseUnknownHaState(facts: readonly HostHaState[]): void {
   const unknown = facts.filter(({ ha }) => ha === 'unknown')
   if (unknown.length === 0) return
   const names = unknown.map(({ host }) => host).join(', ')
-  const reasons = [...new Set(unknown.map(({ why }) => why ?? '"ha-manager status" failed'))]
+  const reasons = unique(unknown.map(({ why }) => why ?? '"ha-manager status" failed'))
   const what = `the HA state on ${names} could not be read (${reasons.join('; ')}), and this step takes too long to run while HA is armed`
   const next = `deploy again when "ha-manager status" works on ${names}`
   throw failed('ha-state-unknown', 'gate', { what, now: 'the step was not started', next })

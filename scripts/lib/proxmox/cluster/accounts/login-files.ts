@@ -3,7 +3,7 @@
  * API2/User.pm delete_user). Texts have one character per byte. Pure.
  */
 import { splitLinesKeepEnds } from '../../../bundle/entries/split-lines.ts'
-import { isRecord } from '../../../definition/is-record.ts'
+import { isRecord } from '../../../../../renderers/shared/collections.ts'
 
 export interface PveLoginFile {
   readonly path: string

@@ -13,9 +13,14 @@ import {
   parsePveStorageCfg,
 } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { readPauseTime, resumePruning } from '../../../../../renderers/shared/formats/paused-pruning.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
 import { backupJobStorage, coversGuest, mapGuestPools, parseBackupJobs, selectsGuest } from './backup-coverage.ts'
-import { formatTruncatedList } from './config-files.ts'
-import type { PveConfigChange, PveConfigFiles, PveConfigProblem } from './config-files.ts'
+import {
+  formatTruncatedList,
+  type PveConfigChange,
+  type PveConfigFiles,
+  type PveConfigProblem,
+} from './config-files.ts'
 import {
   estimateRetentionSeconds,
   predictPrunedBackups,
@@ -139,7 +144,7 @@ export function findBackupRetentionChanges(
     const running = atPlace.filter((old) => old.pausedAt === null && !(isLabJob(old) && place === unreachedPlace))
     const ownSetting = oldStorages.find((each) => describeBackupPlace(each) === place)?.get('prune-backups')
     const fallback: RetentionRule = { kind: 'storage', id: storage, retention: parseBackupRetention(ownSetting) }
-    const vmids = [...new Set([...section.list('vmid'), ...allVmids])]
+    const vmids = unique([...section.list('vmid'), ...allVmids])
     return vmids.flatMap((vmid): readonly BackupRetentionChange[] => {
       // A disabled job counts, because nothing checks it when it is enabled in the web interface.
       if (!selectsGuest(section, { vmid, pool: pools.get(vmid) })) return []

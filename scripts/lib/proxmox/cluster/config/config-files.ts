@@ -1,6 +1,7 @@
 /** Reads the cluster-wide configuration files of Proxmox VE. */
 import type { Session } from '../../../hosts/session.ts'
 import { inspectFilesOnHost } from '../../../hosts/state/inspect.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
 
 export const pveConfigFileNames = [
   'datacenter.cfg',
@@ -37,9 +38,9 @@ export interface PveConfigProblem {
 
 /** Returns the next step for a failure that has these problems. */
 export function adviseOnPveConfigProblems(problems: readonly PveConfigProblem[]): string {
-  const ids = [...new Set(problems.map(({ accept }) => accept))]
+  const ids = unique(problems.map(({ accept }) => accept))
   const overrideHint = ids.includes(undefined) ? '' : `. To deploy anyway, add --accept-loss ${ids.join(' ')}`
-  return `${[...new Set(problems.map(({ fix }) => fix))].join('; ')}; then deploy again${overrideHint}`
+  return `${unique(problems.map(({ fix }) => fix)).join('; ')}; then deploy again${overrideHint}`
 }
 
 export function pveConfigFileNameFromPath(path: string): PveConfigFileName | undefined {

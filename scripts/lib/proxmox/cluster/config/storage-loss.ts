@@ -10,8 +10,9 @@ import {
 } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import type { Session } from '../../../hosts/session.ts'
 import { readGuestStorageUses } from '../../storage-users.ts'
-import { formatTruncatedList, type PveConfigChange, type PveConfigProblem } from './config-files.ts'
 import { createQueryRunner } from '../../../hosts/command-runner.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
+import { formatTruncatedList, type PveConfigChange, type PveConfigProblem } from './config-files.ts'
 
 /** A volume or a folder that a guest's configuration, or one of its snapshots, refers to. */
 export interface GuestVolume {
@@ -56,7 +57,7 @@ export function findGuestsAndJobsLosingStorage(
       }))
     const all = [...lost, ...broken]
     if (all[0] === undefined) return []
-    const users = formatTruncatedList([...new Set(all.map(({ user }) => user))], 10)
+    const users = formatTruncatedList(unique(all.map(({ user }) => user)), 10)
     const what = `the storage "${id}" would ${all[0].why}, but it is used by ${users}`
     const fix = `leave "${id}" unchanged in services/proxmox.yaml, or first move everything that uses it to another storage`
     return [{ what, fix, accept: `storage@${id}` }]

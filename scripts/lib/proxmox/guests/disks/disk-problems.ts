@@ -9,6 +9,7 @@ import {
   listLabDiskKeys,
   type GuestDisk,
 } from '../../../bundle/guests/guest-disks.ts'
+import { inflect } from '../../../../../renderers/shared/words.ts'
 import { formatAttachCommand, formatAttachOptions } from './disk-commands.ts'
 import { listGuestHardwareStates, type GuestHardwareState } from './guest-state.ts'
 import { locateDisk, type DiskLocation } from './locate-disk.ts'
@@ -190,6 +191,6 @@ function describeNewDisk({ guest, place, key, title }: LabDisk): readonly Findin
   const next =
     detached.length === 0
       ? 'it has none of the data that the earlier disk in that place had'
-      : `the detached ${detached.join(', ')} ${detached.length === 1 ? 'stays' : 'stay'} detached`
+      : `the detached ${detached.join(', ')} ${inflect(detached, 'stays', 'stay')} detached`
   return [{ what: `${title} is created empty`, next }]
 }

@@ -4,7 +4,7 @@ import { parseGuestConfigPath } from '../../../../../renderers/shared/guests/con
 import { parseGuestLines } from '../../../../../renderers/shared/guests/keys.ts'
 import type { GuestLines } from '../../../../../renderers/shared/guests/kind.ts'
 import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
-import { groupByKey } from '../../../rollout/group-by-key.ts'
+import { groupByKey } from '../../../../../renderers/shared/collections.ts'
 import { listVmidsInState, unfinishedStates } from '../../../hosts/open-work/list.ts'
 import {
   emptyVolumeRecord,

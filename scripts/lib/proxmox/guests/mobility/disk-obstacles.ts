@@ -11,6 +11,7 @@ import {
   parsePveStorageCfg,
   isSharedStorageSection,
 } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import { sumBy } from '../../../../../renderers/shared/collections.ts'
 import type { GuestMigrationPrecheckFacts, MigrationObstacle } from './migration-precheck.ts'
 
 type Facts = GuestMigrationPrecheckFacts
@@ -58,7 +59,7 @@ function findSpaceObstacles(facts: Facts, volumes: readonly LocalVolume[]): read
   if (findJobToTarget(facts)?.hasReplica === true) return []
   return facts.target.storages.flatMap(({ id, isActive, freeBytes }) => {
     const storageVolumes = volumes.filter(({ storage }) => storage === id)
-    const bytes = storageVolumes.reduce((sum, { sizeBytes }) => sum + (sizeBytes || 0), 0)
+    const bytes = sumBy(storageVolumes, ({ sizeBytes }) => sizeBytes || 0)
     const what = `the storage ${id} on ${facts.target.name} does not have ${Math.ceil(bytes / 2 ** 30)} GiB free`
     return storageVolumes.length === 0 || !isActive || bytes <= freeBytes ? [] : [{ kind: 'space', what } as const]
   })

@@ -12,11 +12,12 @@ import { readGuestStorageUses } from '../../storage-users.ts'
 import { cacheQueries, type PveQueryRunner } from '../../pvesh.ts'
 import type { GuestMigration } from '../../migrate-guest.ts'
 import { listLentVolumes } from '../disks/lent-volumes.ts'
+import { readPmxcfsFiles } from '../../../hosts/read-pmxcfs.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
 import { parseAntiAffinityRules, findViolatedAntiAffinityRules } from './anti-affinity.ts'
 import { usesHostProcessor, queryProcessorDifference } from './processors.ts'
 import { findMigrationObstacles, listConfiguredBridges } from './migration-obstacles.ts'
 import type { MigrationObstacle } from './migration-precheck.ts'
-import { readPmxcfsFiles } from '../../../hosts/read-pmxcfs.ts'
 
 export interface MigrationCheckOptions {
   /** The lab's anti-affinity rules, as VMIDs by rule name. */
@@ -103,7 +104,7 @@ async function queryConflictingRules(
     return findViolatedAntiAffinityRules(rules, placement, guest.vmid, to)
   }
   const arrived = new Map(earlier.map((each) => [each.guest.vmid, each.to]))
-  return [...new Set([...findViolated(antiAffinity, destinations), ...findViolated(haRules, arrived)])]
+  return unique([...findViolated(antiAffinity, destinations), ...findViolated(haRules, arrived)])
 }
 
 async function listExistingBridges(

@@ -8,6 +8,7 @@ import { findGuestPlacementObstacles } from '../../../../../renderers/shared/mod
 import { isProxmoxNicKey } from '../../../../../renderers/shared/guests/nics.ts'
 import { listConfiguredNodeTies, type ConfiguredNodeTie } from '../../../../../renderers/shared/guests/node-ties.ts'
 import { isStuck } from '../../guest-power.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
 import { findDiskObstacles } from './disk-obstacles.ts'
 import { listHaRulesOfGuest } from './ha-rules.ts'
 import type { MigrationObstacleKind, MigrationObstacle, GuestMigrationPrecheckFacts } from './migration-precheck.ts'
@@ -46,7 +47,7 @@ export function findMigrationObstacles(facts: GuestMigrationPrecheckFacts): read
 
 export function listConfiguredBridges({ current }: ParsedGuestConfig): readonly string[] {
   const nics = current.filter(({ key }) => isProxmoxNicKey(key))
-  return [...new Set(nics.flatMap(({ value }) => parsePvePropertyString(value).get('bridge') ?? []))]
+  return unique(nics.flatMap(({ value }) => parsePvePropertyString(value).get('bridge') ?? []))
 }
 
 function obstacle(kind: MigrationObstacleKind, what: string): MigrationObstacle {
@@ -60,7 +61,7 @@ function obstacleIf(applies: boolean, kind: MigrationObstacleKind, what: string)
 function findPlacementObstacles({ guest, config, target }: GuestMigrationPrecheckFacts): readonly MigrationObstacle[] {
   const storages = listConfiguredVolumes(config.current).flatMap(({ storage }) => storage ?? [])
   const isActive = (id: string) => target.storages.some((storage) => storage.id === id && storage.isActive)
-  const listKeys = (ties: readonly ConfiguredNodeTie[]) => [...new Set(ties.map(({ key }) => key))].join(', ')
+  const listKeys = (ties: readonly ConfiguredNodeTie[]) => unique(ties.map(({ key }) => key)).join(', ')
   return findGuestPlacementObstacles({
     ties: listConfiguredNodeTies(config.current),
     isRunning: guest.isRunning,
