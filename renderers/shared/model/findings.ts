@@ -1,4 +1,4 @@
-/** Findings and their constructors. */
+/** Errors and warnings in a lab, and the reporter that collects them. */
 import type { LabPath } from './lab.ts'
 
 /** Creates an error that points at a YAML value. */
@@ -31,4 +31,34 @@ export interface Finding {
   readonly subject?: string
   /** Set if a guest can do without the value. If it comes from guest-defaults.yaml, the help then says how. */
   readonly canBeUnset?: true
+}
+
+/** Reports findings about one value of the lab. */
+export interface Reporter {
+  readonly location: LabPath
+  /** The reporter for a value below this one. */
+  at(...path: LabPath['path']): Reporter
+  /** The reporter for a value anywhere in the lab. */
+  about(location: LabPath): Reporter
+  error(rule: string, message: string, help: string): void
+  /** Points at the YAML key instead of at its value. */
+  keyError(rule: string, message: string, help: string): void
+  warning(rule: string, message: string, help: string): void
+  add(findings: readonly Finding[]): void
+}
+
+/** Returns what `check` reports, in that order. */
+export function collectFindings(root: LabPath, check: (report: Reporter) => void): readonly Finding[] {
+  const findings: Finding[] = []
+  const about = (location: LabPath): Reporter => ({
+    location,
+    about,
+    at: (...path) => about({ ...location, path: [...location.path, ...path] }),
+    error: (rule, message, help) => findings.push(errorFinding(rule, location, message, help)),
+    keyError: (rule, message, help) => findings.push(keyErrorFinding(rule, location, message, help)),
+    warning: (rule, message, help) => findings.push(warningFinding(rule, location, message, help)),
+    add: (more) => more.forEach((finding) => findings.push(finding)),
+  })
+  check(about(root))
+  return findings
 }
