@@ -13,6 +13,8 @@ import { acmeAccountKey, acmeStateFolder } from '../shared/certificates/acme-cer
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import { definePart, defineFile } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import client from './client.py'
 import { dnsHook, type DnsHook } from './dns/index.ts'
 import httpResponder from './http_responder.py'
@@ -51,10 +53,9 @@ function clientPart({ roots, minute }: AcmeSettings, hooks: readonly DnsHook[]):
   ]
   const hookFiles = new Map(hooks.flatMap(({ files }) => files).map((file) => [file.path, file]))
   const hookPackages = Object.fromEntries(hooks.flatMap(({ packages }) => Object.entries(packages)))
-  return {
+  return definePart({
     id: 'acme',
-    layer: 1,
-    reach: 'host',
+    layer: layers.applications,
     files: [
       plainFile(clientPath, [client.text]),
       plainFile(`${folder}/store.py`, [store.text]),
@@ -69,9 +70,8 @@ function clientPart({ roots, minute }: AcmeSettings, hooks: readonly DnsHook[]):
     onRemove: { ...noEffect, acts: stopAndDisableUnitActions(timerUnit) },
     afterwards: 'issued certificates and their keys remain in /var/lib/quorate/acme, and are no longer renewed',
     needs: { packages: { ...clientPackages, ...hookPackages }, directories: [] },
-    check: [],
     probe: [systemdUnitActiveProbe(timerUnit, 10)],
-  }
+  })
 }
 
 function certificatePart(
@@ -90,18 +90,14 @@ function certificatePart(
     httpAddresses,
   }
   const state = `"\${QUORATE_ROOT-}${acmeStateFolder(name)}"`
-  return {
+  return definePart({
     id: `acme.${name}`,
-    layer: 1,
-    reach: 'host',
+    layer: layers.applications,
     files: [plainFile(`${folder}/certificates/${name}.json`, [`${JSON.stringify(config, null, 2)}\n`])],
     // The certificate stays, so that adding it again orders nothing. It must then be installed again.
     onRemove: { ...noEffect, acts: [{ run: ['sh', '-c', `rm -f ${state}/installed ${state}/error`] }] },
-    needs: { packages: {}, directories: [] },
-    check: [],
-    probe: [],
     task: orderTask(name),
-  }
+  })
 }
 
 function orderTask(name: string): PartTask {
@@ -116,7 +112,7 @@ function orderTask(name: string): PartTask {
 }
 
 function plainFile(path: string, text: FileContent, mode = '0644'): ManagedFile {
-  return { path, mode, owner: 'root:root', store: 'disk', text, from: [serviceLabPath('acme')], onChange: noEffect }
+  return defineFile({ path, mode, text, from: [serviceLabPath('acme')], onChange: noEffect })
 }
 
 function unitFile(unit: string, text: FileContent, acts: readonly HostAction[]): ManagedFile {

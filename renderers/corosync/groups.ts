@@ -8,6 +8,7 @@ import {
   type Probe,
 } from '../renderer.ts'
 import { sumBy } from '../shared/collections.ts'
+import { defineProbe } from '../shared/model/defaults.ts'
 import { corosyncTokenTimeoutMs, type CorosyncClusterSettings, type CorosyncSettings } from './settings.ts'
 
 /**
@@ -92,25 +93,23 @@ function totalNodeVotes(cluster: CorosyncClusterSettings): number {
  */
 function quorateProbe(host: string, { nodes, twoNode }: CorosyncClusterSettings): Probe {
   const flag = twoNode ? String.raw`.*\b2Node\b` : String.raw`(?!.*\b2Node\b)`
-  return {
+  return defineProbe({
     title: `corosync@${host} is a member of a quorate cluster`,
     run: ['corosync-quorumtool', '-s'],
-    exit: [0],
     stdout: String.raw`^Quorate:\s+Yes\s*$${nodes.length === 2 ? String.raw`(?=[^]*^Flags:${flag})` : ''}`,
     quote: '^(?:Quorate|Total votes|Quorum|Flags):.*',
     withinSeconds: joinSeconds,
-  }
+  })
 }
 
 function totalVotesProbe(host: string, votes: number): Probe {
-  return {
+  return defineProbe({
     title: `corosync@${host} counts all ${votes} votes`,
     run: ['corosync-quorumtool', '-s'],
-    exit: [0],
     stdout: String.raw`^Total votes:\s+${votes}\s*$`,
     quote: '^(?:Nodes|Total votes):.*',
     withinSeconds: joinSeconds,
-  }
+  })
 }
 
 /**
@@ -121,14 +120,13 @@ function qdeviceVoteProbes(host: string, { device, nodes }: CorosyncClusterSetti
   const id = nodes.find(({ name }) => name === host)?.id
   if (device === null || id === undefined) return []
   return [
-    {
+    defineProbe({
       title: `the quorum device is alive and votes at corosync@${host}`,
       run: ['corosync-quorumtool', '-s'],
-      exit: [0],
       stdout: String.raw`^\s+${id}\s+\d+\s+A,V,`,
       quote: String.raw`^ +${id} +\d+ +\S.*`,
       withinSeconds: joinSeconds,
-    },
+    }),
   ]
 }
 
@@ -167,15 +165,14 @@ function linkProbes(host: string, { numbers, nodes }: CorosyncClusterSettings): 
   if (numbers.length < 2) return []
   return numbers.map((number) => {
     const rows = nodes.map(({ id }) => String.raw`(?=(?:\t.*\n)*\t+nodeid:\s+${id}:\s+(?:connected|localhost)$)`)
-    return {
+    return defineProbe({
       title: `corosync@${host} reaches all by link ${number}`,
       run: ['corosync-cfgtool', '-s'],
-      exit: [0],
       stdout: String.raw`^LINK ID ${number} .*\n${rows.join('')}`,
       quote: String.raw`nodeid:\s+\d+:\s+(?!connected$|localhost$)\S.*$(?<=^LINK ID ${number} .*(?:\n\t.*)+)`,
       withinSeconds: joinSeconds,
       pausesSeconds: linkRecoverySeconds,
-    }
+    })
   })
 }
 

@@ -1,11 +1,13 @@
 /** Renders the cluster-wide corosync.conf, and a drop-in that makes the unit wait for the interfaces of its links. */
 import { filesAndUnitsRollback, noEffect, serviceLabPath, type Part, type LabPath, type Renderer } from '../renderer.ts'
-import { corosyncNetworkFlows } from './flows.ts'
-import { renderQdeviceServiceParts } from './qdevice-part.ts'
-import { describeQuorumDevice, settingsWithoutQuorumDevice } from './qdevice-setup.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { layers } from '../shared/model/part.ts'
+import { defineProbe, definePart } from '../shared/model/defaults.ts'
+import { corosyncNetworkFlows } from './flows.ts'
+import { renderQdeviceServiceParts } from './qdevice-part.ts'
+import { describeQuorumDevice, settingsWithoutQuorumDevice } from './qdevice-setup.ts'
 import { desiredProxmoxCluster } from './proxmox-cluster.ts'
 import { corosyncDefinitionForNewLab } from './new-lab-defaults.ts'
 import { renderCorosyncConf } from './render-conf.ts'
@@ -49,7 +51,7 @@ function confPart(hostSettings: CorosyncSettings): Part {
   const file = renderCorosyncConf(hostSettings)
   return {
     id: 'corosync',
-    layer: 8,
+    layer: layers.clusterMembership,
     reach: 'cluster',
     files: [file],
     onRemove: noEffect,
@@ -62,13 +64,11 @@ function confPart(hostSettings: CorosyncSettings): Part {
         : {}),
     },
     check: [
-      {
+      defineProbe({
         title: `corosync accepts ${file.path}`,
         run: ['corosync', '-t', '-c', file.path],
-        exit: [0],
         stderrNot: 'error|warn|unknown|invalid',
-        withinSeconds: 0,
-      },
+      }),
     ],
     // No probe, because the first deployment writes the file everywhere before corosync starts. Later deployments use
     // the group's probes.
@@ -88,10 +88,9 @@ function unitPart(hostSettings: CorosyncSettings): Part {
       maxSeconds: 0,
     },
   )
-  return {
+  return definePart({
     id: 'corosync.unit',
-    layer: 8,
-    reach: 'host',
+    layer: layers.clusterMembership,
     // The drop-in stays on Proxmox VE nodes, because their cluster keeps running after corosync is removed from the
     // lab.
     files: [hostSettings.platform === 'proxmox' ? { ...dropIn, stays: true } : dropIn],
@@ -101,7 +100,6 @@ function unitPart(hostSettings: CorosyncSettings): Part {
       maxSeconds: 30,
     },
     needs: { packages: { corosync: '/usr/sbin/corosync' }, directories: [] },
-    check: [],
     probe: [systemdUnitActiveProbe(unit, 30)],
-  }
+  })
 }

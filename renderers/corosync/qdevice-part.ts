@@ -2,6 +2,8 @@ import { serviceLabPath, type ManagedFile, type Part } from '../renderer.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { definePart } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import { qdeviceCertDbPath, qdeviceCertutilCommand } from './qdevice-setup.ts'
 import type { CorosyncSettings } from './settings.ts'
 
@@ -31,10 +33,9 @@ export function renderQdeviceServiceParts({ platform, cluster }: CorosyncSetting
     },
   )
   return [
-    {
+    definePart({
       id: 'corosync.witness',
-      layer: 8,
-      reach: 'host',
+      layer: layers.clusterMembership,
       // The files stay on Proxmox VE nodes, because their cluster keeps running after corosync is removed from the lab,
       // and still needs the device's vote.
       files: [qdeviceDropIn, startWithCorosync(qdeviceDropIn)].map((file) =>
@@ -50,9 +51,8 @@ export function renderQdeviceServiceParts({ platform, cluster }: CorosyncSetting
         directories: [],
         ...(device.tls === 'off' ? {} : { byHand: { [qdeviceCertDbPath]: setupInstructions } }),
       },
-      check: [],
       probe: [systemdUnitActiveProbe(unit, 30)],
-    },
+    }),
   ]
 }
 

@@ -1,4 +1,5 @@
 import type { Probe } from '../renderer.ts'
+import { defineProbe } from '../shared/model/defaults.ts'
 import type { CorosyncClusterSettings } from './settings.ts'
 
 /**
@@ -33,15 +34,13 @@ export function corosyncRuntimeConfigProbe(
           expectLine(String.raw`quorum\.device\.net\.algorithm \(str\) = ${device.algorithm}`),
           expectLine(String.raw`quorum\.device\.votes \(u32\) = ${device.votes}`),
         ].join('')
-  return {
+  return defineProbe({
     title: 'corosync has the nodes and the quorum device of the definition',
     run: ['corosync-cmapctl', 'nodelist.', 'quorum.'],
-    exit: [0],
     // The lookbehind anchors the pattern at the start of the output.
     stdout: `(?<![^])${rows.join('')}${noOtherNodes}${qdevicePattern}`,
     quote: String.raw`(?<=^nodelist\.node\.\d+\.(?:name|ring\d_addr) \(str\) = ).*|^quorum\.device\.(?:net\.host|net\.algorithm|votes) .*`,
-    withinSeconds: 0,
-  }
+  })
 }
 
 function escapeRegExp(text: string): string {

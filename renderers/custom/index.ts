@@ -12,6 +12,7 @@ import {
   type PerHost,
   type Renderer,
 } from '../renderer.ts'
+import { definePart, defineFile } from '../shared/model/defaults.ts'
 import { customFileRemovalPolicy } from './essential-files.ts'
 import { findUnknownInterruptions } from './interrupts-problems.ts'
 import { listFilesForCustomService } from './source-lookup.ts'
@@ -47,25 +48,25 @@ export const custom: Renderer<CustomFilesSettings> = {
 function itemPart(host: string, kind: 'node' | 'guest', name: string, item: ResolvedCustomFileSet): Part {
   const onChange = itemEffect(host, name, item, item.onChange)
   const from = [serviceLabPath('custom', name), hostLabPath({ name: host, kind })]
-  return {
+  return definePart({
     id: `custom.${name}`,
     layer: item.layer,
-    reach: 'host',
-    files: item.files.map((file) => ({
-      path: file.path,
-      mode: file.mode,
-      owner: file.owner,
-      store: 'disk',
-      text: file.text,
-      from,
-      onChange,
-      ...customFileRemovalPolicy(file.path),
-    })),
+    files: item.files.map((file) =>
+      defineFile({
+        path: file.path,
+        mode: file.mode,
+        owner: file.owner,
+        text: file.text,
+        from,
+        onChange,
+        ...customFileRemovalPolicy(file.path),
+      }),
+    ),
     onRemove: itemEffect(host, name, item, item.onRemove),
     needs: { packages: item.packages, directories: item.directories },
     check: item.check,
     probe: item.probe,
-  }
+  })
 }
 
 /** Each entry of services/custom.yaml that sets `minimum` forms its own availability group. */

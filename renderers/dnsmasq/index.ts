@@ -23,6 +23,8 @@ import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { unique } from '../shared/collections.ts'
+import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import {
   dnsmasqBindModeConflictChecks,
   dnsmasqInterfaceBindMode,
@@ -68,10 +70,9 @@ function parts(host: string, settings: DnsmasqSettings): readonly Part[] {
     networkLabPath(settings.network),
   ]
   return [
-    {
+    definePart({
       id: 'dnsmasq',
-      layer: 2,
-      reach: 'host',
+      layer: layers.nameServices,
       files: [...renderFiles(host, settings, from), ...dnsmasqStartRetryDropIn(unit, settings, from)],
       onRemove: {
         acts: stopAndDisableUnitActions(unit),
@@ -80,15 +81,13 @@ function parts(host: string, settings: DnsmasqSettings): readonly Part[] {
       },
       needs: { packages: { dnsmasq: '/usr/sbin/dnsmasq', 'bind9-dnsutils': '/usr/bin/dig' }, directories: [] },
       check: [
-        {
+        defineProbe({
           title: `dnsmasq accepts ${dnsmasqConfPath}`,
           // Uses the same options as Debian's unit. Without -7, dnsmasq skips /etc/dnsmasq.d, and an error there would
           // only show up at the restart.
           run: ['dnsmasq', '--test', '-C', dnsmasqConfPath, '-7', '/etc/dnsmasq.d,.dpkg-dist,.dpkg-old,.dpkg-new'],
-          exit: [0],
           stderrNot: 'error|bad |unknown|illegal|cannot',
-          withinSeconds: 0,
-        },
+        }),
         ...dnsmasqBindModeConflictChecks(settings),
       ],
       probe: [
@@ -96,7 +95,7 @@ function parts(host: string, settings: DnsmasqSettings): readonly Part[] {
         ...settings.addresses.map((ip) => interfaceAddressProbe(ip, settings.interface, 10)),
         ...dnsProbes(host, settings),
       ],
-    },
+    }),
   ]
 }
 
@@ -202,13 +201,14 @@ function dnsOffers(network: string, byHost: PerHost<DnsmasqSettings>): readonly 
  */
 function dnsProbes(host: string, settings: DnsmasqSettings): readonly Probe[] {
   const name = settings.domain === null ? host : `${host}.${settings.domain}`
-  return settings.addresses.slice(0, 1).map((ip) => ({
-    title: `dnsmasq@${host} answers for ${name}`,
-    run: ['dig', '+short', '+time=2', '+tries=1', `@${ip}`, name, ip.includes(':') ? 'AAAA' : 'A'],
-    exit: [0],
-    ...(settings.byHand === true ? {} : { stdout: `^${ip.replaceAll('.', String.raw`\.`)}$` }),
-    withinSeconds: 10,
-  }))
+  return settings.addresses.slice(0, 1).map((ip) =>
+    defineProbe({
+      title: `dnsmasq@${host} answers for ${name}`,
+      run: ['dig', '+short', '+time=2', '+tries=1', `@${ip}`, name, ip.includes(':') ? 'AAAA' : 'A'],
+      ...(settings.byHand === true ? {} : { stdout: `^${ip.replaceAll('.', String.raw`\.`)}$` }),
+      withinSeconds: 10,
+    }),
+  )
 }
 
 /** The syntax follows read_file in dnsmasq's option.c. Lines with the same key are tried in order. */
@@ -221,15 +221,12 @@ function configFile(
   from: readonly LabPath[],
   onChange: HostEffect,
 ): ManagedFile {
-  return {
+  return defineFile({
     path: filePath,
-    mode: '0644',
-    owner: 'root:root',
-    store: 'disk',
     text: template(source, values),
     from,
     onChange,
-  }
+  })
 }
 
 /** A restart is needed because dnsmasq reads its configuration only at startup (dnsmasq(8), NOTES). */

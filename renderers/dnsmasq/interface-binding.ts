@@ -1,6 +1,7 @@
 /** Makes dnsmasq start correctly when its interface appears later than dnsmasq itself. */
 import type { ManagedFile, LabPath, Probe } from '../renderer.ts'
 import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { defineProbe } from '../shared/model/defaults.ts'
 import type { DnsmasqSettings } from './settings.ts'
 
 /**
@@ -38,12 +39,11 @@ export function dnsmasqBindModeConflictChecks(settings: DnsmasqSettings): readon
   if (settings.byHand === true || dnsmasqInterfaceBindMode(settings) === 'bind-interfaces') return []
   const ignored = ['*.dpkg-dist', '*.dpkg-old', '*.dpkg-new', '*~', '.*', '#*#'].map((name) => `--exclude=${name}`)
   return [
-    {
+    defineProbe({
       title:
         'no file in /etc/dnsmasq.d sets bind-interfaces (remove the line there, or add it to "options" in services/dnsmasq.yaml)',
       run: ['grep', '-RsE', ...ignored, '^[[:space:]]*bind-interfaces([[:space:]]|$)', '/etc/dnsmasq.d'],
       exit: [1, 2],
-      withinSeconds: 0,
-    },
+    }),
   ]
 }

@@ -1,4 +1,5 @@
 import { networkAttachmentId, tcpPortId, type Group, type PerHost, type Probe } from '../renderer.ts'
+import { defineProbe } from '../shared/model/defaults.ts'
 import { etcdctlBaseCommand, etcdMemberListProbe, etcdGroupMemberId } from './member.ts'
 import type { EtcdMember, EtcdSettings } from './settings.ts'
 
@@ -48,10 +49,9 @@ export function etcdQuorumGroups(byHost: PerHost<EtcdSettings>): readonly Group[
  * waits at most 5 s.
  */
 function quorumReadProbe(self: EtcdMember): Probe {
-  return {
+  return defineProbe({
     title: `etcd@${self.name} reads what a majority has written`,
     run: [...etcdctlBaseCommand([self]), 'endpoint', 'health'],
-    exit: [0],
     withinSeconds: 30,
-  }
+  })
 }

@@ -15,6 +15,9 @@ import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { tcpListenProbe } from '../shared/network/listen-probe.ts'
+import { defineFile, definePart } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import environment from './etcd.njk'
 import firstStart from './first-start.njk'
 import { etcdNetworkFlows } from './flows.ts'
@@ -31,7 +34,6 @@ import { findEtcdPortConflicts, validateEtcdService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { etcdSettingsByHost, type EtcdMember, type EtcdSettings } from './settings.ts'
 import { etcdRolloutStrategy } from './transition.ts'
-import { tcpListenProbe } from '../shared/network/listen-probe.ts'
 
 export const etcd: Renderer<EtcdSettings> = {
   service: 'etcd',
@@ -71,7 +73,7 @@ function parts(host: string, settings: EtcdSettings): readonly Part[] {
     members: cluster.members.map((member) => `${member.name}=${etcdPeerUrl(member)}`),
   }
   const file = (path: string, source: Template, onChange: HostEffect): ManagedFile => {
-    return { path, mode: '0644', owner: 'root:root', store: 'disk', text: template(source, values), from, onChange }
+    return defineFile({ path, text: template(source, values), from, onChange })
   }
   const dropIn = {
     unit,
@@ -84,12 +86,11 @@ function parts(host: string, settings: EtcdSettings): readonly Part[] {
     service: ['Type=exec', `EnvironmentFile=${firstStartFile}`],
   }
   return [
-    {
+    definePart({
       id: 'etcd',
       // Like the virtual routers, etcd runs on top of the VPNs (layer 4). It fails if its network fails, and its
       // clients may fail with it.
-      layer: 3,
-      reach: 'host',
+      layer: layers.infrastructure,
       files: [
         file('/etc/default/etcd', environment, {
           // Restart instead of start, because Debian's default instance may already be running.
@@ -108,7 +109,7 @@ function parts(host: string, settings: EtcdSettings): readonly Part[] {
       // etcd has no configuration checker. It exits on an invalid setting, which the probes detect.
       check: [],
       probe: [systemdUnitActiveProbe(unit, 10), peerPortProbe(self)],
-    },
+    }),
   ]
 }
 

@@ -1,5 +1,6 @@
 /** The URLs of an etcd member, and the probe of its member list. */
 import type { Probe } from '../renderer.ts'
+import { defineProbe } from '../shared/model/defaults.ts'
 import type { EtcdClusterSettings, EtcdMember } from './settings.ts'
 
 /**
@@ -50,15 +51,14 @@ export function etcdMemberListProbe(
       String.raw`(?=[^]*^[0-9a-f]+, started, ${member.name}, ${escapeRegExp(etcdPeerUrl(member))}, [^,]+, false$)`,
   )
   const names = members.map(({ name }) => name).join('|')
-  return {
+  return defineProbe({
     title,
     run: [...etcdctlBaseCommand(endpoints), 'member', 'list'],
-    exit: [0],
     // Anchored at the very start of the output.
     stdout: String.raw`(?<![^])${rows.join('')}(?![^]*^[0-9a-f]+, [a-z]+, (?!(?:${names}),))`,
     quote: '(?<=^[0-9a-f]+, )[a-z]+, [^,]*, [^,]*',
     withinSeconds: 30,
-  }
+  })
 }
 
 /** The start of an etcdctl command line that connects to any of these members. */

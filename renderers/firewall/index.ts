@@ -21,6 +21,8 @@ import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { unique } from '../shared/collections.ts'
+import { layers } from '../shared/model/part.ts'
+import { defineProbe, defineFile } from '../shared/model/defaults.ts'
 import { parseNftAcceptRules } from './accept-rules.ts'
 import { publishedPortStatements } from './docker.ts'
 import { findPortForwardConflicts } from './forwards/conflicts.ts'
@@ -102,7 +104,7 @@ function filterParts(host: string, { kind, accepts, docker, neededFlows = {} }: 
     {
       ...common,
       id: 'firewall.open',
-      layer: 0,
+      layer: layers.allowing,
       files: [
         configFile(openPath, template(open, { accepts, fingerprint, shutPattern, ...dockerValues }), from),
         configFile(`/etc/systemd/system/${unit}`, template(unitFile, { openPath }), from),
@@ -120,7 +122,7 @@ function filterParts(host: string, { kind, accepts, docker, neededFlows = {} }: 
     {
       ...common,
       id: closingPart,
-      layer: 9,
+      layer: layers.revoking,
       files: [
         {
           ...configFile(shutPath, template(shut, { accepts, fingerprint, openPath }), from),
@@ -173,24 +175,20 @@ const reloadRules: HostEffect = {
   maxSeconds: 0,
 }
 
-const syntaxCheck: Probe = {
+const syntaxCheck: Probe = defineProbe({
   title: `nftables accepts ${openPath}`,
   run: ['nft', '-c', '-f', openPath],
-  exit: [0],
-  withinSeconds: 0,
-}
+})
 
 function loadedTableProbe(comment: string): Probe {
-  return {
+  return defineProbe({
     title: `the table that is loaded ${comment}`,
     run: ['nft', 'list', 'table', 'inet', 'quorate_filter'],
-    exit: [0],
     stdout: `comment "${comment}"`,
     quote: 'comment "(?:lets in|shuts out) .*"',
-    withinSeconds: 0,
-  }
+  })
 }
 
 function configFile(path: string, text: FileContent, from: readonly LabPath[]): ManagedFile {
-  return { path, mode: '0644', owner: 'root:root', store: 'disk', text, from, onChange: reloadRules }
+  return defineFile({ path, text, from, onChange: reloadRules })
 }

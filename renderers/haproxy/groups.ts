@@ -1,6 +1,7 @@
 import { networkAttachmentId, type Group, type ClientFacingService, type PerHost, type Probe } from '../renderer.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { systemdUnitDependencyId } from '../shared/units/unit-id.ts'
+import { defineProbe } from '../shared/model/defaults.ts'
 import type { HaproxySettings } from './settings.ts'
 
 export const haproxySystemdUnit = 'haproxy.service'
@@ -45,22 +46,23 @@ export function haproxyStatusCurlCommand(path: string): readonly string[] {
 }
 
 function statusProbe(host: string): Probe {
-  return { title: `haproxy@${host} answers`, run: haproxyStatusCurlCommand('/'), exit: [0], withinSeconds: 10 }
+  return defineProbe({ title: `haproxy@${host} answers`, run: haproxyStatusCurlCommand('/'), withinSeconds: 10 })
 }
 
 function backendProbes({ backends }: HaproxySettings): readonly Probe[] {
   return backends
     .filter(({ needed }) => needed)
-    .map(({ name, servers }) => ({
-      title: `a server of "${name}" answers haproxy`,
-      run: haproxyStatusCurlCommand('/metrics?scope=backend'),
-      exit: [0],
-      stdout: String.raw`^haproxy_backend_active_servers\{proxy="${name}"\} [1-9]`,
-      quote: String.raw`^haproxy_backend_active_servers\{proxy="${name}"\} .*`,
-      // Allows for two health checks, two seconds apart, plus the time that they take.
-      withinSeconds: 15,
-      peers: servers.map((server) => server.name),
-    }))
+    .map(({ name, servers }) =>
+      defineProbe({
+        title: `a server of "${name}" answers haproxy`,
+        run: haproxyStatusCurlCommand('/metrics?scope=backend'),
+        stdout: String.raw`^haproxy_backend_active_servers\{proxy="${name}"\} [1-9]`,
+        quote: String.raw`^haproxy_backend_active_servers\{proxy="${name}"\} .*`,
+        // Allows for two health checks, two seconds apart, plus the time that they take.
+        withinSeconds: 15,
+        peers: servers.map((server) => server.name),
+      }),
+    )
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Renderer for HAProxy, which balances connections to an address and port across the healthy backend servers. */
-import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
 import { createHash } from 'node:crypto'
+import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
 import {
   filesAndUnitsRollback,
   hostLabPath,
@@ -22,6 +22,8 @@ import { acmeAccountKey } from '../shared/certificates/acme-certificates.ts'
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import { acmeCertificatePath, placeholderUnitFiles, withPlaceholders } from './acme-placeholders.ts'
 import { haproxyNetworkFlows } from './flows.ts'
 import {
@@ -104,10 +106,9 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
     return { ...configFile(certificatePath(settings, name), [placeholder, '\n'], from), mode: '0600' }
   })
   return [
-    {
+    definePart({
       id: 'haproxy',
-      layer: 1,
-      reach: 'host',
+      layer: layers.applications,
       files: [
         configFile(configPath, renderConfig(settings, fingerprint), from),
         ...referenced,
@@ -129,30 +130,27 @@ function parts(host: string, settings: HaproxySettings): readonly Part[] {
         directories: ['/etc/haproxy'],
       },
       check: [
-        { title: `${configPath} is there and not empty`, run: ['test', '-s', configPath], exit: [0], withinSeconds: 0 },
-        {
+        defineProbe({ title: `${configPath} is there and not empty`, run: ['test', '-s', configPath] }),
+        defineProbe({
           title: `haproxy accepts ${configPath}`,
           // Uses the same options as Debian's unit does before a reload, except for -q, which suppresses warnings.
           run: withPlaceholders(settings, ['haproxy', '-Ws', '-f', configPath, '-c', '-S', '/run/haproxy-master.sock']),
-          exit: [0],
           stderrNot: 'error|warn|alert|unknown|ignor|deprecat',
-          withinSeconds: 0,
-        },
+        }),
         haproxyPortsFreeProbe(settings),
       ],
       probe: [
         systemdUnitActiveProbe(haproxySystemdUnit, 10),
-        {
+        defineProbe({
           // The unit's state is not enough, because after a failed reload the old worker keeps running and the unit
           // stays active (tested with 2.6.12).
           title: `haproxy@${host} runs what ${configPath} says`,
           run: haproxyStatusCurlCommand('/'),
-          exit: [0],
           stdout: `^${fingerprint}$`,
           withinSeconds: 10,
-        },
+        }),
       ],
-    },
+    }),
   ]
 }
 
@@ -215,7 +213,7 @@ function mapPath(frontend: string): string {
 }
 
 function configFile(filePath: string, text: FileContent, from: readonly LabPath[]): ManagedFile {
-  return { path: filePath, mode: '0644', owner: 'root:root', store: 'disk', text, from, onChange: reloadEffect }
+  return defineFile({ path: filePath, text, from, onChange: reloadEffect })
 }
 
 function hashText(text: FileContent): string {

@@ -1,5 +1,6 @@
 import type { Probe } from '../renderer.ts'
 import { unique } from '../shared/collections.ts'
+import { defineProbe } from '../shared/model/defaults.ts'
 import { formatSocketAddress, type HaproxySettings } from './settings.ts'
 
 /**
@@ -19,13 +20,11 @@ export function haproxyPortsFreeProbe({ frontends, metrics }: HaproxySettings): 
     .map((endpoint) => endpoint.replaceAll(/[.*[\]]/g, String.raw`\$&`))
   const listenLine = String.raw`^LISTEN\s+\d+\s+\d+\s+(?:${patterns.join('|')})\s+\S+(?!\S)`
   const foreignListenLine = String.raw`${listenLine}(?!\s+users:\(\("haproxy")`
-  return {
+  return defineProbe({
     title: 'nobody but haproxy listens where haproxy.cfg does',
     run: ['ss', '-Hltnp'],
-    exit: [0],
     // Anchored at the start of the output. No matching line may belong to another process.
     stdout: String.raw`(?<![\s\S])(?![\s\S]*${foreignListenLine})`,
     quote: `${foreignListenLine}.*`,
-    withinSeconds: 0,
-  }
+  })
 }

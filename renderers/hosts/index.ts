@@ -11,6 +11,8 @@ import {
   type Part,
   type Renderer,
 } from '../renderer.ts'
+import { defineFile, definePart, defineProbe } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import { renderEtcHostsFile } from './render-hosts-file.ts'
 import { validateHostsFileService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
@@ -43,11 +45,8 @@ function hostsPart(host: string, { kind, network, isContainerOfProxmox, hasCloud
   // Queries one address family only. Otherwise getent also looks for an IPv6 address and, if the file has none, queries
   // name servers that may be unreachable.
   const family = ownAddresses.some((ip) => !ip.includes(':')) ? 'ahostsv4' : 'ahostsv6'
-  const file: ManagedFile = {
+  const file: ManagedFile = defineFile({
     path: '/etc/hosts',
-    mode: '0644',
-    owner: 'root:root',
-    store: 'disk',
     text,
     from,
     // nss_files allows a comment to start anywhere in a line.
@@ -56,29 +55,24 @@ function hostsPart(host: string, { kind, network, isContainerOfProxmox, hasCloud
     onChange: noEffect,
     // The file is never deleted, because pmxcfs does not start without it.
     stays: true,
-  }
-  return {
+  })
+  return definePart({
     id: 'hosts',
-    layer: 2,
-    reach: 'host',
+    layer: layers.nameServices,
     files: [
       file,
       ...(hasCloudInit === true ? [{ ...file, path: cloudInitTemplate }] : []),
       ...(isContainerOfProxmox ? [renderPveIgnoreMarkerFile('hosts', from)] : []),
     ],
     onRemove: noEffect,
-    needs: { packages: {}, directories: [] },
-    check: [],
     probe: [
-      {
+      defineProbe({
         // Catches the 127.0.1.1 that the Debian installer writes for the host name, which prevents pmxcfs from
         // starting.
         title: `${host} is known by its real address`,
         run: ['getent', family, host],
-        exit: [0],
         stdout: String.raw`^(?:${ownAddresses.map((ip) => ip.replaceAll('.', String.raw`\.`)).join('|')})\s`,
-        withinSeconds: 0,
-      },
+      }),
     ],
-  }
+  })
 }

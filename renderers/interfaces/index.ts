@@ -20,6 +20,8 @@ import {
 import { interfacesMemberId } from '../shared/network/option-bridges.ts'
 import { refuseVpnBridgeChange } from '../shared/network/refuse-vpn-bridge-change.ts'
 import { template } from '../shared/templates/template.ts'
+import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import file from './interfaces.njk'
 import { warnOfUnmanagedVlansAndBonds } from './unconfigured-port-warnings.ts'
 import { validateInterfacesService } from './problems.ts'
@@ -103,23 +105,19 @@ function refuseDhcpSwitch(hosts: readonly string[]): RolloutTransition {
 function parts(host: string, nodeSettings: NetworkInterfacesSettings): readonly Part[] {
   const { links } = nodeSettings
   return [
-    {
+    definePart({
       id: 'interfaces',
-      layer: 7,
-      reach: 'host',
+      layer: layers.interfaces,
       files: [
-        {
+        defineFile({
           path: '/etc/network/interfaces',
-          mode: '0644',
-          owner: 'root:root',
-          store: 'disk',
           text: template(file, buildStanzas(nodeSettings)),
           from: labPaths(host, links),
           syntax: { comments: '#', indents: true, between: ' ', order: 'lines', stanzas: true },
           // Without this file, the host would have no network after the next boot.
           stays: true,
           onChange: { acts: [{ run: ['ifreload', '-a'] }], interrupts: [interfacesMemberId(host)], maxSeconds: 5 },
-        },
+        }),
       ],
       onRemove: noEffect,
       needs: {
@@ -131,23 +129,20 @@ function parts(host: string, nodeSettings: NetworkInterfacesSettings): readonly 
         made: [routingTablesFolder],
       },
       check: [
-        {
+        defineProbe({
           // pvenetcommit.service would rename interfaces.new over the deployed file at the next boot.
           title: 'no network change is staged in the Proxmox web interface (/etc/network/interfaces.new)',
           run: ['test', '!', '-e', '/etc/network/interfaces.new'],
-          exit: [0],
-          withinSeconds: 0,
-        },
-        {
+        }),
+        defineProbe({
           title: 'ifupdown2 accepts /etc/network/interfaces',
           run: ['ifup', '-a', '-s', '-i', '/etc/network/interfaces'],
           exit: [0, 1],
           stderrNot: ifupErrorPattern,
-          withinSeconds: 0,
-        },
+        }),
       ],
       probe: addressProbes(links),
-    },
+    }),
   ]
 }
 

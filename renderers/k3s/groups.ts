@@ -1,5 +1,6 @@
 import { networkAttachmentId, type Group, type GroupMember, type PerHost, type Probe } from '../renderer.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { defineProbe } from '../shared/model/defaults.ts'
 import type { K3sSettings } from './settings.ts'
 
 /**
@@ -51,13 +52,12 @@ function groupMember({ role, name, network, cluster: { stores } }: K3sSettings):
 
 /** Queries the host's own API server, which only reports ready if it can reach its etcd. */
 function apiReadyProbe(name: string): Probe {
-  return {
+  return defineProbe({
     title: `the API server of ${name} is ready`,
     run: ['k3s', 'kubectl', 'get', '--raw=/readyz'],
-    exit: [0],
     stdout: '^ok$',
     withinSeconds: 120,
-  }
+  })
 }
 
 /**
@@ -66,14 +66,13 @@ function apiReadyProbe(name: string): Probe {
  */
 function serverListProbe(name: string, servers: readonly string[]): Probe {
   const rows = servers.map((server) => String.raw`(?=[^]*^${server}\s+Ready[\s,])`)
-  return {
+  return defineProbe({
     title: `${name} sees all servers ready, and none that is gone`,
     run: ['k3s', 'kubectl', 'get', 'nodes', '--no-headers'],
-    exit: [0],
     stdout: String.raw`(?<![^])${rows.join('')}(?![^]*^\S+\s+NotReady\S*\s+\S*(?:etcd|control-plane))`,
     quote: String.raw`^\S+ +\S+(?= +\S*(?:etcd|control-plane))`,
     withinSeconds: 120,
-  }
+  })
 }
 
 const agentProbes: readonly Probe[] = [

@@ -14,6 +14,7 @@ import {
 } from '../renderer.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { definePart } from '../shared/model/defaults.ts'
 import { renderK3sConfig, k3sAgentTokenPath, k3sAgentTokenSecretId, k3sTokenPath, k3sTokenSecretId } from './config.ts'
 import { k3sNetworkFlows } from './flows.ts'
 import { k3sAvailabilityGroups, k3sGroupMemberId } from './groups.ts'
@@ -73,18 +74,16 @@ function parts(host: string, settings: K3sSettings): readonly Part[] {
     })),
   ]
   return [
-    {
+    definePart({
       id: `k3s.${role}`,
       // Like other services between guests, k3s fails if its VPN (layer 4) fails, and it expects DNS and the routers to
       // be up. Servers must accept an agent token before the agents use it, so they come one layer earlier.
       layer: role === 'server' && settings.cluster.agentToken === true ? 2 : 3,
-      reach: 'host',
       files,
       onRemove: { acts: stopAndDisableUnitActions(unit), interrupts, maxSeconds: 90 },
       needs: k3sPrerequisites(settings),
-      check: [],
       probe: [systemdUnitActiveProbe(unit, 90)],
-    },
+    }),
     ...k3sStartHookParts(settings),
   ]
 }

@@ -4,6 +4,8 @@
  */
 import { noEffect, serviceLabPath, type HostEffect, type ManagedFile, type Part } from '../renderer.ts'
 import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import { layers } from '../shared/model/part.ts'
+import { defineFile } from '../shared/model/defaults.ts'
 import { k3sRejoinConfigPath } from './config.ts'
 import { k3sPrerequisites } from './prerequisites.ts'
 import rejoinScript from './rejoin.sh'
@@ -13,7 +15,13 @@ const reloadSystemd: HostEffect = { ...noEffect, acts: [systemdDaemonReloadActio
 
 export function k3sStartHookParts(settings: K3sSettings): readonly Part[] {
   const { role, rejoinAddresses, cluster } = settings
-  const part = { layer: 1, reach: 'host', needs: k3sPrerequisites(settings), check: [], probe: [] } as const
+  const part = {
+    layer: layers.applications,
+    reach: 'host',
+    needs: k3sPrerequisites(settings),
+    check: [],
+    probe: [],
+  } as const
   return [
     ...(rejoinAddresses === undefined ? [] : [{ ...part, ...rejoinHook(rejoinAddresses) }]),
     ...(role === 'server' && cluster.agentToken === true ? [{ ...part, ...passwdHook() }] : []),
@@ -51,5 +59,5 @@ function dropIn(name: string, command: string): ManagedFile {
 
 function hookFile(path: string, text: string): ManagedFile {
   const from = [serviceLabPath('k3s')]
-  return { path, mode: '0644', owner: 'root:root', store: 'disk', text: [text], from, onChange: reloadSystemd }
+  return defineFile({ path, text: [text], from, onChange: reloadSystemd })
 }

@@ -1,4 +1,5 @@
 import type { Id, PerHost, RolloutTransition } from '../renderer.ts'
+import { defineProbe } from '../shared/model/defaults.ts'
 import { recreateK3sClusterInstructions, readdressK3sServersInstructions } from './recreate-cluster.ts'
 import { k3sTokenSecretId } from './config.ts'
 import type { K3sClusterSettings, K3sSettings } from './settings.ts'
@@ -48,12 +49,10 @@ function rejoinFirstServer(
     kind: 'by-hand',
     why: `${first} was reinstalled, and can only rejoin the cluster after its old Kubernetes node is deleted`,
     manual: `Make sure that k3s runs on the other servers, and run this on ${peer}: k3s kubectl delete node ${first}. Then run quorate deploy --apply again, and ${first} rejoins the cluster.`,
-    done: {
+    done: defineProbe({
       title: `the API works, and the old Kubernetes node ${first} is deleted`,
       run: ['sh', '-c', oldNodeIsDeletedScript, 'sh', first],
-      exit: [0],
-      withinSeconds: 0,
-    },
+    }),
     rest: 'goes-on',
   }
 }

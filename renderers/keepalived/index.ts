@@ -14,6 +14,8 @@ import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { unique } from '../shared/collections.ts'
+import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import { keepalivedNetworkFlows } from './flows.ts'
 import { keepalivedReloadActions } from './removed-routers.ts'
 import { keepalivedAvailabilityGroups } from './groups.ts'
@@ -71,16 +73,13 @@ function parts(host: string, settings: KeepalivedSettings): readonly Part[] {
     ]),
   ]
   return [
-    {
+    definePart({
       id: 'keepalived',
-      layer: 3,
-      reach: 'host',
+      layer: layers.infrastructure,
       files: [
-        {
+        defineFile({
           path: keepalivedConfPath,
           mode: '0640',
-          owner: 'root:root',
-          store: 'disk',
           text: renderConfig(host, settings),
           from,
           syntax: {
@@ -92,7 +91,7 @@ function parts(host: string, settings: KeepalivedSettings): readonly Part[] {
             form: 'keepalived.conf',
           },
           onChange: { acts: keepalivedReloadActions, interrupts: [], maxSeconds: 1 },
-        },
+        }),
         ...keepalivedUnitFiles(settings, from),
       ],
       onRemove: {
@@ -102,13 +101,11 @@ function parts(host: string, settings: KeepalivedSettings): readonly Part[] {
       },
       needs: { packages: { keepalived: '/usr/sbin/keepalived' }, directories: ['/etc/keepalived'] },
       check: [
-        {
+        defineProbe({
           // "keepalived -t" exits with 0 if the file is missing.
           title: `${keepalivedConfPath} is there and not empty`,
           run: ['test', '-s', keepalivedConfPath],
-          exit: [0],
-          withinSeconds: 0,
-        },
+        }),
         {
           title: `keepalived accepts ${keepalivedConfPath}`,
           run: ['keepalived', '-t', '-f', keepalivedConfPath],
@@ -122,7 +119,7 @@ function parts(host: string, settings: KeepalivedSettings): readonly Part[] {
         systemdUnitActiveProbe(unit, 10),
         ...instances.map((instance) => interfaceAddressProbe(instance.source, instance.interface, 10)),
       ],
-    },
+    }),
   ]
 }
 

@@ -4,6 +4,8 @@
  */
 import type { HostEffect, ManagedFile, LabPath, SecretPlaceholder, Template } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
+import { implicitTlsMailPort } from '../shared/model/notify-targets.ts'
+import { defineFile } from '../shared/model/defaults.ts'
 import alertmanagerYml from './alertmanager.yml.njk'
 import { builtinPrometheusAlerts, type PrometheusAlertRule } from './alerts.ts'
 import argumentsFile from './arguments.njk'
@@ -17,7 +19,6 @@ import prometheusYml from './prometheus.yml.njk'
 import ruleTests from './rule-tests.njk'
 import rules from './rules.njk'
 import type { AlertRuleDefinition } from './service.ts'
-import { implicitTlsMailPort } from '../shared/model/notify-targets.ts'
 import type { AlertReceiver, ScrapeJob, PrometheusServerSettings } from './settings.ts'
 
 /** Renders a world-readable file from a template. */
@@ -28,7 +29,7 @@ export function renderWorldReadableFile(
   from: readonly LabPath[],
   onChange: HostEffect,
 ): ManagedFile {
-  return { path, mode: '0644', owner: 'root:root', store: 'disk', text: template(source, values), from, onChange }
+  return defineFile({ path, text: template(source, values), from, onChange })
 }
 
 /** Renders the file in /etc/default from which a Debian daemon reads its arguments at startup. */
@@ -135,15 +136,13 @@ export function renderMetricsCollectorFiles(
   const { metricsCollectorScriptPath } = paths
   const units = '/etc/systemd/system/quorate-facts'
   return [
-    {
+    defineFile({
       path: metricsCollectorScriptPath,
       mode: '0755',
-      owner: 'root:root',
-      store: 'disk',
       text: [script.text],
       from,
       onChange: noEffect,
-    },
+    }),
     renderWorldReadableFile(paths.metricsCollectorConfigPath, asked, { lines }, from, noEffect),
     renderWorldReadableFile(
       `${units}.service`,

@@ -1,5 +1,6 @@
 import { networkAttachmentId, type Group, type ClientFacingService, type PerHost, type Probe } from '../renderer.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { defineProbe } from '../shared/model/defaults.ts'
 import { formatHostAndPort, prometheusPorts, type PrometheusSettings } from './settings.ts'
 
 export type PrometheusDaemonKind = 'server' | 'alertmanager'
@@ -71,16 +72,15 @@ export function prometheusReadyProbe(
   { address }: PrometheusSettings,
 ): Probe {
   const url = `http://${formatHostAndPort(address, prometheusPorts[daemon])}`
-  return {
+  return defineProbe({
     title: `${daemon === 'server' ? 'Prometheus' : 'Alertmanager'}@${host} answers at ${url}`,
     run:
       daemon === 'server'
         ? ['promtool', 'query', 'instant', url, 'vector(1)']
         : ['amtool', `--alertmanager.url=${url}`, 'cluster', 'show'],
-    exit: [0],
     // Prometheus may need to load days of samples.
     withinSeconds: 60,
-  }
+  })
 }
 
 function portOffer(

@@ -18,6 +18,9 @@ import {
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { tcpListenProbe } from '../shared/network/listen-probe.ts'
+import { definePart, defineProbe } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import {
   renderAlertmanagerConfig,
   renderEtcDefaultArgsFile,
@@ -33,7 +36,6 @@ import { prometheusReloadCheck } from './reload-check.ts'
 import { prometheusRollbackScope } from './rollback.ts'
 import schema from './schema.json' with { type: 'json' }
 import { formatHostAndPort, prometheusPorts, prometheusSettingsByHost, type PrometheusSettings } from './settings.ts'
-import { tcpListenProbe } from '../shared/network/listen-probe.ts'
 
 export const prometheus: Renderer<PrometheusSettings> = {
   service: 'prometheus',
@@ -75,10 +77,9 @@ function serverPart(host: string, settings: PrometheusSettings, from: readonly L
     `--storage.tsdb.retention.time=${server.retention}`,
   ]
   return [
-    {
+    definePart({
       id: 'prometheus.server',
-      layer: 1,
-      reach: 'host',
+      layer: layers.applications,
       files: [
         renderEtcDefaultArgsFile(
           'prometheus',
@@ -118,7 +119,7 @@ function serverPart(host: string, settings: PrometheusSettings, from: readonly L
         ]),
       ],
       probe: [systemdUnitActiveProbe(unit, 10), prometheusReadyProbe('server', host, settings)],
-    },
+    }),
   ]
 }
 
@@ -133,10 +134,9 @@ function alertmanagerPart(host: string, settings: PrometheusSettings, from: read
     ...alertmanager.peers.map((peer) => `--cluster.peer=${peer}`),
   ]
   return [
-    {
+    definePart({
       id: 'prometheus.alertmanager',
-      layer: 1,
-      reach: 'host',
+      layer: layers.applications,
       files: [
         renderEtcDefaultArgsFile(
           'prometheus-alertmanager',
@@ -166,7 +166,7 @@ function alertmanagerPart(host: string, settings: PrometheusSettings, from: read
         ]),
       ],
       probe: [systemdUnitActiveProbe(unit, 10), prometheusReadyProbe('alertmanager', host, settings)],
-    },
+    }),
   ]
 }
 
@@ -181,10 +181,9 @@ function exporterPart(host: string, settings: PrometheusSettings, from: readonly
     `--collector.textfile.directory=${paths.textfileCollectorDirectory}`,
   ]
   return [
-    {
+    definePart({
       id: 'prometheus.node-exporter',
-      layer: 1,
-      reach: 'host',
+      layer: layers.applications,
       files: [
         renderEtcDefaultArgsFile('prometheus-node-exporter', args, from, restartEffect(unit, [id], 5)),
         waitForInterfaceDropIn(unit, settings, from),
@@ -210,7 +209,7 @@ function exporterPart(host: string, settings: PrometheusSettings, from: readonly
         systemdUnitActiveProbe(timer, 10),
         factsFreshProbe,
       ],
-    },
+    }),
   ]
 }
 
@@ -240,7 +239,7 @@ function reloadEffect(unit: string): HostEffect {
 }
 
 function configCheck(title: string, run: readonly string[]): Probe {
-  return { title, run, exit: [0], stderrNot: 'FAILED|error|warn|unknown', withinSeconds: 0 }
+  return defineProbe({ title, run, stderrNot: 'FAILED|error|warn|unknown' })
 }
 
 function exporterListenProbe(address: string): Probe {
@@ -248,10 +247,9 @@ function exporterListenProbe(address: string): Probe {
   return tcpListenProbe(`node exporter listens at ${socket}`, socket)
 }
 
-const factsFreshProbe: Probe = {
+const factsFreshProbe: Probe = defineProbe({
   title: `${paths.metricsCollectorOutputPath} is written every half minute`,
   run: ['find', paths.textfileCollectorDirectory, '-name', 'quorate.prom', '-newermt', '2 minutes ago'],
-  exit: [0],
   stdout: String.raw`quorate\.prom$`,
   withinSeconds: 90,
-}
+})

@@ -13,6 +13,7 @@ import {
 } from '../renderer.ts'
 import { listMessageTargets, type AlertTarget } from '../shared/health/alert-targets.ts'
 import { notifySecretPlaceholder, type HttpTarget, type MailTarget } from '../shared/model/notify-targets.ts'
+import { defineFile } from '../shared/model/defaults.ts'
 import { buildChatConfig } from './chat-receivers.ts'
 import configTemplate from './lab-targets.yml.njk'
 import { alertmanagerConfigPath } from './paths.ts'
@@ -53,7 +54,7 @@ export function renderLabTargetsFiles(
   onChange: HostEffect,
 ): readonly ManagedFile[] {
   const file = (path: string, text: FileContent): ManagedFile => {
-    return { path, mode: '0640', owner: 'root:prometheus', store: 'disk', text, from, onChange }
+    return defineFile({ path, mode: '0640', owner: 'root:prometheus', text, from, onChange })
   }
   const entries = Object.entries(targets)
   // JSON is valid YAML.

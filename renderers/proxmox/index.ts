@@ -11,6 +11,8 @@ import {
   type PerHost,
   type Renderer,
 } from '../renderer.ts'
+import { definePart } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import { describeProxmoxChangeImpact } from './effects/effects.ts'
 import { describePveVersionChange } from './effects/version-effects.ts'
 import {
@@ -123,7 +125,7 @@ function guestFileProblems(lab: Lab): readonly Finding[] {
 function optionalPart(id: string, reach: Part['reach'], files: readonly ManagedFile[]): readonly Part[] {
   if (files.length === 0) return []
   const needs = { packages: {}, directories: [] }
-  return [{ id, layer: 1, reach, files, onRemove: noEffect, needs, check: [], probe: [] }]
+  return [definePart({ id, layer: layers.applications, reach, files, onRemove: noEffect, needs })]
 }
 
 /**

@@ -12,6 +12,8 @@ import {
   type Renderer,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
+import { definePart, defineFile } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import { validateResolverService } from './problems.ts'
 import file from './resolv.conf.njk'
 import schema from './schema.json' with { type: 'json' }
@@ -35,16 +37,12 @@ export const resolver: Renderer<ResolvConfSettings> = {
 
 function resolverPart(host: string, { kind, isContainerOfProxmox, domain, servers, byDhcp }: ResolvConfSettings): Part {
   const from = [serviceLabPath('resolver'), hostLabPath({ name: host, kind })]
-  return {
+  return definePart({
     id: 'resolver',
-    layer: 2,
-    reach: 'host',
+    layer: layers.nameServices,
     files: [
-      {
+      defineFile({
         path: '/etc/resolv.conf',
-        mode: '0644',
-        owner: 'root:root',
-        store: 'disk',
         text: template(file, { domain, servers }),
         from,
         // A keyword must start the line (resolv.conf(5)).
@@ -52,30 +50,25 @@ function resolverPart(host: string, { kind, isContainerOfProxmox, domain, server
         // glibc checks the file for changes before a lookup.
         onChange: noEffect,
         stays: true,
-      },
+      }),
       ...(isContainerOfProxmox ? [renderPveIgnoreMarkerFile('resolv.conf', from)] : []),
       ...(byDhcp === true ? [dhclientHookFile(from)] : []),
     ],
     onRemove: noEffect,
-    needs: { packages: {}, directories: [] },
-    check: [],
     // There is no DNS probe, because a new lab's own resolvers do not exist yet, and external resolvers may be
     // unreachable.
     probe: [],
-  }
+  })
 }
 
 /** dhclient rewrites /etc/resolv.conf at every lease unless make_resolv_conf is overridden (dhclient-script(8)). */
 function dhclientHookFile(from: readonly LabPath[]): ManagedFile {
-  return {
+  return defineFile({
     path: '/etc/dhcp/dhclient-enter-hooks.d/quorate',
-    mode: '0644',
-    owner: 'root:root',
-    store: 'disk',
     text: [
       `# Written by quorate: /etc/resolv.conf is quorate's, and DHCP leaves it alone.\nmake_resolv_conf() { :; }\n`,
     ],
     from,
     onChange: noEffect,
-  }
+  })
 }

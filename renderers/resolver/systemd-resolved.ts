@@ -2,6 +2,8 @@
 import { hostLabPath, serviceLabPath, type HostEffect, type Part } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { definePart, defineFile } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import file from './resolved.conf.njk'
 import type { ResolvConfSettings } from './settings.ts'
 
@@ -12,25 +14,20 @@ const restart: HostEffect = { acts: [{ unit, do: 'restart' }], interrupts: [], m
 export function systemdResolvedPart(host: string, { kind, domain, servers }: ResolvConfSettings): Part {
   // "~." makes these servers take precedence over those that netplan sets for an interface (resolved.conf(5)).
   const domains = [...(domain === null ? [] : [domain]), '~.']
-  return {
+  return definePart({
     id: 'resolver.resolved',
-    layer: 2,
-    reach: 'host',
+    layer: layers.nameServices,
     files: [
-      {
+      defineFile({
         path: '/etc/systemd/resolved.conf.d/quorate.conf',
-        mode: '0644',
-        owner: 'root:root',
-        store: 'disk',
         text: template(file, { servers, domains }),
         from: [serviceLabPath('resolver'), hostLabPath({ name: host, kind })],
         onChange: restart,
-      },
+      }),
     ],
     onRemove: restart,
     // Every Ubuntu has it, and in 22.04 it is not a package of its own.
     needs: { packages: {}, directories: [] },
-    check: [],
     probe: [systemdUnitActiveProbe(unit, 10)],
-  }
+  })
 }

@@ -1,4 +1,5 @@
 import type { ManagedFile, Host, Lab, LabPath } from '../renderer.ts'
+import { defineFile } from './model/defaults.ts'
 
 /** Whether the host is a Proxmox VE container, in which Proxmox VE rewrites some files at every start. */
 export function isProxmoxContainer(lab: Lab, { guest }: Host): boolean {
@@ -10,13 +11,10 @@ export function isProxmoxContainer(lab: Lab, { guest }: Host): boolean {
  * "Guest Operating System Configuration").
  */
 export function renderPveIgnoreMarkerFile(name: 'hosts' | 'resolv.conf', from: readonly LabPath[]): ManagedFile {
-  return {
+  return defineFile({
     path: `/etc/.pve-ignore.${name}`,
-    mode: '0644',
-    owner: 'root:root',
-    store: 'disk',
     text: [`# Written by quorate: /etc/${name} is quorate's, and Proxmox VE leaves it alone.\n`],
     from,
     onChange: { acts: [], interrupts: [], maxSeconds: 0 },
-  }
+  })
 }

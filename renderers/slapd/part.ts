@@ -12,12 +12,14 @@ import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { tcpListenProbe } from '../shared/network/listen-probe.ts'
+import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import { slapdCertificatePath, renderSlapdConf, slapdPidFile } from './conf.ts'
 import defaults from './default.njk'
 import { ldapsPort } from './flows.ts'
 import frame from './frame.njk'
 import type { SlapdSettings } from './settings.ts'
-import { tcpListenProbe } from '../shared/network/listen-probe.ts'
 
 const configPath = '/etc/ldap/slapd.conf'
 const baseEntriesPath = '/etc/ldap/frame.ldif'
@@ -35,11 +37,10 @@ export function renderSlapdServicePart(host: string, settings: SlapdSettings): P
     interrupts: [slapdPoolMemberId(host)],
     maxSeconds: 20,
   }
-  return {
+  return definePart({
     id: 'slapd',
     // slapd is in layer 3, like other services that guests provide, because it depends on the VPN in layer 4.
-    layer: 3,
-    reach: 'host',
+    layer: layers.infrastructure,
     files: renderFiles(host, settings, restart),
     // Removing the service stops slapd but keeps its database.
     onRemove: { acts: stopAndDisableUnitActions(unit), interrupts: [slapdPoolMemberId(host)], maxSeconds: 10 },
@@ -49,29 +50,27 @@ export function renderSlapdServicePart(host: string, settings: SlapdSettings): P
       directories: ['/etc/ldap', '/var/lib/ldap'],
     },
     check: [
-      { title: `${configPath} is there and not empty`, run: ['test', '-s', configPath], exit: [0], withinSeconds: 0 },
+      defineProbe({ title: `${configPath} is there and not empty`, run: ['test', '-s', configPath] }),
       // slapdn parses the file in the same way as slaptest. slaptest fails before the first start, because it tests the
       // PID file, whose directory does not exist yet.
-      {
+      defineProbe({
         title: `slapd accepts ${configPath}`,
         run: ['slapdn', '-f', configPath, settings.base],
-        exit: [0],
-        withinSeconds: 0,
-      },
+      }),
     ],
     probe: [
       systemdUnitActiveProbe(unit, 10),
       slapdNamingContextProbe(settings),
       ...settings.addresses.map(listenProbe),
     ],
-  }
+  })
 }
 
 function renderFiles(host: string, settings: SlapdSettings, onChange: HostEffect): readonly ManagedFile[] {
   const { base, network, addresses, main } = settings
   const from = [serviceLabPath('slapd'), hostLabPath({ name: host, kind: settings.kind }, 'addresses', network)]
   const file = (filePath: string, text: FileContent): ManagedFile => {
-    return { path: filePath, mode: '0644', owner: 'root:root', store: 'disk', text, from, onChange }
+    return defineFile({ path: filePath, text, from, onChange })
   }
   const restricted = { mode: '0640', owner: 'root:openldap' } as const
   const placeholder = { secret: 'slapd.certificate', kind: 'certificate-and-key', half: 'whole' } as const
@@ -105,14 +104,13 @@ function renderFiles(host: string, settings: SlapdSettings, onChange: HostEffect
  * start if TLS setup fails.
  */
 export function slapdNamingContextProbe({ base }: SlapdSettings): Probe {
-  return {
+  return defineProbe({
     title: `slapd serves ${base}`,
     // LDAPNOINIT ignores any default base in the client configuration, so the query returns the server's root DSE.
     run: ['env', 'LDAPNOINIT=1', 'ldapsearch', '-LLL', ...rootAuthArgs, '-s', 'base', 'namingContexts'],
-    exit: [0],
     stdout: `^namingContexts: ${base}$`,
     withinSeconds: 10,
-  }
+  })
 }
 
 /**
@@ -120,14 +118,13 @@ export function slapdNamingContextProbe({ base }: SlapdSettings): Probe {
  * the replica keeps working even if the primary is down.
  */
 export function slapdBaseEntryProbe(host: string, { base, main }: SlapdSettings): Probe {
-  return {
+  return defineProbe({
     title: `slapd@${host} knows ${base}`,
     run: ['ldapsearch', '-LLL', ...rootAuthArgs, '-b', base, '-s', 'base', '1.1'],
-    exit: [0],
     stdout: `^dn: ${base}$`,
     withinSeconds: 20,
     ...(host === main ? {} : { peers: [main] }),
-  }
+  })
 }
 
 function listenProbe(ip: string): Probe {

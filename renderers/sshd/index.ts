@@ -14,6 +14,8 @@ import {
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { definePart, defineProbe } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import authorizedKeys from './authorized_keys.njk'
 import { sshdDropInPath, renderSshdConfig, authorizedKeysFolder } from './render-config.ts'
 import { describeSshAccessChanges } from './effects.ts'
@@ -75,10 +77,9 @@ function sshdPart(host: string, hostSettings: SshdSettings): Part {
     // sshd reads the keys at every login.
     onChange: noEffect,
   }))
-  return {
+  return definePart({
     id: 'sshd',
-    layer: 5,
-    reach: 'host',
+    layer: layers.access,
     files: [
       {
         ...file,
@@ -93,27 +94,23 @@ function sshdPart(host: string, hostSettings: SshdSettings): Part {
     onRemove: noEffect,
     needs: { packages: { 'openssh-server': '/usr/sbin/sshd' }, directories: ['/etc/ssh/sshd_config.d'] },
     check: [
-      {
+      defineProbe({
         title: 'sshd accepts its files',
         // Runs without -f, as the systemd unit does, so that the main sshd_config decides which files are included.
         run: ['sshd', '-t'],
-        exit: [0],
         stderrNot: 'error|bad |unsupported|deprecated|unknown|no argument',
-        withinSeconds: 0,
-      },
+      }),
     ],
     probe: [
       systemdUnitActiveProbe(unit, 10),
-      {
+      defineProbe({
         title: `no other file of sshd's comes before ${sshdDropInPath}`,
         run: ['sshd', '-T'],
-        exit: [0],
         stdout: effectiveConfigPattern(hostSettings),
         quote: '^(?:permitrootlogin|passwordauthentication) .*',
-        withinSeconds: 0,
-      },
+      }),
     ],
-  }
+  })
 }
 
 /** Matches the options in the format and order in which `sshd -T` prints them. */

@@ -11,6 +11,8 @@ import {
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import { findIrreversibleSysctls } from '../shared/units/irreversible-sysctls.ts'
+import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import { validateSysctlService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { sysctlSettingsByHost, type SysctlSettings } from './settings.ts'
@@ -48,45 +50,39 @@ const path = '/etc/sysctl.d/zz-quorate.conf'
 
 function sysctlPart(host: string, { kind, variables }: SysctlSettings): Part {
   const keys = variables.map(({ key }) => key)
-  return {
+  return definePart({
     id: 'sysctl',
     // A wrong filter or forwarding setting can lock the deployer out.
-    layer: 5,
-    reach: 'host',
+    layer: layers.access,
     files: [
-      {
+      defineFile({
         path,
-        mode: '0644',
-        owner: 'root:root',
-        store: 'disk',
         text: template(conf, { variables }),
         from: [serviceLabPath('sysctl'), hostLabPath({ name: host, kind })],
         onChange: applyVariables(keys),
         // A host that forwards packets may be the only route to other hosts. Without this file, it would stop
         // forwarding at its next boot.
         stays: 'unless-taken-out',
-      },
+      }),
     ],
     // After the file is removed, the kernel keeps the values until the next boot, unless another file sets them.
     onRemove: applyVariables(keys),
     needs: { packages: { procps: '/usr/sbin/sysctl' }, directories: ['/etc/sysctl.d'] },
     check: [
-      {
+      defineProbe({
         // Both the boot process and `sysctl --system` skip an unknown variable without an error.
         title: `the kernel knows ${keys.join(', ')}`,
         run: ['sysctl', '-n', ...keys],
-        exit: [0],
-        withinSeconds: 0,
-      },
+      }),
     ],
-    probe: variables.map(({ key, value }) => ({
-      title: `${key} is ${value}, and /etc/sysctl.conf does not say otherwise`,
-      run: ['sysctl', '-n', key],
-      exit: [0],
-      stdout: `^${value.replaceAll(/[.|]/g, String.raw`\$&`).replaceAll(' ', String.raw`\s+`)}$`,
-      withinSeconds: 0,
-    })),
-  }
+    probe: variables.map(({ key, value }) =>
+      defineProbe({
+        title: `${key} is ${value}, and /etc/sysctl.conf does not say otherwise`,
+        run: ['sysctl', '-n', key],
+        stdout: `^${value.replaceAll(/[.|]/g, String.raw`\$&`).replaceAll(' ', String.raw`\s+`)}$`,
+      }),
+    ),
+  })
 }
 
 /**

@@ -16,6 +16,8 @@ import {
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import { validateTimeSyncService } from './problems.ts'
 import sources from './quorate.sources.njk'
 import schema from './schema.json' with { type: 'json' }
@@ -50,16 +52,12 @@ const path = '/etc/chrony/sources.d/quorate.sources'
 const restart: HostAction = { unit, do: 'restart' }
 
 function chronyPart(host: string, { kind, servers }: TimeSyncSettings): Part {
-  return {
+  return definePart({
     id: 'time',
-    layer: 1,
-    reach: 'host',
+    layer: layers.applications,
     files: [
-      {
+      defineFile({
         path,
-        mode: '0644',
-        owner: 'root:root',
-        store: 'disk',
         text: template(sources, { servers }),
         from: [serviceLabPath('time'), hostLabPath({ name: host, kind })],
         onChange: {
@@ -67,7 +65,7 @@ function chronyPart(host: string, { kind, servers }: TimeSyncSettings): Part {
           interrupts: [],
           maxSeconds: 0,
         },
-      },
+      }),
     ],
     // After this file is removed, chrony keeps synchronizing the clock with the servers in Debian's default file.
     onRemove: { acts: [restart], interrupts: [], maxSeconds: 0 },
@@ -78,27 +76,26 @@ function chronyPart(host: string, { kind, servers }: TimeSyncSettings): Part {
       replaces: ['systemd-timesyncd'],
     },
     check: [
-      {
+      defineProbe({
         title: `chronyd accepts ${path}`,
         // Checks this file directly. A check of chrony.conf does not read sources.d, and the daemon later skips unknown
         // lines there (4.3, measured).
         run: ['chronyd', '-p', '-f', path],
-        exit: [0],
         stderrNot: 'error|invalid|could not|fatal',
-        withinSeconds: 0,
-      },
+      }),
     ],
     probe: [
       systemdUnitActiveProbe(unit, 10),
-      ...servers.map((server) => ({
-        // Does not check that the server responds, because a lab without internet access must still be deployable.
-        title: `chronyd on ${host} asks ${server} for the time`,
-        run: ['chronyc', '-N', '-c', 'sources', '-a'],
-        exit: [0],
-        stdout: `^[^,]*,[^,]*,${server.replaceAll('.', String.raw`\.`)},`,
-        quote: '(?<=^.,.,)[^,]+',
-        withinSeconds: 10,
-      })),
+      ...servers.map((server) =>
+        defineProbe({
+          // Does not check that the server responds, because a lab without internet access must still be deployable.
+          title: `chronyd on ${host} asks ${server} for the time`,
+          run: ['chronyc', '-N', '-c', 'sources', '-a'],
+          stdout: `^[^,]*,[^,]*,${server.replaceAll('.', String.raw`\.`)},`,
+          quote: '(?<=^.,.,)[^,]+',
+          withinSeconds: 10,
+        }),
+      ),
     ],
-  }
+  })
 }

@@ -9,6 +9,7 @@ import {
   type FileContent,
 } from '../renderer.ts'
 import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { defineFile } from '../shared/model/defaults.ts'
 import { tincReloadActions, tincRestartActions, tincSystemdUnitName } from './effects.ts'
 import { tincKeySecretId } from './key-change.ts'
 import hostFile from './host.njk'
@@ -79,15 +80,14 @@ export function renderTincFiles(
   const directory = `/etc/tinc/${vpn.network}`
   const restartEffect = tincRestartActions(host, vpn)
   const reloadEffect = tincReloadActions(host, vpn)
-  const textFile = (path: string, mode: string, text: FileContent, onChange: HostEffect): ManagedFile => ({
-    path: `${directory}/${path}`,
-    mode,
-    owner: 'root:root',
-    store: 'disk',
-    text,
-    from,
-    onChange,
-  })
+  const textFile = (path: string, mode: string, text: FileContent, onChange: HostEffect): ManagedFile =>
+    defineFile({
+      path: `${directory}/${path}`,
+      mode,
+      text,
+      from,
+      onChange,
+    })
   const file = (path: string, mode: string, source: Template, values: object, onChange: HostEffect) =>
     textFile(path, mode, template(source, values), onChange)
   // By default, tincd names the interface after the network.
@@ -129,17 +129,15 @@ export function renderTincFiles(
     ...[vpn.self, ...vpn.peers].map(
       // Built without object spreads for speed, because in a full mesh these are by far the most numerous files in a
       // lab.
-      (peer): ManagedFile => ({
-        path: `${directory}/hosts/${peer.name}`,
-        mode: '0644',
-        owner: 'root:root',
-        store: 'disk',
-        text: hostFileText(vpn, peer),
-        from,
-        // A daemon reads its own hosts file only when it starts.
-        onChange: peer === vpn.self ? restartEffect : reloadEffect,
-        syntax: confSyntax,
-      }),
+      (peer): ManagedFile =>
+        defineFile({
+          path: `${directory}/hosts/${peer.name}`,
+          text: hostFileText(vpn, peer),
+          from,
+          // A daemon reads its own hosts file only when it starts.
+          onChange: peer === vpn.self ? restartEffect : reloadEffect,
+          syntax: confSyntax,
+        }),
     ),
     renderSystemdDropIn(dropIn, from, { acts: [systemdDaemonReloadAction], interrupts: [], maxSeconds: 0 }),
   ].toSorted((a, b) => (a.path < b.path ? -1 : 1))

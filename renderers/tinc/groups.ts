@@ -1,6 +1,7 @@
 import type { Group, PerHost, Probe } from '../renderer.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { buildVpnAvailabilityGroups } from '../shared/network/vpn.ts'
+import { defineProbe } from '../shared/model/defaults.ts'
 import { tincSystemdUnitName } from './effects.ts'
 import type { TincSettings, TincVpnConfigForOneHost } from './settings.ts'
 
@@ -17,11 +18,10 @@ function bridgeProbes(vpn: TincVpnConfigForOneHost): readonly Probe[] {
 
 /** Checks that the interface is a port of the bridge. ifreload removes ports that it is not configured to tolerate. */
 export function interfaceInBridgeProbe(interfaceName: string, bridge: string): Probe {
-  return {
+  return defineProbe({
     title: `${interfaceName} is a port of ${bridge}`,
     run: ['bridge', 'link', 'show', 'dev', interfaceName],
-    exit: [0],
     stdout: String.raw`\smaster ${bridge.replaceAll('.', String.raw`\.`)}\s`,
     withinSeconds: 10,
-  }
+  })
 }

@@ -3,6 +3,9 @@ import { hostLabPath, networkLabPath, serviceLabPath, type Part, type Renderer }
 import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { findVpnPortConflicts } from '../shared/network/vpn-problems.ts'
+import { definePart } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import { listTincVpnReroutingSupport } from './rerouting.ts'
 import { tincRestartActions } from './effects.ts'
 import { renderTincFiles } from './files.ts'
@@ -12,7 +15,6 @@ import { validateTincService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { tincSettingsByHost, type TincSettings, type TincVpnConfigForOneHost } from './settings.ts'
 import { tincRolloutStrategy } from './transition.ts'
-import { findVpnPortConflicts } from '../shared/network/vpn-problems.ts'
 
 export const tinc: Renderer<TincSettings> = {
   service: 'tinc',
@@ -47,10 +49,9 @@ function vpnPart(host: string, vpn: TincVpnConfigForOneHost): Part {
     hostLabPath({ name: host, kind: 'node' }, 'addresses', vpn.network),
     hostLabPath({ name: host, kind: 'node' }, 'addresses', vpn.over),
   ]
-  return {
+  return definePart({
     id: `tinc.${vpn.network}`,
-    layer: 4,
-    reach: 'host',
+    layer: layers.vpn,
     files: renderTincFiles(host, vpn, from),
     onRemove: {
       ...tincRestartActions(host, vpn),
@@ -73,5 +74,5 @@ function vpnPart(host: string, vpn: TincVpnConfigForOneHost): Part {
         ? vpn.self.addresses.map((address) => interfaceAddressProbe(address.ip, vpn.interface, 10))
         : [interfaceInBridgeProbe(vpn.interface, vpn.bridge)]),
     ],
-  }
+  })
 }

@@ -7,11 +7,12 @@ import {
   type ManagedFile,
   type SecretPlaceholder,
 } from '../renderer.ts'
+import { defineFile } from '../shared/model/defaults.ts'
 
 /** Only root and the user nut can read the file. */
 export function nutConfigFile(name: string, text: FileContent, acts: readonly HostAction[]): ManagedFile {
   const [from, onChange] = [[serviceLabPath('ups')], { ...noEffect, acts }]
-  return { path: `/etc/nut/${name}`, mode: '0640', owner: 'root:nut', store: 'disk', text, from, onChange }
+  return defineFile({ path: `/etc/nut/${name}`, mode: '0640', owner: 'root:nut', text, from, onChange })
 }
 
 /**

@@ -4,6 +4,7 @@ import { renderPowerParts } from '../shared/power/power-parts.ts'
 import { hostPart } from '../shared/units/script-part.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { defineProbe } from '../shared/model/defaults.ts'
 import { nutPort } from './definition.ts'
 import { nutMonitorUnit, renderNutMonitorFiles, shutdownTriggerUnit } from './monitor-files.ts'
 import { nutDriverPath, nutDriverUnit, nutListenAddress, nutServerUnit, renderNutServerFiles } from './server-files.ts'
@@ -49,7 +50,7 @@ function serverPart(server: UpsServerSettings): Part {
     layer,
     needs: { packages: { 'nut-server': '/sbin/upsd' }, directories: [] },
     // NUT has no command that only checks its configuration.
-    check: [{ title, run: ['test', '-x', nutDriverPath(server)], exit: [0], withinSeconds: 0 }],
+    check: [defineProbe({ title, run: ['test', '-x', nutDriverPath(server)] })],
     probe: [
       systemdUnitActiveProbe(nutServerUnit, 10),
       tcpListenProbe('upsd accepts connections', `${nutListenAddress(server)}:${nutPort}`),

@@ -3,6 +3,7 @@
  * follow the same rules as sync.sh.
  */
 import type { Probe } from '../renderer.ts'
+import { defineProbe } from '../shared/model/defaults.ts'
 import type { WireguardPeer, WireguardVpnConfigForOneHost } from './settings.ts'
 
 /** The name of the interface that reroutes traffic through one peer. */
@@ -41,10 +42,8 @@ export function rerouteInterfaceNamesUnusedProbe({ interface: main, peers }: Wir
   const names = peers.map((peer) => wireguardRerouteInterfaceName(main, peer))
   const fail = 'echo "quorate did not create $name: rename that interface, or remove \\"detours\\"" >&2; exit 1'
   const checkName = `! ip link show dev $name >/dev/null 2>&1 || is_detour $name || { ${fail}; }`
-  return {
+  return defineProbe({
     title: `no other interface has the name of a detour of ${main}`,
     run: ['sh', '-c', `${defineIsDetour(main)}; for name; do ${checkName}; done`, 'sh', ...names],
-    exit: [0],
-    withinSeconds: 0,
-  }
+  })
 }

@@ -20,6 +20,9 @@ import {
 } from '../renderer.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import babeldConf from './babeld.conf.njk'
 import babeldService from './babeld.service.njk'
 import {
@@ -42,7 +45,6 @@ import {
 import sync from './sync.sh'
 import dropIn from './unit.njk'
 import conf from './wg.conf.njk'
-import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
 
 export function renderWireguardServiceParts(vpn: WireguardVpnConfigForOneHost): readonly Part[] {
   return [tunnelPart(vpn), ...(vpn.detours ? [babeldPart(vpn)] : [])]
@@ -73,10 +75,9 @@ function tunnelPart(vpn: WireguardVpnConfigForOneHost): Part {
     }
     return file(`${folder}/${wireguardRerouteInterfaceName(name, peer)}.conf`, template(conf, values))
   })
-  return {
+  return definePart({
     id: `wireguard.${vpn.network}`,
-    layer: 4,
-    reach: 'host',
+    layer: layers.vpn,
     files: [
       fileFactory(vpn, systemdDropInChangeActions)(
         `/etc/systemd/system/${unit}.d/quorate.conf`,
@@ -115,7 +116,7 @@ function tunnelPart(vpn: WireguardVpnConfigForOneHost): Part {
       ...(vpn.detours ? [rerouteInterfaceNamesUnusedProbe(vpn)] : []),
     ],
     probe: wireguardAddressProbes(vpn),
-  }
+  })
 }
 
 function babeldPart(vpn: WireguardVpnConfigForOneHost): Part {
@@ -131,10 +132,9 @@ function babeldPart(vpn: WireguardVpnConfigForOneHost): Part {
     wireguardRerouteInterfaceName(vpn.interface, { id: index + 1 }),
   )
   const { subnets } = vpn
-  return {
+  return definePart({
     id: `wireguard.${vpn.network}.detours`,
-    layer: 4,
-    reach: 'host',
+    layer: layers.vpn,
     files: [
       file(
         `/etc/systemd/system/${unit}`,
@@ -145,9 +145,8 @@ function babeldPart(vpn: WireguardVpnConfigForOneHost): Part {
     ],
     onRemove: { ...effect, acts: [{ unit, do: 'stop' }, systemdDaemonReloadAction] },
     needs: { packages: { babeld: '/usr/sbin/babeld' }, directories: [] },
-    check: [],
     probe: [systemdUnitActiveProbe(unit, 10)],
-  }
+  })
 }
 
 function fileFactory(
@@ -159,15 +158,14 @@ function fileFactory(
     networkLabPath(network),
     hostLabPath({ name: self.host, kind: 'node' }, 'addresses', network),
   ]
-  return (path, text) => ({
-    path,
-    mode: path.startsWith('/etc/wireguard/') ? '0600' : '0644',
-    owner: 'root:root',
-    store: 'disk',
-    text,
-    from,
-    onChange,
-  })
+  return (path, text) =>
+    defineFile({
+      path,
+      mode: path.startsWith('/etc/wireguard/') ? '0600' : '0644',
+      text,
+      from,
+      onChange,
+    })
 }
 
 function peerSection(vpn: WireguardVpnConfigForOneHost, peer: WireguardPeer, port: number, allowed: readonly string[]) {
@@ -205,16 +203,15 @@ function ifupdownConflictCheck({ interface: name }: WireguardVpnConfigForOneHost
     '/etc/network/interfaces',
     '/etc/network/interfaces.d',
   ]
-  return { title: `ifupdown does not bring ${name} up`, run, exit: [1, 2], withinSeconds: 0 }
+  return defineProbe({ title: `ifupdown does not bring ${name} up`, run, exit: [1, 2] })
 }
 
 function sdnFabricConflictCheck({ interface: name, port }: WireguardVpnConfigForOneHost): Probe {
-  return {
+  return defineProbe({
     title: `no SDN fabric of Proxmox VE has the interface ${name} or the port ${port}`,
     run: ['grep', '-sE', `(name=${escapeDots(name)}|listen.port=${port})(,|$)`, '/etc/pve/sdn/fabrics.cfg'],
     exit: [1, 2],
-    withinSeconds: 0,
-  }
+  })
 }
 
 /** The dot is the only character of an interface name that is special in a regular expression. */

@@ -13,11 +13,13 @@ import flushed from '../shared/network/flushed.njk'
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import { definePart, defineProbe } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
 import { zerotierInterfaceName } from './naming.ts'
 import type { ZerotierSettings } from './settings.ts'
 import unitFile from './unit.njk'
 import visitors from './visitors.njk'
-import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
 
 export const zerotierSystemdUnitName = 'zerotier-one.service'
 const homeDirectory = '/var/lib/zerotier-one'
@@ -38,10 +40,9 @@ const reloadRules: HostEffect = {
 export function renderZerotierServicePart(host: string, settings: ZerotierSettings): Part {
   const { id, accepts } = settings
   const fingerprint = createHash('sha256').update(accepts.join('\n')).digest('hex').slice(0, 16)
-  return {
+  return definePart({
     id: 'zerotier',
-    layer: 5,
-    reach: 'host',
+    layer: layers.access,
     files: renderFiles(host, settings, fingerprint),
     onRemove: {
       acts: stopAndDisableUnitActions(zerotierSystemdUnitName),
@@ -58,22 +59,18 @@ export function renderZerotierServicePart(host: string, settings: ZerotierSettin
           : { '/dev/net/tun': `on its node: pct set ${settings.container} --dev0 /dev/net/tun, and restart it` }),
       },
     },
-    check: [
-      { title: `nftables accepts ${rulesPath}`, run: ['nft', '-c', '-f', rulesPath], exit: [0], withinSeconds: 0 },
-    ],
+    check: [defineProbe({ title: `nftables accepts ${rulesPath}`, run: ['nft', '-c', '-f', rulesPath] })],
     probe: [
       systemdUnitActiveProbe(zerotierSystemdUnitName, 30),
-      {
+      defineProbe({
         title: `the table that is loaded lets in ${fingerprint}`,
         run: ['nft', 'list', 'table', 'inet', 'quorate_visitors'],
-        exit: [0],
         stdout: `comment "lets in ${fingerprint}"`,
         quote: 'comment "lets in .*"',
-        withinSeconds: 0,
-      },
+      }),
       zerotierJoinedProbe(id),
     ],
-  }
+  })
 }
 
 function renderFiles(host: string, settings: ZerotierSettings, fingerprint: string): readonly ManagedFile[] {
@@ -140,13 +137,12 @@ export function zerotierNetworkStateFilePath(id: string): string {
  * not wait for it.
  */
 export function zerotierJoinedProbe(id: string): Probe {
-  return {
+  return defineProbe({
     title: `it has joined ${id}`,
     run: ['zerotier-cli', 'listnetworks'],
-    exit: [0],
     stdout: `^200 listnetworks ${id} `,
     withinSeconds: 30,
-  }
+  })
 }
 
 export function zerotierGatewayPoolMemberId(host: string): string {

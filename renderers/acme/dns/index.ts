@@ -7,6 +7,7 @@ import {
   type ManagedFile,
   type SecretPlaceholder,
 } from '../../renderer.ts'
+import { defineFile } from '../../shared/model/defaults.ts'
 import cloudflare from './cloudflare.py'
 import hook from './hook.py'
 import lookup from './lookup.py'
@@ -76,11 +77,11 @@ function secretPlaceholder(name: string): SecretPlaceholder {
 function programFile(name: string, text: string): ManagedFile {
   const from = [serviceLabPath('acme', 'dns')]
   const path = `${folder}/${name}.py`
-  return { path, mode: '0644', owner: 'root:root', store: 'disk', text: [text], from, onChange: noEffect }
+  return defineFile({ path, text: [text], from, onChange: noEffect })
 }
 
 function providerFile(name: string, extension: string, mode: string, text: FileContent): ManagedFile {
   const from = [serviceLabPath('acme', 'dns', name)]
   const path = `${folder}/${name}.${extension}`
-  return { path, mode, owner: 'root:root', store: 'disk', text, from, onChange: noEffect }
+  return defineFile({ path, mode, text, from, onChange: noEffect })
 }

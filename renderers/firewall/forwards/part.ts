@@ -13,6 +13,8 @@ import flushed from '../../shared/network/flushed.njk'
 import ipForwarding from '../../shared/network/ip-forwarding.sh'
 import { stopAndDisableUnitActions } from '../../shared/units/stop-and-disable.ts'
 import { systemdUnitActiveProbe } from '../../shared/units/unit-active-probe.ts'
+import { defineProbe, defineFile, definePart } from '../../shared/model/defaults.ts'
+import { layers } from '../../shared/model/part.ts'
 import script from './forwards.sh'
 import rules from './rules.njk'
 import type { PortForwardSettings } from './settings.ts'
@@ -40,7 +42,7 @@ const verifyRemoval = [
   `{ echo "the forwards or their connections remain; see journalctl -u ${unit}" >&2; exit 1; }`,
 ].join(' || ')
 
-const dockerPolicyCheck: Probe = {
+const dockerPolicyCheck: Probe = defineProbe({
   title: 'Docker does not block forwarding (run: iptables -I DOCKER-USER -m conntrack --ctstate DNAT -j ACCEPT)',
   run: [
     'sh',
@@ -48,18 +50,16 @@ const dockerPolicyCheck: Probe = {
     'own=$(iptables -S DOCKER-USER) || exit 1; echo "$own" | grep -q ACCEPT && exit 1; iptables -S FORWARD | grep -xe "-P FORWARD DROP"',
   ],
   exit: [1],
-  withinSeconds: 0,
-}
+})
 
 /** With bridge netfilter, the kernel bridges a translated packet, and never sends it back through the same port. */
 function bridgeNetfilterCheck(family: 4 | 6): Probe {
   const variable = `net.bridge.bridge-nf-call-${family === 4 ? 'ip' : 'ip6'}tables`
-  return {
+  return defineProbe({
     title: `${variable} is 0, as a forward to another node on the same bridge requires (with the Proxmox VE firewall, list only the guest's node under "hosts")`,
     run: ['sh', '-c', 'sysctl -n "$1" | grep -x 1', 'sh', variable],
     exit: [1],
-    withinSeconds: 0,
-  }
+  })
 }
 
 /** In the last layer, the node's services have left the ports, and the step is confirmed over a new SSH connection. */
@@ -67,14 +67,13 @@ export function portForwardPart(host: string, settings: PortForwardSettings): Pa
   const rulesPath = forwardRulesPath
   const from = [serviceLabPath('firewall', 'forwards'), hostLabPath({ name: host, kind: 'node' }, 'addresses')]
   const file = (path: string, text: FileContent): ManagedFile => {
-    return { path, mode: '0644', owner: 'root:root', store: 'disk', text, from, onChange: reload }
+    return defineFile({ path, text, from, onChange: reload })
   }
   const statements = [...settings.destinationNat, ...settings.sourceNat, ...settings.drops]
   const fingerprint = createHash('sha256').update(statements.join('\n')).digest('hex').slice(0, 16)
-  return {
+  return definePart({
     id: 'firewall.forwards',
-    layer: 9,
-    reach: 'host',
+    layer: layers.revoking,
     files: [
       file(rulesPath, template(rules, { ...settings, fingerprint })),
       file(scriptPath, [ipForwarding.text + script.text]),
@@ -91,19 +90,17 @@ export function portForwardPart(host: string, settings: PortForwardSettings): Pa
       directories: [],
     },
     check: [
-      { title: `nftables accepts ${rulesPath}`, run: ['nft', '-c', '-f', rulesPath], exit: [0], withinSeconds: 0 },
+      defineProbe({ title: `nftables accepts ${rulesPath}`, run: ['nft', '-c', '-f', rulesPath] }),
       ...(settings.hairpinFamilies ?? []).map(bridgeNetfilterCheck),
       dockerPolicyCheck,
     ],
     probe: [
       systemdUnitActiveProbe(unit, 10),
-      {
+      defineProbe({
         title: 'the port forwards are loaded',
         run: ['nft', 'list', 'table', 'inet', 'quorate_forward'],
-        exit: [0],
         stdout: `comment "forwards ${fingerprint}"`,
-        withinSeconds: 0,
-      },
+      }),
     ],
-  }
+  })
 }

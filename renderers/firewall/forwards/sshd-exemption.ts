@@ -5,6 +5,7 @@
 import { isManagedHost, noEffect, serviceLabPath, type HostEffect, type Lab, type Part } from '../../renderer.ts'
 import { hostPart, plainFile } from '../../shared/units/script-part.ts'
 import { unique } from '../../shared/collections.ts'
+import { layers } from '../../shared/model/part.ts'
 import { findGuest, listGuestTraffic, usesPort, type PortForward } from './routes.ts'
 
 const listPath = '/etc/quorate/forwarding-nodes'
@@ -44,5 +45,5 @@ export function listSshForwardSources(
 
 export function sshdExemptionPart(addresses: readonly string[]): Part {
   const file = plainFile(serviceLabPath('firewall', 'forwards'), listPath, `${addresses.join(',')}\n`)
-  return { ...hostPart('firewall.sshd', [{ ...file, onChange: sync }], sync.acts), layer: 5 }
+  return { ...hostPart('firewall.sshd', [{ ...file, onChange: sync }], sync.acts), layer: layers.access }
 }

@@ -1,5 +1,6 @@
 /** Prevents HA from being enabled in a cluster whose nodes have recently lost contact. */
 import type { PartRisk } from '../../renderer.ts'
+import { defineProbe } from '../../shared/model/defaults.ts'
 
 /** corosync logs "A processor failed" when a node stops responding, but not after a clean shutdown (totemsrp.c). */
 const stableRingScript = [
@@ -11,10 +12,8 @@ const stableRingScript = [
 export const haWatchdogRisk: PartRisk = {
   id: 'watchdog',
   what: 'HA turns on the watchdog, which resets a node that has no quorum for a minute',
-  unless: {
+  unless: defineProbe({
     title: 'corosync has lost no node for 14 days',
     run: ['sh', '-c', stableRingScript],
-    exit: [0],
-    withinSeconds: 0,
-  },
+  }),
 }

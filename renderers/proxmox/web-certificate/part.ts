@@ -2,6 +2,8 @@
 import { noEffect, serviceLabPath, type HostEffect, type ManagedFile, type Part, type Probe } from '../../renderer.ts'
 import { acmeStateFolder } from '../../shared/certificates/acme-certificates.ts'
 import { pveproxyInstallScript } from '../../shared/certificates/pveproxy-uses.ts'
+import { defineProbe, definePart, defineFile } from '../../shared/model/defaults.ts'
+import { layers } from '../../shared/model/part.ts'
 import script from './pveproxy-certificate.sh'
 
 const scriptOrCopy = `"\${QUORATE_ROOT-}${pveproxyInstallScript}" "\${QUORATE_ROOT-}/var/lib/quorate/pveproxy-certificate.sh"`
@@ -15,32 +17,27 @@ const applyCertificate: HostEffect = {
 }
 
 /** pve-daily-update.timer would replace the certificate if the node has ACME domains (pve-manager, bin/pveupdate). */
-const hasNoAcmeDomains: Probe = {
+const hasNoAcmeDomains: Probe = defineProbe({
   title:
     'Proxmox VE orders no certificate for this node itself (if it does, remove the domains under System > Certificates > ACME, or "certificate" from services/proxmox.yaml)',
   run: ['sh', '-c', `! grep -sE '^(acmedomain[0-9]+:|acme:.*domains=)' "\${QUORATE_ROOT-}/etc/pve/local/config"`],
-  exit: [0],
-  withinSeconds: 0,
-}
+})
 
 export function renderWebCertificatePart(certificate: string): Part {
-  return {
+  return definePart({
     id: 'proxmox.certificate',
-    layer: 1,
-    reach: 'host',
+    layer: layers.applications,
     files: [
       file(pveproxyInstallScript, script.text),
       file('/etc/quorate/pveproxy-certificate.conf', `${acmeStateFolder(certificate)}\n`),
     ],
     onRemove: applyCertificate,
     afterwards: "the web interface has its earlier certificate again, or Proxmox VE's own",
-    needs: { packages: {}, directories: [] },
     check: [hasNoAcmeDomains],
-    probe: [],
-  }
+  })
 }
 
 function file(path: string, text: string): ManagedFile {
   const from = [serviceLabPath('proxmox', 'certificate')]
-  return { path, mode: '0644', owner: 'root:root', store: 'disk', text: [text], from, onChange: applyCertificate }
+  return defineFile({ path, text: [text], from, onChange: applyCertificate })
 }

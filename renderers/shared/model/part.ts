@@ -74,21 +74,28 @@ export interface PartRisk {
 }
 
 /**
- * The rollout order, by risk:
- * - 0: changes that only allow more traffic, for the later layers
- * - 1: monitoring, ingress
- * - 2: name services
- * - 3: router
- * - 4: VPN
- * - 5: access
- * - 6: VPN that carries a quorum
- * - 7: interfaces
- * - 8: cluster membership
- * - 9: revoking access that is no longer needed
- * A change in layer 5, 7 or 9 goes to one host first and is confirmed with new connections. So does a change that
- * interrupts a network that the deployer connects through.
+ * The rollout order, by risk. A change in `access`, `interfaces` or `revoking` goes to one host first and is confirmed
+ * with new connections. So does a change that interrupts a network that the deployer connects through.
  */
-export type RolloutLayer = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9
+export const layers = {
+  /** Changes that only allow more traffic, for the later layers. */
+  allowing: 0,
+  /** Such as monitoring and ingress. */
+  applications: 1,
+  nameServices: 2,
+  /** Routers, and the replicated services that others depend on. */
+  infrastructure: 3,
+  vpn: 4,
+  access: 5,
+  /** A VPN that carries a quorum. */
+  quorumVpn: 6,
+  interfaces: 7,
+  clusterMembership: 8,
+  /** Revokes access that is no longer needed. */
+  revoking: 9,
+} as const
+
+export type RolloutLayer = (typeof layers)[keyof typeof layers]
 
 /**
  * What the host needs before the part's files are deployed. Packages are installed if the lab allows it, and the

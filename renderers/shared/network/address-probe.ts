@@ -1,13 +1,13 @@
 import type { Probe } from '../../renderer.ts'
+import { defineProbe } from '../model/defaults.ts'
 
 /** Creates a probe that checks whether an IP address is assigned to a network interface. */
 export function interfaceAddressProbe(ip: string, interfaceName: string, withinSeconds: number): Probe {
-  return {
+  return defineProbe({
     title: `${ip} is on ${interfaceName}`,
     run: ['ip', '-o', 'addr', 'show', 'dev', interfaceName],
-    exit: [0],
     stdout: String.raw`\sinet6? ${ip.replaceAll('.', String.raw`\.`)}/`,
     quote: String.raw`inet6? \S+`,
     withinSeconds,
-  }
+  })
 }

@@ -1,16 +1,16 @@
 import type { Probe } from '../../renderer.ts'
+import { defineProbe } from '../model/defaults.ts'
 
 /**
  * Creates a probe that checks for a listening TCP socket. `socket` is the address and port as ss prints them, with an
  * IPv6 address in brackets.
  */
 export function tcpListenProbe(title: string, socket: string): Probe {
-  return {
+  return defineProbe({
     title,
     run: ['ss', '-Hltn', `sport = ${socket.slice(socket.lastIndexOf(':'))}`],
-    exit: [0],
     stdout: String.raw`\s${socket.replaceAll(/[.[\]]/g, String.raw`\$&`)}\s`,
     quote: String.raw`(?<=^LISTEN +\d+ +\d+ +)\S+`,
     withinSeconds: 10,
-  }
+  })
 }

@@ -1,18 +1,17 @@
 /** Builds parts that consist of quorate's own scripts and their systemd units. */
 import { noEffect, type HostAction, type LabPath, type ManagedFile, type Part } from '../../renderer.ts'
+import { definePart, defineFile } from '../model/defaults.ts'
+import { layers } from '../model/part.ts'
 
 export function hostPart(id: string, files: readonly ManagedFile[], removalActions: readonly HostAction[]): Part {
   const needs = { packages: {}, directories: [] }
-  return {
+  return definePart({
     id,
-    layer: 1,
-    reach: 'host',
+    layer: layers.applications,
     files,
     onRemove: { ...noEffect, acts: removalActions },
     needs,
-    check: [],
-    probe: [],
-  }
+  })
 }
 
 export function unitFile(origin: LabPath, name: string, text: string, acts: readonly HostAction[]): ManagedFile {
@@ -23,5 +22,5 @@ export function unitFile(origin: LabPath, name: string, text: string, acts: read
 }
 
 export function plainFile(origin: LabPath, path: string, text: string): ManagedFile {
-  return { path, mode: '0644', owner: 'root:root', store: 'disk', text: [text], from: [origin], onChange: noEffect }
+  return defineFile({ path, text: [text], from: [origin], onChange: noEffect })
 }

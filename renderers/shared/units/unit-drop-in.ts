@@ -1,5 +1,6 @@
 import type { HostAction, HostEffect, ManagedFile, LabPath } from '../../renderer.ts'
 import { template } from '../templates/template.ts'
+import { defineFile } from '../model/defaults.ts'
 import dropIn from './unit-drop-in.njk'
 
 export interface SystemdDropInOptions {
@@ -31,15 +32,12 @@ export function renderSystemdDropIn(
   onChange: HostEffect,
 ): ManagedFile {
   const devices = options.interfaces.map(deviceUnit)
-  return {
+  return defineFile({
     path: `/etc/systemd/system/${options.unit}.d/quorate.conf`,
-    mode: '0644',
-    owner: 'root:root',
-    store: 'disk',
     text: template(dropIn, { service: [], ...options, wants: devices, after: [...options.after, ...devices] }),
     from,
     onChange,
-  }
+  })
 }
 
 /** Returns the systemd device unit of an interface, escaped as by systemd-escape(1). */

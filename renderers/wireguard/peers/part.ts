@@ -16,6 +16,8 @@ import { peerInterfaceName as name } from '../../shared/network/peer-interface.t
 import { stopAndDisableUnitActions } from '../../shared/units/stop-and-disable.ts'
 import { systemdUnitActiveProbe } from '../../shared/units/unit-active-probe.ts'
 import { systemdDaemonReloadAction } from '../../shared/units/unit-drop-in.ts'
+import { definePart, defineProbe, defineFile } from '../../shared/model/defaults.ts'
+import { layers } from '../../shared/model/part.ts'
 import rulesFile from './rules.nft.njk'
 import { nodeOnlyPortMatches } from './rules.ts'
 import type { PeerInterfaceSettings } from './settings.ts'
@@ -41,11 +43,10 @@ const reload: HostEffect = {
 
 export function renderPeerPart(host: string, settings: PeerInterfaceSettings): Part {
   const fingerprint = createHash('sha256').update(settings.accepts.join('\n')).digest('hex').slice(0, 16)
-  return {
+  return definePart({
     id: 'wireguard.peers',
     // The deployer may itself be a peer, so each step is confirmed over a new connection.
-    layer: 5,
-    reach: 'host',
+    layer: layers.access,
     files: renderFiles(host, settings, fingerprint),
     onRemove: {
       ...reload,
@@ -58,22 +59,20 @@ export function renderPeerPart(host: string, settings: PeerInterfaceSettings): P
       directories: [],
     },
     check: [
-      { title: `nftables accepts ${rulesPath}`, run: ['nft', '-c', '-f', rulesPath], exit: [0], withinSeconds: 0 },
+      defineProbe({ title: `nftables accepts ${rulesPath}`, run: ['nft', '-c', '-f', rulesPath] }),
       subnetUnusedCheck(settings),
     ],
     probe: [
       systemdUnitActiveProbe(unit, 10),
       ...settings.addresses.map((address) => interfaceAddressProbe(address.replace(/\/.*/, ''), name, 10)),
-      {
+      defineProbe({
         title: "the peers' rules are loaded",
         run: ['nft', 'list', 'table', 'inet', 'quorate_peers'],
-        exit: [0],
         stdout: `comment "rules ${fingerprint}"`,
         quote: 'comment "rules .*"',
-        withinSeconds: 0,
-      },
+      }),
     ],
-  }
+  })
 }
 
 export function isPeerFile(path: string): boolean {
@@ -97,15 +96,14 @@ function renderFiles(host: string, settings: PeerInterfaceSettings, fingerprint:
 function file(path: string, text: FileContent): ManagedFile {
   const mode = path.startsWith('/etc/wireguard/') ? '0600' : '0644'
   const from = [serviceLabPath('wireguard', 'peers')]
-  return { path, mode, owner: 'root:root', store: 'disk', text, from, onChange: reload }
+  return defineFile({ path, mode, text, from, onChange: reload })
 }
 
 /** The lab does not know every network of a node, such as those of Docker or of another VPN. */
 function subnetUnusedCheck({ subnets: [subnet = ''] }: PeerInterfaceSettings): Probe {
-  return {
+  return defineProbe({
     title: `no other interface has a route into ${subnet} (set remoteAccess.subnet in services/wireguard.yaml)`,
     run: ['sh', '-c', 'ip route show root "$1" | grep -vF " dev $2 " >&2', 'sh', subnet, name],
     exit: [1],
-    withinSeconds: 0,
-  }
+  })
 }

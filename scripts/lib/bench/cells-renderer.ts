@@ -10,6 +10,8 @@ import {
   type PerHost,
   type Renderer,
 } from '../../../renderers/renderer.ts'
+import { definePart, defineFile } from '../../../renderers/shared/model/defaults.ts'
+import { layers } from '../../../renderers/shared/model/part.ts'
 
 type CellSettings = { readonly cell: string; readonly network: string; readonly hosts: readonly string[] }
 
@@ -41,16 +43,12 @@ export const benchmarkQuorumCellsRenderer: Renderer<CellSettings> = {
   problems: () => [],
   settings,
   parts: (host, { cell, hosts }) => [
-    {
+    definePart({
       id: 'cells',
-      layer: 8,
-      reach: 'host',
+      layer: layers.clusterMembership,
       files: [
-        {
+        defineFile({
           path: '/etc/cells/members.conf',
-          mode: '0644',
-          owner: 'root:root',
-          store: 'disk',
           text: [`cell ${cell}\n${hosts.map((member) => `member ${member}\n`).join('')}`],
           from: [serviceLabPath('cells', cell)],
           onChange: {
@@ -58,13 +56,10 @@ export const benchmarkQuorumCellsRenderer: Renderer<CellSettings> = {
             interrupts: [`cells.${cell}@${host}`],
             maxSeconds: 5,
           },
-        },
+        }),
       ],
       onRemove: { acts: [], interrupts: [`cells.${cell}@${host}`], maxSeconds: 5 },
-      needs: { packages: {}, directories: [] },
-      check: [],
-      probe: [],
-    },
+    }),
   ],
   groups: (all) =>
     [...new Map(Object.values(all).map((cellSettings) => [cellSettings.cell, cellSettings]))].map(([, cellSettings]) =>
