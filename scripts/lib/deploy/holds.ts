@@ -16,8 +16,7 @@ import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest
 import { refused } from '../failure.ts'
 import { listBackups } from '../proxmox/backups.ts'
 import { cacheQueries, type PveQueryRunner } from '../proxmox/pvesh.ts'
-import { readStorageConfig } from '../proxmox/read-files.ts'
-import { isStorageOnRootFileSystem } from '../proxmox/storage-folders.ts'
+import { readStorageConfig, isStorageOnRootFileSystem } from '../proxmox/storages.ts'
 import { findBundleFileByPath } from '../hosts/state/bundle-lookup.ts'
 import { applyRecoveriesToFacts } from '../hosts/state/recovering-guests.ts'
 import type { HostInspectionResults } from '../hosts/state/survey.ts'
@@ -25,8 +24,8 @@ import type { LabFacts } from '../hosts/state/facts.ts'
 import type { Group } from '../../../renderers/renderer.ts'
 import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
 import { abbreviateHostList } from '../hosts/host-selection.ts'
-import type { TargetVsHostsComparison } from './compare-with-hosts.ts'
 import { chooseAction, refuseOpenWork, type ChangingCommand } from '../hosts/open-work/rules.ts'
+import type { TargetVsHostsComparison } from './compare-with-hosts.ts'
 
 export async function applyHolds(
   unrestricted: DeploymentRun,

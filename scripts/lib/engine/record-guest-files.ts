@@ -9,8 +9,8 @@ import {
   type GuestFilesUpdate,
   type VolumeRecordUpdate,
 } from '../hosts/client/guest-files.ts'
-import { listGuestHardwareStates } from '../proxmox/guests/disks/guest-state.ts'
-import { learnVolumes } from '../proxmox/guests/disks/locate-disk.ts'
+import { listGuestHardwareStates } from '../proxmox/guests/hardware-state.ts'
+import { learnVolumes } from '../proxmox/guests/locate-disk.ts'
 import { formatVolumeRecord } from '../hosts/state/volume-record.ts'
 import {
   collectGuestFilesHeaders,

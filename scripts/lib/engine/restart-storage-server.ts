@@ -10,6 +10,8 @@ import type { MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
 import { typicalTime } from '../rollout/typical-times.ts'
 import type { GroupHealthCheckSpec } from '../hosts/groups/group-health.ts'
 import { probedMembersOnGuests } from '../hosts/groups/moved-members.ts'
+import { readStoppedDependants } from '../proxmox/guests/dependants.ts'
+import { refuseIfStopped } from '../hosts/stop.ts'
 import type { RunFailureWithExitCode } from './outcome.ts'
 import { groupMembersOnReaddressedGuests } from './step/changed-guests.ts'
 import { buildMidRolloutGroupSpecs } from './step/job.ts'
@@ -18,9 +20,7 @@ import { waitUntilGroupsStayHealthy } from './step/soak.ts'
 import type { RolloutStepResult } from './step/step-result.ts'
 import { markFailureAsNeedingAdminCheck } from './exit-code.ts'
 import type { DeployContext, DeployOperation } from './operation-kind.ts'
-import { readStoppedDependants } from '../proxmox/guests/dependants-record.ts'
 import { listLoginChecks, recordAndStopDependants, startRecordedDependants } from './stopped-dependants.ts'
-import { refuseIfStopped } from '../hosts/stop.ts'
 
 /** `runFailure` is set if the step was confirmed, but what had to follow it has failed. */
 export type StepWrapper = (

@@ -13,12 +13,12 @@ import {
   mergeDependants,
   startDependants,
   stopDependants,
+  readStoppedDependants,
+  writeStoppedDependants,
   type Dependant,
   type DependantTools,
 } from '../proxmox/guests/dependants.ts'
-import { readStoppedDependants, writeStoppedDependants } from '../proxmox/guests/dependants-record.ts'
-import { isStopped, queryGuestPower } from '../proxmox/guest-power.ts'
-import { findClusterGuestByVmid } from '../proxmox/guests.ts'
+import { isStopped, queryGuestPower, findClusterGuestByVmid } from '../proxmox/guests.ts'
 import { addLiveStorageUsers } from '../proxmox/storage-users.ts'
 import { waitUntilGroupsStayHealthy } from './step/soak.ts'
 import type { DeploymentRun } from './run.ts'

@@ -9,6 +9,7 @@ import type { PveQueryRunner } from './pvesh.ts'
 import type { PveStorageVolume } from './storages.ts'
 import { queryOrFail } from '../hosts/command-runner.ts'
 
+type KeyedBackup = Pick<PveStorageVolume, 'keyFingerprint'>
 type EncryptedVolume = Pick<PveStorageVolume, 'id' | 'createdAt' | 'keyFingerprint'>
 
 const listKeysScript = `${keyFunctions.text}
@@ -54,10 +55,7 @@ export function fingerprintLabKey(
 }
 
 /** `key` is a fingerprint. "maybe" is for an encrypted backup that records none. */
-export function readsBackup(
-  key: string | undefined,
-  { keyFingerprint }: Pick<EncryptedVolume, 'keyFingerprint'>,
-): 'yes' | 'no' | 'maybe' {
+export function readsBackup(key: string | undefined, { keyFingerprint }: KeyedBackup): 'yes' | 'no' | 'maybe' {
   if (keyFingerprint === undefined || keyFingerprint === key) return 'yes'
   return key !== undefined && keyFingerprint === '1' ? 'maybe' : 'no'
 }
@@ -84,11 +82,8 @@ export async function markBackupsWithoutKey<Backup extends EncryptedVolume>(
 }
 
 /** `alternative` is another next step, starting with "; or". */
-export function createMissingKeyError(
-  { id, keyFingerprint = '' }: EncryptedVolume,
-  where: string,
-  alternative = '',
-): FailureError {
+export function createMissingKeyError(backup: EncryptedVolume, where: string, alternative = ''): FailureError {
+  const { id, keyFingerprint = '' } = backup
   const short = abbreviateFingerprint(keyFingerprint)
   return refused('backup-unusable', where, {
     what: `${id} needs the encryption key ${short}, which the storage "${id.split(':')[0]}" does not have`,

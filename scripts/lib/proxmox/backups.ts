@@ -1,15 +1,22 @@
-/** Finds the backups of guests on all storages of a cluster. */
+/** Finds the backups on all storages of a cluster, and decides which of them are a guest's own. */
 import { parseGuestConfig, type GuestConfigSetting } from '../../../renderers/shared/formats/parse-guest-config.ts'
 import type { PveConfigFileSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
 import { isSharedStorageSection, isStorageOnNode } from '../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { asFailure, FailureError } from '../failure.ts'
 import { truncateOutput } from '../hosts/truncate-output.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import type { PveQueryRunner } from './pvesh.ts'
-import { readStorageConfig } from './read-files.ts'
-import { isStorageOnRootFileSystem } from './storage-folders.ts'
-import { listNodeStorages, listStorageVolumes, type PveStorageVolume } from './storages.ts'
 import { queryOrFail } from '../hosts/command-runner.ts'
+import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
+import type { GuestNameHistory } from '../bundle/revisions/earlier-guest-names.ts'
+import type { PveQueryRunner } from './pvesh.ts'
+import {
+  readStorageConfig,
+  isStorageOnRootFileSystem,
+  listNodeStorages,
+  listStorageVolumes,
+  type PveStorageVolume,
+} from './storages.ts'
+import { isNamedAs } from './guests.ts'
 
 export interface BackupStorageLocation {
   readonly storage: string
@@ -49,15 +56,12 @@ export async function listBackups(
       unreadable.push({ node, storage, why: truncateOutput(error.failure.what, 300) })
       return []
     })
-  const found = await mapConcurrently(nodes, async (node) =>
-    (await orNone(node, null, listNodeStorages(commands, node, 'backup'))).map(({ id, type, isShared, isActive }) => ({
-      isActive,
-      node,
-      storage: id,
-      isShared,
-      isBackupServer: type === 'pbs',
-    })),
-  )
+  const found = await mapConcurrently(nodes, async (node) => {
+    const own = await orNone(node, null, listNodeStorages(commands, node, 'backup'))
+    return own.map(({ id, type, isShared, isActive }) => {
+      return { isActive, node, storage: id, isShared, isBackupServer: type === 'pbs' }
+    })
+  })
   const storages = found
     .flat()
     .filter(({ storage }) => /^[A-Za-z][\w.-]*$/.test(storage))
@@ -66,12 +70,8 @@ export async function listBackups(
     const { node, storage } = location
     const volumes: PveStorageVolume[] = []
     for (const filter of vmids?.map((vmid) => ({ vmid })) ?? [{}]) {
-      const listed = await orNone(
-        node,
-        storage,
-        listStorageVolumes(commands, node, storage, { content: 'backup', ...filter }),
-      )
-      volumes.push(...listed.map((volume) => ({ ...volume, ...filter })))
+      const listing = listStorageVolumes(commands, node, storage, { content: 'backup', ...filter })
+      for (const volume of await orNone(node, storage, listing)) volumes.push({ ...volume, ...filter })
     }
     // Listing fails if a storage cannot be activated, but a stale mount lists as empty (pve-storage 9.1.7, volume_list).
     if (!isActive && volumes.length === 0 && !unreadable.some((each) => each.node === node && each.storage === storage))
@@ -142,4 +142,45 @@ export async function readBackupConfig(
 ): Promise<readonly GuestConfigSetting[]> {
   const text = await queryOrFail(commands, node, ['pvesm', 'extractconfig', volume], `reading ${volume}`)
   return parseGuestConfig(text).current
+}
+
+/** A guest's own backups are those with its VMID, its type and its name. */
+export interface BackupOwner extends Pick<OrderedGuest, 'vmid' | 'tool'> {
+  /** Null for a guest outside the lab. Its earlier names are unknown, so any name counts. */
+  readonly name: string | null
+}
+
+/** The finished backups with the guest's VMID and type, under any name. */
+export function selectBackupsByVmid<Backup extends StoredBackup>(
+  { vmid, tool }: Omit<BackupOwner, 'name'>,
+  backups: readonly Backup[],
+): readonly Backup[] {
+  const type = tool === 'pct' ? /:backup\/(?:ct\/|vzdump-lxc-)/ : /:backup\/(?:vm\/|vzdump-qemu-)/
+  return backups.filter((each) => each.vmid === vmid && each.isUnfinished !== true && type.test(each.id))
+}
+
+/**
+ * Returns the guest's newest backup, followed by the older ones with its VMID and type, whose names are not read.
+ * `backups` are sorted newest first. One that cannot be read counts as the guest's own, so that damage is not hidden.
+ */
+export async function findGuestBackups<Backup extends StoredBackup>(
+  commands: PveQueryRunner,
+  guest: BackupOwner,
+  backups: readonly Backup[],
+  { listEarlierNames }: GuestNameHistory = {},
+): Promise<readonly Backup[]> {
+  const { name, vmid } = guest
+  const candidates = selectBackupsByVmid(guest, backups)
+  if (name === null) return candidates
+  for (const [index, { node, id }] of candidates.entries()) {
+    const config = await readBackupConfig(commands, node, id).catch((error: unknown) => {
+      if (!(error instanceof FailureError) || error.failure.code !== 'command-failed') throw error
+      return null
+    })
+    const stored = config?.find(({ key }) => key === 'hostname' || key === 'name')?.value
+    const matches = (each: string) => isNamedAs(stored, vmid, each)
+    if (config === null || matches(name) || (await listEarlierNames?.({ name, vmid }))?.some(matches) === true)
+      return candidates.slice(index)
+  }
+  return []
 }

@@ -2,12 +2,19 @@
 import { parsePveSectionsById } from '../../../renderers/shared/formats/parse-pve-sections.ts'
 import { runOrFail, requireCommandSuccess } from '../hosts/command-runner.ts'
 import { readPmxcfsFiles } from '../hosts/read-pmxcfs.ts'
-import { kindOf, type LocatedGuest } from './guest-kinds.ts'
-import { isPaused, type GuestPower } from './guest-power.ts'
-import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary } from './guests.ts'
-import { doesHaKeepStopped, formatHaResourceId } from './ha-states.ts'
 import type { HostCommands } from '../hosts/hosts.ts'
 import { waitUntilClear } from '../hosts/wait-until-clear.ts'
+import {
+  kindOf,
+  isPaused,
+  findClusterGuestByVmid,
+  listClusterGuests,
+  doesHaKeepStopped,
+  formatHaResourceId,
+  type LocatedGuest,
+  type GuestPower,
+  type PveClusterGuestSummary,
+} from './guests.ts'
 
 /** An operating system ignores the power button while it wakes up. */
 const wakeUpMs = 5000

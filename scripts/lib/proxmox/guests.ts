@@ -1,16 +1,45 @@
-/** Queries the guests of a cluster, their tasks and their guest agents. */
+/** Queries the guests of a cluster, and interprets their kind, their status and their HA state. */
 import { createMalformedHostReplyError } from '../hosts/malformed-reply.ts'
 import type { CommandResult } from '../hosts/probe-failure.ts'
-import { parseGuestPower, queryGuestPower, type GuestPower } from './guest-power.ts'
-import { parseHaState } from './ha-states.ts'
+import { queryOrFail } from '../hosts/command-runner.ts'
+import { formatGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
+import type { GuestCreationPlan } from '../../../renderers/renderer.ts'
 import { parsePveObject, queryPveList, type PveQueryRunner } from './pvesh.ts'
+
+/** The words that Proxmox VE has for a container and for a VM. */
+const container = { type: 'lxc', tool: 'pct', haPrefix: 'ct', nameKey: 'hostname', content: 'rootdir' } as const
+const vm = { type: 'qemu', tool: 'qm', haPrefix: 'vm', nameKey: 'name', content: 'images' } as const
+
+/** The API names a guest's type, and renderings name its tool. */
+export type GuestOfKind = { readonly type: 'lxc' | 'qemu' } | { readonly tool: 'pct' | 'qm' }
+export type LocatedGuest = GuestOfKind & { readonly node: string; readonly vmid: number }
+
+export function kindOf(guest: GuestOfKind): typeof container | typeof vm {
+  return ('tool' in guest ? guest.tool === 'pct' : guest.type === 'lxc') ? container : vm
+}
+
+export function formatGuestLabel({ tool, vmid }: Pick<GuestCreationPlan, 'tool' | 'vmid'>): string {
+  return `${tool === 'pct' ? 'container' : 'VM'} ${vmid}`
+}
+
+/** Relative to /etc/pve. */
+export function pmxcfsGuestPath(guest: LocatedGuest): string {
+  const type = kindOf(guest) === container ? 'lxc' : 'vm'
+  return formatGuestConfigPath({ ...guest, type }).slice('/etc/pve/'.length)
+}
+
+/** Whether an import could call the guest `labName`: by the first label of its name, with its VMID if that is taken. */
+export function isNamedAs(name: string | null | undefined, vmid: number, labName: string): boolean {
+  const label = name?.split('.')[0]?.toLowerCase() ?? `guest-${vmid}`
+  return labName === label || labName === `${label}-${vmid}`
+}
 
 export interface PveClusterGuestSummary extends GuestPower {
   readonly vmid: number
   readonly type: 'lxc' | 'qemu'
   readonly node: string
   readonly memoryBytes: number
-  /** The guest's HA state, for the functions in ha-states.ts. Empty if HA does not manage the guest. */
+  /** The guest's HA state. Empty if HA does not manage the guest. */
   readonly ha: string
   /** The guest's lock, for example "backup". Empty if the guest is not locked. */
   readonly lock: string
@@ -19,30 +48,18 @@ export interface PveClusterGuestSummary extends GuestPower {
   readonly pool?: string
 }
 
-export interface PveGuestTask {
-  /** The UPID. */
-  readonly id: string
-  /** For example "qmshutdown". */
-  readonly type: string
-  /** Null if the task has succeeded, with or without warnings, or has no status yet. Any other status is an error. */
-  readonly error: string | null
-}
-
 /**
  * Lists all guests in the node's cluster, including those outside the lab. Their status can be up to ten seconds old.
  */
-export async function listClusterGuests(
-  commands: PveQueryRunner,
-  queriedNode: string,
-): Promise<readonly PveClusterGuestSummary[]> {
-  const rows = await queryPveList(commands, queriedNode, '/cluster/resources', '--type', 'vm')
-  return rows.flatMap(({ text, number }) => {
+export async function listClusterGuests(commands: PveQueryRunner, node: string): Promise<PveClusterGuestSummary[]> {
+  const guests: PveClusterGuestSummary[] = []
+  for (const { text, number } of await queryPveList(commands, node, '/cluster/resources', '--type', 'vm')) {
     const type = text('type')
     if (!/^\d+ \w[\w.-]* \w+$/.test(`${text('vmid')} ${text('node')} ${type}`))
-      throw createMalformedHostReplyError(queriedNode, 'a guest has no VMID, type or node')
+      throw createMalformedHostReplyError(node, 'a guest has no VMID, type or node')
     // pmxcfs also lists the leftovers of OpenVZ, which no program can start.
-    if (type !== 'lxc' && type !== 'qemu') return []
-    return {
+    if (type !== 'lxc' && type !== 'qemu') continue
+    guests.push({
       vmid: number('vmid'),
       type,
       node: text('node'),
@@ -51,19 +68,17 @@ export async function listClusterGuests(
       ha: parseHaState(text('hastate')),
       lock: text('lock'),
       tags: text('tags').split(';'),
-      ...(text('pool') === '' ? {} : { pool: text('pool') }),
-    }
-  })
+      ...(text('pool') !== '' && { pool: text('pool') }),
+    })
+  }
+  return guests
 }
 
 /**
  * Asks the node again about each VM that is listed as halted. The list may still have a state that has passed, such as
  * "inmigrate", or the "prelaunch" in which a backup keeps a VM that is otherwise stopped.
  */
-export async function listGuestsOnNode(
-  commands: PveQueryRunner,
-  node: string,
-): Promise<readonly PveClusterGuestSummary[]> {
+export async function listGuestsOnNode(commands: PveQueryRunner, node: string): Promise<PveClusterGuestSummary[]> {
   const guests: PveClusterGuestSummary[] = []
   for (const { runState, ...guest } of await listClusterGuests(commands, node))
     if (guest.node === node)
@@ -79,6 +94,15 @@ export async function findClusterGuestByVmid(
   return (await listClusterGuests(commands, queriedNode)).find((guest) => guest.vmid === vmid)
 }
 
+export interface PveGuestTask {
+  /** The UPID. */
+  readonly id: string
+  /** For example "qmshutdown". */
+  readonly type: string
+  /** Null if the task has succeeded, with or without warnings, or has no status yet. Any other status is an error. */
+  readonly error: string | null
+}
+
 /** Returns the guest's newest finished task on its node, optionally of one type. */
 export async function queryNewestGuestTask(
   commands: PveQueryRunner,
@@ -86,16 +110,8 @@ export async function queryNewestGuestTask(
   type?: string,
 ): Promise<PveGuestTask | undefined> {
   const filter = type === undefined ? [] : ['--typefilter', type]
-  const [task] = await queryPveList(
-    commands,
-    node,
-    `/nodes/${node}/tasks`,
-    '--vmid',
-    String(vmid),
-    '--limit',
-    '1',
-    ...filter,
-  )
+  const id = String(vmid)
+  const [task] = await queryPveList(commands, node, `/nodes/${node}/tasks`, '--vmid', id, '--limit', '1', ...filter)
   if (task === undefined) return undefined
   const status = task.text('status')
   // See status_is_error in pve-common, UPID.pm.
@@ -119,4 +135,93 @@ export async function runInGuest(
   if (result.exit !== 0) return result
   const { text } = parsePveObject(node, result.stdout)
   return { exit: Number(text('exitcode') || 124), stdout: text('out-data'), stderr: text('err-data') }
+}
+
+/**
+ * Only "stopped" is stopped. For a VM that is on, Proxmox VE passes on QEMU's run state (qemu-server 9.2.6, vmstatus),
+ * and a new QEMU may add to those. restart-guest.sh has the same rules.
+ */
+export interface GuestPower {
+  /** Also set for a VM that is halted, because its memory and its disks are in use. */
+  readonly isRunning: boolean
+  /** Set while the node's pvestatd is stopped or hangs, for example on an NFS storage. The guest may be running. */
+  readonly hasUnknownStatus?: true
+  /** QEMU's run state if the VM is on but halted, for example "paused" or "io-error". */
+  readonly runState?: string
+}
+
+/** Proxmox VE refuses to shut down or reboot such a VM (vm_is_paused), but migrates it. */
+const pausedStates = ['paused', 'suspended', 'prelaunch']
+
+export function parseGuestPower(status: string): GuestPower {
+  if (status === 'unknown' || status === '') return { isRunning: false, hasUnknownStatus: true }
+  if (status === 'stopped' || status === 'running') return { isRunning: status === 'running' }
+  return { isRunning: true, runState: status }
+}
+
+export function isStopped({ isRunning, hasUnknownStatus }: GuestPower): boolean {
+  return !isRunning && hasUnknownStatus !== true
+}
+
+export function isPaused({ runState = '' }: GuestPower): boolean {
+  return pausedStates.includes(runState)
+}
+
+/** Whether QEMU has halted the VM for another reason, such as an I/O error. It can neither shut down nor migrate. */
+export function isStuck(power: GuestPower): boolean {
+  return power.runState !== undefined && !isPaused(power)
+}
+
+export function adviseOnHaltedVm({ node, vmid }: Pick<LocatedGuest, 'node' | 'vmid'>): string {
+  return `on ${node}, resume the VM with "qm resume ${vmid}", or stop it with "qm stop ${vmid}", which loses its unsaved data`
+}
+
+/** Asks the guest's node, because the status in the cluster's list can be ten seconds old. */
+export async function queryGuestPower(commands: PveQueryRunner, guest: LocatedGuest): Promise<GuestPower> {
+  const { node, vmid } = guest
+  const argv = [kindOf(guest).tool, 'status', String(vmid)]
+  const output = await queryOrFail(commands, node, argv, `reading the status of guest ${vmid}`)
+  return parseGuestPower(/\S+(?=\s*$)/.exec(output)?.[0] ?? '')
+}
+
+/**
+ * pve-ha-manager 5.2.0 (Manager.pm) has the states started, stopped, request_start, request_start_balance,
+ * request_stop, migrate, relocate, freeze, fence, recovery and error. The cluster's list has the requested state instead
+ * until HA has seen the guest, which adds enabled, disabled and ignored. A state that is not listed here counts as one
+ * in which HA is busy with the guest.
+ */
+interface HaGuest {
+  readonly ha: string
+}
+
+/** Returns an empty text if HA does not manage the guest. */
+export function parseHaState(state: string): string {
+  return state === 'ignored' ? '' : state === 'enabled' ? 'started' : state
+}
+
+/** Whether HA, if it manages the guest at all, lets it run where it is. */
+export function doesHaLetRun({ ha }: HaGuest): boolean {
+  return ha === '' || ha === 'started'
+}
+
+export function doesHaKeepStopped({ ha }: HaGuest): boolean {
+  return ha === 'stopped' || ha === 'disabled'
+}
+
+export function isMovedByHa({ ha }: HaGuest): boolean {
+  return ha === 'migrate' || ha === 'relocate'
+}
+
+/** HA leaves a guest in its error state alone until an administrator has disabled it. */
+export function describeHaError({ ha, node }: HaGuest & { readonly node: string }): string | null {
+  return ha === 'error' ? `HA has put it into the error state on ${node}` : null
+}
+
+export function formatHaResourceId(guest: GuestOfKind & { readonly vmid: number }): string {
+  return `${kindOf(guest).haPrefix}:${guest.vmid}`
+}
+
+/** Returns 120 for "vm:120". */
+export function parseHaResourceVmid(id: string): number {
+  return Number(id.split(':')[1])
 }

@@ -4,14 +4,19 @@ import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { requireCommandSuccess, type HostCommandRunner } from '../hosts/command-runner.ts'
 import { truncateOutput } from '../hosts/truncate-output.ts'
-import { isStopped } from './guest-power.ts'
-import { findClusterGuestByVmid, queryNewestGuestTask, type PveClusterGuestSummary } from './guests.ts'
-import { describeHaError, isMovedByHa } from './ha-states.ts'
-import { listReplicationJobs } from './jobs.ts'
-import { queryPveBwlimitArgs } from './limits.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 import type { HostCommands } from '../hosts/hosts.ts'
 import { waitUntilClear } from '../hosts/wait-until-clear.ts'
+import {
+  isStopped,
+  findClusterGuestByVmid,
+  queryNewestGuestTask,
+  describeHaError,
+  isMovedByHa,
+  type PveClusterGuestSummary,
+} from './guests.ts'
+import { listReplicationJobs } from './jobs.ts'
+import { queryPveBwlimitArgs } from './limits.ts'
 
 export interface GuestMigration {
   /** The guest before the migration. */
@@ -31,12 +36,9 @@ export async function migrateGuest(tools: HostCommands, migration: GuestMigratio
   let problem = await tryMigration(tools, migration)
   // A replication job may have started between the wait for it and the migration.
   if (problem !== null && lockedByReplication.test(problem)) problem = await tryMigration(tools, migration)
-  if (problem !== null)
-    throw migrationError(
-      'guest-migration-failed',
-      migration,
-      `${migration.name} did not migrate to ${migration.to}: ${problem}`,
-    )
+  if (problem === null) return
+  const what = `${migration.name} did not migrate to ${migration.to}: ${problem}`
+  throw migrationError('guest-migration-failed', migration, what)
 }
 
 /** Without the bandwidth limit. */
@@ -94,7 +96,8 @@ async function waitForRunningReplication(tools: HostCommands, migration: GuestMi
  */
 async function watchHaMigration({ commands, clock }: HostCommands, guest: PveClusterGuestSummary) {
   const findTaskError = await watchMigrationTasks(commands, guest)
-  let [hasStarted, startDeadline] = [false, Infinity]
+  let hasStarted = false
+  let startDeadline = Infinity
   return async (now: PveClusterGuestSummary): Promise<string | null> => {
     startDeadline = Math.min(startDeadline, clock.now() + settleSeconds * 1000 * timeoutFactor(commands))
     hasStarted ||= isMovedByHa(now) || now.node !== guest.node

@@ -5,7 +5,9 @@ import {
   isGuestVolumeKey,
   parseGuestConfig,
   parseGuestVolume,
+  findVolumeOwner,
   type GuestConfigSetting,
+  type ParsedGuestConfig,
 } from '../../../renderers/shared/formats/parse-guest-config.ts'
 import { parsePvePropertyString } from '../../../renderers/shared/formats/parse-property-string.ts'
 import type { PveConfigFileSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
@@ -16,8 +18,9 @@ import { nicKind } from '../../../renderers/shared/guests/nics.ts'
 import type { LabRendering, LiveGuest } from '../bundle/rendering.ts'
 import { FailureError } from '../failure.ts'
 import { queryOrFail } from '../hosts/command-runner.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
+import { unique, unlessEmpty } from '../../../renderers/shared/collections.ts'
 import type { PveQueryRunner } from './pvesh.ts'
+import type { StorageConfig } from './storages.ts'
 
 interface StorageUse {
   readonly storage: string
@@ -40,11 +43,9 @@ export interface ConfiguredGuest {
 interface ClusterStorageUses {
   /** A standalone node has only itself. */
   readonly nodes: readonly string[]
-  readonly storages: Storages
+  readonly storages: StorageConfig
   readonly guests: readonly ConfiguredGuest[]
 }
-
-type Storages = ReadonlyMap<string, PveConfigFileSection>
 
 /** One process reads all files. The guests' descriptions and passwords stay on the node. */
 const printConfigsScript = [
@@ -56,33 +57,61 @@ const printConfigsScript = [
 
 /** Covers all guests in the node's cluster, including those outside the lab. */
 export async function readGuestStorageUses(commands: PveQueryRunner, node: string): Promise<ClusterStorageUses> {
-  const output = await queryOrFail(
-    commands,
-    node,
-    ['sh', '-c', printConfigsScript],
-    "reading the guests' configuration",
-  )
+  const argv = ['sh', '-c', printConfigsScript]
+  const output = await queryOrFail(commands, node, argv, "reading the guests' configuration")
   const parts = output.split('\n==> ').slice(1)
   const files = new Map(parts.map((part) => [part.split('\n', 1)[0]!, part.replace(/^.*\n?/, '')]))
   const storages = parsePveStorageCfg(files.get('storage.cfg') ?? '')
-  const members = (files.get('corosync.conf') ?? '').matchAll(/^\s*name:\s*(\S+)/gm)
-  const guests = [...files].flatMap(([path, text]): readonly ConfiguredGuest[] => {
+  const guests: ConfiguredGuest[] = []
+  for (const [path, text] of files) {
     const location = parseGuestConfigPath(`/etc/pve/${path}`)
-    if (location === null) return []
-    const { node: home, type, vmid } = location
+    if (location === null) continue
     const config = parseGuestConfig(text)
-    const current = new Set(config.current)
-    const pending = config.pendingKeys.map((key) => ({ key, value: config.values.get(key) ?? '', line: '' }))
-    const uses = [...current, ...pending, ...[...config.snapshots.values()].flat()].flatMap((setting) => {
-      const source = findSource(setting, home, files.get('mapping/directory.cfg') ?? '')
-      const storage = parseGuestVolume(source).storage ?? findMountedStorage(storages, source)
-      const isAttached = current.has(setting) && !/^(?:unused\d+|vmstate)$/.test(setting.key)
-      return storage === undefined ? [] : [{ storage, source, isAttached }]
-    })
-    const [tool, isTemplate] = [type === 'lxc' ? 'pct' : 'qm', config.values.get('template') === '1'] as const
-    return [{ node: home, vmid, tool, isTemplate, names: config.current.flatMap(listNames), uses }]
-  })
+    const tool = location.type === 'lxc' ? 'pct' : 'qm'
+    const uses = listUses(config, location.node, storages, files.get('mapping/directory.cfg') ?? '')
+    const isTemplate = config.values.get('template') === '1'
+    const names = config.current.flatMap(listNames)
+    guests.push({ node: location.node, vmid: location.vmid, tool, isTemplate, names, uses })
+  }
+  const members = (files.get('corosync.conf') ?? '').matchAll(/^\s*name:\s*(\S+)/gm)
   return { nodes: unique([node, ...[...members].map(([, name]) => name!)]), storages, guests }
+}
+
+function listUses(config: ParsedGuestConfig, node: string, storages: StorageConfig, mappings: string): StorageUse[] {
+  const current = new Set(config.current)
+  const pending = config.pendingKeys.map((key) => ({ key, value: config.values.get(key) ?? '', line: '' }))
+  const uses: StorageUse[] = []
+  for (const setting of [...current, ...pending, ...[...config.snapshots.values()].flat()]) {
+    const source = findSource(setting, node, mappings)
+    const storage = parseGuestVolume(source).storage ?? findMountedStorage(storages, source)
+    const isAttached = current.has(setting) && !/^(?:unused\d+|vmstate)$/.test(setting.key)
+    if (storage !== undefined) uses.push({ storage, source, isAttached })
+  }
+  return uses
+}
+
+/** Returns the volume or the path that a setting refers to, or an empty text. */
+function findSource({ key, value }: GuestConfigSetting, node: string, directoryMappings: string): string {
+  if (isGuestVolumeKey(key) || key === 'vmstate') return parseGuestVolume(value).source
+  if (key === 'lxc.mount.entry') return value.split(/\s/, 1)[0]!
+  if (!/^virtiofs\d+$/.test(key)) return ''
+  const id = parsePvePropertyString(value, 'dirid').get('dirid')
+  const mapping = directoryMappings.split(/^(?=\S)/m).find((section) => section.split(/\s/, 1)[0] === id) ?? ''
+  const maps = [...mapping.matchAll(/^\s+map (.*)/gm)].map(([, map = '']) => parsePvePropertyString(map))
+  return maps.find((map) => map.get('node') === node)?.get('path') ?? ''
+}
+
+/** Returns the network storage that is mounted at or above the path. */
+function findMountedStorage(storages: StorageConfig, path: string): string | undefined {
+  if (!path.startsWith('/')) return undefined
+  const mounted = [...storages.values()].filter(({ type }) => ['nfs', 'cifs', 'cephfs', 'glusterfs'].includes(type))
+  return mounted.find(({ id, get }) => `${normalizePath(path)}/`.startsWith(`${get('path') ?? `/mnt/pve/${id}`}/`))?.id
+}
+
+function listNames({ key, value }: GuestConfigSetting): readonly string[] {
+  if (key === 'hostname' || key === 'name') return [value.toLowerCase()]
+  const addresses = isProxmoxKeyOfKind(nicKind, key) ? value.matchAll(/(?:^|,)ip6?=([^,/]+)\//g) : []
+  return [...addresses].map(([, ip = '']) => ip.toLowerCase())
 }
 
 /**
@@ -112,38 +141,7 @@ export async function addLiveStorageUsers(
   return { ...lab, liveGuests: sortByStart(listLiveGuests(lab, clusters, changing)) }
 }
 
-/** Returns the volume or the path that a setting refers to, or an empty text. */
-function findSource({ key, value }: GuestConfigSetting, node: string, directoryMappings: string): string {
-  if (isGuestVolumeKey(key) || key === 'vmstate') return parseGuestVolume(value).source
-  if (key === 'lxc.mount.entry') return value.split(/\s/, 1)[0]!
-  if (!/^virtiofs\d+$/.test(key)) return ''
-  const id = parsePvePropertyString(value, 'dirid').get('dirid')
-  const mapping = directoryMappings.split(/^(?=\S)/m).find((section) => section.split(/\s/, 1)[0] === id) ?? ''
-  const maps = [...mapping.matchAll(/^\s+map (.*)/gm)].map(([, map = '']) => parsePvePropertyString(map))
-  return maps.find((map) => map.get('node') === node)?.get('path') ?? ''
-}
-
-/** Returns the network storage that is mounted at or above the path. */
-function findMountedStorage(storages: Storages, path: string): string | undefined {
-  return [...storages.values()].find(
-    ({ id, type, get }) =>
-      ['nfs', 'cifs', 'cephfs', 'glusterfs'].includes(type) &&
-      path.startsWith('/') &&
-      `${normalizePath(path)}/`.startsWith(`${get('path') ?? `/mnt/pve/${id}`}/`),
-  )?.id
-}
-
-function listNames({ key, value }: GuestConfigSetting): readonly string[] {
-  if (key === 'hostname' || key === 'name') return [value.toLowerCase()]
-  const addresses = isProxmoxKeyOfKind(nicKind, key) ? value.matchAll(/(?:^|,)ip6?=([^,/]+)\//g) : []
-  return [...addresses].map(([, ip = '']) => ip.toLowerCase())
-}
-
-function listLiveGuests(
-  lab: LabRendering,
-  clusters: readonly ClusterStorageUses[],
-  changing: readonly number[],
-): readonly LiveGuest[] {
+function listLiveGuests(lab: LabRendering, clusters: ClusterStorageUses[], changing: readonly number[]): LiveGuest[] {
   const { guestOrder = [], guestVmids = {} } = lab
   const found = clusters.flatMap((cluster) =>
     cluster.guests.flatMap((config) => {
@@ -165,27 +163,24 @@ function listLiveGuests(
     ...Object.values(lab.hosts).flatMap(({ host, way }) => [host, ...way.addresses].map((ip) => [ip, host] as const)),
     ...guestOrder.flatMap(({ name, addresses }) => addresses.map((ip) => [ip, name] as const)),
   ])
-  const findServer = (storages: Storages, id: string) =>
-    hostsByAddress.get(findServerAddress(storages, id)) ??
-    guestOrder.find(({ serves }) => serves?.includes(id))?.name ??
-    lab.storageNodes?.[id]
+  const findServer = (storages: StorageConfig, storage: string) => {
+    const id = findBaseStorage(storages, storage)
+    const host = hostsByAddress.get(findServerAddress(storages.get(id)))
+    return host ?? guestOrder.find(({ serves }) => serves?.includes(id))?.name ?? lab.storageNodes?.[id]
+  }
   const served = clusters.flatMap(({ storages }) =>
-    [...storages.keys()].map((id) => [id, findServer(storages, findBaseStorage(storages, id))] as const),
+    [...storages.keys()].map((id) => ({ id, server: findServer(storages, id) })),
   )
   const live = found.map(({ cluster: { storages, nodes }, config, guest }): LiveGuest => {
     const { uses: declaredUses, serves: declaredServes = [], ...rest } = guest
-    const attached = config.uses.flatMap(({ storage, isAttached }) => {
-      const server = isAttached ? findServer(storages, findBaseStorage(storages, storage)) : undefined
-      return server === undefined || server === guest.name ? [] : [[storage, server] as const]
-    })
-    const uses = { ...(changing.includes(guest.vmid) && declaredUses), ...Object.fromEntries(attached) }
-    const serves = new Set([...declaredServes, ...served.flatMap(([id, server]) => (server === guest.name ? id : []))])
-    return {
-      ...rest,
-      clusterNodes: nodes,
-      ...(Object.keys(uses).length > 0 && { uses }),
-      ...(serves.size > 0 && { serves: [...serves] }),
+    const uses = { ...(changing.includes(guest.vmid) && declaredUses) }
+    for (const { storage, isAttached } of config.uses) {
+      const server = isAttached ? findServer(storages, storage) : undefined
+      if (server !== undefined && server !== guest.name) uses[storage] = server
     }
+    const liveServes = served.filter(({ server }) => server === guest.name).map(({ id }) => id)
+    const serves = unlessEmpty(unique([...declaredServes, ...liveServes]))
+    return { ...rest, clusterNodes: nodes, ...(Object.keys(uses).length > 0 && { uses }), ...(serves && { serves }) }
   })
   const positions = new Map(guestOrder.map(({ name }, index) => [name, index]))
   const position = ({ name, vmid }: LiveGuest) => positions.get(name) ?? guestOrder.length + vmid
@@ -193,14 +188,13 @@ function listLiveGuests(
 }
 
 /** LVM may be on an iSCSI storage, and a directory on a share. */
-function findBaseStorage(storages: Storages, id: string): string {
+function findBaseStorage(storages: StorageConfig, id: string): string {
   const { type, get } = storages.get(id) ?? {}
   return (type === 'dir' ? findMountedStorage(storages, get?.('path') ?? '') : get?.('base')?.split(':')[0]) ?? id
 }
 
 /** A portal may have a port. */
-function findServerAddress(storages: Storages, id: string): string {
-  const storage = storages.get(id)
+function findServerAddress(storage: PveConfigFileSection | undefined): string {
   const address = storage?.get('server') ?? storage?.get('portal') ?? ''
   return address.toLowerCase().replace(/^(?:\[(.*)\]|([^:]*))(?::\d+)?$/, '$1$2')
 }
@@ -214,4 +208,26 @@ function sortByStart(guests: readonly LiveGuest[]): readonly LiveGuest[] {
     return guest === undefined ? [] : [...Object.values(guest.uses ?? {}).flatMap(visit), guest]
   }
   return guests.flatMap(({ name }) => visit(name))
+}
+
+export interface LentVolume {
+  readonly volume: string
+  readonly storage: string
+  /** The VMID of the guest that has it attached. */
+  readonly user: number
+}
+
+/** Lists the volumes of `owner` that other guests have attached. A linked clone has a volume of its own. */
+export function listLentVolumes(guests: readonly ConfiguredGuest[], owner: number): readonly LentVolume[] {
+  const lent: LentVolume[] = []
+  for (const { vmid: user, uses } of guests)
+    for (const { source, storage, isAttached } of uses)
+      if (user !== owner && isAttached && findVolumeOwner({ source }) === owner)
+        lent.push({ volume: source, storage, user })
+  return lent
+}
+
+/** For an owner that leaves the lab. */
+export function describeLentVolume(user: string, volume: string, owner: string): string {
+  return `${user} uses the volume ${volume}, which is deleted if you destroy ${owner}; first detach it from ${user}, and reassign it to ${user}`
 }

@@ -1,5 +1,11 @@
-/** Queries a node's storages and their contents. */
+/** Queries a node's storages, their state and their contents. */
+import type { PveConfigFileSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
+import { parsePveStorageCfg, isStorageOnNode } from '../../../renderers/shared/formats/parse-storage-cfg.ts'
+import { readPmxcfsFiles } from '../hosts/read-pmxcfs.ts'
+import type { HostFacts } from '../hosts/state/facts.ts'
+import { nullForFailure } from '../failure.ts'
 import { queryPveList, queryPveObject, type PveQueryRunner } from './pvesh.ts'
+import script from './prefetch-storages.sh'
 
 export interface PveNodeStorage {
   readonly id: string
@@ -33,7 +39,7 @@ export interface PveStorageVolume {
 }
 
 interface ContentFilter {
-  readonly content?: 'backup'
+  readonly content?: 'backup' | undefined
   readonly vmid?: number
 }
 
@@ -79,21 +85,88 @@ export async function listStorageVolumes(
   }))
 }
 
+function toArgs({ content, vmid }: ContentFilter): readonly string[] {
+  const args = content === undefined ? [] : ['--content', content]
+  return vmid === undefined ? args : [...args, '--vmid', String(vmid)]
+}
+
 /** Returns the virtual size of a disk image, or 0 if the storage does not report it. */
 export async function queryImageSizeBytes(commands: PveQueryRunner, node: string, volume: string): Promise<number> {
   const image = await queryPveObject(commands, node, `/nodes/${node}/storage/${volume.split(':')[0]}/content/${volume}`)
   return image.number('size') || 0
 }
 
-function toArgs({
-  content,
-  vmid,
-}: {
-  readonly content?: string | undefined
-  readonly vmid?: number
-}): readonly string[] {
-  return [
-    ...(content === undefined ? [] : ['--content', content]),
-    ...(vmid === undefined ? [] : ['--vmid', String(vmid)]),
-  ]
+export interface StoragePrefetch {
+  /** The VMID whose volumes are listed on every online storage. */
+  readonly volumesOf: number | 'all' | 'none'
+  /** The volume IDs of the images whose size is needed. */
+  readonly images: readonly string[]
+}
+
+/**
+ * Asks each node about all its storages in one call, because each call of pvesh needs a second or more to start. The
+ * calls start on all nodes at once, and the returned runner answers the queries of this file from their replies. A query
+ * without a reply goes to `commands`, so every error is the one that pvesh reports.
+ */
+export function prefetchStorages(
+  commands: PveQueryRunner,
+  nodes: ReadonlyMap<string, StoragePrefetch>,
+): PveQueryRunner {
+  const replies = new Map([...nodes].map(([node, wanted]) => [node, queryAll(commands, node, wanted)]))
+  return {
+    async query(node, argv) {
+      const pathAndOptions = argv.slice(2, -2).join(' ')
+      const stdout = (await replies.get(node))?.get(pathAndOptions)
+      return stdout === undefined ? await commands.query(node, argv) : { exit: 0, stdout, stderr: '' }
+    },
+  }
+}
+
+/** Returns the replies by path and options. */
+async function queryAll(commands: PveQueryRunner, node: string, wanted: StoragePrefetch): Promise<Map<string, string>> {
+  const argv = ['sh', '-c', script.text, 'sh', node, String(wanted.volumesOf), ...wanted.images]
+  // If the node does not respond, the queries that follow report that.
+  const { stdout } = await commands.query(node, argv).catch(() => ({ stdout: '' }))
+  // A line without its newline was cut off.
+  return new Map([...stdout.matchAll(/^(\/[^\t\n]+)\t(.+)\n/gm)].map(([, query = '', reply = '']) => [query, reply]))
+}
+
+/** The sections of storage.cfg, by ID. */
+export type StorageConfig = ReadonlyMap<string, PveConfigFileSection>
+
+export async function readStorageConfig(commands: PveQueryRunner, node: string): Promise<StorageConfig> {
+  return parsePveStorageCfg((await readPmxcfsFiles(commands, node, ['storage.cfg'])).get('storage.cfg') ?? '')
+}
+
+/** Proxmox VE creates a folder that is missing, so its nearest existing parent counts. */
+const rootTestScript =
+  'root=${QUORATE_ROOT-}/; folder=$root$1; while [ ! -e "$folder" ]; do folder=$(dirname "$folder"); done; [ "$(stat -L -c %d "$folder")" = "$(stat -L -c %d "$root")" ]'
+
+/** A `dir` storage that lies on the node's root file system is what a missing mount looks like. */
+export async function isStorageOnRootFileSystem(
+  commands: PveQueryRunner,
+  node: string,
+  storage: PveConfigFileSection,
+): Promise<boolean> {
+  const checksMount = !['', '0', 'no'].includes(storage.value('is_mountpoint'))
+  if (storage.type !== 'dir' || storage.id === 'local' || checksMount || !isStorageOnNode(storage, node)) return false
+  return (await commands.query(node, ['sh', '-c', rootTestScript, 'sh', storage.value('path')])).exit === 0
+}
+
+/**
+ * Finds the offline storages for guests, which `status` must show even for a node without a health check. Leaves out a
+ * storage that a finding of the health check names, because that says more.
+ */
+export async function queryStorageProblems(
+  commands: PveQueryRunner,
+  { host, healthCheck }: Pick<HostFacts, 'host' | 'healthCheck'>,
+): Promise<readonly { readonly host: string; readonly problem: string }[]> {
+  const storages = await listNodeStorages(commands, host).catch(nullForFailure)
+  if (storages === null) return [{ host, problem: 'its storages cannot be listed; see "pvesm status"' }]
+  const findings = healthCheck?.findings.filter((text) => /is missing|is not active/.test(text)) ?? []
+  const reported = findings.flatMap((text) => text.split(/[\s",:;()]+/))
+  return storages
+    .filter(({ isActive, content }) => !isActive && (content.includes('images') || content.includes('rootdir')))
+    .filter(({ id }) => !reported.includes(id))
+    .map(({ id }) => ({ host, problem: `the storage "${id}" is offline; see "pvesm status"` }))
 }

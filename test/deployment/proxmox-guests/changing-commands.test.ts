@@ -1,12 +1,12 @@
 /** A command that changes a guest gets more time than a probe, and is never repeated. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { installGuestAgent } from '../../../scripts/lib/proxmox/guests/guest-agent.ts'
-import { disableSshSocket } from '../../../scripts/lib/proxmox/guests/ssh-socket.ts'
 import {
+  installGuestAgent,
+  disableSshSocket,
   disableHostKeyRegeneration,
   saveVmSshHostKeysOnNode,
-} from '../../../scripts/lib/proxmox/guests/vm-host-keys.ts'
+} from '../../../scripts/lib/proxmox/guests/prepare-system.ts'
 import { restartFailedGuestUnits } from '../../../scripts/lib/engine/step/changed-guests.ts'
 import { askReply, createScriptedHosts, probeReply } from '../scripted-hosts.ts'
 

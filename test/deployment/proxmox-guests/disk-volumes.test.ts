@@ -3,9 +3,9 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-config.ts'
 import { parseGuestLines } from '../../../renderers/shared/guests/keys.ts'
-import { findDiskProblems } from '../../../scripts/lib/proxmox/guests/disks/disk-problems.ts'
-import type { GuestHardwareState } from '../../../scripts/lib/proxmox/guests/disks/guest-state.ts'
-import { learnVolumes } from '../../../scripts/lib/proxmox/guests/disks/locate-disk.ts'
+import { findDiskProblems } from '../../../scripts/lib/proxmox/guests/disk-problems.ts'
+import type { GuestHardwareState } from '../../../scripts/lib/proxmox/guests/hardware-state.ts'
+import { learnVolumes } from '../../../scripts/lib/proxmox/guests/locate-disk.ts'
 import {
   emptyVolumeRecord,
   formatVolumeRecord,

@@ -1,9 +1,11 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
 import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-config.ts'
 import type { PveClusterGuestSummary } from '../../../scripts/lib/proxmox/guests.ts'
-import { findMigrationObstacles } from '../../../scripts/lib/proxmox/guests/mobility/migration-obstacles.ts'
-import { test } from 'uvu'
-import type { GuestMigrationPrecheckFacts } from '../../../scripts/lib/proxmox/guests/mobility/migration-precheck.ts'
-import * as assert from 'uvu/assert'
+import {
+  findMigrationObstacles,
+  type GuestMigrationPrecheckFacts,
+} from '../../../scripts/lib/proxmox/guests/mobility/migration-obstacles.ts'
 
 const guest: PveClusterGuestSummary = {
   vmid: 110,

@@ -8,13 +8,15 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { GuestPassthrough } from '../../../renderers/renderer.ts'
 import type { HostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
-import { queryNodeDevices } from '../../../scripts/lib/proxmox/guests/passthrough/node-devices.ts'
-import { findPassthroughProblems } from '../../../scripts/lib/proxmox/guests/passthrough/passthrough-problems.ts'
+import {
+  queryNodeDevices,
+  findPassthroughProblems,
+  findDiskProblems,
+} from '../../../scripts/lib/proxmox/guests/passthrough/node-devices.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { startTestBench } from '../bench.ts'
 import { renderGuestLab } from '../labs/guest-lab.ts'
-import { findDiskProblems } from '../../../scripts/lib/proxmox/guests/passthrough/disk-problems.ts'
 
 function createSysfsWriter(root: string) {
   const prepare = (path: string) => {

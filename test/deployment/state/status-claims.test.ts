@@ -14,7 +14,7 @@ import { assertRefused } from '../../tools/assert-refused.ts'
 import { renderBackupLab } from '../labs/backup-lab.ts'
 import { listOpenWork } from '../../../scripts/lib/hosts/open-work/list.ts'
 import { maintenanceRecord } from '../maintenance/record.ts'
-import { queryStorageProblems } from '../../../scripts/lib/proxmox/guests/storage-problems.ts'
+import { queryStorageProblems } from '../../../scripts/lib/proxmox/storages.ts'
 
 const test = suite('the claims of status')
 const { rendering } = renderBackupLab({})

@@ -1,6 +1,6 @@
 /** Gives the cloud-init vendor files of existing VMs to the nodes that lack them, such as a node that has just joined. */
 import { typicalTime } from '../../rollout/typical-times.ts'
-import { writeMissingVendorFiles } from '../../proxmox/guests/vendor-files.ts'
+import { writeMissingVendorFiles } from '../../proxmox/guests/create-guest.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
 
 export const vendorFiles: OperationKind = {

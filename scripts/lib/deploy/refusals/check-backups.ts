@@ -27,9 +27,9 @@ import {
   type PruningPlan,
 } from '../../proxmox/cluster/config/prune-check.ts'
 import { formatBackupRetention } from '../../proxmox/cluster/config/retention.ts'
-import { adviseOnLostGuests } from '../../proxmox/guests/recovery-advice.ts'
+import { adviseOnLostGuests } from '../../proxmox/guests/missing-guests.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
-import { isStorageOnRootFileSystem } from '../../proxmox/storage-folders.ts'
+import { isStorageOnRootFileSystem } from '../../proxmox/storages.ts'
 import { listVmidsInState } from '../../hosts/open-work/list.ts'
 import type { PlannedPveConfigChange } from '../config-changes.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'

@@ -6,8 +6,13 @@ import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
 import type { CollectedChecks } from '../../hosts/operations/checks.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { ResumeInput } from '../../engine/operation-kind.ts'
-import { findBackupPolicy, listCreationChecks, type GuestCreationCheck } from '../../proxmox/guests/creation-checks.ts'
-import { startCreationQueries, type GuestCreationQueries } from '../../proxmox/guests/creation-queries.ts'
+import {
+  findBackupPolicy,
+  listCreationChecks,
+  startCreationQueries,
+  type GuestCreationCheck,
+  type GuestCreationQueries,
+} from '../../proxmox/guests/creation-checks.ts'
 import { refuseRejectedOptions } from './refuse-rejected-options.ts'
 
 /** A problem that the steps may resolve is reported as unchecked. Returns the queries if every check has passed. */

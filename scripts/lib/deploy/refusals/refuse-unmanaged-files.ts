@@ -4,8 +4,8 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { failed, nothingChangedMessage, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { PendingFileChangeAssessment } from '../../hosts/state/assess.ts'
-import { findDiskProblems } from '../../proxmox/guests/disks/disk-problems.ts'
-import { listGuestHardwareStates } from '../../proxmox/guests/disks/guest-state.ts'
+import { findDiskProblems } from '../../proxmox/guests/disk-problems.ts'
+import { listGuestHardwareStates } from '../../proxmox/guests/hardware-state.ts'
 import { isPmxcfsPath } from '../../proxmox/cluster/predict-joined-facts.ts'
 import {
   dedupeFilesSharedByPmxcfs,

@@ -1,11 +1,14 @@
 import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
 import { refused } from '../../failure.ts'
-import { queryNodeDevices, type NodeDevices } from '../../proxmox/guests/passthrough/node-devices.ts'
-import { findPassthroughProblems } from '../../proxmox/guests/passthrough/passthrough-problems.ts'
+import {
+  queryNodeDevices,
+  findPassthroughProblems,
+  findDiskProblems,
+  type NodeDevices,
+} from '../../proxmox/guests/passthrough/node-devices.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { findDiskProblems } from '../../proxmox/guests/passthrough/disk-problems.ts'
 
 /**
  * A node loses a device when the guest starts, and again at every boot, so no rollback could restore access. Checks only

@@ -6,14 +6,14 @@ import type { Rollout } from '../../rollout/rollout.ts'
 import { uncollectedChecks, type Checks } from '../../hosts/operations/checks.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import { findClusterGuestByVmid, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
-import { addUnfinishedRenames } from './unfinished-renames.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { LockedDeploymentRun, DeploymentRun } from '../../engine/run.ts'
 import { findRenamedOrMovedGuests, collectGuestRenames, type GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
+import type { MigrationObstacleKind } from '../../proxmox/guests/mobility/migration-obstacles.ts'
+import { addUnfinishedRenames } from './unfinished-renames.ts'
 import { deployedLab, listGroupMargins, migrateCommand, type GuestMigrationOrRename } from './migrate-and-rename.ts'
 import { refuseObstacles } from './refuse-obstacles.ts'
-import type { MigrationObstacleKind } from '../../proxmox/guests/mobility/migration-precheck.ts'
 
 /** A read-only run does not hold the lease. */
 type MaybeLockedRun = Pick<

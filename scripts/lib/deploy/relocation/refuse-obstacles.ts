@@ -2,9 +2,9 @@
 import { refused } from '../../failure.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
-import type { GuestMigrationOrRename } from './migrate-and-rename.ts'
 import { createMigrationCheck } from '../../proxmox/guests/mobility/migration-check.ts'
-import type { MigrationObstacleKind, MigrationObstacle } from '../../proxmox/guests/mobility/migration-precheck.ts'
+import type { MigrationObstacleKind, MigrationObstacle } from '../../proxmox/guests/mobility/migration-obstacles.ts'
+import type { GuestMigrationOrRename } from './migrate-and-rename.ts'
 
 /** `earlier` are the relocations planned so far. Guests that migrate to the same node also need memory there. `all` includes the later ones. */
 export async function queryMigrationObstacles(

@@ -4,7 +4,7 @@ import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.
 import { pveUserRecords } from '../../../../renderers/shared/formats/pve-user-records.ts'
 import { isConfigOfGuest, wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { getSchemaValidator } from '../../definition/schema/schema-validator.ts'
-import { describeDiskDrift } from '../../proxmox/guests/disks/disk-problems.ts'
+import { describeDiskDrift } from '../../proxmox/guests/disk-problems.ts'
 import { findDriftedFiles } from '../../hosts/state/assess.ts'
 import { describeSettingDifference, describeSubject, labKeysByField } from '../../hosts/state/describe-setting.ts'
 import { dedupeFilesSharedByPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'

@@ -1,14 +1,13 @@
 /** Decides what happens to each running guest of the node. Changes nothing. */
-import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
-import { formatHaResourceId } from '../../proxmox/ha-states.ts'
+import { listClusterGuests, formatHaResourceId, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { cacheQueries } from '../../proxmox/pvesh.ts'
 import { querySpareMemoryBytes, rankNodesBySpareMemory } from '../../proxmox/spare-memory.ts'
-import { type MaintenanceRecord } from '../../hosts/open-work/records.ts'
+import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { listGuestsToDrain, listMigrationCandidates, mergeDrainedGuests } from '../upkeep/drain-node.ts'
 import { findMigrationTarget, listHaTargetsByGuest } from '../upkeep/migration-targets.ts'
+import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import { refuseLackOfMemory } from './refusals.ts'
 import type { MaintenanceRequest } from './request.ts'
-import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 
 export interface GuestPlacement extends Pick<
   MaintenanceRecord,

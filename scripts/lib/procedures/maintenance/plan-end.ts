@@ -1,10 +1,8 @@
 /** Plans the operations that undo what a maintenance has recorded, however far its start got. */
 import { typicalTime } from '../../rollout/typical-times.ts'
 import type { Checks } from '../../hosts/operations/checks.ts'
-import { isStopped } from '../../proxmox/guest-power.ts'
-import { listClusterGuests } from '../../proxmox/guests.ts'
-import { doesHaKeepStopped } from '../../proxmox/ha-states.ts'
-import { type MaintenanceRecord } from '../../hosts/open-work/records.ts'
+import { isStopped, listClusterGuests, doesHaKeepStopped } from '../../proxmox/guests.ts'
+import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { requireCephDaemonsUp, waitForCephDaemons } from '../upkeep/ceph-waits.ts'
 import { listMigrationDependants, planDependantStart } from '../upkeep/drain-dependants.ts'
 import { needsHaMaintenance, type GuestOperation } from '../upkeep/guest-operations.ts'
@@ -12,6 +10,8 @@ import { waitForKnownGuestStatus } from '../upkeep/guest-status.ts'
 import { requireHostAndGroupsHealthy, waitUntilHostIsReady } from '../upkeep/health-gates.ts'
 import { planGuestReturn } from '../upkeep/return-guests.ts'
 import { hostRunsProxmox, queryCurrentNodeOfEachGuest } from '../upkeep/survey-updates.ts'
+import { listMaintenanceCopies } from '../../hosts/open-work/list.ts'
+import { listGuestsDownWithHost } from '../upkeep/affected-guests.ts'
 import {
   changeMaintenanceNoout,
   createNodeOperation,
@@ -23,8 +23,6 @@ import { nameGuest } from './place-guests.ts'
 import type { MaintenancePlan } from './plan.ts'
 import { refuseDisarmedHa, refuseOwnInterruption, refuseReturnToOlderVersion } from './refusals.ts'
 import type { MaintenanceRequest } from './request.ts'
-import { listMaintenanceCopies } from '../../hosts/open-work/list.ts'
-import { listGuestsDownWithHost } from '../upkeep/affected-guests.ts'
 
 /** Collects the refusals in `checks`. The plan is safe only if there are none. */
 export async function planMaintenanceEnd(request: MaintenanceRequest, checks: Checks): Promise<MaintenancePlan> {

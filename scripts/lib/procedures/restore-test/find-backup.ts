@@ -6,12 +6,16 @@ import type { GuestConfigSetting } from '../../../../renderers/shared/formats/pa
 import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
 import { failed } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { kindOf } from '../../proxmox/guest-kinds.ts'
+import { kindOf, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { createMissingKeyError, markBackupsWithoutKey } from '../../proxmox/backup-keys.ts'
-import { findRestoreTestNeed, listDisks } from '../../proxmox/backup-volumes.ts'
-import { findUnlistedStorages, listBackups, readBackupConfig } from '../../proxmox/backups.ts'
-import { findGuestBackups, selectBackupsByVmid } from '../../proxmox/guest-backups.ts'
-import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { findRestoreTestNeed, listDisks } from '../../proxmox/restore-command.ts'
+import {
+  findUnlistedStorages,
+  listBackups,
+  readBackupConfig,
+  findGuestBackups,
+  selectBackupsByVmid,
+} from '../../proxmox/backups.ts'
 import { querySpareMemoryBytes } from '../../proxmox/spare-memory.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'

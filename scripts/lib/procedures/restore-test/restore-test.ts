@@ -2,9 +2,10 @@
 import { isManagedHost, type Host } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { failed, FailureError, type Failure } from '../../failure.ts'
-import { kindOf } from '../../proxmox/guest-kinds.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { kindOf, listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import type { OpenWork } from '../../hosts/open-work/list.ts'
+import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
+import type { HostCommands } from '../../hosts/hosts.ts'
 import {
   restoreTestTagPrefix,
   destroyRestoreTestGuest,
@@ -14,8 +15,6 @@ import {
 import { findRestorableBackup, type RestoreTestSearch } from './find-backup.ts'
 import { probeRestoredGuest } from './probe-test-guest.ts'
 import { requireRestoredGuestKeepsRunning } from './watch-other-guest.ts'
-import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
-import type { HostCommands } from '../../hosts/hosts.ts'
 
 export interface RestoreTestRequest extends HostCommands, RestoreTestSearch {
   readonly target: LabRendering

@@ -7,13 +7,12 @@ import { driveKeyPattern } from '../../../../renderers/shared/guests/disks.ts'
 import { failed, type FailureError } from '../../failure.ts'
 import { formatTestRestoreCommand } from '../../proxmox/restore-command.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
-import { pmxcfsGuestPath } from '../../proxmox/read-files.ts'
+import { pmxcfsGuestPath, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { queryPveBwlimitArgs } from '../../proxmox/limits.ts'
-import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { runOrFail, queryOrFail, requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
+import type { HostCommands } from '../../hosts/hosts.ts'
 import { findGuestOptionsBreakingIsolation } from './guest-config.ts'
 import type { RestorableBackup } from './find-backup.ts'
-import type { HostCommands } from '../../hosts/hosts.ts'
 
 export interface RestoreTestGuest extends Pick<PveClusterGuestSummary, 'node' | 'type' | 'vmid'> {
   /** A Proxmox VE tag that is unique to this run. */

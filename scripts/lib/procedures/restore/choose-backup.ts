@@ -8,10 +8,11 @@ import {
   findUnlistedStorages,
   listBackups,
   readBackupConfig,
+  findGuestBackups,
+  selectBackupsByVmid,
   type BackupCatalog,
   type StoredBackup,
 } from '../../proxmox/backups.ts'
-import { findGuestBackups, selectBackupsByVmid } from '../../proxmox/guest-backups.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { RestoreContext } from './restore-context.ts'
 

@@ -1,7 +1,7 @@
 /** Says in the lab's terms what was changed in Proxmox VE. Pure. */
 import { findLargerDisks } from '../../bundle/guests/keep-guest-disks.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { describeDiskDrift, type DiskDrift } from '../../proxmox/guests/disks/disk-problems.ts'
+import { describeDiskDrift, type DiskDrift } from '../../proxmox/guests/disk-problems.ts'
 import { findDriftedFiles } from '../../hosts/state/assess.ts'
 import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
 import { listPausedJobs, type PausedJob } from '../../proxmox/cluster/config/paused-jobs.ts'

@@ -46,7 +46,7 @@ import {
 import { findStoppedGuests, type InspectionWithStoppedGuests } from '../../proxmox/guests/stopped-guests.ts'
 import { inspectLabHosts } from '../../hosts/state/inspect-lab.ts'
 import { cacheQueries } from '../../proxmox/pvesh.ts'
-import { queryStorageProblems } from '../../proxmox/guests/storage-problems.ts'
+import { queryStorageProblems } from '../../proxmox/storages.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import {
   describeHealthCheck,

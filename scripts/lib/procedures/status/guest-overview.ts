@@ -12,13 +12,9 @@ import {
   type RebuildReadiness,
   type SecretsReader,
 } from '../restore/rebuild-readiness.ts'
-import { kindOf } from '../../proxmox/guest-kinds.ts'
-import { findGuestBackups, selectBackupsByVmid } from '../../proxmox/guest-backups.ts'
-import { queryGuestPower } from '../../proxmox/guest-power.ts'
-import { listClusterGuests } from '../../proxmox/guests.ts'
-import { describeHaError } from '../../proxmox/ha-states.ts'
+import { kindOf, queryGuestPower, listClusterGuests, describeHaError, pmxcfsGuestPath } from '../../proxmox/guests.ts'
+import { findGuestBackups, selectBackupsByVmid } from '../../proxmox/backups.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
-import { pmxcfsGuestPath } from '../../proxmox/read-files.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import type { LiveGuest } from '../../hosts/state/health-findings.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'

@@ -4,15 +4,17 @@ import { addDurations, transferTime, typicalTime } from '../../rollout/typical-t
 import { estimateMigration } from '../../hosts/operations/durations.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { hasHaMigrationLimit } from '../../proxmox/limits.ts'
-import { isStopped } from '../../proxmox/guest-power.ts'
-import { listClusterGuests, listGuestsOnNode, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import {
+  isStopped,
+  listClusterGuests,
+  listGuestsOnNode,
   describeHaError,
   doesHaKeepStopped,
   doesHaLetRun,
   formatHaResourceId,
   parseHaResourceVmid,
-} from '../../proxmox/ha-states.ts'
+  type PveClusterGuestSummary,
+} from '../../proxmox/guests.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { lockedByReplication, migrationTimeoutSeconds, watchMigrationTasks } from '../../proxmox/migrate-guest.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'

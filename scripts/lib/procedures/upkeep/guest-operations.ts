@@ -2,14 +2,12 @@
 import type { Operation } from '../../hosts/operations/operation.ts'
 import { createOperationRunner } from '../../hosts/operations/runner.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
-import { isStuck } from '../../proxmox/guest-power.ts'
-import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
-import { doesHaLetRun } from '../../proxmox/ha-states.ts'
+import { isStuck, doesHaLetRun, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { describeFailedGuestTasks } from './guest-status.ts'
 import { adviseToRunAgain, rollingUpdateAbortedError } from './health-gates.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import type { DrainedGuests } from './update-progress-record.ts'
-import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 
 export type GuestOperation = Omit<Operation<HostDowntimeRequest>, 'hosts' | 'queue'>
 

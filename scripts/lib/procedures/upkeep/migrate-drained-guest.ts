@@ -4,13 +4,16 @@
  */
 import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { addDurations, typicalTime } from '../../rollout/typical-times.ts'
-import type { Dependant } from '../../proxmox/guests/dependants.ts'
-import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
-import { listGuestsOnNode, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
-import { doesHaKeepStopped } from '../../proxmox/ha-states.ts'
+import { readStoppedDependants, type Dependant } from '../../proxmox/guests/dependants.ts'
+import {
+  isStopped,
+  queryGuestPower,
+  listGuestsOnNode,
+  doesHaKeepStopped,
+  type PveClusterGuestSummary,
+} from '../../proxmox/guests.ts'
 import { migrateGuest } from '../../proxmox/migrate-guest.ts'
 import type { DeployEvent } from '../../hosts/event.ts'
-import { readStoppedDependants } from '../../proxmox/guests/dependants-record.ts'
 import { startRecordedDependants, withDependantsStopped } from '../../engine/stopped-dependants.ts'
 import { listMigrationDependants } from './drain-dependants.ts'
 import { isSettled, waitUntilNoGuestMatches, type GuestOperation } from './guest-operations.ts'

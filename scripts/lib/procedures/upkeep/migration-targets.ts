@@ -3,19 +3,21 @@ import { parseGuestConfig, listConfiguredVolumes } from '../../../../renderers/s
 import { parsePveStorageCfg, isSharedStorageSection } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
+import { rankNodesBySpareMemory } from '../../proxmox/spare-memory.ts'
+import { listClusterGuests, pmxcfsGuestPath, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { listReplicationJobs } from '../../proxmox/jobs.ts'
+import type { GuestMigration } from '../../proxmox/migrate-guest.ts'
+import {
+  listHaRulesOfGuest,
+  parseAntiAffinityRules,
+  findViolatedAntiAffinityRules,
+} from '../../proxmox/guests/mobility/ha-rules.ts'
+import { createMigrationCheck, type GuestMigrationCheck } from '../../proxmox/guests/mobility/migration-check.ts'
+import type { MigrationObstacleKind } from '../../proxmox/guests/mobility/migration-obstacles.ts'
 import { listMigrationDependants } from './drain-dependants.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import { describeOlderTarget } from './node-releases.ts'
 import { hostRunsProxmox } from './survey-updates.ts'
-import { rankNodesBySpareMemory } from '../../proxmox/spare-memory.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
-import { pmxcfsGuestPath } from '../../proxmox/read-files.ts'
-import { listReplicationJobs } from '../../proxmox/jobs.ts'
-import type { GuestMigration } from '../../proxmox/migrate-guest.ts'
-import { listHaRulesOfGuest } from '../../proxmox/guests/mobility/ha-rules.ts'
-import { parseAntiAffinityRules, findViolatedAntiAffinityRules } from '../../proxmox/guests/mobility/anti-affinity.ts'
-import { createMigrationCheck, type GuestMigrationCheck } from '../../proxmox/guests/mobility/migration-check.ts'
-import type { MigrationObstacleKind } from '../../proxmox/guests/mobility/migration-precheck.ts'
 
 /**
  * These do not keep a guest from migrating during an update. A drain waits for locks and replicas, checks the bandwidth

@@ -3,9 +3,17 @@ import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { addDurations, typicalTime, variableTime } from '../../rollout/typical-times.ts'
 import { estimateMigration } from '../../hosts/operations/durations.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
-import { isStopped, isStuck } from '../../proxmox/guest-power.ts'
-import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
-import { describeHaError, doesHaKeepStopped, formatHaResourceId, parseHaResourceVmid } from '../../proxmox/ha-states.ts'
+import {
+  isStopped,
+  isStuck,
+  findClusterGuestByVmid,
+  listClusterGuests,
+  describeHaError,
+  doesHaKeepStopped,
+  formatHaResourceId,
+  parseHaResourceVmid,
+  type PveClusterGuestSummary,
+} from '../../proxmox/guests.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { migrationTimeoutSeconds } from '../../proxmox/migrate-guest.ts'
 import {

@@ -1,8 +1,7 @@
 /** Queries the online nodes for the newest backup of each guest, and for the guests that are running. */
 import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
 import type { Session } from '../../hosts/session.ts'
-import { findUnlistedStorages, listBackups } from '../backups.ts'
-import { findGuestBackups, type BackupOwner } from '../guest-backups.ts'
+import { findUnlistedStorages, listBackups, findGuestBackups, type BackupOwner } from '../backups.ts'
 import { listClusterGuests } from '../guests.ts'
 import { createQueryRunner } from '../../hosts/command-runner.ts'
 

@@ -3,30 +3,24 @@ import { refused } from '../../failure.ts'
 import { runOrFail, requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
 import { backupJobStorage, coversGuest } from '../cluster/config/backup-coverage.ts'
 import { queryPveBwlimitArgs } from '../limits.ts'
-import { listClusterGuests } from '../guests.ts'
 import { listBackupJobs } from '../jobs.ts'
+import { findClusterGuestByVmid } from '../guests.ts'
 
-/**
- * Uses the storage of the guest's regular backup job, and prunes no existing backups. `node` is any node of the
- * cluster.
- */
+/** Uses the storage of the guest's regular backup job, and prunes no backups. `node` is any node of the cluster. */
 export async function backUpGuest(commands: HostCommandRunner, node: string, vmid: number): Promise<void> {
   const { guest, job } = await findBackupJob(commands, node, vmid)
   const options = ['--storage', job.storage, '--mode', 'snapshot', '--remove', '0']
   const args = ['vzdump', String(vmid), ...options, ...(await queryPveBwlimitArgs(commands, node))]
-  const log = await runOrFail(commands, guest.node, args, `the backup of guest ${vmid}`)
+  const what = `the backup of guest ${vmid}`
+  const log = await runOrFail(commands, guest.node, args, what)
   // vzdump skips a guest that has just migrated, and still exits with 0.
   if (!log.includes(`Finished Backup of VM ${vmid} `))
-    requireCommandSuccess(guest.node, `the backup of guest ${vmid}`, {
-      exit: 1,
-      stdout: 'vzdump did not create a backup',
-      stderr: '',
-    })
+    requireCommandSuccess(guest.node, what, { exit: 1, stdout: 'vzdump did not create a backup', stderr: '' })
 }
 
 /** Prefers the lab's own jobs. Throws a FailureError if no job covers the guest. */
 export async function findBackupJob(commands: HostCommandRunner, node: string, vmid: number) {
-  const guest = (await listClusterGuests(commands, node)).find((each) => each.vmid === vmid)
+  const guest = await findClusterGuestByVmid(commands, node, vmid)
   const jobs = await listBackupJobs(commands, node)
   const covering = guest === undefined ? [] : jobs.filter((each) => coversGuest(each, guest))
   const job = covering.find(({ id }) => id.startsWith('quorate-')) ?? covering[0]

@@ -1,37 +1,45 @@
 /** Creates a guest on its node and starts it. For a managed guest, waits until it is reachable over SSH. */
-import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import { failed, type FailureError } from '../../failure.ts'
-import type { Clock } from '../../clock.ts'
+import type { GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
+import { failed, refused } from '../../failure.ts'
 import type { DeployEventListener } from '../../hosts/event.ts'
 import type { Session } from '../../hosts/session.ts'
-import { disableHostKeyRegeneration } from './vm-host-keys.ts'
-import { listCreationChecks, type NewGuestBackupPolicy } from './creation-checks.ts'
-import { areQueriesRecent, startCreationQueries, type GuestCreationQueries } from './creation-queries.ts'
-import { installGuestAgent } from './guest-agent.ts'
-import { disableSshSocket } from './ssh-socket.ts'
-import { writeNewVendorFile } from './vendor-files.ts'
-import { formatGuestLabel } from './missing-guests.ts'
 import {
   queryGuestCreation,
   shutDownNewGuest,
   startGuestCreation,
+  writeVendorFiles,
   type GuestCreationRecord,
 } from '../../hosts/client/proxmox-guests.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { doublingPauses } from '../../hosts/poll-until.ts'
-import { waitForHostJob } from '../../hosts/wait-for-job.ts'
+import { waitForHostJob, type HostJobContext } from '../../hosts/wait-for-job.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
+import { writeRecoveryRecords, type RecoveryRecord } from '../../hosts/client/recovery.ts'
+import { isLabBackupJob, listJobsCoveringGuest } from '../cluster/config/backup-coverage.ts'
+import { readPveConfigFiles } from '../cluster/config/config-files.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { formatGuestLabel } from '../guests.ts'
+import { disableHostKeyRegeneration, installGuestAgent, disableSshSocket } from './prepare-system.ts'
+import {
+  listCreationChecks,
+  startCreationQueries,
+  type NewGuestBackupPolicy,
+  type GuestCreationQueries,
+  type RunHosts,
+} from './creation-checks.ts'
 
-export interface GuestCreationContext {
-  readonly session: Session
-  readonly clock: Clock
+export interface GuestCreationContext extends HostJobContext {
   readonly report: DeployEventListener
-  readonly keepLease: () => Promise<void>
 }
 
 const startOverAdvice =
   'another template, image, storage or node applies only after you have destroyed this unused guest'
+
+/** After this time a storage may have gone offline, although the run has not touched it. */
+const maxReplyAgeMs = 60_000
 
 /** Allows for downloading a template of several hundred MiB over a slow link. */
 const creationTimeoutMs = 1_800_000
@@ -50,7 +58,7 @@ export async function createAndStartGuest(
   host: string,
   guest: GuestCreationPlan,
   exists: boolean,
-  hostsInRun: Pick<ReadonlySet<string>, 'has'>,
+  hostsInRun: RunHosts,
   policy: NewGuestBackupPolicy = {},
   planned: GuestCreationQueries | null = null,
 ): Promise<void> {
@@ -58,7 +66,7 @@ export async function createAndStartGuest(
   const { node } = guest
   const startedAt = tools.clock.now()
   if (!exists) {
-    const isRecent = planned !== null && areQueriesRecent(planned, tools.clock)
+    const isRecent = planned !== null && tools.clock.now() - planned.startedAt < maxReplyAgeMs
     const queries = isRecent ? planned : startCreationQueries(tools, [guest], hostsInRun)
     for (const { check } of listCreationChecks(queries, host, guest, hostsInRun, policy)) await check()
     await writeNewVendorFile(session, guest)
@@ -69,8 +77,7 @@ export async function createAndStartGuest(
   await waitForCreation(tools, host, guest)
   if (guest.unmanaged === true) {
     const install = guest.installer === undefined ? '' : '; install its system on the console in the web interface'
-    report({ kind: 'guest', host, detail: `running on ${node}${install}` })
-    return
+    return report({ kind: 'guest', host, detail: `running on ${node}${install}` })
   }
   if (guest.installer !== undefined)
     throw failed('guest-not-installed', host, {
@@ -81,25 +88,6 @@ export async function createAndStartGuest(
   await waitForSsh(tools, host, guest)
   await (guest.tool === 'qm' ? prepareNewVm(tools, host) : disableSshSocket(session, host))
   report({ kind: 'guest', host, detail: `reachable after ${Math.round((tools.clock.now() - startedAt) / 1000)} s` })
-}
-
-async function prepareNewVm(tools: GuestCreationContext, host: string): Promise<void> {
-  await disableHostKeyRegeneration(tools.session, host)
-  if (await installGuestAgent(tools, host)) return
-  const detail = 'has no guest agent yet; until it reboots, it tries to install qemu-guest-agent every 30 minutes'
-  tools.report({ kind: 'guest', host, detail })
-}
-
-/** Stops a new guest to which the run has deployed nothing. The guest is not deleted. */
-export async function stopUnusedNewGuest(
-  { session, report }: GuestCreationContext,
-  host: string,
-  guest: GuestCreationPlan,
-): Promise<void> {
-  const { node } = guest
-  await shutDownNewGuest(session, host, guest)
-  const detail = `stopped, because this run created it but deployed nothing to it; it remains on ${node} as ${formatGuestLabel(guest)} for the next run`
-  report({ kind: 'guest', host, detail })
 }
 
 async function waitForCreation(tools: GuestCreationContext, host: string, guest: GuestCreationPlan): Promise<void> {
@@ -124,27 +112,21 @@ async function waitForCreation(tools: GuestCreationContext, host: string, guest:
     const next = `check /var/lib/quorate/making/${vmid}.log on ${node}, ${retryAdvice}; ${ifOnlyTooSlow}`
     throw failed('guest-create-timeout', host, { what, now: 'the creation continues in the background', next })
   }
+  if (status.state === 0) return
   const interruption = status.state === 'broken' ? 'the job was killed, or the node rebooted; its last output: ' : ''
-  if (status.state !== 0) throw creationFailedError(host, guest, interruption + status.output.trim(), status.guest)
-}
-
-function creationFailedError(
-  host: string,
-  guest: GuestCreationPlan,
-  output: string,
-  found: GuestCreationRecord | undefined,
-): FailureError {
-  const what = `${guest.node} failed to create ${host} (${formatGuestLabel(guest)}): ${output}; ${describeGuestState(guest, found)}`
-  const next = `fix the problem in guests/${host}.yaml or on ${guest.node}, then deploy again${found?.node == null ? '' : `; ${startOverAdvice}`}`
-  return failed('guest-create-failed', host, { what, now: `nothing was deployed to ${host}`, next })
+  throw failed('guest-create-failed', host, {
+    what: `${node} failed to create ${host} (${formatGuestLabel(guest)}): ${interruption}${status.output.trim()}; ${describeGuestState(guest, status.guest)}`,
+    now: `nothing was deployed to ${host}`,
+    next: `fix the problem in guests/${host}.yaml or on ${node}, then deploy again${status.guest?.node == null ? '' : `; ${startOverAdvice}`}`,
+  })
 }
 
 function describeGuestState(guest: GuestCreationPlan, fact: GuestCreationRecord | undefined): string {
+  const label = formatGuestLabel(guest)
   if (fact === undefined)
-    return `it is not known whether ${formatGuestLabel(guest)} exists, because /etc/pve is not mounted on ${guest.node}`
-  if (fact.node === null) return `${formatGuestLabel(guest)} does not exist`
-  const lock = fact.lock === null ? '' : ` and is locked (${fact.lock})`
-  return `${formatGuestLabel(guest)} exists on ${fact.node}${lock}`
+    return `it is not known whether ${label} exists, because /etc/pve is not mounted on ${guest.node}`
+  if (fact.node === null) return `${label} does not exist`
+  return `${label} exists on ${fact.node}${fact.lock === null ? '' : ` and is locked (${fact.lock})`}`
 }
 
 async function waitForSsh(tools: GuestCreationContext, host: string, guest: GuestCreationPlan): Promise<void> {
@@ -162,4 +144,61 @@ async function waitForSsh(tools: GuestCreationContext, host: string, guest: Gues
     now,
     next,
   })
+}
+
+async function prepareNewVm(tools: GuestCreationContext, host: string): Promise<void> {
+  await disableHostKeyRegeneration(tools.session, host)
+  if (await installGuestAgent(tools, host)) return
+  const detail = 'has no guest agent yet; until it reboots, it tries to install qemu-guest-agent every 30 minutes'
+  tools.report({ kind: 'guest', host, detail })
+}
+
+/** Every node gets a VM's cloud-init vendor file, because the VM does not start without it. */
+async function writeNewVendorFile(session: Session, { vmid, vendorData }: GuestCreationPlan): Promise<void> {
+  if (vendorData === undefined) return
+  await mapConcurrently(vendorData.nodes, (node) => writeVendorFiles(session, node, 'new', [{ vmid, ...vendorData }]))
+}
+
+/** Gives the files of existing VMs to the nodes that lack them, such as a node that has just joined. */
+export async function writeMissingVendorFiles(
+  session: Session,
+  hosts: RunHosts,
+  guests: PerHost<GuestCreationPlan>,
+): Promise<void> {
+  const files = Object.values(guests).flatMap(({ vmid, vendorData }) => (vendorData ? { vmid, ...vendorData } : []))
+  const nodes = unique(files.flatMap((file) => file.nodes)).filter((node) => hosts.has(node))
+  await mapConcurrently(nodes, (node) => writeVendorFiles(session, node, 'known', files))
+}
+
+/** Stops a new guest to which the run has deployed nothing. The guest is not deleted. */
+export async function stopUnusedNewGuest(
+  { session, report }: GuestCreationContext,
+  host: string,
+  guest: GuestCreationPlan,
+): Promise<void> {
+  await shutDownNewGuest(session, host, guest)
+  const detail = `stopped, because this run created it but deployed nothing to it; it remains on ${guest.node} as ${formatGuestLabel(guest)} for the next run`
+  report({ kind: 'guest', host, detail })
+}
+
+/**
+ * Prepares the creation of an empty guest in place of one that may be lost. `isHeld` says that the lab's jobs must leave
+ * the guest out. Returns warnings about other jobs that cover it.
+ */
+export async function prepareEmptyGuest(
+  { session, target }: { readonly session: Session; readonly target: LabRendering },
+  host: string,
+  { node, vmid }: GuestCreationPlan,
+  { isHeld, isRebuild = false }: Pick<RecoveryRecord, 'isRebuild'> & { readonly isHeld: boolean },
+): Promise<readonly string[]> {
+  const jobs = listJobsCoveringGuest(await readPveConfigFiles(session, node), String(vmid), node)
+  if (isHeld && jobs.some((job) => isLabBackupJob(target, job)))
+    throw refused('cluster-config-unsafe', host, {
+      what: `the lab's backup job still covers VMID ${vmid}, so an empty ${host} could prune the earlier backups`,
+      next: `deploy without --only; if you added ${vmid} to that job by hand, remove it first`,
+    })
+  await writeRecoveryRecords(session, node, [[vmid, { state: isHeld ? 'empty' : 'done', isRebuild }]])
+  const risk = `may prune the earlier backups of VMID ${vmid}; protect them, or take ${host} out of that job`
+  const otherJobs = jobs.filter((job) => !isLabBackupJob(target, job))
+  return otherJobs.map(({ id }) => `the backup job ${id} is not part of the lab, and ${risk}`)
 }

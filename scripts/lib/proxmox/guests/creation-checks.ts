@@ -1,20 +1,56 @@
 /** What must hold before a guest is created. The checks run with the plan, and again right before the creation. */
+import pLimit from 'p-limit'
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import type { Clock } from '../../clock.ts'
+import type { Session } from '../../hosts/session.ts'
+import {
+  prefetchStorages,
+  listNodeStorages,
+  queryImageSizeBytes,
+  listStorageVolumes,
+  type StoragePrefetch,
+} from '../storages.ts'
+import { cacheQueries, type PveQueryRunner } from '../pvesh.ts'
+import { createQueryRunner } from '../../hosts/command-runner.ts'
 import { describeGuestKeyWithoutArticle, isDiskKey, parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
 import { normalizeGuestConfig } from '../../../../renderers/shared/guests/view.ts'
 import { findLargerDisks, parseMebibytes } from '../../bundle/guests/keep-guest-disks.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { refused } from '../../failure.ts'
 import { isBackupVolume } from '../backups.ts'
-import { listClusterGuests } from '../guests.ts'
-import type { PveQueryRunner } from '../pvesh.ts'
-import { pmxcfsGuestPath } from '../read-files.ts'
-import { listNodeStorages, queryImageSizeBytes } from '../storages.ts'
-import type { GuestCreationQueries } from './creation-queries.ts'
-import { adviseOnLostGuests } from './recovery-advice.ts'
-import { listVmidVolumes } from './volumes.ts'
+import { pmxcfsGuestPath, kindOf, findClusterGuestByVmid } from '../guests.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
-import { kindOf } from '../guest-kinds.ts'
+import { formatTruncatedList } from '../cluster/config/config-files.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { adviseOnLostGuests } from './missing-guests.ts'
+
+export type RunHosts = Pick<ReadonlySet<string>, 'has'>
+
+export interface GuestCreationQueries {
+  /** Runs each query once. */
+  readonly commands: PveQueryRunner
+  /** Volumes are listed for all VMIDs, so that the guests of a node share the replies. */
+  readonly listsAllVmids: boolean
+  readonly startedAt: number
+}
+
+/** Starts the queries that the checks need, with one call for each node. */
+export function startCreationQueries(
+  { session, clock }: { readonly session: Session; readonly clock: Pick<Clock, 'now'> },
+  guests: readonly GuestCreationPlan[],
+  hostsInRun: RunHosts,
+): GuestCreationQueries {
+  const listsAllVmids = guests.length > 1
+  const nodes = new Map<string, StoragePrefetch>()
+  for (const node of guests.flatMap(({ vendorData }) => vendorData?.nodes ?? []))
+    if (hostsInRun.has(node)) nodes.set(node, { volumesOf: 'none', images: [] })
+  for (const { node, vmid, image } of guests) {
+    const images = new Set([...(nodes.get(node)?.images ?? []), ...(image === undefined ? [] : [image.volume])])
+    nodes.set(node, { volumesOf: listsAllVmids ? 'all' : vmid, images: [...images] })
+  }
+  const commands = cacheQueries(prefetchStorages(createQueryRunner(session), nodes))
+  return { commands, listsAllVmids, startedAt: clock.now() }
+}
 
 export interface GuestCreationCheck {
   /** Throws a FailureError to refuse. */
@@ -41,60 +77,56 @@ export function findBackupPolicy(
   return { backupStorage, isEmptyWanted: createEmpty?.includes(host) === true }
 }
 
-type RunHosts = Pick<ReadonlySet<string>, 'has'>
+interface NewGuest extends GuestCreationQueries {
+  readonly host: string
+  readonly guest: GuestCreationPlan
+}
 
 export function listCreationChecks(
-  { commands, listsAllVmids }: GuestCreationQueries,
+  queries: GuestCreationQueries,
   host: string,
   guest: GuestCreationPlan,
   hostsInRun: RunHosts,
   { isEmptyWanted = false, backupStorage }: NewGuestBackupPolicy = {},
 ): readonly GuestCreationCheck[] {
-  const { node, download, vendorData } = guest
-  const snippets = { storage: vendorData?.volume.split(':')[0] ?? '', content: 'snippets' }
-  const files = [
-    ...(download === undefined ? [] : [{ ...download, node }]),
-    ...(vendorData?.nodes ?? []).filter((each) => hostsInRun.has(each)).map((each) => ({ ...snippets, node: each })),
-  ]
-  return [
-    { check: () => refuseLeftoverVolumes(commands, host, guest, { listsAllVmids, isEmptyWanted }) },
-    ...(isEmptyWanted || backupStorage === undefined
-      ? []
-      : [{ check: () => refuseUnreadableBackups(commands, host, node, backupStorage), needsStorage: true as const }]),
-    { check: () => refuseLargeImage(commands, host, guest) },
-    { check: () => refuseLargeTemplate(commands, host, guest) },
-    { check: () => refuseExcludedVendorNodes(host, guest, hostsInRun) },
-    ...files.map((file) => ({
-      check: () => refuseUnsuitableStorage(commands, host, file),
-      needsStorage: true as const,
-    })),
-  ]
+  const subject: NewGuest = { ...queries, host, guest }
+  const { download, vendorData } = guest
+  const checks: GuestCreationCheck[] = [{ check: () => refuseLeftoverVolumes(subject, isEmptyWanted) }]
+  if (!isEmptyWanted && backupStorage !== undefined)
+    checks.push({ check: () => refuseUnreadableBackups(subject, backupStorage), needsStorage: true })
+  checks.push({ check: () => refuseLargeImage(subject) })
+  checks.push({ check: () => refuseLargeTemplate(subject) })
+  checks.push({ check: () => refuseExcludedVendorNodes(subject, hostsInRun) })
+  const needContent = (node: string, storage: string, content: string) =>
+    checks.push({ check: () => refuseUnsuitableStorage(subject, node, storage, content), needsStorage: true })
+  if (download !== undefined) needContent(guest.node, download.storage, download.content)
+  for (const node of vendorData?.nodes ?? [])
+    if (hostsInRun.has(node)) needContent(node, vendorData?.volume.split(':')[0] ?? '', 'snippets')
+  return checks
 }
 
 /** Restoring or deleting the new guest would treat the volumes of an earlier guest with its VMID as its own. */
-async function refuseLeftoverVolumes(
-  commands: PveQueryRunner,
-  host: string,
-  { node, vmid }: GuestCreationPlan,
-  { listsAllVmids, isEmptyWanted }: { readonly listsAllVmids: boolean; readonly isEmptyWanted: boolean },
-): Promise<void> {
-  const all = await listVmidVolumes(commands, node, vmid, listsAllVmids ? {} : { vmid })
-  const volumes = all.filter((id) => !isEmptyWanted || !isBackupVolume(id))
+async function refuseLeftoverVolumes(subject: NewGuest, isEmptyWanted: boolean): Promise<void> {
+  const { host, guest } = subject
+  const volumes = (await listVmidVolumes(subject)).filter((id) => !isEmptyWanted || !isBackupVolume(id))
   if (volumes.length === 0) return
-  const volumeList =
-    volumes.length > 3 ? `${volumes.slice(0, 3).join(', ')} and ${volumes.length - 3} more` : volumes.join(', ')
   throw refused('guest-conflict', host, {
-    what: `${host} would get VMID ${vmid}, but an earlier guest with that VMID left ${volumeList} behind`,
+    what: `${host} would get VMID ${guest.vmid}, but an earlier guest with that VMID left ${formatTruncatedList(volumes, 3)} behind`,
     next: `if ${host} is new, give it another VMID in guests/${host}.yaml (quorate next vmid); if it is lost, ${adviseOnLostGuests([host], { canCreate: volumes.every(isBackupVolume) })}`,
   })
 }
 
-async function refuseUnreadableBackups(
-  commands: PveQueryRunner,
-  host: string,
-  node: string,
-  storage: string,
-): Promise<void> {
+/** The IDs of the VMID's disks and backups on all online storages. Throws a FailureError if one cannot be read. */
+async function listVmidVolumes({ commands, listsAllVmids, guest: { node, vmid } }: NewGuest): Promise<string[]> {
+  const online = (await listNodeStorages(commands, node)).filter(({ isActive }) => isActive)
+  const filter = listsAllVmids ? {} : { vmid }
+  // Limit concurrency, because each call starts a Perl process that uses 130 MiB.
+  const limit = pLimit(4)
+  const contents = await mapConcurrently(online, ({ id }) => limit(listStorageVolumes, commands, node, id, filter))
+  return contents.flat().flatMap((volume) => (volume.vmid === vmid ? [volume.id] : []))
+}
+
+async function refuseUnreadableBackups({ commands, host, guest: { node } }: NewGuest, storage: string): Promise<void> {
   if ((await listNodeStorages(commands, node)).some(({ id, isActive }) => id === storage && isActive)) return
   throw refused('backup-storage-unreadable', host, {
     what: `${node} cannot read the backup storage "${storage}", so quorate cannot tell whether ${host} is new or lost`,
@@ -103,11 +135,7 @@ async function refuseUnreadableBackups(
 }
 
 /** Proxmox VE would create the VM, fail to shrink the disk, and exit with 0. */
-async function refuseLargeImage(
-  commands: PveQueryRunner,
-  host: string,
-  { node, image }: GuestCreationPlan,
-): Promise<void> {
+async function refuseLargeImage({ commands, host, guest: { node, image } }: NewGuest): Promise<void> {
   if (image === undefined) return
   const gibibytes = Math.ceil((await queryImageSizeBytes(commands, node, image.volume)) / 2 ** 30)
   if (gibibytes <= image.diskGiB) return
@@ -118,13 +146,10 @@ async function refuseLargeImage(
 }
 
 /** A clone gets the disks of its template, and they cannot shrink. The creation reports a template that is missing. */
-async function refuseLargeTemplate(
-  commands: PveQueryRunner,
-  host: string,
-  { node, tool, clone, settings = [] }: GuestCreationPlan,
-): Promise<void> {
+async function refuseLargeTemplate({ commands, host, guest }: NewGuest): Promise<void> {
+  const { node, tool, clone, settings = [] } = guest
   if (clone === undefined || ![...parseGuestLines(settings.join('\n')).keys()].some(isDiskKey)) return
-  const template = (await listClusterGuests(commands, node)).find(({ vmid }) => vmid === clone.source)
+  const template = await findClusterGuestByVmid(commands, node, clone.source)
   if (template?.type !== kindOf({ tool }).type) return
   const [config = ''] = (await readPmxcfsFiles(commands, node, [pmxcfsGuestPath(template)])).values()
   const [disk] = findLargerDisks(`${settings.join('\n')}\n`, normalizeGuestConfig(config))
@@ -136,7 +161,7 @@ async function refuseLargeTemplate(
   })
 }
 
-function refuseExcludedVendorNodes(host: string, { vendorData }: GuestCreationPlan, hostsInRun: RunHosts): void {
+function refuseExcludedVendorNodes({ host, guest: { vendorData } }: NewGuest, hostsInRun: RunHosts): void {
   const excluded = (vendorData?.nodes ?? []).filter((node) => !hostsInRun.has(node)).join(', ')
   if (excluded === '') return
   throw refused('node-excluded', host, {
@@ -146,21 +171,15 @@ function refuseExcludedVendorNodes(host: string, { vendorData }: GuestCreationPl
 }
 
 /** The query also mounts a network storage, so that no file is written below its empty mount point. */
-async function refuseUnsuitableStorage(
-  commands: PveQueryRunner,
-  host: string,
-  { node, storage, content }: { readonly node: string; readonly storage: string; readonly content: string },
-): Promise<void> {
-  const found = (await listNodeStorages(commands, node)).find(({ id, isActive }) => id === storage && isActive)
-  const contents = found?.content ?? []
-  if (contents.includes(content)) return
-  const [problem, next] =
+async function refuseUnsuitableStorage(subject: NewGuest, node: string, id: string, content: string): Promise<void> {
+  const { commands, host } = subject
+  const found = (await listNodeStorages(commands, node)).find((each) => each.id === id && each.isActive)
+  if (found?.content.includes(content) === true) return
+  const problem = found === undefined ? 'is not available' : `does not have the content type ${content}`
+  const what = `${host} needs the storage "${id}" on ${node}, which ${problem}`
+  const next =
     found === undefined
-      ? ['is not available', `check the storage on ${node} (pvesm status), or use another one, then deploy again`]
-      : [
-          `does not have the content type ${content}`,
-          `run on ${node}, then deploy again: pvesm set ${storage} --content ${[...contents, content].join(',')}`,
-        ]
-  const what = `${host} needs the storage "${storage}" on ${node}, which ${problem}`
+      ? `check the storage on ${node} (pvesm status), or use another one, then deploy again`
+      : `run on ${node}, then deploy again: pvesm set ${id} --content ${[...found.content, content].join(',')}`
   throw refused('guest-create-failed', host, { what, next })
 }

@@ -5,18 +5,26 @@
 import { findStorageDependants, listStorageUsers, type StorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { failed, reasonOf } from '../../failure.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
-import { isStopped, isStuck, queryGuestPower, type GuestPower } from '../guest-power.ts'
 import {
+  isStopped,
+  isStuck,
+  queryGuestPower,
   findClusterGuestByVmid,
   listClusterGuests,
   queryNewestGuestTask,
+  describeHaError,
+  doesHaKeepStopped,
+  doesHaLetRun,
+  type GuestPower,
   type PveClusterGuestSummary,
 } from '../guests.ts'
-import { describeHaError, doesHaKeepStopped, doesHaLetRun } from '../ha-states.ts'
 import { listNodeStorages } from '../storages.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { Cluster } from '../cluster.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
+import { runOrFail, queryOrFail, type HostCommandRunner } from '../../hosts/command-runner.ts'
+import { createMalformedHostReplyError } from '../../hosts/malformed-reply.ts'
+import type { PveQueryRunner } from '../pvesh.ts'
 
 /** Plain data, which can be stored as JSON. */
 export interface Dependant {
@@ -81,6 +89,16 @@ export async function listRunningDependants(
   throw failed('dependant-not-stopped', node, { what, now: 'no guest was shut down', next, exit: 3 })
 }
 
+/** HA may be about to start a stopped guest, unless that is its requested state. */
+function describeActivity(guest: PveClusterGuestSummary, power: GuestPower): string | null {
+  const { lock, ha } = guest
+  const staysStopped = ha === '' || doesHaKeepStopped(guest) || describeHaError(guest) !== null
+  if (isStopped(power)) return staysStopped ? null : `is stopped, with the HA state "${ha}"`
+  if (lock !== '') return `is locked (${lock})`
+  if (isStuck(power)) return `is halted by QEMU (${power.runState})`
+  return doesHaLetRun(guest) ? null : `is running, with the HA state "${ha}"`
+}
+
 /** Returns both lists as one, in the order in which the guests start. Only a record knows that HA managed a guest. */
 export function mergeDependants(
   lab: StorageUsers,
@@ -96,12 +114,8 @@ export function mergeDependants(
 }
 
 /** Stops them in reverse order, never by force. HA ignores them meanwhile, because it kills a VM that is slow to stop. */
-export async function stopDependants(
-  tools: DependantTools,
-  node: string,
-  dependants: readonly Dependant[],
-): Promise<void> {
-  for (const dependant of dependants.toReversed()) {
+export async function stopDependants(tools: DependantTools, node: string, guests: readonly Dependant[]): Promise<void> {
+  for (const dependant of guests.toReversed()) {
     const problem = await stopDependant(tools, dependant.node ?? node, dependant)
     if (problem === null) continue
     const { name } = dependant
@@ -112,30 +126,6 @@ export async function stopDependants(
       exit: 3,
     })
   }
-}
-
-/** Starts each once its storages are active, and returns it to HA. A guest that fails does not hold up the others. */
-export async function startDependants(
-  tools: DependantTools,
-  node: string,
-  dependants: readonly Dependant[],
-  { storageSeconds = waitSeconds.storage, onStarted }: StartOptions = {},
-): Promise<void> {
-  const problems = new Map<string, string>()
-  for (const dependant of dependants) {
-    const seconds = problems.size === 0 ? storageSeconds : Math.min(storageSeconds, 60)
-    const problem = await startDependant(tools, dependant.node ?? node, dependant, seconds).catch(reasonOf)
-    if (problem === null) await onStarted?.(dependant)
-    else problems.set(dependant.name, problem)
-  }
-  if (problems.size === 0) return
-  const names = [...problems.keys()].join(', ')
-  const ignored = dependants.filter(({ name, isHa }) => isHa && problems.has(name)).map(({ name }) => name)
-  throw failed('dependant-not-started', names, {
-    what: [...problems].map(([name, problem]) => `${name} was not started again: ${problem}`).join('; '),
-    now: `still shut down: ${names}${ignored.length === 0 ? '' : `; HA ignores ${ignored.join(', ')}`}`,
-    next: `fix that and run again, which starts ${names}; ${ifOnlyTooSlow}`,
-  })
 }
 
 async function stopDependant(tools: DependantTools, node: string, dependant: Dependant): Promise<string | null> {
@@ -160,6 +150,30 @@ async function stopDependant(tools: DependantTools, node: string, dependant: Dep
   await cluster.shutDown(guest.node, [{ ...power, node: guest.node, type: guest.type, vmid }])
   if (isStopped(await queryGuestPower(commands, guest))) return null
   return truncateOutput((await queryNewestGuestTask(commands, guest))?.error ?? 'it is still running', 200)
+}
+
+/** Starts each once its storages are active, and returns it to HA. A guest that fails does not hold up the others. */
+export async function startDependants(
+  tools: DependantTools,
+  node: string,
+  dependants: readonly Dependant[],
+  { storageSeconds = waitSeconds.storage, onStarted }: StartOptions = {},
+): Promise<void> {
+  const problems = new Map<string, string>()
+  for (const dependant of dependants) {
+    const seconds = problems.size === 0 ? storageSeconds : Math.min(storageSeconds, 60)
+    const problem = await startDependant(tools, dependant.node ?? node, dependant, seconds).catch(reasonOf)
+    if (problem === null) await onStarted?.(dependant)
+    else problems.set(dependant.name, problem)
+  }
+  if (problems.size === 0) return
+  const names = [...problems.keys()].join(', ')
+  const ignored = dependants.filter(({ name, isHa }) => isHa && problems.has(name)).map(({ name }) => name)
+  throw failed('dependant-not-started', names, {
+    what: [...problems].map(([name, problem]) => `${name} was not started again: ${problem}`).join('; '),
+    now: `still shut down: ${names}${ignored.length === 0 ? '' : `; HA ignores ${ignored.join(', ')}`}`,
+    next: `fix that and run again, which starts ${names}; ${ifOnlyTooSlow}`,
+  })
 }
 
 async function startDependant(
@@ -190,14 +204,30 @@ async function startDependant(
   return null
 }
 
-/** HA may be about to start a stopped guest, unless that is its requested state. */
-function describeActivity(guest: PveClusterGuestSummary, power: GuestPower): string | null {
-  const { lock, ha } = guest
-  if (isStopped(power))
-    return ha === '' || doesHaKeepStopped(guest) || describeHaError(guest) !== null
-      ? null
-      : `is stopped, with the HA state "${ha}"`
-  if (lock !== '') return `is locked (${lock})`
-  if (isStuck(power)) return `is halted by QEMU (${power.runState})`
-  return doesHaLetRun(guest) ? null : `is running, with the HA state "${ha}"`
+/** A node's record of the guests that a run has shut down for the restart of their storage server. */
+const recordPath = '/var/lib/quorate/stopped-guests'
+const setFile = `file="\${QUORATE_ROOT-}${recordPath}"`
+const readScript = `${setFile}; [ ! -e "$file" ] || cat "$file"`
+const writeScript = `${setFile}; printf '%s\\n' "$1" >"$file.new" && sync "$file.new" && mv -f "$file.new" "$file"`
+const removeScript = `${setFile}; rm -f "$file"`
+
+export async function readStoppedDependants(commands: PveQueryRunner, node: string): Promise<readonly Dependant[]> {
+  const text = await queryOrFail(commands, node, ['sh', '-c', readScript], `reading ${recordPath}`)
+  try {
+    return (JSON.parse(text || '[]') as readonly Dependant[]).map(({ name, vmid, storages, isHa, node: home }) => {
+      return { name, vmid, storages: storages.map(String), isHa, ...(home !== undefined && { node: home }) }
+    })
+  } catch (error) {
+    const next = 'start the guests that should be running, check that HA does not ignore them, and remove the file'
+    throw createMalformedHostReplyError(node, `${recordPath} is damaged`, error, next)
+  }
+}
+
+export async function writeStoppedDependants(
+  commands: HostCommandRunner,
+  node: string,
+  guests: readonly Dependant[],
+): Promise<void> {
+  const args = guests.length === 0 ? [removeScript] : [writeScript, 'sh', JSON.stringify(guests)]
+  await runOrFail(commands, node, ['sh', '-c', ...args], `writing ${recordPath}`)
 }

@@ -7,18 +7,15 @@ import type { GuestCreationStatus } from '../../hosts/state/guest-facts.ts'
 import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
 import type { HostInspectionResults } from '../../hosts/state/survey.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
+import { unique, filterValues, groupByKey } from '../../../../renderers/shared/collections.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
-import { adviseOnLostGuests } from './recovery-advice.ts'
+import { formatGuestLabel, isNamedAs } from '../guests.ts'
 
 /** A guest that the lab can create, with what the cluster reports about it. */
 interface DeclaredGuest {
   readonly host: string
   readonly guest: GuestCreationPlan
-  /**
-   * What the guest's node reports about the guest. If no node has the guest, any node's report is used. Null if no node
-   * was queried.
-   */
+  /** The report of the guest's node or, if no node has the guest, of any node. Null if no node was queried. */
   readonly fact: GuestCreationStatus | null
 }
 
@@ -44,12 +41,12 @@ export function addUncreatedGuestsToHostSurvey(
   survey: HostInspectionResults,
   input: GuestExistenceCheckInput,
 ): HostInspectionResults {
-  const declared = declaredGuests(survey, input)
+  const declared = declaredGuests(survey.facts, input)
   const undetermined = declared.filter(
     ({ host, guest, fact }) => fact === null && survey.facts.has(guest.node) && !survey.facts.has(host),
   )
   if (undetermined.length > 0) throw existenceUnknownError(undetermined)
-  const changed = declared.filter((each) => hasChangedIdentity(each, survey, input))
+  const changed = declared.filter((each) => hasChangedIdentity(each, survey.facts, input))
   if (changed.length > 0) throw identityChangedError(changed, input.previousRoutes)
   const existedBefore = new Set([...(input.deployedVmids ?? []), ...listVmidsInState(survey.facts, unfinishedStates)])
   const lost = declared.filter((each) => isLost(each, input, existedBefore))
@@ -58,86 +55,72 @@ export function addUncreatedGuestsToHostSurvey(
   if (lost.length > 0) throw lostGuestsError(lost)
   const conflicting = declared.filter(isVmidTaken)
   if (conflicting.length > 0) throw vmidTakenError(conflicting)
-  const halfCreated = declared.filter(
-    ({ fact }) =>
-      (fact?.lock === 'create' || fact?.lock === 'clone') && fact.recordedState === 'making' && !fact.isCreating,
-  )
+  const halfCreated = declared.filter(isHalfCreated)
   if (halfCreated.length > 0) throw halfCreatedError(halfCreated)
   const uncreated = declared.filter(({ fact }) => fact !== null && (fact.node === null || isCreationUnfinished(fact)))
   if (uncreated.length === 0) return survey
   refuseManualPackages(uncreated, input.target)
   const names = new Set(uncreated.map(({ host }) => host))
   const withoutUncreated = <T>(map: ReadonlyMap<string, T>) => new Map([...map].filter(([host]) => !names.has(host)))
-  const facts = [
-    ...withoutUncreated(survey.facts),
-    ...uncreated.map(({ host }) => [host, emptyHostFacts(input.target, host)] as const),
-  ]
+  const facts = new Map(survey.facts)
+  for (const host of names) facts.set(host, emptyHostFacts(input.target, host))
   return {
-    facts: new Map(facts.toSorted(([a], [b]) => (a < b ? -1 : 1))),
+    facts: new Map([...facts].toSorted(([a], [b]) => (a < b ? -1 : 1))),
     unreachable: withoutUncreated(survey.unreachable),
     reachableErrors: withoutUncreated(survey.reachableErrors),
   }
 }
 
-function declaredGuests(
-  { facts }: HostInspectionResults,
-  { target, without }: GuestExistenceCheckInput,
-): readonly DeclaredGuest[] {
-  const reported = [...facts.values()].flatMap(({ guests = [] }) => guests)
-  return Object.entries(target.guests ?? {}).flatMap(([host, guest]) => {
-    if (without.includes(host)) return []
-    const matching = reported.filter(({ vmid }) => vmid === guest.vmid)
+/** The guests that need not be created or started, whether or not anything has been deployed to them. */
+export function listExistingGuests(facts: LabFacts, { guests = {} }: LabRendering): readonly string[] {
+  const existing = listReportedGuests(facts).filter((fact) => fact.node !== null && !isCreationUnfinished(fact))
+  const vmids = new Set(existing.map(({ vmid }) => vmid))
+  return Object.keys(filterValues(guests, ({ vmid }) => vmids.has(vmid)))
+}
+
+function declaredGuests(facts: LabFacts, { target, without }: GuestExistenceCheckInput): readonly DeclaredGuest[] {
+  const reported = groupByKey(listReportedGuests(facts), ({ vmid }) => vmid)
+  const included = Object.entries(target.guests ?? {}).filter(([host]) => !without.includes(host))
+  return included.map(([host, guest]) => {
+    const matching = reported.get(guest.vmid) ?? []
     const fact =
       matching.find(({ isCreating }) => isCreating) ??
       matching.find(({ node }) => node !== null) ??
       // Without a cluster, only the node that created the guest has its record.
       matching.find(({ recordedName }) => recordedName === host) ??
-      matching[0] ??
-      null
-    return [{ host, guest, fact }]
+      matching[0]
+    return { host, guest, fact: fact ?? null }
   })
+}
+
+function listReportedGuests(facts: LabFacts): readonly GuestCreationStatus[] {
+  return [...facts.values()].flatMap(({ guests = [] }) => guests)
 }
 
 export function isCreationUnfinished({ recordedState }: GuestCreationStatus): boolean {
   return recordedState === 'making' || recordedState === 'stopped'
 }
 
-/**
- * A missing guest is lost if it once existed. Either the cluster or git has a record of it, or the previous lab listed it
- * as a guest that was created by hand, or its file says that it exists.
- */
-function isLost(
-  { host, guest, fact }: DeclaredGuest,
-  { previousRoutes, createEmpty = [] }: GuestExistenceCheckInput,
-  existedBefore: ReadonlySet<number>,
-): boolean {
-  if (fact === null || fact.node !== null) return false
-  if (guest.existing === true) return true
-  const wasCreatedByHand = previousRoutes[host] !== undefined && previousRoutes[host].guest === undefined
-  const existed =
-    fact.recordedState === 'made' ||
-    (fact.recordedState === null && (wasCreatedByHand || existedBefore.has(guest.vmid)))
-  return existed && !createEmpty.includes(host)
+/** A node reports no guests while its /etc/pve is not mounted. */
+function existenceUnknownError(undetermined: readonly DeclaredGuest[]): FailureError {
+  const nodes = unique(undetermined.map(({ guest }) => guest.node)).join(', ')
+  const names = undetermined.map(({ host }) => host).join(', ')
+  return refused('pmxcfs-unavailable', nodes, {
+    what: `${names} cannot be reached and may not exist; quorate cannot check, because /etc/pve is not mounted on ${nodes}`,
+    next: `on ${nodes}: systemctl status pve-cluster; once the service is running, deploy again`,
+  })
 }
 
 /** Whether the lab changes the guest's VMID or type. Either change would create a second guest next to the old one. */
-function hasChangedIdentity(
-  { host, guest, fact }: DeclaredGuest,
-  survey: HostInspectionResults,
-  { previousRoutes, without }: GuestExistenceCheckInput,
-): boolean {
-  const previous = previousRoutes[host]?.guest
-  const differs = previous !== undefined && (previous.vmid !== guest.vmid || previous.tool !== guest.tool)
-  const isOther = differs && (without.length > 0 || !wasNeverCreated(host, previous.vmid, survey))
-  return isOther || (fact?.tool != null && fact.recordedState !== null && fact.tool !== guest.tool)
-}
-
-/** True if an earlier run ended before it created the guest. The lab may then still change the VMID and the type. */
-function wasNeverCreated(host: string, vmid: number, { facts }: HostInspectionResults): boolean {
-  const guests = [...facts.values()].flatMap((each) => each.guests ?? [])
-  const wasCreated = ({ recordedState, node }: GuestCreationStatus) =>
-    recordedState !== null && (recordedState !== 'making' || node !== null)
-  return !facts.has(host) && !guests.some((fact) => fact.vmid === vmid && wasCreated(fact))
+function hasChangedIdentity(declared: DeclaredGuest, facts: LabFacts, input: GuestExistenceCheckInput): boolean {
+  const { host, guest, fact } = declared
+  if (fact?.tool != null && fact.recordedState !== null && fact.tool !== guest.tool) return true
+  const previous = input.previousRoutes[host]?.guest
+  if (previous === undefined || (previous.vmid === guest.vmid && previous.tool === guest.tool)) return false
+  // If an earlier run ended before it created the guest, the lab may still change the VMID and the type.
+  const wasCreated = ({ vmid, recordedState, node }: GuestCreationStatus) =>
+    vmid === previous.vmid && recordedState !== null && (recordedState !== 'making' || node !== null)
+  return input.without.length > 0 || facts.has(host) || listReportedGuests(facts).some(wasCreated)
 }
 
 function identityChangedError(changed: readonly DeclaredGuest[], previousRoutes: PerHost<SshRoute>): FailureError {
@@ -153,40 +136,26 @@ function identityChangedError(changed: readonly DeclaredGuest[], previousRoutes:
 }
 
 /**
- * Compares names only for guests that have no creation record, because a guest that quorate created may have been
- * renamed since.
+ * A missing guest is lost if it once existed. Either the cluster or git has a record of it, or the previous lab listed it
+ * as a guest that was created by hand, or its file says that it exists.
  */
-function isVmidTaken({ host, fact }: DeclaredGuest): boolean {
-  if (fact === null || fact.node === null || fact.recordedState !== null) return false
-  return !isNamedAs(fact.name, fact.vmid, host)
-}
-
-/** Whether an import could call the guest `labName`: by the first label of its name, with its VMID if that is taken. */
-export function isNamedAs(name: string | null | undefined, vmid: number, labName: string): boolean {
-  const label = name?.split('.')[0]?.toLowerCase() ?? `guest-${vmid}`
-  return labName === label || labName === `${label}-${vmid}`
-}
-
-/** A node reports no guests while its /etc/pve is not mounted. */
-function existenceUnknownError(undetermined: readonly DeclaredGuest[]): FailureError {
-  const nodes = unique(undetermined.map(({ guest }) => guest.node)).join(', ')
-  const names = undetermined.map(({ host }) => host).join(', ')
-  return refused('pmxcfs-unavailable', nodes, {
-    what: `${names} cannot be reached and may not exist; quorate cannot check, because /etc/pve is not mounted on ${nodes}`,
-    next: `on ${nodes}: systemctl status pve-cluster; once the service is running, deploy again`,
-  })
+function isLost(declared: DeclaredGuest, input: GuestExistenceCheckInput, existedBefore: ReadonlySet<number>): boolean {
+  const { host, guest, fact } = declared
+  if (fact === null || fact.node !== null) return false
+  if (guest.existing === true) return true
+  if (input.createEmpty?.includes(host) === true) return false
+  if (fact.recordedState !== null) return fact.recordedState === 'made'
+  const route = input.previousRoutes[host]
+  return (route !== undefined && route.guest === undefined) || existedBefore.has(guest.vmid)
 }
 
 function missingExistingGuestsError(missing: readonly DeclaredGuest[]): FailureError {
-  const messages = missing.map(
-    ({ host, guest }) => `${host} has "existing: true", but no node has ${formatGuestLabel(guest)}`,
-  )
-  const restore = adviseOnLostGuests(
-    missing.map(({ host }) => host),
-    { canCreate: false },
-  )
-  return refused('guest-missing', missing.map(({ host }) => host).join(', '), {
-    what: `${messages.join('; ')}, and quorate never creates such a guest`,
+  const hosts = missing.map(({ host }) => host)
+  const describe = ({ host, guest }: DeclaredGuest) =>
+    `${host} has "existing: true", but no node has ${formatGuestLabel(guest)}`
+  const restore = adviseOnLostGuests(hosts, { canCreate: false })
+  return refused('guest-missing', hosts.join(', '), {
+    what: `${missing.map(describe).join('; ')}, and quorate never creates such a guest`,
     next: `check "vmid" and "type", or replace "existing" with a source to create it from; if it was lost, ${restore}`,
   })
 }
@@ -199,26 +168,34 @@ function lostGuestsError(lost: readonly DeclaredGuest[]): FailureError {
   })
 }
 
-/**
- * Returns the guests that exist on a node and need not be created or started, whether or not anything has been deployed
- * to them.
- */
-export function listExistingGuests(facts: LabFacts, { guests = {} }: LabRendering): readonly string[] {
-  const all = [...facts.values()].flatMap((each) => each.guests ?? [])
-  const vmids = new Set(all.filter((fact) => fact.node !== null && !isCreationUnfinished(fact)).map(({ vmid }) => vmid))
-  return Object.entries(guests).flatMap(([host, { vmid }]) => (vmids.has(vmid) ? [host] : []))
+/** The next step for guests that are lost, or may be. */
+export function adviseOnLostGuests(names: readonly string[], { canCreate = true } = {}): string {
+  const guests = names.join(' ')
+  const restore = `run "quorate restore ${guests}", or "quorate rebuild" if all nodes were reinstalled`
+  if (!canCreate) return restore
+  return `${restore}; to start again without the data, run "quorate deploy --apply --create-empty ${guests}"`
+}
+
+/** Compares names only without a creation record, because a guest that quorate created may have been renamed since. */
+function isVmidTaken({ host, fact }: DeclaredGuest): boolean {
+  if (fact === null || fact.node === null || fact.recordedState !== null) return false
+  return !isNamedAs(fact.name, fact.vmid, host)
 }
 
 function vmidTakenError(conflicting: readonly DeclaredGuest[]): FailureError {
   const names = conflicting.map(({ host }) => host).join(', ')
   const messages = conflicting.map(
     ({ host, guest, fact }) =>
-      `${host} should be ${formatGuestLabel(guest)}, but that VMID belongs to ${fact?.name === undefined || fact.name === null ? 'an unnamed guest' : `"${fact.name}"`} on ${fact?.node}`,
+      `${host} should be ${formatGuestLabel(guest)}, but that VMID belongs to ${fact?.name == null ? 'an unnamed guest' : `"${fact.name}"`} on ${fact?.node}`,
   )
   return refused('guest-conflict', names, {
     what: messages.join('; '),
     next: `give ${names} another VMID in guests/${conflicting[0]?.host}.yaml (quorate next vmid), or, if it is the same guest, rename it on its node to match the lab`,
   })
+}
+
+function isHalfCreated({ fact }: DeclaredGuest): boolean {
+  return (fact?.lock === 'create' || fact?.lock === 'clone') && fact.recordedState === 'making' && !fact.isCreating
 }
 
 function halfCreatedError(halfCreated: readonly DeclaredGuest[]): FailureError {
@@ -230,10 +207,6 @@ function halfCreatedError(halfCreated: readonly DeclaredGuest[]): FailureError {
     what: `the creation of ${names} is incomplete, because the node went down in the middle of it`,
     next: `remove the incomplete guest, which has never been used, and all disks with its VMID, ${commands.join('; ')}; then deploy again`,
   })
-}
-
-export function formatGuestLabel({ tool, vmid }: Pick<GuestCreationPlan, 'tool' | 'vmid'>): string {
-  return `${tool === 'pct' ? 'container' : 'VM'} ${vmid}`
 }
 
 /**

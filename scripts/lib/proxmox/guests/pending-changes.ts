@@ -1,11 +1,11 @@
 /** Lists the changes that wait for stopped guests. */
 import type { PerHost, Renderer } from '../../../../renderers/renderer.ts'
-import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
 import type { GuestFiles } from '../../hosts/client/guest-files.ts'
 import type { Session } from '../../hosts/session.ts'
 import { findNewestDeployedCommit } from '../../hosts/outdated-hosts.ts'
 import { listGuestVmids, readGuestFiles, summarizeGuestFiles } from '../../hosts/state/guest-files.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
+import { sortedEntries, groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { InspectionWithStoppedGuests, StoppedGuest } from './stopped-guests.ts'
 
 /** An entry of `stoppedGuests` in the JSON documents. */
@@ -58,14 +58,15 @@ export async function listPendingChanges(
   const commits = [input.deployedCommit ?? null, findNewestDeployedCommit([...facts.values()])]
   const last = records.size === stopped.size ? null : await renderFirstCommit(input, commits)
   const lastNames = new Map(last === null ? [] : [...listGuestVmids(last.lab)].map(([name, vmid]) => [vmid, name]))
-  return new Map(
-    [...stopped].map(([name, guest]) => {
-      const old = last?.lab.hosts[lastNames.get(guest.vmid) ?? '']
-      const deployed = records.get(name) ?? summarizeGuestFiles(old, (old && last?.commit) ?? null, renderers)
-      const status = { node: guest.node, ...compareWithBundle(deployed, target.hosts[name], renderers) }
-      return [name, { ...guest, status, deployed, isRecorded: records.has(name) }]
-    }),
-  )
+  const guests = new Map<string, StoppedGuestWithChanges>()
+  for (const [name, guest] of stopped) {
+    const old = last?.lab.hosts[lastNames.get(guest.vmid) ?? '']
+    const deployed = records.get(name) ?? summarizeGuestFiles(old, (old && last?.commit) ?? null, renderers)
+    const wanted = summarizeGuestFiles(target.hosts[name], null, renderers)
+    const status = { node: guest.node, commit: deployed.commit, ...compareFiles(deployed, wanted, renderers) }
+    guests.set(name, { ...guest, status, deployed, isRecorded: records.has(name) })
+  }
+  return guests
 }
 
 /** Returns the JSON key, or nothing if no guest is stopped. */
@@ -84,29 +85,25 @@ async function renderFirstCommit(input: PendingChangesInput, commits: readonly (
   return null
 }
 
-function compareWithBundle(
-  deployed: GuestFiles,
-  bundle: HostConfigBundle | undefined,
-  renderers: readonly Renderer[],
-): Omit<StoppedGuestStatus, 'node'> {
-  const wanted = summarizeGuestFiles(bundle, null, renderers)
-  const pendingChanges = Object.entries({ ...deployed.files, ...wanted.files })
-    .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .flatMap(([path, { service }]): PendingChange[] => {
-      const [old, next] = [deployed.files[path], wanted.files[path]]
-      if (old?.hash === next?.hash) return []
-      return [{ path, service, kind: old === undefined ? 'new' : next === undefined ? 'removed' : 'changed' }]
-    })
-  const describeFile = ({ path, kind }: PendingChange) =>
-    `${path} ${kind === 'removed' ? 'is removed' : 'changes'}, which may revoke access`
-  const pendingRevocations = unique(pendingChanges.map(({ service }) => service)).flatMap((service) => {
+type PendingWork = Pick<StoppedGuestStatus, 'pendingChanges' | 'pendingRevocations'>
+
+function compareFiles(deployed: GuestFiles, wanted: GuestFiles, renderers: readonly Renderer[]): PendingWork {
+  const pendingChanges: PendingChange[] = []
+  for (const [path, { service }] of sortedEntries({ ...deployed.files, ...wanted.files })) {
+    const old = deployed.files[path]
+    const next = wanted.files[path]
+    const kind = old === undefined ? 'new' : next === undefined ? 'removed' : 'changed'
+    if (old?.hash !== next?.hash) pendingChanges.push({ path, service, kind })
+  }
+  const pendingRevocations = [...groupByKey(pendingChanges, ({ service }) => service)].flatMap(([service, changes]) => {
     const renderer = renderers.find((each) => each.service === service)
-    const [old, next] = [deployed.services[service], wanted.services[service]]
+    const old = deployed.services[service]
     // Settings of another version may have another form.
     if (renderer?.revokedAccess !== undefined && (old ?? renderer).version === renderer.version)
-      return renderer.revokedAccess(old?.settings, next?.settings)
-    const changes = pendingChanges.filter((change) => change.service === service && change.kind !== 'new')
-    return changes.filter(({ path }) => old !== undefined || accessFilePattern.test(path)).map(describeFile)
+      return renderer.revokedAccess(old?.settings, wanted.services[service]?.settings)
+    return changes
+      .filter(({ path, kind }) => kind !== 'new' && (old !== undefined || accessFilePattern.test(path)))
+      .map(({ path, kind }) => `${path} ${kind === 'removed' ? 'is removed' : 'changes'}, which may revoke access`)
   })
-  return { commit: deployed.commit, pendingChanges, pendingRevocations }
+  return { pendingChanges, pendingRevocations }
 }

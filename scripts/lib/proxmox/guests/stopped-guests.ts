@@ -10,9 +10,16 @@ import { reasonOf } from '../../failure.ts'
 import { isProbedGuestGroup } from '../../rollout/probed-guest-groups.ts'
 import type { Session } from '../../hosts/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import { adviseOnHaltedVm, isStopped, queryGuestPower } from '../guest-power.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../guests.ts'
-import { describeHaError, formatHaResourceId } from '../ha-states.ts'
+import {
+  adviseOnHaltedVm,
+  isStopped,
+  queryGuestPower,
+  describeHaError,
+  formatHaResourceId,
+  kindOf,
+  findClusterGuestByVmid,
+  type PveClusterGuestSummary,
+} from '../guests.ts'
 import { cacheQueries, type PveQueryRunner } from '../pvesh.ts'
 import { findMaintenance, listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
 import { findNodeWithGuestConfig, listGuestVmids } from '../../hosts/state/guest-files.ts'
@@ -20,9 +27,8 @@ import type { HostInspectionResults } from '../../hosts/state/survey.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import { createQueryRunner } from '../../hosts/command-runner.ts'
-import { kindOf } from '../guest-kinds.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import { readStoppedDependants } from './dependants-record.ts'
+import { readStoppedDependants } from './dependants.ts'
 import { isCreationUnfinished } from './missing-guests.ts'
 
 export interface StoppedGuest {
@@ -42,6 +48,15 @@ interface Objection {
   readonly remedy: string
 }
 
+/** Null if the guest does not exist. */
+type Verdict = StoppedGuest | Objection | null
+
+interface InspectedLab {
+  readonly commands: PveQueryRunner
+  readonly facts: LabFacts
+  readonly target: LabRendering
+}
+
 /** pct and qm need a second of processor time to start. */
 const maxConcurrentQueries = 4
 
@@ -57,16 +72,19 @@ export async function findStoppedGuests(
   uninspected: readonly string[] = [],
 ): Promise<InspectionWithStoppedGuests> {
   const { facts, reachableErrors } = inspection
-  const [unreachable, remedies] = [new Map(inspection.unreachable), new Map<string, string>()]
-  const commands = cacheQueries(createQueryRunner(session))
-  const [limit, vmids] = [pLimit(maxConcurrentQueries), listGuestVmids(target)]
+  const unreachable = new Map(inspection.unreachable)
+  const remedies = new Map<string, string>()
+  const lab: InspectedLab = { commands: cacheQueries(createQueryRunner(session)), facts, target }
+  const limit = pLimit(maxConcurrentQueries)
+  const vmids = listGuestVmids(target)
   // If something answers at a guest's address, the lab may have the wrong VMID.
   const names = unique([...unreachable.keys(), ...uninspected]).filter((name) => !reachableErrors.has(name))
   const verdicts = await mapConcurrently(names.toSorted(), async (name) => {
-    const [bundle, vmid] = [target.hosts[name], vmids.get(name)]
+    const bundle = target.hosts[name]
+    const vmid = vmids.get(name)
     const node = bundle === undefined ? undefined : findNodeWithGuestConfig(facts, bundle)
     if (node === undefined || vmid === undefined) return [name, null] as const
-    return [name, await limit(examineGuest, commands, facts, target, { name, vmid, node })] as const
+    return [name, await limit(examineGuest, lab, name, vmid, node)] as const
   })
   const stopped = new Map<string, StoppedGuest>()
   for (const [name, verdict] of verdicts) {
@@ -93,9 +111,8 @@ export function listUninspectedGroupMembers(
   without: readonly string[],
 ): readonly string[] {
   const groups = listRenderedAvailabilityGroups(target).filter(isProbedGuestGroup)
-  return groups
-    .flatMap(({ members }) => members.map(({ host }) => host))
-    .filter((host) => !facts.has(host) && !without.includes(host))
+  const hosts = groups.flatMap(({ members }) => members.map(({ host }) => host))
+  return hosts.filter((host) => !facts.has(host) && !without.includes(host))
 }
 
 export function adviseToStart(name: string, { node, tool, vmid }: StoppedGuest): string {
@@ -108,16 +125,12 @@ function isMentioned({ hosts }: LabRendering, name: string, text: string): boole
   return [name, ...(hosts[name]?.way.addresses ?? [])].some((word) => words.has(word))
 }
 
-/** `node` is any node of the guest's cluster. Returns null if the guest does not exist. */
-async function examineGuest(
-  commands: PveQueryRunner,
-  facts: LabFacts,
-  target: LabRendering,
-  { name, vmid, node }: { readonly name: string; readonly vmid: number; readonly node: string },
-): Promise<StoppedGuest | Objection | null> {
+/** `node` is any node of the guest's cluster. */
+async function examineGuest(lab: InspectedLab, name: string, vmid: number, node: string): Promise<Verdict> {
+  const { commands, facts } = lab
   let queried = node
   try {
-    const guest = (await listClusterGuests(commands, node)).find((each) => each.vmid === vmid)
+    const guest = await findClusterGuestByVmid(commands, node, vmid)
     if (guest === undefined) return null
     const { tool } = kindOf(guest)
     if (!facts.has(guest.node))
@@ -135,26 +148,19 @@ async function examineGuest(
         remedy: `check the network and sshd of ${name} on its console, and the SSH port (management.port), or shut it down ("${tool} shutdown ${vmid}" on ${guest.node})`,
       }
     const objection =
-      (await findOwnReasonToStart(commands, facts, target, name, vmid)) ??
+      (await findOwnReasonToStart(lab, name, vmid)) ??
       findLock(name, guest, tool) ??
-      (await findHaRequest(commands, name, guest))
+      (await findHaRequest(lab, name, guest))
     return objection ?? { node: guest.node, vmid, tool }
   } catch (error) {
-    return {
-      why: `${queried} cannot tell whether ${name} is stopped: ${reasonOf(error)}`,
-      remedy: `fix the error that ${queried} reports, or start ${name}`,
-    }
+    const why = `${queried} cannot tell whether ${name} is stopped: ${reasonOf(error)}`
+    return { why, remedy: `fix the error that ${queried} reports, or start ${name}` }
   }
 }
 
 /** quorate has stopped these guests itself, or has yet to finish them. */
-async function findOwnReasonToStart(
-  commands: PveQueryRunner,
-  facts: LabFacts,
-  target: LabRendering,
-  name: string,
-  vmid: number,
-): Promise<Objection | null> {
+async function findOwnReasonToStart(lab: InspectedLab, name: string, vmid: number): Promise<Objection | null> {
+  const { commands, facts, target } = lab
   const object = (why: string, command: string) => ({ why, remedy: `run "quorate ${command}"` })
   const all = [...facts.values()]
   if (all.some(({ guests }) => guests?.some((each) => each.vmid === vmid && isCreationUnfinished(each))))
@@ -176,15 +182,13 @@ function findLock(name: string, { lock, node, vmid }: PveClusterGuestSummary, to
   // Neither lock belongs to a task. Unlocking would leave the saved memory or the mounts behind.
   if (lock === 'suspended') return { why, remedy: `resume ${name} ("qm start ${vmid}" on ${node})` }
   if (lock === 'mounted') return { why, remedy: `run "pct unmount ${vmid}" on ${node}` }
-  return {
-    why,
-    remedy: `wait until the lock of ${name} is gone or, if no task holds it, run "${tool} unlock ${vmid}" on ${node}`,
-  }
+  const unlock = `run "${tool} unlock ${vmid}" on ${node}`
+  return { why, remedy: `wait until the lock of ${name} is gone or, if no task holds it, ${unlock}` }
 }
 
 /** The requested state is in resources.cfg. The cluster's list only has the state that HA has reached. */
 async function findHaRequest(
-  commands: PveQueryRunner,
+  { commands }: InspectedLab,
   name: string,
   guest: PveClusterGuestSummary,
 ): Promise<Objection | null> {

@@ -1,23 +1,24 @@
 /** Asks the nodes what prevents a migration. */
-import { parseGuestConfig, listConfiguredVolumes } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
+import {
+  parseGuestConfig,
+  listConfiguredVolumes,
+  type ParsedGuestConfig,
+  type GuestConfigSetting,
+} from '../../../../../renderers/shared/formats/parse-guest-config.ts'
 import { isSharedStorageSection } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
-import { requireCommandSuccess } from '../../../hosts/command-runner.ts'
+import { requireCommandSuccess, queryOrFail } from '../../../hosts/command-runner.ts'
 import { hasHaMigrationLimit } from '../../limits.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../../guests.ts'
-import { pmxcfsGuestPath } from '../../read-files.ts'
+import { listClusterGuests, pmxcfsGuestPath, type PveClusterGuestSummary, type LocatedGuest } from '../../guests.ts'
 import { listReplicationJobs } from '../../jobs.ts'
 import { querySpareMemoryBytes } from '../../spare-memory.ts'
 import { listNodeStorages } from '../../storages.ts'
-import { readGuestStorageUses } from '../../storage-users.ts'
+import { readGuestStorageUses, listLentVolumes } from '../../storage-users.ts'
 import { cacheQueries, type PveQueryRunner } from '../../pvesh.ts'
 import type { GuestMigration } from '../../migrate-guest.ts'
-import { listLentVolumes } from '../disks/lent-volumes.ts'
 import { readPmxcfsFiles } from '../../../hosts/read-pmxcfs.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'
-import { parseAntiAffinityRules, findViolatedAntiAffinityRules } from './anti-affinity.ts'
-import { usesHostProcessor, queryProcessorDifference } from './processors.ts'
-import { findMigrationObstacles, listConfiguredBridges } from './migration-obstacles.ts'
-import type { MigrationObstacle } from './migration-precheck.ts'
+import { parseAntiAffinityRules, findViolatedAntiAffinityRules } from './ha-rules.ts'
+import { findMigrationObstacles, listConfiguredBridges, type MigrationObstacle } from './migration-obstacles.ts'
 
 export interface MigrationCheckOptions {
   /** The lab's anti-affinity rules, as VMIDs by rule name. */
@@ -51,9 +52,7 @@ export async function createMigrationCheck(
       const text = files.get(pmxcfsGuestPath(guest))
       if (text === undefined) return [{ kind: 'status', what: `its configuration is no longer on ${node}` }]
       const config = parseGuestConfig(text)
-      const hasVolumes = [config.current, ...config.snapshots.values()].some(
-        (each) => listConfiguredVolumes(each).length > 0,
-      )
+      const hasVolumes = listConfiguredVolumes([config.current, ...config.snapshots.values()].flat()).length > 0
       const needsSameProcessor = guest.isRunning && usesHostProcessor(config.current)
       const obstacles = findMigrationObstacles({
         guest,
@@ -66,7 +65,7 @@ export async function createMigrationCheck(
         target: {
           name: to,
           storages: hasVolumes ? await listNodeStorages(commands, to) : [],
-          bridges: await listExistingBridges(commands, to, listConfiguredBridges(config)),
+          bridges: await queryBridges(commands, to, config),
           spareMemoryBytes: guest.isRunning ? await querySpareMemoryBytes(cached, to, options.earlier) : 0,
         },
       })
@@ -76,10 +75,7 @@ export async function createMigrationCheck(
 }
 
 /** Proxmox VE would take such a volume away from the guest that stays. */
-async function queryLentVolumes(
-  commands: PveQueryRunner,
-  { node, vmid }: PveClusterGuestSummary,
-): Promise<readonly MigrationObstacle[]> {
+async function queryLentVolumes(commands: PveQueryRunner, { node, vmid }: LocatedGuest): Promise<MigrationObstacle[]> {
   const { guests, storages } = await readGuestStorageUses(commands, node)
   const neighbours = guests.filter((each) => each.node === node)
   return listLentVolumes(neighbours, vmid).flatMap(({ volume, storage, user }) => {
@@ -107,17 +103,40 @@ async function queryConflictingRules(
   return unique([...findViolated(antiAffinity, destinations), ...findViolated(haRules, arrived)])
 }
 
-async function listExistingBridges(
-  commands: PveQueryRunner,
-  node: string,
-  bridges: readonly string[],
-): Promise<readonly string[]> {
+/** Returns those of the guest's bridges that the node has. */
+async function queryBridges(commands: PveQueryRunner, node: string, config: ParsedGuestConfig): Promise<string[]> {
   const existing: string[] = []
-  for (const bridge of bridges) {
+  for (const bridge of listConfiguredBridges(config)) {
     const result = await commands.query(node, ['ip', 'link', 'show', 'dev', bridge])
     if (result.exit === 1) continue
     requireCommandSuccess(node, `looking for the bridge ${bridge}`, result)
     existing.push(bridge)
   }
   return existing
+}
+
+/** A VM with "cpu: host" may crash if it migrates live to a different processor. */
+function usesHostProcessor(settings: readonly GuestConfigSetting[]): boolean {
+  return settings.some(({ key, value }) => key === 'cpu' && /(?:^|,)(?:cputype=)?(?:host|max)(?:,|$)/.test(value))
+}
+
+/** Returns null if the processors are of the same model and `to` has every feature of `from`. */
+async function queryProcessorDifference(commands: PveQueryRunner, from: string, to: string): Promise<string | null> {
+  const source = await queryProcessor(commands, from)
+  const target = await queryProcessor(commands, to)
+  if (source.flags.length === 0 || target.flags.length === 0)
+    return `the processors of ${from} and ${to} cannot be compared`
+  if (source.model !== target.model) return `${to} has a different processor (${target.name}, not ${source.name})`
+  const missing = source.flags.filter((flag) => !target.flags.includes(flag))
+  return missing.length === 0 ? null : `the processor of ${to} lacks ${missing.slice(0, 5).join(', ')}`
+}
+
+async function queryProcessor(commands: PveQueryRunner, node: string) {
+  const text = await queryOrFail(commands, node, ['sed', '/^$/q', '/proc/cpuinfo'], 'reading /proc/cpuinfo')
+  const field = (name: string) => new RegExp(String.raw`^${name}\s*: (.*)$`, 'm').exec(text)?.[1] ?? ''
+  return {
+    name: field('model name'),
+    model: ['vendor_id', 'cpu family', 'model'].map(field).join(' '),
+    flags: field('flags').match(/\S+/g) ?? ([] as string[]),
+  }
 }

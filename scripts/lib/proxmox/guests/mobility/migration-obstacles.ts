@@ -1,90 +1,175 @@
 /** Finds the reasons why a guest cannot migrate to a node. Pure. */
 import {
   listConfiguredVolumes,
+  findOtherOwner,
   type ParsedGuestConfig,
+  type GuestConfigSetting,
 } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
 import { parsePvePropertyString } from '../../../../../renderers/shared/formats/parse-property-string.ts'
 import { findGuestPlacementObstacles } from '../../../../../renderers/shared/model/guest-placement.ts'
 import { isProxmoxNicKey } from '../../../../../renderers/shared/guests/nics.ts'
 import { listConfiguredNodeTies, type ConfiguredNodeTie } from '../../../../../renderers/shared/guests/node-ties.ts'
-import { isStuck } from '../../guest-power.ts'
-import { unique } from '../../../../../renderers/shared/collections.ts'
-import { findDiskObstacles } from './disk-obstacles.ts'
+import { isStuck, type PveClusterGuestSummary } from '../../guests.ts'
+import { unique, sumBy } from '../../../../../renderers/shared/collections.ts'
+import type { PveReplicationJobStatus } from '../../jobs.ts'
+import {
+  parsePveStorageCfg,
+  isSharedStorageSection,
+} from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import type { PveNodeStorage } from '../../storages.ts'
 import { listHaRulesOfGuest } from './ha-rules.ts'
-import type { MigrationObstacleKind, MigrationObstacle, GuestMigrationPrecheckFacts } from './migration-precheck.ts'
 
-export function findMigrationObstacles(facts: GuestMigrationPrecheckFacts): readonly MigrationObstacle[] {
-  const { guest, target, jobs, processorDifference, conflictingRules = [] } = facts
-  const unhealthyJobs = jobs.filter(
-    (job) => job.vmid === guest.vmid && job.target === target.name && (job.isDisabled || !job.hasReplica),
-  )
-  const unknown = `Proxmox VE does not know whether it is running (on ${guest.node}: systemctl restart pvestatd)`
-  return [
-    ...obstacleIf(guest.lock !== '', 'lock', `it is locked (${guest.lock})`),
-    ...findPlacementObstacles(facts),
-    ...findDiskObstacles(facts),
-    ...obstacleIf(
-      processorDifference != null,
-      'processor',
-      `it has "cpu: host" and ${processorDifference}, so it can migrate only while it is shut down`,
-    ),
-    ...conflictingRules.map((rule) =>
-      obstacle('anti-affinity', `the rule "${rule}" keeps it apart from a guest on ${target.name}`),
-    ),
-    ...listConflictingHaRules(facts).map((rule) =>
-      obstacle('ha-rule', `the HA rule "${rule}" prefers another node or would migrate other guests with it`),
-    ),
-    ...obstacleIf(
-      facts.lacksBandwidthLimit === true,
-      'bandwidth',
-      'HA would migrate it at full speed, because datacenter.bandwidth is not deployed',
-    ),
-    ...unhealthyJobs.map(({ id }) => obstacle('replication', `its replication job ${id} is not healthy`)),
-    ...obstacleIf(guest.hasUnknownStatus === true, 'status', unknown),
-    ...obstacleIf(isStuck(guest), 'status', `QEMU has halted it (${guest.runState})`),
-  ]
+export type MigrationObstacleKind =
+  | 'cluster'
+  | 'status'
+  | 'lock'
+  | 'device'
+  | 'storage'
+  | 'space'
+  | 'snapshot'
+  | 'bridge'
+  | 'memory'
+  | 'processor'
+  | 'anti-affinity'
+  | 'ha-rule'
+  | 'bandwidth'
+  | 'replication'
+
+export interface MigrationObstacle {
+  readonly kind: MigrationObstacleKind
+  /** Completes "GUEST cannot migrate to NODE: ". */
+  readonly what: string
 }
 
-export function listConfiguredBridges({ current }: ParsedGuestConfig): readonly string[] {
-  const nics = current.filter(({ key }) => isProxmoxNicKey(key))
-  return unique(nics.flatMap(({ value }) => parsePvePropertyString(value).get('bridge') ?? []))
+/** What the source and target nodes report right before the migration. */
+export interface GuestMigrationPrecheckFacts {
+  readonly guest: PveClusterGuestSummary
+  readonly config: ParsedGuestConfig
+  /** The contents of files in /etc/pve, by relative path. */
+  readonly files: ReadonlyMap<string, string>
+  /** The replication jobs of the source node. */
+  readonly jobs: readonly PveReplicationJobStatus[]
+  /** Set if HA manages the guest, and would migrate it without a bandwidth limit. */
+  readonly lacksBandwidthLimit?: boolean
+  /** Set if the guest is running with the source node's processor model, and the target's processor differs. */
+  readonly processorDifference?: string | null
+  /** The anti-affinity rules that the guest would violate on the target. */
+  readonly conflictingRules?: readonly string[]
+  readonly target: {
+    readonly name: string
+    readonly storages: readonly PveNodeStorage[]
+    /** Those of the guest's bridges that the target has. */
+    readonly bridges: readonly string[]
+    readonly spareMemoryBytes: number
+  }
 }
 
-function obstacle(kind: MigrationObstacleKind, what: string): MigrationObstacle {
-  return { kind, what }
+type Facts = GuestMigrationPrecheckFacts
+
+type LocalVolume = ReturnType<typeof listLocalVolumes>[number]
+
+type AddObstacle = (kind: MigrationObstacleKind, what: string) => void
+
+const onlyOffline = 'so it can migrate only while it is shut down'
+
+export function findMigrationObstacles(facts: Facts): readonly MigrationObstacle[] {
+  const { guest, target, processorDifference, conflictingRules = [] } = facts
+  const obstacles: MigrationObstacle[] = []
+  const add: AddObstacle = (kind, what) => obstacles.push({ kind, what })
+  if (guest.lock !== '') add('lock', `it is locked (${guest.lock})`)
+  checkPlacement(add, facts)
+  checkLocalVolumes(add, facts)
+  checkSnapshots(add, facts)
+  if (processorDifference != null) add('processor', `it has "cpu: host" and ${processorDifference}, ${onlyOffline}`)
+  for (const rule of conflictingRules)
+    add('anti-affinity', `the rule "${rule}" keeps it apart from a guest on ${target.name}`)
+  for (const rule of listConflictingHaRules(facts))
+    add('ha-rule', `the HA rule "${rule}" prefers another node or would migrate other guests with it`)
+  if (facts.lacksBandwidthLimit === true)
+    add('bandwidth', 'HA would migrate it at full speed, because datacenter.bandwidth is not deployed')
+  for (const { id, isDisabled, hasReplica } of listJobsToTarget(facts))
+    if (isDisabled || !hasReplica) add('replication', `its replication job ${id} is not healthy`)
+  if (guest.hasUnknownStatus === true)
+    add('status', `Proxmox VE does not know whether it is running (on ${guest.node}: systemctl restart pvestatd)`)
+  if (isStuck(guest)) add('status', `QEMU has halted it (${guest.runState})`)
+  return obstacles
 }
 
-function obstacleIf(applies: boolean, kind: MigrationObstacleKind, what: string): readonly MigrationObstacle[] {
-  return applies ? [{ kind, what }] : []
-}
-
-function findPlacementObstacles({ guest, config, target }: GuestMigrationPrecheckFacts): readonly MigrationObstacle[] {
+function checkPlacement(add: AddObstacle, { guest, config, target }: Facts): void {
   const storages = listConfiguredVolumes(config.current).flatMap(({ storage }) => storage ?? [])
   const isActive = (id: string) => target.storages.some((storage) => storage.id === id && storage.isActive)
   const listKeys = (ties: readonly ConfiguredNodeTie[]) => unique(ties.map(({ key }) => key)).join(', ')
-  return findGuestPlacementObstacles({
+  const obstacles = findGuestPlacementObstacles({
     ties: listConfiguredNodeTies(config.current),
     isRunning: guest.isRunning,
     storages: new Map(storages.map((id) => [id, isActive(id)])),
     networks: new Map(listConfiguredBridges(config).map((name) => [name, target.bridges.includes(name)])),
     memory: guest.isRunning ? { needed: guest.memoryBytes, spare: target.spareMemoryBytes } : { needed: 0, spare: 0 },
-  }).map((found) => {
-    switch (found.kind) {
-      case 'device':
-        return obstacle('device', `it uses devices or directories of ${guest.node} (${listKeys(found.ties)})`)
-      case 'mapped-device':
-        return obstacle(
-          'device',
-          `it has mapped devices (${listKeys(found.ties)}), so it can migrate only while it is shut down`,
-        )
-      case 'storage':
-        return obstacle('storage', `the storage ${found.name} is not active on ${target.name}`)
-      case 'network':
-        return obstacle('bridge', `${target.name} has no bridge ${found.name}`)
-      case 'memory':
-        return obstacle('memory', `${target.name} does not have ${guest.memoryBytes / 2 ** 20} MiB of memory to spare`)
-    }
   })
+  for (const found of obstacles) {
+    const { kind } = found
+    if (kind === 'device') add('device', `it uses devices or directories of ${guest.node} (${listKeys(found.ties)})`)
+    else if (kind === 'mapped-device') add('device', `it has mapped devices (${listKeys(found.ties)}), ${onlyOffline}`)
+    else if (kind === 'storage') add('storage', `the storage ${found.name} is not active on ${target.name}`)
+    else if (kind === 'network') add('bridge', `${target.name} has no bridge ${found.name}`)
+    else add(kind, `${target.name} does not have ${guest.memoryBytes / 2 ** 20} MiB of memory to spare`)
+  }
+}
+
+/** This and the next check follow pve-container 6.1.10 (LXC/Migrate.pm) and qemu-server 9.2.6 (QemuMigrate.pm). */
+function checkLocalVolumes(add: AddObstacle, facts: Facts): void {
+  const volumes = listLocalVolumes(facts, facts.config.current)
+  const isos = volumes.filter(({ source }) => source.includes(':iso/')).map(({ key }) => key)
+  if (isos.length > 0) add('device', `it has an ISO from a local storage in its drive (${isos.join(', ')})`)
+  for (const volume of volumes) {
+    const owner = findOtherOwner(volume, facts.guest.vmid)
+    if (owner !== undefined)
+      add('device', `its ${volume.key} is the local volume ${volume.source}, which belongs to guest ${owner}`)
+  }
+  if (listJobsToTarget(facts).find(({ isDisabled }) => !isDisabled)?.hasReplica === true) return
+  for (const { id, isActive, freeBytes } of facts.target.storages) {
+    const onStorage = volumes.filter(({ storage }) => storage === id)
+    const bytes = sumBy(onStorage, ({ sizeBytes }) => sizeBytes || 0)
+    if (onStorage.length === 0 || !isActive || bytes <= freeBytes) continue
+    add('space', `the storage ${id} on ${facts.target.name} does not have ${Math.ceil(bytes / 2 ** 30)} GiB free`)
+  }
+}
+
+function checkSnapshots(add: AddObstacle, facts: Facts): void {
+  const isVm = facts.guest.type === 'qemu'
+  const hasJob = listJobsToTarget(facts).length > 0
+  const canCopyOffline = ({ type, source, hasVolumeChains }: LocalVolume) =>
+    type === 'zfspool' || (isVm && source.endsWith('.qcow2') ? !hasVolumeChains : type === 'btrfs')
+  const isReplicated = ({ type, properties }: LocalVolume) =>
+    hasJob && type === 'zfspool' && properties.get('replicate') !== '0'
+  for (const [name, settings] of facts.config.snapshots) {
+    const disks = listLocalVolumes(facts, settings).filter(({ properties }) => properties.get('media') !== 'cdrom')
+    const stuck = disks.find((disk) => !canCopyOffline(disk))
+    if (stuck !== undefined) add('snapshot', `Proxmox VE cannot migrate its snapshot "${name}" on ${stuck.storage}`)
+    else if (isVm && facts.guest.isRunning && !disks.every(isReplicated))
+      add('snapshot', `its snapshot "${name}" is not replicated, ${onlyOffline}`)
+  }
+}
+
+function listJobsToTarget({ guest, jobs, target }: Facts): readonly PveReplicationJobStatus[] {
+  return jobs.filter((job) => job.vmid === guest.vmid && job.target === target.name)
+}
+
+function listLocalVolumes({ files, target }: Facts, settings: readonly GuestConfigSetting[]) {
+  const sections = parsePveStorageCfg(files.get('storage.cfg') ?? '')
+  return listConfiguredVolumes(settings).flatMap((volume) => {
+    if (volume.storage === undefined) return []
+    const section = sections.get(volume.storage)
+    const onTarget = target.storages.find(({ id }) => id === volume.storage)
+    const isShared = section === undefined ? onTarget?.isShared === true : isSharedStorageSection(section)
+    const hasVolumeChains = section?.isSet('snapshot-as-volume-chain') === true
+    return isShared ? [] : { ...volume, type: section?.type ?? onTarget?.type, hasVolumeChains }
+  })
+}
+
+export function listConfiguredBridges({ current }: ParsedGuestConfig): readonly string[] {
+  const nics = current.filter(({ key }) => isProxmoxNicKey(key))
+  return unique(nics.flatMap(({ value }) => parsePvePropertyString(value).get('bridge') ?? []))
 }
 
 function listConflictingHaRules({ guest, files, target }: GuestMigrationPrecheckFacts): readonly string[] {

@@ -6,8 +6,8 @@ import type { GuestNodePath } from '../../../../../renderers/shared/model/option
 import { quoteShellWord } from '../../../quote-shell-word.ts'
 import type { PveQueryRunner } from '../../pvesh.ts'
 import { listNodeStorages } from '../../storages.ts'
-import type { PassthroughProblem } from './passthrough-problems.ts'
 import { queryOrFail } from '../../../hosts/command-runner.ts'
+import type { PassthroughProblem } from './node-devices.ts'
 
 export type PathProblem = PassthroughProblem & GuestNodePath
 
@@ -57,10 +57,8 @@ function describeProblem(node: string, { resource, path }: GuestNodePath, found:
   if (resource === 'device') {
     if (found === 'file') return null
     const next = `connect the device and load its driver, or use a path that "ls -lR /dev" lists on ${node}`
-    return {
-      what: found === 'missing' ? `${node} has no device ${path}` : `${path} on ${node} is a folder, not a device`,
-      next,
-    }
+    if (found === 'missing') return { what: `${node} has no device ${path}`, next }
+    return { what: `${path} on ${node} is a folder, not a device`, next }
   }
   if (found === `folder${path}`) return null
   if (found.startsWith('folder')) {

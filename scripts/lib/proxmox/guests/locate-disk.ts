@@ -12,9 +12,9 @@ import {
   listLeavingDisks,
   parseGuestDisk,
   type GuestDisk,
-} from '../../../bundle/guests/guest-disks.ts'
-import type { GuestHardwareState } from './guest-state.ts'
-import { listIdentifiers, type VolumeRecord } from '../../../hosts/state/volume-record.ts'
+} from '../../bundle/guests/guest-disks.ts'
+import { listIdentifiers, type VolumeRecord } from '../../hosts/state/volume-record.ts'
+import type { GuestHardwareState } from './hardware-state.ts'
 
 export type DiskLocation =
   | { readonly kind: 'attached'; readonly disk: GuestDisk }
@@ -40,16 +40,15 @@ export function locateDisk(guest: DiskEvidence, place: string): DiskLocation {
   const earlier = parseRecordedDisk(record.disks[place])
   const movedTo = attached.find(({ source }) => source === (leaving ?? earlier)?.source)
   if (disk !== undefined) {
-    if (earlier?.source !== disk.source) return compareVolumes(guest, disk, earlier, movedTo)
+    if (earlier === null) return { kind: 'attached', disk }
+    if (earlier.source !== disk.source) return compareVolumes(guest, disk, earlier, movedTo)
     const isOutdated = leaving?.slot === disk.slot && isMoved(earlier, leaving)
     return isOutdated ? { kind: 'outdated', disk: leaving, earlier } : { kind: 'attached', disk }
   }
   const isDeployed = listLabDiskKeys(deployed, tool).has(place)
   if (!isDeployed && record.disks[place] === undefined) return { kind: 'new' }
-  if (leaving !== undefined)
-    return movedTo === undefined
-      ? { kind: 'detached', disk: leaving, isPending: true }
-      : { kind: 'elsewhere', disk: movedTo }
+  if (leaving !== undefined && movedTo !== undefined) return { kind: 'elsewhere', disk: movedTo }
+  if (leaving !== undefined) return { kind: 'detached', disk: leaving, isPending: true }
   const candidates = !isDeployed && record.disks[place] === 'gone' ? [] : listCandidates(guest, place)
   if (earlier !== null && candidates.join() === earlier.source)
     return { kind: 'detached', disk: earlier, isPending: false }
@@ -70,26 +69,15 @@ function isMoved(from: GuestDisk, to: GuestDisk): boolean {
 }
 
 /** When disks are numbered again, the sizes stay in their places. In a swap they move with the names. */
-function compareVolumes(
-  { actual, record }: DiskEvidence,
-  disk: GuestDisk,
-  earlier: GuestDisk | null,
-  movedTo: GuestDisk | undefined,
-): DiskLocation {
-  if (earlier === null) return { kind: 'attached', disk }
-  if (
-    movedTo?.source === earlier.source &&
-    movedTo.sizeBytes === earlier.sizeBytes &&
-    disk.sizeBytes !== earlier.sizeBytes
-  )
+function compareVolumes(guest: DiskEvidence, disk: GuestDisk, earlier: GuestDisk, movedTo?: GuestDisk): DiskLocation {
+  const hasSameSize = disk.sizeBytes === earlier.sizeBytes
+  if (movedTo?.source === earlier.source && movedTo.sizeBytes === earlier.sizeBytes && !hasSameSize)
     return { kind: 'replaced', disk, earlier, movedTo }
   const isCopy = isMoved(earlier, disk) && disk.sizeBytes >= earlier.sizeBytes
   const isRenumbered =
-    disk.sizeBytes === earlier.sizeBytes &&
-    Object.values(record.disks).some((line) => parseRecordedDisk(line)?.source === disk.source)
-  return listDetachedVolumes(actual).includes(earlier.source) && !isCopy && !isRenumbered
-    ? { kind: 'replaced', disk, earlier }
-    : { kind: 'attached', disk }
+    hasSameSize && Object.values(guest.record.disks).some((line) => parseRecordedDisk(line)?.source === disk.source)
+  const isDetached = listDetachedVolumes(guest.actual).includes(earlier.source)
+  return isDetached && !isCopy && !isRenumbered ? { kind: 'replaced', disk, earlier } : { kind: 'attached', disk }
 }
 
 /** The detached volumes, except those that are known to be something else than the disk in `place`. */
@@ -131,10 +119,6 @@ export function learnVolumes(guest: DiskEvidence): VolumeRecord {
     else disks[place] = `${found.disk.slot}: ${found.disk.value}`
   }
   const boot = related.length > 0 ? record.boot : actual.get('boot')
-  return {
-    disks,
-    unrelated: listDetachedVolumes(actual).filter((volume) => !related.includes(volume)),
-    ...(boot !== undefined && { boot }),
-    identity: listIdentifiers(actual),
-  }
+  const unrelated = listDetachedVolumes(actual).filter((volume) => !related.includes(volume))
+  return { disks, unrelated, ...(boot !== undefined && { boot }), identity: listIdentifiers(actual) }
 }

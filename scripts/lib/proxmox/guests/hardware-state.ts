@@ -1,19 +1,19 @@
 /** Collects what a guest has, what was deployed to it, and what the lab says. Pure. */
-import type { GuestCreationPlan } from '../../../../../renderers/renderer.ts'
-import { parseGuestConfigPath } from '../../../../../renderers/shared/guests/config-path.ts'
-import { parseGuestLines } from '../../../../../renderers/shared/guests/keys.ts'
-import type { GuestLines } from '../../../../../renderers/shared/guests/kind.ts'
-import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
-import { groupByKey } from '../../../../../renderers/shared/collections.ts'
-import { listVmidsInState, unfinishedStates } from '../../../hosts/open-work/list.ts'
+import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
+import type { GuestLines } from '../../../../renderers/shared/guests/kind.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
+import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
 import {
   emptyVolumeRecord,
   listVolumeRecordPaths,
   omitEarlierGuest,
   parseVolumeRecord,
   type VolumeRecord,
-} from '../../../hosts/state/volume-record.ts'
-import type { LabFacts } from '../../../hosts/state/facts.ts'
+} from '../../hosts/state/volume-record.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 
 export interface GuestHardwareState extends Pick<GuestCreationPlan, 'tool' | 'vmid' | 'storage' | 'namedIn'> {
   readonly name: string
@@ -36,10 +36,12 @@ export function listGuestHardwareStates(
   target: Pick<LabRendering, 'guests' | 'hosts'>,
   before: readonly HostConfigBundle[] = [...facts.values()].flatMap(({ manifest }) => manifest ?? []),
 ): readonly GuestHardwareState[] {
-  const [old, next] = [indexGuestFiles(before), indexGuestFiles(Object.values(target.hosts))]
+  const old = indexGuestFiles(before)
+  const next = indexGuestFiles(Object.values(target.hosts))
   const reported = [...facts.values()].flatMap(({ guests = [] }) => guests.filter(({ node }) => node !== null))
   const statuses = new Map(reported.map((status) => [status.vmid, status]))
-  const [restoring, restored] = [listVmidsInState(facts, unfinishedStates), listVmidsInState(facts, ['started'])]
+  const restoring = listVmidsInState(facts, unfinishedStates)
+  const restored = listVmidsInState(facts, ['started'])
   const leaving = [...old].flatMap(([vmid, [file]]) => {
     const tool = parseGuestConfigPath(file?.path ?? '')?.type === 'lxc' ? 'pct' : 'qm'
     return next.has(vmid) || file === undefined ? [] : [[String(vmid), { vmid, tool }] as const]
@@ -47,30 +49,25 @@ export function listGuestHardwareStates(
   const staying = Object.entries(target.guests ?? {}).filter(([, { vmid }]) => next.has(vmid))
   return [...staying, ...leaving].flatMap(([name, guest]) => {
     const { vmid } = guest
-    const [deployed, wanted] = [old.get(vmid) ?? [], next.get(vmid) ?? []]
+    const deployed = old.get(vmid) ?? []
+    const wanted = next.get(vmid) ?? []
     const file = [...wanted, ...deployed].find(({ host, path }) => (facts.get(host)?.texts[path] ?? '') !== '')
     if (file === undefined) return []
     const { host, path } = file
-    const [text = '', record] = [path, ...listVolumeRecordPaths(path)].map((each) => facts.get(host)?.texts[each])
-    if (wanted.length === 0 && record === undefined) return []
+    const [text = '', recordText] = [path, ...listVolumeRecordPaths(path)].map((each) => facts.get(host)?.texts[each])
+    if (wanted.length === 0 && recordText === undefined) return []
     const lines = {
       actual: parseGuestLines(text),
       deployed: parseGuestLines(deployed.map((each) => each.text).join('')),
       wanted: parseGuestLines(wanted.map((each) => each.text).join('')),
     }
-    return {
-      ...guest,
-      name,
-      host,
-      path,
-      node: statuses.get(vmid)?.node ?? host,
-      isUnfinished: statuses.get(vmid)?.recordedState === 'making' || restoring.includes(vmid),
-      ...lines,
-      // A restored guest has new volumes, and those that have survived are detached on purpose.
-      record: restored.includes(vmid)
-        ? emptyVolumeRecord
-        : omitEarlierGuest({ ...lines, record: parseVolumeRecord(record ?? '') }),
-    }
+    const node = statuses.get(vmid)?.node ?? host
+    const isUnfinished = statuses.get(vmid)?.recordedState === 'making' || restoring.includes(vmid)
+    // A restored guest has new volumes, and those that have survived are detached on purpose.
+    const record = restored.includes(vmid)
+      ? emptyVolumeRecord
+      : omitEarlierGuest({ ...lines, record: parseVolumeRecord(recordText ?? '') })
+    return { ...guest, name, host, path, node, isUnfinished, ...lines, record }
   })
 }
 
