@@ -1,7 +1,7 @@
 /** `quorate upkeep`: shows pending updates and reboots, and performs them with --apply. */
 import { openLab, type ProcedureOptions } from '../cli/open-lab.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
-import { compareCephWithLab } from '../lib/proxmox/ceph/compare-with-lab.ts'
+import { compareCephWithLab } from '../lib/proxmox/ceph/lab-file.ts'
 import { detectCephForUpdate } from '../lib/procedures/upkeep/ceph-access.ts'
 import { listDebianReleases } from '../lib/procedures/upkeep/node-releases.ts'
 import type { RollingUpdateRequest } from '../lib/procedures/upkeep/request.ts'

@@ -3,8 +3,8 @@ import type { FileChange } from '../bundle/file-change.ts'
 import { listRenderedFileChanges } from '../bundle/compare.ts'
 import { findFileInHostBundle } from '../bundle/file-index.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
-import { predictHostFactsAfterClusterJoin } from '../proxmox/cluster/predict-joined-facts.ts'
 import {
+  predictHostFactsAfterClusterJoin,
   planClusterMembership,
   servicesWithClusterChangeDone,
   type ClusterMembershipPlan,

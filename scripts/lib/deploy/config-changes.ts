@@ -17,7 +17,7 @@ import {
   currentCoManagedFileOnHost,
 } from '../hosts/state/shared-entries.ts'
 import { hostsSharingPmxcfs, pmxcfsInstanceId } from '../hosts/state/pmxcfs-sharing.ts'
-import { listPausedJobs } from '../proxmox/cluster/config/paused-jobs.ts'
+import { listPausedJobs } from '../proxmox/cluster/config/backup-coverage.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
 import { manifestOfChangedFile } from '../engine/step/files/staged-files.ts'
 import { unique } from '../../../renderers/shared/collections.ts'

@@ -4,8 +4,8 @@
  */
 import { findDriftedFiles } from '../hosts/state/assess.ts'
 import { uncollectedChecks, type Checks } from '../hosts/operations/checks.ts'
-import { assumeQdeviceCertificatesCopied, predictFactsAfterNodeRemoval } from '../proxmox/cluster/replacement-server.ts'
-import { assumeQuorumDeviceSetUp } from '../proxmox/cluster/quorum-device/plan-setup.ts'
+import { assumeQdeviceCertificatesCopied, assumeQuorumDeviceSetUp } from '../proxmox/cluster/quorum-device.ts'
+import { predictFactsAfterNodeRemoval } from '../proxmox/cluster/check-node-replacement.ts'
 import { dedupeFilesSharedByPmxcfs } from '../hosts/state/pmxcfs-sharing.ts'
 import { describeGuestChangeNeedingRestart } from '../hosts/state/guest-options.ts'
 import { findSelectedUnitBootProblems } from '../hosts/state/boot-units/unit-drift.ts'

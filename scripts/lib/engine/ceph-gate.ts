@@ -2,17 +2,16 @@
 import pLimit from 'p-limit'
 import { nothingChangedMessage } from '../failure.ts'
 import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
-import { compareCephWithLab } from '../proxmox/ceph/compare-with-lab.ts'
-import { findDeclaredCephCluster, listCephCandidates } from '../proxmox/ceph/lab-settings.ts'
+import { compareCephWithLab, findDeclaredCephCluster, listCephCandidates } from '../proxmox/ceph/lab-file.ts'
 import { findObstaclesToStoppingCephNodes, type CephAcceptance } from '../proxmox/ceph/may-stop.ts'
 import { readCephCluster, type CephReading } from '../proxmox/ceph/read-cluster.ts'
 import { cephRefusal, cephReturnSeconds, createCephStepGuard, type CephStepGuard } from '../proxmox/ceph/step-guard.ts'
 import { findCephFootprint, findCephNodesTouchedByStep } from '../proxmox/ceph/touched-nodes.ts'
+import { refuseIfStopped } from '../hosts/stop.ts'
+import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import type { RolloutState } from './step/rollout-state.ts'
 import { reportDeploymentWarningsOnce } from './report-warnings.ts'
 import type { DeploymentRun, LockedDeploymentRun } from './run.ts'
-import { refuseIfStopped } from '../hosts/stop.ts'
-import { timeoutFactor } from '../bundle/timeout-factors.ts'
 
 /** How long a step waits for Ceph to recover from an earlier one. Proxmox VE's own rolling restart waits as long. */
 const recoverySeconds = 600

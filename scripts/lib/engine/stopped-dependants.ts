@@ -18,7 +18,8 @@ import {
   type Dependant,
   type DependantTools,
 } from '../proxmox/guests/dependants.ts'
-import { isStopped, queryGuestPower, findClusterGuestByVmid } from '../proxmox/guests.ts'
+import { isStopped, queryGuestPower } from '../proxmox/guest-power.ts'
+import { findClusterGuestByVmid } from '../proxmox/guests.ts'
 import { addLiveStorageUsers } from '../proxmox/storage-users.ts'
 import { waitUntilGroupsStayHealthy } from './step/soak.ts'
 import type { DeploymentRun } from './run.ts'

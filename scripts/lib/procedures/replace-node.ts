@@ -9,11 +9,14 @@ import { findChangedKeyPairs } from '../engine/step/files/generated-keys.ts'
 import { withLockedRun, inspectHostsBeforeLocking } from '../deploy/start.ts'
 import { inspectHostsConcurrently } from '../hosts/state/survey.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
-import { readPmxcfsMembersFile } from '../proxmox/cluster/members-file.ts'
+import { readPmxcfsMembersFile } from '../proxmox/cluster/quorum.ts'
 import type { GuestNameHistory } from '../bundle/revisions/earlier-guest-names.ts'
 import { planDeadNodeGuestRescue, type DeadNodeGuestRescuePlan } from '../proxmox/cluster/rescue-guests.ts'
-import { refuseIfReplacedNodeStillRuns } from '../proxmox/cluster/old-server-check.ts'
-import { checkNodeCanBeReplaced, type ReplacedNodeMembership } from '../proxmox/cluster/check-node-replacement.ts'
+import {
+  refuseIfReplacedNodeStillRuns,
+  checkNodeCanBeReplaced,
+  type ReplacedNodeMembership,
+} from '../proxmox/cluster/check-node-replacement.ts'
 import { queryHostStatus } from '../hosts/client/inspection.ts'
 import { refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
 import { killedRun } from '../deploy/operation-kinds/killed-run.ts'

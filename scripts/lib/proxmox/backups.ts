@@ -16,7 +16,7 @@ import {
   listStorageVolumes,
   type PveStorageVolume,
 } from './storages.ts'
-import { isNamedAs } from './guests.ts'
+import { isNamedAs } from './guest-kinds.ts'
 
 export interface BackupStorageLocation {
   readonly storage: string

@@ -4,15 +4,13 @@ import { runOrFail, requireCommandSuccess } from '../hosts/command-runner.ts'
 import { readPmxcfsFiles } from '../hosts/read-pmxcfs.ts'
 import type { HostCommands } from '../hosts/hosts.ts'
 import { waitUntilClear } from '../hosts/wait-until-clear.ts'
+import { kindOf, type LocatedGuest } from './guest-kinds.ts'
+import { isPaused, type GuestPower } from './guest-power.ts'
 import {
-  kindOf,
-  isPaused,
   findClusterGuestByVmid,
   listClusterGuests,
   doesHaKeepStopped,
   formatHaResourceId,
-  type LocatedGuest,
-  type GuestPower,
   type PveClusterGuestSummary,
 } from './guests.ts'
 

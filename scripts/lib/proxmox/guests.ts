@@ -1,38 +1,9 @@
-/** Queries the guests of a cluster, and interprets their kind, their status and their HA state. */
+/** Queries the guests of a cluster, their tasks and their guest agents, and interprets their HA state. */
 import { createMalformedHostReplyError } from '../hosts/malformed-reply.ts'
 import type { CommandResult } from '../hosts/probe-failure.ts'
-import { queryOrFail } from '../hosts/command-runner.ts'
-import { formatGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
-import type { GuestCreationPlan } from '../../../renderers/renderer.ts'
 import { parsePveObject, queryPveList, type PveQueryRunner } from './pvesh.ts'
-
-/** The words that Proxmox VE has for a container and for a VM. */
-const container = { type: 'lxc', tool: 'pct', haPrefix: 'ct', nameKey: 'hostname', content: 'rootdir' } as const
-const vm = { type: 'qemu', tool: 'qm', haPrefix: 'vm', nameKey: 'name', content: 'images' } as const
-
-/** The API names a guest's type, and renderings name its tool. */
-export type GuestOfKind = { readonly type: 'lxc' | 'qemu' } | { readonly tool: 'pct' | 'qm' }
-export type LocatedGuest = GuestOfKind & { readonly node: string; readonly vmid: number }
-
-export function kindOf(guest: GuestOfKind): typeof container | typeof vm {
-  return ('tool' in guest ? guest.tool === 'pct' : guest.type === 'lxc') ? container : vm
-}
-
-export function formatGuestLabel({ tool, vmid }: Pick<GuestCreationPlan, 'tool' | 'vmid'>): string {
-  return `${tool === 'pct' ? 'container' : 'VM'} ${vmid}`
-}
-
-/** Relative to /etc/pve. */
-export function pmxcfsGuestPath(guest: LocatedGuest): string {
-  const type = kindOf(guest) === container ? 'lxc' : 'vm'
-  return formatGuestConfigPath({ ...guest, type }).slice('/etc/pve/'.length)
-}
-
-/** Whether an import could call the guest `labName`: by the first label of its name, with its VMID if that is taken. */
-export function isNamedAs(name: string | null | undefined, vmid: number, labName: string): boolean {
-  const label = name?.split('.')[0]?.toLowerCase() ?? `guest-${vmid}`
-  return labName === label || labName === `${label}-${vmid}`
-}
+import { parseGuestPower, queryGuestPower, type GuestPower } from './guest-power.ts'
+import { kindOf, type GuestOfKind } from './guest-kinds.ts'
 
 export interface PveClusterGuestSummary extends GuestPower {
   readonly vmid: number
@@ -135,53 +106,6 @@ export async function runInGuest(
   if (result.exit !== 0) return result
   const { text } = parsePveObject(node, result.stdout)
   return { exit: Number(text('exitcode') || 124), stdout: text('out-data'), stderr: text('err-data') }
-}
-
-/**
- * Only "stopped" is stopped. For a VM that is on, Proxmox VE passes on QEMU's run state (qemu-server 9.2.6, vmstatus),
- * and a new QEMU may add to those. restart-guest.sh has the same rules.
- */
-export interface GuestPower {
-  /** Also set for a VM that is halted, because its memory and its disks are in use. */
-  readonly isRunning: boolean
-  /** Set while the node's pvestatd is stopped or hangs, for example on an NFS storage. The guest may be running. */
-  readonly hasUnknownStatus?: true
-  /** QEMU's run state if the VM is on but halted, for example "paused" or "io-error". */
-  readonly runState?: string
-}
-
-/** Proxmox VE refuses to shut down or reboot such a VM (vm_is_paused), but migrates it. */
-const pausedStates = ['paused', 'suspended', 'prelaunch']
-
-export function parseGuestPower(status: string): GuestPower {
-  if (status === 'unknown' || status === '') return { isRunning: false, hasUnknownStatus: true }
-  if (status === 'stopped' || status === 'running') return { isRunning: status === 'running' }
-  return { isRunning: true, runState: status }
-}
-
-export function isStopped({ isRunning, hasUnknownStatus }: GuestPower): boolean {
-  return !isRunning && hasUnknownStatus !== true
-}
-
-export function isPaused({ runState = '' }: GuestPower): boolean {
-  return pausedStates.includes(runState)
-}
-
-/** Whether QEMU has halted the VM for another reason, such as an I/O error. It can neither shut down nor migrate. */
-export function isStuck(power: GuestPower): boolean {
-  return power.runState !== undefined && !isPaused(power)
-}
-
-export function adviseOnHaltedVm({ node, vmid }: Pick<LocatedGuest, 'node' | 'vmid'>): string {
-  return `on ${node}, resume the VM with "qm resume ${vmid}", or stop it with "qm stop ${vmid}", which loses its unsaved data`
-}
-
-/** Asks the guest's node, because the status in the cluster's list can be ten seconds old. */
-export async function queryGuestPower(commands: PveQueryRunner, guest: LocatedGuest): Promise<GuestPower> {
-  const { node, vmid } = guest
-  const argv = [kindOf(guest).tool, 'status', String(vmid)]
-  const output = await queryOrFail(commands, node, argv, `reading the status of guest ${vmid}`)
-  return parseGuestPower(/\S+(?=\s*$)/.exec(output)?.[0] ?? '')
 }
 
 /**

@@ -7,8 +7,8 @@ import { truncateOutput } from '../hosts/truncate-output.ts'
 import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 import type { HostCommands } from '../hosts/hosts.ts'
 import { waitUntilClear } from '../hosts/wait-until-clear.ts'
+import { isStopped } from './guest-power.ts'
 import {
-  isStopped,
   findClusterGuestByVmid,
   queryNewestGuestTask,
   describeHaError,

@@ -5,15 +5,15 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { PveNodeClusterFacts } from '../../../scripts/lib/hosts/state/pve-facts.ts'
-import { parseCorosyncNodeAddresses } from '../../../scripts/lib/proxmox/cluster/old-server-check.ts'
 import {
-  classifyDeadNodeGuestRecovery,
-  type DeadNodeGuestRecoverability,
-} from '../../../scripts/lib/proxmox/cluster/stranded-guests.ts'
-import {
+  parseCorosyncNodeAddresses,
   checkNodeCanBeReplaced,
   type ReplacedNodeMembership,
 } from '../../../scripts/lib/proxmox/cluster/check-node-replacement.ts'
+import {
+  classifyDeadNodeGuestRecovery,
+  type DeadNodeGuestRecoverability,
+} from '../../../scripts/lib/proxmox/cluster/rescue-guests.ts'
 import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 

@@ -3,11 +3,13 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { renderers } from '../../../renderers/index.ts'
-import { findNewestGuestBackups, listRunningVmids } from '../../../scripts/lib/proxmox/cluster/newest-backups.ts'
-import { recoverInterruptedClusterJoins } from '../../../scripts/lib/proxmox/cluster/recover-cluster-jobs.ts'
-import { formProxmoxCluster } from '../../../scripts/lib/proxmox/cluster/form-cluster.ts'
+import { findNewestGuestBackups, listRunningVmids } from '../../../scripts/lib/proxmox/cluster/rescue-guests.ts'
+import {
+  recoverInterruptedClusterJoins,
+  formProxmoxCluster,
+  joinProxmoxCluster,
+} from '../../../scripts/lib/proxmox/cluster/change-membership.ts'
 import type { ClusterMembershipPlan } from '../../../scripts/lib/proxmox/cluster/plan-membership.ts'
-import { joinProxmoxCluster } from '../../../scripts/lib/proxmox/cluster/join-cluster.ts'
 import {
   planNodeReplacement,
   prepareNodeReplacement,

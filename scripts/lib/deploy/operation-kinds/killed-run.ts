@@ -1,6 +1,6 @@
 /** Finishes or rolls back the steps and cluster joins that a killed run left behind. */
 import { variableTime } from '../../rollout/typical-times.ts'
-import { recoverInterruptedClusterJoins } from '../../proxmox/cluster/recover-cluster-jobs.ts'
+import { recoverInterruptedClusterJoins } from '../../proxmox/cluster/change-membership.ts'
 import { recoverFromKilledDeployment } from '../../engine/after-failure/finish-killed-run.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'

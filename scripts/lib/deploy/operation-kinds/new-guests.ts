@@ -15,7 +15,7 @@ import { checkNewGuests, mayChangeStorages } from '../refusals/check-new-guests.
 import { refuseNewGuestWithMissingPaths } from '../refusals/refuse-missing-paths.ts'
 import { createAndStartGuest, stopUnusedNewGuest, prepareEmptyGuest } from '../../proxmox/guests/create-guest.ts'
 import { findBackupPolicy, type GuestCreationQueries } from '../../proxmox/guests/creation-checks.ts'
-import { formatGuestLabel } from '../../proxmox/guests.ts'
+import { formatGuestLabel } from '../../proxmox/guest-kinds.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import { collectRecoveries } from '../../hosts/open-work/list.ts'
 import type { DeployOperation, OperationKind } from '../../engine/operation-kind.ts'

@@ -5,8 +5,8 @@ import { replaceJobsFile, writeFormerJobs } from '../../hosts/client/backup-jobs
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import { listPruningJobs } from '../../proxmox/cluster/config/backup-loss.ts'
 import { adviseOnPveConfigProblems, readPveConfigFiles } from '../../proxmox/cluster/config/config-files.ts'
-import { formatFormerJobs } from '../../proxmox/cluster/config/former-jobs.ts'
 import {
+  formatFormerJobs,
   findLossesToPruning,
   findStorageWriter,
   pauseNewJobs,
@@ -16,7 +16,7 @@ import {
 } from '../../proxmox/cluster/config/prune-check.ts'
 import type { DeployOperation, OperationKind, PlanInput } from '../../engine/operation-kind.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import { describePausedPruning } from '../../proxmox/cluster/config/paused-jobs.ts'
+import { describePausedPruning } from '../../proxmox/cluster/config/backup-coverage.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 
 export const pruning: OperationKind = {

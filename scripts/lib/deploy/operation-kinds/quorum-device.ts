@@ -6,12 +6,11 @@ import type { Operation } from '../../hosts/operations/operation.ts'
 import {
   addQuorumDeviceToCluster,
   refuseIncompleteCluster,
-} from '../../proxmox/cluster/quorum-device/add-to-cluster.ts'
-import {
   distributeQdeviceCertificates,
   testQuorumDeviceLogin,
-} from '../../proxmox/cluster/quorum-device/certificates.ts'
-import { planQuorumDeviceSetup, type QuorumDeviceSetup } from '../../proxmox/cluster/quorum-device/plan-setup.ts'
+  planQuorumDeviceSetup,
+  type QuorumDeviceSetup,
+} from '../../proxmox/cluster/quorum-device.ts'
 import type { LockedContext, OperationKind, ResumeInput } from '../../engine/operation-kind.ts'
 import type { LockedDeploymentRun } from '../../engine/run.ts'
 

@@ -19,8 +19,8 @@ import {
   type PruningJob,
 } from '../../proxmox/cluster/config/backup-loss.ts'
 import type { PveConfigProblem } from '../../proxmox/cluster/config/config-files.ts'
-import { readFormerJobs } from '../../proxmox/cluster/config/former-jobs.ts'
 import {
+  readFormerJobs,
   listUnprotectedBackups,
   missingStorageReason,
   type PruneCheck,

@@ -8,7 +8,7 @@ import {
   findPveAccountProblems,
   listPveAccountWarnings,
   type PveAccountChange,
-} from '../../proxmox/cluster/accounts/review-accounts.ts'
+} from '../../proxmox/cluster/config/review-accounts.ts'
 import { hasValuesForAllFileSecrets } from '../../hosts/state/assess.ts'
 import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'

@@ -10,12 +10,15 @@ import {
   type PveConfigChange,
   type PveConfigProblem,
 } from '../../proxmox/cluster/config/config-files.ts'
-import { checkNewCephStorages } from '../../proxmox/cluster/config/ceph-storages.ts'
-import { findPveConfigConflicts } from '../../proxmox/cluster/config/conflicts.ts'
-import { checkStoragePoolsExist, checkWithPveParsers } from '../../proxmox/cluster/config/parser-check.ts'
+import {
+  checkNewCephStorages,
+  checkStoragePoolsExist,
+  findGuestsAndJobsLosingStorage,
+  listGuestVolumes,
+} from '../../proxmox/cluster/config/storage-changes.ts'
+import { findPveConfigConflicts, checkWithPveParsers } from '../../proxmox/cluster/config/conflicts.ts'
 import type { PveConfigReadBackCheck } from '../../proxmox/cluster/config/api-read-back.ts'
 import { findRenamedRealmUsers } from '../../proxmox/cluster/config/realms.ts'
-import { findGuestsAndJobsLosingStorage, listGuestVolumes } from '../../proxmox/cluster/config/storage-loss.ts'
 import { parsePveStorageCfg } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import {
   planSettingsKeptOnClusterJoin,

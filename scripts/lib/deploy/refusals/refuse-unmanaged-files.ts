@@ -6,7 +6,7 @@ import type { FailureCode } from '../../failure-codes.ts'
 import type { PendingFileChangeAssessment } from '../../hosts/state/assess.ts'
 import { findDiskProblems } from '../../proxmox/guests/disk-problems.ts'
 import { listGuestHardwareStates } from '../../proxmox/guests/hardware-state.ts'
-import { isPmxcfsPath } from '../../proxmox/cluster/predict-joined-facts.ts'
+import { isPmxcfsPath } from '../../proxmox/cluster/plan-membership.ts'
 import {
   dedupeFilesSharedByPmxcfs,
   clusterWideFileIdentity,

@@ -10,7 +10,7 @@ import {
   type GuestRenameOrMove,
 } from '../../hosts/state/guest-edits.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
-import { pmxcfsGuestPath } from '../../proxmox/guests.ts'
+import { pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 

@@ -11,7 +11,7 @@ import {
 } from '../../hosts/state/shared-entries.ts'
 import { findStorageWriter, type PruneCheck } from '../../proxmox/cluster/config/prune-check.ts'
 import type { PveConfigReadBackCheck } from '../../proxmox/cluster/config/api-read-back.ts'
-import { nodesSharingPmxcfs } from '../../proxmox/cluster/pmxcfs-read-only.ts'
+import { nodesSharingPmxcfs } from '../../proxmox/cluster/quorum.ts'
 import { buildGroupHealthCheckSpec, type GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
 import { findGroupsAtRiskOnAnyNode, probedMembersOnGuests } from '../../hosts/groups/moved-members.ts'
 import { buildHostHealthCheckSpec } from '../../hosts/groups/host-health.ts'

@@ -6,7 +6,7 @@ import { failed, FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { isProbedGuestGroup } from '../../rollout/probed-guest-groups.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import { findReadOnlyPmxcfsNodes } from '../../proxmox/cluster/pmxcfs-read-only.ts'
+import { findReadOnlyPmxcfsNodes } from '../../proxmox/cluster/quorum.ts'
 import { diagnoseProbeFailures, type ProbeFailureDiagnosis } from '../../hosts/groups/diagnosis.ts'
 import {
   checkGroupKeepsMinimumMembers,
@@ -15,11 +15,11 @@ import {
   type AvailabilityGroupHealth,
   type GroupHealthCheckSpec,
 } from '../../hosts/groups/group-health.ts'
-import type { PreparedRolloutStep } from './job.ts'
-import type { RolloutStepContext } from './context.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../hosts/poll-until.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+import type { PreparedRolloutStep } from './job.ts'
+import type { RolloutStepContext } from './context.ts'
 
 /** Thrown if a step cannot start because a group is unhealthy. */
 export class UnhealthyAvailabilityGroupError extends FailureError {

@@ -1,7 +1,8 @@
 /** Plans the operations that undo what a maintenance has recorded, however far its start got. */
 import { typicalTime } from '../../rollout/typical-times.ts'
 import type { Checks } from '../../hosts/operations/checks.ts'
-import { isStopped, listClusterGuests, doesHaKeepStopped } from '../../proxmox/guests.ts'
+import { isStopped } from '../../proxmox/guest-power.ts'
+import { listClusterGuests, doesHaKeepStopped } from '../../proxmox/guests.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { requireCephDaemonsUp, waitForCephDaemons } from '../upkeep/ceph-waits.ts'
 import { listMigrationDependants, planDependantStart } from '../upkeep/drain-dependants.ts'

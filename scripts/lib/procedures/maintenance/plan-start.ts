@@ -6,7 +6,8 @@ import { adviseOnCephObstacles } from '../../proxmox/ceph/may-stop.ts'
 import type { CephReading } from '../../proxmox/ceph/read-cluster.ts'
 import type { Checks } from '../../hosts/operations/checks.ts'
 import type { Dependant } from '../../proxmox/guests/dependants.ts'
-import { isPaused, isStopped, listClusterGuests } from '../../proxmox/guests.ts'
+import { isPaused, isStopped } from '../../proxmox/guest-power.ts'
+import { listClusterGuests } from '../../proxmox/guests.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import {
   findCephObstaclesToUpdate,

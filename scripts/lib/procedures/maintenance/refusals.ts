@@ -1,6 +1,7 @@
 /** The reasons why a maintenance must not start or end. Each function throws a FailureError. */
 import { refused } from '../../failure.ts'
-import { isStopped, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { isStopped } from '../../proxmox/guest-power.ts'
+import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { describeOlderTarget } from '../upkeep/node-releases.ts'
 import type { MaintenanceRequest } from './request.ts'

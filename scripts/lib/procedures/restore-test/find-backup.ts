@@ -6,7 +6,8 @@ import type { GuestConfigSetting } from '../../../../renderers/shared/formats/pa
 import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
 import { failed } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { kindOf, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { kindOf } from '../../proxmox/guest-kinds.ts'
+import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { createMissingKeyError, markBackupsWithoutKey } from '../../proxmox/backup-keys.ts'
 import { findRestoreTestNeed, listDisks } from '../../proxmox/restore-command.ts'
 import {

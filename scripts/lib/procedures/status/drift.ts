@@ -5,7 +5,7 @@
 import { runsProxmox, type Renderer } from '../../../../renderers/renderer.ts'
 import { backupJobsPath } from '../../bundle/guests/withhold-guests.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { queryCephStatus, type CephStatus } from '../../proxmox/ceph/status.ts'
+import { queryCephStatus, type CephStatus } from '../../proxmox/ceph/read-cluster.ts'
 import { queryGuestGroupStatus, type GuestGroupStatus } from '../../hosts/groups/guest-group-status.ts'
 import { findHostsOnOlderCommit, type DeployedCommitHistory } from '../../hosts/outdated-hosts.ts'
 import { queryRemovedGuests } from '../../proxmox/guests/removed-guests.ts'

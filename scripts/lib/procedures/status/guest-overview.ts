@@ -12,7 +12,9 @@ import {
   type RebuildReadiness,
   type SecretsReader,
 } from '../restore/rebuild-readiness.ts'
-import { kindOf, queryGuestPower, listClusterGuests, describeHaError, pmxcfsGuestPath } from '../../proxmox/guests.ts'
+import { kindOf, pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
+import { queryGuestPower } from '../../proxmox/guest-power.ts'
+import { listClusterGuests, describeHaError } from '../../proxmox/guests.ts'
 import { findGuestBackups, selectBackupsByVmid } from '../../proxmox/backups.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'

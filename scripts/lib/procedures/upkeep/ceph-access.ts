@@ -1,9 +1,13 @@
 /** Finds out at the start of an upkeep run which nodes belong to a Ceph cluster. */
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { findDeclaredCephCluster, listCephCandidates } from '../../proxmox/ceph/lab-settings.ts'
-import { listHostsWithCeph, listHostsWithCephDaemons, type CephCandidate } from '../../proxmox/ceph/members.ts'
-import { readCephCluster, type CephReading } from '../../proxmox/ceph/read-cluster.ts'
-import { listCephMemberNodes } from '../../proxmox/ceph/report.ts'
+import { findDeclaredCephCluster, listCephCandidates } from '../../proxmox/ceph/lab-file.ts'
+import {
+  listHostsWithCeph,
+  listHostsWithCephDaemons,
+  readCephCluster,
+  type CephReading,
+} from '../../proxmox/ceph/read-cluster.ts'
+import { listCephMemberNodes, type CephCandidate } from '../../proxmox/ceph/report.ts'
 import type { Session } from '../../hosts/session.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'

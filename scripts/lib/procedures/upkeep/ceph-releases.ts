@@ -1,5 +1,5 @@
 /** Finds updates and restarts that would move a member of a Ceph cluster to another major release. */
-import { describeCephCommandFailure, runCephOnAnyHost } from '../../proxmox/ceph/run-ceph.ts'
+import { describeCephCommandFailure, runCephOnAnyHost } from '../../proxmox/ceph/read-cluster.ts'
 import { isCephOutageAccepted } from '../../proxmox/ceph/may-stop.ts'
 import { listReachableCephMembers } from './ceph-noout.ts'
 import { isCephMember } from './ceph-waits.ts'

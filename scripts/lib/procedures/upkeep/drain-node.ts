@@ -4,8 +4,8 @@ import { addDurations, transferTime, typicalTime } from '../../rollout/typical-t
 import { estimateMigration } from '../../hosts/operations/durations.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { hasHaMigrationLimit } from '../../proxmox/limits.ts'
+import { isStopped } from '../../proxmox/guest-power.ts'
 import {
-  isStopped,
   listClusterGuests,
   listGuestsOnNode,
   describeHaError,

@@ -1,14 +1,7 @@
 /** Waits until the status of a node's guests is known, and explains why a guest did not start, stop or migrate. */
 import { nullForFailure } from '../../failure.ts'
-import {
-  adviseOnHaltedVm,
-  isStopped,
-  isStuck,
-  queryGuestPower,
-  listClusterGuests,
-  queryNewestGuestTask,
-  type PveClusterGuestSummary,
-} from '../../proxmox/guests.ts'
+import { adviseOnHaltedVm, isStopped, isStuck, queryGuestPower } from '../../proxmox/guest-power.ts'
+import { listClusterGuests, queryNewestGuestTask, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
 import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
 import type { HostDowntimeRequest } from './request.ts'

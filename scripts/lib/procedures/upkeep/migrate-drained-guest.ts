@@ -5,13 +5,8 @@
 import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { addDurations, typicalTime } from '../../rollout/typical-times.ts'
 import { readStoppedDependants, type Dependant } from '../../proxmox/guests/dependants.ts'
-import {
-  isStopped,
-  queryGuestPower,
-  listGuestsOnNode,
-  doesHaKeepStopped,
-  type PveClusterGuestSummary,
-} from '../../proxmox/guests.ts'
+import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
+import { listGuestsOnNode, doesHaKeepStopped, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { migrateGuest } from '../../proxmox/migrate-guest.ts'
 import type { DeployEvent } from '../../hosts/event.ts'
 import { startRecordedDependants, withDependantsStopped } from '../../engine/stopped-dependants.ts'

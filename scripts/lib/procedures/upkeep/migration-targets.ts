@@ -4,7 +4,8 @@ import { parsePveStorageCfg, isSharedStorageSection } from '../../../../renderer
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { rankNodesBySpareMemory } from '../../proxmox/spare-memory.ts'
-import { listClusterGuests, pmxcfsGuestPath, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import type { GuestMigration } from '../../proxmox/migrate-guest.ts'
 import {

@@ -3,9 +3,8 @@ import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { addDurations, typicalTime, variableTime } from '../../rollout/typical-times.ts'
 import { estimateMigration } from '../../hosts/operations/durations.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
+import { isStopped, isStuck } from '../../proxmox/guest-power.ts'
 import {
-  isStopped,
-  isStuck,
   findClusterGuestByVmid,
   listClusterGuests,
   describeHaError,

@@ -1,16 +1,21 @@
 /** Asks a Ceph cluster for its daemons and its health. */
 import type { Session } from '../../hosts/session.ts'
-import { listHostsWithCeph, listHostsWithCephDaemons, type CephCandidate } from './members.ts'
+import { hasTimedOut, describeTimeout, type CommandResult } from '../../hosts/probe-failure.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { asFailure } from '../../failure.ts'
+import { runReadOnlyHostCommand } from '../../hosts/client/commands.ts'
+import { truncateOutput } from '../../hosts/truncate-output.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import {
   cephReportCommands,
   listCephMemberNodes,
   parseCephReport,
   UnexpectedCephOutputError,
+  type CephCandidate,
   type CephReport,
   type CephReportPart,
+  type CephHealthCheck,
 } from './report.ts'
-import { describeCephCommandFailure, runCeph, runCephOnAnyHost, type CephCommandResult } from './run-ceph.ts'
-import { hasTimedOut } from '../../hosts/probe-failure.ts'
 
 export type CephReading =
   /** No node is a member. Nodes may still be clients, or have a leftover configuration. */
@@ -27,9 +32,8 @@ export async function readCephCluster(
   nodes: readonly CephCandidate[],
   preferred?: string,
 ): Promise<CephReading> {
-  const [first, ...others] = listHostsWithCeph(nodes).toSorted(
-    (a, b) => Number(b === preferred) - Number(a === preferred),
-  )
+  const hosts = listHostsWithCeph(nodes)
+  const [first, ...others] = hosts.toSorted((a, b) => Number(b === preferred) - Number(a === preferred))
   if (first === undefined) return { kind: 'none' }
   const quorum = await runCephOnAnyHost(session, [first, ...others], cephReportCommands.quorum)
   if (quorum.exit !== 0) {
@@ -53,4 +57,100 @@ export async function readCephCluster(
 
 function noAnswer(result: CephCommandResult): CephReading {
   return { kind: 'no-answer', why: `Ceph does not answer: ${describeCephCommandFailure(result)}` }
+}
+
+/** The hosts on which `ceph` is worth running, those with daemons first. Empty in a lab without Ceph. */
+export function listHostsWithCeph(nodes: readonly CephCandidate[]): readonly string[] {
+  const clients = nodes.filter(({ ceph }) => ceph?.daemons.length === 0).map(({ host }) => host)
+  return unique([...listHostsWithCephDaemons(nodes), ...clients])
+}
+
+/** The members according to their disks and the lab, which is all that is known while Ceph does not answer. */
+export function listHostsWithCephDaemons(nodes: readonly CephCandidate[]): readonly string[] {
+  return nodes
+    .filter(({ ceph, isListed }) => ceph !== undefined && (ceph.daemons.length > 0 || isListed === true))
+    .map(({ host }) => host)
+}
+
+/** Without these limits and without a quorum of monitors, `ceph` would wait for minutes. */
+const connectSeconds = 10
+const commandSeconds = 15
+
+/** ssh's exit code, which stands for a host that could not be asked. */
+const unreachableExit = 255
+
+export interface CephCommandResult extends CommandResult {
+  readonly host: string
+  /** For messages, such as "ceph osd dump". */
+  readonly command: string
+}
+
+/** Runs `ceph ARGS --format json` on one host. A host that does not answer gives a failed result, not an error. */
+export async function runCeph(
+  session: Session,
+  host: string,
+  args: readonly string[],
+  options: { readonly retry?: boolean } = {},
+): Promise<CephCommandResult> {
+  const seconds = connectSeconds * timeoutFactor(session, host)
+  const argv = ['ceph', '--connect-timeout', String(seconds), ...args, '--format', 'json']
+  const result = await runReadOnlyHostCommand(session, host, argv, commandSeconds, options).catch((error: unknown) => {
+    return { exit: unreachableExit, stdout: '', stderr: asFailure(error).failure.what }
+  })
+  return { ...result, host, command: ['ceph', ...args].join(' ') }
+}
+
+/**
+ * Returns the first successful result, or else the first host's. The other hosts are asked only if the first fails, and
+ * all at once, so that a cluster without quorum costs two timeouts.
+ */
+export async function runCephOnAnyHost(
+  session: Session,
+  [first, ...others]: readonly [string, ...string[]],
+  args: readonly string[],
+): Promise<CephCommandResult> {
+  const result = await runCeph(session, first, args, { retry: others.length === 0 })
+  if (result.exit === 0) return result
+  const results = await Promise.all(others.map((host) => runCeph(session, host, args, { retry: false })))
+  return results.find(({ exit }) => exit === 0) ?? result
+}
+
+export function describeCephCommandFailure(result: CephCommandResult): string {
+  const subject = `"${result.command}" on ${result.host}`
+  if (hasTimedOut(result)) return `${subject} ${describeTimeout(result)}`
+  if (result.exit === 0) return `${subject} printed unexpected output`
+  const lastLine = result.stderr.trim().split('\n').at(-1) ?? ''
+  return `${subject} exited with ${result.exit}${lastLine === '' ? '' : ` (${truncateOutput(lastLine, 200)})`}`
+}
+
+/** The summary for `quorate status`. */
+export interface CephStatus {
+  /** For example "HEALTH_OK". Null if Ceph does not answer. */
+  readonly health: string | null
+  /** Null if Ceph answers. */
+  readonly why: string | null
+  readonly checks: readonly (Omit<CephHealthCheck, 'isMuted'> & { readonly muted: boolean })[]
+  readonly monitors: readonly DaemonStatus[]
+  readonly osds: readonly (DaemonStatus & { readonly in: boolean })[]
+}
+
+interface DaemonStatus {
+  readonly id: string
+  readonly node: string | null
+  readonly up: boolean
+}
+
+/** Returns null, without any call, if no node has Ceph. */
+export async function queryCephStatus(session: Session, nodes: readonly CephCandidate[]): Promise<CephStatus | null> {
+  const reading = await readCephCluster(session, nodes)
+  if (reading.kind === 'none') return null
+  if (reading.kind === 'no-answer') return { health: null, why: reading.why, checks: [], monitors: [], osds: [] }
+  const { status, checks, monitors, osds } = reading.report
+  return {
+    health: status,
+    why: null,
+    checks: checks.map(({ name, severity, isMuted, message }) => ({ name, severity, muted: isMuted, message })),
+    monitors: monitors.map(({ id, node, isUp }) => ({ id, node, up: isUp })),
+    osds: osds.map(({ id, node, isUp, isIn }) => ({ id, node, up: isUp, in: isIn })),
+  }
 }

@@ -1,6 +1,6 @@
 /** What a Ceph cluster reports about itself, parsed from the JSON output of `ceph`. Pure. */
-import { unique } from '../../../../renderers/shared/collections.ts'
-import { findCephDaemonNode, type CephCandidate } from './members.ts'
+import { unique, isRecord } from '../../../../renderers/shared/collections.ts'
+import type { HostFacts } from '../../hosts/state/facts.ts'
 
 export interface CephReport {
   /** The host that answered. */
@@ -52,6 +52,12 @@ export interface CephHealthCheck {
   readonly message: string
 }
 
+/** The lab's nodes. A node that was not inspected has only its name. */
+export interface CephCandidate extends Pick<HostFacts, 'host' | 'ceph'> {
+  /** services/ceph.yaml lists the node, so its configuration is not a leftover. */
+  readonly isListed?: boolean
+}
+
 export const cephReportCommands = {
   quorum: ['quorum_status'],
   health: ['health'],
@@ -100,10 +106,20 @@ export function parseCephReport(
     managers: parse('managers', (json) => readManagers(json, daemon)),
     metadataServers: parse('fileSystems', (json) => readMetadataServers(json, daemon)),
     ...parse('health', readHealth),
-    bulkRestartKeys: parse('keys', (json) => list(json).map(text)).filter((key) =>
-      /^pve\/ceph-bulk-restart\/(lock|node)\//.test(key),
-    ),
+    bulkRestartKeys: parse('keys', texts).filter((key) => /^pve\/ceph-bulk-restart\/(lock|node)\//.test(key)),
   }
+}
+
+/**
+ * Returns the node that runs `daemon` ("osd.3"), or null if it runs outside the lab. `name` is the daemon's own name or
+ * its CRUSH host, which is usually a short host name or an FQDN, but may be anything.
+ */
+export function findCephDaemonNode(nodes: readonly CephCandidate[], daemon: string, name: string): string | null {
+  const [shortName] = name.toLowerCase().split('.')
+  const node =
+    nodes.find(({ host }) => host.toLowerCase() === shortName) ??
+    nodes.find(({ ceph }) => ceph?.daemons.includes(daemon) === true)
+  return node?.host ?? null
 }
 
 /** The nodes that run at least one daemon, sorted. */
@@ -126,7 +142,7 @@ type DaemonFactory = (type: string, name: unknown, address: unknown) => CephDaem
 
 function readMonitors(json: unknown, daemon: DaemonFactory): readonly CephDaemon[] {
   const { quorum_names: quorum, monmap } = object(json)
-  const monitors = list(object(monmap).mons).map(object)
+  const monitors = objects(object(monmap).mons)
   if (monitors.length === 0) throw new SyntaxError('no monitors')
   return monitors.map(({ name, public_addrs: addresses, addr }) => ({
     ...daemon('mon', name, addresses ?? addr),
@@ -135,61 +151,44 @@ function readMonitors(json: unknown, daemon: DaemonFactory): readonly CephDaemon
 }
 
 function readCrushHosts(json: unknown): ReadonlyMap<string, string> {
-  const hosts = list(object(json).nodes)
-    .map(object)
-    .filter(({ type }) => type === 'host')
+  const hosts = objects(object(json).nodes).filter(({ type }) => type === 'host')
   return new Map(hosts.flatMap(({ name, children = [] }) => list(children).map((id) => [String(id), text(name)])))
 }
 
-function readOsdMap(
-  json: unknown,
-  osdNode: (id: string) => string | null,
-): Pick<CephReport, 'osds' | 'flags' | 'groupFlags' | 'pools'> {
-  const {
-    osds,
-    flags = '',
-    pools = [],
-    crush_node_flags: buckets = {},
-    device_class_flags: classes = {},
-  } = object(json)
+type OsdMap = Pick<CephReport, 'osds' | 'flags' | 'groupFlags' | 'pools'>
+
+function readOsdMap(json: unknown, osdNode: (id: string) => string | null): OsdMap {
+  const map = object(json)
+  const { flags = '', pools = [], crush_node_flags: buckets = {}, device_class_flags: classes = {} } = map
   return {
-    osds: list(osds)
-      .map(object)
-      .map((osd) => ({
-        id: String(number(osd.osd)),
-        node: osdNode(String(number(osd.osd))),
-        isUp: number(osd.up) === 1,
-        isIn: osd.in !== 0,
-        flags: list(osd.state ?? [])
-          .map(text)
-          .filter((state) => state.startsWith('no')),
-        endpoints: endpoints(osd.public_addrs ?? osd.public_addr),
-        clusterEndpoints: endpoints(osd.cluster_addrs ?? osd.cluster_addr),
-      })),
+    osds: objects(map.osds).map((osd) => ({
+      id: String(number(osd.osd)),
+      node: osdNode(String(number(osd.osd))),
+      isUp: number(osd.up) === 1,
+      isIn: osd.in !== 0,
+      flags: texts(osd.state ?? []).filter((state) => state.startsWith('no')),
+      endpoints: endpoints(osd.public_addrs ?? osd.public_addr),
+      clusterEndpoints: endpoints(osd.cluster_addrs ?? osd.cluster_addr),
+    })),
     flags: text(flags).match(/[^,]+/g) ?? [],
-    groupFlags: [buckets, classes].flatMap((group) => Object.values(object(group)).flatMap(list).map(text)),
-    pools: list(pools)
-      .map(object)
-      .map((pool) => ({ name: text(pool.pool_name), size: number(pool.size), minSize: number(pool.min_size) })),
+    groupFlags: [buckets, classes].flatMap((group) => Object.values(object(group)).flatMap(texts)),
+    pools: objects(pools).map((pool) => {
+      return { name: text(pool.pool_name), size: number(pool.size), minSize: number(pool.min_size) }
+    }),
   }
 }
 
 function readManagers(json: unknown, daemon: DaemonFactory): readonly CephDaemon[] {
   const { available, active_name: active, active_addrs: addresses, standbys } = object(json)
-  return [
-    ...(text(active) === '' ? [] : [{ ...daemon('mgr', active, addresses), isUp: available === true }]),
-    ...list(standbys).map((standby) => daemon('mgr', object(standby).name, undefined)),
-  ]
+  const others = objects(standbys).map(({ name }) => daemon('mgr', name, undefined))
+  return text(active) === '' ? others : [{ ...daemon('mgr', active, addresses), isUp: available === true }, ...others]
 }
 
 function readMetadataServers(json: unknown, daemon: DaemonFactory): readonly CephDaemon[] {
   const { standbys, filesystems } = object(json)
-  const ranked = list(filesystems).flatMap((fileSystem) =>
-    Object.values(object(object(object(fileSystem).mdsmap).info)),
-  )
-  return [...ranked, ...list(standbys)]
-    .map(object)
-    .map((mds) => ({ ...daemon('mds', mds.name, mds.addrs ?? mds.addr), isUp: mds.laggy_since === undefined }))
+  const ranked = objects(filesystems).flatMap(({ mdsmap }) => Object.values(object(object(mdsmap).info)))
+  const all = objects([...ranked, ...list(standbys)])
+  return all.map((mds) => ({ ...daemon('mds', mds.name, mds.addrs ?? mds.addr), isUp: mds.laggy_since === undefined }))
 }
 
 function readHealth(json: unknown): Pick<CephReport, 'status' | 'checks'> {
@@ -214,8 +213,8 @@ function endpoints(value: unknown): readonly CephEndpoint[] {
 }
 
 function object(value: unknown): Readonly<Record<string, unknown>> {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new SyntaxError('not an object')
-  return value as Record<string, unknown>
+  if (!isRecord(value)) throw new SyntaxError('not an object')
+  return value
 }
 
 function list(value: unknown): readonly unknown[] {
@@ -232,3 +231,6 @@ function number(value: unknown): number {
   if (typeof value !== 'number') throw new SyntaxError('not a number')
   return value
 }
+
+const objects = (value: unknown) => list(value).map(object)
+const texts = (value: unknown) => list(value).map(text)

@@ -3,10 +3,10 @@ import type { Renderer } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { StepChangesOnHost } from '../../rollout/rollout.ts'
 import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
-import { listHostsWithCeph, listHostsWithCephDaemons, type CephCandidate } from './members.ts'
-import { findLabNetworksOfAddresses, listCephAddresses } from './networks.ts'
-import type { CephReading } from './read-cluster.ts'
-import { listCephMemberNodes } from './report.ts'
+import { isIpAddressOrCidr, subnetsOverlap } from '../../../../renderers/shared/network/subnet.ts'
+import { unique, unlessEmpty } from '../../../../renderers/shared/collections.ts'
+import { listHostsWithCeph, listHostsWithCephDaemons, type CephReading } from './read-cluster.ts'
+import { listCephMemberNodes, type CephCandidate } from './report.ts'
 
 export interface CephFootprint {
   readonly members: readonly string[]
@@ -20,15 +20,27 @@ export function findCephFootprint(
   target: LabRendering,
 ): CephFootprint {
   if (reading.kind === 'none') return { members: [], networks: [] }
-  const withDaemons = listHostsWithCephDaemons(nodes)
   if (reading.kind === 'no-answer') {
     const subnets = nodes.flatMap(({ ceph }) => ceph?.subnets ?? [])
-    const members = withDaemons.length > 0 ? withDaemons : listHostsWithCeph(nodes)
-    return { members, networks: findLabNetworksOfAddresses(target, subnets) }
+    const members = unlessEmpty(listHostsWithCephDaemons(nodes)) ?? listHostsWithCeph(nodes)
+    return { members, networks: findLabNetworks(target, subnets) }
   }
-  const { report } = reading
-  const addresses = [...listCephAddresses(report, 'public'), ...listCephAddresses(report, 'cluster')]
-  return { members: listCephMemberNodes(report), networks: findLabNetworksOfAddresses(target, addresses) }
+  const { monitors, osds } = reading.report
+  const publicSide = [...monitors, ...osds].filter(({ node }) => node !== null).flatMap(({ endpoints }) => endpoints)
+  const clusterSide = osds.filter(({ node }) => node !== null).flatMap(({ clusterEndpoints }) => clusterEndpoints)
+  const addresses = unique([...publicSide, ...clusterSide].map(({ ip }) => ip))
+  return { members: listCephMemberNodes(reading.report), networks: findLabNetworks(target, addresses) }
+}
+
+/** Returns the networks that contain the addresses or subnets, or null if the lab does not have them all. */
+function findLabNetworks({ traffic }: LabRendering, addresses: readonly string[]): readonly string[] | null {
+  const matches = addresses.filter(isIpAddressOrCidr).map((address) => {
+    const found = (traffic?.addresses ?? []).filter(({ ip }) => subnetsOverlap(ip, address)).map((each) => each.network)
+    for (const [network, subnets] of Object.entries(traffic?.networks ?? {}))
+      if (subnets.some((subnet) => subnetsOverlap(address, subnet))) found.push(network)
+    return found
+  })
+  return matches.length === 0 || matches.some(({ length }) => length === 0) ? null : unique(matches.flat())
 }
 
 export function findCephNodesTouchedByStep(
@@ -48,15 +60,12 @@ export function findCephNodesTouchedByStep(
       const filter = settings === undefined ? undefined : renderer.packetFilter?.(settings)
       return filter !== undefined && step.parts.includes(filter.closingPart)
     })
-  return members.filter(
-    (node) =>
-      isInterrupted(node) ||
-      paths.has('/etc/pve/firewall/cluster.fw') ||
-      paths.has(`/etc/pve/nodes/${node}/host.fw`) ||
-      step.writes.some(
-        (write) => write.host === node && write.changes.length > 0 && (closesPorts(node) || reloadsNetworking(write)),
-      ),
-  )
+  if (paths.has('/etc/pve/firewall/cluster.fw')) return members
+  return members.filter((node) => {
+    if (isInterrupted(node) || paths.has(`/etc/pve/nodes/${node}/host.fw`)) return true
+    const writes = step.writes.filter(({ host, changes }) => host === node && changes.length > 0)
+    return writes.some((write) => closesPorts(node) || reloadsNetworking(write))
+  })
 }
 
 const networkUnits =

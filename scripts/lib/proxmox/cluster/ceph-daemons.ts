@@ -1,8 +1,7 @@
 /** Keeps a node in its cluster while Ceph still counts on its monitor or OSDs. */
 import { refused } from '../../failure.ts'
-import type { CephCandidate } from '../ceph/members.ts'
+import { selectCephDaemonsOnNodes, type CephCandidate, type CephReport } from '../ceph/report.ts'
 import { readCephCluster } from '../ceph/read-cluster.ts'
-import { selectCephDaemonsOnNodes, type CephReport } from '../ceph/report.ts'
 import type { Session } from '../../hosts/session.ts'
 
 /**
@@ -21,19 +20,15 @@ export async function refuseRemovingNodesWithCephDaemons(
   if (reading.kind === 'no-answer') {
     const names = nodes.join(', ')
     const what = `${names} cannot ${action} until Ceph confirms that no monitor or OSD is left there. ${reading.why}`
-    throw refused('node-has-ceph-daemons', names, {
-      what,
-      next: 'restore the quorum of the monitors, so that "ceph status" answers, and run again',
-    })
+    const next = 'restore the quorum of the monitors, so that "ceph status" answers, and run again'
+    throw refused('node-has-ceph-daemons', names, { what, next })
   }
   for (const node of nodes) {
     const { daemons, steps } = describeRemoval(reading.report, node)
     if (daemons.length === 0) continue
     const what = `${node} cannot ${action}, because Ceph still lists ${daemons.join(', ')} there`
-    throw refused('node-has-ceph-daemons', node, {
-      what,
-      next: `on another Ceph node: ${steps.join('; ')}; then run again`,
-    })
+    const next = `on another Ceph node: ${steps.join('; ')}; then run again`
+    throw refused('node-has-ceph-daemons', node, { what, next })
   }
 }
 
@@ -42,22 +37,14 @@ function describeRemoval(report: CephReport, node: string) {
   const monitors = selectCephDaemonsOnNodes(report.monitors, [node]).map(({ id }) => id)
   const osds = selectCephDaemonsOnNodes(report.osds, [node])
   const ids = osds.map(({ id }) => id).join(' ')
+  const stop = `run "systemctl stop ceph-osd.target" on ${node}`
   // With as many replicas as nodes, the data of a dead node has nowhere to go, so safe-to-destroy would never succeed.
   const drain = osds.some(({ isUp }) => isUp)
-    ? [
-        `wait until "ceph osd safe-to-destroy ${ids}" succeeds, which needs enough other nodes for all replicas`,
-        `run "systemctl stop ceph-osd.target" on ${node}`,
-      ]
-    : [
-        'check that "ceph pg stat" shows all placement groups as active, because the next command gives up the data on these OSDs',
-      ]
-  const purge = osds.map(({ id }) => `ceph osd purge ${id} --yes-i-really-mean-it`)
-  const steps = [
-    ...(osds.length === 0 ? [] : [`ceph osd out ${ids}`, ...drain, ...purge]),
-    ...monitors.flatMap((id) => [
-      `ceph mon remove ${id}`,
-      `delete [mon.${id}] and its address in mon_host from ceph.conf`,
-    ]),
-  ]
+    ? `wait until "ceph osd safe-to-destroy ${ids}" succeeds, which needs enough other nodes for all replicas; ${stop}`
+    : 'check that "ceph pg stat" shows all placement groups as active, because the next command gives up the data on these OSDs'
+  const steps = osds.length === 0 ? [] : [`ceph osd out ${ids}`, drain]
+  for (const { id } of osds) steps.push(`ceph osd purge ${id} --yes-i-really-mean-it`)
+  for (const id of monitors)
+    steps.push(`ceph mon remove ${id}`, `delete [mon.${id}] and its address in mon_host from ceph.conf`)
   return { daemons: [...monitors.map((id) => `mon.${id}`), ...osds.map(({ id }) => `osd.${id}`)], steps }
 }

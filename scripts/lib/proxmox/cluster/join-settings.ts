@@ -15,6 +15,8 @@ import {
 import { pveSectionConfigFormat } from '../../bundle/entries/section-format.ts'
 import type { Session } from '../../hosts/session.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
+import { saveEtcPveOnJoiningNode } from '../../hosts/client/proxmox-cluster.ts'
+import type { StorageConfig } from '../storages.ts'
 import {
   formatTruncatedList,
   parseUserCfgRecords,
@@ -22,7 +24,6 @@ import {
   type PveConfigFiles,
   type PveConfigProblem,
 } from './config/config-files.ts'
-import { saveEtcPveOnJoiningNode } from '../../hosts/client/proxmox-cluster.ts'
 
 /** The settings in a node's /etc/pve. */
 export interface PveNodeSettings {
@@ -41,15 +42,12 @@ export interface SettingsKeptOnClusterJoin {
 }
 
 const backupPathPattern = '/var/lib/quorate/adopted/before-join.*'
-const [keyFile, nodeKeyFile] = ['/etc/pve/priv/authorized_keys', '/root/.ssh/id_rsa.pub']
+const keyFile = '/etc/pve/priv/authorized_keys'
+const nodeKeyFile = '/root/.ssh/id_rsa.pub'
 
 export async function readPveNodeSettings(session: Session, node: string): Promise<PveNodeSettings> {
-  const otherFiles = [
-    '/etc/pve/firewall/cluster.fw',
-    `/etc/pve/nodes/${node}/host.fw`,
-    `/etc/pve/nodes/${node}/pveproxy-ssl.pem`,
-    '/etc/pve/notifications.cfg',
-  ]
+  const nodeFiles = [`/etc/pve/nodes/${node}/host.fw`, `/etc/pve/nodes/${node}/pveproxy-ssl.pem`]
+  const otherFiles = ['/etc/pve/firewall/cluster.fw', ...nodeFiles, '/etc/pve/notifications.cfg']
   const config = await readPveConfigFiles(session, node)
   const { texts, paths } = await inspectFilesOnHost(node, session, otherFiles, [keyFile, nodeKeyFile])
   // These keys survive the join. The deployer's key is kept in authorized_keys2, and Proxmox VE adds the node's own key
@@ -74,13 +72,12 @@ export function planSettingsKeptOnClusterJoin(
   const objections = joining.flatMap((settings): readonly PveConfigProblem[] => {
     const { node } = settings
     const storages = nodeStorages(settings)
-    const newStorages = storages
-      .filter(({ id }) => !clusterStorages.has(id))
-      .map((storage) => restrictToNodes(storage, joining))
+    const unknown = storages.filter(({ id }) => !clusterStorages.has(id))
+    const newStorages = unknown.map((storage) => restrictToNodes(storage, joining))
     for (const storage of newStorages) clusterStorages.set(storage.id, storage)
     addedStorages.set(node, newStorages)
     const lost = [
-      ...storages.flatMap((storage) => describeLostStorage(storage, clusterStorages.get(storage.id), node)),
+      ...storages.flatMap((storage) => describeLostStorage(storage, clusterStorages, node)),
       ...listAccessEntries(settings).filter((each) => !listAccessEntries(cluster).includes(each)),
       ...settings.keys.filter((line) => !cluster.keys.map(parseKeyBlob).includes(parseKeyBlob(line))).map(describeKey),
       ...[...parsePveSectionsById(settings.config['jobs.cfg']).keys()].map((id) => `the job ${id}`),
@@ -104,26 +101,17 @@ function nodeStorages({ node, config }: PveNodeSettings): readonly PveConfigFile
  */
 function restrictToNodes(storage: PveConfigFileSection, joining: readonly PveNodeSettings[]): PveConfigFileSection {
   const nodes = joining.filter((settings) => nodeStorages(settings).some((other) => isSameStorage(other, storage)))
-  const text = pveSectionConfigFormat.withFields(
-    storage.text,
-    new Map([['nodes', nodes.map(({ node }) => node).join(',')]]),
-  )
-  return parsePveSectionsById(text).get(storage.id) ?? storage
+  const fields = new Map([['nodes', nodes.map(({ node }) => node).join(',')]])
+  return parsePveSectionsById(pveSectionConfigFormat.withFields(storage.text, fields)).get(storage.id) ?? storage
 }
 
 function isSameStorage(one: PveConfigFileSection, other: PveConfigFileSection): boolean {
-  return (
-    one.id === other.id &&
-    storageDataLocationKey(one) === storageDataLocationKey(other) &&
-    one.get('server') === other.get('server')
-  )
+  const hasSameData = storageDataLocationKey(one) === storageDataLocationKey(other)
+  return one.id === other.id && hasSameData && one.get('server') === other.get('server')
 }
 
-function describeLostStorage(
-  storage: PveConfigFileSection,
-  inCluster: PveConfigFileSection | undefined,
-  node: string,
-): readonly string[] {
+function describeLostStorage(storage: PveConfigFileSection, clusterStorages: StorageConfig, node: string): string[] {
+  const inCluster = clusterStorages.get(storage.id)
   if (inCluster === undefined) return []
   const prefix = `the storage "${storage.id}" (${storageDataLocationKey(storage)}; in the cluster this ID is`
   if (!isSameStorage(storage, inCluster)) return [`${prefix} ${storageDataLocationKey(inCluster)})`]
@@ -131,17 +119,16 @@ function describeLostStorage(
 }
 
 function listAccessEntries({ config }: PveNodeSettings): readonly string[] {
-  const users = config['user.cfg']
-  const accountNames = ['user', 'token', 'group', 'role', 'pool'].flatMap((kind) =>
-    parseUserCfgRecords(users, kind).flatMap(([name]) => (name === 'root@pam' ? [] : [`the ${kind} ${name}`])),
-  )
-  const permissions = parseUserCfgRecords(users, 'acl').flatMap(([, path, members = '', roles = '']) =>
-    splitPveListValue(members).flatMap((member) =>
-      splitPveListValue(roles).map((role) => `the role ${role} of ${member} on ${path}`),
-    ),
-  )
-  const realms = [...parsePveSectionsById(config['domains.cfg']).keys()].filter((id) => id !== 'pam' && id !== 'pve')
-  return [...accountNames, ...permissions, ...realms.map((id) => `the realm ${id}`)]
+  const entries: string[] = []
+  for (const kind of ['user', 'token', 'group', 'role', 'pool'])
+    for (const [name] of parseUserCfgRecords(config['user.cfg'], kind))
+      if (name !== 'root@pam') entries.push(`the ${kind} ${name}`)
+  for (const [, path, members = '', roles = ''] of parseUserCfgRecords(config['user.cfg'], 'acl'))
+    for (const member of splitPveListValue(members))
+      for (const role of splitPveListValue(roles)) entries.push(`the role ${role} of ${member} on ${path}`)
+  for (const id of parsePveSectionsById(config['domains.cfg']).keys())
+    if (id !== 'pam' && id !== 'pve') entries.push(`the realm ${id}`)
+  return entries
 }
 
 function describeKey(line: string): string {

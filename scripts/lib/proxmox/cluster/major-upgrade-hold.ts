@@ -10,6 +10,7 @@ import {
   isHaFile,
   isHaPart,
 } from '../../hosts/state/converted-ha-groups.ts'
+import { groupByKey, mapValues } from '../../../../renderers/shared/collections.ts'
 
 export interface HaFileHold {
   /** Has the deployed HA files in place of the lab's. */
@@ -24,37 +25,31 @@ export interface HaFileHold {
 export function holdHaFiles(target: LabRendering, facts: LabFacts, absent: readonly string[] = []): HaFileHold {
   const nodes = [...facts.values()].filter(({ pveVersion }) => pveVersion !== undefined)
   const reasons = new Map<string, string>()
-  for (const id of new Set(nodes.map(pmxcfsInstanceId))) {
-    const cluster = nodes.filter((fact) => pmxcfsInstanceId(fact) === id)
+  for (const cluster of groupByKey(nodes, pmxcfsInstanceId).values()) {
     const reason = findHoldReason(target, cluster, absent)
     if (reason !== null) for (const { host } of cluster) reasons.set(host, `HA files are left alone, because ${reason}`)
   }
   if (reasons.size === 0) return { target, facts, reasons }
-  const hosts = Object.entries(target.hosts).map(
-    ([host, bundle]) => [host, reasons.has(host) ? keepDeployedHaPart(bundle, facts.get(host)) : bundle] as const,
+  const hosts = mapValues(target.hosts, (bundle, host) =>
+    reasons.has(host) ? keepDeployedHaPart(bundle, facts.get(host)) : bundle,
   )
-  return {
-    target: { ...target, hosts: Object.fromEntries(hosts) },
-    facts: new Map([...facts].map(([host, fact]) => [host, reasons.has(host) ? excuseHaDrift(fact) : fact])),
-    reasons,
-  }
+  const excused = new Map([...facts].map(([host, fact]) => [host, reasons.has(host) ? excuseHaDrift(fact) : fact]))
+  return { target: { ...target, hosts }, facts: excused, reasons }
 }
 
 /** What `status` and `drift` say about a node's HA files. */
 export function describeHeldHaFiles({ reasons }: HaFileHold, fact: HostFacts): readonly string[] {
   const reason = reasons.get(fact.host)
   if (reason !== undefined) return [reason]
-  return hasConvertedHaFiles(fact)
-    ? ['Proxmox VE has converted the HA groups to rules; run "quorate deploy --apply" to take them over']
-    : []
+  if (!hasConvertedHaFiles(fact)) return []
+  return ['Proxmox VE has converted the HA groups to rules; run "quorate deploy --apply" to take them over']
 }
 
 function findHoldReason(target: LabRendering, cluster: readonly HostFacts[], absent: readonly string[]): string | null {
   const bundles = cluster.flatMap(({ host }) => target.hosts[host] ?? [])
   if (![...bundles, ...cluster.map(({ manifest }) => manifest)].some((bundle) => findHaPart(bundle))) return null
-  const listNodesWithVersion = (version: number) =>
-    cluster.flatMap(({ host, pveVersion }) => (pveVersion === version ? host : []))
-  const [old, upgraded] = [listNodesWithVersion(8), listNodesWithVersion(9)]
+  const old = cluster.filter(({ pveVersion }) => pveVersion === 8).map(({ host }) => host)
+  const upgraded = cluster.filter(({ pveVersion }) => pveVersion === 9).map(({ host }) => host)
   const isInLab = (path: string) => bundles.some((bundle) => findBundleFileByPath(bundle, path) !== null)
   if (old.length > 0 && upgraded.length > 0)
     return `Proxmox VE is at version 8 on ${old.join(', ')} and at 9 on ${upgraded.join(', ')}; upgrade the remaining nodes (see quorate's docs/major-upgrade.md)`
@@ -65,13 +60,11 @@ function findHoldReason(target: LabRendering, cluster: readonly HostFacts[], abs
   if (old.length > 0 && isInLab(haRulesPath))
     return 'the nodes run Proxmox VE 8 and the lab says 9; upgrade them (see quorate\'s docs/major-upgrade.md), or set "version: 8" in services/proxmox.yaml'
   // A cluster on 9 without groups has finished its upgrade, or never had one, unless the lab says otherwise.
-  const unknown = absent.filter(
-    (host) =>
-      cluster.some(({ pve }) => pve?.nodes.includes(host) === true) &&
-      target.hosts[host] !== undefined &&
-      target.hosts[host].leaves !== true &&
-      (old.length > 0 || target.hosts[host].debian === 12),
-  )
+  const unknown = absent.filter((host) => {
+    const bundle = target.hosts[host]
+    const isMember = cluster.some(({ pve }) => pve?.nodes.includes(host) === true)
+    return isMember && bundle !== undefined && bundle.leaves !== true && (old.length > 0 || bundle.debian === 12)
+  })
   if (unknown.length === 0 || cluster.every((fact) => isHaUpToDate(target.hosts[fact.host], fact))) return null
   return `${unknown.join(', ')} may run another version of Proxmox VE; deploy again when all nodes are back`
 }
@@ -81,12 +74,9 @@ function findHaPart(bundle: HostConfigBundle | null | undefined): ServicePartMan
 }
 
 function isHaUpToDate(bundle: HostConfigBundle | undefined, { manifest, managed }: HostFacts): boolean {
-  const [wanted, deployed] = [bundle, manifest].map((each) =>
-    findHaPart(each)
-      ?.files.map(({ renderHash }) => renderHash)
-      .join(),
-  )
-  return wanted === deployed && managed.every((file) => !isHaFile(file) || file.intact === 'yes')
+  const hashes = (part: ServicePartManifest | undefined) => part?.files.map(({ renderHash }) => renderHash).join()
+  const isDeployed = hashes(findHaPart(bundle)) === hashes(findHaPart(manifest))
+  return isDeployed && managed.every((file) => !isHaFile(file) || file.intact === 'yes')
 }
 
 /** A node that leaves the lab or loses the service writes no HA file anyway. */

@@ -9,7 +9,7 @@ import { refused, type FailureError } from '../../failure.ts'
 import type { PveNodeClusterFacts } from '../../hosts/state/pve-facts.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
-import { sumBy } from '../../../../renderers/shared/collections.ts'
+import { sumBy, filterValues, mapValues } from '../../../../renderers/shared/collections.ts'
 import type { SettingsKeptOnClusterJoin } from './join-settings.ts'
 
 export interface ClusterMembershipPlan {
@@ -35,6 +35,9 @@ interface NodeState extends PveNodeClusterFacts {
   readonly member: ProxmoxClusterMember
 }
 
+type Nodes = readonly NodeState[]
+type JoinOrder = Pick<ClusterMembershipPlan, 'founder' | 'peer' | 'existingMembers' | 'joiningNodes'>
+
 /**
  * Returns null if the cluster already has exactly the desired members. `before` is the rendering that is deployed on
  * the hosts. Throws a FailureError, before anything is changed, if the nodes cannot form one cluster.
@@ -48,57 +51,32 @@ export function planClusterMembership(
   for (const renderer of renderers) {
     const cluster = renderedCluster(target, renderer)
     if (cluster === null) continue
-    const nodeStates = cluster.nodes.flatMap((member): readonly NodeState[] => {
-      const pve = facts.get(member.host)?.pve ?? null
-      return pve === null ? [] : [{ ...pve, member }]
+    const states = cluster.nodes.flatMap((member) => {
+      const pve = facts.get(member.host)?.pve
+      return pve == null ? [] : { ...pve, member }
     })
-    const outside = nodeStates.filter((node) => node.cluster === null)
-    const leavingNodes = findLeavingNodes(renderedCluster(before, renderer), cluster, nodeStates, facts)
-    if (outside.length === 0 && leavingNodes.length === 0) continue
-    return {
-      service: renderer.service,
-      cluster,
-      ...planJoinOrder(cluster, nodeStates, outside, facts, target),
-      leavingNodes,
-    }
+    const leavingNodes = findLeavingNodes(listDroppedNodes(renderedCluster(before, renderer), cluster), states, facts)
+    if (states.every((node) => node.cluster !== null) && leavingNodes.length === 0) continue
+    return { service: renderer.service, cluster, ...planJoinOrder(cluster, states, facts, target), leavingNodes }
   }
   return null
 }
 
-/** Throws a FailureError (exit 2) if --only excludes a node that would join or leave. */
-export function refusePartialClusterJoinOrLeave(plan: ClusterMembershipPlan | null, only: readonly string[]): void {
-  if (plan === null || only.length === 0) return
-  const { founder, joiningNodes, leavingNodes } = plan
-  const affected = [
-    ...(founder === null ? [] : [founder.host]),
-    ...joiningNodes.map(({ host }) => host),
-    ...leavingNodes,
-  ]
-  const excluded = affected.filter((host) => !only.includes(host))
-  if (excluded.length === 0) return
-  const names = excluded.join(', ')
-  throw refused('node-excluded', '--only', {
-    what: `${names} would join or leave the cluster, but --only excludes ${inflect(excluded, 'it', 'them')}`,
-    next: `deploy without --only, or add ${names} to it`,
-    exit: 2,
-  })
+export function renderedCluster({ hosts }: LabRendering, { service, cluster }: Renderer): ProxmoxCluster | null {
+  if (cluster === undefined) return null
+  const members = filterValues(hosts, ({ services }) => services[service] !== undefined)
+  if (Object.keys(members).length === 0) return null
+  return cluster(mapValues(members, ({ services }) => services[service]!.settings))
 }
 
-/**
- * Returns the nodes that the lab has removed but that are still members. Throws a FailureError if one of them cannot be
- * removed.
- */
-function findLeavingNodes(
-  old: ProxmoxCluster | null,
-  { nodes }: ProxmoxCluster,
-  nodeStates: readonly NodeState[],
-  facts: LabFacts,
-): readonly string[] {
-  const listed = new Set(nodeStates.flatMap((node) => (node.cluster === null ? [] : node.nodes)))
-  const removed = (old?.nodes ?? []).flatMap(({ host }) =>
-    nodes.some((node) => node.host === host) || !listed.has(host) ? [] : [host],
-  )
-  const peer = nodeStates[0]?.member.host ?? ''
+function listDroppedNodes(old: ProxmoxCluster | null, next: ProxmoxCluster | null): readonly string[] {
+  return old === null || next === null ? [] : memberNames(old).filter((host) => !memberNames(next).includes(host))
+}
+
+/** Returns those of the `dropped` nodes that are still members. Throws a FailureError if one cannot be removed. */
+function findLeavingNodes(dropped: readonly string[], states: Nodes, facts: LabFacts): readonly string[] {
+  const removed = dropped.filter((host) => states.some((node) => node.cluster !== null && node.nodes.includes(host)))
+  const peer = states[0]?.member.host ?? ''
   const unreachable = removed.filter((host) => !facts.has(host))
   if (unreachable.length > 0) {
     const names = unreachable.join(', ')
@@ -118,95 +96,26 @@ function findLeavingNodes(
   return removed
 }
 
-/**
- * Returns the services whose cluster has already gained or lost the nodes that the lab asks for since the last
- * deployment. Either quorate made that change, or a person following its instructions did. The change has also modified
- * these services' files.
- */
-export function servicesWithClusterChangeDone(
-  before: LabRendering,
-  target: LabRendering,
-  renderers: readonly Renderer[],
-  facts: LabFacts,
-): readonly string[] {
-  return renderers.flatMap((renderer) => {
-    const [old, next] = [renderedCluster(before, renderer), renderedCluster(target, renderer)]
-    if (old === null || next === null || isEqualSet(memberNames(old), memberNames(next))) return []
-    const live = next.nodes.flatMap(({ host }) => {
-      const pve = facts.get(host)?.pve ?? null
-      return pve === null || pve.cluster === null ? [] : [pve.nodes]
-    })
-    return live.length > 0 && live.every((nodes) => isEqualSet(nodes, memberNames(next))) ? [renderer.service] : []
-  })
-}
-
-/** Returns the members that the lab has removed, including those that cannot be contacted. */
-export function listRemovedClusterMembers(
-  before: LabRendering,
-  target: LabRendering,
-  renderers: readonly Renderer[],
-  facts: LabFacts,
-): readonly string[] {
-  const listed = new Set([...facts.values()].flatMap(({ pve }) => pve?.nodes ?? []))
-  return renderers.flatMap((renderer) => {
-    const [old, next] = [renderedCluster(before, renderer), renderedCluster(target, renderer)]
-    if (old === null || next === null) return []
-    return memberNames(old).filter((host) => listed.has(host) && !memberNames(next).includes(host))
-  })
-}
-
-function memberNames({ nodes }: ProxmoxCluster): readonly string[] {
-  return nodes.map(({ host }) => host)
-}
-
-function isEqualSet(one: readonly string[], other: readonly string[]): boolean {
-  return one.length === other.length && one.every((name) => other.includes(name))
-}
-
-export function renderedCluster({ hosts }: LabRendering, { service, cluster }: Renderer): ProxmoxCluster | null {
-  const settings = Object.entries(hosts).flatMap(([host, { services }]) =>
-    services[service] === undefined ? [] : [[host, services[service].settings] as const],
-  )
-  return settings.length === 0 || cluster === undefined ? null : cluster(Object.fromEntries(settings))
-}
-
-function planJoinOrder(
-  cluster: ProxmoxCluster,
-  nodeStates: readonly NodeState[],
-  outside: readonly NodeState[],
-  facts: LabFacts,
-  target: LabRendering,
-): Pick<ClusterMembershipPlan, 'founder' | 'peer' | 'existingMembers' | 'joiningNodes'> {
-  const existingMembers = nodeStates.filter((node) => node.cluster !== null)
-  refuseUninspectedNodes(cluster, nodeStates, existingMembers)
-  refuseUnreadyNodes(nodeStates, existingMembers)
+function planJoinOrder(cluster: ProxmoxCluster, states: Nodes, facts: LabFacts, target: LabRendering): JoinOrder {
+  const inside = states.filter((node) => node.cluster !== null)
+  refuseUninspectedNodes(cluster, states, inside)
+  refuseUnreadyNodes(states, inside)
   // A node with guests cannot join a cluster, but it can create one.
-  const founder = existingMembers.length > 0 ? null : (outside.find(hasGuests) ?? outside[0]!)
-  const joins = outside.filter((node) => node !== founder)
-  const nodesWithGuests = joins.filter(hasGuests)
-  if (nodesWithGuests.length > 0) throw nodesHaveGuestsError(nodesWithGuests, founder ?? existingMembers[0]!, target)
-  const peer = founder ?? existingMembers[0]!
-  refuseFencingRisk(peer, existingMembers, facts)
-  refuseQuorumLoss(existingMembers, joins)
+  const founder = inside.length > 0 ? null : (states.find((node) => countGuests(node) > 0) ?? states[0]!)
+  const peer = founder ?? inside[0]!
+  const joins = states.filter((node) => node.cluster === null && node !== founder)
+  const nodesWithGuests = joins.filter((node) => countGuests(node) > 0)
+  if (nodesWithGuests.length > 0) throw nodesHaveGuestsError(nodesWithGuests, peer, target)
+  refuseFencingRisk(peer, inside, facts)
+  refuseQuorumLoss(inside, joins)
   if (founder !== null) refuseLongClusterName(cluster)
-  const members = (nodes: readonly NodeState[]) => nodes.map(({ member }) => member)
-  return {
-    founder: founder?.member ?? null,
-    peer: peer.member,
-    existingMembers: members(existingMembers),
-    joiningNodes: members(joins),
-  }
+  const existingMembers = inside.map(({ member }) => member)
+  const joiningNodes = joins.map(({ member }) => member)
+  return { founder: founder?.member ?? null, peer: peer.member, existingMembers, joiningNodes }
 }
 
-/**
- * Refuses nodes that were not inspected and are not members yet, because the cluster would expect votes from a node
- * that never joined.
- */
-function refuseUninspectedNodes(
-  { nodes }: ProxmoxCluster,
-  nodeStates: readonly NodeState[],
-  existingMembers: readonly NodeState[],
-): void {
+/** Unless such a node is a member already, the cluster would expect votes from a node that never joined. */
+function refuseUninspectedNodes({ nodes }: ProxmoxCluster, nodeStates: Nodes, existingMembers: Nodes): void {
   const known = [...nodeStates.map(({ member }) => member.host), ...existingMembers.flatMap((node) => node.nodes)]
   const missing = nodes.filter(({ host }) => !known.includes(host))
   if (missing.length === 0) return
@@ -217,22 +126,16 @@ function refuseUninspectedNodes(
   })
 }
 
-function refuseUnreadyNodes(nodeStates: readonly NodeState[], existingMembers: readonly NodeState[]): void {
-  const down = nodeStates.filter(({ isMounted }) => !isMounted)
-  if (down.length > 0) {
-    const names = formatNodeNames(down)
-    throw refused('pmxcfs-unavailable', names, {
-      what: `/etc/pve is not mounted on ${names}`,
-      next: `on ${names}: systemctl start pve-cluster`,
-    })
+function refuseUnreadyNodes(nodeStates: Nodes, existingMembers: Nodes): void {
+  const down = formatNodeNames(nodeStates.filter(({ isMounted }) => !isMounted))
+  if (down !== '') {
+    const next = `on ${down}: systemctl start pve-cluster`
+    throw refused('pmxcfs-unavailable', down, { what: `/etc/pve is not mounted on ${down}`, next })
   }
-  const clusters = new Set(existingMembers.map(({ cluster }) => cluster))
-  if (clusters.size > 1) {
-    const descriptions = existingMembers
-      .map(({ member, nodes }) => `${member.host} with ${nodes.join(', ')}`)
-      .join('; ')
+  if (new Set(existingMembers.map(({ cluster }) => cluster)).size > 1) {
+    const descriptions = existingMembers.map(({ member, nodes }) => `${member.host} with ${nodes.join(', ')}`)
     throw refused('cluster-mismatch', formatNodeNames(existingMembers), {
-      what: `the nodes are in different clusters (${descriptions}), and a node cannot move to another cluster`,
+      what: `the nodes are in different clusters (${descriptions.join('; ')}), and a node cannot move to another cluster`,
       next: 'keep one cluster and reinstall the nodes of the other',
     })
   }
@@ -248,10 +151,8 @@ function refuseUnreadyNodes(nodeStates: readonly NodeState[], existingMembers: r
   }
 }
 
-/**
- * Refuses if HA is active. While the second node joins, the first node has only one of two votes, so HA could fence it.
- */
-function refuseFencingRisk({ member, nodes }: NodeState, existingMembers: readonly NodeState[], facts: LabFacts) {
+/** While the second node joins, the first node has only one of two votes, so an active HA could fence it. */
+function refuseFencingRisk({ member, nodes }: NodeState, existingMembers: Nodes, facts: LabFacts): void {
   const ha = facts.get(member.host)?.ha
   if (existingMembers.length > 0 && nodes.length > 1) return
   if (ha === undefined || ha === 'none' || ha === 'idle' || ha === 'disarmed') return
@@ -265,7 +166,7 @@ function refuseFencingRisk({ member, nodes }: NodeState, existingMembers: readon
  * Refuses a join that would cost the quorum. A node raises the expected votes as soon as it is added, but votes only
  * once its corosync runs. The second node of a cluster is exempt, because the loss is unavoidable there.
  */
-function refuseQuorumLoss(existingMembers: readonly NodeState[], joins: readonly NodeState[]): void {
+function refuseQuorumLoss(existingMembers: Nodes, joins: Nodes): void {
   const listed = new Set(existingMembers.flatMap(({ nodes }) => nodes)).size
   if (listed < 2 || joins.length === 0) return
   const needed = Math.floor((listed + 1) / 2) + 1
@@ -287,11 +188,8 @@ function refuseLongClusterName({ name }: ProxmoxCluster): void {
   })
 }
 
-function nodesHaveGuestsError(
-  nodesWithGuests: readonly NodeState[],
-  first: NodeState,
-  { guestOrder = [] }: LabRendering,
-): FailureError {
+function nodesHaveGuestsError(nodesWithGuests: Nodes, first: NodeState, target: LabRendering): FailureError {
+  const { guestOrder = [] } = target
   // A deployment stops at a guest of the lab that no longer exists.
   const inLab = guestOrder.filter(({ node }) => nodesWithGuests.some(({ member }) => member.host === node))
   const deploy = ['quorate deploy --apply', ...inLab.map(({ name }) => `--without ${name}`)].join(' ')
@@ -309,10 +207,89 @@ function countGuests({ guests }: NodeState): number {
   return sumBy(Object.values(guests), (count) => count)
 }
 
-function hasGuests(node: NodeState): boolean {
-  return countGuests(node) > 0
+function formatNodeNames(nodes: Nodes): string {
+  return nodes.map(({ member }) => member.host).join(', ')
 }
 
-function formatNodeNames(nodes: readonly NodeState[]): string {
-  return nodes.map(({ member }) => member.host).join(', ')
+/** Throws a FailureError (exit 2) if --only excludes a node that would join or leave. */
+export function refusePartialClusterJoinOrLeave(plan: ClusterMembershipPlan | null, only: readonly string[]): void {
+  if (plan === null || only.length === 0) return
+  const { founder, joiningNodes, leavingNodes } = plan
+  const entering = founder === null ? joiningNodes : [founder, ...joiningNodes]
+  const excluded = [...entering.map(({ host }) => host), ...leavingNodes].filter((host) => !only.includes(host))
+  if (excluded.length === 0) return
+  const names = excluded.join(', ')
+  throw refused('node-excluded', '--only', {
+    what: `${names} would join or leave the cluster, but --only excludes ${inflect(excluded, 'it', 'them')}`,
+    next: `deploy without --only, or add ${names} to it`,
+    exit: 2,
+  })
+}
+
+/**
+ * Returns the services whose cluster has already gained or lost the nodes that the lab asks for since the last
+ * deployment. Either quorate made that change, or a person following its instructions did. The change has also modified
+ * these services' files.
+ */
+export function servicesWithClusterChangeDone(
+  before: LabRendering,
+  target: LabRendering,
+  renderers: readonly Renderer[],
+  facts: LabFacts,
+): readonly string[] {
+  return renderers.flatMap((renderer) => {
+    const old = renderedCluster(before, renderer)
+    const next = renderedCluster(target, renderer)
+    if (old === null || next === null || isEqualSet(memberNames(old), memberNames(next))) return []
+    const live = next.nodes.flatMap(({ host }) => facts.get(host)?.pve ?? []).filter(({ cluster }) => cluster !== null)
+    return live.length > 0 && live.every(({ nodes }) => isEqualSet(nodes, memberNames(next))) ? [renderer.service] : []
+  })
+}
+
+/** Returns the members that the lab has removed, including those that cannot be contacted. */
+export function listRemovedClusterMembers(
+  before: LabRendering,
+  target: LabRendering,
+  renderers: readonly Renderer[],
+  facts: LabFacts,
+): readonly string[] {
+  const listed = new Set([...facts.values()].flatMap(({ pve }) => pve?.nodes ?? []))
+  return renderers
+    .flatMap((renderer) => listDroppedNodes(renderedCluster(before, renderer), renderedCluster(target, renderer)))
+    .filter((host) => listed.has(host))
+}
+
+function memberNames({ nodes }: ProxmoxCluster): readonly string[] {
+  return nodes.map(({ host }) => host)
+}
+
+function isEqualSet(one: readonly string[], other: readonly string[]): boolean {
+  return one.length === other.length && one.every((name) => other.includes(name))
+}
+
+/** For a rollout that is planned before the cluster is formed. A joining node gets the cluster's /etc/pve. */
+export function predictHostFactsAfterClusterJoin(facts: LabFacts, plan: ClusterMembershipPlan | null): LabFacts {
+  const peer = plan && facts.get(plan.peer.host)
+  if (plan === null || peer?.pve == null) return facts
+  const cluster = peer.pve.cluster ?? 'to be formed'
+  const mergeSharedPaths = <T>(from: Readonly<Record<string, T>>, to: Readonly<Record<string, T>>) =>
+    mapValues(to, (value, path) => (isPmxcfsPath(path) ? (from[path] ?? value) : value))
+  const predicted = new Map(facts).set(plan.peer.host, { ...peer, pve: { ...peer.pve, cluster } })
+  for (const { host } of plan.joiningNodes) {
+    const fact = facts.get(host)
+    if (fact?.pve == null) continue
+    predicted.set(host, {
+      ...fact,
+      paths: mergeSharedPaths(peer.paths, fact.paths),
+      texts: mergeSharedPaths(peer.texts, fact.texts),
+      serials: mergeSharedPaths(peer.serials, fact.serials),
+      managed: fact.managed.filter(({ store }) => store !== 'pmxcfs'),
+      pve: { ...fact.pve, cluster },
+    })
+  }
+  return predicted
+}
+
+export function isPmxcfsPath(path: string): boolean {
+  return path.startsWith('/etc/pve/')
 }

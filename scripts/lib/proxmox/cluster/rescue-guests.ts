@@ -3,14 +3,38 @@ import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-name
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import type { Session } from '../../hosts/session.ts'
-import { findNewestGuestBackups, listRunningVmids, type GuestBackupLocation } from './newest-backups.ts'
-import {
-  classifyDeadNodeGuestRecovery,
-  type DeadNodeGuestRecoverability,
-  type GuestOnDeadNode,
-} from './stranded-guests.ts'
-import type { ReplacedNodeMembership } from './check-node-replacement.ts'
 import { moveGuestConfigsOffDeadNode } from '../../hosts/client/proxmox-cluster.ts'
+import {
+  findOtherOwner,
+  parseGuestConfig,
+  listConfiguredVolumes,
+} from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { parsePveSections, parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { parsePveStorageCfg, isSharedStorageSection } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import { findUnlistedStorages, listBackups, findGuestBackups, type BackupOwner } from '../backups.ts'
+import { listClusterGuests } from '../guests.ts'
+import { createQueryRunner } from '../../hosts/command-runner.ts'
+import type { ReplacedNodeMembership } from './check-node-replacement.ts'
+
+export interface GuestOnDeadNode {
+  /** The VMID. */
+  readonly id: string
+  /** The folder under /etc/pve/nodes/NODE that contains the guest's configuration file. */
+  readonly kind: 'lxc' | 'qemu-server'
+  /** Empty if the configuration has no name. */
+  readonly name: string
+  readonly recoverability: DeadNodeGuestRecoverability
+}
+
+export type DeadNodeGuestRecoverability =
+  /** The guest's disks were lost with the node. `storage` is the storage of the first local disk. */
+  | { readonly kind: 'lost'; readonly storage: string | null }
+  /** Another node has a replica of the guest's disks. */
+  | { readonly kind: 'copied'; readonly node: string }
+  /** The guest has no disks on the node's local storage. */
+  | { readonly kind: 'whole' }
+  /** HA manages the guest, so its configuration file must stay where it is. */
+  | { readonly kind: 'managed' }
 
 export interface StrandedGuestConfigMove extends GuestOnDeadNode {
   /** The current path of the guest's configuration file, relative to /etc/pve. */
@@ -21,14 +45,24 @@ export interface StrandedGuestConfigMove extends GuestOnDeadNode {
   readonly backup: GuestBackupLocation | null
 }
 
+export interface GuestBackupLocation {
+  /** The volume ID, for example "pbs1:backup/ct/110/2026-12-01T02:30:00Z". */
+  readonly volume: string
+  /** The node whose local storage has the backup. Null if the storage is shared. */
+  readonly node: string | null
+}
+
 export interface DeadNodeGuestRescuePlan {
   readonly guests: readonly StrandedGuestConfigMove[]
   /** The nodes and storages whose backups could not be listed, each with the reason. */
   readonly queryErrors: readonly string[]
 }
 
-const clusterFiles = { storages: 'storage.cfg', jobs: 'replication.cfg', resources: 'ha/resources.cfg' }
-const vmlistFile = '.vmlist'
+type GuestConfigMove = Omit<StrandedGuestConfigMove, 'backup'>
+type ListedGuest = Pick<GuestOnDeadNode, 'id' | 'kind'> & { readonly node: string }
+
+/** The contents of storage.cfg, replication.cfg and ha/resources.cfg, one character per byte. Empty for a missing file. */
+type PveClusterConfigTexts = Readonly<Record<'storages' | 'jobs' | 'resources', string>>
 
 /**
  * Finds the dead node's guests by querying the online nodes. Includes guests whose configuration an earlier run
@@ -41,89 +75,37 @@ export async function planDeadNodeGuestRescue(
   lab: GuestNameHistory & { readonly target: LabRendering },
 ): Promise<DeadNodeGuestRescuePlan> {
   const peer = onlineNodes[0] ?? ''
-  const read = async (paths: readonly string[]) => {
-    const { texts } = await inspectFilesOnHost(
-      peer,
-      session,
-      [],
-      paths.map((path) => `/etc/pve/${path}`),
-    )
-    return (path: string) => texts[`/etc/pve/${path}`] ?? ''
+  const read = async (files: readonly string[]) => {
+    const paths = files.map((file) => `/etc/pve/${file}`)
+    const { texts } = await inspectFilesOnHost(peer, session, [], paths)
+    return paths.map((path) => texts[path] ?? '')
   }
-  const notes = `replaced/${node}/guests`
-  const shared = await read([vmlistFile, notes, ...Object.values(clusterFiles)])
-  const all = parseVmlist(shared(vmlistFile))
+  const sharedFiles = ['.vmlist', `replaced/${node}/guests`, 'storage.cfg', 'replication.cfg', 'ha/resources.cfg']
+  const [vmlist = '', notes = '', storages = '', jobs = '', resources = ''] = await read(sharedFiles)
+  const all = parseVmlist(vmlist)
   // Once the new server has joined, the guests under the node's name belong to the new server.
-  const onDeadNode = all
-    .filter((guest) => guest.node === node && state !== 'joined')
-    .map(({ id, kind }) => ({ id, kind, from: `nodes/${node}/${kind}/${id}.conf` }))
-  const archived = archivedPaths.flatMap((path) => {
+  const onDeadNode = all.filter((guest) => guest.node === node && state !== 'joined')
+  const stranded = onDeadNode.map(({ id, kind }) => ({ id, kind, from: `nodes/${node}/${kind}/${id}.conf` }))
+  for (const path of archivedPaths) {
     const [, kind, id = ''] = /^[^/]+\/(lxc|qemu-server)\/([1-9]\d*)\.conf$/.exec(path) ?? []
-    const existsAgain = all.some((guest) => guest.id === id)
-    return kind === undefined || existsAgain || !path.startsWith(`${node}/`)
-      ? []
-      : [{ id, kind: kind as GuestOnDeadNode['kind'], from: `replaced/${path}` }]
-  })
-  const recorded = await parseRecordedGuests(session, peer, shared(notes), all)
-  const configText = await read([...onDeadNode, ...archived].map(({ from }) => from))
-  const texts = {
-    storages: shared(clusterFiles.storages),
-    jobs: shared(clusterFiles.jobs),
-    resources: shared(clusterFiles.resources),
+    if (kind === undefined || all.some((guest) => guest.id === id) || !path.startsWith(`${node}/`)) continue
+    stranded.push({ id, kind: kind as GuestOnDeadNode['kind'], from: `replaced/${path}` })
   }
-  const found = [...onDeadNode, ...archived].map(({ id, kind, from }) => {
-    const stranded = classifyDeadNodeGuestRecovery({ id, kind }, configText(from), texts, onlineNodes)
-    return { ...stranded, from, to: targetConfigPath(stranded, node, from) }
+  const recorded = notes === '' ? [] : parseNotes(notes, all, await listRunningVmids(session, peer))
+  const configs = await read(stranded.map(({ from }) => from))
+  const found = stranded.map(({ from, ...listed }, index) => {
+    const guest = classifyDeadNodeGuestRecovery(listed, configs[index]!, { storages, jobs, resources }, onlineNodes)
+    return { ...guest, from, to: targetConfigPath(guest, node, from) }
   })
   const others = recorded.filter(({ id }) => !found.some((guest) => guest.id === id))
   const guests = [...found, ...others].toSorted((a, b) => Number(a.id) - Number(b.id))
-  const lost = guests
-    .filter(({ recoverability }) => recoverability.kind === 'lost')
-    .map(({ id, kind }) => ({
-      vmid: Number(id),
-      tool: kind === 'lxc' ? ('pct' as const) : ('qm' as const),
-      name: lab.target.guestOrder?.find(({ vmid }) => vmid === Number(id))?.name ?? null,
-    }))
+  const lost: BackupOwner[] = []
+  for (const { id, kind } of guests.filter(({ recoverability }) => recoverability.kind === 'lost')) {
+    const name = lab.target.guestOrder?.find(({ vmid }) => vmid === Number(id))?.name ?? null
+    lost.push({ vmid: Number(id), tool: kind === 'lxc' ? 'pct' : 'qm', name })
+  }
   const { newest, queryErrors } = await findNewestGuestBackups(session, onlineNodes, lost, lab)
   return { guests: guests.map((guest) => ({ ...guest, backup: newest.get(guest.id) ?? null })), queryErrors }
-}
-
-type GuestConfigMove = Omit<StrandedGuestConfigMove, 'backup'>
-
-/** Returns the guests that an earlier run recorded, that need no restore, and that have not been started yet. */
-async function parseRecordedGuests(
-  session: Session,
-  peer: string,
-  text: string,
-  all: ReturnType<typeof parseVmlist>,
-): Promise<readonly GuestConfigMove[]> {
-  if (text === '') return []
-  const running = await listRunningVmids(session, peer)
-  return text.split('\n').flatMap((line): readonly GuestConfigMove[] => {
-    const [id = '', name = '', kind = '', replicaNode = ''] = line.split(' ')
-    const guest = all.find((each) => each.id === id)
-    if (guest === undefined || running.has(id)) return []
-    const recoverability: DeadNodeGuestRecoverability =
-      kind === 'copied' ? { kind, node: replicaNode } : kind === 'managed' ? { kind } : { kind: 'whole' }
-    const from = `nodes/${guest.node}/${guest.kind}/${id}.conf`
-    return [{ id, kind: guest.kind, name: name === '-' ? '' : name, recoverability, from, to: from }]
-  })
-}
-
-function formatGuestRecord({ id, name, recoverability }: StrandedGuestConfigMove): readonly string[] {
-  if (recoverability.kind === 'lost') return []
-  return [
-    `${id} ${name === '' ? '-' : name} ${recoverability.kind}${recoverability.kind === 'copied' ? ` ${recoverability.node}` : ''}`,
-  ]
-}
-
-/**
- * The configuration of a guest without disks is archived, because it would block a restore to the same VMID. "pct
- * restore --force" fails on missing disks (pve-container 6.1, destroy_lxc_container).
- */
-function targetConfigPath({ id, kind, recoverability }: GuestOnDeadNode, node: string, from: string): string {
-  if (recoverability.kind === 'lost') return `replaced/${node}/${kind}/${id}.conf`
-  return recoverability.kind === 'copied' ? `nodes/${recoverability.node}/${kind}/${id}.conf` : from
 }
 
 /**
@@ -136,17 +118,37 @@ export async function rescueGuestsFromDeadNode(
   guests: readonly StrandedGuestConfigMove[],
 ): Promise<void> {
   const moves = guests.filter(({ from, to }) => from !== to)
-  await moveGuestConfigsOffDeadNode(session, onlineNodes[0] ?? '', {
-    node,
-    notes: guests.flatMap(formatGuestRecord),
-    moves,
+  const notes: string[] = []
+  for (const { id, name, recoverability } of guests) {
+    const replicaNode = recoverability.kind === 'copied' ? ` ${recoverability.node}` : ''
+    if (recoverability.kind !== 'lost') notes.push(`${id} ${name || '-'} ${recoverability.kind}${replicaNode}`)
+  }
+  await moveGuestConfigsOffDeadNode(session, onlineNodes[0] ?? '', { node, notes, moves })
+}
+
+/** Returns the guests that an earlier run recorded, that need no restore, and that have not been started yet. */
+function parseNotes(text: string, all: readonly ListedGuest[], running: ReadonlySet<string>): GuestConfigMove[] {
+  return text.split('\n').flatMap((line) => {
+    const [id = '', name = '', kind = '', replicaNode = ''] = line.split(' ')
+    const guest = all.find((each) => each.id === id)
+    if (guest === undefined || running.has(id)) return []
+    const recoverability: DeadNodeGuestRecoverability =
+      kind === 'copied' ? { kind, node: replicaNode } : { kind: kind === 'managed' ? kind : 'whole' }
+    const from = `nodes/${guest.node}/${guest.kind}/${id}.conf`
+    return { id, kind: guest.kind, name: name === '-' ? '' : name, recoverability, from, to: from }
   })
+}
+
+/** Lists the VMIDs of the running guests on all nodes of the cluster. Throws a FailureError if the query fails. */
+export async function listRunningVmids(session: Session, node: string): Promise<ReadonlySet<string>> {
+  const guests = await listClusterGuests(createQueryRunner(session), node)
+  return new Set(guests.flatMap(({ vmid, isRunning }) => (isRunning ? [String(vmid)] : [])))
 }
 
 const configFolders: Readonly<Record<string, GuestOnDeadNode['kind']>> = { lxc: 'lxc', qemu: 'qemu-server' }
 
 /** Parses /etc/pve/.vmlist, in the format of pmxcfs 9.1.6 (status.c). */
-function parseVmlist(text: string): readonly (Pick<GuestOnDeadNode, 'id' | 'kind'> & { readonly node: string })[] {
+function parseVmlist(text: string): readonly ListedGuest[] {
   const { ids = {} } = (text === '' ? {} : JSON.parse(text)) as {
     readonly ids?: Readonly<Record<string, { readonly node: string; readonly type: string }>>
   }
@@ -154,4 +156,67 @@ function parseVmlist(text: string): readonly (Pick<GuestOnDeadNode, 'id' | 'kind
     const kind = configFolders[type]
     return kind === undefined || !/^[1-9]\d*$/.test(id) ? [] : [{ id, kind, node }]
   })
+}
+
+/** `text` is the guest's configuration file. */
+export function classifyDeadNodeGuestRecovery(
+  guest: Pick<GuestOnDeadNode, 'id' | 'kind'>,
+  text: string,
+  clusterFiles: PveClusterConfigTexts,
+  onlineNodes: readonly string[],
+): GuestOnDeadNode {
+  const { current } = parseGuestConfig(text)
+  const name = current.find(({ key }) => key === 'hostname' || key === 'name')?.value ?? ''
+  const classify = (recoverability: DeadNodeGuestRecoverability) => ({ ...guest, name, recoverability })
+  if (parsePveSectionsById(clusterFiles.resources).has(guest.id)) return classify({ kind: 'managed' })
+  const shared = [...parsePveStorageCfg(clusterFiles.storages).values()].filter(isSharedStorageSection)
+  const local = listConfiguredVolumes(current).filter(({ key, source, storage, properties }) => {
+    const isDisk = !key.startsWith('unused') && source !== 'none' && properties.get('media') !== 'cdrom'
+    return isDisk && !shared.some(({ id }) => id === storage)
+  })
+  if (local.length === 0) return classify({ kind: 'whole' })
+  const isReplicated = local.every(
+    (disk) => disk.properties.get('replicate') !== '0' && findOtherOwner(disk, Number(guest.id)) === undefined,
+  )
+  const jobs = parsePveSections(clusterFiles.jobs).filter(({ id }) => id.replace(/-\d+$/, '') === guest.id)
+  // Removing a job deletes its replicas.
+  const job = jobs.find(({ get, value }) => get('remove_job') === undefined && onlineNodes.includes(value('target')))
+  if (isReplicated && job !== undefined) return classify({ kind: 'copied', node: job.value('target') })
+  return classify({ kind: 'lost', storage: local[0]?.storage ?? null })
+}
+
+/**
+ * The configuration of a guest without disks is archived, because it would block a restore to the same VMID. "pct
+ * restore --force" fails on missing disks (pve-container 6.1, destroy_lxc_container).
+ */
+function targetConfigPath({ id, kind, recoverability }: GuestOnDeadNode, node: string, from: string): string {
+  if (recoverability.kind === 'lost') return `replaced/${node}/${kind}/${id}.conf`
+  return recoverability.kind === 'copied' ? `nodes/${recoverability.node}/${kind}/${id}.conf` : from
+}
+
+export interface NewestGuestBackups {
+  /** The newest backup of each guest, by VMID. */
+  readonly newest: ReadonlyMap<string, GuestBackupLocation>
+  /** The nodes and storages that could not be queried, each with the reason. They may have more backups. */
+  readonly queryErrors: readonly string[]
+}
+
+/** Searches all enabled backup storages of the given nodes. */
+export async function findNewestGuestBackups(
+  session: Session,
+  onlineNodes: readonly string[],
+  guests: readonly BackupOwner[],
+  history?: GuestNameHistory,
+): Promise<NewestGuestBackups> {
+  if (guests.length === 0) return { newest: new Map(), queryErrors: [] }
+  const commands = createQueryRunner(session)
+  const vmids = guests.map(({ vmid }) => vmid)
+  const catalog = await listBackups(commands, onlineNodes, vmids)
+  const newest = new Map<string, GuestBackupLocation>()
+  for (const guest of guests) {
+    const [backup] = await findGuestBackups(commands, guest, catalog.backups, history)
+    if (backup !== undefined)
+      newest.set(String(guest.vmid), { volume: backup.id, node: backup.isShared ? null : backup.node })
+  }
+  return { newest, queryErrors: (await findUnlistedStorages(commands, catalog, onlineNodes)).map(({ why }) => why) }
 }

@@ -21,7 +21,7 @@ import { readPveConfigFiles } from '../cluster/config/config-files.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import { formatGuestLabel } from '../guests.ts'
+import { formatGuestLabel } from '../guest-kinds.ts'
 import { disableHostKeyRegeneration, installGuestAgent, disableSshSocket } from './prepare-system.ts'
 import {
   listCreationChecks,

@@ -5,17 +5,14 @@
 import { findStorageDependants, listStorageUsers, type StorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { failed, reasonOf } from '../../failure.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
+import { isStopped, isStuck, queryGuestPower, type GuestPower } from '../guest-power.ts'
 import {
-  isStopped,
-  isStuck,
-  queryGuestPower,
   findClusterGuestByVmid,
   listClusterGuests,
   queryNewestGuestTask,
   describeHaError,
   doesHaKeepStopped,
   doesHaLetRun,
-  type GuestPower,
   type PveClusterGuestSummary,
 } from '../guests.ts'
 import { listNodeStorages } from '../storages.ts'

@@ -9,7 +9,7 @@ import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.t
 import type { HostInspectionResults } from '../../hosts/state/survey.ts'
 import { unique, filterValues, groupByKey } from '../../../../renderers/shared/collections.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
-import { formatGuestLabel, isNamedAs } from '../guests.ts'
+import { formatGuestLabel, isNamedAs } from '../guest-kinds.ts'
 
 /** A guest that the lab can create, with what the cluster reports about it. */
 interface DeclaredGuest {

@@ -3,7 +3,8 @@ import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { nullForFailure } from '../../failure.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'
-import { listClusterGuests, type GuestPower, type PveClusterGuestSummary } from '../guests.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../guests.ts'
+import type { GuestPower } from '../guest-power.ts'
 
 export interface OtherGuestStatus {
   /** The node that has the guest now or, if there is none, the node in the lab. */

@@ -5,7 +5,7 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import type { PveQueryRunner } from '../pvesh.ts'
 import { readGuestStorageUses, describeLentVolume, listLentVolumes, type ConfiguredGuest } from '../storage-users.ts'
 import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
-import { formatGuestLabel, isNamedAs } from '../guests.ts'
+import { formatGuestLabel, isNamedAs } from '../guest-kinds.ts'
 import { nullForFailure } from '../../failure.ts'
 
 /** Returns the notes by node. Asks only the nodes that have such a guest. */

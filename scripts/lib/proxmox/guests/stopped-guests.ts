@@ -10,16 +10,9 @@ import { reasonOf } from '../../failure.ts'
 import { isProbedGuestGroup } from '../../rollout/probed-guest-groups.ts'
 import type { Session } from '../../hosts/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import {
-  adviseOnHaltedVm,
-  isStopped,
-  queryGuestPower,
-  describeHaError,
-  formatHaResourceId,
-  kindOf,
-  findClusterGuestByVmid,
-  type PveClusterGuestSummary,
-} from '../guests.ts'
+import { adviseOnHaltedVm, isStopped, queryGuestPower } from '../guest-power.ts'
+import { describeHaError, formatHaResourceId, findClusterGuestByVmid, type PveClusterGuestSummary } from '../guests.ts'
+import { kindOf } from '../guest-kinds.ts'
 import { cacheQueries, type PveQueryRunner } from '../pvesh.ts'
 import { findMaintenance, listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
 import { findNodeWithGuestConfig, listGuestVmids } from '../../hosts/state/guest-files.ts'

@@ -5,7 +5,7 @@
 import { listRemovedAccountIds } from '../../../bundle/entries/accounts.ts'
 import type { StagedFile } from '../../../hosts/client/stage.ts'
 import type { Session } from '../../../hosts/session.ts'
-import { pveLoginFiles } from '../../../proxmox/cluster/accounts/login-files.ts'
+import { pveLoginFiles } from '../../../proxmox/cluster/config/login-files.ts'
 import { pveConfigFileNameFromPath } from '../../../proxmox/cluster/config/config-files.ts'
 import { inspectFilesOnHost } from '../../../hosts/state/inspect.ts'
 import { sha256Hex } from '../../../hosts/state/shared-entries.ts'

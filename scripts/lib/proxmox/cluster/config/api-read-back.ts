@@ -1,9 +1,9 @@
 /** Verifies through the API that Proxmox VE accepts the files that a step has written, before the step is confirmed. */
-import { listConfigEntries, listDatacenterOptions, type PveListedEntry } from '../../config-entries.ts'
-import type { PveQueryRunner } from '../../pvesh.ts'
+import { queryPveList, queryPveObject, type PveQueryRunner } from '../../pvesh.ts'
 import type { Session } from '../../../hosts/session.ts'
-import type { PveConfigFileName } from './config-files.ts'
 import { createQueryRunner } from '../../../hosts/command-runner.ts'
+import { sumBy } from '../../../../../renderers/shared/collections.ts'
+import type { PveConfigFileName } from './config-files.ts'
 
 /** The checks to run after a file has been written. */
 export interface PveConfigReadBackCheck {
@@ -15,16 +15,17 @@ export interface PveConfigReadBackCheck {
 /** The time to allow for one API call on a busy node. */
 const apiCallSeconds = 15
 
+/** `name` is as in the entry's file. `errors` says why Proxmox VE ignores the entry, and is empty if it does not. */
+type Entry = readonly [name: string, errors: string]
+
 export function estimatePveApiReadBackSeconds(checks: readonly PveConfigReadBackCheck[]): number {
-  return checks.reduce((sum, { file, names }) => {
-    const lists =
-      names.length === 0
-        ? 0
-        : file === 'user.cfg'
-          ? 3 + Number(hasUsers(names))
-          : 1 + Number(file === 'jobs.cfg' && names.some((name) => !/^quorate-(?:daily|weekly)$/.test(name)))
-    return sum + apiCallSeconds * lists
-  }, 0)
+  return apiCallSeconds * sumBy(checks, countApiCalls)
+}
+
+function countApiCalls({ file, names }: PveConfigReadBackCheck): number {
+  if (names.length === 0) return 0
+  if (file === 'user.cfg') return hasUsers(names) ? 4 : 3
+  return file === 'jobs.cfg' && names.some((name) => !/^quorate-(?:daily|weekly)$/.test(name)) ? 2 : 1
 }
 
 /** Returns a message for each failed check. */
@@ -34,20 +35,13 @@ export async function verifyConfigThroughPveApi(
   { file, names }: PveConfigReadBackCheck,
 ): Promise<readonly string[]> {
   if (names.length === 0) return []
-  return findIgnoredEntries(file, names, await listEntries(createQueryRunner(session), node, file, names))
-}
-
-function findIgnoredEntries(
-  file: PveConfigFileName,
-  names: readonly string[],
-  listed: readonly PveListedEntry[],
-): string[] {
+  const listed = new Map(await listEntries(createQueryRunner(session), node, { file, names }))
   // Group members and permissions are not verified, because the users that they refer to may be created later.
   const expected = file === 'user.cfg' ? names.filter((name) => /^(?:user|group|role|pool) \S+$/.test(name)) : names
   return expected.flatMap((name) => {
-    const errors = listed.findLast((entry) => entry.name === name)?.errors
+    const errors = listed.get(name)
     if (errors === undefined) return [`Proxmox VE does not list "${name}" from /etc/pve/${file}`]
-    return errors === null ? [] : [`Proxmox VE ignores "${name}" in /etc/pve/${file}: ${errors}`]
+    return errors === '' ? [] : [`Proxmox VE ignores "${name}" in /etc/pve/${file}: ${errors}`]
   })
 }
 
@@ -55,23 +49,22 @@ function hasUsers(names: readonly string[]): boolean {
   return names.some((name) => name.startsWith('user '))
 }
 
-async function listEntries(
-  commands: PveQueryRunner,
-  node: string,
-  file: PveConfigFileName,
-  names: readonly string[],
-): Promise<readonly PveListedEntry[]> {
-  const list = async (path: string, key: string, prefix = '') =>
-    (await listConfigEntries(commands, node, path, key)).map(({ name, errors }) => ({ name: prefix + name, errors }))
-  const readers: Readonly<Record<PveConfigFileName, () => Promise<readonly PveListedEntry[]>>> = {
-    'datacenter.cfg': () => listDatacenterOptions(commands, node),
+function listEntries(commands: PveQueryRunner, node: string, check: PveConfigReadBackCheck): Promise<Entry[]> {
+  const { file, names } = check
+  const list = async (path: string, idKey: string, prefix = '') => {
+    const rows = await queryPveList(commands, node, path)
+    return rows.map(({ text }): Entry => [prefix + text(idKey).replace(/^\w+:/, ''), text('errors')])
+  }
+  const readers: Readonly<Record<PveConfigFileName, () => Promise<Entry[]>>> = {
+    'datacenter.cfg': async () =>
+      (await queryPveObject(commands, node, '/cluster/options')).keys.map((key) => [key, '']),
     'domains.cfg': () => list('/access/domains', 'realm'),
     'ha/groups.cfg': () => list('/cluster/ha/groups', 'group'),
     'ha/resources.cfg': () => list('/cluster/ha/resources', 'sid'),
     'ha/rules.cfg': () => list('/cluster/ha/rules', 'rule'),
     'jobs.cfg': async () => {
       const backups = await list('/cluster/backup', 'id')
-      const isComplete = names.every((name) => backups.some((job) => job.name === name))
+      const isComplete = names.every((name) => backups.some(([id]) => id === name))
       return isComplete ? backups : [...backups, ...(await list('/cluster/jobs/realm-sync', 'id'))]
     },
     'storage.cfg': () => list('/storage', 'storage'),
@@ -82,5 +75,5 @@ async function listEntries(
       ...(await list('/pools', 'poolid', 'pool ')),
     ],
   }
-  return await readers[file]()
+  return readers[file]()
 }

@@ -1,19 +1,22 @@
-/** Finds the backup jobs that cover a guest, and the guests that a change would leave without one. Pure. */
+/** Finds the backup jobs that cover a guest, those whose pruning is paused, and the guests that would lose theirs. Pure. */
 import {
   parsePveSections,
   splitPveListValue,
   type PveConfigFileSection,
 } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import type { PveBackupJob } from '../../jobs.ts'
+import type { LabRendering } from '../../../bundle/rendering.ts'
+import { findBundleFileByPath } from '../../../hosts/state/bundle-lookup.ts'
+import { backupJobsPath } from '../../../bundle/guests/withhold-guests.ts'
+import { readPauseTime } from '../../../../../renderers/shared/formats/paused-pruning.ts'
+import { pmxcfsInstanceId } from '../../../hosts/state/pmxcfs-sharing.ts'
+import type { LabFacts } from '../../../hosts/state/facts.ts'
 import {
   parseUserCfgRecords,
   type PveConfigChange,
   type PveConfigFiles,
   type PveConfigProblem,
 } from './config-files.ts'
-import type { PveBackupJob } from '../../jobs.ts'
-import type { LabRendering } from '../../../bundle/rendering.ts'
-import { findBundleFileByPath } from '../../../hosts/state/bundle-lookup.ts'
-import { backupJobsPath } from '../../../bundle/guests/withhold-guests.ts'
 
 export interface GuestToBackUp {
   readonly vmid: number | string
@@ -43,29 +46,24 @@ export function parseBackupJobs(text: string): readonly PveConfigFileSection[] {
   return parsePveSections(text).filter(({ type }) => type === 'vzdump')
 }
 
-/** Returns the pools by VMID. */
-export function mapGuestPools(config: PveConfigFiles): ReadonlyMap<string, string> {
-  return new Map(
-    parseUserCfgRecords(config['user.cfg'], 'pool').flatMap(([name = '', , members = '']) =>
-      splitPveListValue(members).map((vmid) => [vmid, name] as const),
-    ),
-  )
+export function listPoolMembers(config: PveConfigFiles): readonly (readonly [vmid: string, pool: string])[] {
+  const pools = parseUserCfgRecords(config['user.cfg'], 'pool')
+  return pools.flatMap(([name = '', , members = '']) => splitPveListValue(members).map((vmid) => [vmid, name] as const))
 }
 
-export function listJobsCoveringGuest(
-  config: PveConfigFiles,
-  vmid: string,
-  node?: string,
-): readonly PveConfigFileSection[] {
+/** Returns the pools by VMID. */
+export function mapGuestPools(config: PveConfigFiles): ReadonlyMap<string, string> {
+  return new Map(listPoolMembers(config))
+}
+
+export function listJobsCoveringGuest(config: PveConfigFiles, vmid: string, node?: string): PveConfigFileSection[] {
   const guest = { vmid, node, pool: mapGuestPools(config).get(vmid) }
   return parseBackupJobs(config['jobs.cfg']).filter((job) => coversGuest(job, guest))
 }
 
 export function isLabBackupJob({ hosts }: Pick<LabRendering, 'hosts'>, { id }: PveConfigFileSection): boolean {
-  const isRendered = Object.values(hosts).some(
-    (bundle) => findBundleFileByPath(bundle, backupJobsPath)?.entries?.[id] !== undefined,
-  )
-  return isRendered || /^quorate-(?:daily|weekly)$/.test(id)
+  const files = Object.values(hosts).map((bundle) => findBundleFileByPath(bundle, backupJobsPath))
+  return files.some((file) => file?.entries?.[id] !== undefined) || /^quorate-(?:daily|weekly)$/.test(id)
 }
 
 /** Removing "backup" from a guest's file does not count, because the review shows that. */
@@ -79,10 +77,33 @@ export function findGuestsLosingTheirLastJob(
     const listJobs = (config: PveConfigFiles) => listJobsCoveringGuest(config, vmid, nodesByVmid.get(vmid))
     const job = listJobs(before).find(({ get }) => get('pool') !== undefined)
     if (job === undefined || ignored.includes(Number(vmid)) || listJobs(after).length > 0) return []
-    return {
-      what: `guest ${vmid} would leave the pool ${job.get('pool')}, and so its only backup job, ${job.id}`,
-      fix: 'keep the guest in its pool, or write  backup: daily  in its file',
-      accept: `backups@${vmid}`,
-    }
+    const what = `guest ${vmid} would leave the pool ${job.get('pool')}, and so its only backup job, ${job.id}`
+    return { what, fix: 'keep the guest in its pool, or write  backup: daily  in its file', accept: `backups@${vmid}` }
   })
+}
+
+export interface PausedJob {
+  /** A node that has the job. */
+  readonly host: string
+  readonly job: string
+  readonly storage: string
+}
+
+/** The facts must have the text of jobs.cfg. */
+export function listPausedJobs(facts: LabFacts): readonly PausedJob[] {
+  const found = new Map<string, PausedJob>()
+  for (const fact of facts.values()) {
+    const { host, manifest, texts } = fact
+    for (const job of parseBackupJobs(texts[backupJobsPath] ?? '')) {
+      const key = `${pmxcfsInstanceId(fact)} ${job.id}`
+      if (readPauseTime(job.text) === null || manifest === null || found.has(key)) continue
+      if (findBundleFileByPath(manifest, backupJobsPath)?.entries?.[job.id] !== undefined)
+        found.set(key, { host, job: job.id, storage: backupJobStorage(job) })
+    }
+  }
+  return [...found.values()]
+}
+
+export function describePausedPruning({ job, storage }: Omit<PausedJob, 'host'>): string {
+  return `the backup job ${job} prunes nothing (keep-all=1) until a deployment has listed the backups on "${storage}"`
 }

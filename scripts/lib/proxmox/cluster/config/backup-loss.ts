@@ -13,7 +13,7 @@ import {
   parsePveStorageCfg,
 } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { readPauseTime, resumePruning } from '../../../../../renderers/shared/formats/paused-pruning.ts'
-import { unique } from '../../../../../renderers/shared/collections.ts'
+import { unique, unlessEmpty } from '../../../../../renderers/shared/collections.ts'
 import { backupJobStorage, coversGuest, mapGuestPools, parseBackupJobs, selectsGuest } from './backup-coverage.ts'
 import {
   formatTruncatedList,
@@ -73,10 +73,7 @@ export interface BackupRetentionChange {
 }
 
 interface RetentionRule {
-  /**
-   * lab: a job of the lab. job: any other job. storage: the storage's own setting, which applies if no job covers the
-   * guest.
-   */
+  /** lab: a job of the lab. job: any other job. storage: its own setting, which applies if no job covers the guest. */
   readonly kind: 'lab' | 'job' | 'storage'
   readonly id: string
   readonly retention: BackupRetention
@@ -102,26 +99,21 @@ export function listPruningJobs(config: Pick<PveConfigFiles, 'jobs.cfg' | 'stora
     const { get } = parsePveSections(resumePruning(section.text))[0] ?? section
     const id = backupJobStorage(section)
     const storage = storages.get(id)
-    return {
-      id: section.id,
-      section,
-      storage: id,
-      place: storage === undefined ? id : describeBackupPlace(storage),
-      retention:
-        get('remove') === '0' ? null : parseBackupRetention(get('prune-backups') ?? storage?.get('prune-backups')),
-      pausedAt: readPauseTime(section.text),
-    }
+    const place = storage === undefined ? id : describeBackupPlace(storage)
+    const setting = get('prune-backups') ?? storage?.get('prune-backups')
+    const retention = get('remove') === '0' ? null : parseBackupRetention(setting)
+    return { id: section.id, section, storage: id, place, retention, pausedAt: readPauseTime(section.text) }
   })
 }
 
 /** Returns the lab's jobs, and the other jobs that the change takes to another place. */
 export function listAffectedJobs({ before, after, managedEntries }: PveConfigChange): readonly PruningJob[] {
-  const [oldStorages, storages] = [parsePveStorageCfg(before['storage.cfg']), parsePveStorageCfg(after['storage.cfg'])]
+  const oldStorages = parsePveStorageCfg(before['storage.cfg'])
+  const storages = parsePveStorageCfg(after['storage.cfg'])
   return listPruningJobs(after).filter(({ id, storage, place }) => {
-    const old = storages.has(storage) ? oldStorages.get(storage) : undefined
-    return (
-      managedEntries['jobs.cfg']?.includes(id) === true || (old !== undefined && describeBackupPlace(old) !== place)
-    )
+    if (managedEntries['jobs.cfg']?.includes(id) === true) return true
+    const old = oldStorages.get(storage)
+    return old !== undefined && storages.has(storage) && describeBackupPlace(old) !== place
   })
 }
 
@@ -135,58 +127,49 @@ export function findBackupRetentionChanges(
   const { before, after, managedEntries } = change
   const managed = managedEntries['jobs.cfg'] ?? []
   const isLabJob = ({ id }: PruningJob) => managed.includes(id) || previousJobs.includes(id)
-  const [oldPools, pools] = [mapGuestPools(before), mapGuestPools(after)]
+  const oldPools = mapGuestPools(before)
+  const pools = mapGuestPools(after)
   const oldJobs = listPruningJobs(before)
   const oldStorages = [...parsePveStorageCfg(before['storage.cfg']).values()]
-  const jobs = listAffectedJobs(change).filter(({ retention }) => retention !== null)
-  return jobs.flatMap(({ id, section, storage, place, retention }) => {
+  const changes: BackupRetentionChange[] = []
+  for (const { id, section, storage, place, retention } of listAffectedJobs(change)) {
+    if (retention === null) continue
     const atPlace = oldJobs.filter((old) => old.place === place)
     const running = atPlace.filter((old) => old.pausedAt === null && !(isLabJob(old) && place === unreachedPlace))
     const ownSetting = oldStorages.find((each) => describeBackupPlace(each) === place)?.get('prune-backups')
     const fallback: RetentionRule = { kind: 'storage', id: storage, retention: parseBackupRetention(ownSetting) }
-    const vmids = unique([...section.list('vmid'), ...allVmids])
-    return vmids.flatMap((vmid): readonly BackupRetentionChange[] => {
+    const covers = (old: PruningJob) => (old.id === id && section.value('enabled') === '0' ? selectsGuest : coversGuest)
+    const fix = `first change the storage or the retention of the job ${id} in the web interface`
+    for (const vmid of unique([...section.list('vmid'), ...allVmids])) {
       // A disabled job counts, because nothing checks it when it is enabled in the web interface.
-      if (!selectsGuest(section, { vmid, pool: pools.get(vmid) })) return []
-      const covers = (old: PruningJob) =>
-        old.id === id && section.value('enabled') === '0' ? selectsGuest : coversGuest
+      if (!selectsGuest(section, { vmid, pool: pools.get(vmid) })) continue
       const guest = { vmid, node: nodesByVmid?.get(vmid), pool: oldPools.get(vmid) }
       // A job of the lab was checked for every node.
-      const rules = running
+      const jobRules = running
         .filter((old) => covers(old)(old.section, isLabJob(old) ? { ...guest, node: undefined } : guest))
         .map((old): RetentionRule => ({ kind: isLabJob(old) ? 'lab' : 'job', id: old.id, retention: old.retention }))
-      const labRules = rules.filter(({ kind }) => kind === 'lab')
-      if (labRules.length > 0 && !labRules.some((rule) => retentionKeepsMoreBackups(rule.retention, retention)))
-        return []
-      const former = [
-        ...oldJobs.filter((old) => old.pausedAt === null && selectsGuest(old.section, guest)),
-        ...formerJobs.flatMap((old) =>
-          old.vmids.includes(vmid) ? [{ place: old.place, retention: parseBackupRetention(old.retention) }] : [],
-        ),
-      ]
-      return [
-        {
-          vmid,
-          storage,
-          job: id,
-          retention,
-          rules: labRules.length > 0 ? labRules : rules.length > 0 ? rules : [fallback],
-          formerJob: rules.length > 0 ? undefined : classifyFormerJobs(former, place, retention, unreachedPlace),
-          pausedAt:
-            atPlace.find((old) => old.pausedAt !== null && selectsGuest(old.section, guest))?.pausedAt ?? undefined,
-          ...(!managed.includes(id) && {
-            fix: `first change the storage or the retention of the job ${id} in the web interface`,
-          }),
-        },
-      ]
-    })
-  })
+      const labRules = unlessEmpty(jobRules.filter(({ kind }) => kind === 'lab'))
+      if (labRules && !labRules.some((rule) => retentionKeepsMoreBackups(rule.retention, retention))) continue
+      const rules = labRules ?? unlessEmpty(jobRules) ?? [fallback]
+      const selecting = oldJobs.filter((old) => selectsGuest(old.section, guest))
+      const former: PrunedPlace[] = selecting.filter((old) => old.pausedAt === null)
+      for (const old of formerJobs)
+        if (old.vmids.includes(vmid)) former.push({ place: old.place, retention: parseBackupRetention(old.retention) })
+      const formerJob =
+        jobRules.length > 0 ? undefined : classifyFormerJobs(former, { place, retention }, unreachedPlace)
+      const pausedAt = selecting.find((old) => old.place === place && old.pausedAt !== null)?.pausedAt ?? undefined
+      const found = { vmid, storage, job: id, retention, rules, formerJob, pausedAt }
+      changes.push(managed.includes(id) ? found : { ...found, fix })
+    }
+  }
+  return changes
 }
 
+type PrunedPlace = Pick<PruningJob, 'place' | 'retention'>
+
 function classifyFormerJobs(
-  jobs: readonly Pick<PruningJob, 'place' | 'retention'>[],
-  place: string,
-  retention: BackupRetention,
+  jobs: readonly PrunedPlace[],
+  { place, retention }: PrunedPlace,
   unreachedPlace: string | undefined,
 ): BackupRetentionChange['formerJob'] {
   const related = jobs.filter((job) => isSamePlaceOnAnyServer(job.place, place))
@@ -248,23 +231,16 @@ export function findBackupsLostToRetention(
 }
 
 /** `times` are those of the backups that the next run would thin out. */
-function suggestRetentions(
-  retention: BackupRetention,
-  longer: readonly RetentionRule[],
-  times: readonly number[],
-): readonly string[] {
+function suggestRetentions(retention: BackupRetention, longer: readonly RetentionRule[], times: number[]): string[] {
   const write = (keep: string) => `write  keep: ${keep}  under "backups" in services/proxmox.yaml`
   const counts = longer.flatMap((rule) => rule.retention ?? [])
   if (longer.length === 0 || retention === null) return []
   if (counts.length === longer.length) return [write(suggestBackupKeepSetting([retention, ...counts]))]
   const months = new Set(times.map((time) => new Date(time * 1000).toISOString().slice(0, 7))).size
   const keep = suggestBackupKeepSetting([retention, ...counts, { ...retention, monthly: months }])
-  return [
-    `${write('{ all: true }')} so that the job never prunes`,
-    ...(months > Math.max(1, retention.monthly)
-      ? [`write  keep: ${keep}  and accept that they expire month by month`]
-      : []),
-  ]
+  const keepAll = `${write('{ all: true }')} so that the job never prunes`
+  if (months <= Math.max(1, retention.monthly)) return [keepAll]
+  return [keepAll, `write  keep: ${keep}  and accept that they expire month by month`]
 }
 
 function describeRule({ kind, id, retention }: RetentionRule): string {

@@ -36,6 +36,11 @@ export interface PveConfigProblem {
   readonly accept?: string
 }
 
+export interface PveConfigCheckResult {
+  readonly objections: readonly PveConfigProblem[]
+  readonly warnings: readonly string[]
+}
+
 /** Returns the next step for a failure that has these problems. */
 export function adviseOnPveConfigProblems(problems: readonly PveConfigProblem[]): string {
   const ids = unique(problems.map(({ accept }) => accept))

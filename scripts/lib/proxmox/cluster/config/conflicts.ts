@@ -1,105 +1,74 @@
-/**
- * Finds entries of the lab that conflict with unmanaged entries. The API would reject them, and Proxmox VE's file
- * parsers ignore one or both. Pure.
- */
-import { parsePveSectionsById, splitPveListValue } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
-import { parseUserCfgRecords, type PveConfigFiles, type PveConfigChange } from './config-files.ts'
-import type { PveConfigProblem } from './config-files.ts'
+/** Finds the entries of the merged files that Proxmox VE would reject or ignore, before any file is written. */
+import { parsePveSectionsById } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { truncateOutput } from '../../../hosts/truncate-output.ts'
+import type { Session } from '../../../hosts/session.ts'
+import { runPveConfigParsersOnNode } from '../../../hosts/client/proxmox-cluster.ts'
+import {
+  pveConfigFileNames,
+  type PveConfigFiles,
+  type PveConfigChange,
+  type PveConfigProblem,
+  type PveConfigCheckResult,
+} from './config-files.ts'
+import { listPoolMembers } from './backup-coverage.ts'
 
 type ManagedEntries = PveConfigChange['managedEntries']
 
+/** The API would reject a lab's entry that conflicts with an unmanaged one, and the file parsers ignore one or both. */
 export function findPveConfigConflicts(config: PveConfigFiles, managed: ManagedEntries): readonly PveConfigProblem[] {
   return [
-    ...findRuleConflicts(config, managed),
-    ...findAntiAffinityConflicts(config, managed),
-    ...findPoolConflicts(config, managed),
-    ...findDefaultRealmConflicts(config, managed),
+    ...findRuleConflicts(config, managed['ha/rules.cfg']),
+    ...findPoolConflicts(config, managed['user.cfg']),
+    ...findDefaultRealmConflicts(config, managed['domains.cfg']),
     ...findMissingGroups(config),
   ]
 }
 
-/** Source: pve-ha-manager 5.2.0, Rules/NodeAffinity.pm. */
-function findRuleConflicts(
-  config: PveConfigFiles,
-  { 'ha/rules.cfg': managed = [] }: ManagedEntries,
-): readonly PveConfigProblem[] {
-  const rules = [...parsePveSectionsById(config['ha/rules.cfg']).values()].filter(
-    ({ type, isSet }) => type === 'node-affinity' && !isSet('disable'),
-  )
-  const others = rules.filter(({ id }) => !managed.includes(id))
-  return rules
-    .filter(({ id }) => managed.includes(id))
-    .flatMap((rule) =>
-      others.flatMap((other) => {
-        const commonResources = rule.list('resources').filter((resource) => other.list('resources').includes(resource))
-        if (commonResources.length === 0) return []
-        const what = `${commonResources.join(', ')} is already in the HA rule "${other.id}", and Proxmox VE would ignore both that rule and the lab's "${rule.id}"`
-        return [
-          { what, fix: `remove ${commonResources.join(', ')} from "${other.id}" (Datacenter, HA, Affinity Rules)` },
-        ]
-      }),
-    )
-}
-
-/** Source: pve-ha-manager 5.2.0, Rules.pm and Rules/ResourceAffinity.pm. */
-function findAntiAffinityConflicts(
-  config: PveConfigFiles,
-  { 'ha/rules.cfg': managed = [] }: ManagedEntries,
-): readonly PveConfigProblem[] {
+/** Source: pve-ha-manager 5.2.0, Rules.pm, Rules/NodeAffinity.pm and Rules/ResourceAffinity.pm. */
+function findRuleConflicts(config: PveConfigFiles, managed: readonly string[] = []): PveConfigProblem[] {
   const rules = [...parsePveSectionsById(config['ha/rules.cfg']).values()].filter(({ isSet }) => !isSet('disable'))
   const others = rules.filter(({ id }) => !managed.includes(id))
-  return rules
-    .filter(({ id, get }) => managed.includes(id) && get('affinity') === 'negative')
-    .flatMap((rule) =>
-      others.flatMap(({ id, get, list }) => {
-        const commonResources = rule.list('resources').filter((resource) => list('resources').includes(resource))
-        const priorities = new Set(list('nodes').map((node) => Number(node.split(':')[1] ?? 0)))
-        const isConflict =
-          get('affinity') === 'positive'
-            ? commonResources.length > 1
-            : commonResources.length > 0 && priorities.size > 1
-        if (!isConflict) return []
-        const reason = priorities.size > 1 ? 'has different node priorities for' : 'keeps together'
-        const what = `the HA rule "${id}" ${reason} ${commonResources.join(', ')}, so Proxmox VE would ignore both that rule and the lab's "${rule.id}"`
-        return [{ what, fix: `remove ${commonResources.join(', ')} from "${id}" (Datacenter, HA, Affinity Rules)` }]
-      }),
-    )
+  const nodeAffinity: PveConfigProblem[] = []
+  const antiAffinity: PveConfigProblem[] = []
+  for (const rule of rules.filter(({ id }) => managed.includes(id))) {
+    for (const { id, type, get, list } of others) {
+      const common = rule.list('resources').filter((resource) => list('resources').includes(resource))
+      if (common.length === 0) continue
+      const resources = common.join(', ')
+      const effect = `Proxmox VE would ignore both that rule and the lab's "${rule.id}"`
+      const fix = `remove ${resources} from "${id}" (Datacenter, HA, Affinity Rules)`
+      if (rule.type === 'node-affinity' && type === 'node-affinity')
+        nodeAffinity.push({ what: `${resources} is already in the HA rule "${id}", and ${effect}`, fix })
+      const hasPriorities = new Set(list('nodes').map((node) => Number(node.split(':')[1] ?? 0))).size > 1
+      const reason = hasPriorities ? 'has different node priorities for' : 'keeps together'
+      if (rule.get('affinity') === 'negative' && (get('affinity') === 'positive' ? common.length > 1 : hasPriorities))
+        antiAffinity.push({ what: `the HA rule "${id}" ${reason} ${resources}, so ${effect}`, fix })
+    }
+  }
+  return [...nodeAffinity, ...antiAffinity]
 }
 
 /** Source: pve-access-control 9.1.1, AccessControl.pm parse_user_config. */
-function findPoolConflicts(
-  config: PveConfigFiles,
-  { 'user.cfg': managed = [] }: ManagedEntries,
-): readonly PveConfigProblem[] {
-  const members = parseUserCfgRecords(config['user.cfg'], 'pool').flatMap(([pool = '', , vmids = '']) =>
-    splitPveListValue(vmids).map((vmid) => ({ pool, vmid })),
-  )
-  return members
-    .filter(({ pool, vmid }) => managed.includes(`pool ${pool} ${vmid}`))
-    .flatMap(({ pool, vmid }) => {
-      const other = members.find((each) => each.vmid === vmid && each.pool !== pool)?.pool
-      if (other === undefined) return []
-      const what = `guest ${vmid} is already in the pool "${other}" and cannot also be in "${pool}"`
-      return [{ what, fix: `remove it from "${other}" (Datacenter, Permissions, Pools), or from "${pool}" in the lab` }]
-    })
+function findPoolConflicts(config: PveConfigFiles, managed: readonly string[] = []): PveConfigProblem[] {
+  const members = listPoolMembers(config)
+  return members.flatMap(([vmid, pool]) => {
+    if (!managed.includes(`pool ${pool} ${vmid}`)) return []
+    const [, other] = members.find(([member, name]) => member === vmid && name !== pool) ?? []
+    if (other === undefined) return []
+    const what = `guest ${vmid} is already in the pool "${other}" and cannot also be in "${pool}"`
+    return [{ what, fix: `remove it from "${other}" (Datacenter, Permissions, Pools), or from "${pool}" in the lab` }]
+  })
 }
 
 /** Source: pve-access-control 9.1.1, Auth/Plugin.pm parse_config. */
-function findDefaultRealmConflicts(
-  config: PveConfigFiles,
-  { 'domains.cfg': managed = [] }: ManagedEntries,
-): readonly PveConfigProblem[] {
+function findDefaultRealmConflicts(config: PveConfigFiles, managed: readonly string[] = []): PveConfigProblem[] {
   const defaults = [...parsePveSectionsById(config['domains.cfg']).values()].filter(({ isSet }) => isSet('default'))
   const labRealm = defaults.find(({ id }) => managed.includes(id))
   const other = defaults.find(({ id }) => !managed.includes(id))
   if (labRealm === undefined || other === undefined) return []
   const what = `the realm "${other.id}" is already the default, so "${labRealm.id}" cannot also be the default`
-  return [
-    {
-      what,
-      fix: `clear Default for "${other.id}" (Datacenter, Permissions, Realms), or remove "default" from the lab`,
-    },
-  ]
+  const fix = `clear Default for "${other.id}" (Datacenter, Permissions, Realms), or remove "default" from the lab`
+  return [{ what, fix }]
 }
 
 /** Proxmox VE 8 refuses to delete an HA group that is in use. */
@@ -111,4 +80,35 @@ function findMissingGroups(config: PveConfigFiles): readonly PveConfigProblem[] 
     const what = `the HA group "${group}" would not exist, but ${type}:${id} uses it`
     return [{ what, fix: `keep the placement "${group}" in the lab, or remove ${type}:${id} from the group` }]
   })
+}
+
+/**
+ * Parser messages that match this pattern are only warnings. A missing user may appear later through a realm sync. A
+ * missing role or group is normal, because the API itself deletes them without checking the permissions that use them.
+ */
+const harmlessMessage = /^user config - ignore invalid (?:group member|acl )/
+
+/**
+ * Runs Proxmox VE's own parsers and HA rule checks. `nodes` are the nodes of the cluster. Returns null if the node lacks
+ * Proxmox VE's Perl modules, as test doubles do.
+ */
+export async function checkWithPveParsers(
+  session: Session,
+  { node, before, after }: PveConfigChange,
+  nodes: readonly string[],
+): Promise<PveConfigCheckResult | null> {
+  const changed = pveConfigFileNames.filter((name) => before[name] !== after[name])
+  const files = changed.map((name) => ({ name, before: before[name], after: after[name] }))
+  const messages = await runPveConfigParsersOnNode(session, node, { nodes, files })
+  if (messages === null) return null
+  const objections: PveConfigProblem[] = []
+  const warnings: string[] = []
+  const fix = 'correct the entry in services/proxmox.yaml, or the conflicting entry in the web interface'
+  for (const { file, message } of messages) {
+    // The parser quotes lines that it does not understand, and these may hold the client secret of any realm.
+    const text = truncateOutput(message.trim().replace(/(client-key\s)[^]*/, '$1<not shown>'), 300)
+    if (harmlessMessage.test(text)) warnings.push(`Proxmox VE warns about ${file}: ${text}`)
+    else objections.push({ what: `Proxmox VE would not accept /etc/pve/${file}: ${text}`, fix })
+  }
+  return { objections, warnings }
 }

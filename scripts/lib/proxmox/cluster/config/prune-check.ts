@@ -11,6 +11,8 @@ import type { StepChangesOnHost } from '../../../rollout/rollout.ts'
 import { replaceJobsFile } from '../../../hosts/client/backup-jobs.ts'
 import type { Session } from '../../../hosts/session.ts'
 import { listBackupsOnStorage } from '../../backups.ts'
+import { createQueryRunner } from '../../../hosts/command-runner.ts'
+import { inspectFilesOnHost } from '../../../hosts/state/inspect.ts'
 import {
   findBackupsLostToRetention,
   listPruningJobs,
@@ -20,7 +22,6 @@ import {
   type PruningJob,
 } from './backup-loss.ts'
 import { readPveConfigFiles, type PveConfigProblem } from './config-files.ts'
-import { createQueryRunner } from '../../../hosts/command-runner.ts'
 
 /** What a run still has to do about pruning in one cluster. */
 export interface PruningPlan {
@@ -64,9 +65,8 @@ export async function listUnprotectedBackups(
 ): Promise<readonly ExistingBackup[] | string> {
   const volumes = await listBackupsOnStorage(createQueryRunner(session), nodes, storage)
   if (typeof volumes === 'string') return volumes
-  return volumes
-    .filter(({ isProtected }) => !isProtected)
-    .map(({ vmid, id, createdAt }) => ({ vmid: String(vmid ?? ''), volume: id, time: createdAt }))
+  const unprotected = volumes.filter(({ isProtected }) => !isProtected)
+  return unprotected.map(({ vmid, id, createdAt }) => ({ vmid: String(vmid ?? ''), volume: id, time: createdAt }))
 }
 
 /** Returns the reason if the storage cannot be listed. `now` is in milliseconds. */
@@ -108,9 +108,33 @@ export async function resumeJobs(
 }
 
 function editJobs(jobs: string, ids: readonly string[], edit: (job: string) => string): string {
-  return splitPveSectionConfig(jobs)
-    .map(({ raw, section }) =>
-      section !== null && ids.includes(section.id) ? `${edit(section.text)}${raw.slice(section.text.length)}` : raw,
-    )
-    .join('')
+  let text = ''
+  for (const { raw, section } of splitPveSectionConfig(jobs))
+    text += section !== null && ids.includes(section.id) ? edit(section.text) + raw.slice(section.text.length) : raw
+  return text
+}
+
+/** The record of what the lab's jobs pruned in the places that they have left. It is one line of JSON. */
+const formerJobsPath = '/etc/pve/quorate/former-backup-jobs'
+
+/** Ignores what it cannot understand, which only makes the checks stricter. */
+export async function readFormerJobs(session: Session, node: string): Promise<readonly FormerJob[]> {
+  const { texts } = await inspectFilesOnHost(node, session, [], [formerJobsPath])
+  const json = Buffer.from(texts[formerJobsPath] ?? '', 'latin1').toString()
+  try {
+    return [JSON.parse(json) as unknown].flat().filter(isFormerJob)
+  } catch {
+    return []
+  }
+}
+
+function isFormerJob(value: unknown): value is FormerJob {
+  const { id, place, retention, vmids } = (value ?? {}) as Partial<Record<keyof FormerJob, unknown>>
+  return [id, place, retention].every((text) => typeof text === 'string') && Array.isArray(vmids)
+}
+
+/** A job that leaves a place again replaces its earlier entry. */
+export function formatFormerJobs(earlier: readonly FormerJob[], leaving: readonly FormerJob[]): string {
+  const all = new Map([...earlier, ...leaving].map((job) => [`${job.id} ${job.place}`, job]))
+  return JSON.stringify([...all.values()])
 }

@@ -10,13 +10,10 @@ import { truncateOutput } from '../../../hosts/truncate-output.ts'
 import type { PveConfigChange, PveConfigProblem } from './config-files.ts'
 
 /** The API refuses these changes too (pve-access-control 9.1.1, Auth/OpenId.pm). */
-export function findRenamedRealmUsers({
-  before,
-  after,
-}: Pick<PveConfigChange, 'before' | 'after'>): PveConfigProblem[] {
-  const previous = parsePveSectionsById(before['domains.cfg'])
+export function findRenamedRealmUsers(change: Pick<PveConfigChange, 'before' | 'after'>): PveConfigProblem[] {
+  const previous = parsePveSectionsById(change.before['domains.cfg'])
   const source = ({ type, get }: PveConfigFileSection) => describeUsernameSource(type, get('username-claim'))
-  return [...parsePveSectionsById(after['domains.cfg'])].flatMap(([id, realm]) => {
+  return [...parsePveSectionsById(change.after['domains.cfg'])].flatMap(([id, realm]) => {
     const old = previous.get(id)
     if (old === undefined || source(old) === source(realm)) return []
     const what = `the realm "${id}" takes user names from ${source(old)}, which cannot be changed to ${source(realm)}`

@@ -9,7 +9,8 @@ import { parsePvePropertyString } from '../../../../../renderers/shared/formats/
 import { findGuestPlacementObstacles } from '../../../../../renderers/shared/model/guest-placement.ts'
 import { isProxmoxNicKey } from '../../../../../renderers/shared/guests/nics.ts'
 import { listConfiguredNodeTies, type ConfiguredNodeTie } from '../../../../../renderers/shared/guests/node-ties.ts'
-import { isStuck, type PveClusterGuestSummary } from '../../guests.ts'
+import { isStuck } from '../../guest-power.ts'
+import type { PveClusterGuestSummary } from '../../guests.ts'
 import { unique, sumBy } from '../../../../../renderers/shared/collections.ts'
 import type { PveReplicationJobStatus } from '../../jobs.ts'
 import {

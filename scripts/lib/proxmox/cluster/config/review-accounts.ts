@@ -5,7 +5,7 @@ import {
   listAccountIds,
   listRemovedAccountIds,
 } from '../../../bundle/entries/accounts.ts'
-import type { PveConfigProblem } from '../config/config-files.ts'
+import type { PveConfigProblem } from './config-files.ts'
 
 /** Entries are named as in the manifest, such as "user anna@pve". */
 export interface PveAccountChange {
@@ -28,52 +28,42 @@ const userOf = (id: string) => id.split('!')[0] ?? ''
 const removeTokenCommand = (id: string) => `pveum user token remove ${id.replace('!', ' ')}`
 
 export function findPveAccountProblems(change: PveAccountChange): readonly PveConfigProblem[] {
-  return [...findOwnershipProblems(change), ...findOrphanedTokens(change), ...findUnknownTokens(change)]
+  const problems = findOwnershipProblems(change)
+  const removed = listRemovedAccountIds(change.before, change.after)
+  // Proxmox VE drops the tokens of a user that no longer exists.
+  for (const id of listAccountIds(change.after)) {
+    if (!removed.includes(userOf(id))) continue
+    const what = `removing the user ${userOf(id)} would also remove the token ${id}, which the lab did not create`
+    const fix = `run "${removeTokenCommand(id)}" on a node, or keep ${userOf(id)} in the lab with "enabled: false"`
+    problems.push({ what, fix })
+  }
+  // Proxmox VE drops a permission for an unknown token when it next writes the file.
+  for (const id of listUnknownAccounts(change).filter((each) => each.includes('!'))) {
+    const what = `"access" names the token ${id}, which is neither in the lab nor in Proxmox VE`
+    problems.push({ what, fix: `add ${id} under "users" in services/proxmox.yaml, or remove it from "access"` })
+  }
+  return problems
 }
 
-function findOwnershipProblems({
-  before,
-  labEntries,
-  existing,
-  created,
-}: PveAccountChange): readonly PveConfigProblem[] {
+function findOwnershipProblems({ before, labEntries, existing, created }: PveAccountChange): PveConfigProblem[] {
   const present = listAccountIds(before)
-  return [...labEntries.keys()].filter(isAccountEntryName).flatMap((name) => {
-    const [id, isToken] = [idOf(name), name.startsWith('token ')]
-    if (!existing.has(name)) {
-      if (!present.has(id) || created.has(name)) return []
+  const problems: PveConfigProblem[] = []
+  for (const name of [...labEntries.keys()].filter(isAccountEntryName)) {
+    const id = idOf(name)
+    const isToken = name.startsWith('token ')
+    const isCreated = created.has(name)
+    const isForeign = present.has(id) && !isCreated
+    if (isForeign && !existing.has(name)) {
       const what = `the ${name} already exists in Proxmox VE, and the lab did not create it`
       const alternative = isToken ? ", or give the lab's token another ID" : ''
-      return [{ what, fix: `add "existing: true" to ${id} in services/proxmox.yaml${alternative}` }]
+      problems.push({ what, fix: `add "existing: true" to ${id} in services/proxmox.yaml${alternative}` })
+    } else if (isToken && !isForeign && existing.has(name)) {
+      const reason = isCreated ? 'the lab created it, and its value would be deleted' : 'Proxmox VE does not have it'
+      const fix = `remove "existing" from ${id}, or remove the token from services/proxmox.yaml`
+      problems.push({ what: `the ${name} is marked as existing, but ${reason}`, fix })
     }
-    if (!isToken || (present.has(id) && !created.has(name))) return []
-    const reason = created.has(name)
-      ? 'the lab created it, and its value would be deleted'
-      : 'Proxmox VE does not have it'
-    const fix = `remove "existing" from ${id}, or remove the token from services/proxmox.yaml`
-    return [{ what: `the ${name} is marked as existing, but ${reason}`, fix }]
-  })
-}
-
-/** Proxmox VE drops the tokens of a user that no longer exists. */
-function findOrphanedTokens({ before, after }: PveAccountChange): readonly PveConfigProblem[] {
-  const removed = listRemovedAccountIds(before, after)
-  return [...listAccountIds(after)]
-    .filter((id) => removed.includes(userOf(id)))
-    .map((id) => ({
-      what: `removing the user ${userOf(id)} would also remove the token ${id}, which the lab did not create`,
-      fix: `run "${removeTokenCommand(id)}" on a node, or keep ${userOf(id)} in the lab with "enabled: false"`,
-    }))
-}
-
-/** Proxmox VE drops a permission for an unknown token when it next writes the file. */
-function findUnknownTokens(change: PveAccountChange): readonly PveConfigProblem[] {
-  return listUnknownAccounts(change)
-    .filter((id) => id.includes('!'))
-    .map((id) => ({
-      what: `"access" names the token ${id}, which is neither in the lab nor in Proxmox VE`,
-      fix: `add ${id} under "users" in services/proxmox.yaml, or remove it from "access"`,
-    }))
+  }
+  return problems
 }
 
 function listUnknownAccounts({ after, labEntries }: PveAccountChange): readonly string[] {
@@ -101,22 +91,19 @@ export function listPveAccountWarnings(change: PveAccountChange): readonly strin
 
 function listFirstPasswordHints({ before, labEntries }: PveAccountChange): readonly string[] {
   const present = listAccountIds(before)
-  const tokenOwners = new Set(
-    [...labEntries.keys()]
-      .filter((name) => name.startsWith('token '))
-      .map(idOf)
-      .map(userOf),
-  )
-  return [...labEntries].flatMap(([name, line]) => {
+  const tokens = [...labEntries.keys()].filter((name) => name.startsWith('token '))
+  const tokenOwners = new Set(tokens.map((name) => userOf(idOf(name))))
+  const hints: string[] = []
+  for (const [name, line] of labEntries) {
     const id = idOf(name)
-    if (!name.startsWith('user ') || present.has(id) || id === rootUser) return []
+    if (!name.startsWith('user ') || present.has(id) || id === rootUser) continue
     // A user with tokens, but without a name or an email address, is for a program.
-    if (tokenOwners.has(id) && line.split(':').slice(4, 7).join('') === '') return []
+    if (tokenOwners.has(id) && line.split(':').slice(4, 7).join('') === '') continue
+    const user = `the new user ${id}`
     if (id.endsWith('@pve'))
-      return [`the new user ${id} has no password; after the deployment, set one on a node: pveum passwd ${id}`]
-    if (!id.endsWith('@pam')) return []
-    return [
-      `the new user ${id} logs in with a Linux account; if a node has none, run there: adduser ${id.slice(0, -4)}`,
-    ]
-  })
+      hints.push(`${user} has no password; after the deployment, set one on a node: pveum passwd ${id}`)
+    if (id.endsWith('@pam'))
+      hints.push(`${user} logs in with a Linux account; if a node has none, run there: adduser ${id.slice(0, -4)}`)
+  }
+  return hints
 }
