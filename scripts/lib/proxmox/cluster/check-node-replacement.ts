@@ -10,7 +10,7 @@ import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Renderer } from '../../../../renderers/renderer.ts'
 import type { PveNodeClusterFacts } from '../../hosts/state/pve-facts.ts'
-import { parsePmxcfsMembersFile } from './quorum.ts'
+import { parsePmxcfsMembersFile, corosyncConfPath } from './quorum.ts'
 
 export interface ReplacedNodeMembership {
   readonly node: string
@@ -62,19 +62,19 @@ export function checkNodeCanBeReplaced(node: string, found: NodeReplacementFacts
         next: 'reinstall the server and run again',
       })
     if (isReplacementRecorded) return { node, onlineNodes, state: 'joined' }
-    const next = `specify the node that is permanently lost, or power off ${node} and set up a new server in its place`
     const what = `${node} is in the cluster and reachable, so there is nothing to replace`
+    const next = `specify the node that is permanently lost, or power off ${node} and set up a new server in its place`
     throw refused('node-still-running', node, { what, next })
   }
   if (memberFiles.some(({ online }) => online.includes(node))) {
-    const next = "power off the old server permanently (on site or in your provider's console) and run again"
     const what = `the old ${node} is still running: corosync on ${names} reports it as online`
+    const next = "power off the old server permanently (on site or in your provider's console) and run again"
     throw refused('node-still-running', node, { what, next })
   }
   const { name } = parsePmxcfsMembersFile(members.get(node))
   if (name !== node) {
-    const next = `reinstall the server with the host name ${node}, because Proxmox VE cannot rename a node`
     const what = `the new server for ${node} has the host name ${JSON.stringify(name)} and would join under that name`
+    const next = `reinstall the server with the host name ${node}, because Proxmox VE cannot rename a node`
     throw refused('node-identity-mismatch', node, { what, next })
   }
   if (Object.keys(pve.guests).length > 0) {
@@ -101,8 +101,6 @@ function refuseQuorumLoss(node: string, onlineNodes: readonly string[], listed: 
     next: `bring the other nodes back online first; at least ${needed} must be online`,
   })
 }
-
-const corosyncConfPath = '/etc/pve/corosync.conf'
 
 /**
  * The old server's corosync may be stopped or disconnected while its guests keep running. So this throws a FailureError

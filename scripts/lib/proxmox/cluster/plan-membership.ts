@@ -114,7 +114,7 @@ function planJoinOrder(cluster: ProxmoxCluster, states: Nodes, facts: LabFacts, 
   return { founder: founder?.member ?? null, peer: peer.member, existingMembers, joiningNodes }
 }
 
-/** Unless such a node is a member already, the cluster would expect votes from a node that never joined. */
+/** A node that was not inspected must be a member already, or the cluster would expect a vote that never comes. */
 function refuseUninspectedNodes({ nodes }: ProxmoxCluster, nodeStates: Nodes, existingMembers: Nodes): void {
   const known = [...nodeStates.map(({ member }) => member.host), ...existingMembers.flatMap((node) => node.nodes)]
   const missing = nodes.filter(({ host }) => !known.includes(host))

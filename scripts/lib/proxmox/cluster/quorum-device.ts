@@ -121,7 +121,7 @@ async function obtainCertificate(run: Run, device: QuorumDevice): Promise<string
 async function startQnetdWithoutTls(run: Run, device: QuorumDevice): Promise<void> {
   const result = await callQnetd(run, device, null)
   if (!(result instanceof FailureError)) return
-  const command = runOnDevice(quorumDeviceSshRoute(run.target, device), installCommands)
+  const command = formatDeviceCommand(quorumDeviceSshRoute(run.target, device), installCommands)
   const detail = `${result.failure.what}; if corosync-qnetd does not run there yet: ${command}`
   run.report({ kind: 'waiting', detail })
 }
@@ -165,7 +165,7 @@ const sshCommand = ({ addresses, port, user }: Login, option = '') =>
 const asRoot = ({ user }: Login, command: string) => (user === 'root' ? command : `sudo ${command}`)
 
 /** "-t" lets sudo ask for a password. */
-function runOnDevice(device: Login, commands: readonly string[]): string {
+function formatDeviceCommand(device: Login, commands: readonly string[]): string {
   const script = commands.map((command) => asRoot(device, command)).join(' && ')
   return `${sshCommand(device, device.user === 'root' ? '' : '-t ')} '${script}'`
 }
@@ -181,9 +181,9 @@ export function listCertificateSigningCommands(cluster: string, node: Login, dev
   const request = `qdevice-${cluster}.crq`
   const signed = `qdevice-${cluster}.tar`
   return [
-    runOnDevice(device, installCommands),
+    formatDeviceCommand(device, installCommands),
     `${sshCommand(node)} '${asRoot(node, `cat ${pendingFolder}/${cluster}.crq`)}' | ${sshCommand(device)} 'cat >${request}'`,
-    runOnDevice(device, [
+    formatDeviceCommand(device, [
       `corosync-qnetd-certutil -s -c ${request} -n ${cluster}`,
       `tar -C /etc/corosync/qnetd/nssdb -cf - qnetd-cacert.crt cluster-${cluster}.crt >${signed}`,
     ]),

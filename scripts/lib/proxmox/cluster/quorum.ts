@@ -13,7 +13,7 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 /** In the format of pmxcfs 9.1.6 (status.c). */
 const membersPath = '/etc/pve/.members'
 
-const corosyncConfPath = '/etc/pve/corosync.conf'
+export const corosyncConfPath = '/etc/pve/corosync.conf'
 
 const corosyncConfPaths = [corosyncConfPath, '/etc/corosync/corosync.conf']
 /** pmxcfs starts before corosync and tries to connect to it every 6 s (loop.c, pve-cluster 9.1.6). */

@@ -28,7 +28,7 @@ export async function disableSshSocket(session: Session, container: string): Pro
   requireCommandSuccess(container, `switching ${container} from ssh.socket to ssh.service`, result)
 }
 
-const installScript = (factor: number): string =>
+const installAgentScript = (factor: number): string =>
   [
     `timeout ${300 * factor} apt-get -q -o Acquire::Retries=0 -o Acquire::http::Timeout=${10 * factor} update`,
     `apt-get -qy -o Acquire::Retries=0 -o Acquire::http::Timeout=${10 * factor} -o DPkg::Lock::Timeout=${60 * factor} --no-install-recommends install qemu-guest-agent`,
@@ -39,7 +39,7 @@ const installScript = (factor: number): string =>
  * Prints "ready", or the state of the unit that installs the agent. The port is missing if the VM's agent option is
  * off. After a failure the unit tries again, because a later step may provide the VM's gateway or DNS server.
  */
-const statusScript = `[ -e "\${QUORATE_ROOT-}/dev/virtio-ports/org.qemu.guest_agent.0" ] || exec echo ready
+const agentStatusScript = `[ -e "\${QUORATE_ROOT-}/dev/virtio-ports/org.qemu.guest_agent.0" ] || exec echo ready
 state=$(systemctl show --value -p SubState quorate-guest-agent.service)
 [ "$state" = dead ] || exec echo "$state"
 [ ! -x /usr/sbin/qemu-ga ] || exec echo ready
@@ -54,7 +54,7 @@ const installTimeoutMs = 300_000
  */
 export async function installGuestAgent({ session, clock, keepLease }: HostJobContext, vm: string): Promise<boolean> {
   const factor = timeoutFactor(session, vm)
-  const command = ['sh', '-c', statusScript.replaceAll('\n', '; '), 'sh', installScript(factor)]
+  const command = ['sh', '-c', agentStatusScript.replaceAll('\n', '; '), 'sh', installAgentScript(factor)]
   const state = await pollUntil(clock, {
     awaited: `${vm} to install its guest agent`,
     poll: async () => (await runChangingHostCommand(session, vm, command)).stdout.trim(),

@@ -41,7 +41,6 @@ interface Objection {
   readonly remedy: string
 }
 
-/** Null if the guest does not exist. */
 type Verdict = StoppedGuest | Objection | null
 
 interface InspectedLab {
@@ -118,7 +117,7 @@ function isMentioned({ hosts }: LabRendering, name: string, text: string): boole
   return [name, ...(hosts[name]?.way.addresses ?? [])].some((word) => words.has(word))
 }
 
-/** `node` is any node of the guest's cluster. */
+/** `node` is any node of the guest's cluster. Returns null if the guest does not exist. */
 async function examineGuest(lab: InspectedLab, name: string, vmid: number, node: string): Promise<Verdict> {
   const { commands, facts } = lab
   let queried = node
@@ -180,13 +179,9 @@ function findLock(name: string, { lock, node, vmid }: PveClusterGuestSummary, to
 }
 
 /** The requested state is in resources.cfg. The cluster's list only has the state that HA has reached. */
-async function findHaRequest(
-  { commands }: InspectedLab,
-  name: string,
-  guest: PveClusterGuestSummary,
-): Promise<Objection | null> {
+async function findHaRequest(lab: InspectedLab, name: string, guest: PveClusterGuestSummary): Promise<Verdict> {
   const { node, vmid } = guest
-  const text = (await readPmxcfsFiles(commands, node, ['ha/resources.cfg'])).get('ha/resources.cfg') ?? ''
+  const text = (await readPmxcfsFiles(lab.commands, node, ['ha/resources.cfg'])).get('ha/resources.cfg') ?? ''
   const resource = parsePveSectionsById(text).get(String(vmid))
   if (resource === undefined || ['stopped', 'disabled', 'ignored'].includes(resource.value('state'))) return null
   // HA accepts no other request for a guest that has failed.
