@@ -18,7 +18,7 @@ export function hasBalancedBraces(lines: readonly string[]): boolean {
   const isPlain = lines.every(
     (line) => line === '}' || !/[{}]/.test(line.replace(/(?<=\S) ?\{$/, '').replaceAll(/"[^"]*"/g, '')),
   )
-  const depths = lines.map((_, index) => sumBy(lines.slice(0, index + 1), (line) => depthChange(line)))
+  const depths = lines.map((_, index) => sumBy(lines.slice(0, index + 1), depthChange))
   return isPlain && depths.every((depth) => depth >= 0) && (depths.at(-1) ?? 0) === 0
 }
 
@@ -57,10 +57,7 @@ export function linesAffectingVrrpProtocol(
   routerLines: readonly string[],
 ): readonly string[] {
   const globalDefs = splitKeepalivedStatements(globalLines).filter(([head = '']) => head.startsWith('global_defs'))
-  return [
-    ...globalDefs.flat().filter((line) => /^(?:vrrp_(?!garp|notify|priority|process)|default_interface)/.test(line)),
-    ...splitKeepalivedStatements(routerLines)
-      .filter(([head = '']) => !localOnlyStatement.test(head))
-      .flat(),
-  ]
+  const statements = splitKeepalivedStatements(routerLines).filter(([head = '']) => !localOnlyStatement.test(head))
+  const protocolOption = /^(?:vrrp_(?!garp|notify|priority|process)|default_interface)/
+  return [...globalDefs.flat().filter((line) => protocolOption.test(line)), ...statements.flat()]
 }

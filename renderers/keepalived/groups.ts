@@ -1,86 +1,70 @@
-import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
+/** One pool per router. Backups are ordered before the master, so the virtual IP moves only once, at the end. */
 import {
   networkAttachmentId,
-  type AgreementCheck,
   type Group,
+  type Probe,
+  type AgreementCheck,
   type ClientFacingService,
-  type PerHost,
 } from '../renderer.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { groupByKey, sortedEntries, unique, filterValues } from '../shared/collections.ts'
+import type { GroupMember } from '../shared/model/group.ts'
 import { systemdUnitDependencyId } from '../shared/units/unit-id.ts'
-import { unique } from '../shared/collections.ts'
-import type { VrrpInstance, KeepalivedSettings } from './settings.ts'
+import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import type { KeepalivedHosts, KeepalivedSettings, VrrpInstance } from './settings.ts'
 
-/**
- * Returns one pool per router. Backups are ordered before the master, so the virtual IP moves only once, at the end.
- */
-export function keepalivedAvailabilityGroups(byHost: PerHost<KeepalivedSettings>): readonly Group[] {
-  const allInstances = Object.entries(byHost).flatMap(([host, { instances }]) =>
-    instances.map((instance) => ({ host, instance })),
-  )
-  const routers = unique(allInstances.map(({ instance }) => instance.router)).toSorted()
-  return routers.map((router) => {
-    const routerInstances = allInstances.filter(({ instance }) => instance.router === router)
-    const priorities = routerInstances[0]?.instance.priorities ?? {}
-    const hosts = unique(routerInstances.map(({ host }) => host)).toSorted(
+export function keepalivedAvailabilityGroups(byHost: KeepalivedHosts): readonly Group[] {
+  const all = Object.values(byHost).flatMap(({ instances }) => instances)
+  const byRouter = Object.fromEntries(groupByKey(all, ({ router }) => router))
+  return sortedEntries(byRouter).map(([router, instances]) => {
+    const { priorities, network, held } = instances[0]!
+    const hosts = listRouterHosts(byHost, router).toSorted(
       (a, b) => (priorities[a] ?? 0) - (priorities[b] ?? 0) || (a < b ? -1 : 1),
     )
-    const members = hosts.map((host) => {
-      const hostInstances = routerInstances.filter((entry) => entry.host === host).map(({ instance }) => instance)
-      return groupMember(host, hostInstances)
-    })
-    const vips = unique(routerInstances.flatMap(({ instance }) => instance.addresses)).toSorted()
+    const vips = unique(instances.flatMap(({ addresses }) => addresses)).toSorted()
+    const ips = vips.map((address) => address.replace(/\/.*/, ''))
     return {
       id: `keepalived.${router}`,
       kind: 'pool',
       minimum: 1,
       soakSeconds: 3,
-      members,
-      agree: vips.map(singleOwnerCheck),
-      offers: routerOffers(vips, routerInstances[0]?.instance),
+      members: hosts.map((host) => groupMember(router, host, byHost[host]!)),
+      agree: ips.map(singleOwnerCheck),
+      offers: routerOffers(network, held, ips),
     }
   })
 }
 
-function groupMember(host: string, instances: readonly VrrpInstance[]) {
-  return {
-    id: `keepalived.${instances[0]?.router ?? ''}@${host}`,
-    host,
-    votes: 1,
-    // The host releases its virtual IPs if a unit that serves them fails.
-    needs: unique(
-      instances.flatMap(({ network, answering = [] }) => [
-        networkAttachmentId(network, host),
-        ...answering.map((unit) => systemdUnitDependencyId(unit, host)),
-      ]),
-    ).map((id) => [id]),
-    provides: [],
-    up: [
-      systemdUnitActiveProbe('keepalived.service', 10),
-      ...instances.map((entry) => interfaceAddressProbe(entry.source, entry.interface, 10)),
-    ],
-  }
+export function listRouterHosts(byHost: KeepalivedHosts, router: string): readonly string[] {
+  return Object.keys(filterValues(byHost, ({ instances }) => instances.some((instance) => instance.router === router)))
 }
 
-function routerOffers(vips: readonly string[], instance: VrrpInstance | undefined): readonly ClientFacingService[] {
-  if (instance === undefined) return []
-  const { network, held } = instance
-  const label = held === 'router' ? 'the router' : `"${held}"`
-  const addresses = vips
-    .map((address) => address.replace(/\/.*/, ''))
-    .map((address): ClientFacingService => ({ kind: 'address', title: `${label} ${address}`, network, address }))
-  return held === 'router'
-    ? [...addresses, { kind: 'way-out', title: `the way out of "${network}"`, network }]
-    : addresses
+function groupMember(router: string, host: string, settings: KeepalivedSettings): GroupMember {
+  const instances = settings.instances.filter((instance) => instance.router === router)
+  // The host releases its virtual IPs if a unit that serves them fails.
+  const needed = instances.flatMap(({ network, answering = [] }) => [
+    networkAttachmentId(network, host),
+    ...answering.map((unit) => systemdUnitDependencyId(unit, host)),
+  ])
+  const needs = unique(needed).map((id) => [id])
+  return { id: `keepalived.${router}@${host}`, host, votes: 1, needs, provides: [], up: keepalivedProbes(instances) }
 }
 
-function singleOwnerCheck(address: string): AgreementCheck {
-  const ip = address.replace(/\/.*/, '')
+export function keepalivedProbes(instances: readonly VrrpInstance[]): readonly Probe[] {
+  const addressProbes = instances.map((instance) => interfaceAddressProbe(instance.source, instance.interface, 10))
+  return [systemdUnitActiveProbe('keepalived.service', 10), ...addressProbes]
+}
+
+function singleOwnerCheck(ip: string): AgreementCheck {
   const isIpv6 = ip.includes(':')
-  return {
-    title: `the owner of ${ip}`,
-    run: ['ip', '-o', isIpv6 ? '-6' : '-4', 'addr', 'show', 'to', `${ip}/${isIpv6 ? 128 : 32}`],
-    pick: String.raw`\sinet6? (\S+)`,
-    across: 'one',
-  }
+  const run = ['ip', '-o', isIpv6 ? '-6' : '-4', 'addr', 'show', 'to', `${ip}/${isIpv6 ? 128 : 32}`]
+  return { title: `the owner of ${ip}`, run, pick: String.raw`\sinet6? (\S+)`, across: 'one' }
+}
+
+function routerOffers(network: string, held: string, ips: readonly string[]): readonly ClientFacingService[] {
+  const label = held === 'router' ? 'the router' : `"${held}"`
+  const offers: ClientFacingService[] = []
+  for (const address of ips) offers.push({ kind: 'address', title: `${label} ${address}`, network, address })
+  if (held === 'router') offers.push({ kind: 'way-out', title: `the way out of "${network}"`, network })
+  return offers
 }

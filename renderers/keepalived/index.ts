@@ -1,33 +1,43 @@
 /** Renderer for keepalived, which runs virtual routers and other virtual IPs with unicast VRRP. */
-import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
 import {
   filesAndUnitsRollback,
   hostLabPath,
   virtualIpLabPath,
   serviceLabPath,
+  noEffect,
+  serviceDefinition,
+  fullMeshFlow,
   type Part,
-  type PerHost,
   type Renderer,
   type FileContent,
+  type ManagedFile,
+  type LabPath,
+  type Lab,
+  type Flow,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
-import { unique } from '../shared/collections.ts'
+import { unique, sortedEntries, groupByKey } from '../shared/collections.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
-import { keepalivedNetworkFlows } from './flows.ts'
-import { keepalivedReloadActions } from './removed-routers.ts'
-import { keepalivedAvailabilityGroups } from './groups.ts'
+import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { keepalivedAvailabilityGroups, keepalivedProbes } from './groups.ts'
 import instanceOf from './instance.njk'
 import conf from './keepalived.conf.njk'
 import { indentKeepalivedLines } from './custom-lines.ts'
 import { validateKeepalivedService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { keepalivedConfPath, keepalivedSettingsByHost, type VrrpInstance, type KeepalivedSettings } from './settings.ts'
-import { keepalivedRolloutStrategy } from './transition.ts'
+import {
+  keepalivedConfPath,
+  keepalivedSettingsByHost,
+  waitScriptPath,
+  type VrrpInstance,
+  type KeepalivedSettings,
+} from './settings.ts'
+import { keepalivedRolloutStrategy, keepalivedReload } from './transition.ts'
 import { findUnheldVirtualIps } from './unheld-addresses.ts'
-import { keepalivedUnitFiles } from './unit-files.ts'
+import waitScript from './wait-for-peers.sh'
+import type { KeepalivedService } from './schema.ts'
 
 export const keepalived: Renderer<KeepalivedSettings> = {
   service: 'keepalived',
@@ -35,124 +45,146 @@ export const keepalived: Renderer<KeepalivedSettings> = {
   schema,
   problems: validateKeepalivedService,
   flowProblems: findUnheldVirtualIps,
-  flows: keepalivedNetworkFlows,
+  flows,
   settings: keepalivedSettingsByHost,
   parts,
   groups: keepalivedAvailabilityGroups,
   transition: keepalivedRolloutStrategy,
   rollback: filesAndUnitsRollback,
-  routing: (network, _outside, nodes, detours = false) => ({
-    service: {
-      routers: {
-        [network]: { network, id: 10, ...(detours ? { missed: 7 } : {}), priorities: descendingPriorities(nodes) },
-      },
-    },
-  }),
+  routing(network, _outside, nodes, detours = false) {
+    // The lowest valid priority is 1.
+    const priorities = Object.fromEntries(nodes.map((host, index) => [host, Math.max(1, 250 - index * 10)]))
+    return { service: { routers: { [network]: { network, id: 10, ...(detours && { missed: 7 }), priorities } } } }
+  },
   reader: async () => (await import('./read.ts')).keepalivedImportReader,
 }
 
-/** The lowest valid priority is 1. */
-function descendingPriorities(hosts: readonly string[]): PerHost<number> {
-  return Object.fromEntries(hosts.map((host, index) => [host, Math.max(1, 250 - index * 10)]))
+/** Allows VRRP adverts between the hosts of each router. */
+function flows(lab: Lab): readonly Flow[] {
+  const routers = serviceDefinition<KeepalivedService>(lab, 'keepalived')?.routers ?? {}
+  return sortedEntries(routers).map(([name, { network, priorities }]) => {
+    const hosts = Object.values(lab.hosts).filter((host) => Object.hasOwn(priorities, host.name))
+    return fullMeshFlow(lab, `keepalived ${name}`, hosts, network, [{ protocol: 'vrrp' }])
+  })
 }
 
 const unit = 'keepalived.service'
 
 function parts(host: string, settings: KeepalivedSettings): readonly Part[] {
   const { kind, instances } = settings
-  const node = { name: host, kind }
-  const from = [
-    ...unique(instances.map((instance) => instance.router)).map((router) =>
-      serviceLabPath('keepalived', 'routers', router),
-    ),
-    ...unique(instances.map((instance) => instance.network)).flatMap((network) => [
-      ...unique(instances.filter((instance) => instance.network === network).map(({ held }) => held)).map((vipName) =>
-        virtualIpLabPath(network, vipName),
-      ),
-      hostLabPath(node, 'addresses', network),
-    ]),
-  ]
-  return [
-    definePart({
-      id: 'keepalived',
-      layer: layers.infrastructure,
-      files: [
-        defineFile({
-          path: keepalivedConfPath,
-          mode: '0640',
-          text: renderConfig(host, settings),
-          from,
-          syntax: {
-            comments: '#!',
-            inline: true,
-            indents: true,
-            between: ' ',
-            order: 'lines',
-            form: 'keepalived.conf',
-          },
-          onChange: { acts: keepalivedReloadActions, interrupts: [], maxSeconds: 1 },
-        }),
-        ...keepalivedUnitFiles(settings, from),
-      ],
-      onRemove: {
-        acts: stopAndDisableUnitActions(unit),
-        interrupts: unique(instances.map((instance) => `keepalived.${instance.router}@${host}`)),
-        maxSeconds: 5,
-      },
-      needs: { packages: { keepalived: '/usr/sbin/keepalived' }, directories: ['/etc/keepalived'] },
-      check: [
-        defineProbe({
-          // "keepalived -t" exits with 0 if the file is missing.
-          title: `${keepalivedConfPath} is there and not empty`,
-          run: ['test', '-s', keepalivedConfPath],
-        }),
-        {
-          title: `keepalived accepts ${keepalivedConfPath}`,
-          run: ['keepalived', '-t', '-f', keepalivedConfPath],
-          ...(settings.own === true
-            ? customConfCheck
-            : { exit: [0], stderrNot: 'error|warn|unknown|invalid|ignor|truncat|deprecat' }),
-          withinSeconds: 0,
-        },
-      ],
-      probe: [
-        systemdUnitActiveProbe(unit, 10),
-        ...instances.map((instance) => interfaceAddressProbe(instance.source, instance.interface, 10)),
-      ],
-    }),
-  ]
+  const routers = unique(instances.map(({ router }) => router))
+  const from = routers.map((router) => serviceLabPath('keepalived', 'routers', router))
+  for (const [network, inNetwork] of groupByKey(instances, (instance) => instance.network)) {
+    for (const vip of unique(inNetwork.map(({ held }) => held))) from.push(virtualIpLabPath(network, vip))
+    from.push(hostLabPath({ name: host, kind }, 'addresses', network))
+  }
+  const config = defineFile({
+    path: keepalivedConfPath,
+    mode: '0640',
+    text: renderConfig(host, settings),
+    from,
+    syntax: { comments: '#!', inline: true, indents: true, between: ' ', order: 'lines', form: 'keepalived.conf' },
+    onChange: keepalivedReload([]),
+  })
+  const interrupts = routers.map((router) => `keepalived.${router}@${host}`)
+  const part = definePart({
+    id: 'keepalived',
+    layer: layers.infrastructure,
+    files: [config, ...keepalivedUnitFiles(settings, from)],
+    onRemove: { acts: stopAndDisableUnitActions(unit), interrupts, maxSeconds: 5 },
+    needs: { packages: { keepalived: '/usr/sbin/keepalived' }, directories: ['/etc/keepalived'] },
+    check: [
+      // "keepalived -t" exits with 0 if the file is missing.
+      defineProbe({ title: `${keepalivedConfPath} is there and not empty`, run: ['test', '-s', keepalivedConfPath] }),
+      defineProbe({
+        title: `keepalived accepts ${keepalivedConfPath}`,
+        run: ['keepalived', '-t', '-f', keepalivedConfPath],
+        stderrNot: 'error|warn|unknown|invalid|ignor|truncat|deprecat',
+        // Exit code 6 reports a script security violation. It is accepted because keepalived runs anyway.
+        ...(settings.own && { exit: [0, 6], stderrNot: 'error|unknown|invalid|ignor|truncat|not found' }),
+      }),
+    ],
+    probe: keepalivedProbes(instances),
+  })
+  return [part]
 }
 
-/** Exit code 6 reports a script security violation. It is accepted because keepalived runs anyway. */
-const customConfCheck = { exit: [0, 6], stderrNot: 'error|unknown|invalid|ignor|truncat|not found' }
-
-function renderConfig(host: string, { own: isCustom, lines = [], instances }: KeepalivedSettings): FileContent {
-  const additions = isCustom !== true
-  return [
-    ...template(conf, { additions, host, lines: indentKeepalivedLines(lines), units: trackedUnits(instances) }),
-    ...instances.flatMap((instance) => template(instanceOf, { additions, ...instanceTemplateValues(instance) })),
-  ]
+function renderConfig(host: string, { own, lines = [], instances }: KeepalivedSettings): FileContent {
+  const additions = own !== true
+  const tracked = unique(instances.flatMap(({ answering = [] }) => answering)).toSorted()
+  const units = tracked.map((name) => ({ name, script: trackScriptName(name) }))
+  const head = template(conf, { additions, host, lines: indentKeepalivedLines(lines), units })
+  return [...head, ...instances.flatMap((instance) => renderInstance(instance, additions))]
 }
 
-/** Returns all units that the instances track, each with the name of its tracking script. */
-function trackedUnits(instances: readonly VrrpInstance[]) {
-  const units = new Set(instances.flatMap(({ answering = [] }) => answering))
-  return [...units].toSorted().map((name) => ({ name, script: trackScriptName(name) }))
+function renderInstance({ answering = [], password, ...instance }: VrrpInstance, additions: boolean): FileContent {
+  return template(instanceOf, {
+    additions,
+    missed: null,
+    called: instance.name,
+    ...instance,
+    lines: indentKeepalivedLines(instance.lines ?? []),
+    scripts: answering.map(trackScriptName),
+    password: password === null ? null : { secret: password, kind: 'vrrp-password', half: 'whole' },
+  })
 }
 
 function trackScriptName(name: string): string {
   return name.replace(/\.service$/, '')
 }
 
-function instanceTemplateValues({ answering = [], ...instance }: VrrpInstance) {
-  const { name, called = name, lines = [] } = instance
-  const values = {
-    missed: null,
-    ...instance,
-    called,
-    lines: indentKeepalivedLines(lines),
-    scripts: answering.map(trackScriptName),
-  }
-  if (instance.password === null) return { ...values, password: null }
-  return { ...values, password: { secret: instance.password, kind: 'vrrp-password', half: 'whole' } }
+/**
+ * Makes keepalived start correctly at boot, in whatever order its interfaces, addresses and peers appear. Returns the
+ * unit's drop-in, and the script that it calls if a router has "preempt: false". Neither affects a running keepalived.
+ */
+function keepalivedUnitFiles(settings: KeepalivedSettings, from: readonly LabPath[]): readonly ManagedFile[] {
+  const { instances, withoutWaitScript } = settings
+  const interfaces = unique(instances.map((instance) => instance.interface)).toSorted()
+  const waiting = instances.filter(({ preempt, peers }) => !preempt && peers.length > 0 && withoutWaitScript !== true)
+  const service = [...waitForPeers(waiting), ...reloadOnNewAddress(unique(instances.map(({ source }) => source)))]
+  const dropInSpec = { unit, after: ['networking.service'], interfaces, startPost: null, stopPost: null, service }
+  const dropIn = renderSystemdDropIn(dropInSpec, from, { ...noEffect, acts: [systemdDaemonReloadAction] })
+  if (waiting.length === 0) return [dropIn]
+  return [dropIn, { ...dropIn, path: waitScriptPath, text: [waitScript.text], onChange: noEffect }]
+}
+
+/**
+ * Time limits for the wait-for-peers script. `silence` allows for a switch port that blocks for 30 s, plus tinc's next
+ * connection attempt. `rest` allows for the 15 s after which tinc's keys expire.
+ */
+const waitLimitsSeconds = { interfaces: 300, silence: 60, rest: 20 }
+
+/**
+ * Returns the unit lines that wait for the VRRP peers. vrrp_startup_delay is not used, because its fixed delay would
+ * also apply to every restart during a deployment.
+ */
+function waitForPeers(instances: readonly VrrpInstance[]): readonly string[] {
+  if (instances.length === 0) return []
+  const routers = instances.map(({ interface: name, carrier = name, source, addresses: [virtual = source], peers }) =>
+    [name, carrier, source, virtual.replace(/\/.*/, ''), ...peers].join(','),
+  )
+  const { interfaces, silence, rest } = waitLimitsSeconds
+  return [
+    `ExecStartPre=-/bin/bash ${[waitScriptPath, interfaces, silence, rest, ...routers].join(' ')}`,
+    `TimeoutStartSec=${interfaces + silence + 30}`,
+  ]
+}
+
+/**
+ * Starts a background process that reloads keepalived whenever a source address becomes usable. keepalived binds these
+ * addresses only when it starts or reloads. If one is missing or still tentative (IPv6) at that time, or if a VPN
+ * recreates its interface later, the unit stays active but the router never takes over (tested with 2.2.7).
+ */
+function reloadOnNewAddress(sources: readonly string[]): readonly string[] {
+  const stateFile = '/run/quorate-keepalived.addresses'
+  // Each line starts with the interface index, which changes when the interface is recreated.
+  const usable = `for at in ${sources.join(' ')}; do ip -o address show to $at -tentative | cut -d/ -f1; done`
+  // The extra empty line triggers a check for changes made before the monitor started.
+  const events = '{ ip -o monitor address & sleep 1; echo; wait; }'
+  const compare = `now=$(${usable}); new=$(echo "$now" | grep -vxFf ${stateFile}); echo "$now" >${stateFile}`
+  const reloadCommand = `[ -z "$new" ] || systemctl reload ${unit}`
+  return [
+    `ExecStartPre=-/bin/sh -c '${usable} >${stateFile}'`,
+    `ExecStartPost=-/bin/sh -c '${events} | while read -r _ && kill -0 $MAINPID; do ${compare}; ${reloadCommand}; done &'`,
+  ]
 }

@@ -7,13 +7,15 @@ import {
 import type { RunningHost, HostFileLocation } from '../renderer.ts'
 import { keepalivedConfPath } from './settings.ts'
 
+export type KeepalivedBlock = readonly BracedConfigStatement[]
+
 export interface ImportedVrrpInstance {
   readonly host: string
   /** The router's name, converted to a valid lab name. */
   readonly router: string
   /** The name in keepalived.conf. */
   readonly instanceName: string
-  readonly statements: readonly BracedConfigStatement[]
+  readonly statements: KeepalivedBlock
   /** The virtual IPs, without prefix length. */
   readonly addresses: readonly string[]
   readonly interface: string
@@ -21,37 +23,64 @@ export interface ImportedVrrpInstance {
 }
 
 /**
- * Returns the instances in host order. An IPv6 instance named NAME_6 belongs to the router of the IPv4 instance NAME.
+ * Instances that share a virtual IP form one router, whatever their names. Names are unreliable because every tutorial
+ * uses "VI_1", so two pairs of hosts may each have one. Each router gets a unique name.
  */
-export function readVrrpInstances(hosts: readonly RunningHost[]): readonly ImportedVrrpInstance[] {
-  return hosts.flatMap(({ name: host, files }) => {
-    const sections = findBracedConfigSections(parseKeepalivedConf(files[keepalivedConfPath]?.text), 'vrrp_instance')
-    const names = sections.map(({ text }) => labRouterName(text))
-    return sections.map(({ line, body }, index): ImportedVrrpInstance => {
-      const name = names[index] ?? ''
-      const base = name.replace(/_6$/, '')
-      const vipSections = ['virtual_ipaddress', 'virtual_ipaddress_excluded'].flatMap((key) =>
-        findBracedConfigSections(body, key),
-      )
-      return {
-        host,
-        instanceName: sections[index]?.text.split(' ')[1] ?? name,
-        router: base !== name && names.includes(base) ? base : name,
-        statements: body,
-        addresses: vipSections.flatMap((section) => section.body.map(({ text }) => text.split(/[ /]/)[0] ?? '')),
-        interface: findKeepalivedKeywordValue(body, 'interface')?.text ?? '',
-        at: { host, path: keepalivedConfPath, line },
-      }
-    })
+export function matchVrrpInstancesToRouters(hosts: readonly RunningHost[]): readonly ImportedVrrpInstance[] {
+  const groups: ImportedVrrpInstance[][] = []
+  for (const instance of hosts.flatMap(readVrrpInstances)) {
+    const group = groups.find((members) => members.some((other) => isSameRouter(other, instance)))
+    if (group === undefined) groups.push([instance])
+    else group.push(instance)
+  }
+  const names = new Set<string>()
+  return groups.flatMap((members) => {
+    const wanted = members[0]?.router ?? ''
+    let name = wanted
+    for (let number = 2; names.has(name); number++) name = `${wanted.slice(0, 28)}-${number}`
+    names.add(name)
+    return members.map((instance) => ({ ...instance, router: name }))
   })
 }
 
-export function parseKeepalivedConf(text = ''): readonly BracedConfigStatement[] {
-  return parseBracedConfig(text, /[#!]/)
+/** On a single host, the IPv4 and IPv6 instances of a router are matched by name. */
+function isSameRouter(instance: ImportedVrrpInstance, other: ImportedVrrpInstance): boolean {
+  if (instance.host === other.host) return instance.router === other.router
+  return instance.addresses.some((address) => other.addresses.includes(address))
+}
+
+/** An IPv6 instance named NAME_6 belongs to the router of the IPv4 instance NAME. */
+export function readVrrpInstances(host: RunningHost): readonly ImportedVrrpInstance[] {
+  const sections = findBracedConfigSections(parseKeepalivedConf(host), 'vrrp_instance')
+  const names = sections.map(({ text }) => labRouterName(text))
+  return sections.map(({ text, line, body }) => {
+    const name = labRouterName(text)
+    const base = name.replace(/_6$/, '')
+    const vips = [...readVirtualAddresses(body), ...readVirtualAddresses(body, 'virtual_ipaddress_excluded')]
+    return {
+      host: host.name,
+      instanceName: text.split(' ')[1] ?? name,
+      router: names.includes(base) ? base : name,
+      statements: body,
+      addresses: vips.map((address) => address.split('/')[0] ?? ''),
+      interface: findKeyword(body, 'interface')?.text ?? '',
+      at: { host: host.name, path: keepalivedConfPath, line },
+    }
+  })
+}
+
+export function parseKeepalivedConf({ files }: RunningHost): KeepalivedBlock {
+  return parseBracedConfig(files[keepalivedConfPath]?.text ?? '', /[#!]/)
+}
+
+/** Returns the addresses as they are written, with or without a prefix length. */
+export function readVirtualAddresses(instance: KeepalivedBlock, section = 'virtual_ipaddress'): readonly string[] {
+  const entries = findBracedConfigSections(instance, section).flatMap(({ body }) => body)
+  return entries.map(({ text }) => text.split(' ')[0] ?? '')
 }
 
 /** Returns the text after a keyword and its line number, or undefined if the keyword does not appear. */
-export function findKeepalivedKeywordValue(statements: readonly BracedConfigStatement[], keyword: string) {
+export function findKeyword(statements: KeepalivedBlock, keyword: string) {
   const found = statements.find(({ text, body }) => body === null && text.split(' ')[0] === keyword)
   return found === undefined ? undefined : { text: found.text.slice(keyword.length + 1), line: found.line }
 }

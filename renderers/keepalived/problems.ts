@@ -1,200 +1,175 @@
+/** Finds routers whose hosts could not reach each other, would compete for an address, or would fail over slowly. */
 import {
-  warningFinding,
   asFoundFolder,
   hostLabPath,
   isAsFound,
-  errorFinding,
-  keyErrorFinding,
   virtualIps,
   serviceDefinition,
   serviceLabPath,
   type Finding,
   type Lab,
+  type Host,
 } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts'
 import { unique } from '../shared/collections.ts'
-import { validateKeepalivedCustomLines } from './custom-line-problems.ts'
-import {
-  firstHostIpInFamily,
-  vrrpRouterVipName,
-  hasWholeSecondAdvertInterval,
-  keepalivedConfPath,
-  type VrrpRouterDefinition,
-} from './settings.ts'
+import { collectFindings, type Reporter } from '../shared/model/findings.ts'
+import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
+import { routerVipName, keepalivedConfPath, type VrrpRouter } from './settings.ts'
 import type { KeepalivedService } from './schema.ts'
+import { hasBalancedBraces, splitKeepalivedStatements } from './custom-lines.ts'
 
-/** Finds routers whose hosts could not reach each other, would compete for an address, or would fail over slowly. */
 export function validateKeepalivedService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<KeepalivedService>(lab, 'keepalived')
   if (service === null) return []
   const routers = Object.entries(service.routers)
-  return [
-    ...routers.flatMap(([name, router]) => [
-      ...checkVirtualAddress(lab, name, router),
-      ...checkMembers(lab, name, router),
-      ...checkPriorities(name, router),
-      ...checkPasswordInterval(name, router),
-      ...checkMixedAsFound(lab, name, router),
-    ]),
-    ...validateKeepalivedCustomLines(lab, service),
-    ...checkDuplicateRouters(routers),
-  ]
+  return collectFindings(serviceLabPath('keepalived'), (report) => {
+    for (const [name, router] of routers)
+      for (const check of [checkVirtualAddress, checkMembers, checkPriorities, checkPassword, checkMixedAsFound])
+        check(report.at('routers', name), router, lab)
+    checkOptions(report, service, Object.keys(lab.hosts), /^vrrp_instance\b/)
+    const reserved = service.additions === false ? generatedStatement : generatedWithAdditions
+    for (const [name, router] of routers)
+      checkOptions(report.at('routers', name), router, Object.keys(router.priorities), reserved)
+    for (const [name, router] of routers) checkPrefixLength(report.at('routers', name), router, lab)
+    for (const [index, [name, router]] of routers.entries())
+      checkDuplicate(report.at('routers', name), router, routers.slice(0, index))
+  })
 }
 
-function checkVirtualAddress(lab: Lab, name: string, router: VrrpRouterDefinition): readonly Finding[] {
-  const at = serviceLabPath('keepalived', 'routers', name, 'network')
+function checkVirtualAddress(report: Reporter, router: VrrpRouter, lab: Lab): void {
   const network = lab.networks[router.network]
-  if (network === undefined) return [unknownNetworkError(lab, router.network, at)]
-  if (virtualIps(network, vrrpRouterVipName(router)).length > 0) return []
-  if (vrrpRouterVipName(router) !== 'router') {
-    const help = formatDidYouMeanHelp(vrrpRouterVipName(router), Object.keys(network.virtual ?? {}), virtualNameHint)
-    const location = serviceLabPath('keepalived', 'routers', name, 'address')
-    const description = `network "${network.name}" has no virtual IP "${vrrpRouterVipName(router)}"`
-    return [errorFinding('unknown-virtual-address', location, description, help)]
+  if (network === undefined)
+    return report.add([unknownNetworkError(lab, router.network, report.at('network').location)])
+  const vip = routerVipName(router)
+  if (virtualIps(network, vip).length > 0) return
+  if (vip === 'router') {
+    const message = `network "${router.network}" has no address for its virtual router`
+    const help = `add "router:" with a free address to "${router.network}" in networks.yaml`
+    return report.at('network').error('no-virtual-address', message, help)
   }
-  const message = `network "${router.network}" has no address for its virtual router`
-  return [
-    errorFinding(
-      'no-virtual-address',
-      at,
-      message,
-      `add "router:" with a free address to "${router.network}" in networks.yaml`,
-    ),
-  ]
+  const help = formatDidYouMeanHelp(vip, Object.keys(network.virtual ?? {}), 'name under "virtual:" in networks.yaml')
+  report.at('address').error('unknown-virtual-address', `network "${network.name}" has no virtual IP "${vip}"`, help)
 }
 
-function checkMembers(lab: Lab, name: string, router: VrrpRouterDefinition): readonly Finding[] {
-  const network = lab.networks[router.network]
-  if (network === undefined) return []
-  const families = unique(virtualIps(network, vrrpRouterVipName(router)).map((ip): 4 | 6 => (ip.includes(':') ? 6 : 4)))
-  return Object.keys(router.priorities).flatMap((member) => {
-    const at = serviceLabPath('keepalived', 'routers', name, 'priorities', member)
+function checkMembers(report: Reporter, router: VrrpRouter, lab: Lab): void {
+  if (lab.networks[router.network] === undefined) return
+  for (const member of Object.keys(router.priorities)) {
+    const entry = report.at('priorities', member)
     const host = lab.hosts[member]
-    if (host === undefined) return [unknownHostError(Object.keys(lab.hosts), member, at)]
-    if (host.kind === 'guest' && vrrpRouterVipName(router) === 'router') {
-      return [
-        keyErrorFinding(
-          'router-is-a-guest',
-          at,
-          `${member} is a guest, and only nodes can be routers`,
-          'use a node instead',
-        ),
-      ]
-    }
-    return families
-      .filter((family) => firstHostIpInFamily(host, router.network, family) === null)
-      .map((family) =>
-        keyErrorFinding(
-          'router-without-address',
-          hostLabPath(host, 'addresses'),
-          `${member} ${vrrpRouterVipName(router) === 'router' ? 'is a router' : `can take over the virtual IP "${vrrpRouterVipName(router)}"`} in "${router.network}" but has no IPv${family} address there, which VRRP requires`,
-          `give ${member} an IPv${family} address in "${router.network}"`,
-        ),
-      )
-  })
+    if (host === undefined) report.add([unknownHostError(Object.keys(lab.hosts), member, entry.location)])
+    else if (host.kind === 'guest' && routerVipName(router) === 'router')
+      entry.keyError('router-is-a-guest', `${member} is a guest, and only nodes can be routers`, 'use a node instead')
+    else checkMemberAddresses(report.about(hostLabPath(host, 'addresses')), router, host, lab)
+  }
 }
 
-function checkPriorities(name: string, router: VrrpRouterDefinition): readonly Finding[] {
-  const entries = Object.entries(router.priorities)
-  const duplicates = entries.flatMap(([member, priority], index) => {
-    const other = entries.slice(0, index).find(([, candidate]) => candidate === priority)
-    if (other === undefined) return []
-    const at = serviceLabPath('keepalived', 'routers', name, 'priorities', member)
-    return [
-      // With equal priorities, the higher address wins (RFC 5798, 6.4.3).
-      warningFinding(
-        'priority-taken',
-        at,
-        `${member} and ${other[0]} both have priority ${priority}, so the one with the higher IP address is preferred`,
-        'give each host a different priority',
-      ),
-    ]
-  })
-  const backup = entries.map(([, priority]) => priority).toSorted((a, b) => b - a)[1]
-  if (backup === undefined) return duplicates
-  const skew = ((256 - backup) / 256) * (router.interval ?? 1)
-  if (skew <= 0.3) return duplicates
-  const at = serviceLabPath('keepalived', 'routers', name, 'priorities')
+function checkMemberAddresses(report: Reporter, router: VrrpRouter, host: Host, lab: Lab): void {
+  const { network } = router
+  const vip = routerVipName(router)
+  const role = vip === 'router' ? 'is a router' : `can take over the virtual IP "${vip}"`
+  for (const family of unique(virtualIps(lab.networks[network], vip).map((ip) => (ip.includes(':') ? 6 : 4)))) {
+    if (firstHostAddressInNetwork(host, network, family) !== null) continue
+    const message = `${host.name} ${role} in "${network}" but has no IPv${family} address there, which VRRP requires`
+    report.keyError('router-without-address', message, `give ${host.name} an IPv${family} address in "${network}"`)
+  }
+}
+
+function checkPriorities(report: Reporter, { priorities, interval = 1 }: VrrpRouter): void {
+  for (const [member, priority] of Object.entries(priorities)) {
+    const first = Object.keys(priorities).find((host) => priorities[host] === priority)
+    if (first === member) continue
+    // With equal priorities, the higher address wins (RFC 5798, 6.4.3).
+    const message = `${member} and ${first} both have priority ${priority}, so the one with the higher IP address is preferred`
+    report.at('priorities', member).warning('priority-taken', message, 'give each host a different priority')
+  }
+  const backup = Object.values(priorities).toSorted((a, b) => b - a)[1]
+  if (backup === undefined) return
+  const skew = ((256 - backup) / 256) * interval
+  if (skew <= 0.3) return
   const message = `the first standby host has priority ${backup}, which delays failover by ${skew.toFixed(2)} s`
-  const example = (router.interval ?? 1) > 2 ? '254, 253, 252' : '250, 230, 210'
+  const example = interval > 2 ? '254, 253, 252' : '250, 230, 210'
   const help = `use high priorities that are close together, such as ${example}, or a shorter interval`
-  return [...duplicates, warningFinding('slow-takeover', at, message, help)]
+  report.at('priorities').warning('slow-takeover', message, help)
 }
 
-function checkPasswordInterval(name: string, router: VrrpRouterDefinition): readonly Finding[] {
-  if (router.password !== true || hasWholeSecondAdvertInterval(router)) return []
-  return [
-    errorFinding(
-      'password-needs-whole-seconds',
-      serviceLabPath('keepalived', 'routers', name, 'interval'),
-      `an interval of ${router.interval} s needs VRRP version 3, which does not support passwords`,
-      'use whole seconds, or remove the password',
-    ),
-  ]
+function checkPassword(report: Reporter, { password, interval = 1 }: VrrpRouter): void {
+  if (password !== true || Number.isInteger(interval)) return
+  const message = `an interval of ${interval} s needs VRRP version 3, which does not support passwords`
+  report.at('interval').error('password-needs-whole-seconds', message, 'use whole seconds, or remove the password')
 }
 
 /**
  * Reports a router on which only some hosts keep their imported keepalived.conf (as-found/). A hand-written file may
  * communicate differently from a generated one, for example by multicast.
  */
-function checkMixedAsFound(lab: Lab, name: string, router: VrrpRouterDefinition): readonly Finding[] {
+function checkMixedAsFound(report: Reporter, router: VrrpRouter, lab: Lab): void {
   const routerHosts = Object.keys(router.priorities)
   const asFoundHosts = routerHosts.filter((member) => isAsFound(lab, member, keepalivedConfPath))
   const [first] = asFoundHosts
-  if (first === undefined || asFoundHosts.length === routerHosts.length) return []
+  if (first === undefined || asFoundHosts.length === routerHosts.length) return
   const others = routerHosts.filter((member) => !asFoundHosts.includes(member)).join(', ')
   const message = `keepalived.conf is kept as found on ${asFoundHosts.join(', ')} but generated on ${others}, so the hosts might miss each other's advertisements and all become master`
   const help = `delete lab/${asFoundFolder}${first}${keepalivedConfPath} and the same file for the router's other hosts in one commit, or keep it for all of them`
-  return [errorFinding('found-in-part', serviceLabPath('keepalived', 'routers', name, 'priorities'), message, help)]
+  report.at('priorities').error('found-in-part', message, help)
 }
 
-const virtualNameHint = 'name under "virtual:" in networks.yaml'
+const generatedStatement =
+  /^(?:interface|virtual_router_id|priority|advert_int|nopreempt|authentication|virtual_ipaddress)(?: |$)/
+const generatedWithAdditions = new RegExp(
+  `${generatedStatement.source}|^(?:state|version|garp_master_refresh|unicast_src_ip|unicast_peer)(?: |$)`,
+)
+
+/** Finds user-supplied lines that keepalived cannot parse or that quorate already generates from the lab. */
+function checkOptions(
+  report: Reporter,
+  owner: KeepalivedService | VrrpRouter,
+  hosts: string[],
+  reserved: RegExp,
+): void {
+  for (const [host, lines] of Object.entries(owner.options ?? {})) {
+    const entry = report.at('options', host)
+    if (hosts.includes(host)) checkCustomLines(entry, lines, reserved)
+    else report.add([unknownHostError(hosts, host, entry.location)])
+  }
+}
+
+function checkCustomLines(report: Reporter, lines: readonly string[], reserved: RegExp): void {
+  if (!hasBalancedBraces(lines)) {
+    const help = 'end the first line of each block with "{", and close the block with "}" on its own line'
+    return report.error('open-block', 'the braces in these lines are unbalanced', help)
+  }
+  for (const [head = ''] of splitKeepalivedStatements(lines)) {
+    if (!reserved.test(head)) continue
+    const message = `"${head}" sets an option that quorate generates from the lab`
+    const help =
+      generatedStatement.test(head) || head.startsWith('vrrp_instance')
+        ? 'remove the line, and change the router under "routers"'
+        : 'remove the line, or set "additions: false" and write all of keepalived.conf yourself'
+    report.at(lines.indexOf(head)).error('option-of-the-lab', message, help)
+  }
+}
+
+function checkPrefixLength(report: Reporter, router: VrrpRouter, lab: Lab): void {
+  const ipv4 = virtualIps(lab.networks[router.network], routerVipName(router)).find((ip) => !ip.includes(':'))
+  if (router.prefix === undefined || router.prefix <= 32 || ipv4 === undefined) return
+  const message = `the prefix length ${router.prefix} is too long for the IPv4 address ${ipv4}`
+  report.at('prefix').error('prefix-too-long', message, 'use 32 or less')
+}
 
 /** Two routers with the same addresses must be merged, because both would claim them. */
-function mergeHelp(router: VrrpRouterDefinition): string {
-  return vrrpRouterVipName(router) === 'router'
-    ? 'merge the two routers, because a network can have only one virtual router'
-    : 'merge the two routers'
-}
-
-function checkDuplicateRouters(routers: readonly (readonly [string, VrrpRouterDefinition])[]): readonly Finding[] {
-  return routers.flatMap(([name, router], index) => {
-    const sameId = routers
-      .slice(0, index)
-      .find(([, candidate]) => candidate.network === router.network && candidate.id === router.id)
-    const sameAddress = routers
-      .slice(0, index)
-      .find(
-        ([, candidate]) =>
-          candidate.network === router.network && vrrpRouterVipName(candidate) === vrrpRouterVipName(router),
-      )
-    if (sameId !== undefined) {
-      const at = serviceLabPath('keepalived', 'routers', name, 'id')
-      return [
-        errorFinding(
-          'router-id-taken',
-          at,
-          `virtual router ID ${router.id} is already used by "${sameId[0]}" in network "${router.network}"`,
-          vrrpRouterVipName(router) === vrrpRouterVipName(sameId[1])
-            ? mergeHelp(router)
-            : 'use another ID, because VRRP treats routers with the same ID in a network as one',
-        ),
-      ]
-    }
-    if (sameAddress === undefined) return []
-    const at = serviceLabPath('keepalived', 'routers', name, 'network')
-    const description =
-      vrrpRouterVipName(router) === 'router'
-        ? 'is already the virtual router'
-        : `already manages the virtual IP "${vrrpRouterVipName(router)}"`
-    return [
-      errorFinding(
-        'two-routers',
-        at,
-        `"${sameAddress[0]}" ${description} of network "${router.network}"`,
-        mergeHelp(router),
-      ),
-    ]
-  })
+function checkDuplicate(report: Reporter, router: VrrpRouter, earlier: readonly [string, VrrpRouter][]): void {
+  const vip = routerVipName(router)
+  const neighbours = earlier.filter(([, other]) => other.network === router.network)
+  const sameId = neighbours.find(([, other]) => other.id === router.id)
+  const sameAddress = neighbours.find(([, other]) => routerVipName(other) === vip)
+  const merge = `merge the two routers${vip === 'router' ? ', because a network can have only one virtual router' : ''}`
+  if (sameId !== undefined) {
+    const message = `virtual router ID ${router.id} is already used by "${sameId[0]}" in network "${router.network}"`
+    const renumber = 'use another ID, because VRRP treats routers with the same ID in a network as one'
+    report.at('id').error('router-id-taken', message, routerVipName(sameId[1]) === vip ? merge : renumber)
+  } else if (sameAddress !== undefined) {
+    const role = vip === 'router' ? 'is already the virtual router' : `already manages the virtual IP "${vip}"`
+    report.at('network').error('two-routers', `"${sameAddress[0]}" ${role} of network "${router.network}"`, merge)
+  }
 }

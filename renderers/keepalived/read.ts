@@ -2,7 +2,6 @@
 import { findBracedConfigSections, type BracedConfigStatement } from '../shared/formats/parse-braced-config.ts'
 import {
   reconcileObservedValues,
-  type ObservedValue,
   type ImportConflict,
   type ImportFact,
   type ImportedSecret,
@@ -13,20 +12,27 @@ import {
   type ImportRemark,
   type RunningHost,
 } from '../renderer.ts'
-import { isIpAddress, subnetPrefixLength, findContainingSubnet } from '../shared/network/subnet.ts'
-import { unique } from '../shared/collections.ts'
-import { importVrrpInterfaceAddresses } from './read-interfaces.ts'
+import { isIpAddress, subnetPrefixLength, findContainingSubnet, isIpAddressOrCidr } from '../shared/network/subnet.ts'
+import { unique, groupByKey, unlessEmpty, omitUndefined } from '../shared/collections.ts'
+import { normalizeKeepalivedConf } from '../shared/formats/normalize-keepalived.ts'
+import type { Network } from '../shared/model/lab.ts'
 import {
-  isImportableKeepalivedConf,
-  linesOutsideVrrpInstances,
-  importHandWrittenVrrpSettings,
-} from './read-custom-conf.ts'
-import { matchVrrpInstancesToRouters } from './read-routers.ts'
-import { findKeepalivedKeywordValue, parseKeepalivedConf, type ImportedVrrpInstance } from './parse-conf.ts'
-import { vrrpPasswordSecretId, keepalivedConfPath, vrrpWaitForPeersScriptPath } from './settings.ts'
+  matchVrrpInstancesToRouters,
+  findKeyword,
+  parseKeepalivedConf,
+  readVrrpInstances,
+  readVirtualAddresses,
+  type ImportedVrrpInstance,
+  type KeepalivedBlock,
+} from './parse-conf.ts'
+import { vrrpPasswordSecretId, keepalivedConfPath, waitScriptPath } from './settings.ts'
+
+type Instances = readonly ImportedVrrpInstance[]
+
+type LabValues = Readonly<Record<string, Json>>
 
 export const keepalivedImportReader: ImportReader = {
-  paths: [keepalivedConfPath, vrrpWaitForPeersScriptPath],
+  paths: [keepalivedConfPath, waitScriptPath],
   facts: readFacts,
   service: readService,
 }
@@ -35,127 +41,118 @@ function readFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
   const vipFacts = matchVrrpInstancesToRouters(hosts).flatMap(({ at, router, addresses, interface: name }) =>
     addresses.map((address): ImportFact => ({ at, kind: 'moving', interface: name, address, name: router })),
   )
-  return [...hosts.flatMap(importVrrpInterfaceAddresses), ...vipFacts]
+  return [...hosts.flatMap(readInterfaces), ...vipFacts]
+}
+
+/**
+ * Finds the routers' interfaces that are not in /etc/network/interfaces, such as those set up by NetworkManager, netplan
+ * or systemd-networkd. If the kernel reports no addresses for one, keepalived's source address is used.
+ */
+function readInterfaces(host: RunningHost): readonly ImportFact[] {
+  const facts: ImportFact[] = []
+  for (const [nic, instances] of groupByKey(readVrrpInstances(host), (instance) => instance.interface)) {
+    if (nic === '' || isInInterfacesFile(host, nic)) continue
+    const vips = instances.flatMap(({ addresses }) => addresses)
+    const reported = (host.standing ?? []).filter((entry) => entry.interface === nic).map(({ address }) => address)
+    const own = reported.filter((address) => !vips.includes(address.split('/')[0] ?? ''))
+    const addresses = unlessEmpty(own) ?? unique(instances.flatMap(sourceAddressWithPrefix))
+    if (addresses.length === 0) continue
+    facts.push({ at: instances[0]!.at, kind: 'link', interface: nic, ports: null, addresses, gateways: [], mtu: null })
+  }
+  return facts
+}
+
+function isInInterfacesFile({ files }: RunningHost, nic: string): boolean {
+  const texts = Object.entries(files).filter(([path]) => path.startsWith('/etc/network/interfaces'))
+  const lines = texts.flatMap(([, { text }]) => text.split('\n'))
+  return lines.some((line) => /^\s*iface\s+(\S+)/.exec(line)?.[1]?.split(':')[0] === nic)
+}
+
+/** Returns "unicast_src_ip" with the prefix length of a virtual IP in the same subnet. */
+function sourceAddressWithPrefix({ statements }: ImportedVrrpInstance): readonly string[] {
+  const source = findKeyword(statements, 'unicast_src_ip')?.text ?? ''
+  const vips = readVirtualAddresses(statements)
+  const subnets = vips.filter((address) => /\/(?!32$|128$)\d+$/.test(address) && isIpAddressOrCidr(address))
+  const subnet = isIpAddress(source) ? findContainingSubnet(source, subnets) : null
+  return subnet === null ? [] : [`${source}/${subnet.split('/')[1]}`]
 }
 
 function readService(
   hosts: readonly RunningHost[],
   lab: Lab,
-  isLegal: (service: Json) => boolean,
+  isValid: (service: Json) => boolean,
   maySecret: (text: string) => boolean,
 ): ImportedService {
   const disagreements: ImportConflict[] = []
-  const routerHosts = hosts.filter(
-    ({ name, files }) => lab.hosts[name] !== undefined && files[keepalivedConfPath] !== undefined,
-  )
-  const isHandWritten =
-    routerHosts.length > 0 && routerHosts.every((host) => isImportableKeepalivedConf(host, maySecret))
+  const members = hosts.filter(({ name, files }) => lab.hosts[name] !== undefined && keepalivedConfPath in files)
+  const isHandWritten = members.length > 0 && members.every((host) => isImportableKeepalivedConf(host, maySecret))
   const remarks = isHandWritten ? [] : hosts.flatMap(unsupportedStatementRemarks)
-  const instances = matchVrrpInstancesToRouters(hosts).filter(({ host }) => lab.hosts[host] !== undefined)
-  const names = unique(instances.map(({ router }) => router)).toSorted()
-  const routers = names.flatMap((name): readonly (readonly [string, Json])[] => {
-    const routerInstances = instances.filter(({ router }) => router === name)
-    const base = readRouter(name, routerInstances, lab, disagreements)
-    const router =
-      base === null || !isHandWritten ? base : { ...base, ...importHandWrittenVrrpSettings(routerInstances, name) }
-    if (router !== null && isLegal({ routers: { [name]: router } })) return [[name, router]]
-    const reason =
-      router === null ? "has no address in any of the lab's networks" : 'uses a value that quorate does not support'
-    remarks.push(...routerInstances.map(({ at }) => ({ at, message: `"${name}" ${reason}` })))
-    return []
-  })
-  return {
-    service:
-      routers.length === 0
-        ? null
-        : { ...(isHandWritten ? customGlobalSettings(routerHosts) : {}), routers: Object.fromEntries(routers) },
-    secrets: instances.flatMap(readPasswords),
-    remarks,
-    disagreements,
+  const all = matchVrrpInstancesToRouters(hosts).filter(({ host }) => lab.hosts[host] !== undefined)
+  const routers: Record<string, Json> = {}
+  for (const name of unique(all.map(({ router }) => router)).toSorted()) {
+    const instances = all.filter(({ router }) => router === name)
+    const base = readRouter(name, instances, lab, disagreements)
+    const router = base && { ...base, ...(isHandWritten && customRouterSettings(name, instances)) }
+    const reason = router ? 'uses a value that quorate does not support' : "has no address in any of the lab's networks"
+    if (router !== null && isValid({ routers: { [name]: router } })) routers[name] = router
+    else for (const { at } of instances) remarks.push({ at, message: `"${name}" ${reason}` })
   }
+  const service =
+    Object.keys(routers).length === 0 ? null : { ...(isHandWritten && customGlobalSettings(members)), routers }
+  return { service, secrets: all.flatMap(readPasswords), remarks, disagreements }
 }
 
-/** Returns the service-wide lab settings for hand-written configuration files. */
-function customGlobalSettings(hosts: readonly RunningHost[]): Readonly<Record<string, Json>> {
-  const lines = hosts.map(
-    ({ name, files }) =>
-      [name, linesOutsideVrrpInstances(parseKeepalivedConf(files[keepalivedConfPath]?.text))] as const,
-  )
-  const options = Object.fromEntries(lines.filter(([, hostLines]) => hostLines.length > 0))
-  return { additions: false, ...(Object.keys(options).length === 0 ? {} : { options }) }
-}
-
-function readRouter(
-  name: string,
-  instances: readonly ImportedVrrpInstance[],
-  lab: Lab,
-  disagreements: ImportConflict[],
-): Readonly<Record<string, Json>> | null {
+function readRouter(name: string, instances: Instances, lab: Lab, disagreements: ImportConflict[]): LabValues | null {
   const ips = instances.flatMap(({ addresses }) => addresses)
-  const vipSets = Object.values(lab.networks).flatMap(({ name: network, router, virtual = {} }) => [
-    { network, address: null, ips: router },
-    ...Object.entries(virtual).map(([address, vips]) => ({ network, address, ips: vips })),
+  const vipSets = Object.values(lab.networks).flatMap((network) => [
+    { network, address: undefined, vips: network.router },
+    ...Object.entries(network.virtual ?? {}).map(([address, vips]) => ({ network, address, vips })),
   ])
-  const vipSet = vipSets.find((one) => one.ips.some((ip) => ips.includes(ip)))
+  const vipSet = vipSets.find(({ vips }) => vips.some((ip) => ips.includes(ip)))
   if (vipSet === undefined) return null
-  const one = (keyword: string, fallback: string | null) => {
-    const claims = instances.map(({ statements, at }): ObservedValue<string | null> => {
-      const found = findKeepalivedKeywordValue(statements, keyword)
+  const readNumber = (keyword: string, fallback: string) => {
+    const claims = instances.map(({ statements, at }) => {
+      const found = findKeyword(statements, keyword)
       return { at: { ...at, line: found?.line ?? at.line }, value: found?.text ?? fallback }
     })
-    return reconcileObservedValues(`"${keyword}" of the router "${name}"`, claims, disagreements) ?? fallback
+    return Number(reconcileObservedValues(`"${keyword}" of the router "${name}"`, claims, disagreements))
   }
-  const interval = Number(one('advert_int', '1'))
-  const missed = Number(one('down_timer_adverts', '3'))
-  const guestInterface = instances.find(({ host }) => lab.hosts[host]?.kind === 'guest')?.interface ?? 'eth0'
-  const prefix = customPrefixLength(instances, lab.networks[vipSet.network]?.subnets ?? [])
-  const priorities = instances.map(({ host, statements }) => [host, readPriority(statements)] as const)
-  return {
-    network: vipSet.network,
-    ...(vipSet.address === null ? {} : { address: vipSet.address }),
-    ...(prefix === null ? {} : { prefix }),
-    ...(guestInterface === 'eth0' ? {} : { interface: guestInterface }),
-    id: Number(one('virtual_router_id', '51')),
-    ...(interval === 1 ? {} : { interval }),
-    ...(missed === 3 ? {} : { missed }),
-    ...(instances.some(({ statements }) => findKeepalivedKeywordValue(statements, 'nopreempt') !== undefined)
-      ? { preempt: false }
-      : {}),
-    ...(instances.some((instance) => readPasswords(instance).length > 0) ? { password: true } : {}),
-    priorities: Object.fromEntries(priorities),
-  }
-}
-
-/**
- * Returns the prefix length that all virtual IPs share. Null if the lengths differ, or equal those of the subnets. An
- * address without a prefix length counts as /32 or /128.
- */
-function customPrefixLength(instances: readonly ImportedVrrpInstance[], subnets: readonly string[]): number | null {
-  const lines = instances.flatMap(({ statements }) =>
-    findBracedConfigSections(statements, 'virtual_ipaddress').flatMap(({ body }) =>
-      body.map(({ text }) => text.split(' ')[0] ?? ''),
-    ),
-  )
-  const prefixes = lines.flatMap((line) => {
-    const [ip = '', prefix = ip.includes(':') ? 128 : 32] = line.split('/')
-    const subnet = isIpAddress(ip) ? findContainingSubnet(ip, subnets) : null
-    return subnet === null ? [] : [{ prefix: Number(prefix), usual: subnetPrefixLength(subnet) }]
+  const interval = readNumber('advert_int', '1')
+  const missed = readNumber('down_timer_adverts', '3')
+  const guestInterface = instances.find(({ host }) => lab.hosts[host]?.kind === 'guest')?.interface
+  // 100 is keepalived's default priority.
+  const readPriority = (statements: KeepalivedBlock) => Number(findKeyword(statements, 'priority')?.text ?? 100)
+  return omitUndefined({
+    network: vipSet.network.name,
+    address: vipSet.address,
+    prefix: customPrefixLength(instances, vipSet.network),
+    interface: guestInterface === 'eth0' ? undefined : guestInterface,
+    id: readNumber('virtual_router_id', '51'),
+    interval: interval === 1 ? undefined : interval,
+    missed: missed === 3 ? undefined : missed,
+    preempt: instances.some(({ statements }) => findKeyword(statements, 'nopreempt')) ? false : undefined,
+    password: instances.flatMap(readPasswords).length > 0 ? true : undefined,
+    priorities: Object.fromEntries(instances.map(({ host, statements }) => [host, readPriority(statements)])),
   })
-  const [first] = prefixes
-  const isUniform = prefixes.every(({ prefix }) => prefix === first?.prefix)
-  return first === undefined || !isUniform || prefixes.every(({ prefix, usual }) => prefix === usual)
-    ? null
-    : first.prefix
 }
 
-/** 100 is keepalived's default priority. */
-function readPriority(statements: readonly BracedConfigStatement[]): number {
-  return Number(findKeepalivedKeywordValue(statements, 'priority')?.text ?? 100)
+/** Returns the prefix length that all virtual IPs share, unless it equals those of their subnets. */
+function customPrefixLength(instances: Instances, { subnets }: Network): number | undefined {
+  const prefixes: number[] = []
+  let isUsual = true
+  for (const address of instances.flatMap(({ statements }) => readVirtualAddresses(statements))) {
+    const [ip = '', prefix = ip.includes(':') ? 128 : 32] = address.split('/')
+    const subnet = isIpAddress(ip) ? findContainingSubnet(ip, subnets) : null
+    if (subnet === null) continue
+    prefixes.push(Number(prefix))
+    isUsual &&= Number(prefix) === subnetPrefixLength(subnet)
+  }
+  return !isUsual && prefixes.every((prefix) => prefix === prefixes[0]) ? prefixes[0] : undefined
 }
 
 function readPasswords({ router, statements, at }: ImportedVrrpInstance): readonly ImportedSecret[] {
   return findBracedConfigSections(statements, 'authentication').flatMap(({ body }) => {
-    const found = findKeepalivedKeywordValue(body, 'auth_pass')
+    const found = findKeyword(body, 'auth_pass')
     if (found === undefined) return []
     return [{ id: vrrpPasswordSecretId(router), value: found.text, at: { ...at, line: found.line } }]
   })
@@ -182,22 +179,19 @@ const knownKeywords: Readonly<Record<string, readonly string[] | 'anything'>> = 
   ],
 }
 
-function unsupportedStatementRemarks({ name: host, files }: RunningHost): readonly ImportRemark[] {
-  const statements = parseKeepalivedConf(files[keepalivedConfPath]?.text)
+function unsupportedStatementRemarks(host: RunningHost): readonly ImportRemark[] {
+  const statements = parseKeepalivedConf(host)
   const first = findBracedConfigSections(statements, 'vrrp_instance')[0]?.line ?? Infinity
   return unknownStatements(statements, []).map(({ text, line }) => {
     const isLate = text.startsWith('vrrp_script ') && line > first
     const message = isLate
       ? `"${text}" is defined after a vrrp_instance, so keepalived (2.2.7) does not find it: move it above the first vrrp_instance`
       : `quorate does not support the keepalived option "${text.split(' ')[0]}", or not in combination with the rest of this file`
-    return { at: { host, path: keepalivedConfPath, line }, message }
+    return { at: { host: host.name, path: keepalivedConfPath, line }, message }
   })
 }
 
-function unknownStatements(
-  statements: readonly BracedConfigStatement[],
-  keywords: readonly string[],
-): readonly BracedConfigStatement[] {
+function unknownStatements(statements: KeepalivedBlock, keywords: readonly string[]): KeepalivedBlock {
   return statements.flatMap((statement) => {
     const keyword = statement.text.split(' ')[0] ?? ''
     if (statement.body === null) return keywords.includes(keyword) ? [] : [statement]
@@ -205,4 +199,62 @@ function unknownStatements(
     if (inside === undefined) return [statement]
     return inside === 'anything' ? [] : unknownStatements(statement.body, inside)
   })
+}
+
+/**
+ * Whether the file's lines can be copied into the lab. The file must be hand-written, have a known structure, and
+ * contain no possible secrets other than router passwords.
+ */
+function isImportableKeepalivedConf(host: RunningHost, maySecret: (text: string) => boolean): boolean {
+  const statements = parseKeepalivedConf(host)
+  if (isGeneratedByQuorate(host.name, statements)) return false
+  if (normalizeKeepalivedConf(host.files[keepalivedConfPath]?.text ?? '') === null) return false
+  const instanceLines = statements.filter(isInstance).flatMap(({ body }) => customInstanceLines(body ?? []))
+  return ![...linesOutsideVrrpInstances(statements), ...instanceLines].some(maySecret)
+}
+
+/** Recognizes the lines that quorate's template always writes. */
+function isGeneratedByQuorate(host: string, statements: KeepalivedBlock): boolean {
+  const globals = statements.find(({ text }) => text === 'global_defs')?.body?.map(({ text }) => text) ?? []
+  const generated = [`router_id ${host}`, 'enable_script_security', 'script_user root']
+  const isUnicast = ({ body }: BracedConfigStatement) =>
+    ['unicast_src_ip', 'garp_master_refresh'].every((keyword) => findKeyword(body ?? [], keyword) !== undefined)
+  return generated.every((line) => globals.includes(line)) && statements.filter(isInstance).every(isUnicast)
+}
+
+/** With "additions: false", the lab renders a file that is equivalent to the hand-written one. */
+function customGlobalSettings(hosts: readonly RunningHost[]): LabValues {
+  const options = customOptions(hosts.map((host) => [host.name, linesOutsideVrrpInstances(parseKeepalivedConf(host))]))
+  return { additions: false, ...options }
+}
+
+function customRouterSettings(name: string, instances: Instances): LabValues {
+  const instance = instances[0]?.instanceName ?? name
+  const options = customOptions(instances.map(({ host, statements }) => [host, customInstanceLines(statements)]))
+  return { ...(instance !== name && { instance }), ...options }
+}
+
+function customOptions(linesByHost: readonly [string, readonly string[]][]): LabValues {
+  const entries = linesByHost.filter(([, lines]) => lines.length > 0)
+  return entries.length === 0 ? {} : { options: Object.fromEntries(entries) }
+}
+
+function isInstance({ text, body }: BracedConfigStatement): boolean {
+  return body !== null && text.startsWith('vrrp_instance ')
+}
+
+export function linesOutsideVrrpInstances(statements: KeepalivedBlock): readonly string[] {
+  return statements.filter((statement) => !isInstance(statement)).flatMap(flattenStatement)
+}
+
+/** Returns the lines of an instance that quorate does not generate from the lab. */
+export function customInstanceLines(body: KeepalivedBlock): readonly string[] {
+  return body.filter(({ text }) => !generatedStatement.test(text)).flatMap(flattenStatement)
+}
+
+const generatedStatement =
+  /^(?:(?:interface|virtual_router_id|priority|advert_int|down_timer_adverts|nopreempt|authentication|virtual_ipaddress)(?: .*)?|version 2|state (?!MASTER$).*)$/
+
+function flattenStatement({ text, body }: BracedConfigStatement): readonly string[] {
+  return body === null ? [text] : [`${text} {`, ...body.flatMap(flattenStatement), '}']
 }

@@ -1,12 +1,13 @@
+/** Derives each host's VRRP instances from the routers of the lab. */
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import { isAsFound, virtualIps, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { subnetPrefixLength, findContainingSubnet } from '../shared/network/subnet.ts'
-import { unique } from '../shared/collections.ts'
+import { unique, sortedEntries, omitUndefined, unlessEmpty } from '../shared/collections.ts'
 import { vipsExcludedFromVrrpAdverts, linesAffectingVrrpProtocol } from './custom-lines.ts'
 import type { KeepalivedService } from './schema.ts'
 
 export const keepalivedConfPath = '/etc/keepalived/keepalived.conf'
-export const vrrpWaitForPeersScriptPath = '/etc/keepalived/quorate-wait-for-peers.sh'
+export const waitScriptPath = '/etc/keepalived/quorate-wait-for-peers.sh'
 const dropInPath = '/etc/systemd/system/keepalived.service.d/quorate.conf'
 
 export type KeepalivedSettings = {
@@ -79,139 +80,111 @@ export type VrrpInstance = {
   readonly speaks?: readonly string[]
 }
 
-export type VrrpRouterDefinition = KeepalivedService['routers'][string]
+export type VrrpRouter = KeepalivedService['routers'][string]
+
+export type KeepalivedHosts = PerHost<KeepalivedSettings>
 
 /** Returns the settings of each host that runs at least one router. */
-export function keepalivedSettingsByHost(lab: Lab): PerHost<KeepalivedSettings> {
+export function keepalivedSettingsByHost(lab: Lab): KeepalivedHosts {
   const service = serviceDefinition<KeepalivedService>(lab, 'keepalived')
   if (service === null) return {}
-  const routers = Object.entries(service.routers).toSorted(([a], [b]) => (a < b ? -1 : 1))
-  const hosts = Object.values(lab.hosts).map((host) => {
-    const hostRouters = routers.filter(([, router]) => router.priorities[host.name] !== undefined)
-    const instances = hostRouters.flatMap(([name, router]) =>
-      families.flatMap((family) =>
-        buildInstance(lab, name, router, family, host).map((base) =>
-          applyCustomLines(base, service, router, host.name),
-        ),
-      ),
-    )
-    const lines = service.options?.[host.name]
-    const customSettings = {
-      ...(service.additions === false ? { own: true as const } : {}),
-      ...(lines === undefined ? {} : { lines }),
-      ...(isAsFound(lab, host.name, dropInPath) && !isAsFound(lab, host.name, vrrpWaitForPeersScriptPath)
-        ? { withoutWaitScript: true as const }
-        : {}),
+  const routers = sortedEntries(service.routers)
+  const byHost: Record<string, KeepalivedSettings> = {}
+  for (const host of Object.values(lab.hosts)) {
+    const instances: VrrpInstance[] = []
+    for (const [name, router] of routers) {
+      if (router.priorities[host.name] === undefined) continue
+      for (const family of [4, 6] as const) {
+        const base = buildInstance(lab, name, router, family, host)
+        if (base !== null) instances.push(applyCustomLines(base, service, router, host.name))
+      }
     }
-    return [host.name, { kind: host.kind, instances, ...customSettings }] as const
-  })
-  return Object.fromEntries(hosts.filter(([, { instances }]) => instances.length > 0))
+    if (instances.length === 0) continue
+    const lacksScript = isAsFound(lab, host.name, dropInPath) && !isAsFound(lab, host.name, waitScriptPath)
+    byHost[host.name] = omitUndefined({
+      kind: host.kind,
+      instances,
+      own: service.additions === false ? true : undefined,
+      lines: service.options?.[host.name],
+      withoutWaitScript: lacksScript ? true : undefined,
+    })
+  }
+  return byHost
 }
 
-const families = [4, 6] as const
-
 /** Returns the name under which the network defines the router's virtual IPs. */
-export function vrrpRouterVipName({ address }: VrrpRouterDefinition): string {
+export function routerVipName({ address }: VrrpRouter): string {
   return address ?? 'router'
 }
 
-/** Returns an empty list if the network has no virtual IP in this family. */
-function buildInstance(
-  lab: Lab,
-  name: string,
-  router: VrrpRouterDefinition,
-  family: 4 | 6,
-  host: Host,
-): readonly VrrpInstance[] {
+/** Returns null if the network has no virtual IP in this family. */
+function buildInstance(lab: Lab, name: string, router: VrrpRouter, family: 4 | 6, host: Host): VrrpInstance | null {
+  const { interval = 1, preempt = true, priorities } = router
   const network = lab.networks[router.network]
-  const vips = virtualIps(network, vrrpRouterVipName(router)).filter((ip) => ip.includes(':') === (family === 6))
+  const vips = virtualIps(network, routerVipName(router)).filter((ip) => ip.includes(':') === (family === 6))
   const own = addressesInFamily(host, router.network, family)
   const [source] = own
-  const interfaceName =
+  const nic =
     host.kind === 'guest' ? (router.interface ?? 'eth0') : nodeInterfaceNameForNetwork(lab, host, router.network)
-  if (vips.length === 0 || source === undefined || interfaceName === null) return []
-  const answering = unitsServingVips(lab, host, vips, router)
-  const carrier =
-    host.kind === 'node' && router.preempt === false ? (network?.interface ?? interfaceName) : interfaceName
-  const others = Object.keys(router.priorities).filter((other) => other !== host.name)
-  return [
-    {
-      name: family === 4 ? name : `${name}_6`,
-      router: name,
-      network: router.network,
-      held: vrrpRouterVipName(router),
-      interface: interfaceName,
-      family,
-      id: router.id,
-      priority: router.priorities[host.name] ?? 0,
-      priorities: router.priorities,
-      interval: router.interval ?? 1,
-      ...(router.missed === undefined ? {} : { missed: router.missed }),
-      version: family === 6 || !hasWholeSecondAdvertInterval(router) ? 3 : 2,
-      preempt: router.preempt ?? true,
-      ...(carrier === interfaceName ? {} : { carrier }),
-      source,
-      ...(own.length > 1 ? { own } : {}),
-      peers: others.toSorted().flatMap((other) => firstHostIpInFamily(lab.hosts[other], router.network, family) ?? []),
-      addresses: vips.map(
-        (ip) => `${ip}/${router.prefix ?? subnetPrefixLength(findContainingSubnet(ip, network?.subnets ?? []) ?? ip)}`,
-      ),
-      password: router.password === true && family === 4 ? vrrpPasswordSecretId(name) : null,
-      ...(answering.length === 0 ? {} : { answering }),
-    },
-  ]
+  if (vips.length === 0 || source === undefined || nic === null) return null
+  const carrier = host.kind === 'node' && !preempt ? (network?.interface ?? nic) : nic
+  const others = Object.keys(priorities).filter((other) => other !== host.name)
+  const subnetPrefix = (ip: string) => subnetPrefixLength(findContainingSubnet(ip, network?.subnets ?? []) ?? ip)
+  return omitUndefined({
+    name: family === 4 ? name : `${name}_6`,
+    router: name,
+    network: router.network,
+    held: routerVipName(router),
+    interface: nic,
+    family,
+    id: router.id,
+    priority: priorities[host.name] ?? 0,
+    priorities,
+    interval,
+    missed: router.missed,
+    version: family === 6 || !Number.isInteger(interval) ? 3 : 2,
+    preempt,
+    carrier: carrier === nic ? undefined : carrier,
+    source,
+    own: own.length > 1 ? own : undefined,
+    peers: others.toSorted().flatMap((other) => addressesInFamily(lab.hosts[other], router.network, family)[0] ?? []),
+    addresses: vips.map((ip) => `${ip}/${router.prefix ?? subnetPrefix(ip)}`),
+    password: router.password === true && family === 4 ? vrrpPasswordSecretId(name) : null,
+    answering: unlessEmpty(unitsServingVips(lab, host, vips, router)),
+  })
+}
+
+/** Services declare these units in their flows. The router's "unit" adds a daemon that quorate does not manage. */
+function unitsServingVips(lab: Lab, host: Host, vips: readonly string[], { unit }: VrrpRouter): readonly string[] {
+  const units = unit === undefined ? [] : [unit]
+  for (const { to, moving } of lab.flows ?? [])
+    if (to.includes(host.name) && moving?.addresses.some((ip) => vips.includes(ip))) units.push(moving.unit)
+  return unique(units).toSorted()
 }
 
 function applyCustomLines(
   base: VrrpInstance,
-  { additions = true, options = {} }: KeepalivedService,
-  router: VrrpRouterDefinition,
+  service: KeepalivedService,
+  router: VrrpRouter,
   host: string,
 ): VrrpInstance {
+  const { additions = true, options = {} } = service
   const lines = router.options?.[host]
   const protocolLines = linesAffectingVrrpProtocol(options[host] ?? [], lines ?? [])
-  const instanceName = base.family === 4 || router.instance === undefined ? router.instance : `${router.instance}_6`
-  const { answering, ...rest } = base
   const excluded = vipsExcludedFromVrrpAdverts(lines ?? [])
-  const tracked = additions ? answering : router.unit === undefined ? undefined : [router.unit]
-  return {
-    ...rest,
+  const customUnits = router.unit === undefined ? undefined : [router.unit]
+  return omitUndefined({
+    ...base,
     addresses: base.addresses.filter((address) => !excluded.includes(address.replace(/\/.*/, ''))),
-    ...(tracked === undefined ? {} : { answering: tracked }),
-    ...(instanceName === undefined ? {} : { called: instanceName }),
-    ...(lines === undefined ? {} : { lines }),
-    ...(additions && protocolLines.length === 0 ? {} : { speaks: protocolLines }),
-  }
-}
-
-/**
- * Returns the systemd units that serve the virtual IPs. Services declare such units in their flows. The router's "unit"
- * key adds a daemon that quorate does not manage.
- */
-function unitsServingVips(
-  { flows = [] }: Lab,
-  { name }: Host,
-  addresses: readonly string[],
-  { unit }: VrrpRouterDefinition,
-): readonly string[] {
-  const vipFlows = flows.filter(
-    ({ to, moving }) => to.includes(name) && moving?.addresses.some((ip) => addresses.includes(ip)),
-  )
-  const serviceUnits = vipFlows.flatMap(({ moving }) => moving?.unit ?? [])
-  return unique(unit === undefined ? serviceUnits : [...serviceUnits, unit]).toSorted()
-}
-
-export function hasWholeSecondAdvertInterval(router: VrrpRouterDefinition): boolean {
-  return Number.isInteger(router.interval ?? 1)
+    answering: additions ? base.answering : customUnits,
+    called: base.family === 4 || router.instance === undefined ? router.instance : `${router.instance}_6`,
+    lines,
+    speaks: additions ? unlessEmpty(protocolLines) : protocolLines,
+  })
 }
 
 export function vrrpPasswordSecretId(router: string): string {
   return `keepalived.${router}.password`
-}
-
-/** Returns a host's first address of the given family in a network. */
-export function firstHostIpInFamily(host: Host | undefined, network: string, family: 4 | 6): string | null {
-  return addressesInFamily(host, network, family)[0] ?? null
 }
 
 function addressesInFamily(host: Host | undefined, network: string, family: 4 | 6): readonly string[] {

@@ -13,9 +13,10 @@ import {
 } from '../renderer.ts'
 import { listInheritedGateways } from '../shared/network/guest-networks.ts'
 import { listCustomInterfaceAddresses } from '../shared/network/mesh.ts'
-import { unique } from '../shared/collections.ts'
+import { unique, filterValues } from '../shared/collections.ts'
+import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 import type { KeepalivedService } from './schema.ts'
-import { firstHostIpInFamily, vrrpRouterVipName, type VrrpRouterDefinition } from './settings.ts'
+import { routerVipName, type VrrpRouter } from './settings.ts'
 
 interface VirtualIp {
   readonly network: string
@@ -31,7 +32,7 @@ export function findUnheldVirtualIps(lab: Lab): readonly Finding[] {
   const routers = new Map(Object.entries(service?.routers ?? {}))
   return listVirtualIps(lab).flatMap((vip) => {
     const { network, name, ips } = vip
-    const hasRouter = [...routers.values()].some((each) => each.network === network && vrrpRouterVipName(each) === name)
+    const hasRouter = [...routers.values()].some((each) => each.network === network && routerVipName(each) === name)
     if (hasRouter || isHeldOtherwise(lab, vip)) return []
     const listeners = listListeners(lab, vip)
     const users = unique([...listeners.keys(), ...listUsers(lab, vip)])
@@ -65,28 +66,21 @@ const holderPattern = /addr|\bip (?:-[46] )?a\b|ifconfig|vip|virtual|vrrp|carp|f
 function isHeldOtherwise(lab: Lab, { network, name, ips }: VirtualIp): boolean {
   const { files, asFound = {}, flows = [], services } = lab
   const texts = [
-    ...Object.entries(files).flatMap(([path, text]) =>
-      name === 'router' || holderPattern.test(path + text) ? [text] : [],
-    ),
-    ...Object.entries(asFound).flatMap(([path, text]) => (path.includes('/keepalived/') ? [text] : [])),
+    ...Object.values(filterValues(files, (text, path) => name === 'router' || holderPattern.test(path + text))),
+    ...Object.values(filterValues(asFound, (_, path) => path.includes('/keepalived/'))),
     JSON.stringify(services['keepalived'] ?? null),
     ...listNodes(lab).flatMap((node) => listCustomInterfaceAddresses(lab, node)),
   ]
-  const hasOtherVrrpService = flows.some(
-    (flow) =>
-      flow.network === network &&
-      !flow.title.startsWith('keepalived ') &&
-      flow.traffic.some(({ protocol }) => protocol === 'vrrp'),
-  )
+  const otherFlows = flows.filter((flow) => flow.network === network && !flow.title.startsWith('keepalived '))
+  const hasOtherVrrpService = otherFlows.some(({ traffic }) => traffic.some(({ protocol }) => protocol === 'vrrp'))
   const templateKey = name === 'router' ? '.router' : `.virtual.${name}`
   return hasOtherVrrpService || texts.some((text) => hasAddress(text, ips) || text.includes(templateKey))
 }
 
 /** Guests that quorate does not log in to, such as Talos nodes or a pair of firewalls, can share an address themselves. */
 function mayBeHeldByGuests({ hosts }: Lab, { network }: VirtualIp): boolean {
-  return (
-    Object.values(hosts).filter((host) => !isManagedHost(host) && Object.hasOwn(host.addresses, network)).length > 1
-  )
+  const unmanaged = Object.values(hosts).filter((host) => !isManagedHost(host))
+  return unmanaged.filter(({ addresses }) => Object.hasOwn(addresses, network)).length > 1
 }
 
 function hasAddress(text: string, ips: readonly string[]): boolean {
@@ -111,14 +105,12 @@ function listListeners(lab: Lab, vip: VirtualIp): ReadonlyMap<string, readonly H
 
 /** Returns the services and hosts whose settings have the address, for example as a backend, name server or gateway. */
 function listUsers(lab: Lab, vip: VirtualIp): readonly string[] {
-  const settings = [
-    ...Object.entries(lab.services).map(([service, value]) => [`the service ${service}`, value] as const),
-    ...Object.values(lab.hosts).map(({ name, addresses, guest, reachedAt }) => {
-      const gateways = Object.values(addresses).map((nic) => [nic.gateways, guest && listInheritedGateways(lab, nic)])
-      return [name, [gateways, guest?.create, reachedAt]] as const
-    }),
-  ]
-  const users = settings.flatMap(([user, value]) => (usesAddress(value, vip) ? [user] : []))
+  const services = filterValues(lab.services, (service) => usesAddress(service, vip))
+  const users = Object.keys(services).map((service) => `the service ${service}`)
+  for (const { name, addresses, guest, reachedAt } of Object.values(lab.hosts)) {
+    const gateways = Object.values(addresses).map((nic) => [nic.gateways, guest && listInheritedGateways(lab, nic)])
+    if (usesAddress([gateways, guest?.create, reachedAt], vip)) users.push(name)
+  }
   return users.slice(0, 3)
 }
 
@@ -131,27 +123,28 @@ function usesAddress(value: unknown, vip: VirtualIp): boolean {
   return isNamed || Object.values(rest).some((each) => usesAddress(each, vip))
 }
 
-type NamedRouter = readonly [name: string, router: VrrpRouterDefinition]
+type NamedRouter = readonly [name: string, router: VrrpRouter]
 
 /** Without a listener, the nodes are suggested. Null if no host has an address in each of the virtual IP's families. */
 function suggestRouter(
   lab: Lab,
   { network, name, ips }: VirtualIp,
   listeners: readonly Host[],
-  routers: ReadonlyMap<string, VrrpRouterDefinition>,
+  routers: ReadonlyMap<string, VrrpRouter>,
 ): NamedRouter | null {
   const canHold = (host: Host) =>
     isManagedHost(host) &&
     (name !== 'router' || host.kind === 'node') &&
-    ips.every((ip) => firstHostIpInFamily(host, network, ip.includes(':') ? 6 : 4) !== null)
+    ips.every((ip) => firstHostAddressInNetwork(host, network, ip.includes(':') ? 6 : 4) !== null)
   const hosts = [listeners, listNodes(lab), Object.values(lab.hosts)]
     .map((candidates) => unique(candidates.filter(canHold)).slice(0, 20))
     .find(({ length }) => length > 0)
   if (hosts === undefined) return null
   const base = (name === 'router' ? network : name).slice(0, 28)
-  let [key, id] = [base, 20]
+  let key = base
   for (let number = 2; routers.has(key); number++) key = `${base}-${number}`
   const usedIds = new Set([...routers.values()].map((router) => router.id))
+  let id = 20
   while (usedIds.has(id)) id++
   // A guest's NICs are numbered in the order of its networks.
   const nic = hosts.map(({ guest, addresses }) => (guest === null ? 0 : Object.keys(addresses).indexOf(network)))[0]
