@@ -1,58 +1,46 @@
+/** Renders everything under /etc/tinc/<network>, and the unit's drop-in. */
 import {
   template,
-  type HostEffect,
+  noEffect,
   type ManagedFile,
   type Placeholder,
   type LabPath,
   type FileSyntax,
-  type Template,
   type FileContent,
 } from '../renderer.ts'
 import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
 import { defineFile } from '../shared/model/defaults.ts'
+import { sortedEntries } from '../shared/collections.ts'
 import { tincReloadActions, tincRestartActions, tincSystemdUnitName } from './effects.ts'
-import { tincKeySecretId } from './key-change.ts'
+import { tincKeySecretId, type TincPeer, type TincVpn } from './settings.ts'
 import hostFile from './host.njk'
 import keyFile from './rsa_key.priv.njk'
-import type { TincPeer, TincVpnConfigForOneHost } from './settings.ts'
 import conf from './tinc.conf.njk'
 import down from './tinc-down.njk'
 import up from './tinc-up.njk'
 
-function waitForInterfaceCommand(vpn: TincVpnConfigForOneHost): string {
-  return `until test -s /run/tinc.%i.pid && test -e /sys/class/net/${vpn.interface}; do kill -0 $MAINPID || exit 1; sleep 0.1; done`
+export function renderTincFiles(host: string, vpn: TincVpn, from: readonly LabPath[]): readonly ManagedFile[] {
+  const directory = `/etc/tinc/${vpn.network}`
+  const restart = tincRestartActions(host, vpn)
+  const reload = tincReloadActions(host, vpn)
+  const file = (name: string, mode: string, text: FileContent) =>
+    defineFile({ path: `${directory}/${name}`, mode, text, from, onChange: restart })
+  const files = [
+    { ...file('tinc.conf', '0644', renderConf(vpn)), syntax: confSyntax },
+    { ...file('tinc-up', '0755', template(up, vpn)), syntax: scriptSyntax },
+    { ...file('tinc-down', '0755', template(down, {})), syntax: scriptSyntax },
+    file('rsa_key.priv', '0600', template(keyFile, { key: keyPlaceholder(vpn, vpn.self, 'private') })),
+    renderDropIn(vpn, from),
+  ]
+  // Built directly for speed, because in a full mesh these are by far the most numerous files in a lab.
+  for (const peer of [vpn.self, ...vpn.peers]) {
+    const path = `${directory}/hosts/${peer.name}`
+    // A daemon reads its own hosts file only when it starts.
+    const onChange = peer === vpn.self ? restart : reload
+    files.push(defineFile({ path, text: hostFileText(vpn, peer), from, onChange, syntax: confSyntax }))
+  }
+  return files.toSorted((a, b) => (a.path < b.path ? -1 : 1))
 }
-
-/**
- * tinc-up runs once and continues if the bridge is missing. This command adds the tap to a bridge that appears later,
- * and has no effect if the tap is already in it.
- */
-function joinLateBridgeCommand({ interface: tap, bridge }: TincVpnConfigForOneHost): string {
-  if (bridge === null) return ''
-  return `{ until test -e /sys/class/net/${bridge}; do sleep 1; done; ip link set dev ${tap} master ${bridge}; } & `
-}
-
-/**
- * Keeps a stopped daemon down until its peers have noticed the disconnect. A peer behind a link that has just failed
- * misses the disconnect, and keeps announcing this host for up to 5 s. If the daemon returned during that time, the
- * other peers would keep its old session keys. So if a peer has not acknowledged the disconnect, the command waits for
- * that peer's timeout.
- */
-function waitForPeerTimeoutCommand({ port }: TincVpnConfigForOneHost): string {
-  const listStalledConnections = `ss -Hti state fin-wait-1 "( sport = ${port} or dport = ${port} )"`
-  return `while ${listStalledConnections} | grep -qE "lastack:[0-4]?[0-9]{1,3} "; do sleep 0.1; done`
-}
-
-/**
- * Makes the host disconnect and reconnect once at boot, after its first connection. The command runs in the background.
- * Why: if a host loses power and returns before its peers time out their connections (65 s), the peers keep its old
- * session keys. The host then cannot read their packets until the keys expire (1.0.36, graph.c).
- * How: on a reload, tincd closes every connection whose hosts file is newer than the connection, and reopens its
- * outgoing connections at once. The host is offline for 0.1 to 0.3 s.
- * Result: 0 of 12 power cuts failed, compared with 5 of 27 if only outgoing connections were closed.
- */
-const reconnectAtBootCommand =
-  'systemctl is-system-running | grep -qxe initializing -e starting && { sleep 1.5; touch hosts/*; kill -HUP $MAINPID; } &'
 
 /**
  * The syntax follows read_config_file and config_compare in tinc's conf.c (1.0.36). An indented line sets a variable
@@ -68,85 +56,22 @@ const confSyntax: FileSyntax = {
 }
 const scriptSyntax: FileSyntax = { comments: '#', indents: true, between: ' ', order: 'lines', form: 'tinc-up' }
 
-/**
- * Renders everything under /etc/tinc/<network>, and the unit's drop-in. `from` lists the lab locations that the files
- * derive from.
- */
-export function renderTincFiles(
-  host: string,
-  vpn: TincVpnConfigForOneHost,
-  from: readonly LabPath[],
-): readonly ManagedFile[] {
-  const directory = `/etc/tinc/${vpn.network}`
-  const restartEffect = tincRestartActions(host, vpn)
-  const reloadEffect = tincReloadActions(host, vpn)
-  const textFile = (path: string, mode: string, text: FileContent, onChange: HostEffect): ManagedFile =>
-    defineFile({
-      path: `${directory}/${path}`,
-      mode,
-      text,
-      from,
-      onChange,
-    })
-  const file = (path: string, mode: string, source: Template, values: object, onChange: HostEffect) =>
-    textFile(path, mode, template(source, values), onChange)
+function renderConf(vpn: TincVpn): FileContent {
   // By default, tincd names the interface after the network.
-  const interfaceOption = vpn.own === true && vpn.interface !== vpn.network ? { Interface: vpn.interface } : {}
-  const options = Object.entries({ ...interfaceOption, ...vpn.options })
-    .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, value]) => ({ name, value }))
-  const dropIn = {
-    unit: tincSystemdUnitName(vpn),
-    after: ['networking.service'],
-    interfaces: [],
-    // startPost is needed because the unit is Type=simple. Without it, the unit counts as started before the tap device
-    // exists, and an immediate reload finds no process to signal.
-    // stopPost adds a pause so that the peers notice the stop. A peer that misses it keeps the old session key, and its
-    // packets are dropped until that key expires an hour later (1.0.36, graph.c). Without the pause, a peer that
-    // stalls for 0.3 s can miss the stop.
-    stopPost: vpn.detours === true ? `/bin/sh -c '${waitForPeerTimeoutCommand(vpn)}; sleep 0.5'` : '/bin/sleep 0.5',
-    startPost: `/bin/sh -c '${waitForInterfaceCommand(vpn)}; ${joinLateBridgeCommand(vpn)}${reconnectAtBootCommand}'`,
-  }
-  return [
-    // The template sets "Broadcast = direct". Otherwise one host relays all broadcasts, such as ARP or a router's
-    // announcement of an address takeover. If that host fails, broadcasts are lost until tinc times out its
-    // connections, which takes minutes by default (1.0.36, net_packet.c, graph.c).
-    // With a timeout of only seconds, "Broadcast = mst" is better, because direct broadcasts do not reach hosts behind
-    // a broken link.
-    {
-      ...file(
-        'tinc.conf',
-        '0644',
-        conf,
-        { mode: 'switch', detours: false, ...vpn, isOwn: vpn.own === true, options },
-        restartEffect,
-      ),
-      syntax: confSyntax,
-    },
-    { ...file('tinc-up', '0755', up, vpn, restartEffect), syntax: scriptSyntax },
-    { ...file('tinc-down', '0755', down, {}, restartEffect), syntax: scriptSyntax },
-    file('rsa_key.priv', '0600', keyFile, { key: keyPlaceholder(vpn, vpn.self, 'private') }, restartEffect),
-    ...[vpn.self, ...vpn.peers].map(
-      // Built without object spreads for speed, because in a full mesh these are by far the most numerous files in a
-      // lab.
-      (peer): ManagedFile =>
-        defineFile({
-          path: `${directory}/hosts/${peer.name}`,
-          text: hostFileText(vpn, peer),
-          from,
-          // A daemon reads its own hosts file only when it starts.
-          onChange: peer === vpn.self ? restartEffect : reloadEffect,
-          syntax: confSyntax,
-        }),
-    ),
-    renderSystemdDropIn(dropIn, from, { acts: [systemdDaemonReloadAction], interrupts: [], maxSeconds: 0 }),
-  ].toSorted((a, b) => (a.path < b.path ? -1 : 1))
+  const interfaceOption = vpn.own === true && vpn.interface !== vpn.network && { Interface: vpn.interface }
+  const options = sortedEntries({ ...interfaceOption, ...vpn.options }).map(([name, value]) => ({ name, value }))
+  // The template sets "Broadcast = direct". Otherwise one host relays all broadcasts, such as ARP or a router's
+  // announcement of an address takeover. If that host fails, broadcasts are lost until tinc times out its
+  // connections, which takes minutes by default (1.0.36, net_packet.c, graph.c).
+  // With a timeout of only seconds, "Broadcast = mst" is better, because direct broadcasts do not reach hosts behind
+  // a broken link.
+  return template(conf, { mode: 'switch', detours: false, ...vpn, isOwn: vpn.own === true, options })
 }
 
 const hostFileCache = new WeakMap<TincPeer, Map<string, FileContent>>()
 
 /** A hosts file is identical on every host of the VPN, so it is rendered once and cached. */
-function hostFileText(vpn: TincVpnConfigForOneHost, peer: TincPeer): FileContent {
+function hostFileText(vpn: TincVpn, peer: TincPeer): FileContent {
   const cached = hostFileCache.get(peer) ?? new Map<string, FileContent>()
   // If the user sets Port in tinc.conf, the user must also set it in the hosts file.
   const port = vpn.own === true && vpn.options['Port'] !== undefined ? null : vpn.port
@@ -158,7 +83,51 @@ function hostFileText(vpn: TincVpnConfigForOneHost, peer: TincPeer): FileContent
   return text
 }
 
-function keyPlaceholder(vpn: TincVpnConfigForOneHost, peer: TincPeer, half: 'private' | 'public'): Placeholder {
+function keyPlaceholder(vpn: TincVpn, peer: TincPeer, half: 'private' | 'public'): Placeholder {
   const placeholder = { secret: tincKeySecretId(vpn.network, peer.host), kind: 'rsa-key-pair', half } as const
   return peer.key === undefined ? placeholder : { ...placeholder, madeOn: peer.host }
 }
+
+function renderDropIn(vpn: TincVpn, from: readonly LabPath[]): ManagedFile {
+  // startPost is needed because the unit is Type=simple. Without it, the unit counts as started before the tap device
+  // exists, and an immediate reload finds no process to signal.
+  const waitForTap = `until test -s /run/tinc.%i.pid && test -e /sys/class/net/${vpn.interface}; do kill -0 $MAINPID || exit 1; sleep 0.1; done`
+  const startPost = `/bin/sh -c '${waitForTap}; ${joinLateBridgeCommand(vpn)}${reconnectAtBootCommand}'`
+  // stopPost adds a pause so that the peers notice the stop. A peer that misses it keeps the old session key, and its
+  // packets are dropped until that key expires an hour later (1.0.36, graph.c). Without the pause, a peer that
+  // stalls for 0.3 s can miss the stop.
+  const stopPost = vpn.detours === true ? `/bin/sh -c '${waitForPeerTimeoutCommand(vpn)}; sleep 0.5'` : '/bin/sleep 0.5'
+  const dropIn = { unit: tincSystemdUnitName(vpn), after: ['networking.service'], interfaces: [], stopPost, startPost }
+  return renderSystemdDropIn(dropIn, from, { ...noEffect, acts: [systemdDaemonReloadAction] })
+}
+
+/**
+ * tinc-up runs once and continues if the bridge is missing. This command adds the tap to a bridge that appears later,
+ * and has no effect if the tap is already in it.
+ */
+function joinLateBridgeCommand({ interface: tap, bridge }: TincVpn): string {
+  if (bridge === null) return ''
+  return `{ until test -e /sys/class/net/${bridge}; do sleep 1; done; ip link set dev ${tap} master ${bridge}; } & `
+}
+
+/**
+ * Keeps a stopped daemon down until its peers have noticed the disconnect. A peer behind a link that has just failed
+ * misses the disconnect, and keeps announcing this host for up to 5 s. If the daemon returned during that time, the
+ * other peers would keep its old session keys. So if a peer has not acknowledged the disconnect, the command waits for
+ * that peer's timeout.
+ */
+function waitForPeerTimeoutCommand({ port }: TincVpn): string {
+  const listStalledConnections = `ss -Hti state fin-wait-1 "( sport = ${port} or dport = ${port} )"`
+  return `while ${listStalledConnections} | grep -qE "lastack:[0-4]?[0-9]{1,3} "; do sleep 0.1; done`
+}
+
+/**
+ * Makes the host disconnect and reconnect once at boot, after its first connection. The command runs in the background.
+ * Why: if a host loses power and returns before its peers time out their connections (65 s), the peers keep its old
+ * session keys. The host then cannot read their packets until the keys expire (1.0.36, graph.c).
+ * How: on a reload, tincd closes every connection whose hosts file is newer than the connection, and reopens its
+ * outgoing connections at once. The host is offline for 0.1 to 0.3 s.
+ * Result: 0 of 12 power cuts failed, compared with 5 of 27 if only outgoing connections were closed.
+ */
+const reconnectAtBootCommand =
+  'systemctl is-system-running | grep -qxe initializing -e starting && { sleep 1.5; touch hosts/*; kill -HUP $MAINPID; } &'

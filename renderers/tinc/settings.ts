@@ -1,12 +1,13 @@
-import { listNodes, serviceDefinition, type InterfaceAddress, type Host, type Lab, type PerHost } from '../renderer.ts'
+/** Derives each node's view of its VPNs from the lab. */
+import { listNodes, serviceDefinition, type Host, type Lab, type PerHost, type Id } from '../renderer.ts'
 import { findHostsBehindNat, groupVpnsByHost, nodeVpnEndpointAddresses, type VpnPeer } from '../shared/network/vpn.ts'
-import { hostNameToTincName } from './name.ts'
+import { sortedEntries, mapValues, omitUndefined, unlessEmpty } from '../shared/collections.ts'
 import type { TincService } from './schema.ts'
 
-export type TincSettings = { readonly vpns: Readonly<Record<string, TincVpnConfigForOneHost>> }
+export type TincSettings = { readonly vpns: Readonly<Record<string, TincVpn>> }
 
 /** One VPN from the perspective of one host. */
-export type TincVpnConfigForOneHost = {
+export type TincVpn = {
   readonly network: string
   readonly interface: string
   readonly bridge: string | null
@@ -39,45 +40,26 @@ export type TincPeer = VpnPeer & {
 
 export type TincNetworkDefinition = TincService['networks'][string]
 
+export type TincHosts = PerHost<TincSettings>
+
 /** Returns the VPNs of each host. */
-export function tincSettingsByHost(lab: Lab): PerHost<TincSettings> {
+export function tincSettingsByHost(lab: Lab): TincHosts {
   const service = serviceDefinition<TincService>(lab, 'tinc')
   if (service === null) return {}
-  const names = Object.keys(service.networks).toSorted()
-  return groupVpnsByHost(
-    lab,
-    names.flatMap((name) => vpnPerNode(lab, service, name)),
+  const vpns = sortedEntries(service.networks).flatMap(([name, vpn]) =>
+    vpnPerNode(lab, name, vpn, vpn.over ?? service.over),
   )
-}
-
-/** Returns the nodes in a VPN, sorted by name. Guests connect through the VPN's bridge instead. */
-export function listNodesInTincVpn(lab: Lab, network: string): readonly Host[] {
-  return listNodes(lab, network)
+  return groupVpnsByHost(lab, vpns)
 }
 
 /** Returns the VPN from the perspective of each of its nodes. The peer objects are shared between the results. */
-function vpnPerNode(lab: Lab, service: TincService, name: string): readonly TincVpnConfigForOneHost[] {
-  const definition = service.networks[name] as TincNetworkDefinition
+function vpnPerNode(lab: Lab, name: string, definition: TincNetworkDefinition, over: string): readonly TincVpn[] {
+  const { additions = true, mode } = definition
   const network = lab.networks[name]
-  const over = definition.over ?? service.over
-  const detours = definition.detours === true && definition.additions !== false
-  const peers = listNodesInTincVpn(lab, name).map((node): TincPeer => {
-    const addresses = node.addresses[name]?.addresses ?? []
-    const { name: nodeName = hostNameToTincName(node.name), options: customLines = [] } =
-      definition.nodes?.[node.name] ?? {}
-    const lines = [
-      ...(definition.mode === 'router' && !customLines.some(isSubnetLine) ? addresses.map(hostSubnetLine) : []),
-      ...customLines,
-    ]
-    return {
-      host: node.name,
-      name: nodeName,
-      endpoints: customLines.some((line) => line.startsWith('Address ')) ? [] : nodeVpnEndpointAddresses(node, over),
-      addresses,
-      ...(hasOnHostKey(definition, node.name) ? { key: 'on-host' } : {}),
-      ...(lines.length === 0 ? {} : { lines }),
-    }
-  })
+  const detours = definition.detours === true && additions
+  // Guests are not peers, because they connect through the VPN's bridge.
+  const peers = listNodes(lab, name).map((node) => buildPeer(node, name, definition, over))
+  const names = new Map(peers.map((peer) => [peer.host, peer.name]))
   const hosts = peers.map(({ host }) => host)
   const natHosts = findHostsBehindNat(peers)
   return peers.map((self) => ({
@@ -94,22 +76,38 @@ function vpnPerNode(lab: Lab, service: TincService, name: string): readonly Tinc
     // The cost of a short KeyExpire is that a packet in flight is lost at each renewal, which corosync tolerates if it
     // pings often (docs/high-availability.md, "corosync over tinc").
     options: {
-      ...(definition.additions === false ? {} : { MaxTimeout: '10', KeyExpire: '15' }),
-      ...(detours ? reroutingOptions : {}),
-      ...stringifyValues(definition.options ?? {}),
+      ...(additions && defaultTincOptions),
+      ...(detours && reroutingOptions),
+      ...mapValues(definition.options ?? {}, String),
     },
     self,
     peers: peers.filter((peer) => peer !== self),
     connectTo:
       definition.nodes?.[self.host]?.connect ??
-      chooseTincConnectToPeers(hosts, self.host, natHosts).flatMap(
-        (host) => peers.find((peer) => peer.host === host)?.name ?? [],
-      ),
-    ...(definition.mode === 'router' ? { mode: definition.mode } : {}),
-    ...(definition.additions === false ? { own: true } : {}),
-    ...(detours ? { detours: true } : {}),
+      chooseTincConnectToPeers(hosts, self.host, natHosts).map((host) => names.get(host)!),
+    ...(mode === 'router' && { mode }),
+    ...(!additions && { own: true }),
+    ...(detours && { detours }),
   }))
 }
+
+function buildPeer(node: Host, network: string, definition: TincNetworkDefinition, over: string): TincPeer {
+  const { mode, keys = {}, nodes = {} } = definition
+  const { name = hostNameToTincName(node.name), options = [] } = nodes[node.name] ?? {}
+  const isSet = (variable: string) => options.some((line) => line.startsWith(`${variable} `))
+  const addresses = node.addresses[network]?.addresses ?? []
+  const subnets = addresses.map(({ ip, family }) => `Subnet = ${ip}/${family === 4 ? 32 : 128}`)
+  return omitUndefined({
+    host: node.name,
+    name,
+    endpoints: isSet('Address') ? [] : nodeVpnEndpointAddresses(node, over),
+    addresses,
+    key: keys === 'on-host' || Object.hasOwn(keys, node.name) ? 'on-host' : undefined,
+    lines: unlessEmpty(mode === 'router' && !isSet('Subnet') ? [...subnets, ...options] : options),
+  })
+}
+
+export const defaultTincOptions: Readonly<Record<string, string>> = { MaxTimeout: '10', KeyExpire: '15' }
 
 /**
  * The options that make tinc reroute quickly around a broken link:
@@ -129,19 +127,6 @@ const reroutingOptions = { IndirectData: 'yes', MaxTimeout: '1', PingInterval: '
 export const tincReroutingOptionsHelpText = Object.entries({ Broadcast: 'mst', ...reroutingOptions })
   .map((option) => option.join(': '))
   .join(', ')
-
-function isSubnetLine(line: string): boolean {
-  return line.startsWith('Subnet ')
-}
-
-/** Returns a Subnet line that covers only this address. */
-function hostSubnetLine({ ip, family }: InterfaceAddress): string {
-  return `Subnet = ${ip}/${family === 4 ? 32 : 128}`
-}
-
-function hasOnHostKey({ keys = {} }: TincNetworkDefinition, host: string): boolean {
-  return keys === 'on-host' || Object.hasOwn(keys, host)
-}
 
 /**
  * Returns the peers that `host` opens connections to, given all hosts of the VPN in order. Exactly one host of each
@@ -168,6 +153,15 @@ export function chooseTincConnectToPeers(
   })
 }
 
-function stringifyValues(options: Readonly<Record<string, string | number>>): Record<string, string> {
-  return Object.fromEntries(Object.entries(options).map(([key, value]) => [key, String(value)]))
+/**
+ * Converts a host name to a tinc name, which allows only letters, digits and "_" (tinc.conf(5), Name). Names cannot
+ * collide, because host names contain no "_" and only "-" is replaced.
+ */
+export function hostNameToTincName(host: string): string {
+  return host.replace(/[^A-Za-z0-9_]/g, '_')
+}
+
+/** The ID of a host's key pair in the lab's secrets. */
+export function tincKeySecretId(network: string, host: string): Id {
+  return `tinc.${network}.${host}`
 }

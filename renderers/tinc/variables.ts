@@ -1,5 +1,5 @@
 /** The tinc.conf variables that users may set (tinc.conf(5), 1.0.36). tinc silently ignores unknown variables. */
-export const allowedTincConfVariables: readonly string[] = [
+export const tincConfVariables: readonly string[] = [
   'AddressFamily',
   'BindToAddress',
   'BindToInterface',
@@ -23,7 +23,7 @@ export const allowedTincConfVariables: readonly string[] = [
 ]
 
 /** Further variables that users may set with "additions: false". */
-export const extraHandWrittenTincVariables: readonly string[] = [
+export const handWrittenTincVariables: readonly string[] = [
   'Broadcast',
   'Device',
   'DeviceType',
@@ -35,7 +35,7 @@ export const extraHandWrittenTincVariables: readonly string[] = [
 ]
 
 /** The variables that users may set in a file in hosts/. */
-export const allowedTincHostFileVariables: readonly string[] = [
+export const tincHostVariables: readonly string[] = [
   'Address',
   'Cipher',
   'ClampMSS',
