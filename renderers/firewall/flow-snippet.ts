@@ -1,10 +1,8 @@
+/** Writes suggested flows as YAML for services/firewall.yaml. */
 import { serviceLabPath, type FlowSnippet, type SuggestedFlow } from '../renderer.ts'
-import { forwardTitlePrefix } from './forwards/flows.ts'
+import { forwardTitlePrefix } from './forwards/routes.ts'
 
-/**
- * Returns the YAML that adds these flows to services/firewall.yaml, one line per flow. `listed` contains the flow names
- * already in use.
- */
+/** Returns one line per flow. `listed` contains the flow names already in use. */
 export function formatFirewallFlowsAsYaml(flows: readonly SuggestedFlow[], listed: readonly string[]): FlowSnippet {
   const entries = flows.map(({ name, from, to, protocol, ports }) => {
     const ranges = ports.map((port) => (typeof port === 'number' ? port : port.join('-'))).join(', ')

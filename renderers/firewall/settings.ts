@@ -1,26 +1,26 @@
+/** Turns the lab's flows into the accept statements of each host. */
 import {
   anySourceLabel,
   selectHosts,
   selectServiceHosts,
   listNodes,
   serviceDefinition,
+  runsProxmox,
   type Flow,
   type Host,
   type Lab,
   type PerHost,
   type Traffic,
 } from '../renderer.ts'
-import { listArrivalInterfaces } from '../shared/network/mesh.ts'
+import { listArrivalInterfaces, isRoutedAttachment, listCustomInterfaceAddresses } from '../shared/network/mesh.ts'
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/formats/nft-match.ts'
-import { unique } from '../shared/collections.ts'
-import { parsePortOrRange, type FirewallFlowDefinition } from './definition.ts'
-import { listDockerLookalikes } from './docker.ts'
+import { unique, compareStringsByCodeUnit, groupByKey } from '../shared/collections.ts'
+import { parsePortLists } from '../shared/network/port-lists.ts'
 import { listPortForwards } from './forwards/routes.ts'
-import { portForwardSettings, type PortForwardSettings } from './forwards/settings.ts'
+import { portForwardSettings, type PortForwardSettings } from './forwards/part.ts'
 import { listSshForwardSources } from './forwards/sshd-exemption.ts'
-import { meshRoutingFlows } from './routing-flows.ts'
-import { hostAddressesInAllNetworks, resolveFirewallFlowSource } from './sources.ts'
+import { hostAddressesInAllNetworks, resolveFlowSource } from './sources.ts'
 import type { FirewallService } from './schema.ts'
 
 export type FirewallSettings = {
@@ -41,24 +41,25 @@ export type FirewallSettings = {
   readonly isUnfiltered?: true
 }
 
+export type FirewallFlowDefinition = NonNullable<FirewallService['flows']>[string]
+
 /** Returns the settings of each host that has a firewall or forwards ports. */
 export function firewallSettingsByHost(lab: Lab): PerHost<FirewallSettings> {
   const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return {}
   if (lab.flows === undefined)
     throw new Error('the flows of the other services are missing, so the firewall would block their traffic')
+  const listed = [...lab.flows, ...userDefinedFirewallFlows(lab)]
   const flows = [
-    ...sshFlows(lab, service),
-    ...proxmoxFlows(lab),
-    ...meshRoutingFlows(lab),
-    ...sortByTitle([...lab.flows, ...userFlows(lab, service)]),
+    ...builtinFlows(lab, service),
+    ...listed.toSorted((a, b) => compareStringsByCodeUnit(a.title, b.title)),
   ]
   const byHost = new Map(selectServiceHosts(lab, service.hosts ?? []).map((host) => [host.name, [] as Flow[]]))
   for (const flow of flows) for (const host of new Set(flow.to)) byHost.get(host)?.push(flow)
   const settings: Record<string, FirewallSettings> = {}
   for (const [name, hostFlows] of byHost) {
     const host = lab.hosts[name] as Host
-    const docker = service.docker === true ? { docker: { lookalikes: listDockerLookalikes(lab, host) } } : {}
+    const docker = service.docker === true && { docker: { lookalikes: listDockerLookalikes(lab, host) } }
     settings[name] = { ...hostSettings(lab, host, hostFlows), ...docker }
   }
   const forwards = listPortForwards(lab)
@@ -71,21 +72,76 @@ export function firewallSettingsByHost(lab: Lab): PerHost<FirewallSettings> {
   return settings
 }
 
-/**
- * Returns the hosts with a firewall, and the allowed flows that come from the firewall service itself and not from
- * other services.
- */
+/** Returns the hosts with a firewall, and the allowed flows that do not come from other services. */
 export function firewallHostsAndOwnFlows(lab: Lab) {
   const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return null
-  const flows = [...sshFlows(lab, service), ...proxmoxFlows(lab), ...meshRoutingFlows(lab), ...userFlows(lab, service)]
+  const flows = [...builtinFlows(lab, service), ...userDefinedFirewallFlows(lab)]
   return { hosts: selectServiceHosts(lab, service.hosts ?? []).map(({ name }) => name), flows }
 }
 
 /** Returns the flows defined under "flows:". */
 export function userDefinedFirewallFlows(lab: Lab): readonly Flow[] {
-  const service = serviceDefinition<FirewallService>(lab, 'firewall')
-  return service === null ? [] : userFlows(lab, service)
+  const { flows = {} } = serviceDefinition<FirewallService>(lab, 'firewall') ?? {}
+  return Object.entries(flows).flatMap(([name, flow]) => flowsPerSourceNetwork(lab, name, flow))
+}
+
+/**
+ * Returns one flow per network that the sources arrive on. If one source is "anywhere", a single unrestricted flow
+ * covers them all.
+ */
+function flowsPerSourceNetwork(lab: Lab, title: string, flow: FirewallFlowDefinition): readonly Flow[] {
+  const sources = flow.from.flatMap((entry) => resolveFlowSource(lab, entry) ?? [])
+  const to = selectHosts(lab, flow.to).map(({ name }) => name)
+  const traffic = [...parsePortLists(flow), ...(flow.protocols ?? []).map((protocol) => ({ protocol }))]
+  if (sources.some(({ from }) => from === null)) return [{ title, from: null, network: null, to, traffic }]
+  const groups = [...groupByKey(sources, ({ network }) => network)]
+  return groups.map(([network, same]) => ({
+    title,
+    from: same.flatMap(({ from }) => from ?? []),
+    network,
+    to,
+    traffic,
+  }))
+}
+
+function builtinFlows(lab: Lab, service: FirewallService): readonly Flow[] {
+  return [...sshFlows(lab, service), proxmoxFlow(lab), ...meshRoutingFlows(lab)]
+}
+
+/** Allows SSH from the management sources, and from the nodes because quorate reaches guests through their nodes. */
+function sshFlows(lab: Lab, { management = [anySourceLabel] }: FirewallService): readonly Flow[] {
+  const tcp = [lab.management.port, ...(lab.management.otherPorts ?? [])]
+  const flows = flowsPerSourceNetwork(lab, 'SSH', { from: management, to: ['all'], tcp })
+  if (flows.some(({ from }) => from === null)) return flows
+  const from = hostAddressesInAllNetworks(lab, listNodes(lab))
+  return [...flows, { title: 'SSH', from, network: null, to: Object.keys(lab.hosts), traffic: parsePortLists({ tcp }) }]
+}
+
+/**
+ * Allows SSH, SPICE, consoles, the web interface and migrations between Proxmox VE nodes (see "Ports used by Proxmox
+ * VE" in its manual).
+ */
+function proxmoxFlow(lab: Lab): Flow {
+  const nodes = listNodes(lab).filter(runsProxmox)
+  const from = hostAddressesInAllNetworks(lab, nodes)
+  const traffic: readonly Traffic[] = [{ protocol: 'tcp', ports: [22, 3128, [5900, 5999], 8006, [60000, 60050]] }]
+  return { title: 'Proxmox VE', from, network: null, to: nodes.map(({ name }) => name), traffic }
+}
+
+/**
+ * Allows OSPF, BGP and BFD between the nodes of routed networks, whose routes would otherwise expire after the step is
+ * confirmed. Unnumbered links use IPv6 link-local sources. OpenFabric and IS-IS do not use IP, and need no rule.
+ */
+export function meshRoutingFlows(lab: Lab): readonly Flow[] {
+  const nodes = listNodes(lab).filter((node) =>
+    Object.keys(node.addresses).some((network) => isRoutedAttachment(lab, node, network)),
+  )
+  if (nodes.length < 2) return []
+  const links = nodes.flatMap((node) => listCustomInterfaceAddresses(lab, node)).filter((ip) => !/^fe80:/i.test(ip))
+  const from = unique([...hostAddressesInAllNetworks(lab, nodes), ...links, 'fe80::/10'])
+  const traffic: readonly Traffic[] = [{ protocol: 'ospf' }, ...parsePortLists({ tcp: [179], udp: [3784, 3785] })]
+  return [{ title: 'mesh routing', from, network: null, to: nodes.map(({ name }) => name), traffic }]
 }
 
 function hostSettings(lab: Lab, host: Host, flows: readonly Flow[]): FirewallSettings {
@@ -109,90 +165,22 @@ function listFlowInterfaces(lab: Lab, host: Host, { network, from }: Flow): read
 }
 
 /**
- * Allows SSH from the lab's management sources, and from the nodes because quorate reaches guests through their nodes.
- */
-function sshFlows(lab: Lab, service: FirewallService): readonly Flow[] {
-  const { port, otherPorts = [] } = lab.management
-  const traffic: readonly Traffic[] = [{ protocol: 'tcp', ports: [port, ...otherPorts] }]
-  const definition = { from: service.management ?? [anySourceLabel], to: ['all'] }
-  const fromNodes = {
-    title: 'SSH',
-    from: hostAddressesInAllNetworks(lab, listNodes(lab)),
-    network: null,
-    to: Object.keys(lab.hosts),
-    traffic,
-  }
-  const flows = flowsPerSourceNetwork(lab, 'SSH', definition, traffic)
-  return flows.some(({ from }) => from === null) ? flows : [...flows, fromNodes]
-}
-
-/**
- * Allows SSH, SPICE, consoles, the web interface and migrations between Proxmox VE nodes (see "Ports used by Proxmox
- * VE" in its manual).
- */
-function proxmoxFlows(lab: Lab): readonly Flow[] {
-  const nodes = listNodes(lab).filter(({ platform }) => platform === 'proxmox')
-  const ports = [22, 3128, [5900, 5999], 8006, [60000, 60050]] as const
-  const to = nodes.map(({ name }) => name)
-  return [
-    {
-      title: 'Proxmox VE',
-      from: hostAddressesInAllNetworks(lab, nodes),
-      network: null,
-      to,
-      traffic: [{ protocol: 'tcp', ports }],
-    },
-  ]
-}
-
-function userFlows(lab: Lab, { flows = {} }: FirewallService): readonly Flow[] {
-  return Object.entries(flows).flatMap(([name, flow]) => flowsPerSourceNetwork(lab, name, flow, flowTraffic(flow)))
-}
-
-/**
- * Returns one flow per network that the sources arrive on. If one source is "anywhere", a single unrestricted flow
- * covers them all.
- */
-function flowsPerSourceNetwork(
-  lab: Lab,
-  title: string,
-  { from, to }: Pick<FirewallFlowDefinition, 'from' | 'to'>,
-  traffic: readonly Traffic[],
-): readonly Flow[] {
-  const sources = from.flatMap((entry) => resolveFirewallFlowSource(lab, entry) ?? [])
-  const names = selectHosts(lab, to).map(({ name }) => name)
-  if (sources.some((source) => source.from === null)) return [{ title, from: null, network: null, to: names, traffic }]
-  const networks = unique(sources.map(({ network }) => network))
-  return networks.map((network) => {
-    const same = sources.filter((source) => source.network === network)
-    return { title, from: same.flatMap((source) => source.from ?? []), network, to: names, traffic }
-  })
-}
-
-function flowTraffic({ tcp = [], udp = [], protocols = [] }: FirewallFlowDefinition): readonly Traffic[] {
-  return [
-    ...(tcp.length > 0 ? [{ protocol: 'tcp', ports: tcp.map(parsePortOrRange) } as const] : []),
-    ...(udp.length > 0 ? [{ protocol: 'udp', ports: udp.map(parsePortOrRange) } as const] : []),
-    ...protocols.map((protocol) => ({ protocol })),
-  ]
-}
-
-function sortByTitle(flows: readonly Flow[]): readonly Flow[] {
-  return flows.toSorted((a, b) => Number(a.title > b.title) - Number(a.title < b.title))
-}
-
-/**
  * Returns the nftables statements (nft(8)) that accept a flow, one per address family and protocol. `interfaceName` is
  * the required input interface, or null for any.
  */
 function nftAcceptStatements({ title, from, traffic }: Flow, interfaceName: string | null): readonly string[] {
   // Matches by name, because the interface may not exist yet and a VPN interface comes and goes.
-  const interfaceMatch = interfaceName === null ? [] : [`iifname "${interfaceName}"`]
+  const arrival = interfaceName === null ? '' : `iifname "${interfaceName}" `
   // A flow with an empty source list has no address family and produces no statements.
-  const sources = from === null ? [[]] : buildNftAddressMatches('saddr', from).map(({ text }) => [text])
-  return sources.flatMap((source) =>
-    traffic.map((entry) =>
-      [...interfaceMatch, ...source, buildNftProtocolAndPortMatch(entry), `accept comment "${title}"`].join(' '),
-    ),
-  )
+  const sources = from === null ? [''] : buildNftAddressMatches('saddr', from).map(({ text }) => `${text} `)
+  const matches = traffic.map(buildNftProtocolAndPortMatch)
+  return sources.flatMap((source) => matches.map((match) => `${arrival}${source}${match} accept comment "${title}"`))
+}
+
+/** Returns the lab's interfaces that are named like Docker's bridges. */
+function listDockerLookalikes(lab: Lab, host: Host): readonly string[] {
+  if (host.kind !== 'node') return []
+  const networks = Object.values(lab.networks)
+  const names = networks.flatMap(({ name, bridge }) => [bridge, nodeInterfaceNameForNetwork(lab, host, name)])
+  return unique(names.filter((name) => name !== null)).filter((name) => /^(?:br-|docker)/.test(name))
 }

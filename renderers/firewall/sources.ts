@@ -13,7 +13,7 @@ import { isIpAddressOrCidr } from '../shared/network/subnet.ts'
 /** The addresses of one source and the network that they arrive on. An unknown source resolves to null instead. */
 export type FirewallFlowSource = Pick<Flow, 'from' | 'network'>
 
-export function resolveFirewallFlowSource(lab: Lab, entry: string): FirewallFlowSource | null {
+export function resolveFlowSource(lab: Lab, entry: string): FirewallFlowSource | null {
   if (entry === anySourceLabel) return { from: null, network: null }
   if (Object.hasOwn(lab.networks, entry)) return { from: allNetworkSources(lab, entry), network: entry }
   const hosts = selectHosts(lab, [entry])

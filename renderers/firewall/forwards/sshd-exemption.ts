@@ -27,12 +27,9 @@ const syncScript = [
 const sync: HostEffect = { ...noEffect, acts: [{ run: ['sh', '-ec', syncScript] }], maxSeconds: 1 }
 
 /** Maps each guest whose sshd receives a forward to the node addresses that it sees as clients. */
-export function listSshForwardSources(
-  lab: Lab,
-  forwards: readonly PortForward[],
-): ReadonlyMap<string, readonly string[]> {
+export function listSshForwardSources(lab: Lab, forwards: readonly PortForward[]): ReadonlyMap<string, string[]> {
   const { port, otherPorts = [] } = lab.management
-  const sources = new Map<string, readonly string[]>()
+  const sources = new Map<string, string[]>()
   for (const forward of forwards) {
     const guest = findGuest(lab, forward.definition.guest)
     const isSsh = [port, ...otherPorts].some((each) => usesPort(listGuestTraffic(forward), 'tcp', each))

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { findPortForwardConflicts } from '../../../renderers/firewall/forwards/conflicts.ts'
+import { findPortForwardConflicts } from '../../../renderers/firewall/forwards/problems.ts'
 import { validateFirewallService } from '../../../renderers/firewall/problems.ts'
 import { renderers } from '../../../renderers/index.ts'
 import type { Json, Lab } from '../../../renderers/renderer.ts'
