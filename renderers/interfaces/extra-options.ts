@@ -1,7 +1,6 @@
-/** User-supplied option lines, both for generated interfaces and for additional ones. */
+/** The option lines from "options" and "vlanAware", both for generated interfaces and for additional ones. */
 import { selectServiceHosts, serviceDefinition, type Lab } from '../renderer.ts'
 import type { InterfacesService } from './schema.ts'
-import { vlanAwareLines } from './vlan-aware.ts'
 
 export type ExtraIfupdownOptions = NonNullable<InterfacesService['options']>[string]
 
@@ -11,7 +10,7 @@ export function extraIfupdownOptionsForNode(lab: Lab, host: string): ExtraIfupdo
   const options = service?.options?.[host] ?? null
   const aware = service?.vlanAware?.filter((bridge) => canBeVlanAware(lab, host, bridge)) ?? []
   if (aware.length === 0) return options
-  const lines = aware.map((bridge) => [bridge, mergeIfupdownOptionLines(vlanAwareLines, options?.[bridge])] as const)
+  const lines = aware.map((bridge) => [bridge, mergeOptionLines(vlanAwareLines, options?.[bridge])] as const)
   return { ...options, ...Object.fromEntries(lines) }
 }
 
@@ -36,24 +35,20 @@ function listPhysicalBridges({ hosts, networks }: Lab, host: string): readonly s
 }
 
 /** Merges generated and user-supplied lines. User-supplied lines replace all generated lines with the same key. */
-export function mergeIfupdownOptionLines(lines: readonly string[], extra: readonly string[] = []): readonly string[] {
+export function mergeOptionLines(lines: readonly string[], extra: readonly string[] = []): readonly string[] {
   const keys = new Set(extra.map(optionKey))
   // A user-supplied address does not replace the generated ones, because an interface can have several addresses.
   keys.delete('address')
   return [...lines.filter((line) => !keys.has(optionKey(line))), ...extra]
 }
 
-/** Returns stanzas for the interfaces that appear only in the extra options, and not in `generatedNames`. */
-export function userDefinedIfupdownStanzas(extra: ExtraIfupdownOptions, generatedNames: readonly string[]) {
-  return Object.entries(extra)
-    .filter(([name]) => !generatedNames.includes(name))
-    .map(([name, lines]) => ({
-      name,
-      method: lines.some((line) => optionKey(line) === 'address') ? 'static' : 'manual',
-      lines,
-    }))
-}
-
 export function optionKey(line: string): string {
   return line.split(' ')[0]?.replaceAll('_', '-') ?? ''
+}
+
+/** What the Proxmox VE web interface writes for "VLAN aware". */
+export const vlanAwareLines: readonly string[] = ['bridge-vlan-aware yes', 'bridge-vids 2-4094']
+
+export function isVlanAware(lines: readonly string[] = []): boolean {
+  return lines.some((line) => /^bridge[-_]vlan[-_]aware (?:yes|on|1)$/.test(line))
 }

@@ -1,7 +1,8 @@
-/** Answers which interfaces a node has, from the stanzas that are rendered and the files that they source. */
-import { hostLabPath, serviceLabPath, type Host, type Lab, type LabPath } from '../renderer.ts'
+/** Answers which interfaces a node has, from its rendered and sourced stanzas, and which of them its guests use. */
+import { hostLabPath, serviceLabPath, serviceDefinition, type Host, type Lab, type LabPath } from '../renderer.ts'
 import { listInterfaceFileStanzas } from '../shared/network/mesh.ts'
 import { unique } from '../shared/collections.ts'
+import { locateGuestNic } from '../shared/network/guest-networks.ts'
 import { optionKey, type ExtraIfupdownOptions } from './extra-options.ts'
 import { buildStanzas, nodeInterfaceSettings } from './stanzas.ts'
 
@@ -82,4 +83,52 @@ export function isBridgeName(name: string): boolean {
 
 export function formatOptionsHelp(node: string, name: string, lines: readonly string[]): string {
   return `add  options: { ${node}: { ${name}: [${lines.join(', ')}] } }  to services/interfaces.yaml`
+}
+
+/** What the checks of one node's stanzas need. */
+export interface UsedInterfaces extends NodeInterfaces {
+  readonly lab: Lab
+  readonly uses: readonly BridgeUse[]
+}
+
+/** One of the guests that use this bridge with this VLAN and MTU. */
+export interface BridgeUse {
+  readonly bridge: string
+  readonly vlan: number | undefined
+  readonly mtu: number
+  readonly host: string
+  readonly network: string
+  /** False if the guest only fails over to the node. */
+  readonly isHome: boolean
+}
+
+interface HaDefinition {
+  readonly resources: object
+  readonly placement?: Readonly<Record<string, { guests: readonly string[]; nodes: object; only?: boolean }>>
+}
+
+/** Returns a function that lists the uses on a node. The guests are read once, because there may be thousands. */
+export function indexBridgeUses(lab: Lab): (node: string) => readonly BridgeUse[] {
+  // The key null has the guests that may fail over to any node.
+  const byNode = new Map<string | null, Map<string, BridgeUse>>()
+  for (const host of Object.values(lab.hosts).filter(({ guest }) => guest !== null)) {
+    for (const nic of Object.values(host.addresses).filter(({ network }) => Object.hasOwn(lab.networks, network))) {
+      const { bridge, vlan, mtu: networkMtu } = locateGuestNic(lab, nic)
+      if (bridge === null) continue
+      const mtu = Number(nic.options?.['mtu'] ?? (nic.inherit === false ? null : networkMtu))
+      for (const node of [host.guest!.node, ...listFailoverNodes(lab, host)]) {
+        const use = { bridge, vlan, mtu, host: host.name, network: nic.network, isHome: node === host.guest!.node }
+        const uses = byNode.get(node) ?? new Map<string, BridgeUse>()
+        byNode.set(node, uses.set(`${bridge}.${vlan} ${mtu} ${use.isHome}`, use))
+      }
+    }
+  }
+  return (node) => [null, node].flatMap((key) => [...(byNode.get(key)?.values() ?? [])])
+}
+
+function listFailoverNodes(lab: Lab, { name, guest }: Host): readonly (string | null)[] {
+  const { resources = {}, placement = {} } = serviceDefinition<{ ha?: HaDefinition }>(lab, 'proxmox')?.ha ?? {}
+  if (guest?.lossMinutes === undefined && !Object.hasOwn(resources, name)) return []
+  const strict = Object.values(placement).find(({ guests, only }) => only === true && guests.includes(name))
+  return strict === undefined ? [null] : Object.keys(strict.nodes)
 }

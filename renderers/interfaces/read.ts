@@ -4,24 +4,28 @@ import {
   normalizeIfupdownConfig,
   interfaceNotAutoStartedMarker,
 } from '../shared/formats/normalize-interfaces.ts'
-import type {
-  ImportFact,
-  Json,
-  Lab,
-  InterfaceImportFact,
-  ImportReader,
-  ImportedService,
-  ImportRemark,
-  RunningHost,
+import {
+  listNodes,
+  type ImportFact,
+  type Json,
+  type Lab,
+  type InterfaceImportFact,
+  type ImportReader,
+  type ImportedService,
+  type ImportRemark,
+  type RunningHost,
+  type PerHost,
 } from '../renderer.ts'
 import { netmaskToPrefixLength } from '../shared/network/subnet.ts'
-import { parseNetworkInterfacesFile, type IfupdownStanzaOption } from '../shared/formats/parse-interfaces.ts'
-import { unique } from '../shared/collections.ts'
+import {
+  parseNetworkInterfacesFile,
+  type IfupdownStanzaOption,
+  type IfupdownStanza,
+} from '../shared/formats/parse-interfaces.ts'
+import { groupByKey, unlessEmpty } from '../shared/collections.ts'
 import { interfaces } from './index.ts'
-import type { NetworkInterfacesSettings } from './stanzas.ts'
-import { canBeVlanAware } from './extra-options.ts'
-import { extractVlanAwareBridges } from './vlan-aware.ts'
-import { readHostIfupdownStanzas, type IfupdownStanzaWithFilePath } from './sourced-stanzas.ts'
+import type { InterfacesSettings } from './stanzas.ts'
+import { canBeVlanAware, vlanAwareLines, type ExtraIfupdownOptions } from './extra-options.ts'
 
 const path = '/etc/network/interfaces'
 
@@ -29,32 +33,22 @@ export const networkInterfacesImportReader: ImportReader = {
   paths: [path, '/etc/network/interfaces.d/*'],
   // Requires ifupdown2 to be installed already, because installing it on plain Debian would replace ifupdown.
   needs: ['/usr/share/ifupdown2/ifupdown2', '/etc/network/interfaces.d', '/sbin/dhclient'],
-  facts: readFacts,
+  facts: (hosts) => hosts.flatMap(readFacts),
   service: readService,
 }
 
-function readFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
-  return hosts.flatMap((host) => {
-    const stanzas = readHostIfupdownStanzas(host).filter(({ kind }) => kind === 'iface')
-    const names = unique(stanzas.map(interfaceName)).filter((name) => name !== '')
-    return names.map((name) => {
-      const interfaceStanzas = stanzas.filter((stanza) => interfaceName(stanza) === name)
-      const first =
-        interfaceStanzas.find(({ options }) => options.some(({ key }) => key === 'address')) ?? interfaceStanzas[0]
-      return {
-        at: { host: host.name, path: first?.path ?? path, line: first?.line ?? 0 },
-        ...interfaceFact(name, interfaceStanzas),
-      }
-    })
+function readFacts(host: RunningHost): readonly ImportFact[] {
+  const all = readStanzas(host).filter(({ kind }) => kind === 'iface')
+  // An alias such as "eth0:1" is an additional address of eth0 (interfaces(5)).
+  const byName = groupByKey(all, ({ words: [name = ''] }) => name.replace(/:.*$/, ''))
+  const named = [...byName].filter(([name]) => name !== '')
+  return named.map(([name, stanzas]) => {
+    const first = stanzas.find(({ options }) => options.some(({ key }) => key === 'address')) ?? stanzas[0]!
+    return { at: { host: host.name, path: first.path, line: first.line }, ...interfaceFact(name, stanzas) }
   })
 }
 
-/** An alias such as "eth0:1" is an additional address of eth0 (interfaces(5)). */
-function interfaceName({ words: [name = ''] }: IfupdownStanzaWithFilePath): string {
-  return name.replace(/:.*$/, '')
-}
-
-function interfaceFact(name: string, stanzas: readonly IfupdownStanzaWithFilePath[]): InterfaceImportFact {
+function interfaceFact(name: string, stanzas: readonly SourcedStanza[]): InterfaceImportFact {
   const options = stanzas.flatMap((stanza) => stanza.options)
   const values = (key: string) => options.filter((option) => option.key === key).map(firstWord)
   const mtu = Number(values('mtu')[0] ?? Number.NaN)
@@ -68,7 +62,7 @@ function interfaceFact(name: string, stanzas: readonly IfupdownStanzaWithFilePat
     addresses: stanzas.flatMap(stanzaAddresses),
     gateways: values('gateway'),
     mtu: Number.isInteger(mtu) ? mtu : null,
-    ...(stanzas.some(({ words }) => words[1] === 'inet' && words[2] === 'dhcp') ? { byDhcp: true } : {}),
+    ...(stanzas.some(({ words }) => words[1] === 'inet' && words[2] === 'dhcp') && { byDhcp: true }),
   }
 }
 
@@ -81,7 +75,7 @@ function bridgePorts(options: readonly IfupdownStanzaOption[]): readonly string[
 }
 
 /** An address without a prefix or netmask is a host address (/32 or /128), as in `ip addr add`. */
-function stanzaAddresses({ options }: IfupdownStanzaWithFilePath): readonly string[] {
+function stanzaAddresses({ options }: SourcedStanza): readonly string[] {
   const netmask = options.find(({ key }) => key === 'netmask')
   const prefix = netmask === undefined ? null : netmaskToPrefixLength(firstWord(netmask))
   return options
@@ -105,67 +99,60 @@ function readService(
   _isValid: (service: Json) => boolean,
   mayContainSecret: (text: string) => boolean,
 ): ImportedService {
-  const managedNodes = hosts.filter(({ name, files }) => files[path] !== undefined && lab.hosts[name]?.kind === 'node')
-  const remarks = managedNodes.flatMap((host) =>
-    readHostIfupdownStanzas(host).flatMap((stanza): readonly ImportRemark[] =>
-      unsupportedLines(stanza).map(({ line, message }) => ({
-        at: { host: host.name, path: stanza.path, line },
-        message,
-      })),
-    ),
-  )
-  const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
-  const names = managedNodes.length === nodes.length ? ['nodes'] : managedNodes.map(({ name }) => name)
-  const generatedSettings =
-    managedNodes.length === 0 ? {} : interfaces.settings({ ...lab, services: { interfaces: { hosts: names } } })
-  const options = managedNodes.map(({ name, files }) => {
+  const nodes = hosts.filter(({ name, files }) => files[path] !== undefined && lab.hosts[name]?.kind === 'node')
+  const remarks = [...nodes.flatMap(unsupportedStanzaRemarks), ...nodes.flatMap(unsourcedFileRemarks)]
+  if (nodes[0] === undefined) return { service: null, remarks }
+  const names = nodes.length === listNodes(lab).length ? ['nodes'] : nodes.map(({ name }) => name)
+  const generated = interfaces.settings({ ...lab, services: { interfaces: { hosts: names } } })
+  const options: Record<string, ExtraIfupdownOptions> = {}
+  for (const { name, files } of nodes) {
     const text = files[path]?.text ?? ''
-    const settings = generatedSettings[name]
-    const lines = settings === undefined || mayContainSecret(text) ? {} : extraLines(text, renderedText(name, settings))
-    return [name, lines] as const
-  })
-  const found = { hosts: names, options: Object.fromEntries(options) }
-  const bridges = Object.keys(options[0]?.[1] ?? {}).filter((bridge) =>
-    managedNodes.every(({ name }) => canBeVlanAware({ ...lab, services: { interfaces: found } }, name, bridge)),
-  )
-  const extraOptions = extractVlanAwareBridges(found.options, bridges)
-  return {
-    service: managedNodes.length === 0 ? null : { hosts: names, ...extraOptions },
-    remarks: [...remarks, ...managedNodes.flatMap(unsourcedFileRemarks)],
+    const settings = generated[name]
+    options[name] = settings && !mayContainSecret(text) ? extraLines(text, renderedText(name, settings)) : {}
   }
+  const imported = { ...lab, services: { interfaces: { hosts: names, options } } }
+  const isEligible = (bridge: string) => nodes.every(({ name }) => canBeVlanAware(imported, name, bridge))
+  const bridges = Object.keys(options[nodes[0].name] ?? {}).filter(isEligible)
+  return { service: { hosts: names, ...extractVlanAwareBridges(options, bridges) }, remarks }
+}
+
+function unsupportedStanzaRemarks(host: RunningHost): readonly ImportRemark[] {
+  return readStanzas(host).flatMap(({ kind, words, line, path: file }) => {
+    if (['auto', 'allow-hotplug', 'allow-auto', 'source', 'source-directory'].includes(kind)) return []
+    const at = { host: host.name, path: file, line }
+    if (kind !== 'iface') return [{ at, message: `quorate does not support "${kind}" stanzas` }]
+    const [name, family = '', method = ''] = words
+    if (['static', 'manual', 'loopback'].includes(method) || (family === 'inet' && method === 'dhcp')) return []
+    return [{ at, message: `quorate does not support the address method of ${name} ("${family} ${method}")` }]
+  })
 }
 
 /** Reports files in interfaces.d that are not sourced now, because the rendered file sources the whole folder. */
 function unsourcedFileRemarks(host: RunningHost): readonly ImportRemark[] {
-  const sourcedPaths = new Set(readHostIfupdownStanzas(host).map((stanza) => stanza.path))
-  const others = Object.entries(host.files).filter(
-    ([file, { text }]) =>
-      file.startsWith(`${path}.d/`) && !sourcedPaths.has(file) && parseNetworkInterfacesFile(text).length > 0,
-  )
-  return others.map(([file]) => {
-    const message =
-      'this file is not sourced now, but will be once quorate manages /etc/network/interfaces, so delete it first'
-    return { at: { host: host.name, path: file, line: 0 }, message }
-  })
+  const sourced = new Set(readStanzas(host).map((stanza) => stanza.path))
+  const message = `this file is not sourced now, but will be once quorate manages ${path}, so delete it first`
+  return Object.entries(host.files)
+    .filter(([file]) => file.startsWith(`${path}.d/`) && !sourced.has(file))
+    .filter(([, { text }]) => parseNetworkInterfacesFile(text).length > 0)
+    .map(([file]) => ({ at: { host: host.name, path: file, line: 0 }, message }))
 }
 
-function renderedText(host: string, settings: NetworkInterfacesSettings): string {
+function renderedText(host: string, settings: InterfacesSettings): string {
   const files = interfaces.parts(host, settings).flatMap((part) => part.files)
   return files.flatMap(({ text }) => text.filter((piece) => typeof piece === 'string')).join('')
 }
 
 /** Returns the lines that are in the host's file but not in the rendered one, keyed by interface. */
-function extraLines(text: string, rendered: string): Readonly<Record<string, readonly string[]>> {
-  const [actual, generated] = [normalizeIfupdownConfig(text), normalizeIfupdownConfig(rendered)]
+function extraLines(text: string, rendered: string): ExtraIfupdownOptions {
+  const actual = normalizeIfupdownConfig(text)
+  const generated = normalizeIfupdownConfig(rendered)
   if (actual === null || generated === null) return {}
-  const entries = [...actual].flatMap(([name, lines]): readonly (readonly [string, readonly string[]])[] => {
+  const entries: [string, string[]][] = []
+  for (const [name, lines] of actual) {
     const extra = lines.filter((line) => generated.get(name)?.includes(line) !== true)
-    return extra.includes(interfaceNotAutoStartedMarker) ||
-      extra.includes(interfaceUsesDhcpMarker) ||
-      (extra.length === 0 && generated.has(name))
-      ? []
-      : [[name, extra.map(toProxmoxSpelling)]]
-  })
+    if (extra.includes(interfaceNotAutoStartedMarker) || extra.includes(interfaceUsesDhcpMarker)) continue
+    if (extra.length > 0 || !generated.has(name)) entries.push([name, extra.map(toProxmoxSpelling)])
+  }
   return Object.fromEntries(entries)
 }
 
@@ -174,17 +161,53 @@ function toProxmoxSpelling(line: string): string {
   return line.replace(/^ovs-\S+/, (key) => key.replaceAll('-', '_'))
 }
 
-interface UnsupportedLine {
-  readonly line: number
-  readonly message: string
+/** Each of `bridges` that has the lines of "vlanAware" on every node moves to that key. */
+function extractVlanAwareBridges(all: PerHost<ExtraIfupdownOptions>, bridges: readonly string[]): Record<string, Json> {
+  const hasLines = (lines: readonly string[] = []) => vlanAwareLines.every((line) => lines.includes(line))
+  const vlanAware = bridges.filter((bridge) => Object.values(all).every((node) => hasLines(node[bridge])))
+  const options: Record<string, ExtraIfupdownOptions> = {}
+  for (const [node, byInterface] of Object.entries(all))
+    for (const [name, lines] of Object.entries(byInterface)) {
+      const others = lines.filter((line) => !vlanAwareLines.includes(line))
+      const kept = vlanAware.includes(name) ? unlessEmpty(others) : lines
+      if (kept !== undefined) options[node] = { ...options[node], [name]: kept }
+    }
+  return { ...(vlanAware.length > 0 && { vlanAware }), ...(Object.keys(options).length > 0 && { options }) }
 }
 
-function unsupportedLines({ kind, words, line }: IfupdownStanzaWithFilePath): readonly UnsupportedLine[] {
-  if (['auto', 'allow-hotplug', 'allow-auto', 'source', 'source-directory'].includes(kind)) return []
-  const [name, family = '', method = ''] = words
-  if (kind !== 'iface') return [{ line, message: `quorate does not support "${kind}" stanzas` }]
-  const isSupported = ['static', 'manual', 'loopback'].includes(method) || (family === 'inet' && method === 'dhcp')
-  if (!isSupported)
-    return [{ line, message: `quorate does not support the address method of ${name} ("${family} ${method}")` }]
-  return []
+export interface SourcedStanza extends IfupdownStanza {
+  readonly path: string
+}
+/** The line that the Debian installer writes. */
+const defaultSourceLine = 'source /etc/network/interfaces.d/*'
+
+/** Expands "source" directives in place (interfaces(5)). */
+function readStanzas({ files }: RunningHost): readonly SourcedStanza[] {
+  const paths = Object.keys(files).toSorted()
+  const read = (from: string, text: string, ancestors: readonly string[]): readonly SourcedStanza[] =>
+    parseNetworkInterfacesFile(text).flatMap((stanza): readonly SourcedStanza[] => {
+      const pattern = sourcePattern(stanza)
+      if (pattern === null) return [{ ...stanza, path: from }]
+      const matches = paths.filter((candidate) => pattern.test(candidate) && ![from, ...ancestors].includes(candidate))
+      return matches.flatMap((candidate) => read(candidate, files[candidate]?.text ?? '', [from, ...ancestors]))
+    })
+  return read(path, files[path]?.text ?? defaultSourceLine, [])
+}
+
+/**
+ * Returns a pattern for the files that a "source" or "source-directory" stanza includes, or null for other stanzas. A
+ * directory includes only names made of letters, digits, "_" and "-".
+ */
+function sourcePattern({ kind, words: [target = ''] }: IfupdownStanza): RegExp | null {
+  if (kind === 'source-directory') return new RegExp(`^${escapeRegExp(target.replace(/\/$/, ''))}/[A-Za-z0-9_-]+$`)
+  if (kind !== 'source') return null
+  const full = (target.startsWith('/') ? target : `/etc/network/${target}`).replaceAll(/\*+/g, '*')
+  // Ignores a path with more than three wildcards, because it is unrealistic and matching it could take very long.
+  if (full.split('*').length > 4) return /$^/
+  const pattern = escapeRegExp(full).replaceAll(String.raw`\*`, '[^/]*')
+  return new RegExp(`^${pattern.replaceAll(String.raw`\?`, '[^/]')}$`)
+}
+
+function escapeRegExp(text: string): string {
+  return text.replaceAll(/[^A-Za-z0-9_/]/g, String.raw`\$&`)
 }
