@@ -10,21 +10,21 @@ import {
   type PerHost,
   type Renderer,
   type RollbackScope,
+  type PortOrRange,
+  type Traffic,
 } from '../renderer.ts'
 import { buildVpnPeerFirewallFlow, buildVpnAvailabilityGroups } from '../shared/network/vpn.ts'
+import { findVpnPortConflicts } from '../shared/network/vpn-problems.ts'
 import { wireguardAddressProbes, renderWireguardServiceParts } from './parts.ts'
-import { wireguardRerouteInterfaceName } from './detour-interfaces.ts'
-import { describePeerChanges } from './peers/effects.ts'
+import { detourInterfaceName, maxDetourNodeId, wireguardSettingsByHost, type WireguardSettings } from './settings.ts'
+import { describePeerChanges, renderPeerProfiles } from './peers/profiles.ts'
 import { peerFlows } from './peers/flows.ts'
 import { isPeerFile, renderPeerPart } from './peers/part.ts'
-import { renderPeerProfiles } from './peers/profiles.ts'
 import { peerInterfaceSettingsByHost } from './peers/settings.ts'
 import { validateWireguardService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import type { WireguardService } from './schema.ts'
-import { maxNodeIdForWireguardRerouting, wireguardSettingsByHost, type WireguardSettings } from './settings.ts'
 import { wireguardRolloutStrategy } from './transition.ts'
-import { findVpnPortConflicts } from '../shared/network/vpn-problems.ts'
 
 export const wireguard: Renderer<WireguardSettings> = {
   service: 'wireguard',
@@ -52,11 +52,10 @@ export const wireguard: Renderer<WireguardSettings> = {
 }
 
 function settings(lab: Lab): PerHost<WireguardSettings> {
-  const vpnSettings = wireguardSettingsByHost(lab)
-  const withPeers = Object.entries(peerInterfaceSettingsByHost(lab)).map(
-    ([host, remoteAccess]) => [host, { vpns: vpnSettings[host]?.vpns ?? {}, remoteAccess }] as const,
-  )
-  return { ...vpnSettings, ...Object.fromEntries(withPeers) }
+  const byHost = { ...wireguardSettingsByHost(lab) }
+  for (const [host, remoteAccess] of Object.entries(peerInterfaceSettingsByHost(lab)))
+    byHost[host] = { vpns: byHost[host]?.vpns ?? {}, remoteAccess }
+  return byHost
 }
 
 function rollback({ files }: PartActivation): RollbackScope {
@@ -66,37 +65,22 @@ function rollback({ files }: PartActivation): RollbackScope {
 
 function vpnFlows(lab: Lab): readonly Flow[] {
   const { over = '', networks = {} } = serviceDefinition<WireguardService>(lab, 'wireguard') ?? {}
-  return Object.entries(networks).flatMap(([network, { port, detours = false }]): readonly Flow[] => {
-    const underlayFlow = buildVpnPeerFirewallFlow(lab, 'wireguard', network, over, [
-      { protocol: 'udp', ports: [detours ? [port, port + maxNodeIdForWireguardRerouting] : port] },
-    ])
-    if (!detours) return [underlayFlow]
+  return Object.entries(networks).flatMap(([network, { port, detours }]) => {
+    const ports: readonly PortOrRange[] = [detours ? [port, port + maxDetourNodeId] : port]
+    const underlay = buildVpnPeerFirewallFlow(lab, 'wireguard', network, over, [{ protocol: 'udp', ports }])
+    if (!detours) return [underlay]
     const main = lab.networks[network]?.interface ?? network
-    const rerouteInterfaces = underlayFlow.to.map((node) =>
-      wireguardRerouteInterfaceName(main, { id: lab.hosts[node]?.id ?? 0 }),
-    )
-    return [
-      underlayFlow,
-      {
-        title: 'babel',
-        from: ['fe80::/64'],
-        network,
-        alsoBy: rerouteInterfaces,
-        to: underlayFlow.to,
-        traffic: [{ protocol: 'udp', ports: [6696] }],
-      },
-    ]
+    const alsoBy = listNodes(lab, network).map(({ id }) => detourInterfaceName(main, id ?? 0))
+    const traffic: readonly Traffic[] = [{ protocol: 'udp', ports: [6696] }]
+    return [underlay, { title: 'babel', from: ['fe80::/64'], network, alsoBy, to: underlay.to, traffic }]
   })
 }
 
 function reroutingSupport(lab: Lab): readonly OverlayNetwork[] {
-  return Object.entries(serviceDefinition<WireguardService>(lab, 'wireguard')?.networks ?? {}).map(
-    ([network, { detours = false }]) => {
-      const hasThirdNode = listNodes(lab, network).length > 2
-      const help = hasThirdNode
-        ? 'set  detours: true  for this VPN'
-        : 'add a third node to this VPN, and set  detours: true'
-      return { network, detours: detours && hasThirdNode, at: serviceLabPath('wireguard', 'networks', network), help }
-    },
-  )
+  const { networks = {} } = serviceDefinition<WireguardService>(lab, 'wireguard') ?? {}
+  return Object.entries(networks).map(([network, { detours = false }]) => {
+    const at = serviceLabPath('wireguard', 'networks', network)
+    if (listNodes(lab, network).length > 2) return { network, detours, at, help: 'set  detours: true  for this VPN' }
+    return { network, detours: false, at, help: 'add a third node to this VPN, and set  detours: true' }
+  })
 }

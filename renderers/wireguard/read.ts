@@ -2,7 +2,17 @@
  * Reads WireGuard tunnels on running hosts into lab/services/wireguard.yaml, if the lab can represent them fully. All
  * other tunnels are reported and left unchanged.
  */
-import type { Lab, ImportReader, ImportedService, RunningHost, HostFileLocation } from '../renderer.ts'
+import {
+  setDifference,
+  type Lab,
+  type ImportReader,
+  type ImportedService,
+  type RunningHost,
+  type HostFileLocation,
+  type ImportFact,
+  type Json,
+  type ImportedSecret,
+} from '../renderer.ts'
 
 /** Maps each lower-cased key to its values. */
 type Section = ReadonlyMap<string, readonly string[]>
@@ -12,7 +22,8 @@ interface Tunnel {
   readonly name: string
   /** Whether wg-quick or ifupdown starts the tunnel. ifupdown also starts those of a Proxmox VE SDN fabric. */
   readonly isStarted: boolean
-  readonly interfaceSection: Section
+  /** The [Interface] section, with the addresses and the MTU that ifupdown assigns. */
+  readonly own: Section
   readonly peers: readonly Section[]
 }
 
@@ -23,55 +34,40 @@ export const wireguardImportReader: ImportReader = {
     '/etc/network/interfaces',
     '/etc/network/interfaces.d/*',
   ],
-  facts: (hosts) =>
-    importableTunnels(hosts.flatMap(readTunnels)).map(({ at, name, interfaceSection }) => ({
-      at,
-      kind: 'carried',
-      network: name,
-      carrier: 'wireguard',
-      interface: name,
-      bridge: null,
-      addresses: interfaceSection.get('address') ?? [],
-      mtu: Number(firstValue(interfaceSection, 'mtu')) || null,
-    })),
+  facts: (hosts) => importableTunnels(hosts.flatMap(readTunnels)).map(attachmentFact),
   service: readService,
+}
+
+function attachmentFact({ at, name, own }: Tunnel): ImportFact {
+  const addresses = own.get('address') ?? []
+  const mtu = Number(firstValue(own, 'mtu')) || null
+  return { at, kind: 'carried', network: name, carrier: 'wireguard', interface: name, bridge: null, addresses, mtu }
 }
 
 function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   const tunnels = hosts.flatMap(readTunnels)
   const imported = importableTunnels(tunnels).filter(({ name }) => lab.networks[name]?.carrier === 'wireguard')
-  const endpoints = imported.flatMap(({ peers }) =>
-    peers.map((peer) => firstValue(peer, 'endpoint').replaceAll(/^\[|\]?:\d+$/g, '')),
-  )
-  const underlay = Object.values(lab.hosts)
-    .flatMap(({ addresses }) => Object.values(addresses))
-    .find(({ addresses }) => addresses.some(({ ip }) => endpoints.includes(ip)))
-  const networks = Object.fromEntries(
-    imported.map(({ name, interfaceSection }) => [
-      name,
-      { port: Number(firstValue(interfaceSection, 'listenport')), keys: 'secrets' },
-    ]),
-  )
-  return {
-    service: imported.length === 0 ? null : { over: underlay?.network ?? lab.management.network, networks },
-    secrets: imported.map(({ at, name, interfaceSection }) => ({
-      id: `wireguard.${name}.${at.host}`,
-      value: firstValue(interfaceSection, 'privatekey'),
-      at,
-    })),
-    remarks: tunnels
-      .filter((tunnel) => !imported.includes(tunnel))
-      .map((tunnel) => ({
-        at: tunnel.at,
-        message: `this tunnel was not imported, because ${skipReason(tunnel, tunnels) ?? 'its other end cannot be imported'}`,
-      })),
+  const peers = imported.flatMap((tunnel) => tunnel.peers)
+  const endpoints = peers.map((peer) => firstValue(peer, 'endpoint').replaceAll(/^\[|\]?:\d+$/g, ''))
+  const attachments = Object.values(lab.hosts).flatMap(({ addresses }) => Object.values(addresses))
+  const underlay = attachments.find(({ addresses }) => addresses.some(({ ip }) => endpoints.includes(ip)))
+  const networks: Record<string, Json> = {}
+  const secrets: ImportedSecret[] = []
+  for (const { at, name, own } of imported) {
+    networks[name] = { port: Number(firstValue(own, 'listenport')), keys: 'secrets' }
+    secrets.push({ id: `wireguard.${name}.${at.host}`, value: firstValue(own, 'privatekey'), at })
   }
+  const remarks = setDifference(tunnels, imported).map((tunnel) => {
+    const reason = skipReason(tunnel, tunnels) ?? 'its other end cannot be imported'
+    return { at: tunnel.at, message: `this tunnel was not imported, because ${reason}` }
+  })
+  const service = imported.length === 0 ? null : { over: underlay?.network ?? lab.management.network, networks }
+  return { service, secrets, remarks }
 }
 
 function importableTunnels(tunnels: readonly Tunnel[]): readonly Tunnel[] {
-  return tunnels.filter(({ name }) =>
-    tunnels.every((other) => other.name !== name || skipReason(other, tunnels) === null),
-  )
+  const skipped = tunnels.filter((tunnel) => skipReason(tunnel, tunnels) !== null).map(({ name }) => name)
+  return tunnels.filter(({ name }) => !skipped.includes(name))
 }
 
 const supportedKeys = new Set(
@@ -79,32 +75,21 @@ const supportedKeys = new Set(
 )
 
 function skipReason(tunnel: Tunnel, tunnels: readonly Tunnel[]): string | null {
-  const { name, isStarted, interfaceSection, peers } = tunnel
+  const { name, isStarted, own, peers } = tunnel
   if (!isStarted) return 'neither wg-quick nor ifupdown brings it up'
   const others = tunnels.filter((other) => other !== tunnel && other.name === name)
   if (!/^[a-z][a-z0-9-]*$/.test(name)) return 'its name is not a valid network name'
-  if ([interfaceSection, ...peers].some((section) => [...section.keys()].some((key) => !supportedKeys.has(key))))
+  if ([own, ...peers].some((section) => [...section.keys()].some((key) => !supportedKeys.has(key))))
     return 'it uses settings that quorate does not support'
-  if (
-    !interfaceSection.has('privatekey') ||
-    !interfaceSection.has('listenport') ||
-    !/\/(?!32$|128$)/.test(firstValue(interfaceSection, 'address'))
-  )
+  const hasSubnet = /\/(?!32$|128$)/.test(firstValue(own, 'address'))
+  if (!own.has('privatekey') || !own.has('listenport') || !hasSubnet)
     return 'its configuration lacks a private key, a listen port or a subnet'
-  if (
-    others.some(
-      (other) => firstValue(other.interfaceSection, 'listenport') !== firstValue(interfaceSection, 'listenport'),
-    )
-  )
+  if (others.some((other) => firstValue(other.own, 'listenport') !== firstValue(own, 'listenport')))
     return 'its ends listen on different ports'
   const allowed = peers.flatMap((peer) => peer.get('allowedips') ?? []).map((ip) => ip.replace(/\/(32|128)$/, ''))
-  const peerAddresses = others
-    .flatMap((other) => other.interfaceSection.get('address') ?? [])
-    .map((ip) => ip.replace(/\/.*/, ''))
-  const isMesh =
-    others.length > 0 &&
-    peers.length === others.length &&
-    String(allowed.toSorted()) === String(peerAddresses.toSorted())
+  const addresses = others.flatMap((other) => other.own.get('address') ?? []).map((ip) => ip.replace(/\/.*/, ''))
+  const hasAllPeers = others.length > 0 && peers.length === others.length
+  const isMesh = hasAllPeers && String(allowed.toSorted()) === String(addresses.toSorted())
   return isMesh ? null : 'it is not a full mesh of the nodes'
 }
 
@@ -114,28 +99,17 @@ function readTunnels({ name: host, files, enabled }: RunningHost): readonly Tunn
     if (name === undefined) return []
     const stanza = ifupdownSettings(name, files)
     const isStarted = stanza.size > 0 || enabled.includes(`wg-quick@${name}.service`)
-    const [interfaceSection = new Map(), ...peers] = text
-      .replaceAll(/#.*/g, '')
-      .split(/^[ \t]*\[peer\]/im)
-      .map(parseSection)
-    return [
-      {
-        at: { host, path, line: 0 },
-        name,
-        isStarted,
-        interfaceSection: new Map([...interfaceSection, ...stanza]),
-        peers,
-      },
-    ]
+    const sections = text.replaceAll(/#.*/g, '').split(/^[ \t]*\[peer\]/im)
+    const [own = new Map(), ...peers] = sections.map(parseSection)
+    return [{ at: { host, path, line: 0 }, name, isStarted, own: new Map([...own, ...stanza]), peers }]
   })
 }
 
 /** Returns the addresses and MTU that ifupdown assigns to an interface. */
 function ifupdownSettings(name: string, files: RunningHost['files']): Section {
   const lines = Object.entries(files)
-    .flatMap(([path, { text }]) =>
-      path.startsWith('/etc/network/interfaces') ? text.split(/^[ \t]*iface[ \t]+/m).slice(1) : [],
-    )
+    .filter(([path]) => path.startsWith('/etc/network/interfaces'))
+    .flatMap(([, { text }]) => text.split(/^[ \t]*iface[ \t]+/m).slice(1))
     .filter((stanza) => stanza.split(/\s/)[0] === name)
     .flatMap((stanza) => [...stanza.matchAll(/^[ \t]*(address|mtu)[ \t]+(\S+)/gm)])
   return parseSection(lines.map(([, key, value]) => `${key} = ${value}`).join('\n'))

@@ -1,16 +1,17 @@
+/** Derives each node's view of its VPNs from the lab. */
 import { listNodes, serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
 import { findHostsBehindNat, groupVpnsByHost, nodeVpnEndpointAddresses, type VpnPeer } from '../shared/network/vpn.ts'
 import type { PeerInterfaceSettings } from './peers/settings.ts'
 import type { WireguardService } from './schema.ts'
 
 export type WireguardSettings = {
-  readonly vpns: Readonly<Record<string, WireguardVpnConfigForOneHost>>
+  readonly vpns: Readonly<Record<string, WireguardVpn>>
   /** Absent if the lab has no "peers". */
   readonly remoteAccess?: PeerInterfaceSettings
 }
 
 /** One VPN from the perspective of one host. */
-export type WireguardVpnConfigForOneHost = {
+export type WireguardVpn = {
   readonly network: string
   readonly interface: string
   readonly subnets: readonly string[]
@@ -24,10 +25,8 @@ export type WireguardVpnConfigForOneHost = {
 
 export type WireguardPeer = VpnPeer & { readonly id: number; readonly isHidden: boolean }
 
-/**
- * With rerouting ("detours") enabled, node IDs are limited, because each ID determines an interface name and a port.
- */
-export const maxNodeIdForWireguardRerouting = 32
+/** With rerouting ("detours"), node IDs are limited, because each ID determines an interface name and a port. */
+export const maxDetourNodeId = 32
 /** Fits into a 1500-byte link over both IPv4 and IPv6. */
 export const defaultWireguardMtu = 1420
 
@@ -43,21 +42,10 @@ export function wireguardSettingsByHost(lab: Lab): PerHost<WireguardSettings> {
     }))
     const natHosts = findHostsBehindNat(nodes)
     const allPeers = nodes.map((peer): WireguardPeer => ({ ...peer, isHidden: natHosts.has(peer.host) }))
-    const { interface: name, mtu, subnets = [] } = lab.networks[network] ?? {}
-    const common = {
-      network,
-      interface: name ?? network,
-      subnets,
-      mtu: mtu ?? defaultWireguardMtu,
-      port,
-      over,
-      detours,
-    }
-    return allPeers.map((self): WireguardVpnConfigForOneHost => ({
-      ...common,
-      self,
-      peers: allPeers.filter((peer) => peer !== self),
-    }))
+    const { interface: name, subnets = [] } = lab.networks[network] ?? {}
+    const mtu = lab.networks[network]?.mtu ?? defaultWireguardMtu
+    const common = { network, interface: name ?? network, subnets, mtu, port, over, detours }
+    return allPeers.map((self): WireguardVpn => ({ ...common, self, peers: allPeers.filter((peer) => peer !== self) }))
   })
   return groupVpnsByHost(lab, vpns)
 }
@@ -66,7 +54,12 @@ export function wireguardSettingsByHost(lab: Lab): PerHost<WireguardSettings> {
  * A peer can have only one endpoint, so this returns its first address in a family that both hosts have. Returns null
  * if the peer is behind NAT and must connect first, or if there is no common family.
  */
-export function wireguardPeerEndpointIp(self: WireguardPeer, peer: WireguardPeer): string | null {
+export function peerEndpointIp(self: WireguardPeer, peer: WireguardPeer): string | null {
   if (peer.isHidden && !self.isHidden) return null
   return peer.endpoints.find((ip) => self.endpoints.some((selfIp) => selfIp.includes(':') === ip.includes(':'))) ?? null
+}
+
+/** The name of the interface that reroutes traffic through one peer. */
+export function detourInterfaceName(main: string, id: number): string {
+  return `${main}-${id}`
 }

@@ -1,17 +1,24 @@
+/** Chooses how a change of a WireGuard VPN is rolled out. */
 import { isDeepStrictEqual } from 'node:util'
-import type { HostEffect, Id, LockstepMove, PerHost, RolloutTransition } from '../renderer.ts'
-import { unique } from '../shared/collections.ts'
-import { idsDownDuringWireguardDisconnect, wireguardPeerUpdateActions, wireguardReloadActions } from './effects.ts'
 import {
-  maxNodeIdForWireguardRerouting,
-  type WireguardVpnConfigForOneHost,
-  type WireguardSettings,
-} from './settings.ts'
+  noEffect,
+  type HostEffect,
+  type Id,
+  type LockstepMove,
+  type PerHost,
+  type RolloutTransition,
+  type HostAction,
+} from '../renderer.ts'
+import { groupByKey } from '../shared/collections.ts'
+import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import { idsDownDuringVpnDisconnect } from '../shared/network/vpn.ts'
+import { wireguardReloadActions, wgQuickUnit } from './parts.ts'
+import { maxDetourNodeId, type WireguardVpn, type WireguardSettings } from './settings.ts'
 
 interface VpnChange {
   /** Undefined if the host is joining the VPN. */
-  readonly previous: WireguardVpnConfigForOneHost | undefined
-  readonly next: WireguardVpnConfigForOneHost
+  readonly previous: WireguardVpn | undefined
+  readonly next: WireguardVpn
 }
 
 /**
@@ -28,67 +35,14 @@ export function wireguardRolloutStrategy(
   )
   const refused = changes.map(refuseUnsafeChange).find((entry) => entry !== null)
   if (refused !== undefined) return refused
-  const networks = unique(changes.map(({ next }) => next.network))
-  const moves = networks.flatMap((network) =>
-    identityChangeMoves(
-      changes.filter(({ next }) => next.network === network),
-      secrets,
-    ),
-  )
+  const byVpn = groupByKey(changes, ({ next }) => next.network)
+  const moves = [...byVpn.values()].flatMap((members) => planIdentityChange(members, secrets) ?? [])
   if (moves.length > 0) return { kind: 'lockstep', moves }
   const effects: Record<string, Record<string, HostEffect>> = {}
-  for (const change of changes) {
-    const { previous, next } = change
+  for (const { previous, next } of changes)
     if (previous !== undefined && !isDeepStrictEqual(previous, next))
-      (effects[next.self.host] ??= {})[`wireguard.${next.network}`] = changeEffect(change)
-  }
+      (effects[next.self.host] ??= {})[`wireguard.${next.network}`] = changeEffect({ previous, next })
   return { kind: 'rolling', effects }
-}
-
-function changeEffect({ previous, next }: VpnChange): HostEffect {
-  const effect = isDeepStrictEqual({ ...previous, peers: [] }, { ...next, peers: [] })
-    ? wireguardPeerUpdateActions(next)
-    : wireguardReloadActions(next)
-  // This step disconnects removed peers.
-  const removedPeers = (previous?.peers ?? []).filter(({ host }) => !next.peers.some((peer) => peer.host === host))
-  return {
-    ...effect,
-    interrupts: [
-      ...effect.interrupts,
-      ...removedPeers.flatMap(({ host }) => idsDownDuringWireguardDisconnect(next, host)),
-    ],
-  }
-}
-
-function identityChangeMoves(hosts: readonly VpnChange[], secrets: ReadonlySet<Id>): readonly LockstepMove[] {
-  const peerIdentity = ({ self, detours }: WireguardVpnConfigForOneHost) => [
-    self.addresses.map(({ ip }) => ip).toSorted(),
-    detours ? self.id : null,
-  ]
-  const changed = hosts.filter(
-    ({ previous, next }) =>
-      secrets.has(`wireguard.${next.network}.${next.self.host}`) ||
-      (previous !== undefined &&
-        !isDeepStrictEqual(peerIdentity({ ...previous, detours: next.detours }), peerIdentity(next))),
-  )
-  const first = changed[0]?.next
-  if (first === undefined || hosts.length === 1) return []
-  return [
-    {
-      part: `wireguard.${first.network}`,
-      why: `the key or address of ${changed.map(({ next }) => next.self.host).join(', ')} in the VPN "${first.network}" changes`,
-      inCharge: first.self.host,
-      isLast: true,
-      stop: {},
-      effects: Object.fromEntries(
-        hosts.map((entry) => [
-          entry.next.self.host,
-          changed.includes(entry) ? wireguardReloadActions(entry.next) : changeEffect(entry),
-        ]),
-      ),
-      apartSeconds: 10,
-    },
-  ]
 }
 
 function refuseUnsafeChange({ previous, next }: VpnChange): RolloutTransition | null {
@@ -96,18 +50,37 @@ function refuseUnsafeChange({ previous, next }: VpnChange): RolloutTransition | 
   if (previous.interface !== next.interface) {
     const manual =
       'Keep the old name. Or add a second network, run quorate deploy --apply, and then remove the first one.'
-    return {
-      kind: 'refuse',
-      why: `the interface of the VPN "${next.network}" is renamed, but the old interface would still occupy the port`,
-      manual,
-    }
+    const why = `the interface of the VPN "${next.network}" is renamed, but the old interface would still occupy the port`
+    return { kind: 'refuse', why, manual }
   }
-  if (
-    !previous.detours ||
-    previous.port === next.port ||
-    Math.abs(previous.port - next.port) > maxNodeIdForWireguardRerouting
-  )
-    return null
-  const manual = `Use a port that differs from ${previous.port} by more than ${maxNodeIdForWireguardRerouting}, and run quorate deploy --apply.`
+  const distance = Math.abs(previous.port - next.port)
+  if (!previous.detours || distance === 0 || distance > maxDetourNodeId) return null
+  const manual = `Use a port that differs from ${previous.port} by more than ${maxDetourNodeId}, and run quorate deploy --apply.`
   return { kind: 'refuse', why: `the new port range of the VPN "${next.network}" overlaps its current one`, manual }
+}
+
+function planIdentityChange(members: readonly VpnChange[], secrets: ReadonlySet<Id>): LockstepMove | null {
+  const changed = members.filter((member) => hasNewIdentity(member, secrets)).map(({ next }) => next)
+  if (changed[0] === undefined || members.length === 1) return null
+  const { network, self } = changed[0]
+  const why = `the key or address of ${changed.map((vpn) => vpn.self.host).join(', ')} in the VPN "${network}" changes`
+  const effects = Object.fromEntries(members.map((member) => [member.next.self.host, changeEffect(member)]))
+  for (const vpn of changed) effects[vpn.self.host] = wireguardReloadActions(vpn)
+  return { part: `wireguard.${network}`, why, inCharge: self.host, isLast: true, stop: {}, effects, apartSeconds: 10 }
+}
+
+function hasNewIdentity({ previous, next }: VpnChange, secrets: ReadonlySet<Id>): boolean {
+  if (secrets.has(`wireguard.${next.network}.${next.self.host}`)) return true
+  const identity = ({ self }: WireguardVpn) => [self.addresses.map(({ ip }) => ip).toSorted(), next.detours && self.id]
+  return previous !== undefined && !isDeepStrictEqual(identity(previous), identity(next))
+}
+
+function changeEffect({ previous, next }: VpnChange): HostEffect {
+  const changesOnlyPeers = isDeepStrictEqual({ ...previous, peers: [] }, { ...next, peers: [] })
+  // The drop-in may change in the same step, after an update of quorate.
+  const updatePeers: readonly HostAction[] = [systemdDaemonReloadAction, { unit: wgQuickUnit(next), do: 'reload' }]
+  const effect = changesOnlyPeers ? { ...noEffect, acts: updatePeers } : wireguardReloadActions(next)
+  const removedPeers = (previous?.peers ?? []).filter(({ host }) => !next.peers.some((peer) => peer.host === host))
+  const disconnected = removedPeers.flatMap(({ host }) => idsDownDuringVpnDisconnect('wireguard', next.network, host))
+  return { ...effect, interrupts: [...effect.interrupts, ...disconnected] }
 }

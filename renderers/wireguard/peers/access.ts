@@ -9,9 +9,10 @@ import {
   type PortOrRange,
 } from '../../renderer.ts'
 import { isIpAddressOrCidr, isPrivateAddress } from '../../shared/network/subnet.ts'
+import { parsePortOrRange } from '../../shared/network/port-lists.ts'
 import { createAddressSet, subtractAddresses, type AddressSet } from './address-set.ts'
-import { listEndpointAddresses } from './endpoints.ts'
 import {
+  listEndpointAddresses,
   listPeerDefinitions,
   peerTunnelAddress,
   readPeerTunnel,
@@ -67,9 +68,8 @@ export function resolveRemoteAccess(lab: Lab): RemoteAccess | null {
   }
   const dns = grant(tunnel.dns ?? findLabDnsServers(lab), { tcp: [53], udp: [53] })
   const peers = definitions.map(([name, peer]): PeerAccess => {
-    const grants = peer.reach.map((entry) =>
-      typeof entry === 'string' ? grant([entry], null) : grant(entry.to, parsePorts(entry)),
-    )
+    const entries = peer.reach.map((entry) => (typeof entry === 'string' ? { to: [entry] } : entry))
+    const grants = entries.map((entry) => grant(entry.to, parsePorts(entry)))
     const ipv4 = peerTunnelAddress(tunnel, name, peer)
     const hasIpv6 = [...grants, dns].some(({ addresses }) => addresses.some(({ family }) => family === 6))
     return { name, publicKey: peer.publicKey, addresses: hasIpv6 ? [ipv4, toTunnelIpv6Address(ipv4)] : [ipv4], grants }
@@ -105,12 +105,6 @@ export function listCorosyncVpns(lab: Lab): readonly string[] {
 export function parsePorts({ tcp, udp }: Exclude<PeerDefinition['reach'][number], string>): PeerPorts | null {
   if (tcp === undefined && udp === undefined) return null
   return { tcp: (tcp ?? []).map(parsePortOrRange), udp: (udp ?? []).map(parsePortOrRange) }
-}
-
-function parsePortOrRange(port: number | string): PortOrRange {
-  if (typeof port === 'number') return port
-  const [first = 0, last = 0] = port.split('-').map(Number)
-  return [first, last]
 }
 
 function listHostAddresses(host: Host): readonly string[] {

@@ -2,7 +2,7 @@
 import { listNodes, type Attachment, type Flow, type Host, type Lab, type Traffic } from '../../renderer.ts'
 import { resolveRemoteAccess, type PeerGrant } from './access.ts'
 import { createAddressSet, hasOverlap, parseAddressSpan } from './address-set.ts'
-import { hasDefaultRoute } from './settings.ts'
+import { listUplinks } from './settings.ts'
 
 type FlowRoute = Pick<Flow, 'from' | 'network' | 'to'>
 
@@ -15,26 +15,21 @@ export function peerFlows(lab: Lab): readonly Flow[] {
   const access = resolveRemoteAccess(lab)
   if (access === null) return []
   const { tunnel, peers, dns } = access
-  const clients = peers.map(({ name }) => `peer ${name}`)
   const to = listNodes(lab).map(({ name }) => name)
+  const traffic: readonly Traffic[] = [{ protocol: 'udp', ports: [tunnel.port] }]
+  const flows: Flow[] = [{ title: 'wireguard peers', from: null, network: null, to, traffic }]
+  const clients = peers.map(({ name }) => `peer ${name}`)
   const dnsSources = peers.flatMap(({ addresses }) => addresses)
-  const dnsTraffic = splitTraffic('', dns).flatMap(({ traffic }) => traffic)
-  return [
-    { title: 'wireguard peers', from: null, network: null, to, traffic: [{ protocol: 'udp', ports: [tunnel.port] }] },
-    ...findRoutes(lab, dns, dnsSources).map((route) => ({
-      ...route,
-      title: 'DNS for peers',
-      traffic: dnsTraffic,
-      clients,
-    })),
-    ...peers.flatMap(({ name, addresses, grants }) =>
-      grants.flatMap((grant) =>
-        findRoutes(lab, grant, addresses).flatMap((route) =>
-          splitTraffic(`peer ${name}`, grant).map((part) => ({ ...route, ...part, clients: [`peer ${name}`] })),
-        ),
-      ),
-    ),
-  ]
+  const dnsTraffic = splitTraffic('', dns).flatMap((part) => part.traffic)
+  for (const route of findRoutes(lab, dns, dnsSources))
+    flows.push({ ...route, title: 'DNS for peers', traffic: dnsTraffic, clients })
+  for (const { name, addresses, grants } of peers)
+    for (const grant of grants) {
+      const parts = splitTraffic(`peer ${name}`, grant)
+      for (const route of findRoutes(lab, grant, addresses))
+        for (const part of parts) flows.push({ ...route, ...part, clients: [`peer ${name}`] })
+    }
+  return flows
 }
 
 /**
@@ -59,18 +54,12 @@ function findRoutes(lab: Lab, grant: PeerGrant, peerAddresses: readonly string[]
     const to = hosts.filter(({ addresses }) => isReached(lab, grant, addresses[network])).map(({ name }) => name)
     const senders = nodes.filter(({ name }) => to.some((host) => host !== name))
     const isOnLink = senders.every(({ addresses }) => Object.hasOwn(addresses, network))
-    return {
-      from: senders.flatMap((node) => listSourceAddresses(node, network)),
-      network: isOnLink ? network : null,
-      to,
-    }
+    const from = senders.flatMap((node) => listSourceAddresses(node, network))
+    return { from, network: isOnLink ? network : null, to }
   })
   const reached = new Set([...grant.nodes, ...forwarded.flatMap(({ to }) => to)])
-  const direct = {
-    from: peerAddresses,
-    network: null,
-    to: nodes.map(({ name }) => name).filter((name) => reached.has(name)),
-  }
+  const reachedNodes = nodes.map(({ name }) => name).filter((name) => reached.has(name))
+  const direct = { from: peerAddresses, network: null, to: reachedNodes }
   return [direct, ...forwarded].filter(({ from, to }) => from?.length !== 0 && to.length > 0)
 }
 
@@ -83,8 +72,7 @@ function isReached(lab: Lab, { addresses }: PeerGrant, attachment: Attachment | 
   return addresses.some((span) => span.first < span.last && hasOverlap(subnets, span))
 }
 
-function listSourceAddresses({ addresses }: Host, network: string): readonly string[] {
-  const [own, all] = [addresses[network], Object.values(addresses)]
-  const uplinks = all.some(hasDefaultRoute) ? all.filter(hasDefaultRoute) : all
-  return (own === undefined ? uplinks : [own]).flatMap((attachment) => attachment.addresses.map(({ ip }) => ip))
+function listSourceAddresses(node: Host, network: string): readonly string[] {
+  const own = node.addresses[network]
+  return (own === undefined ? listUplinks(node) : [own]).flatMap(({ addresses }) => addresses.map(({ ip }) => ip))
 }

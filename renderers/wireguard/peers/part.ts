@@ -1,10 +1,9 @@
 /** Renders the peers' interface, its rules and its unit. They share nothing with the VPNs between the nodes. */
-import { createHash } from 'node:crypto'
 import {
   serviceLabPath,
   template,
+  noEffect,
   type FileContent,
-  type HostEffect,
   type ManagedFile,
   type Part,
   type Probe,
@@ -15,12 +14,11 @@ import ipForwarding from '../../shared/network/ip-forwarding.sh'
 import { peerInterfaceName as name } from '../../shared/network/peer-interface.ts'
 import { stopAndDisableUnitActions } from '../../shared/units/stop-and-disable.ts'
 import { systemdUnitActiveProbe } from '../../shared/units/unit-active-probe.ts'
-import { systemdDaemonReloadAction } from '../../shared/units/unit-drop-in.ts'
 import { definePart, defineProbe, defineFile } from '../../shared/model/defaults.ts'
 import { layers } from '../../shared/model/part.ts'
+import { nftFingerprint, nftSyntaxCheck, reloadNftUnit } from '../../shared/units/nft-unit.ts'
 import rulesFile from './rules.nft.njk'
-import { nodeOnlyPortMatches } from './rules.ts'
-import type { PeerInterfaceSettings } from './settings.ts'
+import { nodeOnlyPortMatches, type PeerInterfaceSettings } from './settings.ts'
 import start from './start.sh'
 import stop from './stop.sh'
 import { nodeKeyPlaceholder } from './tunnel.ts'
@@ -35,33 +33,21 @@ const stopCommand = '[ ! -e /run/quorate-peers/stop.sh ] || /bin/sh /run/quorate
 /** One bit of the packet mark, which the Proxmox VE firewall, Kubernetes and Tailscale do not use. */
 const mark = '0x01000000'
 
-const reload: HostEffect = {
-  acts: [systemdDaemonReloadAction, ...(['enable', 'start', 'reload'] as const).map((act) => ({ unit, do: act }))],
-  interrupts: [],
-  maxSeconds: 0,
-}
-
 export function renderPeerPart(host: string, settings: PeerInterfaceSettings): Part {
-  const fingerprint = createHash('sha256').update(settings.accepts.join('\n')).digest('hex').slice(0, 16)
+  const fingerprint = nftFingerprint(settings.accepts)
   return definePart({
     id: 'wireguard.peers',
     // The deployer may itself be a peer, so each step is confirmed over a new connection.
     layer: layers.access,
     files: renderFiles(host, settings, fingerprint),
-    onRemove: {
-      ...reload,
-      acts: [...stopAndDisableUnitActions(unit), { run: ['sh', '-c', stopCommand] }],
-    },
+    onRemove: { ...noEffect, acts: [...stopAndDisableUnitActions(unit), { run: ['sh', '-c', stopCommand] }] },
     needs: {
       packages: { nftables: '/usr/sbin/nft', openssl: '/usr/bin/openssl', 'wireguard-tools': '/usr/bin/wg' },
       // For rehearsals on a kernel without WireGuard.
       installed: { 'wireguard-go': '/usr/bin/wireguard-go' },
       directories: [],
     },
-    check: [
-      defineProbe({ title: `nftables accepts ${rulesPath}`, run: ['nft', '-c', '-f', rulesPath] }),
-      subnetUnusedCheck(settings),
-    ],
+    check: [nftSyntaxCheck(rulesPath), subnetUnusedCheck(settings)],
     probe: [
       systemdUnitActiveProbe(unit, 10),
       ...settings.addresses.map((address) => interfaceAddressProbe(address.replace(/\/.*/, ''), name, 10)),
@@ -95,8 +81,7 @@ function renderFiles(host: string, settings: PeerInterfaceSettings, fingerprint:
 
 function file(path: string, text: FileContent): ManagedFile {
   const mode = path.startsWith('/etc/wireguard/') ? '0600' : '0644'
-  const from = [serviceLabPath('wireguard', 'peers')]
-  return defineFile({ path, mode, text, from, onChange: reload })
+  return defineFile({ path, mode, text, from: [serviceLabPath('wireguard', 'peers')], onChange: reloadNftUnit(unit) })
 }
 
 /** The lab does not know every network of a node, such as those of Docker or of another VPN. */
