@@ -6,26 +6,36 @@ import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
 import {
   networkAttachmentId,
   setDifference,
+  hostLabPath,
+  serviceLabPath,
+  noEffect,
   type PartActivation,
   type Group,
   type PerHost,
   type Renderer,
   type RollbackScope,
   type RolloutTransition,
+  type HostAction,
+  type HostEffect,
+  type ManagedFile,
+  type Part,
+  type Probe,
+  type FileContent,
 } from '../renderer.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { zerotierNetworkFlows } from './flows.ts'
-import {
-  zerotierJoinedProbe,
-  zerotierGatewayPoolMemberId,
-  zerotierNetworkStateFilePath,
-  renderZerotierServicePart,
-  zerotierRestartActions,
-  zerotierSystemdUnitName,
-} from './part.ts'
+import flushed from '../shared/network/flushed.njk'
+import { template } from '../shared/templates/template.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
+import { nftFingerprint, nftSyntaxCheck, reloadNftUnit } from '../shared/units/nft-unit.ts'
+import { zerotierNetworkFlows, zerotierSettingsByHost, type ZerotierSettings } from './settings.ts'
 import { validateZerotierService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { zerotierSettingsByHost, type ZerotierSettings } from './settings.ts'
+import { zerotierInterfaceName } from './naming.ts'
+import unitFile from './unit.njk'
+import visitors from './visitors.njk'
 
 export const zerotier: Renderer<ZerotierSettings> = {
   service: 'zerotier',
@@ -34,7 +44,7 @@ export const zerotier: Renderer<ZerotierSettings> = {
   problems: validateZerotierService,
   flows: zerotierNetworkFlows,
   settings: zerotierSettingsByHost,
-  parts: (host, settings) => [renderZerotierServicePart(host, settings)],
+  parts: (host, settings) => [zerotierPart(host, settings)],
   groups,
   transition,
   rollback,
@@ -43,15 +53,97 @@ export const zerotier: Renderer<ZerotierSettings> = {
   reader: createReportOnlyImportReader('/var/lib/zerotier-one/local.conf'),
 }
 
-/**
- * A rollback must also remove a newly created membership file. Otherwise the daemon would stay in that network, without
- * the nftables table that filters its users.
- */
-function rollback({ after }: PartActivation<ZerotierSettings>): RollbackScope {
-  return {
-    state: ['nftables'],
-    created: after === null ? [] : [{ path: zerotierNetworkStateFilePath(after.id), unit: zerotierSystemdUnitName }],
+const unit = 'zerotier-one.service'
+const homeDirectory = '/var/lib/zerotier-one'
+const rulesPath = '/etc/quorate/visitors.nft'
+
+export function zerotierPart(host: string, settings: ZerotierSettings): Part {
+  const { id, accepts, container } = settings
+  const fingerprint = nftFingerprint(accepts)
+  const byHand: Record<string, string> = {
+    '/usr/sbin/zerotier-one': 'on the host: curl -s https://install.zerotier.com | bash',
   }
+  if (container !== null)
+    byHand['/dev/net/tun'] = `on its node: pct set ${container} --dev0 /dev/net/tun, and restart it`
+  return definePart({
+    id: 'zerotier',
+    layer: layers.access,
+    files: renderFiles(host, settings, fingerprint),
+    onRemove: { ...restartEffect(host), acts: stopAndDisableUnitActions(unit) },
+    needs: { packages: { nftables: '/usr/sbin/nft' }, directories: [], byHand },
+    check: [nftSyntaxCheck(rulesPath)],
+    probe: [
+      systemdUnitActiveProbe(unit, 30),
+      defineProbe({
+        title: `the table that is loaded lets in ${fingerprint}`,
+        run: ['nft', 'list', 'table', 'inet', 'quorate_visitors'],
+        stdout: `comment "lets in ${fingerprint}"`,
+        quote: 'comment "lets in .*"',
+      }),
+      joinedProbe(id),
+    ],
+  })
+}
+
+function renderFiles(host: string, settings: ZerotierSettings, fingerprint: string): readonly ManagedFile[] {
+  const { id, kind, subnets, avoided, accepts } = settings
+  const from = [serviceLabPath('zerotier'), hostLabPath({ name: host, kind }, 'addresses')]
+  const restart = restartEffect(host)
+  const file = (path: string, text: FileContent, onChange = restart) => defineFile({ path, text, from, onChange })
+  const values = { interface: zerotierInterfaceName(id), fingerprint, foreign: spoofedSourceMatches(subnets), accepts }
+  const dropIn = template(unitFile, { rules: rulesPath, membership: membershipPath(id) })
+  const nftablesDropInPath = '/etc/systemd/system/nftables.service.d/quorate-visitors.conf'
+  // allowManaged makes this host ignore ZeroTier's routes to the lab's networks. External users need those routes,
+  // but here they would divert the host's own traffic. The file format does not support comments.
+  const networkConf = `allowManaged=${subnets.join(',')}\nallowGlobal=0\nallowDefault=0\nallowDNS=0\n`
+  // The daemon changes the owner of everything in its directory to its own user.
+  const owner = 'zerotier-one:zerotier-one'
+  return [
+    // A reload disconnects only visitors who have lost access.
+    file(rulesPath, template(visitors, values), reloadNftUnit(unit)),
+    file(`/etc/systemd/system/${unit}.d/quorate.conf`, dropIn),
+    file(nftablesDropInPath, template(flushed, { rules: rulesPath }), {
+      ...noEffect,
+      acts: [systemdDaemonReloadAction],
+    }),
+    { ...file(`${homeDirectory}/local.conf`, [localConf(avoided)]), owner },
+    { ...file(`${homeDirectory}/networks.d/${id}.local.conf`, [networkConf]), owner },
+  ]
+}
+
+/** Plain JSON without comments, because the daemon exits on anything else. */
+function localConf({ subnets, interfaces }: ZerotierSettings['avoided']): string {
+  const physical = Object.fromEntries(subnets.map((subnet) => [subnet, { blacklist: true }]))
+  return `${JSON.stringify({ physical, settings: { interfacePrefixBlacklist: interfaces } }, null, 2)}\n`
+}
+
+/** Matches packets whose source address is outside the ZeroTier subnets and must therefore be spoofed. */
+function spoofedSourceMatches(subnets: readonly string[]): readonly string[] {
+  return (['ip', 'ip6'] as const).map((family) => {
+    const familySubnets = subnets.filter((subnet) => subnet.includes(':') === (family === 'ip6')).toSorted()
+    if (familySubnets.length > 0) return `${family} saddr != { ${familySubnets.join(', ')} }`
+    return `meta nfproto ${family === 'ip' ? 'ipv4' : 'ipv6'}`
+  })
+}
+
+/** The daemon stores a network's state in this file, and is a member of every network that has one. */
+function membershipPath(id: string): string {
+  return `${homeDirectory}/networks.d/${id}.conf`
+}
+
+/** Authorization on the controller is a manual step, and rollouts do not wait for it. */
+function joinedProbe(id: string): Probe {
+  const run = ['zerotier-cli', 'listnetworks']
+  return defineProbe({ title: `it has joined ${id}`, run, stdout: `^200 listnetworks ${id} `, withinSeconds: 30 })
+}
+
+function restartEffect(host: string, first: readonly HostAction[] = []): HostEffect {
+  const acts: HostAction[] = [systemdDaemonReloadAction, ...first, { unit, do: 'enable' }, { unit, do: 'restart' }]
+  return { acts, interrupts: [memberId(host)], maxSeconds: 30 }
+}
+
+function memberId(host: string): string {
+  return `zerotier@${host}`
 }
 
 /** External users need only one ZeroTier gateway to be up. */
@@ -59,30 +151,31 @@ function groups(byHost: PerHost<ZerotierSettings>): readonly Group[] {
   const hosts = Object.entries(byHost)
   if (hosts.length === 0) return []
   const members = hosts.map(([host, { id, over }]) => ({
-    id: zerotierGatewayPoolMemberId(host),
+    id: memberId(host),
     host,
     votes: 1,
     needs: over.length > 0 ? [over.map((network) => networkAttachmentId(network, host))] : [],
     provides: [],
-    up: [systemdUnitActiveProbe(zerotierSystemdUnitName, 30), zerotierJoinedProbe(id)],
+    up: [systemdUnitActiveProbe(unit, 30), joinedProbe(id)],
   }))
   return [{ id: 'zerotier', kind: 'pool', minimum: Math.min(1, hosts.length - 1), soakSeconds: 5, members, agree: [] }]
 }
 
-/**
- * The daemon stays in every network that it has ever joined, so it must explicitly leave the old one when the network
- * ID changes.
- */
+/** The daemon stays in every network that it has ever joined, so it must leave the old one when the ID changes. */
 function transition(before: PerHost<ZerotierSettings>, after: PerHost<ZerotierSettings>): RolloutTransition {
-  const effects = Object.entries(after).flatMap(([host, { id }]) => {
+  const effects: Record<string, Record<string, HostEffect>> = {}
+  for (const [host, { id }] of Object.entries(after)) {
     const previousId = before[host]?.id ?? id
-    if (previousId === id) return []
-    return [
-      [
-        host,
-        { zerotier: zerotierRestartActions(host, [{ run: ['rm', '-f', zerotierNetworkStateFilePath(previousId)] }]) },
-      ] as const,
-    ]
-  })
-  return effects.length === 0 ? { kind: 'rolling' } : { kind: 'rolling', effects: Object.fromEntries(effects) }
+    const leave: readonly HostAction[] = [{ unit, do: 'stop' }, { run: ['rm', '-f', membershipPath(previousId)] }]
+    if (previousId !== id) effects[host] = { zerotier: restartEffect(host, leave) }
+  }
+  return Object.keys(effects).length === 0 ? { kind: 'rolling' } : { kind: 'rolling', effects }
+}
+
+/**
+ * A rollback must also remove a newly created membership file. Otherwise the daemon would stay in that network, without
+ * the nftables table that filters its users.
+ */
+function rollback({ after }: PartActivation<ZerotierSettings>): RollbackScope {
+  return { state: ['nftables'], created: after === null ? [] : [{ path: membershipPath(after.id), unit }] }
 }

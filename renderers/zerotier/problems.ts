@@ -1,9 +1,8 @@
+/** Finds access rules that would lead to nothing or to the wrong target. */
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import {
   hostLabPath,
   selectHosts,
-  errorFinding,
-  keyErrorFinding,
   virtualIps,
   serviceDefinition,
   serviceLabPath,
@@ -12,132 +11,74 @@ import {
 } from '../renderer.ts'
 import { isIpAddressOrCidr, subnetsOverlap } from '../shared/network/subnet.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
-import { zerotierRuleAllowedPorts, type ZerotierAccessRule } from './definition.ts'
+import { collectFindings, type Reporter } from '../shared/model/findings.ts'
+import type { ZerotierAccessRule } from './settings.ts'
 import type { ZerotierService } from './schema.ts'
 
-/** Finds access rules that would lead to nothing or to the wrong target. */
 export function validateZerotierService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<ZerotierService>(lab, 'zerotier')
   if (service === null) return []
-  const { hosts, users = {}, access = {} } = service
-  return [
-    ...errorsForUnknownHostsInList(lab, hosts, serviceLabPath('zerotier', 'hosts')),
-    ...checkSubnets(lab, service),
-    ...checkSharedMembers(users),
-    ...Object.entries(access).flatMap(([name, entry]) => checkAccessRule(lab, users, name, entry)),
-  ]
+  const { hosts, subnets, users = {}, access = {} } = service
+  return collectFindings(serviceLabPath('zerotier'), (report) => {
+    report.add(errorsForUnknownHostsInList(lab, hosts, report.at('hosts').location))
+    for (const [index, subnet] of subnets.entries()) checkSubnet(report.at('subnets', index), lab, subnet)
+    checkSharedMembers(report.at('users'), service)
+    for (const [name, rule] of Object.entries(access)) {
+      checkAccessRule(report.at('access', name), Object.keys(users), name, rule)
+      checkAccessTargets(report.at('access', name), lab, name, rule)
+    }
+  })
 }
 
 /** Visitor subnets must not overlap the lab's, because replies to such addresses would be misrouted. */
-function checkSubnets(lab: Lab, service: ZerotierService): readonly Finding[] {
-  const taken = Object.values(lab.networks).flatMap((network) =>
-    network.subnets.map((subnet) => ({ name: network.name, subnet })),
-  )
-  return service.subnets.flatMap((subnet, index) => {
-    const at = serviceLabPath('zerotier', 'subnets', index)
-    if (!isIpAddressOrCidr(subnet)) {
-      return [
-        errorFinding(
-          'not-a-subnet',
-          at,
-          `"${subnet}" is not a subnet`,
-          'use the subnet shown by the ZeroTier controller, for example 10.147.17.0/24',
-        ),
-      ]
+function checkSubnet(report: Reporter, lab: Lab, subnet: string): void {
+  if (!isIpAddressOrCidr(subnet)) {
+    const help = 'use the subnet shown by the ZeroTier controller, for example 10.147.17.0/24'
+    return report.error('not-a-subnet', `"${subnet}" is not a subnet`, help)
+  }
+  for (const { name, subnets } of Object.values(lab.networks)) {
+    const taken = subnets.find((other) => subnetsOverlap(other, subnet))
+    if (taken === undefined) continue
+    const message = `the ZeroTier subnet ${subnet} overlaps network "${name}" (${taken})`
+    return report.error('visitors-in-lab-network', message, 'choose another subnet in the ZeroTier controller')
+  }
+}
+
+/** A member (a machine) may belong to only one user. Otherwise it would get the other user's access too. */
+function checkSharedMembers(report: Reporter, { users = {} }: ZerotierService): void {
+  const help = 'remove it from one of the two users'
+  const owners = new Map<string, string>()
+  for (const [user, members] of Object.entries(users))
+    for (const [index, member] of members.entries()) {
+      const owner = owners.get(member)
+      if (owner === undefined) owners.set(member, user)
+      else report.at(user, index).error('member-of-two-users', `${member} already belongs to ${owner}`, help)
     }
-    const other = taken.find((entry) => subnetsOverlap(entry.subnet, subnet))
-    if (other === undefined) return []
-    const message = `the ZeroTier subnet ${subnet} overlaps network "${other.name}" (${other.subnet})`
-    const help = 'choose another subnet in the ZeroTier controller'
-    return [errorFinding('visitors-in-lab-network', at, message, help)]
-  })
 }
 
-/**
- * A ZeroTier member (a machine) may belong to only one user. Otherwise one user's machine would get the other user's
- * access.
- */
-function checkSharedMembers(users: NonNullable<ZerotierService['users']>): readonly Finding[] {
-  const memberships = Object.entries(users).flatMap(([user, members]) =>
-    members.map((member, index) => ({ user, member, index })),
-  )
-  return memberships.flatMap(({ user, member, index }, position) => {
-    const other = memberships.slice(0, position).find((entry) => entry.member === member)
-    if (other === undefined) return []
-    const message = `${member} already belongs to ${other.user}`
-    return [
-      errorFinding(
-        'member-of-two-users',
-        serviceLabPath('zerotier', 'users', user, index),
-        message,
-        'remove it from one of the two users',
-      ),
-    ]
-  })
+function checkAccessRule(report: Reporter, users: readonly string[], name: string, rule: ZerotierAccessRule): void {
+  for (const [index, user] of rule.users.entries()) {
+    if (users.includes(user)) continue
+    const help = formatDidYouMeanHelp(user, users, 'user')
+    report.at('users', index).error('unknown-user', `there is no user "${user}"`, help)
+  }
+  if ((rule.tcp ?? rule.udp) !== undefined && (rule.hosts ?? rule.address) !== undefined) return
+  const message = `the access rule "${name}" is missing a destination or ports`
+  report.keyError('access-to-nothing', message, 'add "hosts" or "address", and "tcp" or "udp"')
 }
 
-function checkAccessRule(lab: Lab, users: object, name: string, rule: ZerotierAccessRule): readonly Finding[] {
-  const at = (...path: readonly (string | number)[]) => serviceLabPath('zerotier', 'access', name, ...path)
-  const unknownUsers = rule.users.flatMap((user, index) =>
-    Object.hasOwn(users, user)
-      ? []
-      : [
-          errorFinding(
-            'unknown-user',
-            at('users', index),
-            `there is no user "${user}"`,
-            formatDidYouMeanHelp(user, Object.keys(users), 'user'),
-          ),
-        ],
-  )
-  const isIncomplete =
-    zerotierRuleAllowedPorts(rule).length === 0 || (rule.hosts === undefined && rule.address === undefined)
-  return [
-    ...unknownUsers,
-    ...(isIncomplete
-      ? [
-          keyErrorFinding(
-            'access-to-nothing',
-            at(),
-            `the access rule "${name}" is missing a destination or ports`,
-            'add "hosts" or "address", and "tcp" or "udp"',
-          ),
-        ]
-      : []),
-    ...(lab.networks[rule.network] === undefined
-      ? [unknownNetworkError(lab, rule.network, at('network'))]
-      : checkAccessTargets(lab, name, rule)),
-  ]
-}
-
-function checkAccessTargets(
-  lab: Lab,
-  name: string,
-  { network, hosts = [], address }: ZerotierAccessRule,
-): readonly Finding[] {
-  const at = (...path: readonly (string | number)[]) => serviceLabPath('zerotier', 'access', name, ...path)
-  const unattached = selectHosts(lab, hosts).filter((host) => host.addresses[network] === undefined)
+function checkAccessTargets(report: Reporter, lab: Lab, name: string, rule: ZerotierAccessRule): void {
+  const { network, hosts = [], address } = rule
   const labNetwork = lab.networks[network]
-  return [
-    ...errorsForUnknownHostsInList(lab, hosts, at('hosts')),
-    ...unattached.map((host) => {
-      const message = `the access rule "${name}" allows access to ${host.name} in "${network}", but ${host.name} has no address in that network`
-      return keyErrorFinding(
-        'visited-without-address',
-        hostLabPath(host, 'addresses'),
-        message,
-        `give ${host.name} an address in "${network}"`,
-      )
-    }),
-    ...(address === undefined || virtualIps(labNetwork, address).length > 0
-      ? []
-      : [
-          errorFinding(
-            'unknown-virtual-address',
-            at('address'),
-            `network "${network}" has no virtual IP "${address}"`,
-            formatDidYouMeanHelp(address, ['router', ...Object.keys(labNetwork?.virtual ?? {})], 'virtual IP'),
-          ),
-        ]),
-  ]
+  if (labNetwork === undefined) return report.add([unknownNetworkError(lab, network, report.at('network').location)])
+  report.add(errorsForUnknownHostsInList(lab, hosts, report.at('hosts').location))
+  for (const host of selectHosts(lab, hosts)) {
+    if (host.addresses[network] !== undefined) continue
+    const message = `the access rule "${name}" allows access to ${host.name} in "${network}", but ${host.name} has no address in that network`
+    const help = `give ${host.name} an address in "${network}"`
+    report.about(hostLabPath(host, 'addresses')).keyError('visited-without-address', message, help)
+  }
+  if (address === undefined || virtualIps(labNetwork, address).length > 0) return
+  const help = formatDidYouMeanHelp(address, ['router', ...Object.keys(labNetwork.virtual ?? {})], 'virtual IP')
+  report.at('address').error('unknown-virtual-address', `network "${network}" has no virtual IP "${address}"`, help)
 }

@@ -1,10 +1,23 @@
+/** Derives the gateways' settings and the visitors' flows from the access rules. */
+import {
+  selectHosts,
+  virtualIps,
+  selectServiceHosts,
+  serviceDefinition,
+  type Host,
+  type Lab,
+  type Traffic,
+  type PerHost,
+  type Flow,
+} from '../renderer.ts'
 import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/formats/nft-match.ts'
-import { selectServiceHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { isProxmoxContainer } from '../shared/lxc-on-proxmox.ts'
-import { unique } from '../shared/collections.ts'
-import { zerotierRuleTargetAddresses, zerotierRuleAllowedPorts } from './definition.ts'
-import { zerotierMacAddress } from './naming.ts'
+import { unique, sortedEntries } from '../shared/collections.ts'
+import { parsePortLists } from '../shared/network/port-lists.ts'
 import type { ZerotierService } from './schema.ts'
+import { zerotierMacAddress } from './naming.ts'
+
+export type ZerotierAccessRule = NonNullable<ZerotierService['access']>[string]
 
 export type ZerotierSettings = {
   readonly kind: 'node' | 'guest'
@@ -25,24 +38,16 @@ export type ZerotierSettings = {
 export function zerotierSettingsByHost(lab: Lab): PerHost<ZerotierSettings> {
   const service = serviceDefinition<ZerotierService>(lab, 'zerotier')
   if (service === null) return {}
+  const { id, subnets } = service
   const accepts = visitorAcceptStatements(lab, service)
-  return Object.fromEntries(
-    selectServiceHosts(lab, service.hosts).map((host) => {
-      const over = uplinkNetworks(host)
-      return [
-        host.name,
-        {
-          kind: host.kind,
-          container: isProxmoxContainer(lab, host) ? (host.guest?.vmid ?? null) : null,
-          id: service.id,
-          subnets: service.subnets,
-          over,
-          avoided: vpnBlacklist(lab, host, over),
-          accepts,
-        },
-      ]
-    }),
-  )
+  const byHost: Record<string, ZerotierSettings> = {}
+  for (const host of selectServiceHosts(lab, service.hosts)) {
+    const over = uplinkNetworks(host)
+    const container = isProxmoxContainer(lab, host) ? (host.guest?.vmid ?? null) : null
+    const avoided = vpnBlacklist(lab, host, over)
+    byHost[host.name] = { kind: host.kind, container, id, subnets, over, avoided, accepts }
+  }
+  return byHost
 }
 
 /** Returns the networks that have the host's default route, or all its networks if the lab defines no gateway. */
@@ -58,33 +63,57 @@ function uplinkNetworks({ addresses }: Host): readonly string[] {
  * guest behind a VPN, that uplink is the VPN and its router.
  */
 function vpnBlacklist(lab: Lab, host: Host, over: readonly string[]): ZerotierSettings['avoided'] {
-  const vpnNetworks = Object.values(lab.networks).filter(
-    ({ name, carrier }) => carrier !== 'physical' && !over.includes(name),
-  )
-  const used = over.flatMap((name) => [lab.networks[name]?.bridge ?? [], host.addresses[name]?.port ?? []].flat())
-  const interfaces = vpnNetworks.flatMap((network) => [network.interface ?? [], network.bridge ?? []].flat())
-  return {
-    subnets: vpnNetworks.flatMap(({ subnets }) => subnets),
-    // ZeroTier treats these names as prefixes, so vmbr1 also matches vmbr10.
-    interfaces: unique(interfaces)
-      .filter((name) => !used.some((usedName) => usedName.startsWith(name)))
-      .toSorted(),
-  }
+  const vpns = Object.values(lab.networks).filter(({ name, carrier }) => carrier !== 'physical' && !over.includes(name))
+  const used = over.flatMap((name) => [lab.networks[name]?.bridge, host.addresses[name]?.port])
+  const names = vpns.flatMap((network) => [network.interface, network.bridge]).filter((name) => name !== null)
+  // ZeroTier treats these names as prefixes, so vmbr1 also matches vmbr10.
+  const unused = names.filter((name) => !used.some((usedName) => usedName?.startsWith(name)))
+  return { subnets: vpns.flatMap(({ subnets }) => subnets), interfaces: unique(unused).toSorted() }
 }
 
 function visitorAcceptStatements(lab: Lab, { id, users = {}, access = {} }: ZerotierService): readonly string[] {
-  return Object.keys(access)
-    .toSorted()
-    .flatMap((name) => {
-      const rule = access[name]
-      if (rule === undefined) return []
-      const members = rule.users.flatMap((user) => users[user] ?? []).map((member) => zerotierMacAddress(id, member))
-      if (members.length === 0) return []
-      const macMatch = `ether saddr { ${unique(members).toSorted().join(', ')} }`
-      return buildNftAddressMatches('daddr', zerotierRuleTargetAddresses(lab, rule)).flatMap(({ text }) =>
-        zerotierRuleAllowedPorts(rule).map(
-          (traffic) => `${macMatch} ${text} ${buildNftProtocolAndPortMatch(traffic)} accept comment "${name}"`,
-        ),
-      )
+  const statements: string[] = []
+  for (const [name, rule] of sortedEntries(access)) {
+    const members = rule.users.flatMap((user) => users[user] ?? []).map((member) => zerotierMacAddress(id, member))
+    if (members.length === 0) continue
+    const macMatch = `ether saddr { ${unique(members).toSorted().join(', ')} }`
+    for (const { text } of buildNftAddressMatches('daddr', targetAddresses(lab, rule)))
+      for (const traffic of parsePortLists(rule))
+        statements.push(`${macMatch} ${text} ${buildNftProtocolAndPortMatch(traffic)} accept comment "${name}"`)
+  }
+  return statements
+}
+
+function targetAddresses(lab: Lab, { network, hosts = [], address }: ZerotierAccessRule): readonly string[] {
+  const ips = selectHosts(lab, hosts).flatMap((host) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? [])
+  return address === undefined ? ips : [...ips, ...virtualIps(lab.networks[network], address)]
+}
+
+/**
+ * ZeroTier's own port is open to any source. External users reach the lab's services from their ZeroTier addresses,
+ * after the gateway has checked that they are allowed to.
+ */
+export function zerotierNetworkFlows(lab: Lab): readonly Flow[] {
+  const service = serviceDefinition<ZerotierService>(lab, 'zerotier')
+  if (service === null) return []
+  const gateways = selectServiceHosts(lab, service.hosts).map(({ name }) => name)
+  const defaultPort: Traffic = { protocol: 'udp', ports: [9993] }
+  const flows: Flow[] = [{ title: 'zerotier', from: null, network: null, to: gateways, traffic: [defaultPort] }]
+  for (const [name, rule] of sortedEntries(service.access ?? {})) {
+    const to = targetHosts(lab, rule).map((host) => host.name)
+    flows.push({
+      title: `visitors of ${name}`,
+      from: service.subnets,
+      network: null,
+      to,
+      traffic: parsePortLists(rule),
     })
+  }
+  return flows
+}
+
+/** Returns the hosts that run the service or could take over its virtual IP. */
+function targetHosts(lab: Lab, { network, hosts = [], address }: ZerotierAccessRule): readonly Host[] {
+  if (address === undefined) return selectHosts(lab, hosts)
+  return Object.values(lab.hosts).filter((host) => host.addresses[network] !== undefined)
 }
