@@ -13,16 +13,20 @@ import {
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
-import { definePart, defineProbe } from '../shared/model/defaults.ts'
+import { renderSystemdDropIn, systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import authorizedKeys from './authorized_keys.njk'
-import { sshdDropInPath, renderSshdConfig, authorizedKeysFolder } from './render-config.ts'
-import { describeSshAccessChanges } from './effects.ts'
+import {
+  sshdDropInPath,
+  renderSshdConfig,
+  authorizedKeysFolder,
+  sshdSettingsByHost,
+  type SshdSettings,
+} from './settings.ts'
+import { describeSshAccessChanges, listRevokedSshAccess } from './effects.ts'
 import { validateSshdService } from './problems.ts'
-import { listRevokedSshAccess } from './revoked-access.ts'
 import schema from './schema.json' with { type: 'json' }
-import { sshdSettingsByHost, type SshdSettings } from './settings.ts'
 
 export const sshd: Renderer<SshdSettings> = {
   service: 'sshd',
@@ -59,38 +63,24 @@ const reload: HostEffect = {
  */
 const restartSocket =
   'if systemctl is-active --quiet ssh.socket; then systemctl daemon-reload && systemctl restart ssh.socket; fi'
-const reloadOnUbuntu: HostEffect = {
-  ...reload,
-  acts: [{ run: ['sh', '-c', restartSocket] }, ...reload.acts],
-  maxSeconds: 5,
-}
+const reloadOnUbuntu = { ...reload, acts: [{ run: ['sh', '-c', restartSocket] }, ...reload.acts], maxSeconds: 5 }
 
 function sshdPart(host: string, hostSettings: SshdSettings): Part {
   const from = [serviceLabPath('sshd'), hostLabPath({ name: host, kind: hostSettings.kind }, 'addresses')]
-  // Removing these files could change the SSH port, users and keys, either immediately or at the next boot.
-  const file = { mode: '0644', owner: 'root:root', store: 'disk', stays: true } as const
-  const keys = Object.entries(hostSettings.keys).map(([user, userKeys]): ManagedFile => ({
-    ...file,
-    path: `${authorizedKeysFolder}/${user}`,
-    text: template(authorizedKeys, { keys: userKeys }),
-    from: [serviceLabPath('sshd', 'keys', user)],
+  const onChange = hostSettings.isUbuntu === true ? reloadOnUbuntu : reload
+  const files = [defineFile({ path: sshdDropInPath, text: renderSshdConfig(hostSettings), from, onChange })]
+  if (hostSettings.listen.length > 0) files.push(lateAddressDropIn(hostSettings.listen, from))
+  for (const [user, keys] of Object.entries(hostSettings.keys)) {
+    const path = `${authorizedKeysFolder}/${user}`
+    const text = template(authorizedKeys, { keys })
     // sshd reads the keys at every login.
-    onChange: noEffect,
-  }))
+    files.push(defineFile({ path, text, from: [serviceLabPath('sshd', 'keys', user)], onChange: noEffect }))
+  }
   return definePart({
     id: 'sshd',
     layer: layers.access,
-    files: [
-      {
-        ...file,
-        path: sshdDropInPath,
-        text: renderSshdConfig(hostSettings),
-        from,
-        onChange: hostSettings.isUbuntu === true ? reloadOnUbuntu : reload,
-      },
-      ...(hostSettings.listen.length === 0 ? [] : [lateAddressDropIn(hostSettings.listen, from)]),
-      ...keys,
-    ],
+    // Removing these files could change the SSH port, users and keys, either immediately or at the next boot.
+    files: files.map((file) => ({ ...file, stays: true })),
     onRemove: noEffect,
     needs: { packages: { 'openssh-server': '/usr/sbin/sshd' }, directories: ['/etc/ssh/sshd_config.d'] },
     check: [
@@ -129,20 +119,11 @@ function effectiveConfigPattern({ rootLogin, passwords }: SshdSettings): string 
 function lateAddressDropIn(listen: readonly string[], from: readonly LabPath[]): ManagedFile {
   const count = 'for at; do ip -o addr show to "$at" | grep -v tentative | head -n 1; done | wc -l'
   const reloadIfMore = `now=$(${count}); [ $now -le $had ] || systemctl reload ${unit}; had=$now`
-  const reloadWatcher = [
+  const startPost = [
     '-/usr/bin/systemd-run --quiet --no-block --collect --unit=ssh-late-addresses --property=After=ssh.service',
     `/bin/sh -c 'had=0; while ${reloadIfMore}; [ $now -lt $# ]; do sleep 2; done' sh ${listen.join(' ')}`,
   ].join(' ')
-  const dropInOptions = {
-    unit,
-    after: ['networking.service'],
-    interfaces: [],
-    startPost: reloadWatcher,
-    stopPost: null,
-  } as const
-  const daemonReload: HostEffect = { acts: [{ run: ['systemctl', 'daemon-reload'] }], interrupts: [], maxSeconds: 0 }
-  return {
-    ...renderSystemdDropIn({ ...dropInOptions, service: ['RestartPreventExitStatus='] }, from, daemonReload),
-    stays: true,
-  }
+  const service = ['RestartPreventExitStatus=']
+  const dropIn = { unit, after: ['networking.service'], interfaces: [], startPost, stopPost: null, service }
+  return renderSystemdDropIn(dropIn, from, { ...noEffect, acts: [systemdDaemonReloadAction] })
 }

@@ -1,143 +1,93 @@
+/** Reports settings that `sshd -t` accepts but that would prevent logins. */
 import {
   selectServiceHosts,
-  errorFinding,
   serviceDefinition,
   serviceLabPath,
+  runsProxmox,
   type Finding,
   type Host,
   type Lab,
-  type LabPath,
 } from '../renderer.ts'
 import { parseSshdConfig } from '../shared/formats/parse-sshd-config.ts'
 import { findSshdLockouts } from '../shared/sshd-lockouts.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
-import { sshdDropInPath, renderSshdConfig } from './render-config.ts'
-import { isProxmoxNode, buildSshdSettingsForHost } from './settings.ts'
-import type { SshdService } from './schema.ts'
 import { findLoginUser } from '../shared/model/login-user.ts'
 import type { SshdLockout } from '../shared/lockout-finding.ts'
+import { collectFindings, type Reporter } from '../shared/model/findings.ts'
+import { groupByKey } from '../shared/collections.ts'
+import { sshdDropInPath, renderSshdConfig, buildSshdSettingsForHost } from './settings.ts'
+import type { SshdService } from './schema.ts'
 
-/** Reports settings that `sshd -t` accepts but that would prevent logins. */
 export function validateSshdService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<SshdService>(lab, 'sshd')
   if (service === null) return []
-  const unknown = (service.listen ?? []).flatMap((network, index) =>
-    lab.networks[network] === undefined
-      ? [unknownNetworkError(lab, network, serviceLabPath('sshd', 'listen', index))]
-      : [],
-  )
-  const hostFindings = selectServiceHosts(lab, service.hosts).flatMap((host) => [
-    ...lockoutProblems(lab, service, host),
-    ...rootBetweenNodesProblems(lab, service, host),
-  ])
-  return [
-    ...errorsForUnknownHostsInList(lab, service.hosts, serviceLabPath('sshd', 'hosts')),
-    ...unknown,
-    ...(unknown.length > 0 ? [] : deduplicate(hostFindings)),
-    ...disallowedKeyUserProblems(service),
-    ...malformedKeyProblems(service),
-  ]
-}
-
-/** Reports a problem once, even if it affects several hosts. */
-function deduplicate(findings: readonly Finding[]): readonly Finding[] {
-  const key = ({ rule, at }: Finding) => `${rule} ${at.path.join('.')}`
-  return findings.filter((finding, index) => findings.findIndex((other) => key(other) === key(finding)) === index)
-}
-
-function lockoutProblems(lab: Lab, service: SshdService, host: Host): readonly Finding[] {
-  const settings = buildSshdSettingsForHost(lab, service, host)
-  if (service.listen !== undefined && settings.listen.length === 0) {
-    const message = `${host.name} has no address in any of these networks, so sshd would listen on all addresses`
-    return [
-      errorFinding(
-        'listens-nowhere',
-        serviceLabPath('sshd', 'listen'),
-        message,
-        `add a network in which ${host.name} has an address`,
-      ),
-    ]
-  }
-  const text = renderSshdConfig(settings).map(String).join('')
-  return findSshdLockouts(lab, host, parseSshdConfig([{ path: sshdDropInPath, text }])).map((lockout) => {
-    const { at, help } = locateLockout(lab, findLoginUser(lab, host), lockout)
-    return {
-      ...errorFinding(lockout.rule, at, `sshd on ${host.name} ${lockout.effect}`, help),
-      severity: lockout.severity ?? 'error',
-    }
+  const unknown = [...(service.listen ?? []).entries()].filter(([, network]) => lab.networks[network] === undefined)
+  return collectFindings(serviceLabPath('sshd'), (report) => {
+    report.add(errorsForUnknownHostsInList(lab, service.hosts, report.at('hosts').location))
+    report.add(unknown.map(([index, name]) => unknownNetworkError(lab, name, report.at('listen', index).location)))
+    if (unknown.length === 0) report.add(findHostProblems(lab, service))
+    checkKeys(report.at('keys'), service)
   })
 }
 
-/** Maps the offending sshd directive to its lab path and a help text. */
-function locateLockout(
-  lab: Lab,
-  user: string,
-  { line, help, network: missing }: SshdLockout,
-): { readonly at: LabPath; readonly help: string } {
-  if (missing !== undefined) return { at: serviceLabPath('sshd', 'listen'), help: `add ${missing}` }
-  const { network } = lab.management
-  switch (line.keyword) {
-    case 'listenaddress':
-      return {
-        at: serviceLabPath('sshd', 'listen'),
-        help: `add a network that quorate connects through (${network} for nodes)`,
-      }
-    case 'allowusers':
-      return { at: serviceLabPath('sshd', 'users'), help: `add ${user}` }
-    case 'permitrootlogin':
-      return {
-        at: serviceLabPath('sshd', 'rootLogin'),
-        help: `remove "rootLogin"${user === lab.management.user ? ', or set management.user in lab.yaml to another user' : ''}`,
-      }
-    default:
-      return { at: serviceLabPath('sshd'), help }
+/** Reports a problem once, even if it affects several hosts. */
+function findHostProblems(lab: Lab, service: SshdService): readonly Finding[] {
+  const findings = collectFindings(serviceLabPath('sshd'), (report) => {
+    for (const host of selectServiceHosts(lab, service.hosts)) {
+      checkLockouts(report, lab, service, host)
+      // If quorate itself logs in as root, the same settings are already reported as a lockout.
+      if (runsProxmox(host) && lab.management.user !== 'root') checkRootBetweenNodes(report, service, host)
+    }
+  })
+  return [...groupByKey(findings, ({ rule, at }) => `${rule} ${at.path.join('.')}`).values()].map((same) => same[0]!)
+}
+
+function checkLockouts(report: Reporter, lab: Lab, service: SshdService, host: Host): void {
+  const settings = buildSshdSettingsForHost(lab, service, host)
+  if (service.listen !== undefined && settings.listen.length === 0) {
+    const message = `${host.name} has no address in any of these networks, so sshd would listen on all addresses`
+    return report.at('listen').error('listens-nowhere', message, `add a network in which ${host.name} has an address`)
+  }
+  const text = renderSshdConfig(settings).map(String).join('')
+  for (const lockout of findSshdLockouts(lab, host, parseSshdConfig([{ path: sshdDropInPath, text }]))) {
+    const { rule, effect, severity = 'error' } = lockout
+    const { path, help } = locateLockout(lab, findLoginUser(lab, host), lockout)
+    report.at(...path)[severity](rule, `sshd on ${host.name} ${effect}`, help)
   }
 }
 
-/**
- * Reports settings that stop Proxmox VE nodes from logging in to each other as root. Skipped if quorate itself logs in
- * as root, because the same settings are then already reported as a lockout.
- */
-function rootBetweenNodesProblems(lab: Lab, service: SshdService, host: Host): readonly Finding[] {
-  if (!isProxmoxNode(host) || lab.management.user === 'root') return []
-  const isRootExcluded = service.users !== undefined && !service.users.includes('root')
-  const key = service.rootLogin === false ? 'rootLogin' : isRootExcluded ? 'users' : null
-  if (key === null) return []
+/** Maps the offending sshd directive to its lab path and a help text. */
+function locateLockout({ management }: Lab, user: string, lockout: SshdLockout): { path: string[]; help: string } {
+  if (lockout.network !== undefined) return { path: ['listen'], help: `add ${lockout.network}` }
+  const { keyword } = lockout.line
+  if (keyword === 'listenaddress')
+    return { path: ['listen'], help: `add a network that quorate connects through (${management.network} for nodes)` }
+  if (keyword === 'allowusers') return { path: ['users'], help: `add ${user}` }
+  if (keyword !== 'permitrootlogin') return { path: [], help: lockout.help }
+  const alternative = user === management.user ? ', or set management.user in lab.yaml to another user' : ''
+  return { path: ['rootLogin'], help: `remove "rootLogin"${alternative}` }
+}
+
+function checkRootBetweenNodes(report: Reporter, { rootLogin, users }: SshdService, host: Host): void {
   const message = `root cannot log in to ${host.name}, so migration and replication would fail, because Proxmox VE nodes connect to each other as root with SSH keys`
-  const help = key === 'users' ? 'add root' : 'remove "rootLogin"; root can never log in with a password anyway'
-  return [errorFinding('root-between-nodes', serviceLabPath('sshd', key), message, help)]
+  const help = 'remove "rootLogin"; root can never log in with a password anyway'
+  if (rootLogin === false) report.at('rootLogin').error('root-between-nodes', message, help)
+  else if (users?.includes('root') === false) report.at('users').error('root-between-nodes', message, 'add root')
 }
 
-function disallowedKeyUserProblems({ users, keys = {} }: SshdService): readonly Finding[] {
-  return Object.keys(keys)
-    .filter((user) => users?.includes(user) === false)
-    .map((user) => {
-      const message = `${user} has keys but is not allowed to log in`
-      return errorFinding(
-        'keys-of-nobody',
-        serviceLabPath('sshd', 'keys', user),
-        message,
-        `add ${user} to "users", or remove the keys`,
-      )
-    })
-}
-
-/** sshd skips a key that it cannot parse, and does not tell the client. */
-function malformedKeyProblems({ keys = {} }: SshdService): readonly Finding[] {
-  return Object.entries(keys).flatMap(([user, userKeys]) =>
-    userKeys.flatMap((key, index) => {
-      if (isWellFormedKey(key)) return []
+function checkKeys(report: Reporter, { users, keys = {} }: SshdService): void {
+  for (const user of Object.keys(keys)) {
+    if (users === undefined || users.includes(user)) continue
+    const message = `${user} has keys but is not allowed to log in`
+    report.at(user).error('keys-of-nobody', message, `add ${user} to "users", or remove the keys`)
+  }
+  // sshd skips a key that it cannot parse, and does not tell the client.
+  for (const [user, userKeys] of Object.entries(keys))
+    for (const [index, key] of userKeys.entries()) {
+      if (isWellFormedKey(key)) continue
       const message = `"${key.slice(0, 40)}…" is not a valid public key, because it is truncated or corrupted`
-      return [
-        errorFinding(
-          'broken-key',
-          serviceLabPath('sshd', 'keys', user, index),
-          message,
-          'copy the whole line from the .pub file again',
-        ),
-      ]
-    }),
-  )
+      report.at(user, index).error('broken-key', message, 'copy the whole line from the .pub file again')
+    }
 }
 
 /**

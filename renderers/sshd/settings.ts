@@ -1,6 +1,17 @@
-import { selectServiceHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+/** Derives each host's settings from the lab, and renders them as a drop-in for sshd_config. */
+import {
+  selectServiceHosts,
+  serviceDefinition,
+  runsProxmox,
+  type Host,
+  type Lab,
+  type PerHost,
+  type FileContent,
+} from '../renderer.ts'
 import { unique } from '../shared/collections.ts'
+import { template } from '../shared/templates/template.ts'
 import type { SshdService } from './schema.ts'
+import conf from './sshd.conf.njk'
 
 export type SshdSettings = {
   readonly kind: 'node' | 'guest'
@@ -19,16 +30,16 @@ export type SshdSettings = {
 export function sshdSettingsByHost(lab: Lab): PerHost<SshdSettings> {
   const service = serviceDefinition<SshdService>(lab, 'sshd')
   if (service === null) return {}
-  return Object.fromEntries(
-    selectServiceHosts(lab, service.hosts).map((host) => [host.name, buildSshdSettingsForHost(lab, service, host)]),
-  )
+  const hosts = selectServiceHosts(lab, service.hosts)
+  return Object.fromEntries(hosts.map((host) => [host.name, buildSshdSettingsForHost(lab, service, host)]))
 }
 
 export function buildSshdSettingsForHost(lab: Lab, service: SshdService, host: Host): SshdSettings {
   const { port, otherPorts = [] } = lab.management
   return {
     kind: host.kind,
-    ports: unique([port, ...otherPorts, ...(isProxmoxNode(host) ? [22] : [])]),
+    // Proxmox VE nodes connect to each other as root on port 22 for migration, replication and web interface shells.
+    ports: unique([port, ...otherPorts, ...(runsProxmox(host) ? [22] : [])]),
     listen: (service.listen ?? []).flatMap((network) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []),
     users: service.users ?? [],
     rootLogin: service.rootLogin ?? true,
@@ -38,10 +49,20 @@ export function buildSshdSettingsForHost(lab: Lab, service: SshdService, host: H
   }
 }
 
-/**
- * Proxmox VE nodes connect to each other as root on port 22 for migration, replication and web interface shells (DOMAIN
- * §12).
- */
-export function isProxmoxNode({ kind, platform }: Host): boolean {
-  return kind === 'node' && platform === 'proxmox'
+/** Sorts before the files of cloud-init and others, because sshd uses the first value it reads (sshd_config(5)). */
+export const sshdDropInPath = '/etc/ssh/sshd_config.d/00-quorate.conf'
+/** Contains one file per user. The folder and all its parents are owned by root, as sshd requires. */
+export const authorizedKeysFolder = '/etc/ssh/authorized_keys'
+
+/** Renders the sshd drop-in for one host. */
+export function renderSshdConfig({ ports, listen, users, rootLogin, passwords, keys }: SshdSettings): FileContent {
+  return template(conf, {
+    ports,
+    listen,
+    users,
+    root: rootLogin ? 'prohibit-password' : 'no',
+    passwords: passwords ? 'yes' : 'no',
+    hasKeys: Object.keys(keys).length > 0,
+    keysFolder: authorizedKeysFolder,
+  })
 }
