@@ -9,16 +9,21 @@ import {
   selectServiceHosts,
   serviceDefinition,
   serviceLabPath,
+  noEffect,
   type HostAction,
   type Part,
   type PerHost,
   type Renderer,
+  type Finding,
+  type Lab,
+  type HostEffect,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
-import { validateTimeSyncService } from './problems.ts'
+import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
+import { collectFindings } from '../shared/model/findings.ts'
 import sources from './quorate.sources.njk'
 import schema from './schema.json' with { type: 'json' }
 import type { TimeService } from './schema.ts'
@@ -43,6 +48,19 @@ export const time: Renderer<TimeSyncSettings> = {
   reader: createReportOnlyImportReader('/etc/chrony/chrony.conf', '/etc/chrony/sources.d/*'),
 }
 
+/** Reports unknown hosts in the time service's host list, and containers that the list names explicitly. */
+function validateTimeSyncService(lab: Lab): readonly Finding[] {
+  const hosts = serviceDefinition<TimeService>(lab, 'time')?.hosts ?? []
+  return collectFindings(serviceLabPath('time', 'hosts'), (report) => {
+    report.add(errorsForUnknownHostsInList(lab, hosts, report.location))
+    for (const { name, guest } of selectServiceHosts(lab, hosts)) {
+      if (guest?.type !== 'lxc' || !hosts.includes(name)) continue
+      const message = `${name} is a container, which uses the clock of its node`
+      report.at(hosts.indexOf(name)).error('clock-of-a-container', message, `remove ${name} from "hosts"`)
+    }
+  })
+}
+
 const unit = 'chrony.service'
 const path = '/etc/chrony/sources.d/quorate.sources'
 /**
@@ -52,23 +70,14 @@ const path = '/etc/chrony/sources.d/quorate.sources'
 const restart: HostAction = { unit, do: 'restart' }
 
 function chronyPart(host: string, { kind, servers }: TimeSyncSettings): Part {
+  const from = [serviceLabPath('time'), hostLabPath({ name: host, kind })]
+  const onChange: HostEffect = { ...noEffect, acts: [{ unit, do: 'enable' }, restart] }
   return definePart({
     id: 'time',
     layer: layers.applications,
-    files: [
-      defineFile({
-        path,
-        text: template(sources, { servers }),
-        from: [serviceLabPath('time'), hostLabPath({ name: host, kind })],
-        onChange: {
-          acts: [{ unit, do: 'enable' }, restart],
-          interrupts: [],
-          maxSeconds: 0,
-        },
-      }),
-    ],
+    files: [defineFile({ path, text: template(sources, { servers }), from, onChange })],
     // After this file is removed, chrony keeps synchronizing the clock with the servers in Debian's default file.
-    onRemove: { acts: [restart], interrupts: [], maxSeconds: 0 },
+    onRemove: { ...noEffect, acts: [restart] },
     needs: {
       packages: { chrony: '/usr/sbin/chronyd' },
       directories: ['/etc/chrony/sources.d'],
