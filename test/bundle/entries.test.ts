@@ -132,6 +132,25 @@ test('only managed items are removed from a line that also has foreign items', (
   )
 })
 
+test('a role on several lines has the privileges of all of them', () => {
+  const entries = parseSharedConfigFileEntries(selectSharedConfigFileFormat(users), 'role:R:A,B:\nrole:R:B,C:\n')
+  assert.equal([...entries], [['role R', 'role:R:A,B,C:\n']])
+})
+
+test('a role on several lines loses only the privileges that left the lab', () => {
+  const text = 'role:R:A:\nrole:Other:X:\nrole:R:B,C:\n'
+  assert.is(put(users, text, 'role:R:A:\n'), text)
+  assert.is(put(users, text, 'role:R:A,B,C:\n'), text)
+  assert.is(put(users, text, 'role:R:A,D:\n'), 'role:R:A,B,C,D:\nrole:Other:X:\n')
+  assert.is(put(users, text, '', ['role R']), 'role:Other:X:\n')
+  const wanted = new Map([['role R', 'role:R:A:\n']])
+  const deployed = new Map([['role R', ['role:R:A,B:\n']]])
+  assert.is(
+    mergeIntoSharedConfigFile(selectSharedConfigFileFormat(users), text, new Set(['role R']), wanted, deployed),
+    'role:R:A,C:\nrole:Other:X:\n',
+  )
+})
+
 test('groups and roles are written before the ACLs that use them', () => {
   const fresh = 'role:Mine:A:\ngroup:mine::x:\nacl:1:/mine:@mine:Mine:\n'
   assert.is(put(users, '', fresh), 'group:mine::x:\nrole:Mine:A:\nacl:1:/mine:@mine:Mine:\n')

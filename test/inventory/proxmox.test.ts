@@ -96,6 +96,13 @@ pool:names::999::
   assert.equal(same, { 'user.cfg': 'bytes' })
 })
 
+test('a role on several lines is imported with all its privileges', () => {
+  const { service, remarks, same } = withFiles({ 'user.cfg': 'role:Desk:VM.Audit:\nrole:Desk:VM.Console:\n' })
+  assert.match(service, /Desk: \[VM\.Audit, VM\.Console\]/)
+  assert.equal(remarks, [])
+  assert.equal(same, { 'user.cfg': 'bytes' })
+})
+
 test('of two comments on a pool the last is imported, and the file is kept as it was found', () => {
   const { service, same } = withFiles({ 'user.cfg': 'pool:names:Old:102::\npool:names:DNS:101,102::\n' })
   assert.match(service, /names:\s+comment: DNS\s+guests: \[dns2, dns1\]/)

@@ -1,10 +1,9 @@
 /** Imports users, API tokens, groups, roles, pools and ACLs from user.cfg. Token values are never read. */
 import type { Lab } from '../../renderer.ts'
-import { pveUserRecords } from '../../shared/formats/pve-user-records.ts'
 import type { PveAclEntry } from '../definition-types.ts'
 import { decodePveText } from '../users/field-encoding.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { unique } from '../../shared/collections.ts'
+import { splitUserCfgLine, isCumulativeUserRecord, combineUserRecords } from '../../shared/formats/pve-user-records.ts'
 import { importPveAccounts } from './read-accounts.ts'
 import { splitCommaList } from './compare-entries.ts'
 import type { ImportablePveConfigEntry, PveConfigFile } from './importable-entry.ts'
@@ -35,27 +34,14 @@ interface UserCfgRecord {
   readonly fields: readonly string[]
 }
 
-/**
- * Combines the lines of one group or pool as Proxmox VE does: all members count, and the last comment wins. quorate itself
- * adds a member on a line of its own.
- */
+/** Combines the lines of one group, pool or role. quorate itself adds a member on a line of its own. */
 function readRecords(text: string): readonly UserCfgRecord[] {
   const records = new Map<string | number, UserCfgRecord>()
-  for (const [index, raw] of text.split('\n').entries()) {
-    const fields = raw.split(':').map((field) => field.trim())
-    const [kind = '', name = ''] = fields
-    const key = kind === 'group' || kind === 'pool' ? `${kind} ${name}` : index
+  for (const [index, fields] of text.split('\n').map(splitUserCfgLine).entries()) {
+    const key = isCumulativeUserRecord(fields) ? `${fields[0]} ${fields[1] ?? ''}` : index
     const first = records.get(key)
-    if (first === undefined) {
-      records.set(key, { line: index + 1, fields })
-      continue
-    }
-    const combined = Array.from({ length: Math.max(first.fields.length, fields.length) }, (_, at) => {
-      const [earlier, later] = [first.fields[at] ?? '', fields[at] ?? '']
-      if (pveUserRecords.kinds[kind]?.lists.includes(at) !== true) return later || earlier
-      return unique(splitCommaList(`${earlier},${later}`)).join(',')
-    })
-    records.set(key, { ...first, fields: combined })
+    if (first === undefined) records.set(key, { line: index + 1, fields })
+    else records.set(key, { ...first, fields: combineUserRecords(first.fields, fields) })
   }
   return [...records.values()]
 }

@@ -26,22 +26,29 @@ export interface SharedConfigFileFormat {
   addRequiredFields?(text: string): string
   /** If the entry is a group or a pool, whose members are separate entries, returns it with only its name. */
   emptyParent?(text: string): string | undefined
+  /** Whether the entry adds to an earlier one of the same name, instead of replacing it. */
+  isCumulative?(text: string): boolean
+  /** Returns the equivalent of two cumulative entries of the same name. */
+  combine?(earlier: string, later: string): string
   layout(key: string): ConfigFieldValueFormat
   /** Whether the new entry `name` belongs after the entry `other`. */
   belongsAfter(name: string, other: string): boolean
 }
 
 /**
- * Returns all entries by name. If a name occurs twice, the later entry wins, as it does for the file's consumers. A line
- * that only adds members to a group or a pool leaves its comment as it is.
+ * Returns all entries by name. If a name occurs twice, the later entry wins, as it does for the file's consumers, unless
+ * the entries are cumulative.
  */
 export function parseSharedConfigFileEntries(
   format: SharedConfigFileFormat,
   text: string,
 ): ReadonlyMap<string, string> {
   const byName = new Map<string, string>()
-  for (const [name, entry] of format.split(text).flatMap(({ entries }) => entries))
-    if (!byName.has(name) || !isEmptyParent(format, entry)) byName.set(name, entry)
+  for (const [name, entry] of format.split(text).flatMap(({ entries }) => entries)) {
+    const earlier = byName.get(name)
+    const isAddition = earlier !== undefined && format.isCumulative?.(entry) === true
+    byName.set(name, isAddition && format.combine ? format.combine(earlier, entry) : entry)
+  }
   return byName
 }
 

@@ -34,15 +34,20 @@ export function mergeIntoSharedConfigFile(
       entries.every(([name]) => isRemoved(name)) ? [] : entries.map(([name]) => name),
     ),
   )
+  const combined = format.combine && parseSharedConfigFileEntries(format, text)
   const placed = new Set<string>()
   const mergeExisting = ([name, current]: SharedConfigFileEntry): readonly SharedConfigFileEntry[] => {
     if (!ours.has(name) && !names.has(name)) return [[name, current]]
     const empty = format.emptyParent?.(current)
     const hasComment = empty !== undefined && empty !== current
-    if (placed.has(name) && !hasComment) return []
+    const isRepeated = placed.has(name) && !hasComment
     placed.add(name)
     const wanted = ours.get(name) ?? (staying.has(name) ? empty : undefined)
-    const result = threeWayMergeConfigEntry(format, current, previous.get(name) ?? [], wanted)
+    // A role is merged as a whole. If that changes it, the result replaces all of its lines.
+    const whole = empty === undefined && format.isCumulative?.(current) === true ? combined?.get(name) : undefined
+    const result = threeWayMergeConfigEntry(format, whole ?? current, previous.get(name) ?? [], wanted)
+    if (whole !== undefined && result === whole) return [[name, current]]
+    if (isRepeated) return []
     return result === undefined || (isRemoved(name) && isEmptyParent(format, result)) ? [] : [[name, result]]
   }
   const chunks = existing.map((chunk): SharedConfigFileTextSpan => {

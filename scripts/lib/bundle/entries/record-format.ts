@@ -6,6 +6,12 @@
  */
 import type { RecordLayout } from '../../../../renderers/renderer.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
+import {
+  splitUserCfgLine,
+  isCumulativeUserRecord,
+  combineUserRecords,
+} from '../../../../renderers/shared/formats/pve-user-records.ts'
+import { splitPveListValue } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import type { SharedConfigFileEntry, SharedConfigFileFormat } from './format.ts'
 import { scalarConfigValueFormat } from './field-layout.ts'
 import { splitLinesKeepEnds } from './split-lines.ts'
@@ -28,55 +34,51 @@ export function createPveUserCfgFormat(kinds: Kinds): SharedConfigFileFormat {
   const order = Object.keys(kinds)
   const rank = (name: string) => order.indexOf(name.split(' ')[0] ?? '')
   return {
-    split: (text) => splitLinesKeepEnds(text).map((raw) => ({ raw, entries: recordEntries(kinds, splitFields(raw)) })),
+    split: (text) =>
+      splitLinesKeepEnds(text).map((raw) => ({ raw, entries: recordEntries(kinds, splitUserCfgLine(raw)) })),
     print: (entries) =>
       joinRecords(
         kinds,
-        entries.map(([, text]) => splitFields(text)),
+        entries.map(([, text]) => splitUserCfgLine(text)),
       )
         .map(formatLine)
         .join(''),
     normalize: (text) =>
-      splitFields(text)
-        .map((field) => splitList(field).toSorted().join(','))
+      splitUserCfgLine(text)
+        .map((field) => splitPveListValue(field).toSorted().join(','))
         .join(':')
         .replace(/:+$/, ''),
     // The key "group.3" is the fourth field of a group. An empty field counts as not set.
     fields(text) {
-      const all = splitFields(text)
+      const all = splitUserCfgLine(text)
       return new Map(all.flatMap((value, index) => (value === '' ? [] : [[`${all[0]}.${index}`, value] as const])))
     },
     withFields(text, changes) {
-      const all = [...splitFields(text)]
+      const all = [...splitUserCfgLine(text)]
       for (const [key, value = defaults.get(key) ?? ''] of changes)
         all[Number(key.slice(key.lastIndexOf('.') + 1))] = value
       return formatLine(all.at(-1) === '' ? all : [...all, ''])
     },
     addRequiredFields: (text) =>
-      formatLine(splitFields(text).map((field, index, [kind]) => field || (defaults.get(`${kind}.${index}`) ?? ''))),
+      formatLine(
+        splitUserCfgLine(text).map((field, index, [kind]) => field || (defaults.get(`${kind}.${index}`) ?? '')),
+      ),
     emptyParent(text) {
-      const fields = splitFields(text)
+      const fields = splitUserCfgLine(text)
       const kind = kinds[fields[0] ?? '']
       if (kind === undefined || kind.pairs === true || kind.lists.length === 0) return undefined
       if (kind.lists.some((list) => fields[list])) return undefined
       return formatLine(fields.map((field, index) => (index === 0 || index === kind.name ? field : '')))
     },
+    isCumulative: (text) => isCumulativeUserRecord(splitUserCfgLine(text)),
+    combine: (earlier, later) => formatLine(combineUserRecords(splitUserCfgLine(earlier), splitUserCfgLine(later))),
     layout: (key) => (key === privilegesField ? { kind: 'list' } : scalarConfigValueFormat),
     belongsAfter: (name, other) => rank(other) <= rank(name),
   }
 }
 
-function splitFields(line: string): Fields {
-  return line.split(':').map((field) => field.trim())
-}
-
 function formatLine(fields: Fields): string {
   return `${fields.join(':')}\n`
-}
-
-/** Equivalent to PVE::Tools::split_list. */
-function splitList(field: string): readonly string[] {
-  return field.split(/[,;\s]+/).filter((item) => item !== '')
 }
 
 function recordEntries(kinds: Kinds, fields: Fields): readonly SharedConfigFileEntry[] {
@@ -87,7 +89,8 @@ function recordEntries(kinds: Kinds, fields: Fields): readonly SharedConfigFileE
   const named = `${recordType} ${fields[name] ?? ''}`
   if (pairs === true) {
     const choices = lists.reduce<readonly Fields[]>(
-      (all, list) => all.flatMap((combination) => splitList(fields[list] ?? '').map((item) => [...combination, item])),
+      (all, list) =>
+        all.flatMap((combination) => splitPveListValue(fields[list] ?? '').map((item) => [...combination, item])),
       [[]],
     )
     return choices.map((items) => [
@@ -96,7 +99,7 @@ function recordEntries(kinds: Kinds, fields: Fields): readonly SharedConfigFileE
     ])
   }
   const fieldsWithoutLists = fields.map((field, index) => (lists.includes(index) ? '' : field))
-  const items = lists.flatMap((list) => splitList(fields[list] ?? '').map((item) => ({ list, item })))
+  const items = lists.flatMap((list) => splitPveListValue(fields[list] ?? '').map((item) => ({ list, item })))
   return [
     [named, formatLine(fieldsWithoutLists)],
     ...items.map(({ list, item }): SharedConfigFileEntry => {
@@ -131,5 +134,5 @@ function canJoin({ name, lists, pairs }: RecordLayout, one: Fields, other: Field
 }
 
 function joinField({ lists }: RecordLayout, at: number, one: string, other: string): string {
-  return lists.includes(at) ? unique([...splitList(one), ...splitList(other)]).join(',') : one
+  return lists.includes(at) ? unique([...splitPveListValue(one), ...splitPveListValue(other)]).join(',') : one
 }
