@@ -1,12 +1,11 @@
 /** Describes a Ceph cluster that pveceph manages, with its groups and its flows. Renders no files. */
-import type { Renderer } from '../renderer.ts'
+import { isDeepStrictEqual } from 'node:util'
+import { defineEffect, serviceDefinition, type Renderer, type Lab, type LabEffect } from '../renderer.ts'
 import type { CephSettings } from '../shared/model/ceph-settings.ts'
-import { describeCephChange } from './effects.ts'
-import { cephNetworkFlows } from './flows.ts'
-import { cephAvailabilityGroups } from './groups.ts'
+import { cephNetworkFlows, cephAvailabilityGroups, cephSettingsByNode } from './cluster.ts'
 import { validateCephService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { cephSettingsByNode } from './settings.ts'
+import type { CephService } from './schema.ts'
 
 export const ceph: Renderer<CephSettings> = {
   service: 'ceph',
@@ -20,4 +19,16 @@ export const ceph: Renderer<CephSettings> = {
   effects: describeCephChange,
   transition: () => ({ kind: 'rolling' }),
   rollback: () => ({ state: [], irreversible: [] }),
+}
+
+const described = defineEffect('ceph-described', 'info', 'Describes', 'service')
+const unlisted = defineEffect('ceph-unmanaged', 'notice', 'Stops planning for', 'service')
+
+/** No file changes on a host, so the review would otherwise report that the edit does nothing. */
+export function describeCephChange(before: Lab, after: Lab): readonly LabEffect[] {
+  const [old, next] = [before, after].map((lab) => serviceDefinition<CephService>(lab, 'ceph'))
+  if (isDeepStrictEqual(old, next)) return []
+  if (next === null)
+    return [unlisted('Ceph', 'Ceph is not stopped, but plans no longer count it and no firewall opens its ports.')]
+  return [described('Ceph', "Plans and updates use the new description of Ceph. Ceph's own settings do not change.")]
 }

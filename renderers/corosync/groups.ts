@@ -1,3 +1,4 @@
+/** The cluster's quorum group, and the probes that tell whether its members are up. */
 import {
   clusterFilesystemId,
   networkAttachmentId,
@@ -9,7 +10,13 @@ import {
 } from '../renderer.ts'
 import { sumBy } from '../shared/collections.ts'
 import { defineProbe } from '../shared/model/defaults.ts'
-import { corosyncTokenTimeoutMs, type CorosyncClusterSettings, type CorosyncSettings } from './settings.ts'
+import {
+  corosyncTokenTimeoutMs,
+  type CorosyncClusterSettings,
+  type CorosyncSettings,
+  type QdeviceSettings,
+  type CorosyncNode,
+} from './settings.ts'
 
 /**
  * After a restart of its VPN, a node can take 30 s to rejoin (measured with corosync 3.1.9). knet runs path MTU
@@ -22,42 +29,39 @@ const joinSeconds = 45
  * report stale members (measured: for 6 s after they left).
  */
 export function corosyncQuorumGroups(all: PerHost<CorosyncSettings>): readonly Group[] {
-  const hosts = Object.entries(all)
-  const cluster = hosts[0]?.[1].cluster
+  const cluster = Object.values(all)[0]?.cluster
   if (cluster === undefined) return []
-  const votes = totalNodeVotes(cluster) + (cluster.device?.votes ?? 0)
-  const members = hosts.map(([host, settings]) => ({
-    id: `corosync@${host}`,
-    host,
-    votes: cluster.nodes.find((node) => node.name === host)?.votes ?? 0,
+  const { nodes, device } = cluster
+  const hosts = Object.keys(all)
+  const votes = sumBy(nodes, (node) => node.votes) + (device?.votes ?? 0)
+  const members = Object.entries(all).map(([host, { links, platform }]): GroupMember => {
+    const node = nodes.find(({ name }) => name === host)
+    const peers = hosts.filter((peer) => peer !== host)
+    const up = [quorateProbe(host, cluster)]
+    if (device !== null && node !== undefined) up.push(qdeviceVoteProbe(node))
+    for (const probe of [totalVotesProbe(host, votes), ...linkProbes(host, cluster)]) up.push({ ...probe, peers })
     // The node needs only one of its links to be up.
-    needs: [settings.links.map((network) => networkAttachmentId(network, host))],
-    provides: settings.platform === 'proxmox' ? [clusterFilesystemId(host)] : [],
-    up: [
-      quorateProbe(host, cluster),
-      ...qdeviceVoteProbes(host, cluster),
-      ...[totalVotesProbe(host, votes), ...linkProbes(host, cluster)].map((probe) => ({
-        ...probe,
-        peers: otherHosts(host),
-      })),
-    ],
-  }))
-  function otherHosts(host: string): readonly string[] {
-    return hosts.map(([peer]) => peer).filter((peer) => peer !== host)
-  }
+    const needs = [links.map((network) => networkAttachmentId(network, host))]
+    const provides = platform === 'proxmox' ? [clusterFilesystemId(host)] : []
+    return { id: `corosync@${host}`, host, votes: node?.votes ?? 0, needs, provides, up }
+  })
+  if (device !== null) members.push(qdeviceMember(device, hosts))
   const minimum = cluster.twoNode ? 1 : Math.floor(votes / 2) + 1
-  const remedies = twoNodeRemedies(cluster)
-  return [
-    {
-      id: 'corosync',
-      kind: 'quorum',
-      minimum,
-      soakSeconds: soakSeconds(cluster),
-      members: [...members, ...qdeviceMember(cluster, hosts)],
-      agree: agreements,
-      ...(remedies.length > 0 ? { waysOut: remedies } : {}),
-    },
-  ]
+  // Three times the token timeout, which is long enough to detect a lost token.
+  const soakSeconds = Math.max(15, Math.ceil((3 * corosyncTokenTimeoutMs(cluster, nodes.length)) / 1000))
+  const group: Group = { id: 'corosync', kind: 'quorum', minimum, soakSeconds, members, agree: agreements }
+  const isPair = nodes.length === 2 && nodes.every((node) => node.votes === 1)
+  return [isPair ? { ...group, waysOut: [twoNodeRemedy(cluster)] } : group]
+}
+
+/**
+ * Models the quorum device as a group member without a host. The device's votes count only while every running node can
+ * reach it. If the device is a lab host, that host must also be up. The probes for the device run on the nodes.
+ */
+function qdeviceMember({ network, host, address, votes }: QdeviceSettings, nodes: readonly string[]): GroupMember {
+  const needs = host === null ? [] : [[networkAttachmentId(network, host)]]
+  const needsWhile = Object.fromEntries(nodes.map((node) => [`corosync@${node}`, [networkAttachmentId(network, node)]]))
+  return { id: `qdevice@${host ?? address}`, host: '', votes, needs, needsWhile, provides: [], up: [] }
 }
 
 /**
@@ -65,26 +69,11 @@ export function corosyncQuorumGroups(all: PerHost<CorosyncSettings>): readonly G
  * wait_for_all, so the remaining node must keep running: a node that starts alone never becomes quorate (tested with
  * corosync 3.1.7).
  */
-function twoNodeRemedies({ nodes, twoNode, device }: CorosyncClusterSettings): readonly string[] {
-  if (nodes.length !== 2 || nodes.some(({ votes }) => votes !== 1)) return []
-  if (device !== null) return ['bring back who is away first: two nodes and a quorum device can spare one of the three']
-  if (twoNode) {
-    return [
-      'bring the other node back first: with two_node a corosync that starts while the other node is away waits for it, and is not quorate until then (wait_for_all)',
-    ]
-  }
-  return [
-    'set  twoNode: true  in services/corosync.yaml unless you use HA, or add a quorum device there (device:): then one of two nodes is enough',
-  ]
-}
-
-/** Three times the token timeout, which is long enough to detect a lost token. */
-function soakSeconds(cluster: CorosyncClusterSettings): number {
-  return Math.max(15, Math.ceil((3 * corosyncTokenTimeoutMs(cluster, cluster.nodes.length)) / 1000))
-}
-
-function totalNodeVotes(cluster: CorosyncClusterSettings): number {
-  return sumBy(cluster.nodes, (node) => node.votes)
+function twoNodeRemedy({ twoNode, device }: CorosyncClusterSettings): string {
+  if (device !== null) return 'bring back who is away first: two nodes and a quorum device can spare one of the three'
+  return twoNode
+    ? 'bring the other node back first: with two_node a corosync that starts while the other node is away waits for it, and is not quorate until then (wait_for_all)'
+    : 'set  twoNode: true  in services/corosync.yaml unless you use HA, or add a quorum device there (device:): then one of two nodes is enough'
 }
 
 /**
@@ -116,41 +105,14 @@ function totalVotesProbe(host: string, votes: number): Probe {
  * Matches the flags that `corosync-quorumtool -s` 3.1.7 prints: A (alive) or NA, V (votes) or NV, and NR if
  * corosync-qdevice is not running.
  */
-function qdeviceVoteProbes(host: string, { device, nodes }: CorosyncClusterSettings): readonly Probe[] {
-  const id = nodes.find(({ name }) => name === host)?.id
-  if (device === null || id === undefined) return []
-  return [
-    defineProbe({
-      title: `the quorum device is alive and votes at corosync@${host}`,
-      run: ['corosync-quorumtool', '-s'],
-      stdout: String.raw`^\s+${id}\s+\d+\s+A,V,`,
-      quote: String.raw`^ +${id} +\d+ +\S.*`,
-      withinSeconds: joinSeconds,
-    }),
-  ]
-}
-
-/**
- * Models the quorum device as a group member without a host. The device's votes count only while every running node can
- * reach it. If the device is a lab host, that host must also be up. The probes for the device run on the nodes.
- */
-function qdeviceMember(
-  { device }: CorosyncClusterSettings,
-  hosts: readonly (readonly [string, CorosyncSettings])[],
-): readonly GroupMember[] {
-  if (device === null) return []
-  const { network, host, votes } = device
-  return [
-    {
-      id: `qdevice@${host ?? device.address}`,
-      host: '',
-      votes,
-      needs: host === null ? [] : [[networkAttachmentId(network, host)]],
-      needsWhile: Object.fromEntries(hosts.map(([node]) => [`corosync@${node}`, [networkAttachmentId(network, node)]])),
-      provides: [],
-      up: [],
-    },
-  ]
+function qdeviceVoteProbe({ name, id }: CorosyncNode): Probe {
+  return defineProbe({
+    title: `the quorum device is alive and votes at corosync@${name}`,
+    run: ['corosync-quorumtool', '-s'],
+    stdout: String.raw`^\s+${id}\s+\d+\s+A,V,`,
+    quote: String.raw`^ +${id} +\d+ +\S.*`,
+    withinSeconds: joinSeconds,
+  })
 }
 
 /**
@@ -177,18 +139,8 @@ function linkProbes(host: string, { numbers, nodes }: CorosyncClusterSettings): 
 }
 
 const agreements: readonly AgreementCheck[] = [
-  {
-    title: 'the ring id',
-    run: ['corosync-quorumtool', '-s'],
-    pick: String.raw`^Ring ID:\s+(\S+)`,
-    across: 'same',
-  },
-  {
-    title: 'the members',
-    // Compares node IDs instead of names, because the output appends "(local)" to the name of the host that runs the
-    // command.
-    run: ['corosync-quorumtool', '-s'],
-    pick: String.raw`^\s+(\d+)\s+\d+\s+\S`,
-    across: 'same',
-  },
+  { title: 'the ring id', run: ['corosync-quorumtool', '-s'], pick: String.raw`^Ring ID:\s+(\S+)`, across: 'same' },
+  // Compares node IDs instead of names, because the output appends "(local)" to the name of the host that runs the
+  // command.
+  { title: 'the members', run: ['corosync-quorumtool', '-s'], pick: String.raw`^\s+(\d+)\s+\d+\s+\S`, across: 'same' },
 ]

@@ -1,23 +1,24 @@
-/** Renders the cluster-wide corosync.conf, and a drop-in that makes the unit wait for the interfaces of its links. */
-import { filesAndUnitsRollback, noEffect, serviceLabPath, type Part, type LabPath, type Renderer } from '../renderer.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
-import { layers } from '../shared/model/part.ts'
-import { defineProbe, definePart } from '../shared/model/defaults.ts'
-import { corosyncNetworkFlows } from './flows.ts'
-import { renderQdeviceServiceParts } from './qdevice-part.ts'
-import { describeQuorumDevice, settingsWithoutQuorumDevice } from './qdevice-setup.ts'
-import { desiredProxmoxCluster } from './proxmox-cluster.ts'
-import { corosyncDefinitionForNewLab } from './new-lab-defaults.ts'
-import { renderCorosyncConf } from './render-conf.ts'
+/** The corosync service, and what the firewall, deployments and rehearsals need to know about its cluster. */
+import {
+  filesAndUnitsRollback,
+  allNetworkSources,
+  fullMeshFlow,
+  serviceDefinition,
+  type Renderer,
+  type Flow,
+  type Lab,
+  type ProxmoxCluster,
+  type PerHost,
+  type QuorumDevice,
+} from '../renderer.ts'
+import { corosyncDefinitionForNewLab, suggestFasterKnetPings, suggestSecondCorosyncLink } from './advice.ts'
 import { corosyncQuorumGroups } from './groups.ts'
-import { suggestFasterKnetPings } from './pings.ts'
 import { validateCorosyncService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { suggestSecondCorosyncLink } from './second-link-advice.ts'
-import { corosyncSettingsByHost, type CorosyncSettings } from './settings.ts'
+import { corosyncSettingsByHost, corosyncLinks, corosyncNodes, type CorosyncSettings } from './settings.ts'
 import { corosyncRolloutStrategy } from './transition.ts'
+import type { CorosyncService } from './schema.ts'
+import { renderCorosyncParts } from './parts.ts'
 
 export const corosync: Renderer<CorosyncSettings> = {
   service: 'corosync',
@@ -26,11 +27,7 @@ export const corosync: Renderer<CorosyncSettings> = {
   problems: validateCorosyncService,
   flows: corosyncNetworkFlows,
   settings: corosyncSettingsByHost,
-  parts: (_host, hostSettings) => [
-    confPart(hostSettings),
-    unitPart(hostSettings),
-    ...renderQdeviceServiceParts(hostSettings),
-  ],
+  parts: renderCorosyncParts,
   groups: corosyncQuorumGroups,
   transition: corosyncRolloutStrategy,
   rollback: filesAndUnitsRollback,
@@ -42,64 +39,66 @@ export const corosync: Renderer<CorosyncSettings> = {
   reader: async () => (await import('./read.ts')).corosyncImportReader,
 }
 
-const unit = 'corosync.service'
-/** corosync-keygen(8) writes the key so that only root can read it. */
-const authkeyInstructions =
-  'on one node: corosync-keygen; then bring its /etc/corosync/authkey to all others, as it is and with mode 0400'
+/** The knet ports of links 0 to 7 (corosync.conf(5), mcastport). All are opened so that a link can be renumbered. */
+const linkPorts = [5405, 5412] as const
+/** The default port of corosync-qnetd(8). */
+const devicePort = 5403
 
-function confPart(hostSettings: CorosyncSettings): Part {
-  const file = renderCorosyncConf(hostSettings)
+/** The nodes connect to each other in the network of every link, and to the quorum device if it is a lab host. */
+export function corosyncNetworkFlows(lab: Lab): readonly Flow[] {
+  const service = serviceDefinition<CorosyncService>(lab, 'corosync')
+  if (service === null) return []
+  const nodes = corosyncNodes(lab, service)
+  const links = corosyncLinks(service).map(({ network }) =>
+    fullMeshFlow(lab, 'corosync', nodes, network, [{ protocol: 'udp', ports: [linkPorts] }]),
+  )
+  const { device } = service
+  if (device === undefined || !Object.hasOwn(lab.hosts, device.host)) return links
+  const { network } = device
+  const traffic = [{ protocol: 'tcp', ports: [devicePort] }] as const
+  const from = allNetworkSources(lab, network)
+  return [...links, { title: 'quorum device', from, network, to: [device.host], traffic }]
+}
+
+/**
+ * Returns the Proxmox VE cluster that the nodes must form. Null on other platforms, where corosync.conf alone defines
+ * the cluster.
+ */
+export function desiredProxmoxCluster(all: PerHost<CorosyncSettings>): ProxmoxCluster | null {
+  const [settings] = Object.values(all)
+  if (settings === undefined || settings.platform !== 'proxmox') return null
+  const { name, nodes, numbers, priorities } = settings.cluster
+  const toLink = (address: string, index: number) => {
+    return { number: numbers[index] ?? index, address, priority: priorities[index] ?? null }
+  }
+  const members = nodes.map(({ name: host, id, votes, addresses }) => {
+    return { host, id, votes, links: addresses.map(toLink) }
+  })
+  return { name, nodes: members }
+}
+
+export function describeQuorumDevice(lab: Lab): QuorumDevice | null {
+  const definition = serviceDefinition<CorosyncService>(lab, 'corosync')?.device
+  if (definition === undefined) return null
+  const cluster = Object.values(corosyncSettingsByHost(lab))[0]?.cluster
+  if (cluster === undefined || cluster.device === null) return null
+  const { address, algorithm, votes, tls } = cluster.device
   return {
-    id: 'corosync',
-    layer: layers.clusterMembership,
-    reach: 'cluster',
-    files: [file],
-    onRemove: noEffect,
-    needs: {
-      packages: { corosync: '/usr/sbin/corosync' },
-      directories: ['/etc/corosync'],
-      // On Proxmox VE, pvecm generates and distributes the key.
-      ...(hostSettings.cluster.crypto && hostSettings.platform === 'debian'
-        ? { byHand: { '/etc/corosync/authkey': authkeyInstructions } }
-        : {}),
-    },
-    check: [
-      defineProbe({
-        title: `corosync accepts ${file.path}`,
-        run: ['corosync', '-t', '-c', file.path],
-        stderrNot: 'error|warn|unknown|invalid',
-      }),
-    ],
-    // No probe, because the first deployment writes the file everywhere before corosync starts. Later deployments use
-    // the group's probes.
-    probe: [],
+    service: 'corosync',
+    cluster: cluster.name,
+    nodes: cluster.nodes.map(({ name }) => name),
+    host: definition.host,
+    address,
+    algorithm,
+    votes,
+    tls,
+    ssh: { user: definition.ssh?.user ?? lab.management.user, port: definition.ssh?.port ?? 22 },
   }
 }
 
-function unitPart(hostSettings: CorosyncSettings): Part {
-  const labPaths: readonly LabPath[] = [serviceLabPath('corosync', 'links')]
-  const dropIn = renderSystemdDropIn(
-    { unit, after: ['networking.service'], interfaces: hostSettings.interfaces, startPost: null, stopPost: null },
-    labPaths,
-    {
-      // "start" is a no-op if corosync is already running.
-      acts: [{ run: ['systemctl', 'daemon-reload'] }, { unit, do: 'enable' }, { unit, do: 'start' }],
-      interrupts: [],
-      maxSeconds: 0,
-    },
-  )
-  return definePart({
-    id: 'corosync.unit',
-    layer: layers.clusterMembership,
-    // The drop-in stays on Proxmox VE nodes, because their cluster keeps running after corosync is removed from the
-    // lab.
-    files: [hostSettings.platform === 'proxmox' ? { ...dropIn, stays: true } : dropIn],
-    onRemove: {
-      acts: stopAndDisableUnitActions(unit),
-      interrupts: [`corosync@${hostSettings.node}`],
-      maxSeconds: 30,
-    },
-    needs: { packages: { corosync: '/usr/sbin/corosync' }, directories: [] },
-    probe: [systemdUnitActiveProbe(unit, 30)],
-  })
+/** Two nodes get two_node instead, so that the cluster still survives the loss of one. */
+export function settingsWithoutQuorumDevice(settings: CorosyncSettings): CorosyncSettings | null {
+  const { cluster } = settings
+  if (cluster.device === null) return null
+  return { ...settings, cluster: { ...cluster, device: null, twoNode: cluster.nodes.length === 2 } }
 }

@@ -1,6 +1,7 @@
 /** Imports lab/services/corosync.yaml and the node IDs from the corosync.conf of running hosts. */
 import {
   reconcileObservedValues,
+  listNodes,
   type ImportConflict,
   type ImportFact,
   type Json,
@@ -8,18 +9,22 @@ import {
   type ImportReader,
   type ImportedService,
   type RunningHost,
+  type PerHost,
 } from '../renderer.ts'
-import { unique } from '../shared/collections.ts'
-import { importQdeviceDefinition } from './read-qdevice.ts'
-import { findLabNodeForCorosyncMember, readCorosyncConfNodes, type CorosyncConfNode } from './read-members.ts'
-import { isImportedKnetPingSetting, readKnetPingTimes } from './read-pings.ts'
+import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
+import { groupByKey } from '../shared/collections.ts'
+import type { ImportRemark } from '../shared/model/import-reader.ts'
 import {
   parseCorosyncConfs,
   corosyncConfPaths,
-  findCorosyncConfEntry,
+  findConfEntry,
+  ringAddressKey,
+  type CorosyncConfNode,
   type ParsedCorosyncConf,
   type CorosyncConfEntry,
 } from './parse-corosync-conf.ts'
+import { minKnetPingIntervalMs, findAttachmentWithIp } from './settings.ts'
+import schema from './schema.json' with { type: 'json' }
 
 export const corosyncImportReader: ImportReader = {
   paths: [...corosyncConfPaths, '/etc/hosts'],
@@ -28,82 +33,137 @@ export const corosyncImportReader: ImportReader = {
 }
 
 function readFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
-  return parseCorosyncConfs(hosts).flatMap((cluster): readonly ImportFact[] => {
-    const name = findCorosyncConfEntry(cluster.settings, 'totem.cluster_name')
-    return [
-      ...(name === undefined ? [] : [{ at: name.at, kind: 'lab', name: name.value } as const]),
-      ...readCorosyncConfNodes(cluster, hosts).map(({ at, name: nodeName, id, rings }): ImportFact => {
-        return { at, kind: 'node', name: nodeName, id, addresses: rings.map(({ ip }) => ip) }
-      }),
-    ]
-  })
+  const facts: ImportFact[] = []
+  for (const { settings, nodes } of parseCorosyncConfs(hosts)) {
+    const cluster = findConfEntry(settings, 'totem.cluster_name')
+    if (cluster !== undefined) facts.push({ at: cluster.at, kind: 'lab', name: cluster.value })
+    for (const { at, name, id, rings } of nodes)
+      facts.push({ at, kind: 'node', name, id, addresses: rings.map(({ ip }) => ip) })
+  }
+  return facts
 }
 
 function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
-  const clusters = parseCorosyncConfs(hosts)
+  const confs = parseCorosyncConfs(hosts)
+  const [first] = confs
+  if (first === undefined) return { service: null, remarks: [] }
   const disagreements: ImportConflict[] = []
   const commonValue = (key: string) => {
-    const claims = clusters.map(({ host, settings }) => {
-      const found = findCorosyncConfEntry(settings, key)
-      return { at: found?.at ?? confLocation(host, settings), value: found?.value ?? null }
+    const claims = confs.map(({ at, settings }) => {
+      const found = findConfEntry(settings, key)
+      return { at: found?.at ?? at, value: found?.value ?? null }
     })
     return reconcileObservedValues(`the corosync setting "${key}"`, claims, disagreements) ?? null
   }
   const name = commonValue('totem.cluster_name')
-  const [first] = clusters
-  const pings = first === undefined ? {} : readKnetPingTimes(first)
-  const remarks = clusters.flatMap(({ settings }) =>
-    settings
-      .filter((setting) => isUnsupported(setting, settings) && !isImportedKnetPingSetting(pings, setting))
-      .map(unsupportedRemark),
-  )
-  if (first === undefined) return { service: null, remarks }
-  const members = readCorosyncConfNodes(first, hosts).map((member) => ({
-    ...member,
-    host: findLabNodeForCorosyncMember(member, lab),
-  }))
-  const links = readLinks(members, first.links, lab)
-  const reason = reasonNotImported(name, members, links)
+  const pings = readKnetPingTimes(first)
+  const remarks = confs.flatMap((conf) => listUnsupportedSettings(conf, pings))
+  const links = readLinks(first, lab)
+  const unknownNodes = first.nodes.filter((node) => findLabNode(node, lab) === null).map((node) => node.name)
+  const reason = reasonNotImported(name, unknownNodes, links)
   if (reason !== null) {
     const message = `the cluster was not imported, so quorate does not protect its quorum. Reason: ${reason}`
-    return { service: null, remarks: [...remarks, { at: confLocation(first.host, first.settings), message }] }
+    return { service: null, remarks: [...remarks, { at: first.at, message }] }
   }
-  const numbers = Object.fromEntries(
-    Object.entries(timerKeys).flatMap(([labKey, key]) => {
-      const value = commonValue(`totem.${key}`)
-      return value !== null && /^\d+$/.test(value) ? [[labKey, Number(value)] as const] : []
-    }),
-  )
-  const votes = readVotes(clusters, hosts, lab, disagreements)
-  const [secauth, cipher] = [commonValue('totem.secauth'), commonValue('totem.crypto_cipher')]
+  const timers: Record<string, number> = {}
+  for (const [labKey, key] of Object.entries(timerKeys)) {
+    const value = commonValue(`totem.${key}`)
+    if (value !== null && /^\d+$/.test(value)) timers[labKey] = Number(value)
+  }
+  const votes = readVotes(confs, lab, disagreements)
+  const secauth = commonValue('totem.secauth')
+  const cipher = commonValue('totem.crypto_cipher')
   const isEncrypted = cipher === null ? secauth === 'on' : cipher !== 'none'
   const device = importQdeviceDefinition(first.settings, lab)
-  const value: Json = {
+  const service: Json = {
     cluster: name,
     links,
-    ...(isEncrypted ? {} : { crypto: false }),
-    ...(commonValue('quorum.two_node') === '1' ? { twoNode: true } : {}),
-    ...(device === null ? {} : { device }),
-    ...numbers,
+    ...(!isEncrypted && { crypto: false }),
+    ...(commonValue('quorum.two_node') === '1' && { twoNode: true }),
+    ...(device !== null && { device }),
+    ...timers,
     ...pings,
-    ...(Object.keys(votes).length === 0 ? {} : { votes }),
+    ...(Object.keys(votes).length > 0 && { votes }),
   }
-  return { service: value, remarks, disagreements }
+  return { service, remarks, disagreements }
+}
+
+/** Matches a corosync member to a node of the lab, first by address and then by lower-case name. */
+function findLabNode({ name, rings }: CorosyncConfNode, lab: Lab): string | null {
+  const ips = rings.map(({ ip }) => ip)
+  const nodes = listNodes(lab)
+  const byAddress = nodes.find((node) => findAttachmentWithIp(node, ips) !== undefined)
+  return (byAddress ?? nodes.find((node) => node.name === name.split('.')[0]?.toLowerCase()))?.name ?? null
 }
 
 /**
  * Returns why the cluster cannot be imported, or null. All nodes are required, because the quorum would be
  * miscalculated with unknown votes.
  */
-function reasonNotImported(
-  name: string | null,
-  members: readonly { readonly name: string; readonly host: string | null }[],
-  links: readonly Json[],
-) {
-  const unknownNodes = members.filter(({ host }) => host === null).map((member) => member.name)
+function reasonNotImported(name: string | null, unknownNodes: string[], links: readonly Json[]): string | null {
   if (unknownNodes.length > 0) return `some nodes were not included in the import (${unknownNodes.join(', ')})`
   if (name === null) return 'corosync.conf has no cluster_name'
   return links.length === 0 ? "no node has a corosync address in any of the lab's networks" : null
+}
+
+/** Returns the links in order of link number, each as the network that contains the nodes' ring addresses. */
+function readLinks(conf: ParsedCorosyncConf, lab: Lab): readonly Json[] {
+  const allRings = conf.nodes.flatMap((node) => node.rings.map((ring) => ({ ...ring, host: findLabNode(node, lab) })))
+  const byNumber = [...groupByKey(allRings, ({ number }) => number)].toSorted(([a], [b]) => a - b)
+  const links: Json[] = []
+  for (const [index, [number, rings]] of byNumber.entries()) {
+    const ips = rings.map(({ ip }) => ip)
+    const network = Object.values(lab.hosts).flatMap((host) => findAttachmentWithIp(host, ips) ?? [])[0]?.network
+    if (network === undefined) continue
+    const sections = conf.links.filter((section) => linkNumber(section) === number)
+    // If the priority is set more than once, the last value wins.
+    const priority = findConfEntry(sections.flat(), 'totem.interface.knet_link_priority')
+    const named = rings.filter(({ host, ip, written }) => written !== ip && host !== null)
+    const options = {
+      ...(number !== index && { number }),
+      ...(priority !== undefined && { priority: Number(priority.value) }),
+      ...(named.length > 0 && { names: Object.fromEntries(named.map(({ host, written }) => [host!, written])) }),
+    }
+    links.push(Object.keys(options).length === 0 ? network : { network, ...options })
+  }
+  return links
+}
+
+/** corosync 3 ignores the "ringnumber" of corosync 2, so a section without "linknumber" applies to link 0. */
+function linkNumber(link: readonly CorosyncConfEntry[]): number {
+  return Number(findConfEntry(link, 'totem.interface.linknumber')?.value ?? 0)
+}
+
+/** Returns the votes of the nodes that do not have exactly one. */
+function readVotes(confs: readonly ParsedCorosyncConf[], lab: Lab, disagreements: ImportConflict[]): PerHost<number> {
+  const nodes = confs.flatMap((conf) => conf.nodes)
+  const byName = groupByKey(nodes, (node) => findLabNode(node, lab) ?? node.name)
+  const votes: Record<string, number> = {}
+  for (const name of [...byName.keys()].toSorted()) {
+    const claims = byName.get(name)!.map((node) => ({ at: node.votesAt, value: node.votes }))
+    const count = reconcileObservedValues(`the votes of the node "${name}"`, claims, disagreements) ?? 1
+    if (count !== 1) votes[name] = count
+  }
+  return votes
+}
+
+/** Converts the quorum device of a running cluster to the lab's `device` value. Null if there is no device. */
+export function importQdeviceDefinition(settings: readonly CorosyncConfEntry[], lab: Lab): Json {
+  const deviceValue = (key: string) => findConfEntry(settings, `quorum.device.${key}`)?.value
+  const address = deviceValue('net.host')
+  if (address === undefined) return null
+  const owner = Object.values(lab.hosts).find((host) => findAttachmentWithIp(host, [address]) !== undefined)
+  const localNetwork = Object.values(lab.networks).find(
+    ({ subnets }) => isIpAddress(address) && findContainingSubnet(address, subnets) !== null,
+  )
+  const [algorithm, votes, tls] = ['net.algorithm', 'votes', 'net.tls'].map(deviceValue)
+  return {
+    host: owner?.name ?? address,
+    network: localNetwork?.name ?? lab.management.network,
+    ...(algorithm === undefined || algorithm === 'ffsplit' ? {} : { algorithm }),
+    ...(votes === undefined || algorithm !== 'lms' ? {} : { votes: Number(votes) }),
+    ...(tls === undefined || tls === 'on' ? {} : { tls }),
+  }
 }
 
 /** Maps a key in lab/services/corosync.yaml to its key in the totem section. */
@@ -115,62 +175,35 @@ const timerKeys = {
   retransmits: 'token_retransmits_before_loss_const',
 }
 
-/** Returns the links in order of link number, each as the network that contains the nodes' ring addresses. */
-function readLinks(
-  members: readonly (CorosyncConfNode & { host: string | null })[],
-  interfaceSections: ParsedCorosyncConf['links'],
-  lab: Lab,
-): readonly Json[] {
-  const numbers = unique(members.flatMap(({ rings }) => rings.map(({ number }) => number))).toSorted((a, b) => a - b)
-  const attachments = Object.values(lab.hosts).flatMap(({ addresses }) => Object.values(addresses))
-  return numbers.flatMap((number, index): readonly Json[] => {
-    const ips = members.flatMap(({ rings }) => rings.filter((ring) => ring.number === number).map(({ ip }) => ip))
-    const network = attachments.find(({ addresses }) => addresses.some(({ ip }) => ips.includes(ip)))?.network
-    if (network === undefined) return []
-    const links = interfaceSections.filter((section) => linkNumber(section) === number)
-    // If the priority is set more than once, the last value wins.
-    const priority = links
-      .flatMap((link) => findCorosyncConfEntry(link, 'totem.interface.knet_link_priority') ?? [])
-      .at(-1)
-    const names = members.flatMap(({ host, rings }) =>
-      rings
-        .filter((ring) => ring.number === number && ring.written !== ring.ip && host !== null)
-        .map(({ written: supportedSettings }) => [host, supportedSettings] as const),
-    )
-    const options = {
-      ...(number === index ? {} : { number }),
-      ...(priority === undefined ? {} : { priority: Number(priority.value) }),
-      ...(names.length === 0 ? {} : { names: Object.fromEntries(names) }),
-    }
-    return [Object.keys(options).length === 0 ? network : { network, ...options }]
-  })
+/** Pairs of a key in lab/services/corosync.yaml and its key in corosync.conf. */
+const pingKeys = [
+  ['pingInterval', 'totem.interface.knet_ping_interval'],
+  ['pingTimeout', 'totem.interface.knet_ping_timeout'],
+] as const
+
+/** Returns the ping times that are equal on all links, because a lab has one value for all links. */
+function readKnetPingTimes({ links, settings }: ParsedCorosyncConf): Record<string, number> {
+  const rings = new Set(settings.map(({ key }) => key).filter((key) => ringAddressKey.test(key)))
+  if (links.length !== rings.size) return {}
+  const times: Record<string, number> = {}
+  for (const [labKey, key] of pingKeys) {
+    const [value = '', ...others] = new Set(links.map((link) => findConfEntry(link, key)?.value ?? ''))
+    const ms = others.length === 0 && /^\d+$/.test(value) ? Number(value) : 0
+    if (ms >= minKnetPingIntervalMs && ms <= schema.properties[labKey].maximum) times[labKey] = ms
+  }
+  return times
 }
 
-/** corosync 3 ignores the "ringnumber" of corosync 2, so a section without "linknumber" applies to link 0. */
-function linkNumber(link: readonly CorosyncConfEntry[]): number {
-  return Number(findCorosyncConfEntry(link, 'totem.interface.linknumber')?.value ?? 0)
-}
-
-/** Returns the votes of the nodes that do not have exactly one. */
-function readVotes(
-  clusters: readonly ParsedCorosyncConf[],
-  hosts: readonly RunningHost[],
-  lab: Lab,
-  disagreements: ImportConflict[],
-): Readonly<Record<string, number>> {
-  const all = clusters
-    .flatMap((cluster) => readCorosyncConfNodes(cluster, hosts))
-    .map((member) => ({
-      name: findLabNodeForCorosyncMember(member, lab) ?? member.name,
-      at: member.votesAt,
-      value: member.votes,
-    }))
-  const names = unique(all.map(({ name }) => name)).toSorted()
-  const votes = names.map((name) => {
-    const claims = all.filter((claim) => claim.name === name)
-    return [name, reconcileObservedValues(`the votes of the node "${name}"`, claims, disagreements) ?? 1] as const
-  })
-  return Object.fromEntries(votes.filter(([, value]) => value !== 1))
+function listUnsupportedSettings({ settings }: ParsedCorosyncConf, pings: Record<string, number>): ImportRemark[] {
+  const remarks: ImportRemark[] = []
+  for (const setting of settings) {
+    const { key, value, at } = setting
+    const isImportedPing = pingKeys.some(([labKey, confKey]) => confKey === key && pings[labKey] === Number(value))
+    if (isImportedPing || !isUnsupported(setting, settings)) continue
+    const message = `quorate does not support the corosync setting "${key}", or does not support this value`
+    remarks.push({ at, message })
+  }
+  return remarks
 }
 
 /**
@@ -211,16 +244,8 @@ const supportedSettings: Readonly<Record<string, RegExp | null>> = {
 
 function isUnsupported({ key, value }: CorosyncConfEntry, settings: readonly CorosyncConfEntry[]): boolean {
   // A lab has wait_for_all exactly if it has two_node, which is also corosync's default (votequorum(5)).
-  if (key === 'quorum.wait_for_all') return value !== (findCorosyncConfEntry(settings, 'quorum.two_node')?.value ?? '0')
-  if (/^nodelist\.node\.ring[0-7]_addr$/.test(key)) return false
+  if (key === 'quorum.wait_for_all') return value !== (findConfEntry(settings, 'quorum.two_node')?.value ?? '0')
+  if (ringAddressKey.test(key)) return false
   const expected = Object.hasOwn(supportedSettings, key) ? supportedSettings[key] : undefined
   return expected === undefined || (expected !== null && !expected.test(value))
-}
-
-function unsupportedRemark({ key, at }: CorosyncConfEntry) {
-  return { at, message: `quorate does not support the corosync setting "${key}", or does not support this value` }
-}
-
-function confLocation(host: string, settings: readonly CorosyncConfEntry[]) {
-  return { host, path: settings[0]?.at.path ?? corosyncConfPaths[1] ?? '', line: 0 }
 }

@@ -1,7 +1,8 @@
-import { serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+/** Resolves services/corosync.yaml to the cluster's nodes, links, timers and quorum device. */
+import { serviceDefinition, listNodes, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
-import { unique, sumBy } from '../shared/collections.ts'
-import { resolveQdeviceSettings, type QdeviceSettings } from './qdevice.ts'
+import { unique, sumBy, omitUndefined } from '../shared/collections.ts'
+import type { Attachment } from '../shared/model/lab.ts'
 import type { CorosyncService } from './schema.ts'
 
 export type CorosyncSettings = {
@@ -57,38 +58,84 @@ export type CorosyncNode = {
   readonly written?: readonly string[]
 }
 
+/** The quorum device: a corosync-qnetd outside the cluster that votes for one partition if the cluster splits. */
+export type QdeviceDefinition = NonNullable<CorosyncService['device']>
+
+/**
+ * ffsplit: the device gives one vote to one half of an evenly split cluster.
+ * lms (last man standing): the device gives the surviving nodes N - 1 votes, where N is the total of all nodes' votes.
+ */
+export type QdeviceAlgorithm = NonNullable<QdeviceDefinition['algorithm']>
+
+export type QdeviceSettings = {
+  /** A literal IP address. */
+  readonly address: string
+  /** The host name in the lab, or null if the device is not a lab host. */
+  readonly host: string | null
+  readonly network: string
+  readonly algorithm: QdeviceAlgorithm
+  readonly votes: number
+  readonly tls: 'on' | 'off' | 'required'
+}
+
 /** Returns the settings of each cluster node, that is each node attached to the networks of the links. */
 export function corosyncSettingsByHost(lab: Lab): PerHost<CorosyncSettings> {
   const service = serviceDefinition<CorosyncService>(lab, 'corosync')
   if (service === null) return {}
-  const links = corosyncLinks(service)
+  const links = corosyncLinks(service).map(({ network }) => network)
   const nodes = corosyncNodes(lab, service)
   const cluster = buildCluster(lab, service, nodes)
-  return Object.fromEntries(
-    nodes.map((node) => {
-      const interfaces = links.flatMap(({ network }) => nodeInterfaceNameForNetwork(lab, node, network) ?? [])
-      const hostSettings: CorosyncSettings = {
-        node: node.name,
-        platform: node.platform,
-        cluster,
-        links: links.map(({ network }) => network),
-        interfaces: unique(interfaces).toSorted(),
-        standing: Object.fromEntries(links.map(({ network }) => [network, nodeAddresses(node, network)])),
-      }
-      return [node.name, hostSettings]
-    }),
-  )
+  const all: Record<string, CorosyncSettings> = {}
+  for (const node of nodes) {
+    const interfaces = unique(links.flatMap((link) => nodeInterfaceNameForNetwork(lab, node, link) ?? [])).toSorted()
+    const standing = Object.fromEntries(links.map((network) => [network, nodeAddresses(node, network)]))
+    all[node.name] = { node: node.name, platform: node.platform, cluster, links, interfaces, standing }
+  }
+  return all
+}
+
+function buildCluster(lab: Lab, service: CorosyncService, nodes: readonly Host[]): CorosyncClusterSettings {
+  const links = corosyncLinks(service)
+  const entries = nodes.map((node) => {
+    const { name, id } = node
+    const addresses = links.map(({ network }) => nodeAddresses(node, network)[0] ?? '')
+    const written = links.map(({ names }, index) => names[name] ?? addresses[index] ?? '')
+    const hasNames = links.some(({ names }) => names[name] !== undefined)
+    return { name, id: id ?? 0, votes: service.votes?.[name] ?? 1, addresses, ...(hasNames && { written }) }
+  })
+  const nodeVotes = sumBy(entries, ({ votes }) => votes)
+  return omitUndefined({
+    name: service.cluster,
+    crypto: service.crypto ?? true,
+    twoNode: service.twoNode ?? false,
+    device: service.device === undefined ? null : resolveQdeviceSettings(lab, service.device, nodeVotes),
+    token: service.token ?? null,
+    tokenCoefficient: service.tokenCoefficient,
+    consensus: service.consensus ?? null,
+    retransmits: service.retransmits ?? null,
+    pingInterval: service.pingInterval,
+    pingTimeout: service.pingTimeout,
+    numbers: links.map(({ number }) => number),
+    priorities: links.map(({ priority }) => priority),
+    nodes: entries.toSorted((a, b) => a.id - b.id),
+  })
 }
 
 /**
- * Returns the effective token timeout for a cluster of this size. corosync adds token_coefficient for each node beyond
- * the second (corosync.conf(5)).
+ * Fills in the address and the defaults. `nodeVotes` is the total of all nodes. The device gets one vote with ffsplit,
+ * and otherwise one vote less than that total (corosync-qdevice(8)).
  */
-export function corosyncTokenTimeoutMs(
-  { token, tokenCoefficient = 650 }: { readonly token?: number | null; readonly tokenCoefficient?: number },
-  nodes: number,
-): number {
-  return (token ?? 3000) + tokenCoefficient * Math.max(0, nodes - 2)
+export function resolveQdeviceSettings(lab: Lab, device: QdeviceDefinition, nodeVotes: number): QdeviceSettings {
+  const algorithm = device.algorithm ?? 'ffsplit'
+  const host = Object.hasOwn(lab.hosts, device.host) ? lab.hosts[device.host] : undefined
+  return {
+    address: host === undefined ? device.host : (host.addresses[device.network]?.addresses[0]?.ip ?? ''),
+    host: host?.name ?? null,
+    network: device.network,
+    algorithm,
+    votes: device.votes ?? (algorithm === 'ffsplit' ? 1 : Math.max(1, nodeVotes - 1)),
+    tls: device.tls ?? 'on',
+  }
 }
 
 /** A link from the lab definition, with defaults applied. */
@@ -103,20 +150,10 @@ export interface CorosyncLink {
 
 /** Returns the links in definition order, with their numbers and priorities. */
 export function corosyncLinks(service: CorosyncService): readonly CorosyncLink[] {
-  return service.links.map((link, index) =>
-    typeof link === 'string'
-      ? { network: link, number: index, priority: null, names: {} }
-      : {
-          network: link.network,
-          number: link.number ?? index,
-          priority: link.priority ?? null,
-          names: link.names ?? {},
-        },
-  )
-}
-
-function nodeAddresses(node: Host, network: string): readonly string[] {
-  return node.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
+  return service.links.map((link, index) => {
+    const { network, number = index, priority = null, names = {} } = typeof link === 'string' ? { network: link } : link
+    return { network, number, priority, names }
+  })
 }
 
 /**
@@ -124,42 +161,32 @@ function nodeAddresses(node: Host, network: string): readonly string[] {
  * them.
  */
 export function corosyncNodes(lab: Lab, service: CorosyncService): readonly Host[] {
-  const networks = corosyncLinks(service).map(({ network }) => network)
-  return Object.values(lab.hosts).filter(
-    (host) => host.kind === 'node' && networks.some((network) => host.addresses[network] !== undefined),
-  )
+  const links = corosyncLinks(service)
+  return listNodes(lab).filter(({ addresses }) => links.some(({ network }) => addresses[network] !== undefined))
 }
 
-function buildCluster(lab: Lab, service: CorosyncService, nodes: readonly Host[]): CorosyncClusterSettings {
-  const links = corosyncLinks(service)
-  const entries = nodes.map((node) => {
-    const addresses = links.map(({ network }) => nodeAddresses(node, network)[0] ?? '')
-    const written = links.map(({ names }, index) => names[node.name] ?? addresses[index] ?? '')
-    return {
-      name: node.name,
-      id: node.id ?? 0,
-      votes: service.votes?.[node.name] ?? 1,
-      addresses,
-      ...(links.some(({ names }) => names[node.name] !== undefined) ? { written } : {}),
-    }
-  })
-  return {
-    name: service.cluster,
-    crypto: service.crypto ?? true,
-    twoNode: service.twoNode ?? false,
-    device: resolveQdeviceSettings(
-      lab,
-      service.device,
-      sumBy(entries, ({ votes }) => votes),
-    ),
-    token: service.token ?? null,
-    ...(service.tokenCoefficient === undefined ? {} : { tokenCoefficient: service.tokenCoefficient }),
-    consensus: service.consensus ?? null,
-    retransmits: service.retransmits ?? null,
-    ...(service.pingInterval === undefined ? {} : { pingInterval: service.pingInterval }),
-    ...(service.pingTimeout === undefined ? {} : { pingTimeout: service.pingTimeout }),
-    numbers: links.map(({ number }) => number),
-    priorities: links.map(({ priority }) => priority),
-    nodes: entries.toSorted((a, b) => a.id - b.id),
-  }
+function nodeAddresses(node: Host, network: string): readonly string[] {
+  return node.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
+}
+
+/**
+ * Returns the effective token timeout for a cluster of this size. corosync adds token_coefficient for each node beyond
+ * the second (corosync.conf(5)).
+ */
+export function corosyncTokenTimeoutMs(
+  { token, tokenCoefficient = 650 }: { readonly token?: number | null; readonly tokenCoefficient?: number },
+  nodes: number,
+): number {
+  return (token ?? 3000) + tokenCoefficient * Math.max(0, nodes - 2)
+}
+
+/**
+ * The shortest ping interval that knet's timer supports. By default, a link counts as down after one lost ping (two
+ * intervals), and as up again after two responses (corosync 3.1.9, totemconfig.c; libknet, threads_heartbeat.c). For
+ * measurements see docs/figures.md, "Lost pings".
+ */
+export const minKnetPingIntervalMs = 200
+
+export function findAttachmentWithIp(host: Host, ips: readonly string[]): Attachment | undefined {
+  return Object.values(host.addresses).find(({ addresses }) => addresses.some(({ ip }) => ips.includes(ip)))
 }
