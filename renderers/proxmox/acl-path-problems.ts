@@ -1,6 +1,7 @@
-import { errorFinding, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
+import type { Lab } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
-import { selectGuestsByNameOrTag } from './guests/select-guests.ts'
+import type { Reporter } from '../shared/model/findings.ts'
+import { selectGuestsByNameOrTag, listLabGuests } from './definition.ts'
 import type { ProxmoxService } from './schema.ts'
 
 /**
@@ -12,26 +13,20 @@ const validAclPath =
   /^\/(?:access(?:\/(?:groups|realm)(?:\/[^/]+)?)?|(?:nodes|storage)(?:\/[^/]+)?|pool(?:\/[^/]+){0,3}|mapping(?:\/[^/]+){0,2}|sdn(?:\/.+)?|vms(?:\/[1-9]\d{2,})?)?$/
 
 /** Reports roles that are assigned on a path that does not exist. */
-export function validatePveAclPaths(lab: Lab, { access = [] }: ProxmoxService): readonly Finding[] {
-  return access.flatMap(({ path }, index) => {
-    if (validAclPath.test(path)) return []
-    const at = serviceLabPath('proxmox', 'access', index, 'path')
+export function checkAclPaths(report: Reporter, { access = [] }: ProxmoxService, lab: Lab): void {
+  for (const [index, { path }] of access.entries()) {
+    if (validAclPath.test(path)) continue
     const [, name] = /^\/vms\/([^/]+)$/.exec(path) ?? []
     if (name === undefined) {
+      const message = `"${path}" is not a valid permission path in Proxmox VE, so this entry would grant nothing`
       const help =
         'write /, or a path like /nodes/pve1, /pool/desktops, /storage/local, /vms/106, /access/groups/admins'
-      return [
-        errorFinding(
-          'path-of-nothing',
-          at,
-          `"${path}" is not a valid permission path in Proxmox VE, so this entry would grant nothing`,
-          help,
-        ),
-      ]
+      report.at(index, 'path').error('path-of-nothing', message, help)
+    } else {
+      const message = `Proxmox VE identifies guests by VMID, so an entry for "${path}" would grant nothing`
+      report.at(index, 'path').error('path-with-name', message, suggestVmidPath(lab, name))
     }
-    const message = `Proxmox VE identifies guests by VMID, so an entry for "${path}" would grant nothing`
-    return [errorFinding('path-with-name', at, message, suggestVmidPath(lab, name))]
-  })
+  }
 }
 
 function suggestVmidPath(lab: Lab, name: string): string {
@@ -39,6 +34,6 @@ function suggestVmidPath(lab: Lab, name: string): string {
   if (vmidPaths.length === 1) return `write ${vmidPaths.join('')}`
   if (vmidPaths.length > 1)
     return `write an entry for each of ${vmidPaths.join(', ')}, or add the guests to a pool and write /pool/NAME`
-  const guests = Object.values(lab.hosts).flatMap((host) => (host.guest === null ? [] : [host.name]))
+  const guests = listLabGuests(lab).map((host) => host.name)
   return `write the VMID, for example /vms/106; ${formatDidYouMeanHelp(name, guests, 'guest')}`
 }

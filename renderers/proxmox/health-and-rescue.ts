@@ -10,10 +10,10 @@ import {
   type BackupAndReplicationTargets,
 } from '../shared/health/health-check.ts'
 import { hostPart, plainFile, unitFile } from '../shared/units/script-part.ts'
-import { selectGuestsByNameOrTag } from './guests/select-guests.ts'
 import rescue from './rescue.sh'
 import type { ProxmoxService } from './schema.ts'
-import { formatGuestReplicationJobs, listHaGuests } from './ha/replication-jobs-and-ha-guests.ts'
+import { findReplicatedGuests } from './ha/ha-guests.ts'
+import { listLabGuests } from './definition.ts'
 
 const origin = serviceLabPath('proxmox')
 
@@ -26,18 +26,14 @@ export function listBackupAndReplicationTargets(
   { backups }: ProxmoxService,
 ): BackupAndReplicationTargets | null {
   if (!isWatchedByProxmoxService(lab)) return null
-  const replicated = listHaGuests(lab).filter((haGuest) => formatGuestReplicationJobs(haGuest) !== null)
-  const replicaNodes = new Map(replicated.map(({ host, nodes }) => [host.name, nodes]))
-  const guests = selectGuestsByNameOrTag(lab, Object.keys(lab.hosts))
-    .map((host) => ({ ...host.guest, name: host.name, backup: findBackupInterval(lab, host) }))
-    .filter(({ lossMinutes, backup }) => lossMinutes !== undefined || backup !== undefined)
-    .map(({ name, vmid, lossMinutes = null, backup }) => ({
-      name,
-      vmid,
-      copies: replicaNodes.get(name) ?? [],
-      lossMinutes,
-      backupHours: backup === undefined ? null : maxBackupAgeHours[backup],
-    }))
+  const replicated = findReplicatedGuests(lab)
+  const guests = listLabGuests(lab).flatMap((host) => {
+    const { vmid, lossMinutes = null } = host.guest
+    const backup = findBackupInterval(lab, host)
+    if (lossMinutes === null && backup === undefined) return []
+    const backupHours = backup === undefined ? null : maxBackupAgeHours[backup]
+    return { name: host.name, vmid, copies: replicated.get(host.name)?.nodes ?? [], lossMinutes, backupHours }
+  })
   const cephService = serviceDefinition<{ readonly acceptedChecks?: readonly string[] }>(lab, 'ceph')
   const ceph = cephService === null ? {} : { ceph: { acceptedChecks: cephService.acceptedChecks ?? [] } }
   return { backups: backups?.storage ?? null, guests, ...ceph }

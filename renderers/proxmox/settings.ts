@@ -1,23 +1,22 @@
-import { serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
+/** Resolves services/proxmox.yaml and the guests' files to the settings that the nodes store. */
+import type { Lab, PerHost } from '../renderer.ts'
 import { listPveproxyCertificates, type PveproxyCertificate } from '../shared/certificates/pveproxy-uses.ts'
-import { renderVzdumpJobs } from './ha/backup-jobs.ts'
-import type { PveDatacenterOptions, PveStorageDefinition } from './definition-types.ts'
+import type { BackupAndReplicationTargets } from '../shared/health/health-check.ts'
+import { filterValues, omitUndefined, unlessEmpty } from '../shared/collections.ts'
+import { renderVzdumpJobs } from './backups.ts'
+import { proxmoxNodes, proxmoxService, type PveDatacenterOptions, type PveStorageDefinition } from './definition.ts'
 import { buildManagedPveGuestConfigs, type ManagedPveGuestConfig } from './guests/guest-settings.ts'
-import { listExistingAccounts, listTokenSecrets, type PveTokenSecret } from './users/accounts.ts'
-import { renderUserCfgLines } from './users/user-cfg.ts'
-import { buildPveHaConfigSections, type PveHaConfigSections } from './ha/ha-settings.ts'
-import { proxmoxNodes } from './nodes.ts'
-import { pveStorageType, renderStorageCfgSection } from './storage.ts'
-import type { PveConfigSection } from './config-section.ts'
-import { renderRealmSection, renderRealmSyncJobs } from './realms/realm-sections.ts'
-import type { ProxmoxService } from './schema.ts'
+import { listExistingAccounts, listTokenSecrets, renderUserCfgLines, type PveTokenSecret } from './users/accounts.ts'
 import {
+  buildPveHaConfigSections,
   defaultReplicationRateMBps,
   listHaGuests,
-  addHaGuestsToPveDefinition,
-} from './ha/replication-jobs-and-ha-guests.ts'
+  type PveHaConfigSections,
+} from './ha/ha-guests.ts'
+import { pveStorageType, renderStorageCfgSection } from './storage.ts'
+import { listSetProperties, type PveConfigSection } from './config-format.ts'
+import { renderRealmSection, renderRealmSyncJobs } from './users/realms.ts'
 import { listBackupAndReplicationTargets } from './health-and-rescue.ts'
-import type { BackupAndReplicationTargets } from '../shared/health/health-check.ts'
 
 /** The cluster-wide configuration, in the format of its files. Identical on every node. */
 export type ProxmoxSettings = {
@@ -57,24 +56,17 @@ export type ProxmoxSettings = {
 }
 
 export function proxmoxSettingsByHost(lab: Lab): PerHost<ProxmoxSettings> {
-  const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
+  const service = proxmoxService(lab)
   if (service === null) return {}
-  const { ha } = addHaGuestsToPveDefinition(lab, service)
   const realms = Object.entries(service.realms ?? {})
-  const healthTargets = listBackupAndReplicationTargets(lab, service)
   const storages = Object.entries(service.storage ?? {})
   const storageIds = (matches: (storage: PveStorageDefinition) => boolean) =>
-    storages.flatMap(([id, storage]) => (matches(storage) ? [id] : []))
-  const encrypted = storageIds(({ pbs }) => pbs?.encrypted === true)
-  const credentials = storageIds(({ cifs }) => cifs?.username !== undefined)
-  const existing = storageIds((storage) => storage.existing !== undefined)
-  const [tokens, existingAccounts] = [listTokenSecrets(service), listExistingAccounts(service)]
+    Object.keys(filterValues(service.storage ?? {}, matches))
   const cephKeys = storages.flatMap(([id, storage]) => {
     const username = (storage.rbd ?? storage.cephfs)?.username
     return username === undefined ? [] : [{ id, type: pveStorageType(storage), username }]
   })
-  const syncJobs = renderRealmSyncJobs(service)
-  const shared: ProxmoxSettings = {
+  const shared: ProxmoxSettings = omitUndefined({
     datacenter: datacenterLines(lab, service.datacenter ?? {}),
     storage: storages.flatMap(([id, storage]) => renderStorageCfgSection(lab, id, storage) ?? []),
     realms: realms.map(([name, realm]) => renderRealmSection(name, realm)),
@@ -82,19 +74,19 @@ export function proxmoxSettingsByHost(lab: Lab): PerHost<ProxmoxSettings> {
     locked: storageIds(({ pbs }) => pbs !== undefined),
     backups: renderVzdumpJobs(lab, service),
     users: renderUserCfgLines(lab, service),
-    ha: ha === undefined ? null : buildPveHaConfigSections(lab, ha, service.version),
+    ha: buildPveHaConfigSections(lab, service),
     guests: buildManagedPveGuestConfigs(lab, service),
-    ...(service.certificate === undefined ? {} : { certificates: listPveproxyCertificates(lab) }),
-    ...(tokens.length === 0 ? {} : { tokens }),
-    ...(existingAccounts.length === 0 ? {} : { existingAccounts }),
-    ...(syncJobs.length === 0 ? {} : { syncJobs }),
-    ...(encrypted.length === 0 ? {} : { encrypted }),
-    ...(credentials.length === 0 ? {} : { credentials }),
-    ...(cephKeys.length === 0 ? {} : { cephKeys }),
-    ...(existing.length === 0 ? {} : { existing }),
-    ...(listHaGuests(lab).length === 0 ? {} : { survivors: true }),
-    ...(healthTargets === null ? {} : { promises: healthTargets }),
-  }
+    certificates: service.certificate === undefined ? undefined : listPveproxyCertificates(lab),
+    tokens: unlessEmpty(listTokenSecrets(service)),
+    existingAccounts: unlessEmpty(listExistingAccounts(service)),
+    syncJobs: unlessEmpty(renderRealmSyncJobs(service)),
+    encrypted: unlessEmpty(storageIds(({ pbs }) => pbs?.encrypted === true)),
+    credentials: unlessEmpty(storageIds(({ cifs }) => cifs?.username !== undefined)),
+    cephKeys: unlessEmpty(cephKeys),
+    existing: unlessEmpty(storageIds(({ existing }) => existing !== undefined)),
+    survivors: listHaGuests(lab).length > 0 || undefined,
+    promises: listBackupAndReplicationTargets(lab, service) ?? undefined,
+  })
   return Object.fromEntries(proxmoxNodes(lab).map(({ name }) => [name, shared]))
 }
 
@@ -114,5 +106,5 @@ function datacenterLines(lab: Lab, { migration, ...all }: PveDatacenterOptions):
     migration:
       subnet === undefined ? undefined : `${migration?.encrypted === false ? 'in' : ''}secure,network=${subnet}`,
   }
-  return Object.entries(values).flatMap(([key, value]) => (value === undefined ? [] : [`${key}: ${value}`]))
+  return listSetProperties(values).map((line) => line.join(': '))
 }

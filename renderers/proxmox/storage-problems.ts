@@ -1,11 +1,12 @@
-import { warningFinding, errorFinding, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
+/** Validates the storages in services/proxmox.yaml. */
+import type { Lab } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
 import { unknownNetworkError } from '../shared/unknown-name.ts'
 import { inflect } from '../shared/words.ts'
-import type { PveStorageDefinition } from './definition-types.ts'
-import { proxmoxNodes } from './nodes.ts'
-import { nfsServerAddresses, normalizeStorageFolders, pveStorageTypeKeys as kinds } from './storage.ts'
+import type { Reporter } from '../shared/model/findings.ts'
+import { proxmoxNodeNames, type PveStorageDefinition } from './definition.ts'
+import { normalizeStorageFolders, pveStorageTypeKeys, nfsServerAddress } from './storage.ts'
 import type { ProxmoxService } from './schema.ts'
 
 /**
@@ -14,230 +15,151 @@ import type { ProxmoxService } from './schema.ts'
  */
 const diskContentTypes = ['images', 'rootdir']
 
-export function validatePveStorages(lab: Lab, { storage = {} }: ProxmoxService): readonly Finding[] {
-  const all = Object.entries(storage).map(([id, each]) => [id, normalizeStorageFolders(each)] as const)
-  return [
-    ...all.flatMap(([id, definition]) => [
-      ...kindProblems(id, definition),
-      ...contentProblems(id, definition),
-      ...nodeProblems(lab, id, definition),
-      ...nfsNetworkProblems(lab, id, definition),
-      ...serverProblems(lab, id, definition),
-      ...cephProblems(id, definition),
-      ...localStorageProblems(id, definition),
-    ]),
-    ...duplicateStorageProblems(lab, all),
-  ]
+type Storage = PveStorageDefinition & { readonly id: string }
+
+export function checkStorages(report: Reporter, { storage = {} }: ProxmoxService, lab: Lab): void {
+  const all = Object.entries(storage).map(([id, each]) => ({ id, ...normalizeStorageFolders(each) }))
+  const checks = [checkType, checkContent, checkNodes, checkNfsNetwork, checkServer, checkCeph, checkLocalStorage]
+  for (const each of all) for (const check of checks) check(report.at(each.id), each, lab)
+  checkDuplicates(report, all, lab)
 }
 
-function kindProblems(id: string, storage: PveStorageDefinition): readonly Finding[] {
-  const given = kinds.filter((kind) => storage[kind] !== undefined)
-  const at = serviceLabPath('proxmox', 'storage', id)
+function checkType(report: Reporter, storage: Storage): void {
+  const { id, sparse, mountpoint, shared } = storage
+  const given = pveStorageTypeKeys.filter((kind) => storage[kind] !== undefined)
   if (given.length !== 1) {
     const message = `the storage "${id}" ${given.length === 0 ? 'has no type' : `has more than one type: ${given.join(' and ')}`}`
-    return [errorFinding('storage-of-one-kind', at, message, `set exactly one of ${kinds.join(', ')}`)]
-  }
-  if (storage.sparse !== undefined && storage.zfspool === undefined) {
+    report.error('storage-of-one-kind', message, `set exactly one of ${pveStorageTypeKeys.join(', ')}`)
+  } else if (sparse !== undefined && storage.zfspool === undefined) {
     const message = `"sparse" applies only to zfspool, but the storage "${id}" has the type ${given[0]}`
-    return [
-      errorFinding(
-        'sparse-without-zfs',
-        serviceLabPath('proxmox', 'storage', id, 'sparse'),
-        message,
-        'remove "sparse"',
-      ),
-    ]
-  }
-  if (storage.mountpoint !== undefined && storage.dir === undefined) {
+    report.at('sparse').error('sparse-without-zfs', message, 'remove "sparse"')
+  } else if (mountpoint !== undefined && storage.dir === undefined) {
     const message = `"mountpoint" applies only to dir, but the storage "${id}" has the type ${given[0]}`
-    return [
-      errorFinding(
-        'mountpoint-without-dir',
-        serviceLabPath('proxmox', 'storage', id, 'mountpoint'),
-        message,
-        'remove "mountpoint"',
-      ),
-    ]
+    report.at('mountpoint').error('mountpoint-without-dir', message, 'remove "mountpoint"')
+  } else if (shared !== undefined && (storage.dir ?? storage.lvm ?? storage.existing) === undefined) {
+    const message = `"shared" does not apply to the storage "${id}", because its type already determines whether it is shared`
+    report.at('shared').error('shared-by-kind', message, 'remove "shared"')
   }
-  if (storage.shared === undefined || (storage.dir ?? storage.lvm ?? storage.existing) !== undefined) return []
-  const message = `"shared" does not apply to the storage "${id}", because its type already determines whether it is shared`
-  return [
-    errorFinding('shared-by-kind', serviceLabPath('proxmox', 'storage', id, 'shared'), message, 'remove "shared"'),
-  ]
 }
 
 /** Proxmox VE ignores content types that the storage type does not support (Plugin.pm decode_value). */
-function contentProblems(
-  id: string,
-  { dir, btrfs, nfs, cifs, existing, pbs, cephfs, content }: PveStorageDefinition,
-): readonly Finding[] {
-  if ((dir ?? btrfs ?? nfs ?? cifs ?? existing) !== undefined) return []
-  if (cephfs !== undefined) {
-    return content.flatMap((contentType, index) => {
-      if (!diskContentTypes.includes(contentType)) return []
-      const at = serviceLabPath('proxmox', 'storage', id, 'content', index)
-      const message = `the storage "${id}" is a CephFS, which cannot store disks, so Proxmox VE would ignore "${contentType}"`
-      return [errorFinding('content-without-disks', at, message, `move "${contentType}" to a storage with  rbd:`)]
-    })
+function checkContent(report: Reporter, { id, dir, btrfs, nfs, cifs, existing, pbs, cephfs, content }: Storage): void {
+  if ((dir ?? btrfs ?? nfs ?? cifs ?? existing) !== undefined) return
+  for (const [index, type] of content.entries()) {
+    const item = report.at('content', index)
+    if (cephfs !== undefined) {
+      if (!diskContentTypes.includes(type)) continue
+      const message = `the storage "${id}" is a CephFS, which cannot store disks, so Proxmox VE would ignore "${type}"`
+      item.error('content-without-disks', message, `move "${type}" to a storage with  rbd:`)
+    } else if (pbs !== undefined) {
+      if (type === 'backup') continue
+      const message = `the storage "${id}" is a Proxmox Backup Server, so Proxmox VE would ignore "${type}"`
+      return item.error('content-of-backups', message, 'write  content: [backup]')
+    } else if (!diskContentTypes.includes(type)) {
+      const message = `the storage "${id}" can only store disks, so Proxmox VE would ignore "${type}"`
+      item.error('content-without-files', message, `move "${type}" to a storage with  dir:  or  nfs:`)
+    }
   }
-  if (pbs !== undefined) {
-    const other = content.findIndex((contentType) => contentType !== 'backup')
-    if (other === -1) return []
-    const at = serviceLabPath('proxmox', 'storage', id, 'content', other)
-    const message = `the storage "${id}" is a Proxmox Backup Server, so Proxmox VE would ignore "${content[other]}"`
-    return [errorFinding('content-of-backups', at, message, 'write  content: [backup]')]
-  }
-  return content.flatMap((contentType, index) => {
-    if (diskContentTypes.includes(contentType)) return []
-    const at = serviceLabPath('proxmox', 'storage', id, 'content', index)
-    const message = `the storage "${id}" can only store disks, so Proxmox VE would ignore "${contentType}"`
-    return [
-      errorFinding('content-without-files', at, message, `move "${contentType}" to a storage with  dir:  or  nfs:`),
-    ]
-  })
 }
 
-function nodeProblems(lab: Lab, id: string, { nodes = [] }: PveStorageDefinition): readonly Finding[] {
-  const nodeNames = proxmoxNodes(lab).map(({ name }) => name)
-  return nodes.flatMap((name, index) => {
-    if (nodeNames.includes(name)) return []
-    const at = serviceLabPath('proxmox', 'storage', id, 'nodes', index)
-    return [
-      errorFinding(
-        'unknown-node',
-        at,
-        `there is no Proxmox VE node "${name}"`,
-        formatDidYouMeanHelp(name, nodeNames, 'node'),
-      ),
-    ]
-  })
+function checkNodes(report: Reporter, { nodes = [] }: Storage, lab: Lab): void {
+  const known = proxmoxNodeNames(lab)
+  for (const [index, name] of nodes.entries()) {
+    if (known.includes(name)) continue
+    const help = formatDidYouMeanHelp(name, known, 'node')
+    report.at('nodes', index).error('unknown-node', `there is no Proxmox VE node "${name}"`, help)
+  }
 }
 
-function nfsNetworkProblems(lab: Lab, id: string, { nfs, nodes }: PveStorageDefinition): readonly Finding[] {
-  if (nfs?.network === undefined) return []
-  const { network: name } = nfs
-  const nfsPath = (key: string) => serviceLabPath('proxmox', 'storage', id, 'nfs', key)
+function checkNfsNetwork(report: Reporter, { id, nfs, nodes }: Storage, lab: Lab): void {
+  if (nfs?.network === undefined) return
+  const { network: name, server } = nfs
   const network = lab.networks[name]
-  if (network === undefined) return [unknownNetworkError(lab, name, nfsPath('network'))]
-  const isServerInNetwork =
-    nfsServerAddresses(lab, nfs).length > 0 ||
-    (isIpAddress(nfs.server) && findContainingSubnet(nfs.server, network.subnets) !== null)
-  if (!isServerInNetwork) {
-    const message = `"${nfs.server}" is neither a host in the network "${name}" nor an address in its subnets`
-    const help = formatDidYouMeanHelp(
-      nfs.server,
-      Object.values(lab.hosts)
-        .filter(({ addresses }) => addresses[name] !== undefined)
-        .map((host) => host.name),
-      `host in "${name}"`,
-    )
-    return [errorFinding('share-not-in-network', nfsPath('server'), message, help)]
+  if (network === undefined) return report.add([unknownNetworkError(lab, name, report.at('nfs', 'network').location)])
+  const isConnected = (host: string) => lab.hosts[host]?.addresses[name] !== undefined
+  const isInSubnet = isIpAddress(server) && findContainingSubnet(server, network.subnets) !== null
+  if (nfsServerAddress(lab, nfs) === undefined && !isInSubnet) {
+    const message = `"${server}" is neither a host in the network "${name}" nor an address in its subnets`
+    const help = formatDidYouMeanHelp(server, Object.keys(lab.hosts).filter(isConnected), `host in "${name}"`)
+    return report.at('nfs', 'server').error('share-not-in-network', message, help)
   }
-  const users = proxmoxNodes(lab).filter((node) => nodes === undefined || nodes.includes(node.name))
-  const unconnectedNodes = users.filter(({ addresses }) => addresses[name] === undefined).map((host) => host.name)
-  if (unconnectedNodes.length === 0) return []
-  const message = `${unconnectedNodes.join(', ')} ${inflect(unconnectedNodes, 'uses', 'use')} the storage "${id}" but ${inflect(unconnectedNodes, 'has', 'have')} no address in its network "${name}"`
-  return [
-    errorFinding(
-      'share-out-of-reach',
-      nfsPath('network'),
-      message,
-      `add an address in "${name}", or list only the nodes that have one under "nodes"`,
-    ),
-  ]
+  const unconnected = proxmoxNodeNames(lab).filter((node) => (nodes?.includes(node) ?? true) && !isConnected(node))
+  if (unconnected.length === 0) return
+  const message = `${unconnected.join(', ')} ${inflect(unconnected, 'uses', 'use')} the storage "${id}" but ${inflect(unconnected, 'has', 'have')} no address in its network "${name}"`
+  const help = `add an address in "${name}", or list only the nodes that have one under "nodes"`
+  report.at('nfs', 'network').error('share-out-of-reach', message, help)
 }
 
 const dnsName = /^(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.)*[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/i
 
 /** Proxmox VE skips a storage whose server is neither an address nor a DNS name (pve-storage, Plugin.pm verify_server). */
-function serverProblems(lab: Lab, id: string, storage: PveStorageDefinition): readonly Finding[] {
-  return (['nfs', 'cifs', 'pbs'] as const).flatMap((kind) => {
+function checkServer(report: Reporter, storage: Storage, lab: Lab): void {
+  for (const kind of ['nfs', 'cifs', 'pbs'] as const) {
     const server = storage[kind]?.server
-    if (server === undefined || isIpAddress(server) || storage.nfs?.network !== undefined) return []
-    const at = serviceLabPath('proxmox', 'storage', id, kind, 'server')
+    if (server === undefined || isIpAddress(server) || storage.nfs?.network !== undefined) continue
+    const item = report.at(kind, 'server')
     if (!dnsName.test(server)) {
-      const message = `"${server}" is neither an address nor a DNS name, so Proxmox VE would ignore the storage "${id}"`
-      return [errorFinding('storage-server', at, message, 'write the name or address without a port: nas.example.org')]
+      const message = `"${server}" is neither an address nor a DNS name, so Proxmox VE would ignore the storage "${storage.id}"`
+      item.error('storage-server', message, 'write the name or address without a port: nas.example.org')
+    } else if (kind === 'nfs' && Object.hasOwn(lab.hosts, server)) {
+      const message = `${server} is a host in the lab, but without "network" the nodes depend on name resolution to reach it`
+      item.warning('share-without-network', message, `add  network: ${Object.keys(lab.hosts[server]!.addresses)[0]}`)
     }
-    if (kind !== 'nfs' || !Object.hasOwn(lab.hosts, server)) return []
-    const message = `${server} is a host in the lab, but without "network" the nodes depend on name resolution to reach it`
-    const help = `add  network: ${Object.keys(lab.hosts[server]?.addresses ?? {})[0]}`
-    return [warningFinding('share-without-network', at, message, help)]
-  })
+  }
 }
 
-function cephProblems(id: string, { rbd, cephfs }: PveStorageDefinition): readonly Finding[] {
+function checkCeph(report: Reporter, { id, rbd, cephfs }: Storage): void {
   const { monitors, username } = rbd ?? cephfs ?? {}
-  const at = (...keys: readonly (string | number)[]) =>
-    serviceLabPath('proxmox', 'storage', id, rbd === undefined ? 'cephfs' : 'rbd', ...keys)
+  const kind = rbd === undefined ? 'cephfs' : 'rbd'
   if (monitors === undefined && username !== undefined) {
     const message = `"username" is for an external Ceph cluster, but the storage "${id}" has no "monitors"`
     const help = 'add "monitors", or remove "username" to use the cluster on the nodes'
-    return [errorFinding('ceph-user-without-monitors', at('username'), message, help)]
+    report.at(kind, 'username').error('ceph-user-without-monitors', message, help)
   }
-  return (monitors ?? []).flatMap((monitor, index) => {
+  for (const [index, monitor] of (monitors ?? []).entries()) {
     const [, ipv6, host = '', port = '1'] = /^(?:\[(.+:.+)\]|([^:]+))(?::(\d+))?$/.exec(monitor) ?? []
     const isHost = ipv6 === undefined ? dnsName.test(host) : isIpAddress(ipv6)
-    if (isIpAddress(monitor) || (isHost && Number(port) >= 1 && Number(port) <= 65535)) return []
+    if (isIpAddress(monitor) || (isHost && Number(port) >= 1 && Number(port) <= 65535)) continue
     const message = `"${monitor}" is neither an address nor a DNS name with an optional port`
     const help = 'write one monitor per item, such as 10.0.3.1, 10.0.3.1:3300 or "[fd00::1]:3300"'
-    return [errorFinding('ceph-monitor-address', at('monitors', index), message, help)]
-  })
-}
-
-/** Null for other types of storage. */
-function cephLocation({ rbd, cephfs }: PveStorageDefinition): string | null {
-  const monitors = (rbd ?? cephfs)?.monitors
-  const cluster = monitors === undefined ? '' : ` at ${monitors.toSorted().join(', ')}`
-  if (rbd !== undefined) return `the Ceph pool ${[rbd.pool, rbd.namespace ?? []].flat().join('/')}${cluster}`
-  return cephfs === undefined ? null : `the CephFS folder ${cephfs.name ?? ''}${cephfs.subdir ?? '/'}${cluster}`
+    report.at(kind, 'monitors', index).error('ceph-monitor-address', message, help)
+  }
 }
 
 /**
  * Proxmox VE overrides any other definition of "local" when it reads the file (pve-storage, Plugin.pm parse_config).
  */
-function localStorageProblems(id: string, { dir, existing, nodes }: PveStorageDefinition): readonly Finding[] {
-  if (id !== 'local' || ((dir === '/var/lib/vz' || existing === 'dir') && nodes === undefined)) return []
+function checkLocalStorage(report: Reporter, { id, dir, existing, nodes }: Storage): void {
+  if (id !== 'local' || ((dir === '/var/lib/vz' || existing === 'dir') && nodes === undefined)) return
   const message = 'Proxmox VE always defines "local" as the directory /var/lib/vz on all nodes, regardless of the lab'
-  return [
-    errorFinding(
-      'local-is-fixed',
-      serviceLabPath('proxmox', 'storage', id),
-      message,
-      'choose another id, or write  dir: /var/lib/vz  and remove "nodes"',
-    ),
-  ]
+  report.error('local-is-fixed', message, 'choose another id, or write  dir: /var/lib/vz  and remove "nodes"')
 }
 
 /** Two storages at the same location see each other's disks, and can delete them. */
-function duplicateStorageProblems(
-  lab: Lab,
-  all: readonly (readonly [string, PveStorageDefinition])[],
-): readonly Finding[] {
-  const allNodes = proxmoxNodes(lab).map(({ name }) => name)
-  const idsByLocation = new Map<string, string>()
-  return all.flatMap(([id, storage]) => {
-    const { dir, btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, nodes = allNodes } = storage
-    const share = nfs === undefined ? undefined : `${nfs.server}:${nfs.export}`
-    const store = pbs === undefined ? undefined : `${pbs.server}:${pbs.datastore}/${pbs.namespace ?? ''}`
-    const smb = cifs === undefined ? undefined : `//${cifs.server}/${cifs.share}${cifs.subdir ?? ''}`
-    const location = dir ?? btrfs ?? lvm ?? lvmthin ?? zfspool ?? share ?? smb ?? store ?? cephLocation(storage)
-    if (location === null) return []
+function checkDuplicates(report: Reporter, all: readonly Storage[], lab: Lab): void {
+  const byLocation = new Map<string, Storage>()
+  for (const storage of all) {
+    const { id, dir, btrfs, lvm, lvmthin, zfspool, pbs, nodes = proxmoxNodeNames(lab) } = storage
+    const location = dir ?? btrfs ?? lvm ?? lvmthin ?? zfspool ?? remoteLocation(storage)
+    if (location === null) continue
     // A volume group and a ZFS pool may have the same name.
-    const key = (node: string) => `${node} ${zfspool === undefined ? '' : 'zfs'} ${location}`
-    const other = nodes.map((node) => idsByLocation.get(key(node))).find((owner) => owner !== undefined)
-    for (const node of nodes) idsByLocation.set(key(node), id)
+    const keys = nodes.map((node) => `${node} ${zfspool === undefined ? '' : 'zfs'} ${location}`)
+    const [other] = keys.flatMap((key) => byLocation.get(key) ?? [])
+    for (const key of keys) byLocation.set(key, storage)
     // A storage has only one key, so the backups that need an earlier key take a second storage.
-    const hasKey = all.some(([name, each]) => [id, other].includes(name) && each.pbs?.encrypted === true)
-    if (other === undefined || hasKey) return []
-    const message = `the storages "${other}" and "${id}" both use ${location}, so each would treat the other's files as its own`
-    return [
-      warningFinding(
-        'storage-twice',
-        serviceLabPath('proxmox', 'storage', id),
-        message,
-        'keep only one of them, and list all the content types under its "content"',
-      ),
-    ]
-  })
+    if (other === undefined || pbs?.encrypted === true || other.pbs?.encrypted === true) continue
+    const message = `the storages "${other.id}" and "${id}" both use ${location}, so each would treat the other's files as its own`
+    const help = 'keep only one of them, and list all the content types under its "content"'
+    report.at(id).warning('storage-twice', message, help)
+  }
+}
+
+function remoteLocation({ nfs, cifs, pbs, rbd, cephfs }: Storage): string | null {
+  if (nfs !== undefined) return `${nfs.server}:${nfs.export}`
+  if (cifs !== undefined) return `//${cifs.server}/${cifs.share}${cifs.subdir ?? ''}`
+  if (pbs !== undefined) return `${pbs.server}:${pbs.datastore}/${pbs.namespace ?? ''}`
+  const monitors = (rbd ?? cephfs)?.monitors
+  const cluster = monitors === undefined ? '' : ` at ${monitors.toSorted().join(', ')}`
+  if (rbd !== undefined) return `the Ceph pool ${[rbd.pool, rbd.namespace ?? []].flat().join('/')}${cluster}`
+  return cephfs === undefined ? null : `the CephFS folder ${cephfs.name ?? ''}${cephfs.subdir ?? '/'}${cluster}`
 }

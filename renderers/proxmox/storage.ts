@@ -1,8 +1,8 @@
-/** Renders the sections of storage.cfg. */
+/** The lab's storages: their types, their sections of storage.cfg, and what they can store. */
 import type { Lab } from '../renderer.ts'
 import { normalizePath } from '../shared/formats/normalize-path.ts'
-import type { PveStorageDefinition } from './definition-types.ts'
-import { booleanToPveFlag, createPveConfigSection, type PveConfigSection } from './config-section.ts'
+import { proxmoxService, type PveStorageDefinition } from './definition.ts'
+import { createPveSection, type PveConfigSection, type PveProperties } from './config-format.ts'
 
 /** The keys that select a storage's type and location. Each storage has exactly one. */
 export const pveStorageTypeKeys = [
@@ -44,71 +44,58 @@ export function normalizeStorageFolders(storage: PveStorageDefinition): PveStora
   }
 }
 
-/** Null for a storage that the lab only refers to. The mount point of a share is written because Proxmox VE would add it (pve-storage, Plugin.pm). */
+/**
+ * Null for a storage that the lab only refers to. The mount point of a share is written because Proxmox VE would add it
+ * (pve-storage, Plugin.pm).
+ */
 export function renderStorageCfgSection(lab: Lab, id: string, storage: PveStorageDefinition): PveConfigSection | null {
-  const { dir, btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, rbd, cephfs, existing, content, nodes } =
-    normalizeStorageFolders(storage)
-  const common = { content: content.join(','), nodes: nodes?.join(',') ?? null }
-  const shared = booleanToPveFlag(storage.shared)
-  const path = `/mnt/pve/${id}`
+  const { existing, content, nodes, shared, sparse, mountpoint } = storage
   if (existing !== undefined) return null
+  const { dir = '', btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, rbd, cephfs } = normalizeStorageFolders(storage)
+  const section = (type: string, location: PveProperties, options?: PveProperties) =>
+    createPveSection(type, id, { ...location, content: content.join(','), nodes: nodes?.join(','), ...options })
+  const path = `/mnt/pve/${id}`
   if (rbd !== undefined) {
-    const { pool, dataPool = null, namespace = null, krbd } = rbd
-    const options = { 'data-pool': dataPool, krbd: booleanToPveFlag(krbd), namespace }
-    return createPveConfigSection('rbd', id, { pool, ...common, ...options, ...externalCephProperties(rbd) })
+    const { pool, dataPool, namespace, krbd, monitors, username } = rbd
+    return section('rbd', { pool }, { 'data-pool': dataPool, krbd, namespace, monhost: monitors?.join(' '), username })
   }
   if (cephfs !== undefined) {
-    const { name = null, subdir = null, fuse } = cephfs
-    const options = { 'fs-name': name, fuse: booleanToPveFlag(fuse), subdir }
-    return createPveConfigSection('cephfs', id, { path, ...common, ...options, ...externalCephProperties(cephfs) })
+    const { name, subdir, fuse, monitors, username } = cephfs
+    return section('cephfs', { path }, { 'fs-name': name, fuse, subdir, monhost: monitors?.join(' '), username })
   }
-  if (nfs !== undefined) {
-    const server = nfsServerAddresses(lab, nfs)[0] ?? nfs.server
-    return createPveConfigSection('nfs', id, { export: nfs.export, path, server, ...common })
-  }
+  if (nfs !== undefined)
+    return section('nfs', { export: nfs.export, path, server: nfsServerAddress(lab, nfs) ?? nfs.server })
   if (cifs !== undefined) {
-    const { server, share, subdir = null, domain = null, username = null } = cifs
-    return createPveConfigSection('cifs', id, { path, server, share, ...common, domain, subdir, username })
+    const { server, share, subdir, domain, username } = cifs
+    return section('cifs', { path, server, share }, { domain, subdir, username })
   }
   if (pbs !== undefined) {
-    const { datastore, server, username, namespace = null, fingerprint = null } = pbs
-    const key = pbs.encrypted === true ? 1 : null
-    return createPveConfigSection('pbs', id, {
-      datastore,
-      server,
-      'encryption-key': key,
-      fingerprint,
-      namespace,
-      username,
-      ...common,
-    })
+    const { datastore, server, username, namespace, fingerprint, encrypted } = pbs
+    return section('pbs', { datastore, server, 'encryption-key': encrypted || null, fingerprint, namespace, username })
   }
   if (lvmthin !== undefined) {
-    const [group = '', pool = ''] = lvmthin.split('/')
-    return createPveConfigSection('lvmthin', id, { thinpool: pool, vgname: group, ...common })
+    const [vgname = '', thinpool = ''] = lvmthin.split('/')
+    return section('lvmthin', { thinpool, vgname })
   }
-  if (lvm !== undefined) return createPveConfigSection('lvm', id, { vgname: lvm, ...common, shared })
-  if (btrfs !== undefined) return createPveConfigSection('btrfs', id, { path: btrfs, ...common })
-  if (zfspool !== undefined)
-    return createPveConfigSection('zfspool', id, { pool: zfspool, ...common, sparse: booleanToPveFlag(storage.sparse) })
-  return createPveConfigSection('dir', id, {
-    path: dir ?? '',
-    ...common,
-    is_mountpoint: booleanToPveFlag(storage.mountpoint),
-    shared,
-  })
+  if (lvm !== undefined) return section('lvm', { vgname: lvm }, { shared })
+  if (btrfs !== undefined) return section('btrfs', { path: btrfs })
+  if (zfspool !== undefined) return section('zfspool', { pool: zfspool }, { sparse })
+  return section('dir', { path: dir }, { is_mountpoint: mountpoint, shared })
 }
 
-type CephConnection = Pick<NonNullable<PveStorageDefinition['rbd']>, 'monitors' | 'username'>
-
-function externalCephProperties({ monitors, username }: CephConnection) {
-  return { monhost: monitors?.join(' ') ?? null, username: username ?? null }
+/** Returns the address of an NFS server in the share's network, if the server is a lab host. */
+export function nfsServerAddress(lab: Lab, nfs: NonNullable<PveStorageDefinition['nfs']>): string | undefined {
+  return nfs.network === undefined ? undefined : lab.hosts[nfs.server]?.addresses[nfs.network]?.addresses[0]?.ip
 }
 
-/** Returns the addresses of an NFS server in the share's network. Empty unless the server is a lab host. */
-export function nfsServerAddresses(
-  lab: Lab,
-  { network, server }: NonNullable<PveStorageDefinition['nfs']>,
-): readonly string[] {
-  return network === undefined ? [] : (lab.hosts[server]?.addresses[network]?.addresses.map(({ ip }) => ip) ?? [])
+type StorageContent = PveStorageDefinition['content'][number]
+
+/** Returns the first storage in the lab that is available on the node and accepts this content type. */
+export function findStorageForContent(lab: Lab, node: string, content: StorageContent): string | undefined {
+  const all = Object.entries(proxmoxService(lab)?.storage ?? {})
+  return all.find(([, storage]) => acceptsContent(storage, node, content))?.[0]
+}
+
+export function acceptsContent(storage: PveStorageDefinition, node: string, content: StorageContent): boolean {
+  return storage.content.includes(content) && (storage.nodes === undefined || storage.nodes.includes(node))
 }

@@ -1,7 +1,7 @@
 /** The layout of --help, hints for commands from other tools, and the search in `explain`. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { haWatchdogRisk } from '../../renderers/proxmox/ha/watchdog-risk.ts'
+import { haWatchdogRisk } from '../../renderers/proxmox/ha/watchdog.ts'
 import { commandHints } from '../../scripts/cli/command-hints.ts'
 import { wholeCephOutageId } from '../../scripts/lib/proxmox/ceph/may-stop.ts'
 import { runCli } from '../../scripts/quorate.ts'

@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { listHaGuests } from '../../renderers/proxmox/ha/replication-jobs-and-ha-guests.ts'
+import { listHaGuests } from '../../renderers/proxmox/ha/ha-guests.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { formatSshEndpoints, listSshRouteEndpoints } from '../../scripts/lib/bundle/ssh-endpoint.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'

@@ -1,8 +1,14 @@
 /** Describes who gains and loses which permissions. Only what the lab defines is known here. */
 import { defineEffect, setDifference, type LabEffect } from '../../renderer.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { isExistingPveUser, listEffectiveAccess, listPveTokens, pveRootUser } from '../users/accounts.ts'
-import { unique } from '../../shared/collections.ts'
+import {
+  isExistingPveUser,
+  listEffectiveAccess,
+  listPveTokens,
+  pveRootUser,
+  type PveUserDefinition,
+} from '../users/accounts.ts'
+import { unique, mapValues } from '../../shared/collections.ts'
 
 const accessGranted = defineEffect('access-granted', 'info', 'Grants access to', 'account')
 const accessRevoked = defineEffect('access-revoked', 'notice', 'Revokes access for', 'account')
@@ -24,44 +30,34 @@ type Permission = NonNullable<LabEffect['permissions']>[number]
 type Grants = ReadonlyMap<string, ReadonlyMap<string, Permission>>
 
 export function describeAccessChanges(old: Service, next: Service): readonly LabEffect[] {
-  const [before, after] = [listGrants(old, []), listGrants(next, listRemovedAccounts(old, next))]
-  const permissions = unique([...after.keys(), ...before.keys()]).flatMap((account) => {
-    const [added, removed] = [subtract(after, before, account), subtract(before, after, account)]
-    const allows = ([, { right }]: readonly [string, Permission]) => right !== 'NoAccess'
-    const denies = (entry: readonly [string, Permission]) => !allows(entry)
-    return [
-      ...describePermissions(accessGranted, account, 'gets', added.filter(allows)),
-      ...describePermissions(accessGranted, account, 'is no longer blocked by', removed.filter(denies)),
-      ...describePermissions(accessRevoked, account, 'loses', removed.filter(allows)),
-      ...describePermissions(accessRevoked, account, 'is blocked by', added.filter(denies)),
-    ]
-  })
+  const before = listGrants(old, [])
+  const after = listGrants(next, listRemovedAccounts(old, next))
+  const accounts = unique([...after.keys(), ...before.keys()])
+  const permissions = accounts.flatMap((account) => describePermissions(account, before, after))
   const changed = new Set(permissions.map(({ subject }) => subject))
   const limited = listPveTokens(next)
     .filter(({ id, user }) => changed.has(user) && !changed.has(id) && after.has(id))
     .map(({ id, user }) => tokenLimited(id, `${id} can use only permissions that ${user} has too, and those change.`))
-  return [
-    ...permissions,
-    ...limited,
-    ...describeAccounts(old, next),
-    ...describeRoles(old, next),
-    ...describeRealms(old, next),
-  ]
+  const others = [describeAccounts, describeRoles, describeRealms].flatMap((describe) => describe(old, next))
+  return [...permissions, ...limited, ...others]
 }
 
-function subtract(one: Grants, other: Grants, account: string): readonly (readonly [string, Permission])[] {
-  return [...(one.get(account) ?? [])].filter(([text]) => other.get(account)?.has(text) !== true)
-}
-
-function describePermissions(
-  create: typeof accessGranted,
-  account: string,
-  verb: string,
-  entries: readonly (readonly [string, Permission])[],
-): readonly LabEffect[] {
-  if (entries.length === 0) return []
-  const detail = `${account} ${verb} ${entries.map(([text]) => text).join(', ')}.`
-  return [{ ...create(account, detail), permissions: entries.map(([, permission]) => permission) }]
+function describePermissions(account: string, before: Grants, after: Grants): readonly LabEffect[] {
+  const subtract = (one: Grants, other: Grants) =>
+    [...(one.get(account) ?? [])].filter(([text]) => other.get(account)?.has(text) !== true)
+  const added = subtract(after, before)
+  const removed = subtract(before, after)
+  const effects: LabEffect[] = []
+  const describe = (create: typeof accessGranted, verb: string, changed: typeof added, kind: 'rights' | 'blocks') => {
+    const entries = new Map(changed.filter(([, { right }]) => kind === (right === 'NoAccess' ? 'blocks' : 'rights')))
+    const detail = `${account} ${verb} ${[...entries.keys()].join(', ')}.`
+    if (entries.size > 0) effects.push({ ...create(account, detail), permissions: [...entries.values()] })
+  }
+  describe(accessGranted, 'gets', added, 'rights')
+  describe(accessGranted, 'is no longer blocked by', removed, 'blocks')
+  describe(accessRevoked, 'loses', removed, 'rights')
+  describe(accessRevoked, 'is blocked by', added, 'blocks')
+  return effects
 }
 
 /** Groups are expanded to their members, and the lab's roles to their privileges. */
@@ -90,45 +86,34 @@ function listGrants(service: Service, removed: readonly string[]): Grants {
   return new Map([...grants].filter(([account]) => isUsable(account)))
 }
 
-function listAccounts(service: Service) {
-  return new Map([
-    ...Object.entries(service.users ?? {}).map(
-      ([id, user]) => [id, { isExisting: isExistingPveUser(id, user), expires: user.expires }] as const,
-    ),
-    ...listPveTokens(service).map(
-      ({ id, definition }) => [id, { isExisting: definition.existing === true, expires: definition.expires }] as const,
-    ),
-  ])
+function listAccounts(service: Service): ReadonlyMap<string, Pick<PveUserDefinition, 'existing' | 'expires'>> {
+  const users = mapValues(service.users ?? {}, (user, id) => ({ ...user, existing: isExistingPveUser(id, user) }))
+  const tokens = listPveTokens(service).map(({ id, definition }) => [id, definition] as const)
+  return new Map([...Object.entries(users), ...tokens])
 }
 
 /** Accounts that were created outside the lab stay in Proxmox VE. */
 function listRemovedAccounts(old: Service, next: Service): readonly string[] {
   const remaining = listAccounts(next)
-  return [...listAccounts(old)].flatMap(([id, { isExisting }]) => (isExisting || remaining.has(id) ? [] : [id]))
+  return [...listAccounts(old)].filter(([id, { existing }]) => !existing && !remaining.has(id)).map(([id]) => id)
 }
 
 function describeAccounts(old: Service, next: Service): readonly LabEffect[] {
   const before = listAccounts(old)
   const label = (id: string) => `The ${id.includes('!') ? 'API token' : 'user'} ${id}`
-  return [
-    ...listRemovedAccounts(old, next).map((id) => accountRemoved(id, `${label(id)} is removed, with its permissions.`)),
-    ...[...listAccounts(next)].flatMap(([id, { isExisting, expires }]) => {
-      if (!before.has(id) && !isExisting) return [accountAdded(id, `${label(id)} is created.`)]
-      if (expires === before.get(id)?.expires) return []
-      return [
-        expiryChanged(
-          id,
-          `${label(id)} ${expires === undefined || expires === 'never' ? 'no longer expires' : `expires on ${expires}`}.`,
-        ),
-      ]
-    }),
-    ...Object.entries(next.users ?? {}).flatMap(([id, { enabled = true }]) => {
-      if (enabled === (old.users?.[id]?.enabled ?? true)) return []
-      return enabled
-        ? [userEnabled(id, `${id} can log in again.`)]
-        : [userDisabled(id, `${id} cannot log in, and its API tokens do not work.`)]
-    }),
-  ]
+  const removed = listRemovedAccounts(old, next)
+  const effects = removed.map((id) => accountRemoved(id, `${label(id)} is removed, with its permissions.`))
+  for (const [id, { existing, expires }] of listAccounts(next)) {
+    const expiry = expires === undefined || expires === 'never' ? 'no longer expires' : `expires on ${expires}`
+    if (!before.has(id) && !existing) effects.push(accountAdded(id, `${label(id)} is created.`))
+    else if (expires !== before.get(id)?.expires) effects.push(expiryChanged(id, `${label(id)} ${expiry}.`))
+  }
+  for (const [id, { enabled = true }] of Object.entries(next.users ?? {})) {
+    if (enabled === (old.users?.[id]?.enabled ?? true)) continue
+    if (enabled) effects.push(userEnabled(id, `${id} can log in again.`))
+    else effects.push(userDisabled(id, `${id} cannot log in, and its API tokens do not work.`))
+  }
+  return effects
 }
 
 /** A role may also be assigned outside the lab, so its change is listed even if no account of the lab has it. */
@@ -143,21 +128,22 @@ function describeRoles({ roles: before = {} }: Service, { roles: after = {} }: S
 }
 
 function describeRealms({ realms: before = {} }: Service, { realms: after = {} }: Service): readonly LabEffect[] {
-  const [oldNames, names] = [Object.keys(before), Object.keys(after)]
-  return [
-    ...setDifference(names, oldNames).map((name) => realmAdded(name, `Users of the realm ${name} can log in.`)),
-    ...setDifference(oldNames, names).map((name) => realmRemoved(name, `Users of the realm ${name} cannot log in.`)),
-    ...Object.entries(after).flatMap(([name, { sync }]) => {
-      const old = before[name]?.sync
-      if (JSON.stringify(old) === JSON.stringify(sync)) return []
-      if (sync === undefined || sync.enabled === false)
-        return [syncChanged(name, `${name} is not synchronised. Its users and groups stay.`)]
-      const removals = setDifference(sync.removeVanished ?? [], old?.removeVanished ?? [])
-      const detail = `Each sync of ${name} deletes what the directory no longer has (${removals.join(', ')}).`
-      return [
-        syncChanged(name, `${name} is synchronised with its directory, now and then on a schedule.`),
-        ...(removals.length === 0 ? [] : [syncRemoves(name, detail)]),
-      ]
-    }),
-  ]
+  const effects: LabEffect[] = []
+  for (const name of setDifference(Object.keys(after), Object.keys(before)))
+    effects.push(realmAdded(name, `Users of the realm ${name} can log in.`))
+  for (const name of setDifference(Object.keys(before), Object.keys(after)))
+    effects.push(realmRemoved(name, `Users of the realm ${name} cannot log in.`))
+  for (const [name, { sync }] of Object.entries(after)) {
+    const old = before[name]?.sync
+    if (JSON.stringify(old) === JSON.stringify(sync)) continue
+    if (sync === undefined || sync.enabled === false) {
+      effects.push(syncChanged(name, `${name} is not synchronised. Its users and groups stay.`))
+      continue
+    }
+    effects.push(syncChanged(name, `${name} is synchronised with its directory, now and then on a schedule.`))
+    const removals = setDifference(sync.removeVanished ?? [], old?.removeVanished ?? [])
+    const detail = `Each sync of ${name} deletes what the directory no longer has (${removals.join(', ')}).`
+    if (removals.length > 0) effects.push(syncRemoves(name, detail))
+  }
+  return effects
 }

@@ -1,13 +1,13 @@
-/** Describes how a change affects Proxmox VE guests, storage and users. */
-import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
+/** Describes how a change affects the cluster: its guests, devices, pools, storage, users and version. */
+import { defineEffect, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
 import type { ProxmoxService } from '../schema.ts'
+import { doClaimsOverlap, listGuestClaims, type GuestClaim } from '../../shared/guests/node-ties.ts'
+import { proxmoxService, type VmOrContainerHost } from '../definition.ts'
+import { filterValues } from '../../shared/collections.ts'
 import { describeAccessChanges } from './access-effects.ts'
-import { describeBackupStorageChanges } from './backup-storage-effects.ts'
-import { describeDeviceHandovers } from './device-handovers.ts'
 import { describeGuestChangeImpact } from './guest-effects.ts'
-import { matchOldAndNewGuests } from './guest-pairs.ts'
-import { describePoolChanges } from './pool-effects.ts'
-import { describeBackupAndHaChanges } from './protection-effects.ts'
+import { matchOldAndNewGuests, type GuestBeforeAndAfter } from './guest-pairs.ts'
+import { describeProtectionChanges } from './protection-effects.ts'
 
 const storageAdded = defineEffect('storage-added', 'info', 'Adds the storage', 'storage')
 const storageRemoved = defineEffect('storage-removed', 'notice', 'Removes the storage', 'storage')
@@ -17,24 +17,87 @@ type Service = Partial<ProxmoxService>
 
 export function describeProxmoxChangeImpact(before: Lab, after: Lab): readonly LabEffect[] {
   const pairs = matchOldAndNewGuests(before, after)
-  const [old = {}, next = {}] = [before, after].map((lab) => serviceDefinition<Service>(lab, 'proxmox') ?? {})
+  const old: Service = proxmoxService(before) ?? {}
+  const next: Service = proxmoxService(after) ?? {}
   const [oldStorages = [], storages = []] = [old, next].map(({ storage = {} }) => Object.keys(storage))
-  const { repository } = next
   const hasSameDefaults = JSON.stringify([before.networks, old]) === JSON.stringify([after.networks, next])
   const changed = pairs.filter((pair) => !hasSameDefaults || JSON.stringify(pair.old) !== JSON.stringify(pair.next))
-  return [
+  const removedStorages = setDifference(oldStorages, storages)
+  const effects = [
     ...changed.flatMap((pair) => describeGuestChangeImpact(before, after, pair)),
     ...describeDeviceHandovers(changed),
-    ...changed.flatMap((pair) => describePoolChanges(before, after, pair)),
-    ...describeBackupStorageChanges(before, after, pairs),
-    ...describeBackupAndHaChanges(before, after, pairs),
+    ...changed.flatMap((pair) => describePoolChanges(old, next, pair)),
+    ...describeProtectionChanges(before, after, pairs),
     ...setDifference(storages, oldStorages).map((id) => storageAdded(id, `The storage ${id} is added.`)),
-    ...setDifference(oldStorages, storages).map((id) =>
-      storageRemoved(id, `The storage ${id} is removed. Its data is not deleted.`),
-    ),
+    ...removedStorages.map((id) => storageRemoved(id, `The storage ${id} is removed. Its data is not deleted.`)),
     ...describeAccessChanges(old, next),
-    ...(repository === undefined || repository === old.repository
-      ? []
-      : [repositoryChanged(repository, `The nodes use the ${repository} repositories.`)]),
   ]
+  if (next.repository !== undefined && next.repository !== old.repository)
+    effects.push(repositoryChanged(next.repository, `The nodes use the ${next.repository} repositories.`))
+  return effects
+}
+
+const handedOver = defineEffect('guest-device-in-use', 'notice', 'Needs two commits to move a device to', 'guest')
+
+/**
+ * Warns about a device of a node that one VM gives up in the same commit in which another gets it. No order of steps is
+ * enough for that: a swap has none, a postponed restart keeps the device, and `deploy` refuses a disk that is attached.
+ */
+function describeDeviceHandovers(pairs: readonly GuestBeforeAndAfter[]): readonly LabEffect[] {
+  const released = pairs.flatMap(({ old, next }) => listOwnClaims(old, next))
+  const effects: LabEffect[] = []
+  for (const [host, claim] of pairs.flatMap(({ old, next }) => listOwnClaims(next, old)))
+    for (const [{ name, guest }, other] of released) {
+      const isConflict = doClaimsOverlap(claim, other) && (claim.isExclusive || other.isExclusive)
+      if (!isConflict || guest.node !== host.guest.node || guest.vmid === host.guest.vmid) continue
+      const first = guest.create?.restart === false ? `, deploy and reboot ${name}` : ' and deploy'
+      const detail = `${host.name} may get ${claim.tie?.what} while ${name} still has it, and then the deployment fails. Use two commits: remove it from ${name}${first}, then add it to ${host.name}.`
+      effects.push(handedOver(host.name, detail))
+    }
+  return effects
+}
+
+/** The claims that one version of a guest has, and the other lacks. */
+function listOwnClaims(host?: VmOrContainerHost, other?: VmOrContainerHost): [VmOrContainerHost, GuestClaim][] {
+  if (host?.guest.type !== 'vm') return []
+  const kept = other?.guest.node === host.guest.node ? listGuestClaims(other) : []
+  return listGuestClaims(host)
+    .filter((claim) => !kept.some(({ resource, id }) => resource === claim.resource && id === claim.id))
+    .map((claim) => [host, claim])
+}
+
+const joined = defineEffect('pool-joined', 'notice', 'Changes the pool of', 'guest')
+const left = defineEffect('pool-left', 'notice', 'Changes the pool of', 'guest')
+const poolKept = defineEffect('pool-kept', 'info', 'Keeps the pool of', 'guest')
+
+/** Describes guests that join or leave a pool, because backup jobs and permissions can select guests by their pool. */
+function describePoolChanges(before: Service, after: Service, { name, old, next }: GuestBeforeAndAfter): LabEffect[] {
+  if (old === undefined) return []
+  const previous = listPools(before, old)
+  if (next === undefined) return previous.map((pool) => poolKept(name, `${name} stays in the pool ${pool}.`))
+  const current = listPools(after, next)
+  return [
+    ...setDifference(previous, current).map((pool) =>
+      left(name, `${name} leaves the pool ${pool}, whose backup jobs and permissions no longer apply to it.`),
+    ),
+    ...setDifference(current, previous).map((pool) =>
+      joined(name, `${name} joins the pool ${pool}, whose backup jobs and permissions then apply to it.`),
+    ),
+  ]
+}
+
+function listPools({ pools = {} }: Service, { name, tags }: VmOrContainerHost): readonly string[] {
+  return Object.keys(filterValues(pools, ({ guests = [] }) => [name, ...tags].some((each) => guests.includes(each))))
+}
+
+const versionChanged = defineEffect('proxmox-version-changed', 'notice', 'Needs all nodes on', 'version')
+
+export function describePveVersionChange(before: Lab, after: Lab): readonly LabEffect[] {
+  const [old, next] = [before, after].map((lab) => proxmoxService(lab)?.version)
+  if (old === undefined || next === undefined || old === next) return []
+  const detail =
+    next === 9
+      ? "This does not upgrade the nodes. Upgrade them by hand, one at a time (see quorate's docs/major-upgrade.md). No HA file is written until all run Proxmox VE 9 and it has converted the HA groups to rules."
+      : 'Proxmox VE cannot be downgraded. No HA file is written while a node runs version 9.'
+  return [versionChanged(`Proxmox VE ${next}`, detail)]
 }

@@ -1,14 +1,24 @@
-/** Describes guests that are created, changed, moved, renamed or no longer managed. */
+/** Describes guests that are created, changed, moved, renamed, connected to other networks or no longer managed. */
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, serviceDefinition, type Lab, type LabEffect } from '../../renderer.ts'
 import { listGuestNodeTies } from '../../shared/guests/node-ties.ts'
-import { describeGuestSource, resolveGuestSource } from '../guests/guest-source.ts'
-import { resolveGuestHardwareSpec, type GuestWithCreateOptions } from '../guests/guest-spec.ts'
-import { describeNicOrder } from '../guests/nics.ts'
-import type { VmOrContainerHost } from '../guests/select-guests.ts'
-import { compareGuests, isRebootedByRename, type GuestBeforeAndAfter } from './guest-pairs.ts'
+import {
+  describeGuestSource,
+  resolveGuestSource,
+  getsCloudInitDrive,
+  resolveGuestHardwareSpec,
+  hasCreateOptions,
+  type GuestWithCreateOptions,
+} from '../guests/guest-spec.ts'
+import { describeNicOrder, buildGuestNics } from '../guests/nics.ts'
+import type { VmOrContainerHost } from '../definition.ts'
+import { addedRemovedOrReaddressedNics } from '../../shared/guests/nic-changes.ts'
+import { formatNicId, macKind, nicKind } from '../../shared/guests/nics.ts'
+import { observedChangeEffect } from '../guests/guest-transition.ts'
+import { inflect } from '../../shared/words.ts'
+import type { GuestNic } from '../../shared/guests/kind.ts'
+import { compareGuests, type GuestBeforeAndAfter, type GuestChange } from './guest-pairs.ts'
 import { ignored, listIgnoredEdits } from './ignored-edits.ts'
-import { describeNicChanges } from './nic-effects.ts'
 import { describeRisks, describeSettingChanges, describeSizeChanges, listNewHardware } from './setting-effects.ts'
 
 const created = defineEffect('guest-created', 'info', 'Creates', 'guest', false)
@@ -26,20 +36,18 @@ const rebooted = defineEffect('guest-rebooted', 'outage', 'Reboots', 'guest')
 
 const restartSeconds = 60
 
-export function describeGuestChangeImpact(
-  before: Lab,
-  after: Lab,
-  { name, old, next }: GuestBeforeAndAfter,
-): readonly LabEffect[] {
-  if ((old === undefined || next === undefined) && isCreatedInBoth(before, after, name)) {
+export function describeGuestChangeImpact(before: Lab, after: Lab, pair: GuestBeforeAndAfter): readonly LabEffect[] {
+  const { name, old, next } = pair
+  const isCreatedInBoth = [before, after].every(({ hosts }) => hosts[name]?.guest?.create !== undefined)
+  if ((old === undefined || next === undefined) && isCreatedInBoth) {
     const detail = `The deployment is refused if ${name} exists with its old VMID and type. To replace it, add a guest with another name, VMID and address.`
     return next === undefined ? [] : [recreationBlocked(name, detail)]
   }
   if (next === undefined)
     return [unmanaged(name, `${name} is no longer managed. It keeps running, with its disks and files.`)]
-  if (!isCreated(next))
+  if (!hasCreateOptions(next))
     return old === undefined ? [listed(name, `${name} must already exist.`)] : describeUnmanagedEdits(old, next)
-  if (old === undefined || !isCreated(old)) {
+  if (old === undefined || !hasCreateOptions(old)) {
     const detail =
       old === undefined ? `${name} must already exist.` : `quorate manages the settings of ${name} from now on.`
     const isNew = old === undefined && next.guest.create.existing !== true
@@ -57,14 +65,6 @@ export function describeGuestChangeImpact(
   ]
 }
 
-function isCreated(host: VmOrContainerHost): host is GuestWithCreateOptions {
-  return host.guest.create !== undefined
-}
-
-function isCreatedInBoth(before: Lab, after: Lab, name: string): boolean {
-  return [before, after].every(({ hosts }) => hosts[name]?.guest?.create !== undefined)
-}
-
 function guestTool({ guest }: VmOrContainerHost): 'pct' | 'qm' {
   return guest.type === 'vm' ? 'qm' : 'pct'
 }
@@ -73,7 +73,8 @@ function describeNew(lab: Lab, host: GuestWithCreateOptions): LabEffect {
   const { type, vmid, node, create } = host.guest
   const { memoryMiB, diskGiB, storage, nics } = resolveGuestHardwareSpec(lab, host)
   const disks = create.clone === undefined ? `${memoryMiB} MiB of memory and ${diskGiB} GiB` : 'its disks'
-  const [source, hardware] = [resolveGuestSource(lab, host), listNewHardware(create)]
+  const source = resolveGuestSource(lab, host)
+  const hardware = listNewHardware(create)
   const sentences = [
     `${host.name} is created as ${type === 'vm' ? 'VM' : 'container'} ${vmid} on ${node}, with ${disks} on ${storage}.`,
     source.kind !== 'template' && `It is created ${describeGuestSource(source)}.`,
@@ -94,17 +95,16 @@ function migrateCommand(host: VmOrContainerHost): string {
 function describeUnmanagedEdits(old: VmOrContainerHost, next: VmOrContainerHost): readonly LabEffect[] {
   const { name, guest } = next
   const rename = `${guestTool(next)} set ${guest.vmid} --${guest.type === 'vm' ? 'name' : 'hostname'} ${name}`
-  const edits = [
-    [old.guest.node !== guest.node, `is not moved. On ${old.guest.node}, run: ${migrateCommand(next)}`],
-    [old.name !== name, `is not renamed. Run: quorate release ${old.name} --apply before the merge, and ${rename}`],
-    [!isDeepStrictEqual(old.addresses, next.addresses), 'keeps its network settings. Change them in Proxmox VE.'],
-  ] as const
-  return [
-    ...(isCreated(old)
-      ? [unmanaged(name, `The settings of ${name} are no longer managed, and stay as they are.`)]
-      : []),
-    ...edits.flatMap(([differs, text]) => (differs ? [ignored(name, `${name} has no "create", so it ${text}`)] : [])),
-  ]
+  const effects: LabEffect[] = []
+  const ignore = (text: string) => effects.push(ignored(name, `${name} has no "create", so it ${text}`))
+  if (hasCreateOptions(old))
+    effects.push(unmanaged(name, `The settings of ${name} are no longer managed, and stay as they are.`))
+  if (old.guest.node !== guest.node) ignore(`is not moved. On ${old.guest.node}, run: ${migrateCommand(next)}`)
+  if (old.name !== name)
+    ignore(`is not renamed. Run: quorate release ${old.name} --apply before the merge, and ${rename}`)
+  if (!isDeepStrictEqual(old.addresses, next.addresses))
+    ignore('keeps its network settings. Change them in Proxmox VE.')
+  return effects
 }
 
 function describeRename(old: GuestWithCreateOptions, next: GuestWithCreateOptions): readonly LabEffect[] {
@@ -135,4 +135,51 @@ function describeMove(lab: Lab, old: GuestWithCreateOptions, next: GuestWithCrea
   }
   if (guest.type === 'vm') return [moved(name, `${name} is live-migrated ${route}.${condition}`)]
   return [movedOffline(name, `${name} migrates ${route}. It is down while its disks are copied.`, restartSeconds)]
+}
+
+const readdressed = defineEffect('guest-readdressed', 'info', 'Changes the network of', 'guest')
+
+/** The host script gives the NICs of networks that go to those that come (guest-nics.sh). */
+export function describeNicChanges(change: GuestChange): readonly LabEffect[] {
+  const { name, old, next, lines } = change
+  const changed = lines.filter(({ kind }) => kind === nicKind)
+  const macs = lines.filter((line) => line.kind === macKind && line.next !== undefined)
+  if (changed.length + macs.length === 0) return []
+  const nics = buildGuestNics(next.lab, next.host)
+  const listMissing = (all: readonly GuestNic[], side: 'old' | 'next') =>
+    all
+      .filter((nic) => changed.some((line) => line.name === formatNicId(nic) && line[side] === undefined))
+      .map((nic) => `${nic.network} on ${formatNicId(nic)}`)
+  const coming = listMissing(nics, 'old')
+  const going = listMissing(buildGuestNics(old.lab, old.host), 'next')
+  const networks = nics
+    .filter((nic) => changed.some((line) => line.name === formatNicId(nic)))
+    .map(({ network, at }) => `${network} (${at.join(' ').replaceAll('=', ' ')})`)
+    .join(', ')
+  const which = inflect(going, 'that NIC', 'those NICs')
+  const fate = coming.length === 0 ? `loses ${which}` : `reuses ${which} for ${coming.join(', ')}`
+  const sentences = [
+    changed.some((line) => line.next !== undefined) && `${name} is connected to ${networks}.`,
+    going.length > 0 && `${name} is disconnected from ${going.join(', ')}, and ${fate}.`,
+    coming.length > going.length && 'A new NIC gets the lowest free number, and the other NICs keep theirs.',
+    ...macs.map((line) => `${name} gets the MAC address ${line.next} on ${line.name}.`),
+    describeUnreadAddresses(change),
+  ]
+  return [readdressed(name, sentences.filter(Boolean).join(' '))]
+}
+
+/** The step says that a guest reboots. This asks what the step would do to the VM without a cloud-init drive. */
+function describeUnreadAddresses({ old, next }: GuestChange): string {
+  const { lab, host, config } = next
+  const hasDrive = host.guest.type === 'lxc' || getsCloudInitDrive(host, resolveGuestSource(lab, host))
+  if (hasDrive === true || addedRemovedOrReaddressedNics(old.lines, next.lines).length === 0) return ''
+  const { restarts } = observedChangeEffect(old.config, config, old.config.lines)
+  const start = 'Without a cloud-init drive it sets its own addresses'
+  if ((restarts !== undefined && restarts.byHand !== true) || isRebootedByRename(old.host, host)) return `${start}.`
+  const isPlanned = hasDrive === null && config.byHand !== true
+  return `${start}, and ${isPlanned ? 'the deployment skips the reboot' : 'is not rebooted'}.`
+}
+
+export function isRebootedByRename(old: GuestWithCreateOptions, { name, guest }: GuestWithCreateOptions): boolean {
+  return old.name !== name && guest.type === 'vm' && guest.os !== 'other' && guest.create.restart !== false
 }

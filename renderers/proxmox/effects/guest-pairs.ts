@@ -1,10 +1,11 @@
+/** Pairs the guests before and after a change, and compares their lines. */
 import type { Lab } from '../../renderer.ts'
 import { listChangedLines, type ChangedLine } from '../../shared/guests/changed-lines.ts'
 import { parseGuestLines } from '../../shared/guests/keys.ts'
 import type { GuestLines } from '../../shared/guests/kind.ts'
 import { buildCreatedGuestConfig, type ManagedPveGuestConfig } from '../guests/guest-settings.ts'
 import type { GuestWithCreateOptions } from '../guests/guest-spec.ts'
-import { selectGuestsByNameOrTag, type VmOrContainerHost } from '../guests/select-guests.ts'
+import { listLabGuests, type VmOrContainerHost } from '../definition.ts'
 
 /** One guest before and after a change. At least one of `old` and `next` is set. */
 export interface GuestBeforeAndAfter {
@@ -17,9 +18,8 @@ export interface GuestBeforeAndAfter {
 export function matchOldAndNewGuests(before: Lab, after: Lab): readonly GuestBeforeAndAfter[] {
   const pairs = new Map<string, GuestBeforeAndAfter>()
   const guestKey = ({ guest }: VmOrContainerHost) => `${guest.type} ${guest.vmid}`
-  for (const old of selectGuestsByNameOrTag(before, Object.keys(before.hosts)))
-    pairs.set(guestKey(old), { name: old.name, old })
-  for (const next of selectGuestsByNameOrTag(after, Object.keys(after.hosts)))
+  for (const old of listLabGuests(before)) pairs.set(guestKey(old), { name: old.name, old })
+  for (const next of listLabGuests(after))
     pairs.set(guestKey(next), { ...pairs.get(guestKey(next)), name: next.name, next })
   return [...pairs.values()]
 }
@@ -47,10 +47,7 @@ export function compareGuests(before: GuestInLab, after: GuestInLab): GuestChang
     const config = buildCreatedGuestConfig(lab, host)
     return { lab, host, config, lines: parseGuestLines(config.lines.join('\n')) }
   }
-  const [old, next] = [toVersion(before), toVersion(after)]
+  const old = toVersion(before)
+  const next = toVersion(after)
   return { name: next.host.name, old, next, lines: listChangedLines(old.lines, next.lines) }
-}
-
-export function isRebootedByRename(old: GuestWithCreateOptions, { name, guest }: GuestWithCreateOptions): boolean {
-  return old.name !== name && guest.type === 'vm' && guest.os !== 'other' && guest.create.restart !== false
 }

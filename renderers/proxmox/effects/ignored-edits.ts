@@ -16,8 +16,7 @@ import type { GuestKeyKind } from '../../shared/guests/kind.ts'
 import { macKind, nicKind } from '../../shared/guests/nics.ts'
 import * as settings from '../../shared/guests/settings.ts'
 import { isPermanentSubOption } from '../../shared/guests/sub-options.ts'
-import { resolveGuestHardwareSpec } from '../guests/guest-spec.ts'
-import { formatVendorData } from '../guests/vendor-data.ts'
+import { formatVendorData, resolveGuestStorage } from '../guests/guest-spec.ts'
 import type { GuestChange } from './guest-pairs.ts'
 import { isPlainLine } from './setting-effects.ts'
 
@@ -36,37 +35,32 @@ function locateGuest({ next: { host } }: GuestChange) {
 
 /** The command may be run before or after the deployment. A "protection" that leaves the lab stays on the guest. */
 function allowDespiteProtection(change: GuestChange, command: string): string {
-  const [was, is] = [change.old.lines.get('protection') === '1', change.next.lines.get('protection') === '1']
-  return suspendProtection(locateGuest(change), command, { before: was || is, after: is })
+  const after = change.next.lines.get('protection') === '1'
+  const before = after || change.old.lines.get('protection') === '1'
+  return suspendProtection(locateGuest(change), command, { before, after })
 }
 
 /** A disk that names no storage is on the storage that the first disk had. */
 function listStorageEdits(change: GuestChange): Sentences {
   const { name, old, next, lines } = change
   const { type, create, lossMinutes } = next.host.guest
-  const [from, to] = [
-    resolveGuestHardwareSpec(old.lab, old.host).storage,
-    resolveGuestHardwareSpec(next.lab, next.host).storage,
-  ]
+  const from = resolveGuestStorage(old.lab, old.host)
+  const to = resolveGuestStorage(next.lab, next.host)
   const isNamed = old.host.guest.create.storage !== create.storage
   const oldDisks = { ...old.host.guest.create.disks, ...old.host.guest.create.mounts }
   const move = (slot: string, target: string) => adviseOnMovingDisk(locateGuest(change), slot, target)
-  return [
-    from !== to &&
-      isNamed &&
-      `The disk of ${name} stays on ${from}, unless you ${move(type === 'vm' ? bootDiskSlot(create) : 'rootfs', to)}`,
-    from !== to &&
-      !isNamed &&
-      lossMinutes !== undefined &&
-      `The disk of ${name} stays on ${from}, which is no longer the default. Add "storage: ${from}" under "create".`,
-    ...lines.map(
-      ({ kind, name: place, old: source = from, next: target = source }) =>
-        kind === storageKind &&
-        Object.hasOwn(oldDisks, place) &&
-        target !== source &&
-        `The disk ${place} of ${name} is not moved. Before the deployment, ${move(type === 'vm' ? place : 'mpN', target)}`,
-    ),
-  ]
+  const sentences: string[] = []
+  const stays = `The disk of ${name} stays on ${from}`
+  if (from !== to && isNamed)
+    sentences.push(`${stays}, unless you ${move(type === 'vm' ? bootDiskSlot(create) : 'rootfs', to)}`)
+  else if (from !== to && lossMinutes !== undefined)
+    sentences.push(`${stays}, which is no longer the default. Add "storage: ${from}" under "create".`)
+  for (const { kind, name: place, old: source = from, next: target = source } of lines) {
+    if (kind !== storageKind || !Object.hasOwn(oldDisks, place) || target === source) continue
+    const advice = move(type === 'vm' ? place : 'mpN', target)
+    sentences.push(`The disk ${place} of ${name} is not moved. Before the deployment, ${advice}`)
+  }
+  return sentences
 }
 
 const { memoryKind, coresKind, swapKind, featuresKind, startupKind, onbootKind } = settings
@@ -105,8 +99,9 @@ function listKeptLines(change: GuestChange): Sentences {
 
 function listCreationEdits(change: GuestChange): Sentences {
   const { name, next } = change
-  const [old, { vmid, create }] = [change.old.host.guest.create, next.host.guest]
-  const { storage } = resolveGuestHardwareSpec(next.lab, next.host)
+  const old = change.old.host.guest.create
+  const { vmid, create } = next.host.guest
+  const storage = resolveGuestStorage(next.lab, next.host)
   const differs = (...keys: readonly (keyof GuestCreateOptions)[]) =>
     keys.some((key) => !isDeepStrictEqual(old[key], create[key]))
   const isUefi = create.firmware === 'uefi'

@@ -1,15 +1,25 @@
-/** Describes backups, replication and HA that start, stop or are reduced. */
-import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
-import { findBackupInterval } from '../../shared/model/backup-interval.ts'
+/** Describes changes to what protects the guests: backups, their storage and keys, replication and HA. */
+import { defineEffect, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
 import {
-  defaultReplicationRateMBps,
-  formatGuestReplicationJobs,
-  listHaGuests,
-  addHaGuestsToPveDefinition,
-} from '../ha/replication-jobs-and-ha-guests.ts'
+  findBackupInterval,
+  defaultBackupRetention,
+  type KeptBackupCounts,
+} from '../../shared/model/backup-interval.ts'
+import { defaultReplicationRateMBps, resolveHaDefinition, findReplicatedGuests, type HaGuest } from '../ha/ha-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { pveStorageType } from '../storage.ts'
+import { pveStorageType, renderStorageCfgSection } from '../storage.ts'
+import { describeBackupPlace } from '../../shared/formats/parse-storage-cfg.ts'
+import { backupKeyPath } from '../../shared/model/backup-key.ts'
+import { proxmoxService, type PveStorageDefinition } from '../definition.ts'
 import type { GuestBeforeAndAfter } from './guest-pairs.ts'
+
+const backupsMoved = defineEffect('backups-moved', 'info', 'Sends backups to', 'storage')
+const placeChanged = defineEffect('backups-moved', 'info', 'Changes the location of', 'storage')
+const retentionShortened = defineEffect('retention-shortened', 'loss', 'Deletes older backups on', 'storage', false)
+const pruningStopped = defineEffect('pruning-stopped', 'info', 'Stops pruning on', 'storage')
+const ownerChanged = defineEffect('backup-owner-changed', 'unprotected', 'Changes the backup account of', 'storage')
+const keyAdded = defineEffect('backup-key-added', 'notice', 'Installs a backup key for', 'storage')
+const keyDropped = defineEffect('backup-key-dropped', 'unprotected', 'Stops managing the backup key of', 'storage')
 
 const backupStarted = defineEffect('backup-started', 'info', 'Starts backups of', 'guest')
 const backupStopped = defineEffect('backup-stopped', 'unprotected', 'Stops backups of', 'guest')
@@ -21,66 +31,130 @@ const haArmed = defineEffect('ha-armed', 'info', 'Turns on HA for', 'guest')
 const haReleased = defineEffect('ha-released', 'unprotected', 'Turns off HA for', 'guest')
 const haStopped = defineEffect('guest-stopped', 'outage', 'Shuts down', 'guest')
 
-export function describeBackupAndHaChanges(
-  before: Lab,
-  after: Lab,
-  pairs: readonly GuestBeforeAndAfter[],
-): readonly LabEffect[] {
-  const [old, next] = [readProtection(before), readProtection(after)]
+export function describeProtectionChanges(before: Lab, after: Lab, pairs: readonly GuestBeforeAndAfter[]): LabEffect[] {
+  const old = readProtection(before)
+  const next = readProtection(after)
+  const hasJobs =
+    old.backups?.all === true ||
+    next.backups?.all === true ||
+    pairs.some((pair) => pair.old?.guest.backup !== undefined && pair.next?.guest.backup !== undefined)
   return [
-    ...describeJobForAllGuests(old.service, next.service),
-    ...pairs.flatMap((pair) => {
-      const names = [pair.old?.name ?? '', pair.next?.name ?? ''] as const
-      return [
-        ...describeBackup(before, after, pair),
-        ...describeReplication(pair, old.replicas.get(names[0]) ?? [], next.replicas.get(names[1]) ?? []),
-        ...describeHa(pair.name, old.haStates.get(names[0]), next.haStates.get(names[1])),
-      ]
-    }),
+    ...(hasJobs ? describeJobChanges(old, next) : []),
+    ...old.storages.flatMap((storage) => describeKeyAndOwner(storage, old, next)),
+    ...describeJobForAllGuests(old, next),
+    ...pairs.flatMap((pair) => [
+      ...describeBackup(old, next, pair),
+      ...describeReplication(old, next, pair),
+      ...describeHa(pair.name, old.haStates.get(pair.old?.name ?? ''), next.haStates.get(pair.next?.name ?? '')),
+    ]),
   ]
 }
 
 /** Both maps are keyed by guest name. */
 interface Protection {
-  readonly service: ProxmoxService | null
-  readonly replicas: ReadonlyMap<string, readonly string[]>
+  readonly lab: Lab
+  readonly backups: ProxmoxService['backups']
+  readonly storages: readonly BackupStorage[]
+  readonly replicated: ReadonlyMap<string, HaGuest>
   readonly haStates: ReadonlyMap<string, string>
 }
 
-function readProtection(lab: Lab): Protection {
-  const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
-  const resources = Object.entries(
-    (service === null ? undefined : addHaGuestsToPveDefinition(lab, service).ha)?.resources ?? {},
-  )
-  return {
-    service,
-    replicas: new Map(
-      listHaGuests(lab).map((haGuest) => [
-        haGuest.host.name,
-        formatGuestReplicationJobs(haGuest) === null ? [] : haGuest.nodes,
-      ]),
-    ),
-    haStates: new Map(
-      resources.flatMap(([name, { state = 'started' }]) => (state === 'ignored' ? [] : [[name, state]])),
-    ),
-  }
+interface BackupStorage {
+  readonly id: string
+  /** The ID if the lab only refers to the storage. */
+  readonly place: string
+  readonly pbs: PveStorageDefinition['pbs']
 }
 
-function describeJobForAllGuests(before: ProxmoxService | null, after: ProxmoxService | null): readonly LabEffect[] {
-  const [hadAll, hasAll] = [before?.backups?.all === true, after?.backups?.all === true]
+function readProtection(lab: Lab): Protection {
+  const { backups, storage = {} } = proxmoxService(lab) ?? {}
+  const storages = Object.entries(storage).map(([id, definition]) => {
+    const section = renderStorageCfgSection(lab, id, definition)
+    const get = (key: string) => section?.properties.find((line) => line.startsWith(`${key} `))?.slice(key.length + 1)
+    return { id, place: section === null ? id : describeBackupPlace({ type: section.type, get }), pbs: definition.pbs }
+  })
+  const haStates = new Map<string, string>()
+  for (const [name, { state = 'started' }] of Object.entries(resolveHaDefinition(lab)?.resources ?? {}))
+    if (state !== 'ignored') haStates.set(name, state)
+  return { lab, backups, storages, replicated: findReplicatedGuests(lab), haStates }
+}
+
+function describeJobChanges(old: Protection, next: Protection): readonly LabEffect[] {
+  const [from, to] = [old, next].map(({ backups, storages }) => storages.find(({ id }) => id === backups?.storage))
+  if (from === undefined || to === undefined) return []
+  const isTakenOver = from.id === to.id && from.place === from.id
+  if (from.place === to.place || isTakenOver) return describeRetention(to.id, old.backups?.keep, next.backups?.keep)
+  const detail =
+    from.id === to.id
+      ? `New backups are stored in ${to.place}. Existing backups remain in ${from.place}, where ${to.id} no longer lists them.`
+      : `New backups are stored on ${to.id}. Existing backups remain on ${from.id}.`
+  return [(from.id === to.id ? placeChanged : backupsMoved)(to.id, detail)]
+}
+
+function describeRetention(
+  id: string,
+  old: KeptBackupCounts = defaultBackupRetention,
+  next: KeptBackupCounts = defaultBackupRetention,
+): readonly LabEffect[] {
+  if (next.all === true && old.all === true) return []
+  if (next.all === true) return [pruningStopped(id, `The nodes no longer prune backups on ${id}, so its server must.`)]
+  const shortened = (['days', 'weeks', 'months', 'years'] as const).flatMap((unit) => {
+    const previous = old[unit] ?? 0
+    const current = next[unit] ?? 0
+    if (old.all === true) return current === 0 ? [] : [`${unit} all → ${current}`]
+    return current < previous ? [`${unit} ${previous} → ${current}`] : []
+  })
+  const detail = `Older backups on ${id} will be deleted at the next backup run (${shortened.join(', ')}).`
+  return shortened.length === 0 ? [] : [retentionShortened(id, detail)]
+}
+
+/** Compares a Proxmox Backup Server storage with the one that has its backups after the change. */
+function describeKeyAndOwner({ id, place, pbs }: BackupStorage, old: Protection, next: Protection): LabEffect[] {
+  const { backups, storages } = next
+  const atPlace = storages.filter((each) => each.place === place)
+  const sameId = storages.find((each) => each.id === id)
+  const heir =
+    (id === old.backups?.storage ? atPlace.find((each) => each.id === backups?.storage) : undefined) ?? sameId
+  const secret = `proxmox.storage.${id}.key`
+  const effects: LabEffect[] = []
+  if (pbs?.encrypted === true && sameId?.pbs?.encrypted !== true) {
+    const state =
+      sameId?.pbs === undefined
+        ? `The backups on ${id} still need their key`
+        : `Backups on ${id} stay encrypted, because the nodes keep ${backupKeyPath(id)}`
+    effects.push(keyDropped(id, `${state}, but a rebuild no longer installs it. Keep the secret ${secret}.`))
+  }
+  if (heir?.pbs === undefined || (pbs === undefined && place !== id)) return effects
+  const isKnown = old.storages.some((each) => each.id === heir.id && each.pbs?.encrypted === true)
+  if (heir.pbs.encrypted === true && !isKnown) {
+    const detail = `Earlier encrypted backups on ${heir.id} need their old key, so proxmox.storage.${heir.id}.key should be that key.`
+    effects.push(keyAdded(heir.id, detail))
+  }
+  const account = heir.pbs.username
+  // A user may write to the backups of its own tokens (proxmox-backup, datastore.rs check_backup_owner).
+  const isOwner = pbs === undefined || [pbs.username, pbs.username.split('!')[0]].includes(account)
+  if (!isOwner && pbs.datastore === heir.pbs.datastore && pbs.namespace === heir.pbs.namespace) {
+    const detail = `Existing backups on ${heir.id} are owned by ${pbs.username}. First change their owner to ${account} on the backup server, or new backups of those guests fail and the old ones may not be listed.`
+    effects.push(ownerChanged(heir.id, detail))
+  }
+  return effects
+}
+
+function describeJobForAllGuests(before: Protection, after: Protection): readonly LabEffect[] {
+  const hadAll = before.backups?.all === true
   const subject = 'guests outside the lab'
-  if (!hasAll)
+  if (after.backups?.all !== true)
     return hadAll ? [backupStopped(subject, 'Guests that the lab does not have are no longer backed up.')] : []
   if (!hadAll)
     return [backupStarted(subject, `Guests that the lab does not have are backed up daily${describeSpeed(after)}.`)]
-  return setDifference(after?.backups?.exclude ?? [], before?.backups?.exclude ?? [])
+  return setDifference(after.backups.exclude ?? [], before.backups.exclude ?? [])
     .filter((each) => typeof each === 'number')
     .map((vmid) => backupStopped(String(vmid), `Guest ${vmid} is excluded from the job for all guests.`))
 }
 
 /** With a Proxmox Backup Server, only a VM's backup obeys the limit (pve-container 6.1.10, VZDump/LXC.pm). */
-function describeSpeed(service: ProxmoxService | null, type?: string): string {
-  const { backups, datacenter, storage = {} } = service ?? {}
+function describeSpeed({ lab }: Protection, type?: string): string {
+  const { backups, datacenter, storage = {} } = proxmoxService(lab) ?? {}
   if (backups === undefined || backups.jobs !== undefined) return ''
   const target = storage[backups.storage]
   const limit = `at up to ${datacenter?.bandwidth ?? defaultReplicationRateMBps} MB/s (datacenter.bandwidth)`
@@ -89,51 +163,40 @@ function describeSpeed(service: ProxmoxService | null, type?: string): string {
   return type === undefined ? `, VMs ${limit} and containers ${unlimited}` : `, ${unlimited}`
 }
 
-function describeBackup(before: Lab, after: Lab, { name, old, next }: GuestBeforeAndAfter): readonly LabEffect[] {
-  const service = serviceDefinition<ProxmoxService>(after, 'proxmox')
-  if (next === undefined && service?.backups?.all === true) return []
-  const [previous, current] = [old && findBackupInterval(before, old), next && findBackupInterval(after, next)]
+function describeBackup(before: Protection, after: Protection, { name, old, next }: GuestBeforeAndAfter): LabEffect[] {
+  if (next === undefined && after.backups?.all === true) return []
+  const previous = old && findBackupInterval(before.lab, old)
+  const current = next && findBackupInterval(after.lab, next)
   if (current === undefined)
-    return previous === undefined
-      ? []
-      : [backupStopped(name, `${name} is no longer backed up. Its existing backups are kept.`)]
-  const excluded = Object.entries(next?.guest.create?.mounts ?? {}).flatMap(([folder, { backup }]) => {
-    const mount = old?.guest.create?.mounts?.[folder]
-    return backup === false && mount !== undefined && mount.backup !== false ? [folder] : []
-  })
+    return previous ? [backupStopped(name, `${name} is no longer backed up. Its existing backups are kept.`)] : []
   const effect = previous === 'daily' ? backupReduced : backupStarted
-  return [
-    ...(previous === current
-      ? []
-      : [
-          effect(
-            name,
-            `${name} is backed up ${current}${previous === undefined ? describeSpeed(service, next?.guest.type) : ''}.`,
-          ),
-        ]),
-    ...excluded.map((folder) => backupReduced(name, `${folder} in ${name} is no longer backed up.`)),
-  ]
+  const speed = previous === undefined ? describeSpeed(after, next?.guest.type) : ''
+  const effects = previous === current ? [] : [effect(name, `${name} is backed up ${current}${speed}.`)]
+  for (const [folder, { backup }] of Object.entries(next?.guest.create?.mounts ?? {})) {
+    const mount = old?.guest.create?.mounts?.[folder]
+    if (backup === false && mount !== undefined && mount.backup !== false)
+      effects.push(backupReduced(name, `${folder} in ${name} is no longer backed up.`))
+  }
+  return effects
 }
 
-function describeReplication(
-  { name, old, next }: GuestBeforeAndAfter,
-  oldNodes: readonly string[],
-  nodes: readonly string[],
-): readonly LabEffect[] {
-  const [previous = Infinity, current = 0] = [old?.guest.lossMinutes, next?.guest.lossMinutes]
-  const removed = setDifference(oldNodes, nodes)
-  if (nodes.length === 0 && removed.length > 0) {
-    if (next === undefined) return []
+function describeReplication(before: Protection, after: Protection, pair: GuestBeforeAndAfter): readonly LabEffect[] {
+  const { name, old, next } = pair
+  if (next === undefined) return []
+  const oldNodes = before.replicated.get(old?.name ?? '')?.nodes ?? []
+  const current = after.replicated.get(name)
+  if (current === undefined) {
+    if (oldNodes.length === 0) return []
     return [replicationStopped(name, `${name} is no longer replicated, and its replicas are deleted.`)]
   }
-  const added = setDifference(nodes, [...oldNodes, next?.guest.node ?? ''])
-  return [
-    ...(added.length === 0 ? [] : [replicationStarted(name, `${name} is replicated to ${added.join(', ')}.`)]),
-    ...(removed.length === 0 ? [] : [replicationReduced(name, `${name} loses its replica on ${removed.join(', ')}.`)]),
-    ...(nodes.length > 0 && current > previous
-      ? [replicationReduced(name, `${name} may lose ${current} min of data if its node fails, instead of ${previous}.`)]
-      : []),
-  ]
+  const added = setDifference(current.nodes, [...oldNodes, next.guest.node])
+  const removed = setDifference(oldNodes, current.nodes)
+  const effects = added.length === 0 ? [] : [replicationStarted(name, `${name} is replicated to ${added.join(', ')}.`)]
+  if (removed.length > 0) effects.push(replicationReduced(name, `${name} loses its replica on ${removed.join(', ')}.`))
+  const oldLoss = old?.guest.lossMinutes ?? Infinity
+  const loss = `${name} may lose ${current.lossMinutes} min of data if its node fails, instead of ${oldLoss}.`
+  if (current.lossMinutes > oldLoss) effects.push(replicationReduced(name, loss))
+  return effects
 }
 
 function describeHa(name: string, previous: string | undefined, current: string | undefined): readonly LabEffect[] {

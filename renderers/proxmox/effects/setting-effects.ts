@@ -10,7 +10,7 @@ import {
   formatSubOptionLines,
   listGuestItems,
 } from '../../shared/guests/keys.ts'
-import type { GuestKeyKind } from '../../shared/guests/kind.ts'
+import type { GuestKeyKind, LabGuest } from '../../shared/guests/kind.ts'
 import { macKind, nicKind } from '../../shared/guests/nics.ts'
 import { formatFlag } from '../../shared/guests/properties.ts'
 import * as settings from '../../shared/guests/settings.ts'
@@ -18,6 +18,7 @@ import { describeSubOptionRisk, isPermanentSubOption, subOptionKind } from '../.
 import { findBackupInterval } from '../../shared/model/backup-interval.ts'
 import { defaultDiskGiB } from '../../shared/model/guest-create-options.ts'
 import { toLabGuest, type GuestWithCreateOptions } from '../guests/guest-spec.ts'
+import { inflect } from '../../shared/words.ts'
 import type { GuestChange } from './guest-pairs.ts'
 
 const resized = defineEffect('guest-resized', 'info', 'Resizes', 'guest')
@@ -93,60 +94,53 @@ export function describeSizeChanges({ name, old, lines }: GuestChange): readonly
 }
 
 export function describeSettingChanges(change: GuestChange): readonly LabEffect[] {
-  const { name, old, next, lines } = change
-  const [previous, create] = [old.host.guest.create, next.host.guest.create]
-  const removed = lines.filter((line) => line.next === undefined)
-  const devices = deviceKinds.flatMap((kind) => removed.filter((line) => line.kind === kind))
-  const [features, lostFeatures] = compareFeatures(lines)
-  const startChanges = selectSet(lines, settings.startupKind).flatMap(() =>
-    startKeys.filter((key) => create[key] !== previous[key]),
-  )
-  const options = [
-    ...listSubOptions(lines).flatMap(({ text, risk }) => (risk === undefined ? [text] : [])),
-    ...features.flatMap((feature) => (findRight(feature) === undefined ? [`the feature ${feature}`] : [])),
-    ...startChanges.flatMap((key) => (create[key] === undefined ? [] : [`${key}: ${create[key]}`])),
-    ...selectSet(lines, settings.onbootKind).map((line) => `boot: ${line.next === '1'}`),
-  ]
-  // The options of hardware that leaves the lab go or stay with it.
-  const hardware = listGuestItems(toLabGuest(next.lab, next.host)).map(({ key }) => key)
-  const resets = [
-    ...removed.flatMap(({ key, owner }) =>
-      hardware.includes(owner?.key ?? '') && !isPermanentSubOption(key) ? [describeGuestKey(key)] : [],
-    ),
-    ...startChanges.filter((key) => create[key] === undefined),
-  ]
+  const { name, lines } = change
+  const removed = deviceKinds.flatMap((kind) => lines.filter((line) => line.kind === kind && line.next === undefined))
+  const lostDevices = removed.map(({ key }) => describeGuestKey(key))
+  const changedDevices = selectSet(lines, ...deviceKinds).filter(({ old }) => old !== undefined)
   return [
     ...say(reconfigured, name, 'gets', listSettingsAndDevices(lines)),
-    ...selectSet(lines, ...deviceKinds).flatMap(({ key, kind, old: from, next: to }) =>
-      from === undefined
-        ? []
-        : reconfigured(name, `In ${name}, ${describeGuestKey(key)} ${describeDeviceChange(kind, from, to)}.`),
+    ...changedDevices.map(({ key, kind, old, next }) =>
+      reconfigured(name, `In ${name}, ${describeGuestKey(key)} ${describeDeviceChange(kind, old!, next)}.`),
     ),
-    ...say(
-      detached,
-      name,
-      'loses',
-      devices.map(({ key }) => describeGuestKey(key)),
-      ', ',
-      ' No data is deleted.',
-    ),
+    ...say(detached, name, 'loses', lostDevices, ', ', ' No data is deleted.'),
     ...say(diskGrown, name, 'gets', listAddedDisks(lines), ' and ', ' quorate never shrinks or removes a disk.'),
     ...describeBackupFlags(change),
+    ...describeOptionChanges(change),
+    ...lines.filter(({ kind }) => kind === settings.tagsKind).flatMap((line) => describeTagChanges(name, line)),
+  ]
+}
+
+/** Leaves the risky options and features to `describeRisks`. */
+function describeOptionChanges({ name, old, next, lines }: GuestChange): readonly LabEffect[] {
+  const { create } = next.host.guest
+  const features = compareFeatures(lines)
+  const options: string[] = []
+  for (const { text, risk } of listSubOptions(lines)) if (risk === undefined) options.push(text)
+  for (const feature of features.gained) if (findRight(feature) === undefined) options.push(`the feature ${feature}`)
+  // The options of hardware that leaves the lab go or stay with it.
+  const hardware = listGuestItems(toLabGuest(next.lab, next.host)).map(({ key }) => key)
+  const removed = lines.filter((line) => line.next === undefined && hardware.includes(line.owner?.key ?? ''))
+  const resets = removed.filter(({ key }) => !isPermanentSubOption(key)).map(({ key }) => describeGuestKey(key))
+  const hasNewStartup = selectSet(lines, settings.startupKind).length > 0
+  for (const key of startKeys) {
+    if (!hasNewStartup || create[key] === old.host.guest.create[key]) continue
+    if (create[key] === undefined) resets.push(key)
+    else options.push(`${key}: ${create[key]}`)
+  }
+  for (const line of selectSet(lines, settings.onbootKind)) options.push(`boot: ${line.next === '1'}`)
+  const lostFeatures = features.lost.map((feature) => `the feature ${feature}`)
+  return [
     ...say(reconfigured, name, 'gets', options),
-    ...say(
-      reconfigured,
-      name,
-      'loses',
-      lostFeatures.map((feature) => `the feature ${feature}`),
-    ),
+    ...say(reconfigured, name, 'loses', lostFeatures),
     ...say(reconfigured, name, "returns to Proxmox VE's default for", resets),
-    ...lines.flatMap((line) => (line.kind === settings.tagsKind ? describeTagChanges(name, line) : [])),
   ]
 }
 
 /** Completes a sentence that starts with the device's label. A line is the source, followed by properties. */
 function describeDeviceChange({ properties = {} }: GuestKeyKind, old: string, next: string): string {
-  const [oldSource, source] = [old.split(',')[0], next.split(',')[0]]
+  const [oldSource] = old.split(',')
+  const [source] = next.split(',')
   const changes = Object.entries(properties).flatMap(([property, { labKey, default: fallback = '' }]) => {
     const [from, to] = [old, next].map((line) => {
       const value = parsePvePropertyString(line.replace(/^[^,]*,?/, '')).get(property) ?? formatFlag(fallback)
@@ -160,62 +154,54 @@ function describeDeviceChange({ properties = {} }: GuestKeyKind, old: string, ne
 }
 
 function describeTagChanges(name: string, line: ChangedLine): readonly LabEffect[] {
-  const [old = [], next = []] = [line.old?.split(';'), line.next?.split(';')]
-  const changes = Object.entries({ gets: setDifference(next, old), loses: setDifference(old, next) }).flatMap(
-    ([verb, tags]) => (tags.length === 0 ? [] : `${verb} the tag${tags.length === 1 ? '' : 's'} ${tags.join(', ')}`),
-  )
+  const old = line.old?.split(';') ?? []
+  const next = line.next?.split(';') ?? []
+  const changes = Object.entries({ gets: setDifference(next, old), loses: setDifference(old, next) })
+    .filter(([, tags]) => tags.length > 0)
+    .map(([verb, tags]) => `${verb} the ${inflect(tags, 'tag')} ${tags.join(', ')}`)
   return changes.length === 0 ? [] : [retagged(name, `${name} ${changes.join(', and ')}.`)]
 }
 
 /** Without `changed`, all the guest's options and features count as new. */
 export function describeRisks(lab: Lab, host: GuestWithCreateOptions, changed?: Lines): readonly LabEffect[] {
   const { name } = host
-  const listAll = (guest = toLabGuest(lab, host)) =>
-    listChangedLines(
-      new Map(),
-      new Map([...formatGuestLines(guest, [settings.featuresKind]), ...formatSubOptionLines(guest)]),
-    )
-  const lines = changed ?? listAll()
-  return [
-    ...listSubOptions(lines).flatMap(({ text, risk }) =>
-      risk === undefined ? [] : riskyOptionSet(name, `${name} gets ${text}, so ${risk}.`),
-    ),
-    ...compareFeatures(lines)[0].flatMap((feature) => {
-      const right = findRight(feature)
-      return right === undefined ? [] : permitted(name, `With the feature ${feature}, ${name} can ${right}.`)
-    }),
-  ]
+  const listAll = (guest: LabGuest) =>
+    new Map([...formatGuestLines(guest, [settings.featuresKind]), ...formatSubOptionLines(guest)])
+  const lines = changed ?? listChangedLines(new Map(), listAll(toLabGuest(lab, host)))
+  const effects: LabEffect[] = []
+  for (const { text, risk } of listSubOptions(lines))
+    if (risk !== undefined) effects.push(riskyOptionSet(name, `${name} gets ${text}, so ${risk}.`))
+  for (const feature of compareFeatures(lines).gained) {
+    const right = findRight(feature)
+    if (right !== undefined) effects.push(permitted(name, `With the feature ${feature}, ${name} can ${right}.`))
+  }
+  return effects
 }
 
 export function listNewHardware(create: GuestCreateOptions): readonly string[] {
   const lines = listChangedLines(new Map(), formatGuestLines(create))
-  return [
-    ...(create.firmware === 'uefi' ? [create.secureBoot === true ? 'UEFI with Secure Boot' : 'UEFI'] : []),
-    ...listAddedDisks(lines),
-    ...listSettingsAndDevices(lines),
-    ...(create.idmap === undefined ? [] : [`the ID map ${create.idmap.join('; ')}`]),
-  ]
+  const hardware = [...listAddedDisks(lines), ...listSettingsAndDevices(lines)]
+  if (create.firmware === 'uefi') hardware.unshift(create.secureBoot === true ? 'UEFI with Secure Boot' : 'UEFI')
+  if (create.idmap !== undefined) hardware.push(`the ID map ${create.idmap.join('; ')}`)
+  return hardware
 }
 
 function listSettingsAndDevices(lines: Lines): readonly string[] {
-  return [
-    ...lines
-      .filter((line) => isPlainLine(line) && line.next !== undefined)
-      .map(({ kind, key, name, next }) =>
-        key === 'description' ? 'a new description' : `${kind.label?.(name) ?? key}: ${next}`,
-      ),
-    ...selectSet(lines, ...deviceKinds)
-      .filter(({ old }) => old === undefined)
-      .map(({ kind, key, next }) => {
-        const properties = next.split(',').slice(kind.isNamedAfterSource === true ? 1 : 0)
-        return `${describeGuestKey(key)}${properties.length === 0 ? '' : ` (${properties.join(' ')})`}`
-      }),
-  ]
+  const texts: string[] = []
+  for (const { kind, key, name, next } of lines.filter((line) => isPlainLine(line) && line.next !== undefined))
+    texts.push(key === 'description' ? 'a new description' : `${kind.label?.(name) ?? key}: ${next}`)
+  for (const { kind, key, old, next } of selectSet(lines, ...deviceKinds)) {
+    if (old !== undefined) continue
+    const properties = next.split(',').slice(kind.isNamedAfterSource === true ? 1 : 0)
+    texts.push(`${describeGuestKey(key)}${properties.length === 0 ? '' : ` (${properties.join(' ')})`}`)
+  }
+  return texts
 }
 
 function listGrownDisks(lines: Lines, kind: GuestKeyKind, preposition: string): string[] {
   return selectSet(lines, kind).flatMap(({ name, old, next }) => {
-    const [from, to] = [parseDiskSize(old), parseDiskSize(next)]
+    const from = parseDiskSize(old)
+    const to = parseDiskSize(next)
     return to > from ? [`${to} GiB ${old === undefined ? '' : `instead of ${from} GiB `}${preposition} ${name}`] : []
   })
 }
@@ -243,13 +229,13 @@ function listSubOptions(lines: Lines) {
 }
 
 /** A container whose file has no features was created with "nesting". */
-function compareFeatures(lines: Lines): readonly [gained: readonly string[], lost: readonly string[]] {
+function compareFeatures(lines: Lines): Record<'gained' | 'lost', readonly string[]> {
   const [line] = selectSet(lines, settings.featuresKind)
-  if (line === undefined) return [[], []]
+  if (line === undefined) return { gained: [], lost: [] }
   const parse = (text = 'nesting') => text.split(',').map((feature) => feature.replace(/=1$/, ''))
-  const [old, next] = [parse(line.old), parse(line.next)]
-  const [gained, lost] = [setDifference(next, old), setDifference(old, next)]
-  return [gained.length + lost.length === 0 ? next : gained, lost]
+  const gained = setDifference(parse(line.next), parse(line.old))
+  const lost = setDifference(parse(line.old), parse(line.next))
+  return { gained: gained.length + lost.length === 0 ? parse(line.next) : gained, lost }
 }
 
 function findRight(feature: string): string | undefined {

@@ -1,117 +1,145 @@
-/** Reports a guest's source if it is missing, ambiguous or unusable. */
+/** Reports a guest's source and cloud-init data if they are missing, ambiguous or unusable. */
+import type { Lab, GuestCreateOptions } from '../../renderer.ts'
+import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
+import { acceptsContent } from '../storage.ts'
+import type { Reporter } from '../../shared/model/findings.ts'
+import { omitUndefined } from '../../shared/collections.ts'
+import { findGuestNameByVmid, findStorageDefinition } from '../definition.ts'
 import {
-  errorFinding,
-  hostLabPath,
-  keyErrorFinding,
-  serviceDefinition,
-  warningFinding,
-  type Finding,
-  type Lab,
-} from '../../renderer.ts'
-import type { FileDownload } from '../../shared/model/guest-create-options.ts'
-import type { ProxmoxService } from '../schema.ts'
-import { resolveDownload } from './guest-source.ts'
-import { storageAcceptsContentOnNode, type GuestWithCreateOptions } from './guest-spec.ts'
-import { findVendorDataProblems } from './vendor-data-problems.ts'
+  resolveDownload,
+  defaultFileStorage,
+  findSnippetStorage,
+  formatVendorData,
+  type GuestWithCreateOptions,
+} from './guest-spec.ts'
 
-export function findGuestSourceProblems(lab: Lab, host: GuestWithCreateOptions): readonly Finding[] {
-  const { type, create } = host.guest
-  const common = [...conflictProblems(host), ...cloneProblems(lab, host)]
-  if (type === 'lxc') return [...containerProblems(host), ...common]
-  return [
-    ...vmProblems(host),
-    ...common,
-    ...downloadProblems(lab, host, 'image', create.imageDownload),
-    ...downloadProblems(lab, host, 'iso', create.isoDownload),
-    ...findVendorDataProblems(lab, host),
-  ]
+export function checkGuestSource(report: Reporter, host: GuestWithCreateOptions, lab: Lab): void {
+  const { type, os } = host.guest
+  const [first, ...others] = listSourceKeys(host)
+  if (first === undefined) checkMissingSource(report, host)
+  if (first === 'iso' && others.length === 0 && os !== 'other') {
+    const message = `the deployment that creates ${host.name} stops until you have installed its system on the console`
+    const help =
+      'once it is installed, replace "iso" with  existing: true  or, if quorate need not log in, write  os: other'
+    report.at('iso').warning('installed-by-hand', message, help)
+  }
+  for (const key of others) {
+    const message = `${host.name} has both "${first}" and "${key}", but a guest has only one source`
+    report.at(key).keyError('conflicting-sources', message, 'remove one of them')
+  }
+  checkClone(report.at('clone'), host.guest.create, lab)
+  if (type === 'lxc') return
+  for (const key of ['image', 'iso'] as const) checkDownload(report.at(key), host, lab, key)
+  checkVendorData(report.at('cloudInit'), host, lab)
+}
+
+function checkMissingSource(report: Reporter, { name, guest }: GuestWithCreateOptions): void {
+  if (guest.type === 'vm') {
+    const help = [
+      'name a cloud image on its node:  image: local:import/debian-13-genericcloud-amd64.qcow2',
+      'or one to download:  image: { url: URL, sha256: CHECKSUM }',
+      'or use "clone" or "iso"; for a VM that is already installed:  existing: true',
+    ].join('  ')
+    report.keyError('vm-without-image', `${name} is a VM, so it needs an "image" to create its disk from`, help)
+  } else if (guest.os === 'other') {
+    const help = 'name one that "pveam available" lists, without its version:  template: alpine-3.22-default'
+    report.keyError('container-without-template', `${name} has "os: other", so it has no default template`, help)
+  }
 }
 
 /** Returns the source keys in the guest's file that apply to its type. */
 function listSourceKeys({ guest: { type, create } }: GuestWithCreateOptions): readonly string[] {
   const { image, imageDownload, iso, isoDownload, template, clone, existing } = create
   const own = type === 'vm' ? { image: image ?? imageDownload, iso: iso ?? isoDownload } : { template }
-  return Object.entries({ ...own, clone, existing }).flatMap(([key, value]) => (value === undefined ? [] : [key]))
-}
-
-function conflictProblems(host: GuestWithCreateOptions): readonly Finding[] {
-  const [first, ...others] = listSourceKeys(host)
-  return others.map((key) => {
-    const message = `${host.name} has both "${first}" and "${key}", but a guest has only one source`
-    return keyErrorFinding('conflicting-sources', hostLabPath(host, 'create', key), message, 'remove one of them')
-  })
-}
-
-function containerProblems(host: GuestWithCreateOptions): readonly Finding[] {
-  if (host.guest.os !== 'other' || listSourceKeys(host).length > 0) return []
-  const message = `${host.name} has "os: other", so it has no default template`
-  const help = 'name one that "pveam available" lists, without its version:  template: alpine-3.22-default'
-  return [keyErrorFinding('container-without-template', hostLabPath(host, 'create'), message, help)]
-}
-
-function vmProblems(host: GuestWithCreateOptions): readonly Finding[] {
-  const keys = listSourceKeys(host)
-  if (keys.length === 0) {
-    const message = `${host.name} is a VM, so it needs an "image" to create its disk from`
-    const help = [
-      'name a cloud image on its node:  image: local:import/debian-13-genericcloud-amd64.qcow2',
-      'or one to download:  image: { url: URL, sha256: CHECKSUM }',
-      'or use "clone" or "iso"; for a VM that is already installed:  existing: true',
-    ].join('  ')
-    return [keyErrorFinding('vm-without-image', hostLabPath(host, 'create'), message, help)]
-  }
-  if (keys.join() !== 'iso' || host.guest.os === 'other') return []
-  const message = `the deployment that creates ${host.name} stops until you have installed its system on the console`
-  const help =
-    'once it is installed, replace "iso" with  existing: true  or, if quorate need not log in, write  os: other'
-  return [warningFinding('installed-by-hand', hostLabPath(host, 'create', 'iso'), message, help)]
+  return Object.keys(omitUndefined({ ...own, clone, existing }))
 }
 
 /** Proxmox VE cannot start a template, so no guest of the lab is one. */
-function cloneProblems(lab: Lab, host: GuestWithCreateOptions): readonly Finding[] {
-  const { clone } = host.guest.create
-  if (clone === undefined) return []
-  const owner = Object.values(lab.hosts).find(({ guest }) => guest?.vmid === clone)
-  if (owner === undefined) return []
-  const message = `VMID ${clone} belongs to the guest ${owner.name}, but only a template can be cloned`
-  const help = 'write the VMID of a template, which has no file in lab/guests/'
-  return [errorFinding('clone-of-a-guest', hostLabPath(host, 'create', 'clone'), message, help)]
+function checkClone(report: Reporter, { clone }: GuestCreateOptions, lab: Lab): void {
+  const owner = clone === undefined ? null : findGuestNameByVmid(lab, String(clone))
+  if (owner === null) return
+  const message = `VMID ${clone} belongs to the guest ${owner}, but only a template can be cloned`
+  report.error('clone-of-a-guest', message, 'write the VMID of a template, which has no file in lab/guests/')
 }
 
 /** A user name or password before the host, or a query parameter that grants access. */
 const credentialsPattern =
   /^https?:\/\/[^/?#]*@|[?&;](?:[\w-]*(?:token|signature|credential|password|secret|api[_-]?key)|sig|key|auth)=/i
 
-function downloadProblems(
-  lab: Lab,
-  host: GuestWithCreateOptions,
-  key: 'image' | 'iso',
-  download: FileDownload | undefined,
-): readonly Finding[] {
-  if (download === undefined) return []
-  const at = (...path: readonly string[]) => hostLabPath(host, 'create', key, ...path)
-  const problems: Finding[] = []
+function checkDownload(report: Reporter, host: GuestWithCreateOptions, lab: Lab, key: 'image' | 'iso'): void {
+  const download = host.guest.create[key === 'iso' ? 'isoDownload' : 'imageDownload']
+  if (download === undefined) return
   if ((download.sha256 === undefined) === (download.sha512 === undefined)) {
     const message = `the "${key}" of ${host.name} needs exactly one checksum`
     const help = 'write either "sha256" or "sha512", as published for the file at that URL'
-    problems.push(keyErrorFinding('download-checksum', at(), message, help))
+    report.keyError('download-checksum', message, help)
   }
   if (credentialsPattern.test(download.url)) {
     const message = 'the URL contains credentials, which would be visible in git, plans and logs'
     const help = `use a public URL, or upload the file to the node and name its volume in "${key}"`
-    problems.push(errorFinding('download-credentials', at('url'), message, help))
+    report.at('url').error('download-credentials', message, help)
   } else if (/[/._-](?:latest|current)[/._-]/.test(download.url)) {
     const message = 'the file at this URL changes with each release, and the checksum will then stop matching'
-    problems.push(warningFinding('download-not-pinned', at('url'), message, 'use a URL with a date or version'))
+    report.at('url').warning('download-not-pinned', message, 'use a URL with a date or version')
   }
   const { node } = host.guest
   const { storage: id, content } = resolveDownload(lab, node, key === 'iso' ? 'iso' : 'import', download)
-  const storages = serviceDefinition<ProxmoxService>(lab, 'proxmox')?.storage ?? {}
-  const storage = Object.hasOwn(storages, id) ? storages[id] : undefined
-  if (storage !== undefined && !storageAcceptsContentOnNode(storage, node, content)) {
+  const storage = findStorageDefinition(lab, id)
+  if (storage !== undefined && !acceptsContent(storage, node, content)) {
     const message = `the storage "${id}" cannot keep the "${key}" of ${host.name} on ${node}`
     const help = `add ${content} to the "content" of "${id}" in services/proxmox.yaml, or name another "storage"`
-    problems.push(errorFinding('storage-without-downloads', at(), message, help))
+    report.error('storage-without-downloads', message, help)
   }
-  return problems
+}
+
+const secretWords = 'pass(?:word|wd|phrase)|psk|secret|token|(?:api|access|auth|private|secret|activation)[_-]?key'
+/** Excludes switches, variables, paths, and the value for which cloud-init generates a password. */
+const secretValue = String.raw`\\?["']?(?!(?:true|false|yes|no|null|RANDOM)\b)[^\s"'\\$/{\[-]`
+
+const secretPatterns: readonly (readonly [what: string, pattern: RegExp])[] = [
+  ['a reference to a secret', /(?<![\w-])secrets?["']?[ \t]*:[ \t]*["']?\w|\{\{[^}\n]*\bsecrets\b/],
+  ['a private key', /-----BEGIN [A-Z ]*PRIVATE KEY|AGE-SECRET-KEY-1/],
+  ['a password hash', /\$(?:[1567y]|2[abxy]|gy)\$\S/],
+  ['a password', /:\/\/[^/\s:@]*:[^/\s@]+@|\|\s*(?:sudo\s+)?chpasswd|\bchpasswd["']?:[^]{0,80}?\blist["']?:/],
+  [
+    'a password or token',
+    new RegExp(String.raw`(?<![a-z/])(?:${secretWords})\\?["']?[ \t]*[:=][ \t]*${secretValue}`, 'i'),
+  ],
+  ['a password or token', new RegExp(String.raw`--(?:${secretWords})(?:[ \t]+|["'],\s*)${secretValue}`, 'i')],
+]
+
+/** Proxmox VE does not start a VM with a larger file. */
+const maxVendorDataLength = 2 ** 20
+
+/** Reports data that cloud-init would ignore, or that must not be readable on the nodes. */
+function checkVendorData(report: Reporter, host: GuestWithCreateOptions, lab: Lab): void {
+  const { cloudInit } = host.guest.create
+  if (cloudInit === undefined) return
+  const origin = typeof cloudInit === 'string' ? `lab/files/${cloudInit}` : `the "cloudInit" of ${host.name}`
+  const text = formatVendorData(lab, host.guest.create)
+  if (text === null) {
+    const files = Object.keys(lab.files)
+    const path = typeof cloudInit === 'string' ? cloudInit : ''
+    const help = files.length === 0 ? `create ${origin}` : formatDidYouMeanHelp(path, files, 'file')
+    return report.error('cloud-init-file-missing', `${origin} does not exist`, help)
+  }
+  if (!/^(?:#cloud-config|#!|## *template: *jinja)/.test(text)) {
+    const message = `cloud-init would ignore ${origin}, because its first line does not say what it is`
+    report.error('cloud-init-without-header', message, 'start the file with the line  #cloud-config')
+  }
+  if (new TextEncoder().encode(text).length > maxVendorDataLength) {
+    const message = `${origin} is larger than 1 MiB, which Proxmox VE does not accept`
+    report.error('cloud-init-too-large', message, 'deploy large files with services/custom.yaml')
+  }
+  const [secret] = secretPatterns.find(([, pattern]) => pattern.test(text)) ?? []
+  if (secret !== undefined) {
+    const message = `${origin} contains ${secret}, but cloud-init data stays readable on every node`
+    const help = 'remove it, and deploy secrets in a file of services/custom.yaml ("quorate explain custom")'
+    report.error('cloud-init-secret', message, help)
+  }
+  if (findSnippetStorage(lab) === undefined && findStorageDefinition(lab, defaultFileStorage) !== undefined) {
+    const message = `no storage accepts snippets on every node, so there is no place for ${origin}`
+    const help = `add snippets to the "content" of "${defaultFileStorage}" in services/proxmox.yaml`
+    report.error('storage-without-snippets', message, help)
+  }
 }

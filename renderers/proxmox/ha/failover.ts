@@ -1,29 +1,31 @@
+/** Models where guests can run after a failure, and what their disks depend on. */
 import {
   clusterFilesystemId,
   hostLabPath,
-  serviceDefinition,
   serviceLabPath,
   type FailoverPolicy,
   type Lab,
   type FailoverGuest,
   type PerHost,
+  type Id,
 } from '../../renderer.ts'
-import type { PveHaDefinition } from '../definition-types.ts'
-import { listGuestsWithCreateOptions, resolveGuestHardwareSpec } from '../guests/guest-spec.ts'
-import { proxmoxNodes } from '../nodes.ts'
-import type { ProxmoxService } from '../schema.ts'
-import { isSharedStorage } from '../storage.ts'
-import { unique } from '../../shared/collections.ts'
-import { listHaAntiAffinityRules } from './anti-affinity.ts'
-import { haResourceId } from './ha-settings.ts'
 import {
-  formatGuestReplicationJobs,
-  findGuestHaPlacementRule,
+  listGuestsWithCreateOptions,
+  resolveGuestHardwareSpec,
+  isCreatedOnProxmox,
+  resolveGuestStorage,
+} from '../guests/guest-spec.ts'
+import { isSharedStorage } from '../storage.ts'
+import { unique, filterValues } from '../../shared/collections.ts'
+import { proxmoxNodeNames, proxmoxService, type HaNodePlacementRule, type PveStorageDefinition } from '../definition.ts'
+import {
+  listHaAntiAffinityRules,
+  haResourceId,
+  findHaPlacement,
   listDiskStorages,
   listHaGuests,
-  addHaGuestsToPveDefinition,
-  type HaGuest,
-} from './replication-jobs-and-ha-guests.ts'
+  resolveHaDefinition,
+} from './ha-guests.ts'
 
 /** The memory that Proxmox VE needs without any guests (pve-docs, "System Requirements"). */
 export const proxmoxReservedMemoryMiB = 2048
@@ -34,35 +36,61 @@ export const proxmoxReservedMemoryMiB = 2048
  * This model matched Proxmox's own simulator (pve-ha-manager 5.2.0) for 34 of 34 guests in 15 random clusters.
  */
 export function haFailoverPolicy(lab: Lab): FailoverPolicy | null {
-  const definition = serviceDefinition<ProxmoxService>(lab, 'proxmox')
-  const service = definition === null ? null : addHaGuestsToPveDefinition(lab, definition)
-  if (service?.ha === undefined) return null
-  const nodes = proxmoxNodes(lab).map(({ name }) => name)
-  const started = Object.entries(service.ha.resources).filter(([, { state = 'started' }]) => state === 'started')
+  const ha = resolveHaDefinition(lab)
+  if (ha === undefined) return null
+  const nodes = proxmoxNodeNames(lab)
+  const started = Object.keys(filterValues(ha.resources, ({ state = 'started' }) => state === 'started'))
   // The HA manager processes guests in order of resource ID.
-  const ordered = started
-    .map(([name]) => name)
-    .toSorted((a, b) => (haResourceId(lab, a) < haResourceId(lab, b) ? -1 : 1))
-  const storageByGuest = new Map(
-    listGuestsWithCreateOptions(lab).map((guest) => [guest.name, resolveGuestHardwareSpec(lab, guest).storage]),
-  )
+  const ordered = started.toSorted((a, b) => (haResourceId(lab, a) < haResourceId(lab, b) ? -1 : 1))
   const haGuestsByName = new Map(listHaGuests(lab).map((haGuest) => [haGuest.host.name, haGuest]))
-  const antiAffinity = listHaAntiAffinityRules(lab, service.ha.resources)
-  return {
-    guests: ordered.map((guest) => {
-      const antiAffinityGuests = antiAffinity.flatMap(({ guests }) => (guests.includes(guest) ? guests : []))
-      const base: FailoverGuest = {
-        ...failoverGuest(lab, guest, nodes, service, storageByGuest.get(guest)),
-        ...(antiAffinityGuests.length === 0 ? {} : { apartFrom: antiAffinityGuests.filter((name) => name !== guest) }),
-        ...(findGuestHaPlacementRule(guest, definition?.ha)?.only === true ? { hasListedNodes: true } : {}),
-      }
-      const haGuest = haGuestsByName.get(guest)
-      return haGuest === undefined ? base : withReplication(base, haGuest)
-    }),
-    needs: Object.fromEntries(nodes.map((name) => [name, clusterFilesystemId(name)])),
-    ownMemoryMiB: proxmoxReservedMemoryMiB,
-    guestMemoryMiB: listDefaultMemory(lab),
-  }
+  const antiAffinity = Object.values(listHaAntiAffinityRules(lab, ha))
+  const guests = ordered.map((guest): FailoverGuest => {
+    const keptApart = antiAffinity.filter((names) => names.includes(guest)).flat()
+    const base: FailoverGuest = {
+      guest,
+      ranks: rankNodes(nodes, findHaPlacement(guest, ha)),
+      disks: findNodesWithDisks(lab, guest, nodes),
+      at: serviceLabPath('proxmox', 'ha', 'resources', guest),
+      disksAt: serviceLabPath('proxmox', 'ha', 'resources', guest, 'storage'),
+      ...(keptApart.length > 0 && { apartFrom: keptApart.filter((name) => name !== guest) }),
+      ...(findHaPlacement(guest, proxmoxService(lab)?.ha)?.only === true && { hasListedNodes: true }),
+    }
+    const haGuest = haGuestsByName.get(guest)
+    if (haGuest === undefined) return base
+    const at = hostLabPath(haGuest.host, 'survives')
+    if (haGuest.replication === null) return { ...base, at }
+    return { ...base, disks: haGuest.nodes, lossMinutes: haGuest.lossMinutes, at, disksAt: at }
+  })
+  const needs = Object.fromEntries(nodes.map((name) => [name, clusterFilesystemId(name)]))
+  return { guests, needs, ownMemoryMiB: proxmoxReservedMemoryMiB, guestMemoryMiB: listDefaultMemory(lab) }
+}
+
+/** Nodes that the placement does not list come last, or are excluded if it has `only: true`. */
+function rankNodes(nodes: readonly string[], rule: HaNodePlacementRule | undefined): FailoverGuest['ranks'] {
+  if (rule === undefined) return [nodes]
+  const priorities = unique(Object.values(rule.nodes)).toSorted((a, b) => b - a)
+  const listed = priorities.map((priority) => Object.keys(rule.nodes).filter((name) => rule.nodes[name] === priority))
+  const others = nodes.filter((name) => !Object.hasOwn(rule.nodes, name))
+  return rule.only === true || others.length === 0 ? listed : [...listed, others]
+}
+
+/** Null if the lab does not define all the guest's storages. */
+function findNodesWithDisks(lab: Lab, guest: string, nodes: readonly string[]): readonly string[] | null {
+  const first = findFirstStorage(lab, guest)
+  if (first === null) return null
+  const host = lab.hosts[guest]!
+  const storages = listDiskStorages(host, first).map((id) => proxmoxService(lab)?.storage?.[id])
+  if (!storages.every((each) => each !== undefined)) return null
+  const home = host.guest?.node
+  return nodes.filter((node) =>
+    storages.every((each) => (isSharedStorage(each) ? (each.nodes ?? nodes).includes(node) : node === home)),
+  )
+}
+
+function findFirstStorage(lab: Lab, guest: string): string | null {
+  const host = lab.hosts[guest]
+  const created = host !== undefined && isCreatedOnProxmox(lab, host) ? resolveGuestStorage(lab, host) : null
+  return proxmoxService(lab)?.ha?.resources[guest]?.storage ?? created
 }
 
 /** A guest's own node, followed by the others that HA may start it on and that have its disks. */
@@ -79,45 +107,17 @@ export function listDefaultMemory(lab: Lab): PerHost<number> {
   return Object.fromEntries(guests.map((guest) => [guest.name, resolveGuestHardwareSpec(lab, guest).memoryMiB]))
 }
 
-function failoverGuest(
-  lab: Lab,
-  guest: string,
-  nodes: readonly string[],
-  { ha, storage = {} }: Pick<ProxmoxService, 'ha' | 'storage'>,
-  defaultStorage: string | undefined,
-): FailoverGuest {
-  const at = serviceLabPath('proxmox', 'ha', 'resources', guest)
-  const id = ha?.resources[guest]?.storage ?? defaultStorage
-  const storages = id === undefined ? [undefined] : listDiskStorages(lab.hosts[guest]!, id).map((each) => storage[each])
-  const home = lab.hosts[guest]?.guest?.node ?? ''
-  const hasDisks = (node: string) =>
-    storages.every((each) => (isSharedStorage(each!) ? (each!.nodes ?? nodes).includes(node) : node === home))
-  return {
-    guest,
-    ranks: rankNodes(guest, nodes, ha?.placement),
-    disks: storages.includes(undefined) ? null : nodes.filter(hasDisks),
-    at,
-    disksAt: { ...at, path: [...at.path, 'storage'] },
-  }
+/** Returns Ceph's groups for each guest with a disk in a pool of the nodes' own cluster. */
+export function listCephGroupsByGuest(lab: Lab): PerHost<readonly Id[]> {
+  const pools = Object.keys(filterValues(proxmoxService(lab)?.storage ?? {}, isLocalCephPool))
+  if (pools.length === 0) return {}
+  const guests = Object.values(lab.hosts).filter((host) =>
+    listDiskStorages(host, findFirstStorage(lab, host.name)).some((id) => pools.includes(id)),
+  )
+  return Object.fromEntries(guests.map(({ name }) => [name, ['ceph.monitors', 'ceph.data']]))
 }
 
-/** Adds the replica nodes and the maximum data loss of a guest that sets `survives`. */
-function withReplication(base: FailoverGuest, haGuest: HaGuest): FailoverGuest {
-  const at = hostLabPath(haGuest.host, 'survives')
-  if (formatGuestReplicationJobs(haGuest) === null) return { ...base, at }
-  return { ...base, disks: haGuest.nodes, lossMinutes: haGuest.lossMinutes, at, disksAt: at }
-}
-
-/** Nodes that the placement does not list come last, or are excluded if it has `only: true`. */
-function rankNodes(
-  guest: string,
-  nodes: readonly string[],
-  placement: PveHaDefinition['placement'] = {},
-): FailoverGuest['ranks'] {
-  const rule = Object.values(placement).find(({ guests }) => guests.includes(guest))
-  if (rule === undefined) return [nodes]
-  const priorities = unique(Object.values(rule.nodes)).toSorted((a, b) => b - a)
-  const listed = priorities.map((priority) => Object.keys(rule.nodes).filter((name) => rule.nodes[name] === priority))
-  const others = nodes.filter((name) => !Object.hasOwn(rule.nodes, name))
-  return rule.only === true || others.length === 0 ? listed : [...listed, others]
+/** A pool of a cluster elsewhere lists that cluster's monitors. An `existing` pool is assumed to be local. */
+function isLocalCephPool({ rbd, existing }: PveStorageDefinition): boolean {
+  return existing === 'rbd' || (rbd !== undefined && !('monitors' in rbd))
 }

@@ -10,15 +10,14 @@ import { unique } from '../../shared/collections.ts'
 
 /** Reports each guest once, although all nodes have the same files. */
 export function importGuestsFromPveConfigs(hosts: readonly RunningHost[]): readonly ImportFact[] {
-  const seenVmids = new Set<number>()
-  return hosts.flatMap(({ name: host, files }) =>
-    Object.entries(files).flatMap(([path, { text }]): readonly ImportFact[] => {
+  const byVmid = new Map<number, ImportFact>()
+  for (const { name: host, files } of hosts)
+    for (const [path, { text }] of Object.entries(files)) {
       const location = parseGuestConfigPath(path)
-      if (location === null || seenVmids.has(location.vmid)) return []
-      seenVmids.add(location.vmid)
-      return [{ at: { host, path, line: 0 }, ...importGuest(parseGuestConfig(text), location) }]
-    }),
-  )
+      if (location === null || byVmid.has(location.vmid)) continue
+      byVmid.set(location.vmid, { at: { host, path, line: 0 }, ...importGuest(parseGuestConfig(text), location) })
+    }
+  return [...byVmid.values()]
 }
 
 function importGuest(config: ParsedGuestConfig, { type, vmid, node }: GuestConfigLocation): GuestImportFact {

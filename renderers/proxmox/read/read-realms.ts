@@ -1,23 +1,20 @@
 /** Imports the realms and their sync jobs. */
-import type { PveRealmDefinition } from '../definition-types.ts'
+import type { PveRealmDefinition } from '../definition.ts'
 import { parsePveSections, type PveConfigFileSection } from '../../shared/formats/parse-pve-sections.ts'
-import { decodePveText, encodePveText } from '../users/field-encoding.ts'
-import type { ImportablePveConfigEntry, PveConfigFile } from './importable-entry.ts'
+import { decodePveText, encodePveText } from '../config-format.ts'
+import { builtinRealms } from '../users/realms.ts'
+import type { ProxmoxService } from '../schema.ts'
+import { sectionEntry, omitEmptyTexts, type ImportableEntry, type PveConfigFile } from './importable-entry.ts'
 
 /** Skips the built-in realms "pam" and "pve", which always exist. */
-export function importPveRealms({ path, text }: PveConfigFile): readonly ImportablePveConfigEntry[] {
-  return parsePveSections(text)
-    .filter(({ type }) => type !== 'pam' && type !== 'pve')
-    .map((section) => ({
-      path,
-      line: section.line,
-      description: `the realm "${section.id}"`,
-      sections: [section],
-      addToService: (service) => {
-        const realm = toRealmDefinition(section)
-        return realm === null ? null : { ...service, realms: { ...service.realms, [section.id]: realm } }
-      },
-    }))
+export function importPveRealms({ path, text }: PveConfigFile): readonly ImportableEntry[] {
+  const sections = parsePveSections(text).filter(({ type }) => !builtinRealms.includes(type))
+  return sections.map((section) =>
+    sectionEntry(path, 'realm', section, (service) => {
+      const realm = toRealmDefinition(section)
+      return realm && { ...service, realms: { ...service.realms, [section.id]: realm } }
+    }),
+  )
 }
 
 /** Passwords are not imported, so the bind DN is omitted and stays unchanged on the nodes. */
@@ -25,16 +22,15 @@ function toRealmDefinition(section: PveConfigFileSection): PveRealmDefinition | 
   const { type, value, isSet } = section
   if (type === 'openid') return toOpenidRealm(section)
   if (type !== 'ldap') return null
-  const texts = { comment: readComment(section), filter: value('filter'), groupDn: value('group_dn') }
   return {
     servers: [value('server1'), value('server2')].filter((server) => server !== ''),
     baseDn: value('base_dn'),
     userAttribute: value('user_attr'),
     mode: value('mode') as NonNullable<PveRealmDefinition['mode']>,
-    ...(isSet('verify') ? {} : { verify: false }),
-    ...(isSet('default') ? { default: true } : {}),
-    ...(value('port') === '' ? {} : { port: Number(value('port')) }),
-    ...Object.fromEntries(Object.entries(texts).filter(([, text]) => text !== '')),
+    ...(!isSet('verify') && { verify: false }),
+    ...(isSet('default') && { default: true }),
+    ...(value('port') !== '' && { port: Number(value('port')) }),
+    ...omitEmptyTexts({ comment: readComment(section), filter: value('filter'), groupDn: value('group_dn') }),
   }
 }
 
@@ -46,55 +42,44 @@ function toOpenidRealm(section: PveConfigFileSection): PveRealmDefinition {
     const items = value(key).split(separator)
     return items.every((item) => /^[\w.:/@+=-]+$/.test(item)) ? items : ''
   }
+  const options = omitEmptyTexts({
+    usernameClaim: value('username-claim'),
+    autocreate: readFlag(section, 'autocreate'),
+    scopes: list('scopes', ' '),
+    groupsClaim: value('groups-claim'),
+    groupsAutocreate: readFlag(section, 'groups-autocreate'),
+    groupsOverwrite: readFlag(section, 'groups-overwrite'),
+    queryUserinfo: readFlag(section, 'query-userinfo'),
+    prompt: value('prompt'),
+    acrValues: list('acr-values', ','),
+    audiences: list('audiences', ','),
+  })
   return {
-    openid: {
-      issuerUrl: value('issuer-url'),
-      clientId: value('client-id'),
-      clientSecret: false,
-      ...omitEmpty({
-        usernameClaim: value('username-claim'),
-        autocreate: readFlag(section, 'autocreate'),
-        scopes: list('scopes', ' '),
-        groupsClaim: value('groups-claim'),
-        groupsAutocreate: readFlag(section, 'groups-autocreate'),
-        groupsOverwrite: readFlag(section, 'groups-overwrite'),
-        queryUserinfo: readFlag(section, 'query-userinfo'),
-        prompt: value('prompt'),
-        acrValues: list('acr-values', ','),
-        audiences: list('audiences', ','),
-      }),
-    },
-    ...omitEmpty({ comment: readComment(section) }),
+    openid: { issuerUrl: value('issuer-url'), clientId: value('client-id'), clientSecret: false, ...options },
+    ...omitEmptyTexts({ comment: readComment(section) }),
     ...(isSet('default') ? { default: true } : {}),
   }
 }
 
 /** The lab has one job per realm, so further jobs of a realm stay unmanaged. */
-export function importPveRealmSyncJobs({ path, text }: PveConfigFile): readonly ImportablePveConfigEntry[] {
-  return parsePveSections(text)
-    .filter(({ type }) => type === 'realm-sync')
-    .map((section) => ({
-      path,
-      line: section.line,
-      description: `the sync job "${section.id}"`,
-      sections: [section],
-      addToService: (service) => {
-        const [name, vanished] = [section.value('realm'), section.value('remove-vanished')]
-        const realm = service.realms?.[name]
-        if (realm === undefined || realm.sync !== undefined) return null
-        const sync = {
-          job: section.id,
-          ...omitEmpty({
-            schedule: section.value('schedule'),
-            scope: section.value('scope'),
-            enableNew: readFlag(section, 'enable-new'),
-            enabled: readFlag(section, 'enabled'),
-            removeVanished: vanished === '' || vanished === 'none' ? '' : vanished.split(';'),
-          }),
-        }
-        return { ...service, realms: { ...service.realms, [name]: { ...realm, sync } } }
-      },
-    }))
+export function importPveRealmSyncJobs({ path, text }: PveConfigFile): readonly ImportableEntry[] {
+  const jobs = parsePveSections(text).filter(({ type }) => type === 'realm-sync')
+  return jobs.map((job) => sectionEntry(path, 'sync job', job, (service) => addSyncJob(service, job)))
+}
+
+function addSyncJob(service: ProxmoxService, job: PveConfigFileSection): ProxmoxService | null {
+  const name = job.value('realm')
+  const realm = service.realms?.[name]
+  if (realm === undefined || realm.sync !== undefined) return null
+  const vanished = job.value('remove-vanished')
+  const options = omitEmptyTexts({
+    schedule: job.value('schedule'),
+    scope: job.value('scope'),
+    enableNew: readFlag(job, 'enable-new'),
+    enabled: readFlag(job, 'enabled'),
+    removeVanished: vanished === '' || vanished === 'none' ? '' : vanished.split(';'),
+  })
+  return { ...service, realms: { ...service.realms, [name]: { ...realm, sync: { job: job.id, ...options } } } }
 }
 
 /** Returns an empty string for a comment that the lab cannot hold, or that a deployment would rewrite. */
@@ -106,8 +91,4 @@ function readComment({ value }: PveConfigFileSection): string {
 /** Returns an empty string if the section does not have the flag. */
 function readFlag({ value, isSet }: PveConfigFileSection, key: string): boolean | '' {
   return isSet(key) || (value(key) === '' ? '' : false)
-}
-
-function omitEmpty(values: Readonly<Record<string, unknown>>): object {
-  return Object.fromEntries(Object.entries(values).filter(([, value]) => value !== ''))
 }

@@ -1,85 +1,73 @@
-/** Imports the storages from storage.cfg. */
-import type { Lab } from '../../renderer.ts'
+/** Imports the storages, and the backup jobs that write to them. */
+import type { Lab, ImportedService } from '../../renderer.ts'
 import { isIpAddress, findContainingSubnet } from '../../shared/network/subnet.ts'
-import type { PveStorageDefinition } from '../definition-types.ts'
-import { splitCommaList } from './compare-entries.ts'
+import { findGuestNameByVmid, type PveStorageDefinition } from '../definition.ts'
 import { parsePveSections, type PveConfigFileSection } from '../../shared/formats/parse-pve-sections.ts'
-import type { ImportablePveConfigEntry, PveConfigFile } from './importable-entry.ts'
+import { parsePvePropertyString } from '../../shared/formats/parse-property-string.ts'
+import { resumePruning } from '../../shared/formats/paused-pruning.ts'
+import type { ProxmoxService } from '../schema.ts'
+import { omitUndefined, unlessEmpty } from '../../shared/collections.ts'
+import {
+  splitCommaList,
+  sectionEntry,
+  omitEmptyTexts,
+  listPropertyKeys,
+  type ImportableEntry,
+  type PveConfigFile,
+} from './importable-entry.ts'
 
 /**
  * A storage that the lab cannot define is imported as `existing` (only referenced), so that guests and backups can
  * still use it.
  */
-export function importPveStorages({ path, text }: PveConfigFile, lab: Lab): readonly ImportablePveConfigEntry[] {
+export function importPveStorages({ path, text }: PveConfigFile, lab: Lab): readonly ImportableEntry[] {
   return parsePveSections(text).map((section) => {
-    const addStorage =
-      (storage: PveStorageDefinition | null): ImportablePveConfigEntry['addToService'] =>
-      (service) =>
-        storage === null ? null : { ...service, storage: { ...service.storage, [section.id]: storage } }
-    const origin = { path, line: section.line, description: `the storage "${section.id}"` }
-    const shared = section.isSet('shared') ? { shared: true } : {}
-    const existing = { existing: section.type, ...shared, ...commonKeys(section) }
-    return {
-      ...origin,
-      sections: [section],
-      addToService: addStorage(toStorageDefinition(section, lab)),
-      fallback: { ...origin, addToService: addStorage(existing) },
-    }
+    const { type, id, value, isSet } = section
+    // The values are not validated here, because the import drops anything that the schema rejects.
+    const content = splitCommaList(value('content')) as PveStorageDefinition['content']
+    const common = omitUndefined({ content, nodes: unlessEmpty(splitCommaList(value('nodes'))) })
+    const toEntry = (own: Partial<PveStorageDefinition> | null) =>
+      sectionEntry(path, 'storage', section, (service) => {
+        return own && { ...service, storage: { ...service.storage, [id]: { ...own, ...common } } }
+      })
+    const fallback = { ...toEntry({ existing: type, ...(isSet('shared') && { shared: true }) }), sections: [] }
+    return { ...toEntry(toStorageDefinition(section, lab)), fallback }
   })
-}
-
-/** The values are not validated here, because the import drops anything that the schema rejects. */
-function commonKeys({ value }: PveConfigFileSection): Pick<PveStorageDefinition, 'content' | 'nodes'> {
-  const nodes = splitCommaList(value('nodes'))
-  return {
-    content: splitCommaList(value('content')) as PveStorageDefinition['content'],
-    ...(nodes.length === 0 ? {} : { nodes }),
-  }
 }
 
 /**
  * Passwords and keys are not imported. The user of a CIFS share or Ceph storage is therefore omitted, and a Proxmox
  * Backup Server cannot be defined.
  */
-function toStorageDefinition(section: PveConfigFileSection, lab: Lab): PveStorageDefinition | null {
+function toStorageDefinition(section: PveConfigFileSection, lab: Lab): Partial<PveStorageDefinition> | null {
   const { type, value, isSet } = section
-  const common = commonKeys(section)
-  const shared = isSet('shared') ? { shared: true } : {}
   const server = value('server')
-  const optional = (key: string, property = key) => (value(property) === '' ? {} : { [key]: value(property) })
+  const optional = (key: string, property = key) => omitEmptyTexts({ [key]: value(property) })
   const flag = (key: string) => (isSet(key) ? { [key]: true } : {})
   const monitors = value('monhost') === '' ? {} : { monitors: value('monhost').split(/[\s,;]+/) }
   switch (type) {
-    case 'dir':
-      return {
-        dir: value('path'),
-        ...(/^(?:1|yes|on|true)$/.test(value('is_mountpoint')) ? { mountpoint: true } : {}),
-        ...shared,
-        ...common,
-      }
-    case 'btrfs':
-      return { btrfs: value('path'), ...common }
-    case 'lvm':
-      return { lvm: value('vgname'), ...shared, ...common }
-    case 'lvmthin':
-      return { lvmthin: `${value('vgname')}/${value('thinpool')}`, ...common }
-    case 'zfspool':
-      return { zfspool: value('pool'), ...(isSet('sparse') ? { sparse: true } : {}), ...common }
-    case 'nfs':
-      return { nfs: { ...findServerNetwork(server, lab), server, export: value('export') }, ...common }
-    case 'cifs': {
-      const subdir = value('subdir') === '' ? {} : { subdir: value('subdir') }
-      return { cifs: { server, share: value('share'), ...subdir }, ...common }
+    case 'dir': {
+      const mountpoint = /^(?:1|yes|on|true)$/.test(value('is_mountpoint'))
+      return { dir: value('path'), ...(mountpoint && { mountpoint }), ...flag('shared') }
     }
+    case 'btrfs':
+      return { btrfs: value('path') }
+    case 'lvm':
+      return { lvm: value('vgname'), ...flag('shared') }
+    case 'lvmthin':
+      return { lvmthin: `${value('vgname')}/${value('thinpool')}` }
+    case 'zfspool':
+      return { zfspool: value('pool'), ...flag('sparse') }
+    case 'nfs':
+      return { nfs: { ...findServerNetwork(server, lab), server, export: value('export') } }
+    case 'cifs':
+      return { cifs: { server, share: value('share'), ...optional('subdir') } }
     case 'rbd': {
       const options = { ...optional('dataPool', 'data-pool'), ...optional('namespace'), ...flag('krbd') }
-      return { rbd: { pool: value('pool'), ...options, ...monitors }, ...common }
+      return { rbd: { pool: value('pool'), ...options, ...monitors } }
     }
     case 'cephfs':
-      return {
-        cephfs: { ...optional('name', 'fs-name'), ...optional('subdir'), ...flag('fuse'), ...monitors },
-        ...common,
-      }
+      return { cephfs: { ...optional('name', 'fs-name'), ...optional('subdir'), ...flag('fuse'), ...monitors } }
     default:
       return null
   }
@@ -89,4 +77,75 @@ function findServerNetwork(server: string, lab: Lab): { readonly network?: strin
   if (!isIpAddress(server)) return {}
   const network = Object.values(lab.networks).find(({ subnets }) => findContainingSubnet(server, subnets) !== null)
   return network === undefined ? {} : { network: network.name }
+}
+
+type Backups = NonNullable<ProxmoxService['backups']>
+
+export interface ImportedBackups {
+  readonly backups: Backups | undefined
+  readonly guestBackups: NonNullable<ImportedService['guestBackups']>
+  readonly remarks: readonly { readonly line: number; readonly message: string }[]
+}
+
+const retentionKeys: ReadonlyMap<string, string> = new Map([
+  ['keep-daily', 'days'],
+  ['keep-weekly', 'weeks'],
+  ['keep-monthly', 'months'],
+  ['keep-yearly', 'years'],
+])
+
+/**
+ * Imports the backup jobs that the lab can express. They keep their IDs, and the settings that the lab does not name.
+ * `isValid` says whether the lab accepts the value of "backups".
+ */
+export function importBackupJobs(text: string, lab: Lab, isValid: (backups: Backups) => boolean): ImportedBackups {
+  let backups: Backups | undefined
+  const guestBackups: Record<string, 'daily' | 'weekly'> = {}
+  const remarks: { line: number; message: string }[] = []
+  for (const found of parsePveSections(text).filter(({ type }) => type === 'vzdump')) {
+    const job = parsePveSections(resumePruning(found.text))[0] ?? found
+    const remark = (what: string) => remarks.push({ line: found.line, message: `the backup job "${job.id}" ${what}` })
+    const interval = job.value('schedule').startsWith('sun ') ? 'weekly' : 'daily'
+    const guests = job.list('vmid').flatMap((vmid) => findGuestNameByVmid(lab, vmid) ?? [])
+    const own = readJob(job, lab)
+    const next: Backups = { ...own, jobs: { ...backups?.jobs, [interval]: job.id } }
+    const isCompatible =
+      backups === undefined ||
+      (backups.jobs?.[interval] === undefined &&
+        JSON.stringify({ ...own, jobs: backups.jobs }) === JSON.stringify(backups))
+    const reason = [
+      job.get('enabled') === '0' && 'it is disabled',
+      (job.get('pool') ?? job.get('node')) !== undefined && 'it selects guests by pool or node',
+      (own.all === true ? interval === 'weekly' : guests.length === 0) && 'it names no guest of the lab',
+      (!isCompatible || guests.some((name) => Object.hasOwn(guestBackups, name))) &&
+        'the lab has only one backup storage, time and retention, and one job for each guest',
+      !isValid(next) && 'the lab cannot express its schedule or storage',
+    ].find((each) => each !== false)
+    if (reason !== undefined) {
+      remark(`is left unmanaged, because ${reason}`)
+      continue
+    }
+    backups = next
+    for (const name of guests) guestBackups[name] = interval
+    const supportedKeys = ['all', 'enabled', 'exclude', 'schedule', 'storage', 'vmid']
+    if (own.keep !== undefined) supportedKeys.push('prune-backups')
+    const left = listPropertyKeys(job).filter((key) => !supportedKeys.includes(key))
+    if (left.length > 0) remark(`keeps these settings, which are not in the lab: ${left.join(', ')}`)
+  }
+  return { backups, guestBackups, remarks }
+}
+
+function readJob({ value, list, isSet }: PveConfigFileSection, lab: Lab): Backups {
+  const retention = [...parsePvePropertyString(value('prune-backups'))]
+  const isExpressible = retention.length > 0 && retention.every(([key]) => retentionKeys.has(key))
+  const exclude = list('exclude').map((vmid) => findGuestNameByVmid(lab, vmid) ?? Number(vmid))
+  return {
+    storage: value('storage'),
+    at: value('schedule').replace(/^sun /, ''),
+    ...(isExpressible && {
+      keep: Object.fromEntries(retention.map(([key, count]) => [retentionKeys.get(key) ?? '', Number(count)])),
+    }),
+    ...(isSet('all') && { all: true }),
+    ...(exclude.length > 0 && { exclude }),
+  }
 }

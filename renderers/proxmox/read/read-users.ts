@@ -1,38 +1,40 @@
 /** Imports users, API tokens, groups, roles, pools and ACLs from user.cfg. Token values are never read. */
 import type { Lab } from '../../renderer.ts'
-import type { PveAclEntry } from '../definition-types.ts'
-import { decodePveText } from '../users/field-encoding.ts'
+import { findGuestNameByVmid, type PveAclEntry } from '../definition.ts'
+import { decodePveText, secondsToExpiry } from '../config-format.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { splitUserCfgLine, isCumulativeUserRecord, combineUserRecords } from '../../shared/formats/pve-user-records.ts'
-import { importPveAccounts } from './read-accounts.ts'
-import { splitCommaList } from './compare-entries.ts'
-import type { ImportablePveConfigEntry, PveConfigFile } from './importable-entry.ts'
+import { pveRootUser, type PveTokenDefinition, type PveUserDefinition } from '../users/accounts.ts'
+import { groupByKey, omitUndefined, unlessEmpty, mapValues } from '../../shared/collections.ts'
+import { splitCommaList, omitEmptyTexts, type ImportableEntry, type PveConfigFile } from './importable-entry.ts'
 
-type AddToService = (service: ProxmoxService) => ProxmoxService | null
+type Fields = readonly string[]
 
-export function importPveUserCfg({ path, text }: PveConfigFile, lab: Lab): readonly ImportablePveConfigEntry[] {
-  const lines = readRecords(text)
-  // Follows the order of `recordReaders`, so that each record comes before those that refer to it.
-  const records = Object.entries(recordReaders).flatMap(([name, read]) =>
-    lines.flatMap(({ fields: [...fields], line }): readonly ImportablePveConfigEntry[] => {
-      const [kind] = fields
-      if (kind !== name) return []
-      // A pool keeps the guests that the lab does not have.
-      if (kind === 'pool')
-        fields[3] = splitCommaList(fields[3] ?? '')
-          .filter((id) => findGuestNameByVmid(lab, id) !== null)
-          .join(',')
-      const { description, add } = read(fields.slice(1), lab)
-      return [{ path, line, description, record: fields.join(':'), addToService: add }]
-    }),
-  )
-  return [...importPveAccounts({ path, text }), ...records]
+type RecordEntry = Pick<ImportableEntry, 'description' | 'record' | 'addToService'>
+
+/** Returns each record before those that refer to it. */
+export function importPveUserCfg({ path, text }: PveConfigFile, lab: Lab): readonly ImportableEntry[] {
+  const byKind = groupByKey(readRecords(text), ({ fields }) => fields[0])
+  const tokenOwners = new Set(byKind.get('token')?.map(({ fields }) => fields[1]?.split('!')[0]))
+  const entries: ImportableEntry[] = []
+  for (const { line, fields } of byKind.get('user') ?? []) {
+    const [, id = ''] = fields
+    // root@pam, and users that a directory or a login maintains, are imported only if they have tokens. Their names and
+    // addresses are left out.
+    const isLocal = /@(?:pve|pam)$/.test(id)
+    if (id === pveRootUser || (!isLocal && !tokenOwners.has(id))) continue
+    // The last field belongs to the user's second factors. The lab can always leave the other texts unmanaged.
+    const minimal = { path, line, ...readUser(fields.slice(0, 4)) }
+    entries.push(isLocal ? { path, line, ...readUser(fields.slice(0, 8)), fallback: minimal } : minimal)
+  }
+  const readers = { token: readToken, group: readGroup, role: readRole, pool: readPool, acl: readAcl }
+  for (const [kind, read] of Object.entries(readers))
+    for (const { line, fields } of byKind.get(kind) ?? [])
+      entries.push({ path, line, record: fields.join(':'), ...read(fields, lab) })
+  return entries
 }
 
-interface UserCfgRecord {
-  readonly line: number
-  readonly fields: readonly string[]
-}
+type UserCfgRecord = { readonly line: number; readonly fields: Fields }
 
 /** Combines the lines of one group, pool or role. quorate itself adds a member on a line of its own. */
 function readRecords(text: string): readonly UserCfgRecord[] {
@@ -46,66 +48,81 @@ function readRecords(text: string): readonly UserCfgRecord[] {
   return [...records.values()]
 }
 
-const recordReaders = { group: readGroup, role: readRole, pool: readPool, acl: readAcl } as const
-
-function readGroup([name = '', members = '', comment = '']: readonly string[]): {
-  description: string
-  add: AddToService
-} {
-  const value = {
-    ...(comment === '' ? {} : { comment: decodePveText(comment) }),
-    ...(members === '' ? {} : { members: splitCommaList(members) }),
+/** Users and tokens are marked as existing, so that no deployment removes them. */
+function readUser(fields: Fields): RecordEntry {
+  const [, id = '', enabled, expires = '', firstName = '', lastName = '', email = '', comment = ''] = fields
+  const user: PveUserDefinition = {
+    existing: true,
+    ...(enabled !== '1' && { enabled: false }),
+    ...(Number(expires) !== 0 && { expires: secondsToExpiry(Number(expires)) }),
+    ...readTexts({ firstName, lastName, email, comment }),
   }
-  return {
-    description: `the group "${name}"`,
-    add: (service) => ({ ...service, groups: { ...service.groups, [name]: value } }),
-  }
+  return { ...namedEntry('user', id, user), record: omitDefaults(fields, '1', '0') }
 }
 
-function readRole([name = '', privileges = '']: readonly string[]): { description: string; add: AddToService } {
-  return {
-    description: `the role "${name}"`,
-    add: (service) => ({ ...service, roles: { ...service.roles, [name]: splitCommaList(privileges) } }),
+function readToken(fields: Fields): RecordEntry {
+  const [, id = '', expires = '', separation, comment = ''] = fields
+  const [userId = '', name = ''] = id.split('!')
+  const token: PveTokenDefinition = {
+    existing: true,
+    ...(separation !== '1' && { privilegeSeparation: false }),
+    ...(Number(expires) !== 0 && { expires: secondsToExpiry(Number(expires)) }),
+    ...readTexts({ comment }),
   }
+  const addToService = (service: ProxmoxService) => {
+    const user = service.users?.[userId] ?? (userId === pveRootUser ? {} : undefined)
+    if (user === undefined) return null
+    return { ...service, users: { ...service.users, [userId]: { ...user, tokens: { ...user.tokens, [name]: token } } } }
+  }
+  return { description: `the API token "${id}"`, record: omitDefaults(fields, '0', '1'), addToService }
 }
 
-function readPool(fields: readonly string[], lab: Lab): { description: string; add: AddToService } {
-  const [name = '', comment = '', ids = '', storage = ''] = fields
-  const guests = splitCommaList(ids).map((id) => findGuestNameByVmid(lab, id))
-  const value = {
-    ...(comment === '' ? {} : { comment: decodePveText(comment) }),
-    ...(ids === '' ? {} : { guests: guests.flatMap((guest) => guest ?? []) }),
-    ...(storage === '' ? {} : { storage: splitCommaList(storage) }),
-  }
-  return {
-    description: `the pool "${name}"`,
-    add: (service) => ({ ...service, pools: { ...service.pools, [name]: value } }),
-  }
+function readGroup([, name = '', members = '', comment = '']: Fields): RecordEntry {
+  const group = { ...readTexts({ comment }), ...(members !== '' && { members: splitCommaList(members) }) }
+  return namedEntry('group', name, group)
 }
 
-function readAcl([propagate = '', path = '', principals = '', roles = '']: readonly string[]): {
-  description: string
-  add: AddToService
-} {
+function readRole([, name = '', privileges = '']: Fields): RecordEntry {
+  return namedEntry('role', name, splitCommaList(privileges))
+}
+
+function readPool([kind, name = '', comment = '', vmids = '', ...rest]: Fields, lab: Lab): RecordEntry {
+  const [storage = ''] = rest
+  // A pool keeps the guests that the lab does not have.
+  const known = splitCommaList(vmids).filter((id) => findGuestNameByVmid(lab, id) !== null)
+  const pool = {
+    ...readTexts({ comment }),
+    ...(known.length > 0 && { guests: known.map((id) => findGuestNameByVmid(lab, id)) }),
+    ...(storage !== '' && { storage: splitCommaList(storage) }),
+  }
+  return { ...namedEntry('pool', name, pool), record: [kind, name, comment, known.join(','), ...rest].join(':') }
+}
+
+function readAcl([, propagate, path = '', principals = '', roles = '']: Fields): RecordEntry {
   const names = splitCommaList(principals)
-  const groups = names.filter((name) => name.startsWith('@')).map((name) => name.slice(1))
-  const users = names.filter((name) => !name.startsWith('@') && !name.includes('!'))
-  const tokens = names.filter((name) => name.includes('!'))
-  const access: PveAclEntry = {
+  const access: PveAclEntry = omitUndefined({
     path,
-    ...(groups.length === 0 ? {} : { groups }),
-    ...(users.length === 0 ? {} : { users }),
-    ...(tokens.length === 0 ? {} : { tokens }),
+    groups: unlessEmpty(names.filter((name) => name.startsWith('@')).map((name) => name.slice(1))),
+    users: unlessEmpty(names.filter((name) => !name.startsWith('@') && !name.includes('!'))),
+    tokens: unlessEmpty(names.filter((name) => name.includes('!'))),
     roles: splitCommaList(roles),
-    ...(propagate === '0' ? { propagate: false } : {}),
-  }
-  return {
-    description: `the permission entry for "${path}"`,
-    add: (service) => ({ ...service, access: [...(service.access ?? []), access] }),
-  }
+    propagate: propagate === '0' ? false : undefined,
+  })
+  const addToService = (service: ProxmoxService) => ({ ...service, access: [...(service.access ?? []), access] })
+  return { description: `the permission entry for "${path}"`, addToService }
 }
 
-/** Returns null if the lab has no guest with this VMID. */
-export function findGuestNameByVmid(lab: Lab, vmid: string): string | null {
-  return Object.values(lab.hosts).find(({ guest }) => String(guest?.vmid) === vmid)?.name ?? null
+function namedEntry(kind: 'user' | 'group' | 'role' | 'pool', name: string, value: object): RecordEntry {
+  const key = `${kind}s` as const
+  const addToService = (service: ProxmoxService) => ({ ...service, [key]: { ...service[key], [name]: value } })
+  return { description: `the ${kind} "${name}"`, addToService }
+}
+
+/** The line as the lab renders it. `defaults` are for the fields after the ID. */
+function omitDefaults(fields: Fields, ...defaults: readonly string[]): string {
+  return fields.map((field, index) => (field === defaults[index - 2] ? '' : field)).join(':')
+}
+
+function readTexts(texts: Readonly<Record<string, string>>): object {
+  return omitEmptyTexts(mapValues(texts, decodePveText))
 }

@@ -2,35 +2,39 @@
  * Imports lab/services/proxmox.yaml from the cluster-wide Proxmox VE configuration. An entry is imported only if
  * deploying it would change nothing.
  */
-import {
-  type ImportConflict,
-  type Json,
-  type Lab,
-  type ImportReader,
-  type ImportedService,
-  type ImportRemark,
-  type RunningHost,
-  serviceDefinition,
+import type {
+  ImportConflict,
+  Json,
+  Lab,
+  ImportReader,
+  ImportedService,
+  ImportRemark,
+  RunningHost,
 } from '../../renderer.ts'
-import { validateProxmoxService } from '../problems.ts'
+import { findRealmMaintainingGroup } from '../users/realms.ts'
+import type { ProxmoxService } from '../schema.ts'
+import { proxmoxService, type PveDatacenterOptions } from '../definition.ts'
+import { parsePvePropertyString } from '../../shared/formats/parse-property-string.ts'
+import type { HostFileLocation } from '../../shared/model/import-reader.ts'
+import { hasCreateOptions } from '../guests/guest-spec.ts'
 import { importGuestsFromPveConfigs } from './read-guests.ts'
 import { importPveHaConfig } from './read-ha.ts'
-import { datacenterLineHasAllOptions, pveSectionHasAllProperties, normalizePveConfigLine } from './compare-entries.ts'
-import { importPveDatacenterOptions } from './read-datacenter.ts'
-import { proxmoxAptRepoUsedByAllNodes, findProxmoxAptSources, aptSourcePaths } from './read-repository.ts'
 import { importPveRealms, importPveRealmSyncJobs } from './read-realms.ts'
-import { importPveStorages } from './read-storage.ts'
+import { importPveStorages, importBackupJobs } from './read-storage.ts'
 import { importPveUserCfg } from './read-users.ts'
-import type { PveConfigSection } from '../config-section.ts'
-import { findRealmMaintainingGroup } from '../realms/realm-sections.ts'
-import { proxmoxSettingsByHost, type ProxmoxSettings } from '../settings.ts'
-import type { ProxmoxService } from '../schema.ts'
-import { importBackupJobs } from './read-backups.ts'
-import type { ImportablePveConfigEntry } from './importable-entry.ts'
+import {
+  renderCandidate,
+  reproducesEntry,
+  listUnmanagedProperties,
+  type ImportableEntry,
+  type PveConfigFile,
+} from './importable-entry.ts'
 
 export const proxmoxImportReader: ImportReader = {
   paths: [
-    ...aptSourcePaths,
+    '/etc/apt/sources.list',
+    '/etc/apt/sources.list.d/*.list',
+    '/etc/apt/sources.list.d/*.sources',
     '/etc/pve/*.cfg',
     '/etc/pve/firewall/*.fw',
     '/etc/pve/ha/*.cfg',
@@ -41,79 +45,86 @@ export const proxmoxImportReader: ImportReader = {
   service: readService,
 }
 
-const jobsPath = '/etc/pve/jobs.cfg'
-
 /** Maps a major Debian version to the Proxmox VE version that is based on it. */
 const versions: Readonly<Record<string, ProxmoxService['version']>> = { 12: 8, 13: 9 }
 
 function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service: Json) => boolean): ImportedService {
   const nodes = hosts.filter(({ name, platform }) => platform === 'proxmox' && lab.hosts[name]?.kind === 'node')
   const [node] = nodes
-  const version =
-    versions[node?.debian.split('.')[0] ?? ''] ?? serviceDefinition<ProxmoxService>(lab, 'proxmox')?.version
+  const version = versions[node?.debian.split('.')[0] ?? ''] ?? proxmoxService(lab)?.version
   if (node === undefined || version === undefined) return { service: null }
   const remarks: ImportRemark[] = []
-  const sources = nodes.map(findProxmoxAptSources)
-  const repository = proxmoxAptRepoUsedByAllNodes(sources)
-  let imported: ProxmoxService = { version, ...(repository === null ? {} : { repository }) }
-  for (const { host, path, repository: kind } of repository === null ? sources.flat() : []) {
-    const message = `this ${kind} repository is left unmanaged; the lab has no "repository", because the nodes' package sources differ`
-    remarks.push({ at: { host, path, line: 0 }, message })
-  }
-  const add = (found: ImportablePveConfigEntry | undefined): boolean => {
-    const next = found?.addToService(imported) ?? null
-    if (found === undefined || next === null || !isValid(next) || !reproducesEntry(lab, next, found)) return false
+  const remark = ({ path, line }: Omit<HostFileLocation, 'host'>, message: string) =>
+    remarks.push({ at: { host: node.name, path, line }, message })
+  const render = (service: ProxmoxService) => (isValid(service) ? renderCandidate(lab, service) : undefined)
+  const repository = readRepository(nodes, remarks)
+  let imported: ProxmoxService = { version, ...(repository !== null && { repository }) }
+  const add = (entry: ImportableEntry): boolean => {
+    const next = entry.addToService(imported)
+    const rendered = next && render(next)
+    if (!next || !rendered || !reproducesEntry(rendered, entry)) return false
     imported = next
-    const left = listUnmanagedProperties(lab, next, found)
-    const at = { host: node.name, path: found.path, line: found.line }
+    const left = listUnmanagedProperties(rendered, entry)
     if (left.length > 0)
-      remarks.push({
-        at,
-        message: `${found.description} keeps these settings, which are not in the lab: ${left.join(', ')}`,
-      })
+      remark(entry, `${entry.description} keeps these settings, which are not in the lab: ${left.join(', ')}`)
     return true
   }
-  for (const found of readEntries(node, lab)) {
-    if (isMaintainedByRealm(imported, found) || add(found)) continue
-    const reason = add(found.fallback)
-      ? 'the lab lists it as "existing"'
-      : 'quorate does not support all of its settings'
-    const at = { host: node.name, path: found.path, line: found.line }
-    remarks.push({ at, message: `${found.description} is left unmanaged; ${reason}` })
+  for (const entry of readEntries(node, lab)) {
+    if (isMaintainedByRealm(imported, entry) || add(entry)) continue
+    const isListed = entry.fallback !== undefined && add(entry.fallback)
+    const reason = isListed ? 'the lab lists it as "existing"' : 'quorate does not support all of its settings'
+    remark(entry, `${entry.description} is left unmanaged; ${reason}`)
   }
-  const jobs = importBackupJobs(
-    node.files[jobsPath]?.text ?? '',
-    lab,
-    (backups) => isValid({ ...imported, backups }) && reproducesEntry(lab, { ...imported, backups }, {}),
-  )
-  remarks.push(...jobs.remarks.map(({ line, message }) => ({ at: { host: node.name, path: jobsPath, line }, message })))
+  const jobsFile = readConfigFile(node, 'jobs.cfg')
+  const jobs = importBackupJobs(jobsFile.text, lab, (backups) => render({ ...imported, backups }) !== undefined)
+  for (const { line, message } of jobs.remarks) remark({ path: jobsFile.path, line }, message)
   // Watching the backups would add a timer to the nodes.
   if (jobs.backups !== undefined) imported = { ...imported, backups: jobs.backups, watch: false }
   // Guests with `create` also need this service.
-  const isNeeded =
-    Object.keys(imported).length > 1 || Object.values(lab.hosts).some(({ guest }) => guest?.create !== undefined)
+  const isNeeded = Object.keys(imported).length > 1 || Object.values(lab.hosts).some(hasCreateOptions)
   return {
     service: isNeeded ? imported : null,
     remarks,
     ...(jobs.backups && { guestBackups: jobs.guestBackups }),
-    disagreements: findConfigConflicts(nodes),
+    disagreements: findConfigConflicts(node, nodes),
   }
+}
+
+/** Returns each entry before those that refer to it. */
+function readEntries(node: RunningHost, lab: Lab): readonly ImportableEntry[] {
+  const file = (name: string) => readConfigFile(node, name)
+  return [
+    ...importPveDatacenterOptions(file('datacenter.cfg'), lab),
+    ...importPveStorages(file('storage.cfg'), lab),
+    ...importPveRealms(file('domains.cfg')),
+    ...importPveRealmSyncJobs(file('jobs.cfg')),
+    ...importPveUserCfg(file('user.cfg'), lab),
+    ...importPveHaConfig(file('ha/resources.cfg'), [file('ha/groups.cfg'), file('ha/rules.cfg')], lab),
+  ]
+}
+
+function readConfigFile({ files }: RunningHost, name: string): PveConfigFile {
+  return { path: `/etc/pve/${name}`, text: files[`/etc/pve/${name}`]?.text ?? '' }
+}
+
+/** Groups that a sync or logins fill are not imported, because each change of their members would be drift. */
+function isMaintainedByRealm(service: ProxmoxService, { record = '' }: ImportableEntry): boolean {
+  const [kind, name = ''] = record.split(':')
+  return kind === 'group' && findRealmMaintainingGroup(service, name) !== undefined
 }
 
 /**
  * Reports files that differ between nodes. All nodes of a cluster share these files, so a difference means that the
  * nodes cannot be imported as one lab yet.
  */
-function findConfigConflicts(nodes: readonly RunningHost[]): readonly ImportConflict[] {
+function findConfigConflicts(first: RunningHost, nodes: readonly RunningHost[]): readonly ImportConflict[] {
   return sharedFileNames.flatMap((name) => {
-    const path = `/etc/pve/${name}`
-    const texts = nodes.map(({ name: host, files }) => ({ host, text: files[path]?.text ?? '' }))
-    const others = texts.filter(({ text }) => text !== texts[0]?.text)
-    if (others.length === 0) return []
-    const places = [texts[0]!, ...others].map(({ host }, index) => {
-      return { at: { host, path, line: 0 }, says: index === 0 ? 'one version' : 'a different version' }
+    const { path, text } = readConfigFile(first, name)
+    const others = nodes.filter((node) => readConfigFile(node, name).text !== text)
+    const places = [first, ...others].map((node) => {
+      return { at: { host: node.name, path, line: 0 }, says: node === first ? 'one version' : 'a different version' }
     })
-    return [{ what: name, places }]
+    return others.length === 0 ? [] : { what: name, places }
   })
 }
 
@@ -127,63 +138,78 @@ const sharedFileNames = [
   'ha/rules.cfg',
 ]
 
-/** Groups that a sync or logins fill are not imported, because each change of their members would be drift. */
-function isMaintainedByRealm(service: ProxmoxService, { record = '' }: ImportablePveConfigEntry): boolean {
-  const [kind, name = ''] = record.split(':')
-  return kind === 'group' && findRealmMaintainingGroup(service, name) !== undefined
-}
-
-/** Returns each entry before those that refer to it. */
-function readEntries({ files }: RunningHost, lab: Lab): readonly ImportablePveConfigEntry[] {
-  const configFile = (name: string) => ({ path: `/etc/pve/${name}`, text: files[`/etc/pve/${name}`]?.text ?? '' })
-  return [
-    ...importPveDatacenterOptions(configFile('datacenter.cfg'), lab),
-    ...importPveStorages(configFile('storage.cfg'), lab),
-    ...importPveRealms(configFile('domains.cfg')),
-    ...importPveRealmSyncJobs(configFile('jobs.cfg')),
-    ...importPveUserCfg(configFile('user.cfg'), lab),
-    ...importPveHaConfig(
-      configFile('ha/resources.cfg'),
-      [configFile('ha/groups.cfg'), configFile('ha/rules.cfg')],
-      lab,
-    ),
-  ]
-}
-
-/** Whether the lab has no errors with this definition, and would render the entry as it was found. */
-function reproducesEntry(
-  lab: Lab,
-  proxmox: ProxmoxService,
-  { sections = [], option, record }: Pick<ImportablePveConfigEntry, 'sections' | 'option' | 'record'>,
-): boolean {
-  const candidateLab: Lab = { ...lab, services: { proxmox } }
-  if (validateProxmoxService(candidateLab).some(({ severity }) => severity === 'error')) return false
-  const [rendered] = Object.values(proxmoxSettingsByHost(candidateLab))
-  if (rendered === undefined) return false
-  const { datacenter, users } = rendered
-  const written = listSections(rendered)
-  return (
-    sections.every((found) => written.some((section) => pveSectionHasAllProperties(found, section))) &&
-    (option === undefined || datacenter.some((line) => datacenterLineHasAllOptions(option, line))) &&
-    (record === undefined || users.map(normalizePveConfigLine).includes(normalizePveConfigLine(record)))
-  )
-}
-
-function listSections({ storage, realms, syncJobs = [], ha }: ProxmoxSettings): readonly PveConfigSection[] {
-  return [...storage, ...realms, ...syncJobs, ...(ha?.resources ?? []), ...(ha?.placement ?? [])]
-}
-
-function listUnmanagedProperties(
-  lab: Lab,
-  proxmox: ProxmoxService,
-  { sections = [] }: ImportablePveConfigEntry,
-): readonly string[] {
-  const listKeys = ({ properties }: PveConfigSection) => properties.map((property) => property.split(' ')[0] ?? '')
-  return sections.flatMap((found) => {
-    const written = Object.values(proxmoxSettingsByHost({ ...lab, services: { proxmox } }))
-      .slice(0, 1)
-      .flatMap(listSections)
-    const keys = written.filter(({ type, id }) => type === found.type && id === found.id).flatMap(listKeys)
-    return listKeys(found).filter((key) => !keys.includes(key) && !found.properties.includes(`${key} 0`))
+export function importPveDatacenterOptions({ path, text }: PveConfigFile, lab: Lab): readonly ImportableEntry[] {
+  return text.split('\n').flatMap((raw, index): readonly ImportableEntry[] => {
+    const [, key = '', value = ''] = /^([a-z_]+):\s*(.*\S)\s*$/.exec(raw) ?? []
+    if (key === '') return []
+    const addToService: ImportableEntry['addToService'] = (service) => {
+      const option = parseOption(key, value, lab)
+      return option === null ? null : { ...service, datacenter: { ...service.datacenter, ...option } }
+    }
+    return [{ path, line: index + 1, description: `the datacenter option "${key}"`, option: raw, addToService }]
   })
+}
+
+/** Does not validate the value. A bad value is rejected later, by the schema or because it renders differently. */
+function parseOption(key: string, value: string, lab: Lab): PveDatacenterOptions | null {
+  if (['console', 'keyboard', 'language'].includes(key)) return { [key]: value }
+  if (key === 'email_from') return { emailFrom: value }
+  if (key === 'mac_prefix') return { macPrefix: value }
+  const options = parsePvePropertyString(value)
+  const shutdown = options.get('shutdown_policy') as PveDatacenterOptions['shutdown']
+  if (key === 'ha') return shutdown === undefined ? null : { shutdown }
+  if (key !== 'migration') return null
+  const isInsecure = options.has('insecure') || options.get('type') === 'insecure'
+  const subnet = options.get('network')
+  const network = Object.values(lab.networks).find(({ subnets }) => subnets[0] === subnet)
+  if (network === undefined) return null
+  return { migration: { network: network.name, ...(isInsecure ? { encrypted: false } : {}) } }
+}
+
+type Repository = NonNullable<ProxmoxService['repository']>
+
+/** Detects from the apt sources which Proxmox repository the nodes use. */
+function readRepository(nodes: readonly RunningHost[], remarks: ImportRemark[]): Repository | null {
+  const sources = nodes.map(findProxmoxAptSources)
+  const common = proxmoxAptRepoUsedByAllNodes(sources)
+  if (common !== null) return common
+  for (const { host, path, repository } of sources.flat()) {
+    const message = `this ${repository} repository is left unmanaged; the lab has no "repository", because the nodes' package sources differ`
+    remarks.push({ at: { host, path, line: 0 }, message })
+  }
+  return null
+}
+
+export interface ProxmoxAptSource {
+  readonly repository: Repository
+  /** For example "pve" or "ceph-squid". */
+  readonly product: string
+  readonly host: string
+  readonly path: string
+}
+
+/** Returns only the enabled entries. */
+export function findProxmoxAptSources({ name: host, files }: RunningHost): readonly ProxmoxAptSource[] {
+  const sources: ProxmoxAptSource[] = []
+  for (const [path, { text }] of Object.entries(files)) {
+    if (!path.startsWith('/etc/apt/sources.list')) continue
+    const isList = path.endsWith('.list')
+    for (const entry of text.replaceAll(/#.*\n?/g, isList ? '\n' : '').split(isList ? '\n' : /\n\s*\n/)) {
+      const product = /\/(pve|ceph-[a-z]+)\/?(?:\s|$)/.exec(entry)?.[1]
+      const repository = /\s(?:pve-)?(enterprise|no-subscription)(?:\s|$)/.exec(entry)?.[1] as Repository | undefined
+      const isOff = /^Enabled:\s*(?:no|false|off|disable|0)\b/im.test(entry)
+      if (product && repository && !isOff) sources.push({ repository, product, host, path })
+    }
+  }
+  return sources
+}
+
+/**
+ * Returns the Proxmox VE repository that every node uses. Null if a node has none, or if both the enterprise and the
+ * no-subscription repository are in use.
+ */
+export function proxmoxAptRepoUsedByAllNodes(nodes: readonly (readonly ProxmoxAptSource[])[]): Repository | null {
+  const kinds = new Set(nodes.flat().map(({ repository }) => repository))
+  const isOnAll = nodes.every((found) => found.some(({ product }) => product === 'pve'))
+  return isOnAll && kinds.size === 1 ? [...kinds][0]! : null
 }

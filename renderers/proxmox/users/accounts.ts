@@ -1,6 +1,8 @@
-/** The users and API tokens of the lab, and the permissions that follow from them. */
-import type { PveAclEntry } from '../definition-types.ts'
+/** The users and API tokens of the lab, the permissions that follow from them, and their lines in user.cfg. */
+import { selectGuestsByNameOrTag, type PveAclEntry } from '../definition.ts'
 import type { ProxmoxService } from '../schema.ts'
+import type { Lab } from '../../renderer.ts'
+import { encodePveText, expiryToSeconds } from '../config-format.ts'
 
 export type PveUserDefinition = NonNullable<ProxmoxService['users']>[string]
 export type PveTokenDefinition = NonNullable<PveUserDefinition['tokens']>[string]
@@ -14,10 +16,7 @@ export interface PveToken {
   readonly definition: PveTokenDefinition
 }
 
-export type PveTokenSecret = {
-  readonly id: string
-  readonly secret: string
-}
+export type PveTokenSecret = { readonly id: string; readonly secret: string }
 
 type Accounts = Pick<ProxmoxService, 'users' | 'groups' | 'access'>
 
@@ -86,4 +85,51 @@ export function listEffectiveAccess(service: Accounts): readonly PveAclEntry[] {
   )
   for (const entry of inherited) implied.set(`${entry.path} ${entry.users?.[0]} ${entry.roles[0]}`, entry)
   return [...access, ...implied.values()]
+}
+
+/**
+ * Renders the lines as pve-access-control writes them (AccessControl.pm write_user_config). Each record comes before
+ * those that refer to it, because the parser drops references to unknown records.
+ */
+export function renderUserCfgLines(lab: Lab, service: ProxmoxService): readonly string[] {
+  const { users = {}, groups = {}, pools = {}, roles = {} } = service
+  return [
+    ...Object.entries(users).flatMap(([id, user]) => userLines(id, user)),
+    ...listPveTokens(service).map(tokenLine),
+    ...Object.entries(groups).map(
+      ([name, { members = [], comment }]) => `group:${name}:${members.join(',')}:${encodePveText(comment)}:`,
+    ),
+    ...Object.entries(pools).map(([name, { comment, guests = [], storage = [] }]) => {
+      const vmids = selectGuestsByNameOrTag(lab, guests).map(({ guest }) => guest.vmid)
+      return `pool:${name}:${encodePveText(comment)}:${vmids.join(',')}:${storage.join(',')}:`
+    }),
+    ...Object.entries(roles).map(([name, privileges]) => `role:${name}:${privileges.toSorted().join(',')}:`),
+    ...listEffectiveAccess(service).map(accessLine),
+  ]
+}
+
+/** The last field marks second factors. It is left empty, and so unmanaged. root@pam exists even without a line. */
+function userLines(id: string, user: PveUserDefinition): readonly string[] {
+  const texts = [user.firstName, user.lastName, user.email, user.comment].map((text) => encodePveText(text))
+  if (id === pveRootUser && texts.join('') === '') return []
+  const [enabled, expires] = formatState(isExistingPveUser(id, user), user.enabled, user.expires)
+  return [`user:${id}:${enabled}:${expires}:${texts.join(':')}::`]
+}
+
+function tokenLine({ id, definition: { existing, expires, privilegeSeparation, comment } }: PveToken): string {
+  const [separation, expiry] = formatState(existing === true, privilegeSeparation, expires)
+  return `token:${id}:${expiry}:${separation}:${encodePveText(comment)}:`
+}
+
+/** An existing account keeps what the lab does not set, because an empty field is not managed. */
+function formatState(isExisting: boolean, flag?: boolean, expires?: string): readonly (number | '')[] {
+  return [
+    isExisting && flag === undefined ? '' : Number(flag ?? true),
+    isExisting && expires === undefined ? '' : expiryToSeconds(expires),
+  ]
+}
+
+function accessLine({ path, groups = [], users = [], tokens = [], roles, propagate = true }: PveAclEntry): string {
+  const principals = [...groups.map((name) => `@${name}`), ...users, ...tokens]
+  return `acl:${propagate ? 1 : 0}:${path}:${principals.join(',')}:${roles.join(',')}:`
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderHealthCheckAndRescueUnits } from '../../../renderers/proxmox/health-and-rescue.ts'
-import { haWatchdogRisk } from '../../../renderers/proxmox/ha/watchdog-risk.ts'
+import { haWatchdogRisk } from '../../../renderers/proxmox/ha/watchdog.ts'
 import { testWithFakeCluster, type FakeProxmoxCluster } from '../../deployment/labs/fake-cluster.ts'
 
 const conf = 'etc/pve/nodes/pve1/lxc/110.conf'

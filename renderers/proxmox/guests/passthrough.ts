@@ -1,12 +1,53 @@
-/** Reports the PCI devices, USB devices and disks of a node that are claimed twice, by one VM or by two. */
-import { joinWithOr } from '../../shared/words.ts'
-import { errorFinding, serviceDefinition, warningFinding, type Finding, type Lab } from '../../renderer.ts'
-import { parseGuestLines } from '../../shared/guests/keys.ts'
-import { doClaimsOverlap, listGuestClaims, type GuestClaim } from '../../shared/guests/node-ties.ts'
+/** The devices, disks and folders of a node that guests claim, and the claims that conflict. */
+import {
+  errorFinding,
+  warningFinding,
+  type FailoverGuest,
+  type GuestPassthrough,
+  type Lab,
+  type PerHost,
+  type Finding,
+} from '../../renderer.ts'
+import { isDeviceOfEveryNode } from '../../shared/guests/devices.ts'
+import { parseGuestKey, parseGuestLines } from '../../shared/guests/keys.ts'
+import { listGuestClaims, doClaimsOverlap, type GuestClaim } from '../../shared/guests/node-ties.ts'
+import type { GuestNodePath } from '../../shared/model/optional-hooks.ts'
+import { unique } from '../../shared/collections.ts'
 import { haFailoverPolicy, listPossibleNodes } from '../ha/failover.ts'
-import type { ProxmoxService } from '../schema.ts'
-import { buildCreatedGuestConfig } from './guest-settings.ts'
+import { joinWithOr } from '../../shared/words.ts'
+import type { Reporter } from '../../shared/model/findings.ts'
+import { proxmoxService } from '../definition.ts'
 import { listGuestsWithCreateOptions, type GuestWithCreateOptions } from './guest-spec.ts'
+import { buildCreatedGuestConfig } from './guest-settings.ts'
+
+/** Lists the devices and disks that a deployment checks on the nodes before a VM gets them. */
+export function listGuestPassthrough(lab: Lab): PerHost<GuestPassthrough> {
+  const byGuest: Record<string, GuestPassthrough> = {}
+  for (const { host, ha } of listVmsWithClaims(lab)) {
+    const { vmid, node, create } = host.guest
+    const { pci = [], usb = [] } = create
+    const nodes = unique([node, ...(ha?.ranks.flat() ?? [])])
+    const diskClaims = listGuestClaims(host).filter(({ resource }) => resource === 'disk')
+    const disks = Object.fromEntries(diskClaims.map(({ key, id }) => [parseGuestKey(key).name, id]))
+    byGuest[host.name] = { vmid, nodes, pci, usb, ...(diskClaims.length > 0 && { disks }) }
+  }
+  return byGuest
+}
+
+function listVmsWithClaims(lab: Lab): readonly { host: GuestWithCreateOptions; ha: FailoverGuest | undefined }[] {
+  const guests = listGuestsWithCreateOptions(lab)
+  const vms = guests.filter((host) => host.guest.type === 'vm' && listGuestClaims(host).length > 0)
+  const haGuests = vms.length === 0 ? [] : (haFailoverPolicy(lab)?.guests ?? [])
+  return vms.map((host) => ({ host, ha: haGuests.find(({ guest }) => guest === host.name) }))
+}
+
+export function listGuestNodePaths(host: GuestWithCreateOptions, ha: FailoverGuest | undefined): GuestNodePath[] {
+  return listGuestClaims(host).flatMap(({ resource, id: path, key, storage, tie }) => {
+    if ((resource !== 'folder' && resource !== 'device') || isDeviceOfEveryNode(path)) return []
+    const sharedWith = tie === undefined ? listPossibleNodes(host.guest.node, ha) : []
+    return { resource, path, key, ...(storage !== undefined && { storage }), sharedWith }
+  })
+}
 
 interface Claimant {
   readonly name: string
@@ -21,49 +62,38 @@ type Claim = GuestClaim & { readonly guest: Claimant }
 
 const removeOne = 'remove one of the two entries'
 
-export function findClaimProblems(lab: Lab): readonly Finding[] {
-  const vms = listGuestsWithCreateOptions(lab).filter(
-    (host) => host.guest.type === 'vm' && listGuestClaims(host).length > 0,
-  )
-  const haGuests = vms.length === 0 ? [] : (haFailoverPolicy(lab)?.guests ?? [])
-  const findings: Finding[] = []
-  const claims = vms.flatMap((host) => {
-    const ha = haGuests.find(({ guest }) => guest === host.name)
-    const guest = {
-      name: host.name,
-      nodes: listPossibleNodes(host.guest.node, ha),
-      apartFrom: ha?.apartFrom ?? [],
-      startsByItself: ha !== undefined || startsAtBoot(lab, host),
+/** Reports the PCI devices, USB devices and disks of a node that are claimed twice, by one VM or by two. */
+export function checkDeviceClaims(report: Reporter, lab: Lab): void {
+  const claims: Claim[] = []
+  for (const { host, ha } of listVmsWithClaims(lab)) {
+    const nodes = listPossibleNodes(host.guest.node, ha)
+    const startsByItself = ha !== undefined || startsAtBoot(lab, host)
+    const guest = { name: host.name, nodes, apartFrom: ha?.apartFrom ?? [], startsByItself }
+    for (const claim of listGuestClaims(host)) {
+      const { identifiers } = claim.kind
+      const item = host.guest.create[claim.resource === 'pci' ? 'pci' : 'usb']?.[Number(claim.at.path.at(-1))] ?? {}
+      if (identifiers === undefined || identifiers.filter((key) => Object.hasOwn(item, key)).length === 1) {
+        claims.push({ ...claim, guest })
+      } else {
+        const help = `set one of ${joinWithOr(identifiers)}`
+        report.about(claim.at).error('device-not-named', 'a device needs exactly one name', help)
+      }
     }
-    return listGuestClaims(host).flatMap((claim) => {
-      const unnamed = findNameProblems(host, claim)
-      findings.push(...unnamed)
-      return unnamed.length === 0 ? [{ ...claim, guest }] : []
-    })
-  })
+  }
   for (const [index, claim] of claims.entries()) {
     const conflicts = claims.flatMap((other, otherIndex) =>
       otherIndex !== index && doClaimsOverlap(claim, other) ? findConflict(claim, other, otherIndex < index) : [],
     )
     const first = conflicts.find(({ severity }) => severity === 'error') ?? conflicts[0]
-    if (first !== undefined) findings.push(first)
+    if (first !== undefined) report.add([first])
   }
-  return findings
 }
 
 /** HA overrides "onboot". An import leaves `boot` out if the guest has Proxmox VE's default, which is not to start. */
 function startsAtBoot(lab: Lab, host: GuestWithCreateOptions): boolean {
-  if (serviceDefinition<ProxmoxService>(lab, 'proxmox')?.ha?.resources[host.name] !== undefined) return false
+  if (proxmoxService(lab)?.ha?.resources[host.name] !== undefined) return false
   const onboot = parseGuestLines(buildCreatedGuestConfig(lab, host).lines.join('\n')).get('onboot')
   return onboot === undefined ? host.guest.create.existing !== true : onboot === '1'
-}
-
-function findNameProblems({ guest }: GuestWithCreateOptions, { kind, resource, at }: GuestClaim): readonly Finding[] {
-  const { identifiers } = kind
-  const item = guest.create[resource === 'pci' ? 'pci' : 'usb']?.[Number(at.path.at(-1))] ?? {}
-  if (identifiers === undefined || identifiers.filter((key) => Object.hasOwn(item, key)).length === 1) return []
-  const help = `set one of ${joinWithOr(identifiers)}`
-  return [errorFinding('device-not-named', at, 'a device needs exactly one name', help)]
 }
 
 /** The claims overlap. Only a disk that is listed twice is reported at both entries, and the rest at the later one. */
