@@ -1,7 +1,8 @@
 import { networkAttachmentId, type Group, type ClientFacingService, type PerHost, type Probe } from '../renderer.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { defineProbe } from '../shared/model/defaults.ts'
-import { formatHostAndPort, prometheusPorts, type PrometheusSettings } from './settings.ts'
+import { formatHostAndPort } from '../shared/service-members.ts'
+import { prometheusPorts, type PrometheusSettings } from './settings.ts'
 
 export type PrometheusDaemonKind = 'server' | 'alertmanager'
 type Role = PrometheusDaemonKind | 'node-exporter'

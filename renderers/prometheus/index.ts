@@ -21,6 +21,7 @@ import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { tcpListenProbe } from '../shared/network/listen-probe.ts'
 import { definePart, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
+import { formatHostAndPort } from '../shared/service-members.ts'
 import {
   renderAlertmanagerConfig,
   renderEtcDefaultArgsFile,
@@ -35,7 +36,7 @@ import { validatePrometheusService } from './problems.ts'
 import { prometheusReloadCheck } from './reload-check.ts'
 import { prometheusRollbackScope } from './rollback.ts'
 import schema from './schema.json' with { type: 'json' }
-import { formatHostAndPort, prometheusPorts, prometheusSettingsByHost, type PrometheusSettings } from './settings.ts'
+import { prometheusPorts, prometheusSettingsByHost, type PrometheusSettings } from './settings.ts'
 
 export const prometheus: Renderer<PrometheusSettings> = {
   service: 'prometheus',

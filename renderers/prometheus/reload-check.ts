@@ -1,5 +1,6 @@
 import type { PartActivation, ReloadCheck } from '../renderer.ts'
-import { formatHostAndPort, prometheusPorts, type PrometheusSettings } from './settings.ts'
+import { formatHostAndPort } from '../shared/service-members.ts'
+import { prometheusPorts, type PrometheusSettings } from './settings.ts'
 
 /** $1: the URL of the daemon's metrics; then the files. Without curl, nothing is proven. */
 const script = [

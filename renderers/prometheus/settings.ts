@@ -1,5 +1,6 @@
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import { serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { formatHostAndPort } from '../shared/service-members.ts'
 import { listHostSelfCheckMetrics, type HostSelfCheckMetric } from './facts.ts'
 import {
   hostIpInMonitoringNetwork,
@@ -96,11 +97,6 @@ export function prometheusSettingsByHost(lab: Lab): PerHost<PrometheusSettings> 
       return [host.name, hostSettings]
     }),
   )
-}
-
-/** Returns ADDRESS:PORT, with an IPv6 address in brackets. */
-export function formatHostAndPort(address: string, port: number): string {
-  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
 }
 
 export function hasAlertmanager(lab: Lab, service: PrometheusService): boolean {

@@ -1,8 +1,9 @@
 /** upsmon, with the timer and the script that start the shutdown. */
 import { serviceLabPath, template, type HostAction, type ManagedFile } from '../renderer.ts'
 import { plainFile, unitFile } from '../shared/units/script-part.ts'
+import { enableAndRestartActions } from '../shared/units/unit-actions.ts'
 import handleEvent from './handle-event.sh'
-import { enableAndRestartActions, nutConfigFile, nutPasswordPlaceholder } from './nut-file.ts'
+import { nutConfigFile, nutPasswordPlaceholder } from './nut-file.ts'
 import nutConf from './nut.conf.njk'
 import type { UpsMonitorSettings } from './settings.ts'
 import upsmonConf from './upsmon.conf.njk'

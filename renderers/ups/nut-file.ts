@@ -24,10 +24,3 @@ export function nutPasswordPlaceholder(secret: string): SecretPlaceholder {
   const format = secret === 'ups.password' ? {} : ({ format: 'password' } as const)
   return { secret, kind: 'text', half: 'whole', without: String.raw`"\# =`, ...format }
 }
-
-export function enableAndRestartActions(unit: string): readonly HostAction[] {
-  return [
-    { unit, do: 'enable' },
-    { unit, do: 'restart' },
-  ]
-}
