@@ -15,37 +15,29 @@ interface CertificateOrder {
 }
 
 export function describeCertificateChanges(before: Lab, after: Lab): readonly LabEffect[] {
-  const [old, next] = [listOrders(before), listOrders(after)]
-  return [
-    ...[...next].flatMap(([name, order]) => describeOrder(name, order, old)),
-    ...setDifference(old.keys(), next.keys()).map((name) =>
-      abandoned(name, 'The hosts keep it in /var/lib/quorate/acme, and use it again if it returns to the lab.'),
-    ),
-  ]
-}
-
-function describeOrder(
-  name: string,
-  { names, authority, hosts }: CertificateOrder,
-  old: ReadonlyMap<string, CertificateOrder>,
-): readonly LabEffect[] {
-  const equal = [...old.values()].filter((order) => order.names === names && order.authority === authority)
-  const holders = equal.flatMap((order) => order.hosts)
-  const newHosts = setDifference(hosts, holders)
-  if (newHosts.length === 0) return []
-  const selfSignedNote = old.has(name) ? '' : ' Until it is issued, clients get a self-signed certificate.'
-  const detail = `After the last step, a certificate for ${names} is ordered from ${authority} on ${newHosts.join(', ')}.`
-  return [ordered(name, `${detail}${selfSignedNote}`)]
+  const old = listOrders(before)
+  const next = listOrders(after)
+  const effects: LabEffect[] = []
+  for (const [name, { names, authority, hosts }] of next) {
+    const equal = [...old.values()].filter((order) => order.names === names && order.authority === authority)
+    const newHosts = hosts.filter((host) => !equal.some((order) => order.hosts.includes(host)))
+    if (newHosts.length === 0) continue
+    const selfSignedNote = old.has(name) ? '' : ' Until it is issued, clients get a self-signed certificate.'
+    const detail = `After the last step, a certificate for ${names} is ordered from ${authority} on ${newHosts.join(', ')}.`
+    effects.push(ordered(name, `${detail}${selfSignedNote}`))
+  }
+  const keptNote = 'The hosts keep it in /var/lib/quorate/acme, and use it again if it returns to the lab.'
+  return [...effects, ...setDifference(old.keys(), next.keys()).map((name) => abandoned(name, keptNote))]
 }
 
 function listOrders(lab: Lab): ReadonlyMap<string, CertificateOrder> {
+  const orders = new Map<string, CertificateOrder>()
   const service = serviceDefinition<AcmeService>(lab, 'acme')
-  if (service === null) return new Map()
+  if (service === null) return orders
   const uses = acmeCertificateUses(lab)
-  const authority = directoryUrl(service)
-  const orders = Object.entries(service.certificates).map(
-    ([name, { names }]) =>
-      [name, { names: formatNameSet(names), authority, hosts: orderingHosts(uses, [name]) }] as const,
-  )
-  return new Map(orders.filter(([, { hosts }]) => hosts.length > 0))
+  for (const [name, { names }] of Object.entries(service.certificates)) {
+    const hosts = orderingHosts(uses, [name])
+    if (hosts.length > 0) orders.set(name, { names: formatNameSet(names), authority: directoryUrl(service), hosts })
+  }
+  return orders
 }

@@ -1,120 +1,199 @@
 /** Finds certificates that the authority would refuse, or that nothing would order. */
 import {
-  errorFinding,
-  keyErrorFinding,
   serviceDefinition,
   serviceLabPath,
   warningFinding,
+  setDifference,
   type Finding,
   type Id,
   type Lab,
 } from '../renderer.ts'
 import { acmeCertificateUses, type CertificateUse } from '../shared/certificates/certificate-uses.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
-import { directoryUrl, letsEncryptDirectory, stagingDirectory } from './authority.ts'
-import { validateDnsProviders } from './dns/problems.ts'
-import { checkDomainLimit, checkWeeklyLimit } from './limit-problems.ts'
-import type { AcmeService } from './schema.ts'
 import { coveringWildcard } from '../shared/certificates/acme-certificates.ts'
 import { validateCaFile } from '../shared/certificates/ca-file-problems.ts'
+import { isIpAddress } from '../shared/network/subnet.ts'
+import { collectFindings, type Reporter } from '../shared/model/findings.ts'
+import { groupByKey, omitUndefined } from '../shared/collections.ts'
+import {
+  directoryUrl,
+  letsEncryptDirectory,
+  stagingDirectory,
+  formatNameSet,
+  maxCertificatesPerDomainAndWeek,
+  maxEqualCertificatesPerWeek,
+} from './authority.ts'
+import type { AcmeService } from './schema.ts'
+import { orderingHosts } from './settings.ts'
+import type { DnsProvider } from './dns/index.ts'
 
 export function validateAcmeService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<AcmeService>(lab, 'acme')
   if (service === null) return []
   const uses = acmeCertificateUses(lab)
-  return [
-    ...checkTermsAccepted(service),
-    ...validateCaFile(lab, service.caFile, serviceLabPath('acme', 'caFile')),
-    ...Object.keys(service.certificates).flatMap((name) => [
-      ...checkChallenge(service, name),
-      ...checkPublicNames(service, name),
-      ...checkRedundantNames(service, uses, name),
-      ...checkCertificateUsed(uses, name),
-    ]),
-    ...checkWeeklyLimit(service, uses),
-    ...checkDomainLimit(service, uses),
-    ...checkProvidersUsed(service),
-    ...validateDnsProviders(lab, service),
-  ]
+  return collectFindings(serviceLabPath('acme'), (report) => {
+    checkTermsAccepted(report.at('agreeToTerms'), service)
+    report.add(validateCaFile(lab, service.caFile, report.at('caFile').location))
+    for (const name of Object.keys(service.certificates))
+      checkCertificate(report.at('certificates', name), service, uses, name)
+    checkWeeklyLimit(report.at('certificates'), service, uses)
+    checkDomainLimit(report.at('certificates'), service, uses)
+    checkProvidersUsed(report.at('dns'), service)
+    for (const [name, provider] of Object.entries(service.dns ?? {}))
+      checkProvider(report.at('dns', name), lab, name, provider)
+  })
 }
 
 export function findCertificatesThatAreSecrets(lab: Lab, secrets: readonly Id[]): readonly Finding[] {
-  const names = Object.keys(serviceDefinition<AcmeService>(lab, 'acme')?.certificates ?? {})
-  return names.flatMap((name) => {
-    const secret = `haproxy.certificates.${name}`
-    if (!secrets.includes(secret)) return []
-    const message = `"${name}" is both an ACME certificate and the secret ${secret}`
-    const help = 'give the ACME certificate another name, or remove the secret with "quorate secrets edit"'
-    return [keyErrorFinding('certificate-ambiguous', serviceLabPath('acme', 'certificates', name), message, help)]
+  return collectFindings(serviceLabPath('acme', 'certificates'), (report) => {
+    for (const name of Object.keys(serviceDefinition<AcmeService>(lab, 'acme')?.certificates ?? {})) {
+      const secret = `haproxy.certificates.${name}`
+      const message = `"${name}" is both an ACME certificate and the secret ${secret}`
+      const help = 'give the ACME certificate another name, or remove the secret with "quorate secrets edit"'
+      if (secrets.includes(secret)) report.at(name).keyError('certificate-ambiguous', message, help)
+    }
   })
 }
 
-function checkTermsAccepted({ agreeToTerms }: AcmeService): readonly Finding[] {
-  if (agreeToTerms) return []
-  const message = 'the authority issues no certificate unless you accept its terms of service'
+function checkTermsAccepted(report: Reporter, { agreeToTerms }: AcmeService): void {
+  if (agreeToTerms) return
   const help = 'read the terms (for Let\'s Encrypt: https://letsencrypt.org/repository/), then set "agreeToTerms: true"'
-  return [errorFinding('terms-not-accepted', serviceLabPath('acme', 'agreeToTerms'), message, help)]
+  report.error('terms-not-accepted', 'the authority issues no certificate unless you accept its terms of service', help)
 }
 
-/** Let's Encrypt refuses the whole order (Boulder, ra.go wildcardOverlap). Other authorities may accept it. */
-function checkRedundantNames(service: AcmeService, uses: readonly CertificateUse[], name: string): readonly Finding[] {
-  if (![letsEncryptDirectory, stagingDirectory].includes(directoryUrl(service))) return []
-  const names = service.certificates[name]?.names ?? []
-  return names.flatMap((dnsName, index) => {
-    const wildcard = coveringWildcard(dnsName)
-    if (wildcard === dnsName || !names.includes(wildcard)) return []
-    const at = serviceLabPath('acme', 'certificates', name, 'names', index)
-    const message = `Let's Encrypt will refuse "${name}", because ${wildcard} already covers ${dnsName}`
-    const report = uses.some(({ certificate }) => certificate === name) ? errorFinding : warningFinding
-    return [report('name-covered-by-wildcard', at, message, `remove ${dnsName}`)]
-  })
+function checkCertificate(report: Reporter, service: AcmeService, uses: readonly CertificateUse[], name: string): void {
+  const isUsed = uses.some(({ certificate }) => certificate === name)
+  checkChallenge(report, service, name)
+  if ([letsEncryptDirectory, stagingDirectory].includes(directoryUrl(service)))
+    checkLetsEncryptNames(report.at('names'), name, service.certificates[name]!.names, isUsed)
+  if (isUsed) return
+  const message = `no host orders the certificate "${name}", because no service uses it`
+  const help = `add "certificate: ${name}" to a listen entry in services/haproxy.yaml, or remove the certificate`
+  report.add([{ ...warningFinding('certificate-unused', report.location, message, help), onKey: true }])
 }
 
-function checkChallenge(service: AcmeService, name: string): readonly Finding[] {
-  const { names = [], dns } = service.certificates[name] ?? {}
-  const at = (...path: readonly (string | number)[]) => serviceLabPath('acme', 'certificates', name, ...path)
-  if (dns !== undefined) {
-    const providers = Object.keys(service.dns ?? {})
-    if (providers.includes(dns)) return []
+function checkChallenge(report: Reporter, service: AcmeService, name: string): void {
+  const { names, dns } = service.certificates[name]!
+  const providers = Object.keys(service.dns ?? {})
+  if (dns !== undefined && !providers.includes(dns)) {
     const help = formatDidYouMeanHelp(dns, providers, 'DNS provider')
-    return [errorFinding('unknown-dns-provider', at('dns'), `there is no DNS provider "${dns}" under "dns"`, help)]
+    report.at('dns').error('unknown-dns-provider', `there is no DNS provider "${dns}" under "dns"`, help)
   }
-  const help = `define a provider under "dns", and add "dns: PROVIDER" to "${name}"`
   const wildcard = names.findIndex((candidate) => candidate.startsWith('*.'))
-  if (wildcard !== -1) {
-    const message = `the wildcard ${names[wildcard]} can only be validated by the DNS challenge`
-    return [errorFinding('wildcard-needs-dns', at('names', wildcard), message, help)]
-  }
-  return []
+  if (dns !== undefined || wildcard === -1) return
+  const message = `the wildcard ${names[wildcard]} can only be validated by the DNS challenge`
+  const help = `define a provider under "dns", and add "dns: PROVIDER" to "${name}"`
+  report.at('names', wildcard).error('wildcard-needs-dns', message, help)
 }
 
 /** Top-level domains that are not in the public DNS (RFC 6761, 6762 and 8375), or that are common in home networks. */
 const privateSuffixPattern = /\.(?:home|home\.arpa|internal|invalid|lab|lan|local|localdomain|localhost|test)$/
 
-function checkPublicNames(service: AcmeService, name: string): readonly Finding[] {
-  if (![letsEncryptDirectory, stagingDirectory].includes(directoryUrl(service))) return []
-  return (service.certificates[name]?.names ?? []).flatMap((dnsName, index) => {
-    if (!privateSuffixPattern.test(dnsName)) return []
-    const at = serviceLabPath('acme', 'certificates', name, 'names', index)
+function checkLetsEncryptNames(report: Reporter, name: string, names: readonly string[], isUsed: boolean): void {
+  for (const [index, dnsName] of names.entries()) {
+    if (!privateSuffixPattern.test(dnsName)) continue
     const message = `Let's Encrypt will refuse ${dnsName}, because it is not in the public DNS`
-    return [warningFinding('name-not-public', at, message, 'use a domain that you own, or set "directory:"')]
-  })
+    report.at(index).warning('name-not-public', message, 'use a domain that you own, or set "directory:"')
+  }
+  // Let's Encrypt refuses the whole order (Boulder, ra.go wildcardOverlap). Other authorities may accept it.
+  for (const [index, dnsName] of names.entries()) {
+    const wildcard = coveringWildcard(dnsName)
+    if (wildcard === dnsName || !names.includes(wildcard)) continue
+    const message = `Let's Encrypt will refuse "${name}", because ${wildcard} already covers ${dnsName}`
+    report.at(index)[isUsed ? 'error' : 'warning']('name-covered-by-wildcard', message, `remove ${dnsName}`)
+  }
 }
 
-function checkCertificateUsed(uses: readonly CertificateUse[], name: string): readonly Finding[] {
-  if (uses.some(({ certificate }) => certificate === name)) return []
-  const message = `no host orders the certificate "${name}", because no service uses it`
-  const help = `add "certificate: ${name}" to a listen entry in services/haproxy.yaml, or remove the certificate`
-  const at = serviceLabPath('acme', 'certificates', name)
-  return [{ ...warningFinding('certificate-unused', at, message, help), onKey: true }]
+/** A host orders once for each set of names, however many certificates have that set. */
+function checkWeeklyLimit(report: Reporter, service: AcmeService, uses: readonly CertificateUse[]): void {
+  const { certificates } = service
+  const byNameSet = groupByKey(Object.keys(certificates), (name) => formatNameSet(certificates[name]!.names))
+  for (const equal of byNameSet.values()) {
+    const [first = '', ...others] = equal
+    checkHostCount(report.at(first), directoryUrl(service), equal, orderingHosts(uses, equal).length)
+    for (const name of others) {
+      const message = `"${name}" has the same names as "${first}", so both count against one limit of ${maxEqualCertificatesPerWeek} certificates a week`
+      const help = `use "${first}" everywhere, and remove "${name}"`
+      report.at(name, 'names').warning('certificate-duplicate', message, help)
+    }
+  }
 }
 
-function checkProvidersUsed({ certificates, dns = {} }: AcmeService): readonly Finding[] {
-  const used = new Set(Object.values(certificates).map((certificate) => certificate.dns))
-  const unused = Object.keys(dns).filter((name) => !used.has(name))
-  return unused.map((name) => {
+function checkHostCount(report: Reporter, directory: string, certificates: readonly string[], hosts: number): void {
+  const limit = maxEqualCertificatesPerWeek
+  const isLetsEncrypt = directory === letsEncryptDirectory
+  // The limits of other authorities are unknown, and those of the staging service are far higher.
+  if (directory === stagingDirectory || hosts < (isLetsEncrypt ? limit : limit + 1)) return
+  const quoted = certificates.map((name) => `"${name}"`).join(' or ')
+  const consequence = hosts > limit ? 'but' : 'which leaves none for a reinstalled host, because'
+  const message = `${hosts} hosts each order the certificate ${quoted}, ${consequence} Let's Encrypt issues only ${limit} certificates a week for the same names`
+  const help = `use the certificate on at most ${limit - 1} hosts${isLetsEncrypt ? '' : ', unless your authority allows more'}`
+  if (isLetsEncrypt && hosts > limit) report.keyError('certificate-limit', message, help)
+  else report.add([{ ...warningFinding('certificate-limit', report.location, message, help), onKey: true }])
+}
+
+function checkDomainLimit(report: Reporter, service: AcmeService, uses: readonly CertificateUse[]): void {
+  if (directoryUrl(service) !== letsEncryptDirectory) return
+  const ordersByDomain = new Map<string, Set<string>>()
+  for (const { host, certificate } of uses) {
+    const names = service.certificates[certificate]?.names ?? []
+    const order = `${host} ${formatNameSet(names)}`
+    for (const domain of names.map(guessRegisteredDomain))
+      ordersByDomain.set(domain, (ordersByDomain.get(domain) ?? new Set<string>()).add(order))
+  }
+  for (const [domain, { size }] of ordersByDomain) {
+    if (size <= maxCertificatesPerDomainAndWeek) continue
+    const message = `the hosts order ${size} certificates under ${domain}, but Let's Encrypt issues only ${maxCertificatesPerDomainAndWeek} new ones a week for one domain`
+    const help = 'list several names in one certificate, or use a wildcard'
+    report.add([{ ...warningFinding('certificate-domain-limit', report.location, message, help), onKey: true }])
+  }
+}
+
+/** Approximates the Public Suffix List: two labels, or three below a suffix such as co.uk. */
+function guessRegisteredDomain(name: string): string {
+  const hasLongSuffix = /\.(?:(?:ac|com?|edu|gov|me|net?|org?)\.[a-z]{2}|duckdns\.org|dedyn\.io)$/.test(name)
+  const labels = name.split('.')
+  return labels.slice(hasLongSuffix ? -3 : -2).join('.')
+}
+
+function checkProvidersUsed(report: Reporter, { certificates, dns = {} }: AcmeService): void {
+  const used = Object.values(certificates).flatMap((certificate) => certificate.dns ?? [])
+  for (const name of setDifference(Object.keys(dns), used)) {
     const message = `no certificate uses the DNS provider "${name}"`
     const help = `add "dns: ${name}" to a certificate, or remove the provider`
-    return { ...warningFinding('dns-provider-unused', serviceLabPath('acme', 'dns', name), message, help), onKey: true }
-  })
+    report.add([{ ...warningFinding('dns-provider-unused', report.at(name).location, message, help), onKey: true }])
+  }
+}
+
+function checkProvider(report: Reporter, lab: Lab, name: string, provider: DnsProvider): void {
+  const { cloudflare, rfc2136, script, nameServers = [] } = provider
+  const types = Object.keys(omitUndefined({ cloudflare, rfc2136, script }))
+  if (types.length !== 1) {
+    const message = `the DNS provider "${name}" has ${types.length === 0 ? 'no type' : types.join(' and ')}`
+    report.keyError('dns-provider-type', message, 'set exactly one of cloudflare, rfc2136 and script')
+  }
+  for (const [index, address] of nameServers.entries()) checkAddress(report.at('nameServers', index), address)
+  const isNumeric = rfc2136 !== undefined && /^[\d.]+$|:/.test(rfc2136.server)
+  if (isNumeric) checkAddress(report.at('rfc2136', 'server'), rfc2136.server)
+  const api = cloudflare?.api
+  if (api !== undefined && !/^https:|^http:\/\/(?:127(?:\.\d+){3}|\[::1\])(?:[:/]|$)/.test(api)) {
+    const message = `the API token would be sent to ${api} unencrypted`
+    report.at('cloudflare', 'api').warning('dns-api-unencrypted', message, 'use https://, or remove api')
+  }
+  if (script !== undefined) checkScript(report.at('script', 'file'), lab, script.file)
+}
+
+function checkAddress(report: Reporter, address: string): void {
+  const help = 'write an address such as 192.0.2.53 or 2001:db8::53, without a port'
+  if (!isIpAddress(address)) report.error('bad-address', `"${address}" is not an IP address`, help)
+}
+
+function checkScript(report: Reporter, { files }: Lab, file: string): void {
+  if (!Object.hasOwn(files, file)) {
+    const help = formatDidYouMeanHelp(file, Object.keys(files), 'file in lab/files/')
+    report.error('source-missing', `there is no file lab/files/${file}`, help)
+  } else if (!/^#! ?\/[^\r\n]+\n/.test(files[file] ?? '')) {
+    const help = 'start it with a line such as "#!/bin/sh", and save it with Unix line endings'
+    report.error('dns-script-interpreter', `lab/files/${file} cannot be run, because it has no valid #! line`, help)
+  }
 }

@@ -1,10 +1,11 @@
+/** Decides which certificates each host orders, and when it renews them. */
 import { createHash } from 'node:crypto'
 import { serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
 import { acmeCertificateUses, type CertificateUse } from '../shared/certificates/certificate-uses.ts'
 import { listPveproxyHttpCertificates } from '../shared/certificates/pveproxy-uses.ts'
-import { unique } from '../shared/collections.ts'
+import { unique, filterValues, mapValues } from '../shared/collections.ts'
 import { directoryUrl, maxFailedValidationsPerHour } from './authority.ts'
-import { dnsHookSettings, type DnsHookSettings } from './dns/settings.ts'
+import { dnsHookSettings, type DnsHookSettings } from './dns/index.ts'
 import type { AcmeService } from './schema.ts'
 
 export type AcmeSettings = {
@@ -44,27 +45,24 @@ export function acmeSettingsByHost(lab: Lab): PerHost<AcmeSettings> {
   if (service === null) return {}
   const uses = acmeCertificateUses(lab)
   const hosts = orderingHosts(uses, Object.keys(service.certificates))
-  const common = { email: service.email, directory: directoryUrl(service), roots: privateRoots(lab, service) }
-  return Object.fromEntries(
-    hosts.map((host, rank) => {
-      const names = new Set(uses.filter((use) => use.host === host).map(({ certificate }) => certificate))
-      const certificates = [...names]
-        .toSorted()
-        .map((name) => ({ ...certificateSettings(service, uses, host, name), ...responderSettings(lab, host, name) }))
-      const providers = providerSettings(lab, service, certificates)
-      return [host, { ...common, ...renewalSchedule(lab, rank, hosts.length), certificates, providers }]
-    }),
-  )
+  const roots = service.caFile === undefined ? null : `${(lab.files[service.caFile] ?? '').trim()}\n`
+  const common = { email: service.email, directory: directoryUrl(service), roots }
+  const byHost: Record<string, AcmeSettings> = {}
+  for (const [rank, host] of hosts.entries()) {
+    const certificates = unique(uses.filter((use) => use.host === host).map(({ certificate }) => certificate))
+      .toSorted()
+      .map((name) => ({ ...certificateSettings(service, uses, host, name), ...responderSettings(lab, host, name) }))
+    const used = filterValues(service.dns ?? {}, (_, name) => certificates.some(({ provider }) => provider === name))
+    const providers = mapValues(used, (provider) => dnsHookSettings(lab, provider))
+    byHost[host] = { ...common, ...renewalSchedule(lab, rank, hosts.length), certificates, providers }
+  }
+  return byHost
 }
 
 /** Returns the hosts that use any of these certificates, sorted. */
 export function orderingHosts(uses: readonly CertificateUse[], certificates: readonly string[]): readonly string[] {
   const hosts = uses.filter(({ certificate }) => certificates.includes(certificate)).map(({ host }) => host)
   return unique(hosts).toSorted()
-}
-
-function privateRoots(lab: Lab, { caFile }: AcmeService): string | null {
-  return caFile === undefined ? null : `${(lab.files[caFile] ?? '').trim()}\n`
 }
 
 /** Spreads the hosts evenly. The offset keeps different labs from contacting the authority in the same minute. */
@@ -87,13 +85,8 @@ function certificateSettings(
     certificates[other]?.names.some((otherName) => validated.includes(validatedName(otherName))),
   )
   const share = Math.floor((maxFailedValidationsPerHour - 1) / orderingHosts(uses, overlapping).length)
-  return {
-    name,
-    names: names.toSorted(),
-    provider: dns,
-    install: uses.filter((use) => use.host === host && use.certificate === name).map(({ install }) => install),
-    failuresPerHour: Math.max(1, share),
-  }
+  const install = uses.filter((use) => use.host === host && use.certificate === name).map((use) => use.install)
+  return { name, names: names.toSorted(), provider: dns, install, failuresPerHour: Math.max(1, share) }
 }
 
 function responderSettings(lab: Lab, host: string, name: string): Pick<AcmeCertificateSettings, 'httpAddresses'> {
@@ -105,13 +98,4 @@ function responderSettings(lab: Lab, host: string, name: string): Pick<AcmeCerti
 /** A wildcard is validated through the name below it. */
 function validatedName(name: string): string {
   return name.replace(/^\*\./, '')
-}
-
-function providerSettings(
-  lab: Lab,
-  { dns = {} }: AcmeService,
-  certificates: readonly AcmeCertificateSettings[],
-): AcmeSettings['providers'] {
-  const used = Object.entries(dns).filter(([name]) => certificates.some(({ provider }) => provider === name))
-  return Object.fromEntries(used.map(([name, provider]) => [name, dnsHookSettings(lab, provider)]))
 }

@@ -2,18 +2,58 @@
 import {
   noEffect,
   serviceLabPath,
+  type Lab,
   type FileContent,
   type Json,
   type ManagedFile,
   type SecretPlaceholder,
 } from '../../renderer.ts'
+import type { AcmeService } from '../schema.ts'
 import { defineFile } from '../../shared/model/defaults.ts'
 import cloudflare from './cloudflare.py'
 import hook from './hook.py'
 import lookup from './lookup.py'
 import rfc2136 from './rfc2136.py'
 import script from './script.py'
-import type { DnsHookSettings } from './settings.ts'
+
+export type DnsProvider = NonNullable<AcmeService['dns']>[string]
+
+/** A provider with its defaults filled in. `type` is also the name of the Python module that implements it. */
+export type DnsHookSettings = {
+  readonly waitSeconds: number
+  /** The addresses that must have a new record. If empty, the hook finds the zone's name servers. */
+  readonly nameServers: readonly string[]
+} & (CloudflareSettings | Rfc2136Settings | DnsScriptSettings)
+
+type CloudflareSettings = { readonly type: 'cloudflare'; readonly api: string }
+
+type Rfc2136Settings = {
+  readonly type: 'rfc2136'
+  readonly server: string
+  readonly port: number
+  readonly key: string
+  readonly algorithm: string
+}
+
+type DnsScriptSettings = {
+  readonly type: 'script'
+  /** The path in lab/files/. */
+  readonly file: string
+  readonly text: string
+  readonly hasSecret: boolean
+  readonly packages: Readonly<Record<string, string>>
+}
+
+export function dnsHookSettings(lab: Lab, provider: DnsProvider): DnsHookSettings {
+  const { cloudflare, rfc2136, script, waitSeconds = 300, nameServers = [] } = provider
+  const common = { waitSeconds, nameServers }
+  if (rfc2136 !== undefined) return { ...common, type: 'rfc2136', port: 53, algorithm: 'hmac-sha256', ...rfc2136 }
+  if (script !== undefined) {
+    const { file, secret = false, packages = {} } = script
+    return { ...common, type: 'script', file, text: lab.files[file] ?? '', hasSecret: secret, packages }
+  }
+  return { ...common, type: 'cloudflare', api: cloudflare?.api ?? 'https://api.cloudflare.com/client/v4' }
+}
 
 export interface DnsHook {
   /** Called with "add" or "remove", the record's name and the value. */
@@ -76,12 +116,10 @@ function secretPlaceholder(name: string): SecretPlaceholder {
 
 function programFile(name: string, text: string): ManagedFile {
   const from = [serviceLabPath('acme', 'dns')]
-  const path = `${folder}/${name}.py`
-  return defineFile({ path, text: [text], from, onChange: noEffect })
+  return defineFile({ path: `${folder}/${name}.py`, text: [text], from, onChange: noEffect })
 }
 
 function providerFile(name: string, extension: string, mode: string, text: FileContent): ManagedFile {
   const from = [serviceLabPath('acme', 'dns', name)]
-  const path = `${folder}/${name}.${extension}`
-  return defineFile({ path, mode, text, from, onChange: noEffect })
+  return defineFile({ path: `${folder}/${name}.${extension}`, mode, text, from, onChange: noEffect })
 }

@@ -1,8 +1,7 @@
 /** The DNS hooks, with real BIND, dig and nsupdate. Cloudflare's API is a test double. */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { dnsHook } from '../../../renderers/acme/dns/index.ts'
-import { dnsHookSettings, type DnsProvider } from '../../../renderers/acme/dns/settings.ts'
+import { dnsHook, dnsHookSettings, type DnsProvider } from '../../../renderers/acme/dns/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { daemonSkipReason } from '../daemons/namespace.ts'
