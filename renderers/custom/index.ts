@@ -3,7 +3,6 @@
  * other services have too.
  */
 import {
-  warningFinding,
   hostLabPath,
   serviceLabPath,
   type HostEffect,
@@ -11,16 +10,24 @@ import {
   type Part,
   type PerHost,
   type Renderer,
+  type ManagedFile,
+  type Lab,
+  type LabEdit,
 } from '../renderer.ts'
 import { definePart, defineFile } from '../shared/model/defaults.ts'
-import { customFileRemovalPolicy } from './essential-files.ts'
-import { findUnknownInterruptions } from './interrupts-problems.ts'
-import { listFilesForCustomService } from './source-lookup.ts'
-import { validateCustomService } from './problems.ts'
+import { compareEntries, listChangedKeys } from '../shared/model/compare-entries.ts'
+import { unique, compareStringsByCodeUnit, groupByKey } from '../shared/collections.ts'
+import { definePool } from '../shared/service-members.ts'
+import { findUnknownInterruptions, validateCustomService, findUndeployedSources } from './problems.ts'
 import { masqueradingRulesForNewLab } from './new-lab-masquerading.ts'
-import { describeCustomEdits } from './edits.ts'
 import schema from './schema.json' with { type: 'json' }
-import { customFilesSettingsByHost, type CustomFilesSettings, type ResolvedCustomFileSet } from './settings.ts'
+import {
+  customFilesSettingsByHost,
+  customItems,
+  destinationPath,
+  type CustomFilesSettings,
+  type CustomItemSettings,
+} from './settings.ts'
 
 export const custom: Renderer<CustomFilesSettings> = {
   service: 'custom',
@@ -28,14 +35,7 @@ export const custom: Renderer<CustomFilesSettings> = {
   schema,
   problems: validateCustomService,
   groupProblems: findUnknownInterruptions,
-  missed: (lab) =>
-    listFilesForCustomService(lab)
-      .toSorted()
-      .map((source) => {
-        const at = { file: `files/${source}`, path: [] }
-        const help = 'list its destination path in services/custom.yaml ("quorate explain custom"), or remove the file'
-        return warningFinding('source-unused', at, `lab/files/${source} is not deployed to any host`, help)
-      }),
+  missed: findUndeployedSources,
   settings: customFilesSettingsByHost,
   parts: (host, { kind, items }) => Object.entries(items).map(([name, item]) => itemPart(host, kind, name, item)),
   groups: itemGroups,
@@ -45,23 +45,13 @@ export const custom: Renderer<CustomFilesSettings> = {
   reader: async () => (await import('./read.ts')).customFilesImportReader,
 }
 
-function itemPart(host: string, kind: 'node' | 'guest', name: string, item: ResolvedCustomFileSet): Part {
+function itemPart(host: string, kind: 'node' | 'guest', name: string, item: CustomItemSettings): Part {
   const onChange = itemEffect(host, name, item, item.onChange)
   const from = [serviceLabPath('custom', name), hostLabPath({ name: host, kind })]
   return definePart({
     id: `custom.${name}`,
     layer: item.layer,
-    files: item.files.map((file) =>
-      defineFile({
-        path: file.path,
-        mode: file.mode,
-        owner: file.owner,
-        text: file.text,
-        from,
-        onChange,
-        ...customFileRemovalPolicy(file.path),
-      }),
-    ),
+    files: item.files.map((file) => defineFile({ ...file, from, onChange, ...removalPolicy(file.path) })),
     onRemove: itemEffect(host, name, item, item.onRemove),
     needs: { packages: item.packages, directories: item.directories },
     check: item.check,
@@ -69,38 +59,7 @@ function itemPart(host: string, kind: 'node' | 'guest', name: string, item: Reso
   })
 }
 
-/** Each entry of services/custom.yaml that sets `minimum` forms its own availability group. */
-function itemGroups(all: PerHost<CustomFilesSettings>): readonly Group[] {
-  const names = new Set(Object.values(all).flatMap(({ items }) => Object.keys(items)))
-  return [...names].toSorted().flatMap((name): readonly Group[] => {
-    const instances = Object.entries(all).flatMap(([host, { items }]) => {
-      const item = items[name]
-      return item === undefined || item.minimum === null ? [] : [{ host, item }]
-    })
-    const first = instances[0]?.item
-    if (first === undefined) return []
-    const members = instances.map(({ host, item }) => ({
-      id: memberId(name, host),
-      host,
-      votes: 1,
-      needs: item.needs.map((id) => [`${id}@${host}`]),
-      provides: [],
-      up: item.probe,
-    }))
-    return [
-      {
-        id: `custom.${name}`,
-        kind: 'pool',
-        minimum: Math.min(first.minimum ?? 0, members.length),
-        soakSeconds: first.soak,
-        members,
-        agree: [],
-      },
-    ]
-  })
-}
-
-function itemEffect(host: string, name: string, item: ResolvedCustomFileSet, acts: HostEffect['acts']): HostEffect {
+function itemEffect(host: string, name: string, item: CustomItemSettings, acts: HostEffect['acts']): HostEffect {
   const ownMemberIds = item.minimum !== null && item.maxSeconds > 0 ? [memberId(name, host)] : []
   const interrupts = acts.length === 0 ? [] : [...ownMemberIds, ...item.interrupts.map((id) => `${id}@${host}`)]
   // The reserve of every rollback timer covers the default, which is therefore stated only for an interruption.
@@ -108,6 +67,72 @@ function itemEffect(host: string, name: string, item: ResolvedCustomFileSet, act
   return { acts, interrupts, maxSeconds: isTimed ? item.maxSeconds : 0 }
 }
 
+/** Files for booting, networking and user accounts. The host has no usable fallback for them. */
+const alwaysKeptPatterns = [
+  /^\/etc\/(?:fstab|crypttab|hostname|hosts|resolv\.conf|nsswitch\.conf|modules|login\.defs|securetty|shells)$/,
+  /^\/etc\/(?:passwd|shadow|group|gshadow)$/,
+  /^\/etc\/(?:network|netplan|NetworkManager|wireguard|wpa_supplicant|pam\.d|security|ssh)\//,
+  /^\/etc\/(?:systemd\/network|udev\/rules\.d|modprobe\.d|modules-load\.d)\//,
+  /^\/etc\/(?:default\/grub|grub\.d\/|kernel\/|initramfs-tools\/|lvm\/|zfs\/|mdadm\/)/,
+  /^\/etc\/sudoers$/,
+  /^\/boot\//,
+]
+
+/** Files that grant access or allow traffic. A user who removes one from the lab wants it deleted from the host. */
+const accessPatterns = [
+  /\/\.ssh\/authorized_keys2?$/,
+  /^\/etc\/ssh\/authorized_keys\//,
+  /^\/etc\/sudoers\.d\//,
+  /^\/etc\/nftables(?:\.conf$|\.d\/)/,
+  /^\/etc\/sysctl(?:\.conf$|\.d\/)/,
+]
+
+/** Files whose removal the login that confirms a step puts to the test. */
+const testedPattern = /^\/etc\/(?:ssh\/(?:sshd_config\.d|authorized_keys)|sudoers\.d)\/|\/\.ssh\/authorized_keys2?$/
+
+/**
+ * Returns the settings for a path that decide whether the file remains on a host after its entry in
+ * services/custom.yaml is removed. Without some files, a host might fail to boot, become unreachable or refuse logins.
+ */
+function removalPolicy(path: string): Pick<ManagedFile, 'stays' | 'removal'> {
+  const removal = testedPattern.test(path) ? 'tested' : 'manual'
+  if (accessPatterns.some((pattern) => pattern.test(path))) return { stays: 'unless-taken-out', removal }
+  return alwaysKeptPatterns.some((pattern) => pattern.test(path)) ? { stays: true, removal } : {}
+}
+
+/** Each entry of services/custom.yaml that sets `minimum` forms its own availability group. */
+function itemGroups(all: PerHost<CustomFilesSettings>): readonly Group[] {
+  const instances = Object.entries(all)
+    .flatMap(([host, { items }]) => Object.entries(items).map(([name, item]) => ({ host, name, item })))
+    .filter(({ item }) => item.minimum !== null)
+    .toSorted((a, b) => compareStringsByCodeUnit(a.name, b.name))
+  return [...groupByKey(instances, ({ name }) => name)].map(([name, ofItem]) => {
+    const members = ofItem.map(({ host, item }) => {
+      const needs = item.needs.map((id) => [`${id}@${host}`])
+      return { id: memberId(name, host), host, votes: 1, needs, provides: [], up: item.probe }
+    })
+    const { minimum, soak } = ofItem[0]!.item
+    return { ...definePool(`custom.${name}`, soak, members), minimum: Math.min(minimum ?? 0, members.length) }
+  })
+}
+
 function memberId(name: string, host: string): string {
   return `custom.${name}@${host}`
+}
+
+/** Names the items that a change edits, because the user thinks of an item by its own name and not as "custom". */
+function describeCustomEdits(before: Lab, after: Lab): readonly LabEdit[] {
+  const next = customItems(after)
+  const edited = compareEntries(customItems(before), next)
+    .filter((item) => listChangedKeys(item.old, item.next).length > 0)
+    .map(({ name }) => name)
+  // A file's content is in files/HOST-OR-GROUP/PATH, and not in its item.
+  const sources = compareEntries(before.files, after.files)
+  const paths = new Set(sources.map(({ name }) => name.replaceAll(/^[^/]*|\.njk$/g, '')))
+  for (const [name, { files }] of Object.entries(next))
+    if (files.some((file) => paths.has(destinationPath(file)))) edited.push(name)
+  return unique(edited).map((name) => {
+    const action = Object.hasOwn(next, name) ? 'Configures' : 'Removes'
+    return { action, subject: name, noun: 'service', part: `custom.${name}` }
+  })
 }

@@ -5,25 +5,23 @@
 import {
   selectServiceHosts,
   isServiceHost,
-  errorFinding,
   serviceLabPath,
-  type Finding,
   type Host,
   type Lab,
   type LabPath,
+  type HostAction,
 } from '../renderer.ts'
 import { isSshdConfigPath, parseSshdConfig } from '../shared/formats/parse-sshd-config.ts'
 import { findSshdLockouts } from '../shared/sshd-lockouts.ts'
 import { TemplateError } from '../shared/templates/template.ts'
-import { hasNftInputHook, findNftRuleBlockingPort } from './nftables-analysis.ts'
-import {
-  rolloutLayerNumbersByName,
-  customFileDestinationPath,
-  renderCustomFile,
-  type CustomFileSetDefinition,
-} from './settings.ts'
-import type { CustomService } from './schema.ts'
 import { findLoginUser } from '../shared/model/login-user.ts'
+import { isIgnoredBySudo } from '../shared/access-paths.ts'
+import { isFileLeftUnloaded } from '../shared/boot/next-boot-changes.ts'
+import { unique, groupByKey } from '../shared/collections.ts'
+import { collectFindings, type Reporter } from '../shared/model/findings.ts'
+import { startAndReloadActions } from '../shared/units/unit-actions.ts'
+import { hasNftInputHook, findNftRuleBlockingPort } from './nftables-analysis.ts'
+import { layersByName, destinationPath, renderCustomFile, customItems, type CustomItem } from './settings.ts'
 
 /** A rendered file that affects access to a host, with the lab path that declares it. */
 interface AccessFile {
@@ -34,47 +32,38 @@ interface AccessFile {
 }
 
 /** Reports each problem only for the first host that it affects. */
-export function findCustomFileSshLockouts(lab: Lab, service: CustomService): readonly Finding[] {
-  const findings = Object.values(lab.hosts).flatMap((host) => {
-    const files = hostAccessFiles(lab, host, service)
-    return [...sshdProblems(lab, host, files), ...firewallProblems(lab, host, files), ...keyProblems(lab, host, files)]
+export function checkSshLockouts(report: Reporter, lab: Lab): void {
+  const items = Object.entries(customItems(lab))
+  for (const [name, item] of items) checkLayer(report.at(name, 'layer'), lab, name, item)
+  const findings = collectFindings(report.location, (hostReport) => {
+    for (const host of Object.values(lab.hosts)) {
+      const files = items
+        .filter(([, item]) => isServiceHost(host, item.hosts))
+        .flatMap(([name, item]) => itemAccessFiles(lab, host, name, item))
+      checkSshd(hostReport, lab, host, files)
+      for (const file of files) checkFirewall(hostReport.about(file.at), lab, host, file)
+      for (const file of files) checkKeys(hostReport.about(file.at), lab, host, file)
+    }
   })
-  const seen = new Set<string>()
-  const unique = findings.filter(({ rule, at }) => {
-    const key = JSON.stringify([rule, at])
-    return !seen.has(key) && seen.add(key)
-  })
-  return [...layerProblems(lab, service), ...unique]
-}
-
-function hostAccessFiles(lab: Lab, host: Host, service: CustomService): readonly AccessFile[] {
-  return Object.entries(service).flatMap(([name, item]) =>
-    isServiceHost(host, item.hosts) ? itemAccessFiles(lab, host, name, item) : [],
-  )
+  const byProblem = groupByKey(findings, ({ rule, at }) => JSON.stringify([rule, at]))
+  report.add([...byProblem.values()].map(([first]) => first!))
 }
 
 /** Skips files that fail to render, because those are reported elsewhere. */
-function itemAccessFiles(lab: Lab, host: Host, name: string, item: CustomFileSetDefinition): readonly AccessFile[] {
-  return item.files.flatMap((entry, index) => {
-    const path = customFileDestinationPath(entry)
+function itemAccessFiles(lab: Lab, host: Host, name: string, item: CustomItem): readonly AccessFile[] {
+  const files: AccessFile[] = []
+  for (const [index, entry] of item.files.entries()) {
+    const path = destinationPath(entry)
     const kind = accessFileKind(path)
-    if (kind === null) return []
+    if (kind === null) continue
     try {
-      return [
-        {
-          path,
-          kind,
-          text: renderCustomFile(lab, host, name, entry)
-            .filter((piece) => typeof piece === 'string')
-            .join(''),
-          at: serviceLabPath('custom', name, 'files', index),
-        },
-      ]
+      const pieces = renderCustomFile(lab, host, name, entry).filter((piece) => typeof piece === 'string')
+      files.push({ path, kind, text: pieces.join(''), at: serviceLabPath('custom', name, 'files', index) })
     } catch (cause) {
-      if (cause instanceof TemplateError) return []
-      throw cause
+      if (!(cause instanceof TemplateError)) throw cause
     }
-  })
+  }
+  return files
 }
 
 type AccessFileKind = 'sshd' | 'keys' | 'sudoers' | 'firewall' | 'interfaces'
@@ -89,75 +78,80 @@ function accessFileKind(path: string): AccessFileKind | null {
   return null
 }
 
+/** Files that control access must be in a rollout layer that goes to one host first and is verified there. */
+function checkLayer(report: Reporter, lab: Lab, name: string, item: CustomItem): void {
+  const files = selectServiceHosts(lab, item.hosts).flatMap((host) => itemAccessFiles(lab, host, name, item))
+  const file = files.find((each) => layersByName[item.layer] < layersByName[requiredLayer(each) ?? item.layer])
+  if (file === undefined) return
+  const message = `${file.path} controls access to the host, but "${name}" is in the layer "${item.layer}"`
+  const help = `write "layer: ${requiredLayer(file)}", so that quorate deploys the file to one host first and checks that SSH still works`
+  report.error('access-layer', message, help)
+}
+
 /** Returns the rollout layer that this kind of file must be in, or null if the user may choose the layer. */
 function requiredLayer({ kind, text }: AccessFile): 'access' | 'interfaces' | null {
   if (kind === 'interfaces') return 'interfaces'
   return kind !== 'firewall' || hasNftInputHook(text) ? 'access' : null
 }
 
-/** Files that control access must be in a rollout layer that goes to one host first and is verified there. */
-function layerProblems(lab: Lab, service: CustomService): readonly Finding[] {
-  return Object.entries(service).flatMap(([name, item]) => {
-    const files = selectServiceHosts(lab, item.hosts).flatMap((host) => itemAccessFiles(lab, host, name, item))
-    const file = files.find(
-      (candidate) =>
-        rolloutLayerNumbersByName[item.layer] < rolloutLayerNumbersByName[requiredLayer(candidate) ?? item.layer],
-    )
-    if (file === undefined) return []
-    const at = serviceLabPath('custom', name, 'layer')
-    const message = `${file.path} controls access to the host, but "${name}" is in the layer "${item.layer}"`
-    const help = `write "layer: ${requiredLayer(file)}", so that quorate deploys the file to one host first and checks that SSH still works`
-    return [errorFinding('access-layer', at, message, help)]
-  })
+function checkSshd(report: Reporter, lab: Lab, host: Host, files: readonly AccessFile[]): void {
+  const lines = parseSshdConfig(files.filter(({ kind }) => kind === 'sshd'))
+  for (const { severity, rule, line, effect, help } of findSshdLockouts(lab, host, lines)) {
+    const at = files.find(({ path }) => path === line.path)?.at ?? report.location
+    report.about(at)[severity ?? 'error'](rule, `with ${line.path}, sshd on ${host.name} ${effect}`, help)
+  }
+}
+
+function checkFirewall(report: Reporter, { management }: Lab, host: Host, { kind, path, text }: AccessFile): void {
+  if (kind !== 'firewall') return
+  for (const port of [management.port, ...(management.otherPorts ?? [])]) {
+    const rule = findNftRuleBlockingPort(text, port)
+    if (rule === null) continue
+    const message = `the rule "${rule}" in ${path} blocks port ${port}, which quorate uses to connect to ${host.name}`
+    return report.error('firewall-port', message, `add "tcp dport ${port} accept" so that it applies before that rule`)
+  }
 }
 
 /**
  * Detects only an authorized_keys file without any key. The deployer's public key is not in the lab, so its presence
  * cannot be checked.
  */
-function keyProblems(lab: Lab, host: Host, files: readonly AccessFile[]): readonly Finding[] {
+function checkKeys(report: Reporter, lab: Lab, host: Host, { path, text }: AccessFile): void {
   const user = findLoginUser(lab, host)
   const home = user === 'root' ? '/root' : `/home/${user}`
-  return files.flatMap(({ path, text, at }) => {
-    const publicKeyPattern = /^[^#\n]*\b(?:ssh-|ecdsa-sha2-|sk-ssh-|sk-ecdsa-)\S+ [A-Za-z0-9+/]{40}/m
-    if (path !== `${home}/.ssh/authorized_keys` || publicKeyPattern.test(text)) return []
-    const message = `${path} contains no public key, so quorate could not log in to ${host.name} as ${user}`
-    return [errorFinding('no-key', at, message, 'add the public key that quorate uses')]
-  })
+  const publicKeyPattern = /^[^#\n]*\b(?:ssh-|ecdsa-sha2-|sk-ssh-|sk-ecdsa-)\S+ [A-Za-z0-9+/]{40}/m
+  if (path !== `${home}/.ssh/authorized_keys` || publicKeyPattern.test(text)) return
+  const message = `${path} contains no public key, so quorate could not log in to ${host.name} as ${user}`
+  report.error('no-key', message, 'add the public key that quorate uses')
 }
 
-function sshdProblems(lab: Lab, host: Host, files: readonly AccessFile[]): readonly Finding[] {
-  const lines = parseSshdConfig(files.filter(({ kind }) => kind === 'sshd'))
-  return findSshdLockouts(lab, host, lines).map(
-    ({ severity = 'error' as const, rule, line: { path }, effect, help }) => ({
-      ...errorFinding(rule, fileLabPath(files, path), `with ${path}, sshd on ${host.name} ${effect}`, help),
-      severity,
-    }),
-  )
+/** The action to suggest for each kind of file. */
+const loadActions: readonly (readonly [RegExp, HostAction])[] = [
+  // A restart would flush the tables of other programs.
+  [/^\/etc\/nftables/, { unit: 'nftables.service', do: 'reload' }],
+  [/^\/etc\/iptables\/rules\.v[46]$/, { unit: 'netfilter-persistent.service', do: 'restart' }],
+  [/^\/etc\/network\/interfaces/, { run: ['ifreload', '-a'] }],
+  [/^\/etc\/systemd\/network\//, { unit: 'systemd-networkd.service', do: 'reload' }],
+  [/^\/etc\/default\/ssh$/, { unit: 'ssh.service', do: 'restart' }],
+]
+
+/** Warns about a file that controls access, but that no step loads and therefore no step tests. */
+export function checkFileLoaded(report: Reporter, name: string, path: string, acts: readonly HostAction[]): void {
+  if (isIgnoredBySudo(path))
+    return report.warning('file-not-read', `sudo ignores ${path}`, 'use a file name without a dot')
+  if (/^\/etc\/ssh\/sshd_config\.d\/[^/]+(?<!\.conf)$/.test(path))
+    return report.warning('file-not-read', `sshd ignores ${path}`, 'use a file name that ends in ".conf"')
+  const [, action] = loadActions.find(([pattern]) => pattern.test(path)) ?? []
+  if (action === undefined || !isFileLeftUnloaded(path, acts)) return
+  // systemd refuses to reload an inactive unit, and Debian installs these units disabled.
+  const added = 'unit' in action && action.do === 'reload' ? startAndReloadActions(action.unit) : [action]
+  const line = unique([...acts, ...added].map(formatActionAsYaml)).join(', ')
+  const message = `"${name}" does not load ${path}, so a mistake in it could lock you out at the next boot, when nothing rolls it back`
+  const help = `a step loads only a file that changes, so edit the file too when you write  onChange: [${line}]`
+  report.warning('file-not-loaded', message, help)
 }
 
-function firewallProblems({ management }: Lab, host: Host, files: readonly AccessFile[]): readonly Finding[] {
-  return files
-    .filter(({ kind }) => kind === 'firewall')
-    .flatMap(({ path, text, at }) => {
-      const blocked = [management.port, ...(management.otherPorts ?? [])].flatMap((port) => {
-        const rule = findNftRuleBlockingPort(text, port)
-        return rule === null ? [] : [{ port, rule }]
-      })
-      const first = blocked[0]
-      if (first === undefined) return []
-      const message = `the rule "${first.rule}" in ${path} blocks port ${first.port}, which quorate uses to connect to ${host.name}`
-      return [
-        errorFinding(
-          'firewall-port',
-          at,
-          message,
-          `add "tcp dport ${first.port} accept" so that it applies before that rule`,
-        ),
-      ]
-    })
-}
-
-function fileLabPath(files: readonly AccessFile[], path: string): LabPath {
-  return files.find((file) => file.path === path)?.at ?? serviceLabPath('custom')
+function formatActionAsYaml(act: HostAction): string {
+  if ('unit' in act) return `{ unit: ${act.unit}, do: ${act.do} }`
+  return `{ run: [${act.run.map((word) => JSON.stringify(word)).join(', ')}] }`
 }

@@ -62,28 +62,20 @@ function mayAccept(rule: string, port: number): boolean {
   if (!/\baccept\b/.test(rule) || /\bpolicy\b/.test(rule)) return false
   if (/\bct state\b/.test(rule) && !/\bnew\b/.test(rule)) return false
   if (/\biif(?:name)? "?lo"?\b/.test(rule) || /\b(?:icmp|icmpv6|ipv6-icmp|udp|vrrp|igmp)\b/.test(rule)) return false
-  const ports = destinationPorts(rule)
-  return ports === null || ports.includes(port) !== /\bdport !=/.test(rule)
+  const isListed = listsPort(rule, port)
+  return isListed === null || isListed !== /\bdport !=/.test(rule)
 }
 
 /** Whether the rule drops or rejects the port with no other condition. */
 function alwaysDrops(rule: string, port: number): boolean {
   const unconditionalDropPattern =
     /^tcp dport (?:\{[^}]*\}|[\w-]+)(?: counter)?(?: log(?: prefix "[^"]*")?)? (?:drop|reject(?: with .*)?)$/
-  return unconditionalDropPattern.test(rule) && destinationPorts(rule)?.includes(port) === true
+  return unconditionalDropPattern.test(rule) && listsPort(rule, port) === true
 }
 
-interface PortMatcher {
-  includes(port: number): boolean
-}
-
-/** Returns the destination ports that a rule lists, or null if it lists none. */
-function destinationPorts(rule: string): PortMatcher | null {
+/** Whether the rule lists this destination port, or null if it lists none. */
+function listsPort(rule: string, port: number): boolean | null {
   const [, set, single] = /\bdport (?:!= ?)?(?:\{([^}]*)\}|([\w-]+))/.exec(rule) ?? []
-  if (set === undefined && single === undefined) return null
-  const ranges = (set ?? single ?? '').split(',').map((part) => {
-    const [low = '', high = low] = part.trim().replace(/^ssh$/, '22').split('-')
-    return [Number(low), Number(high)] as const
-  })
-  return { includes: (port) => ranges.some(([low, high]) => port >= low && port <= high) }
+  const ranges = (set ?? single)?.split(',').map((part) => part.trim().replace(/^ssh$/, '22').split('-'))
+  return ranges?.some(([low = '', high = low]) => port >= Number(low) && port <= Number(high)) ?? null
 }

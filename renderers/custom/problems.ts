@@ -1,150 +1,96 @@
+/** Reports unknown hosts, missing or unused sources, templates that fail to render, and paths that are written twice. */
 import {
   warningFinding,
   selectServiceHosts,
-  errorFinding,
-  serviceDefinition,
   serviceLabPath,
+  unknownHostNames,
+  defaultDebianRelease,
+  networkAttachmentId,
   type Finding,
   type Host,
   type Lab,
-  unknownHostNames,
-  defaultDebianRelease,
+  type LabPath,
+  type Group,
 } from '../renderer.ts'
-import { closestNameByEditDistance } from '../shared/did-you-mean.ts'
+import { closestNameByEditDistance, formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
 import { TemplateError } from '../shared/templates/template.ts'
+import { collectFindings, type Reporter } from '../shared/model/findings.ts'
+import { unique } from '../shared/collections.ts'
 import {
-  customFileHasSecrets,
-  customFileDestinationPath,
+  destinationPath,
   renderCustomFile,
-  type CustomFileSetDefinition,
+  customItems,
+  secretNames,
+  type CustomItem,
+  type CustomFileEntry,
 } from './settings.ts'
-import { customFileSourceCandidates, findCustomFileSource, listFilesForCustomService } from './source-lookup.ts'
-import { findCustomFileSshLockouts } from './lockout-problems.ts'
-import { findUnloadedAccessFiles } from './unloaded-files.ts'
-import type { CustomService } from './schema.ts'
+import { findCustomFileSource, listFilesForCustomService } from './source-lookup.ts'
+import { checkSshLockouts, checkFileLoaded } from './lockout-problems.ts'
 
 /**
  * Reports unknown hosts, missing or unused sources, templates that fail to render, and paths that are written twice.
  */
 export function validateCustomService(lab: Lab): readonly Finding[] {
-  const service = serviceDefinition<CustomService>(lab, 'custom') ?? {}
-  return [
-    ...Object.entries(service).flatMap(([name, item]) => [
-      ...errorsForUnknownHostsInList(lab, item.hosts, serviceLabPath('custom', name, 'hosts')),
-      ...fileProblems(lab, name, item),
-      ...retiredFileProblems(lab, name, item),
-      ...ifupdownOnUbuntuProblems(lab, name, item),
-      ...findUnloadedAccessFiles(name, item),
-      ...patternProblems(name, item),
-    ]),
-    ...duplicatePathProblems(lab, service),
-    ...unusedSourceProblems(lab, service),
-    ...findCustomFileSshLockouts(lab, service),
-  ]
+  return collectFindings(serviceLabPath('custom'), (report) => {
+    for (const [name, item] of Object.entries(customItems(lab))) checkItem(report.at(name), lab, name, item)
+    checkDuplicatePaths(report, lab)
+    checkUnusedSources(report, lab)
+    checkSshLockouts(report, lab)
+  })
 }
 
-function fileProblems(lab: Lab, name: string, item: CustomFileSetDefinition): readonly Finding[] {
+function checkItem(report: Reporter, lab: Lab, name: string, item: CustomItem): void {
   const hosts = selectServiceHosts(lab, item.hosts)
-  return item.files.flatMap((entry, index) => {
-    const at = serviceLabPath('custom', name, 'files', index)
-    const searched = new Set<string>()
-    for (const host of hosts) {
-      const error = firstFileProblem(lab, host, name, entry, at)
-      if (error !== null) return [error]
-      // Most hosts share a source, so each source is scanned only once.
-      const source = findCustomFileSource(lab, host, customFileDestinationPath(entry))
-      if (source === null || searched.has(source)) continue
-      searched.add(source)
-      const finding =
-        findPlaintextSecret(lab, source, customFileDestinationPath(entry), at) ?? findMergeConflict(lab, source, at)
-      if (finding !== null) return [finding]
-    }
-    return []
-  })
+  const paths = item.files.map(destinationPath)
+  const file = (index: number) => report.at('files', index)
+  report.add(errorsForUnknownHostsInList(lab, item.hosts, report.at('hosts').location))
+  for (const [index, entry] of item.files.entries()) checkFile(file(index), lab, hosts, name, entry)
+  for (const [index, path] of paths.entries()) checkReadByDebian(file(index), hosts, path)
+  for (const [index, path] of paths.entries()) checkReadByUbuntu(file(index), hosts, path)
+  for (const [index, path] of paths.entries()) checkFileLoaded(file(index), name, path, item.onChange ?? [])
+  for (const list of ['check', 'probe'] as const)
+    for (const [index, probe] of (item[list] ?? []).entries())
+      for (const key of ['stdout', 'stderrNot'] as const) checkPattern(report.at(list, index, key), probe[key])
 }
 
-/** Maps a path to the first Debian release that ignores it, and to the file that replaces it. */
-const retiredFiles = new Map([
-  ['/etc/ntp.conf', { since: 12, instead: '/etc/ntpsec/ntp.conf' }],
-  ['/etc/sysctl.conf', { since: 13, instead: '/etc/sysctl.d/60-lab.conf' }],
-])
-
-function retiredFileProblems(lab: Lab, name: string, item: CustomFileSetDefinition): readonly Finding[] {
-  return item.files.flatMap((entry, index) => {
-    const retired = retiredFiles.get(customFileDestinationPath(entry))
-    if (retired === undefined) return []
-    const host = selectServiceHosts(lab, item.hosts).find(
-      ({ guest, debian = defaultDebianRelease }) => guest?.os === undefined && debian >= retired.since,
-    )
-    if (host === undefined) return []
-    const message = `${host.name} runs Debian ${host.debian ?? defaultDebianRelease}, which does not read ${customFileDestinationPath(entry)} at boot`
-    return [
-      warningFinding(
-        'file-not-read',
-        serviceLabPath('custom', name, 'files', index),
-        message,
-        `use ${retired.instead}`,
-      ),
-    ]
-  })
-}
-
-function ifupdownOnUbuntuProblems(lab: Lab, name: string, item: CustomFileSetDefinition): readonly Finding[] {
-  return item.files.map(customFileDestinationPath).flatMap((path, index) => {
-    if (!path.startsWith('/etc/network/')) return []
-    const host = selectServiceHosts(lab, item.hosts).find(({ guest }) => guest?.os === 'ubuntu')
-    if (host === undefined) return []
-    const message = `${host.name} runs Ubuntu, which does not read ${path}`
-    const help = 'use a file in /etc/netplan/ for a VM, or in /etc/systemd/network/ for a container'
-    return [warningFinding('file-not-read', serviceLabPath('custom', name, 'files', index), message, help)]
-  })
-}
-
-/** Returns the first problem with one file on one host, or null. */
-function firstFileProblem(
-  lab: Lab,
-  host: Host,
-  item: string,
-  entry: CustomFileSetDefinition['files'][number],
-  at: Finding['at'],
-): Finding | null {
-  const path = customFileDestinationPath(entry)
-  if (path.split('/').includes('..') || path.includes('//')) {
-    return errorFinding('path-not-plain', at, `${path} is not a normalized path`, 'write it without ".." and "//"')
-  }
+/** Reports only the first problem of a file. */
+function checkFile(report: Reporter, lab: Lab, hosts: readonly Host[], item: string, entry: CustomFileEntry): void {
+  if (hosts.length === 0) return
+  const path = destinationPath(entry)
+  if (path.split('/').includes('..') || path.includes('//'))
+    return report.error('path-not-plain', `${path} is not a normalized path`, 'write it without ".." and "//"')
   if (path.startsWith('/etc/pve/')) {
-    return errorFinding(
-      'path-in-pmxcfs',
-      at,
-      `${path} is in the cluster file system, which the Proxmox VE web interface also writes to`,
-      'remove the entry, and let Proxmox VE manage the file',
-    )
+    const message = `${path} is in the cluster file system, which the Proxmox VE web interface also writes to`
+    return report.error('path-in-pmxcfs', message, 'remove the entry, and let Proxmox VE manage the file')
   }
-  const source = findCustomFileSource(lab, host, path)
-  if (source !== null && customFileHasSecrets(entry) && !source.endsWith('.njk')) {
-    const message = `lab/files/${source} is not a template, so it cannot contain a secret`
-    return errorFinding(
-      'secret-without-template',
-      at,
-      message,
-      `rename it to ${source}.njk, and write {{ secrets.NAME }} in it`,
-    )
+  const scanned = new Set<string>()
+  for (const host of hosts) {
+    const source = findCustomFileSource(lab, host, path)
+    if (source === null) return reportMissingSource(report, lab, host, path)
+    if (secretNames(entry).length > 0 && !source.endsWith('.njk')) {
+      const message = `lab/files/${source} is not a template, so it cannot contain a secret`
+      const help = `rename it to ${source}.njk, and write {{ secrets.NAME }} in it`
+      return report.error('secret-without-template', message, help)
+    }
+    try {
+      renderCustomFile(lab, host, item, entry)
+    } catch (cause) {
+      if (!(cause instanceof TemplateError)) throw cause
+      return report.error('template-fails', `${cause.message} (for ${host.name})`, 'fix the template')
+    }
+    // Most hosts share a source, so each source is scanned only once.
+    const finding = scanned.has(source) ? null : scanSource(lab, source, path, report.location)
+    if (finding !== null) return report.add([finding])
+    scanned.add(source)
   }
-  if (source === null) {
-    const candidatePaths = customFileSourceCandidates(host, path)
-    const suggestedPath = candidatePaths.at(-4) ?? path
-    const similar = closestNameByEditDistance(suggestedPath, Object.keys(lab.files))
-    const help = `create lab/files/${suggestedPath}${similar === null ? '' : `, or rename lab/files/${similar} if you meant that file`}`
-    return errorFinding('source-missing', at, `lab/files/ has no source file for ${path} on ${host.name}`, help)
-  }
-  try {
-    renderCustomFile(lab, host, item, entry)
-    return null
-  } catch (cause) {
-    if (!(cause instanceof TemplateError)) throw cause
-    return errorFinding('template-fails', at, `${cause.message} (for ${host.name})`, 'fix the template')
-  }
+}
+
+function reportMissingSource(report: Reporter, lab: Lab, host: Host, path: string): void {
+  const suggestedPath = `${host.kind}s${path}`
+  const similar = closestNameByEditDistance(suggestedPath, Object.keys(lab.files))
+  const help = `create lab/files/${suggestedPath}${similar === null ? '' : `, or rename lab/files/${similar} if you meant that file`}`
+  report.error('source-missing', `lab/files/ has no source file for ${path} on ${host.name}`, help)
 }
 
 /**
@@ -154,103 +100,121 @@ function firstFileProblem(
 const plaintextSecretPattern =
   /^[ \t]*(?:export[ \t]+)?[\w.-]*(?:password|passwd|secret|token|api[_-]?key)["']?[ \t]*[=:][ \t]*["']?(?!(?:yes|no|true|false|none|null|on|off)\b)[^\s"'{}<>$/%*][^\s"']{3,}|^-----BEGIN [A-Z ]*PRIVATE KEY-----/im
 
-/** A plaintext secret would end up in git, in pull request comments and in every diff. */
-function findPlaintextSecret(lab: Lab, source: string, path: string, at: Finding['at']): Finding | null {
-  const match = plaintextSecretPattern.exec(lab.files[source] ?? '')
-  if (match === null) return null
-  const line = match.input.slice(0, match.index).split('\n').length
-  const message = `line ${line} of lab/files/${source} looks like a plaintext secret, which would be stored in git and shown in diffs`
-  const help = `declare it here as { path: ${path}, secrets: [password] }, write {{ secrets.password }} in ${source.replace(/\.njk$/, '')}.njk, and set its value: quorate secrets set custom.ITEM.password`
-  return warningFinding('secret-in-file', at, message, help)
-}
-
-function findMergeConflict(lab: Lab, source: string, at: Finding['at']): Finding | null {
-  if (!/^<{7} [^]*^>{7} /m.test(lab.files[source] ?? '')) return null
+/** Finds a plaintext secret, which would end up in git, pull request comments and every diff, or a merge conflict. */
+function scanSource(lab: Lab, source: string, path: string, at: LabPath): Finding | null {
+  const text = lab.files[source] ?? ''
+  const secret = plaintextSecretPattern.exec(text)
+  if (secret !== null) {
+    const line = text.slice(0, secret.index).split('\n').length
+    const message = `line ${line} of lab/files/${source} looks like a plaintext secret, which would be stored in git and shown in diffs`
+    const help = `declare it here as { path: ${path}, secrets: [password] }, write {{ secrets.password }} in ${source.replace(/\.njk$/, '')}.njk, and set its value: quorate secrets set custom.ITEM.password`
+    return warningFinding('secret-in-file', at, message, help)
+  }
+  if (!/^<{7} [^]*^>{7} /m.test(text)) return null
   const help = 'keep one side, and remove the three marker lines'
   return warningFinding('merge-conflict', at, `lab/files/${source} contains an unresolved merge conflict`, help)
 }
 
-/** Validates the regular expressions of checks and probes, which would otherwise only fail on the host. */
-function patternProblems(name: string, item: CustomFileSetDefinition): readonly Finding[] {
-  return (['check', 'probe'] as const).flatMap((list) =>
-    (item[list] ?? []).flatMap((probe, index) =>
-      (['stdout', 'stderrNot'] as const).flatMap((key) => {
-        const pattern = probe[key]
-        const reason = pattern === undefined ? null : regExpError(pattern)
-        if (reason === null) return []
-        return [
-          errorFinding(
-            'bad-pattern',
-            serviceLabPath('custom', name, list, index, key),
-            `"${pattern}" is not a valid regular expression: ${reason}`,
-            'fix the pattern, or escape special characters with a backslash',
-          ),
-        ]
-      }),
-    ),
-  )
-}
+/** Maps a path to the first Debian release that ignores it, and to the file that replaces it. */
+const retiredFiles = new Map([
+  ['/etc/ntp.conf', { since: 12, instead: '/etc/ntpsec/ntp.conf' }],
+  ['/etc/sysctl.conf', { since: 13, instead: '/etc/sysctl.d/60-lab.conf' }],
+])
 
-function regExpError(pattern: string): string | null {
-  try {
-    return RegExp(pattern, 'm') && null
-  } catch (cause) {
-    return (cause as Error).message
+function checkReadByDebian(report: Reporter, hosts: readonly Host[], path: string): void {
+  const retired = retiredFiles.get(path)
+  if (retired === undefined) return
+  for (const { name, guest, debian = defaultDebianRelease } of hosts) {
+    if (guest?.os !== undefined || debian < retired.since) continue
+    const message = `${name} runs Debian ${debian}, which does not read ${path} at boot`
+    return report.warning('file-not-read', message, `use ${retired.instead}`)
   }
 }
 
-function duplicatePathProblems(lab: Lab, service: CustomService): readonly Finding[] {
-  const uses = Object.entries(service).flatMap(([name, item]) =>
-    item.files.map((entry, index) => ({
-      name,
-      index,
-      path: customFileDestinationPath(entry),
-      hosts: selectServiceHosts(lab, item.hosts),
-    })),
-  )
-  const byPath = new Map<string, typeof uses>()
-  return uses.flatMap((use) => {
-    const { name, index, path, hosts: useHosts } = use
-    const earlier = byPath.get(path) ?? []
-    byPath.set(path, [...earlier, use])
-    const other = earlier.find(({ hosts }) => hosts.some((host) => useHosts.includes(host)))
-    if (other === undefined) return []
-    return [
-      errorFinding(
-        'file-taken',
-        serviceLabPath('custom', name, 'files', index),
-        `"${other.name}" already writes ${path}`,
-        'list the file in only one of the two entries',
-      ),
-    ]
+function checkReadByUbuntu(report: Reporter, hosts: readonly Host[], path: string): void {
+  const host = hosts.find(({ guest }) => guest?.os === 'ubuntu')
+  if (host === undefined || !path.startsWith('/etc/network/')) return
+  const help = 'use a file in /etc/netplan/ for a VM, or in /etc/systemd/network/ for a container'
+  report.warning('file-not-read', `${host.name} runs Ubuntu, which does not read ${path}`, help)
+}
+
+/** Validates a regular expression of a check or probe, which would otherwise only fail on the host. */
+function checkPattern(report: Reporter, pattern = ''): void {
+  try {
+    RegExp(pattern, 'm')
+  } catch (cause) {
+    const message = `"${pattern}" is not a valid regular expression: ${(cause as Error).message}`
+    report.error('bad-pattern', message, 'fix the pattern, or escape special characters with a backslash')
+  }
+}
+
+function checkDuplicatePaths(report: Reporter, lab: Lab): void {
+  const writersByPath = new Map<string, readonly { name: string; hosts: readonly Host[] }[]>()
+  for (const [name, item] of Object.entries(customItems(lab))) {
+    const hosts = selectServiceHosts(lab, item.hosts)
+    for (const [index, path] of item.files.map(destinationPath).entries()) {
+      const earlier = writersByPath.get(path) ?? []
+      writersByPath.set(path, [...earlier, { name, hosts }])
+      const other = earlier.find((writer) => writer.hosts.some((host) => hosts.includes(host)))
+      if (other === undefined) continue
+      const help = 'list the file in only one of the two entries'
+      report.at(name, 'files', index).error('file-taken', `"${other.name}" already writes ${path}`, help)
+    }
+  }
+}
+
+function checkUnusedSources(report: Reporter, lab: Lab): void {
+  const used = new Set<string | null>()
+  const uncertainEndings: string[] = []
+  for (const item of Object.values(customItems(lab))) {
+    const hosts = selectServiceHosts(lab, item.hosts)
+    for (const path of item.files.map(destinationPath)) {
+      for (const host of hosts) used.add(findCustomFileSource(lab, host, path))
+      // If an entry has a misspelled host, it is unknown which source files the entry would use.
+      if (unknownHostNames(lab, item.hosts).length > 0) uncertainEndings.push(path, `${path}.njk`)
+    }
+  }
+  for (const source of listFilesForCustomService(lab).toSorted()) {
+    if (used.has(source) || uncertainEndings.some((ending) => source.endsWith(ending))) continue
+    const help = 'list its destination path in an entry, or remove the file'
+    report.warning('source-unused', `lab/files/${source} is not used`, help)
+  }
+}
+
+/** For a lab without services/custom.yaml. */
+export function findUndeployedSources(lab: Lab): readonly Finding[] {
+  const files = listFilesForCustomService(lab).map((source) => `files/${source}`)
+  const help = 'list its destination path in services/custom.yaml ("quorate explain custom"), or remove the file'
+  return files
+    .toSorted()
+    .map((file) => warningFinding('source-unused', { file, path: [] }, `lab/${file} is not deployed to any host`, help))
+}
+
+/** Finds entries under `interrupts` that none of the item's hosts has. A rollout would protect nothing from them. */
+export function findUnknownInterruptions(lab: Lab, groups: readonly Group[]): readonly Finding[] {
+  return collectFindings(serviceLabPath('custom'), (report) => {
+    for (const [name, { hosts, interrupts = [] }] of Object.entries(customItems(lab))) {
+      if (interrupts.length === 0) continue
+      const known = listInterruptibleNames(selectServiceHosts(lab, hosts), groups)
+      for (const [index, entry] of interrupts.entries()) {
+        if (known.includes(entry)) continue
+        const message = `the hosts of "${name}" have no service, group or network "${entry}", so this entry protects nothing`
+        const help = formatDidYouMeanHelp(entry, known, 'service, group or network')
+        report.at(name, 'interrupts', index).warning('unknown-interruption', message, help)
+      }
+    }
   })
 }
 
-function unusedSourceProblems(lab: Lab, service: CustomService): readonly Finding[] {
-  const items = Object.values(service)
-  const used = new Set(
-    items.flatMap((item) =>
-      selectServiceHosts(lab, item.hosts).flatMap((host) =>
-        item.files.map((entry) => findCustomFileSource(lab, host, customFileDestinationPath(entry))),
-      ),
-    ),
+/** Returns the IDs of the hosts' networks and of whatever a group counts or needs there, without "@HOST". */
+function listInterruptibleNames(hosts: readonly Host[], groups: readonly Group[]): readonly string[] {
+  const networks = hosts.flatMap((host) =>
+    Object.keys(host.addresses).map((net) => networkAttachmentId(net, host.name)),
   )
-  // If an entry has a misspelled host, it is unknown which source files the entry would use.
-  const uncertainPaths = items
-    .filter(({ hosts }) => unknownHostNames(lab, hosts).length > 0)
-    .flatMap((item) => item.files.map(customFileDestinationPath))
-  const mayBeUsed = (source: string) =>
-    uncertainPaths.some((path) => [path, `${path}.njk`].some((end) => source.endsWith(end)))
-  return listFilesForCustomService(lab)
-    .filter((source) => !used.has(source) && !mayBeUsed(source))
-    .toSorted()
-    .map((source) => {
-      const message = `lab/files/${source} is not used`
-      return warningFinding(
-        'source-unused',
-        serviceLabPath('custom'),
-        message,
-        'list its destination path in an entry, or remove the file',
-      )
-    })
+  const inGroups = groups
+    .flatMap(({ members }) => members)
+    .flatMap(({ id, needs, needsWhile = {}, provides }) => [id, needs, Object.values(needsWhile), provides].flat(2))
+  const hostNames = new Set(hosts.map(({ name }) => name))
+  const ids = [...networks, ...inGroups].map((id) => id.split('@'))
+  return unique(ids.filter(([, host = '']) => hostNames.has(host)).map(([name = '']) => name))
 }

@@ -9,14 +9,14 @@ import type {
   RunningHostFile,
   RunningHost,
 } from '../renderer.ts'
-import { unique } from '../shared/collections.ts'
+import { unique, compareStringsByCodeUnit, groupByKey } from '../shared/collections.ts'
 import { hasNftInputHook } from './nftables-analysis.ts'
-import { rolloutLayerNumbersByName } from './settings.ts'
+import { layersByName } from './settings.ts'
 
 /** Files that are commonly written by hand, each with its validation command and the actions to run when it changes. */
 const commonFiles: readonly {
   readonly path: string
-  readonly layer: keyof typeof rolloutLayerNumbersByName
+  readonly layer: keyof typeof layersByName
   readonly check?: readonly string[]
   readonly acts: readonly HostAction[]
 }[] = [
@@ -66,32 +66,30 @@ export const customFilesImportReader: ImportReader = {
   service: readService,
 }
 
-interface FileOnHost {
+interface FileOnHost extends RunningHostFile {
   readonly host: string
   readonly path: string
-  readonly file: RunningHostFile
 }
 
 function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
-  const all = hosts.flatMap(({ name: host, files }) =>
-    Object.entries(files).map(([path, file]): FileOnHost => ({ host, path, file })),
-  )
-  const remarks = all.flatMap(({ host, path, file }): readonly ImportRemark[] => {
-    const reason = reasonNotImported(file)
-    return reason === null
-      ? []
-      : [{ at: { host, path, line: 0 }, message: `this file was not imported, because ${reason}` }]
-  })
-  const importable = all.filter(({ file }) => reasonNotImported(file) === null)
+  const importable: FileOnHost[] = []
+  const remarks: ImportRemark[] = []
+  for (const { name: host, files: found } of hosts)
+    for (const [path, file] of Object.entries(found)) {
+      const reason = reasonNotImported(file)
+      if (reason === null) importable.push({ ...file, host, path })
+      else remarks.push({ at: { host, path, line: 0 }, message: `this file was not imported, because ${reason}` })
+    }
   const files: Record<string, string> = {}
   const items: Record<string, Json> = {}
-  for (const path of unique(importable.map((entry) => entry.path)).toSorted()) {
+  const sorted = importable.toSorted((a, b) => compareStringsByCodeUnit(a.path, b.path))
+  for (const [path, samePath] of groupByKey(sorted, (file) => file.path)) {
+    const isShared = isOnAllNodes(samePath, lab) && unique(samePath.map(({ text }) => text)).length === 1
     // An entry of services/custom.yaml has a single mode and owner, so each combination gets its own entry.
-    const samePath = importable.filter((entry) => entry.path === path)
-    for (const [index, access] of unique(samePath.map(modeAndOwner)).entries()) {
-      const sameAccess = samePath.filter((entry) => modeAndOwner(entry) === access)
-      items[itemName(path, index)] = buildItem(path, sameAccess, lab)
-      for (const { host, file } of sameAccess) files[`${sourceFolder(host, path, samePath, lab)}${path}`] = file.text
+    const byAccess = groupByKey(samePath, ({ mode, owner }) => `${mode} ${owner}`)
+    for (const [index, sameAccess] of [...byAccess.values()].entries()) {
+      items[itemName(path, index)] = buildItem(sameAccess, lab)
+      for (const { host, text } of sameAccess) files[`${isShared ? 'nodes' : host}${path}`] = text
     }
   }
   return { service: Object.keys(items).length === 0 ? null : items, files, remarks }
@@ -104,49 +102,25 @@ function reasonNotImported({ text, mode }: RunningHostFile): string | null {
   return /^0[0-7]{3}$/.test(mode) ? null : `quorate does not support the file mode ${mode}`
 }
 
-function modeAndOwner({ file }: FileOnHost): string {
-  return `${file.mode} ${file.owner}`
-}
-
-function buildItem(path: string, hostFiles: readonly FileOnHost[], lab: Lab): Json {
-  const [first] = hostFiles
-  const commonFile = commonFiles.find((entry) => globToRegExp(entry.path).test(path))
-  const isFirewall =
-    commonFile?.path === '/etc/nftables.conf' && hostFiles.some(({ file }) => hasNftInputHook(file.text))
-  const { mode = '0644', owner = 'root:root' } = first?.file ?? {}
-  const hasDefaultAccess = mode === '0644' && owner === 'root:root'
-  const acts = (commonFile?.acts ?? []) as readonly Json[]
+function buildItem(files: readonly FileOnHost[], lab: Lab): Json {
+  const { path, mode, owner } = files[0]!
+  const { layer = 'router', check, acts = [] } = commonFiles.find((entry) => globToRegExp(entry.path).test(path)) ?? {}
+  const isFirewall = path === '/etc/nftables.conf' && files.some(({ text }) => hasNftInputHook(text))
   return {
     title: `${path}, as it was found`,
-    hosts: hostSelector(
-      hostFiles.map(({ host }) => host),
-      lab,
-    ),
-    layer: isFirewall ? 'access' : (commonFile?.layer ?? 'router'),
-    files: [hasDefaultAccess ? path : { path, mode, owner }],
-    ...(commonFile?.check === undefined
-      ? {}
-      : { check: [{ title: `${commonFile.check[0]} accepts ${path}`, run: commonFile.check }] }),
-    ...(acts.length === 0 ? {} : { onChange: acts }),
+    hosts: isOnAllNodes(files, lab) ? ['nodes'] : files.map(({ host }) => host),
+    layer: isFirewall ? 'access' : layer,
+    files: [mode === '0644' && owner === 'root:root' ? path : { path, mode, owner }],
+    ...(check !== undefined && { check: [{ title: `${check[0]} accepts ${path}`, run: check }] }),
+    ...(acts.length > 0 && { onChange: acts }),
   }
 }
 
-function hostSelector(hosts: readonly string[], lab: Lab): readonly string[] {
+/** Whether there are several nodes, and exactly these hosts have the file. */
+function isOnAllNodes(files: readonly FileOnHost[], lab: Lab): boolean {
   const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
-  const isAllNodes = nodes.length === hosts.length && nodes.every(({ name }) => hosts.includes(name))
-  return isAllNodes && nodes.length > 1 ? ['nodes'] : hosts
-}
-
-/**
- * Returns the folder in lab/files/ for the source: "nodes" if all nodes have the same file, otherwise the host name.
- */
-function sourceFolder(host: string, path: string, hostFiles: readonly FileOnHost[], lab: Lab): string {
-  const isSame = new Set(hostFiles.map(({ file }) => file.text)).size === 1
-  const [group] = hostSelector(
-    hostFiles.map((entry) => entry.host),
-    lab,
-  )
-  return isSame && group === 'nodes' && hostFiles.every((entry) => entry.path === path) ? 'nodes' : host
+  const hosts = files.map(({ host }) => host)
+  return nodes.length > 1 && nodes.length === hosts.length && nodes.every(({ name }) => hosts.includes(name))
 }
 
 function itemName(path: string, index: number): string {
@@ -159,10 +133,5 @@ function itemName(path: string, index: number): string {
 }
 
 function globToRegExp(path: string): RegExp {
-  return new RegExp(
-    `^${path
-      .split('*')
-      .map((part) => part.replaceAll('.', String.raw`\.`))
-      .join('[^/]+')}$`,
-  )
+  return new RegExp(`^${path.replaceAll('.', String.raw`\.`).replaceAll('*', '[^/]+')}$`)
 }

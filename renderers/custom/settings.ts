@@ -1,3 +1,4 @@
+/** Resolves the entries of services/custom.yaml for each host, and renders their files. */
 import {
   isServiceHost,
   serviceDefinition,
@@ -9,19 +10,22 @@ import {
   type PerHost,
   type Probe,
   type SecretPlaceholder,
+  type ManagedFile,
 } from '../renderer.ts'
-import { findCustomFileSource } from './source-lookup.ts'
-import type { CustomService } from './schema.ts'
 import { normalizePath } from '../shared/formats/normalize-path.ts'
 import { markAsPlainData } from '../shared/templates/placeholder.ts'
+import { layers } from '../shared/model/part.ts'
+import { sortedEntries, mapValues } from '../shared/collections.ts'
+import { findCustomFileSource } from './source-lookup.ts'
+import type { CustomService } from './schema.ts'
 
 export type CustomFilesSettings = {
   readonly kind: 'node' | 'guest'
-  readonly items: Readonly<Record<string, ResolvedCustomFileSet>>
+  readonly items: Readonly<Record<string, CustomItemSettings>>
 }
 
 /** One entry of services/custom.yaml, resolved for one host. */
-export type ResolvedCustomFileSet = {
+export type CustomItemSettings = {
   readonly layer: RolloutLayer
   readonly files: readonly RenderedCustomFile[]
   readonly packages: Readonly<Record<string, string>>
@@ -44,122 +48,60 @@ export type ResolvedCustomFileSet = {
 /** `Probe` as a mapped type, which makes it assignable to `Json`. */
 type ItemProbe = { readonly [K in keyof Probe]: Probe[K] }
 
-export type RenderedCustomFile = {
-  readonly path: string
-  readonly mode: string
-  readonly owner: string
-  /** The rendered content. */
-  readonly text: readonly (string | JsonSecretPlaceholder)[]
-}
+type RenderedCustomFile = Pick<ManagedFile, 'path' | 'mode' | 'owner'> & { readonly text: RenderedText }
 
-/** `SecretPlaceholder` as a mapped type, which makes it assignable to `Json`. */
-type JsonSecretPlaceholder = { readonly [K in keyof SecretPlaceholder]: SecretPlaceholder[K] }
+/** Has `SecretPlaceholder` as a mapped type, which makes it assignable to `Json`. */
+type RenderedText = readonly (string | Readonly<SecretPlaceholder>)[]
 
-export type CustomFileSetDefinition = CustomService[string]
+export type CustomItem = CustomService[string]
+export type CustomFileEntry = CustomItem['files'][number]
 
 /** Maps the layer names of lab/services/custom.yaml to layer numbers. */
-export const rolloutLayerNumbersByName = {
-  monitoring: 1,
-  names: 2,
-  router: 3,
-  vpn: 4,
-  access: 5,
-  interfaces: 7,
+export const layersByName = {
+  monitoring: layers.applications,
+  names: layers.nameServices,
+  router: layers.infrastructure,
+  vpn: layers.vpn,
+  access: layers.access,
+  interfaces: layers.interfaces,
 } as const
 
 /** Returns the items of each host, with their files rendered. */
 export function customFilesSettingsByHost(lab: Lab): PerHost<CustomFilesSettings> {
-  const service = serviceDefinition<CustomService>(lab, 'custom') ?? {}
-  const all = Object.entries(service)
-    .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, definition]) => ({ name, asked: definition, on: createItemRenderer(lab, name, definition) }))
-  const hosts = Object.values(lab.hosts).map((host) => {
-    const hostItems = all.filter(({ asked }) => isServiceHost(host, asked.hosts))
-    const items = hostItems.map(({ name, on }) => [name, on(host)] as const)
-    return [host.name, { kind: host.kind, items: Object.fromEntries(items) }] as const
-  })
-  return Object.fromEntries(hosts.filter(([, { items }]) => Object.keys(items).length > 0))
-}
-
-/** Returns the destination path of an entry in an item's `files`. */
-export function customFileDestinationPath(entry: CustomFileSetDefinition['files'][number]): string {
-  return typeof entry === 'string' ? entry : entry.path
-}
-
-/** Returns the secrets that a file's template may print, keyed by the name that the template uses. */
-export function customFileSecrets(
-  item: string,
-  entry: CustomFileSetDefinition['files'][number],
-): Readonly<Record<string, JsonSecretPlaceholder>> {
-  const names = typeof entry === 'string' ? [] : (entry.secrets ?? [])
-  const placeholders = names.map(
-    (name) => [name, { secret: `custom.${item}.${name}`, kind: 'text', half: 'whole' }] as const,
-  )
-  return Object.fromEntries(placeholders)
-}
-
-/**
- * Renders a file for one host, or throws a TemplateError. The result is empty if the source is missing, which
- * `validateCustomService` reports earlier.
- */
-export function renderCustomFile(
-  lab: Lab,
-  host: Host,
-  item: string,
-  entry: CustomFileSetDefinition['files'][number],
-): readonly (string | JsonSecretPlaceholder)[] {
-  const path = customFileDestinationPath(entry)
-  const source = findCustomFileSource(lab, host, path)
-  if (source === null) return []
-  const text = lab.files[source] ?? ''
-  if (!source.endsWith('.njk')) return text === '' ? [] : [text]
-  const secrets = customFileSecrets(item, entry)
-  const values = {
-    ...markAsPlainData({ lab: labForTemplates(lab), host }),
-    ...(Object.keys(secrets).length === 0 ? {} : { secrets }),
+  const all = sortedEntries(customItems(lab))
+  const resolvers = mapValues(customItems(lab), (item, name) => createItemRenderer(lab, name, item))
+  const byHost: Record<string, CustomFilesSettings> = {}
+  for (const host of Object.values(lab.hosts)) {
+    const names = all.filter(([, item]) => isServiceHost(host, item.hosts)).map(([name]) => name)
+    const items = Object.fromEntries(names.map((name) => [name, resolvers[name]!(host)]))
+    if (names.length > 0) byHost[host.name] = { kind: host.kind, items }
   }
-  return template({ name: `files/${source}`, text }, values) as readonly (string | JsonSecretPlaceholder)[]
+  return byHost
 }
 
 /**
  * Returns a function that resolves the item for a host. Hosts with the same source share one file object, unless the
  * source is a template.
  */
-function createItemRenderer(
-  lab: Lab,
-  name: string,
-  definition: CustomFileSetDefinition,
-): (host: Host) => ResolvedCustomFileSet {
-  const common = sharedItemSettings(definition)
+function createItemRenderer(lab: Lab, name: string, item: CustomItem): (host: Host) => CustomItemSettings {
+  const common = sharedItemSettings(item)
   const staticFiles = new Map<string, RenderedCustomFile>()
-  const hostFile = (host: Host, file: CustomFileSetDefinition['files'][number]): RenderedCustomFile => {
-    const source = findCustomFileSource(lab, host, customFileDestinationPath(file)) ?? ''
-    const rendered = staticFiles.get(source) ?? buildItemFile(lab, host, name, file)
+  const hostFile = (host: Host, entry: CustomFileEntry): RenderedCustomFile => {
+    const path = destinationPath(entry)
+    const source = findCustomFileSource(lab, host, path) ?? ''
+    const defaultMode = secretNames(entry).length > 0 ? '0600' : '0644'
+    const { mode = defaultMode, owner = 'root:root' } = typeof entry === 'string' ? {} : entry
+    const rendered = staticFiles.get(source) ?? { mode, owner, path, text: renderCustomFile(lab, host, name, entry) }
     if (source !== '' && !source.endsWith('.njk')) staticFiles.set(source, rendered)
     return rendered
   }
-  return (host) => ({ ...common, files: definition.files.map((file) => hostFile(host, file)) })
-}
-
-function buildItemFile(
-  lab: Lab,
-  host: Host,
-  item: string,
-  entry: CustomFileSetDefinition['files'][number],
-): RenderedCustomFile {
-  const { mode, owner } = typeof entry === 'string' ? {} : entry
-  return {
-    mode: mode ?? (customFileHasSecrets(entry) ? '0600' : '0644'),
-    owner: owner ?? 'root:root',
-    path: customFileDestinationPath(entry),
-    text: renderCustomFile(lab, host, item, entry),
-  }
+  return (host) => ({ ...common, files: item.files.map((entry) => hostFile(host, entry)) })
 }
 
 /** Returns the settings of an item that are the same on all its hosts. */
-function sharedItemSettings(definition: CustomFileSetDefinition): Omit<ResolvedCustomFileSet, 'files'> {
+function sharedItemSettings(definition: CustomItem): Omit<CustomItemSettings, 'files'> {
   return {
-    layer: rolloutLayerNumbersByName[definition.layer],
+    layer: layersByName[definition.layer],
     packages: definition.packages ?? {},
     directories: definition.directories?.map(normalizePath) ?? [],
     check: (definition.check ?? []).map((probe) => ({ exit: [0], withinSeconds: 0, ...probe })),
@@ -175,9 +117,20 @@ function sharedItemSettings(definition: CustomFileSetDefinition): Omit<ResolvedC
   }
 }
 
-/** Whether the file contains secrets, and so should be readable only by its owner. */
-export function customFileHasSecrets(file: CustomFileSetDefinition['files'][number]): boolean {
-  return typeof file !== 'string' && (file.secrets ?? []).length > 0
+/**
+ * Renders a file for one host, or throws a TemplateError. The result is empty if the source is missing, which
+ * `validateCustomService` reports earlier.
+ */
+export function renderCustomFile(lab: Lab, host: Host, item: string, entry: CustomFileEntry): RenderedText {
+  const source = findCustomFileSource(lab, host, destinationPath(entry))
+  if (source === null) return []
+  const text = lab.files[source] ?? ''
+  if (!source.endsWith('.njk')) return text === '' ? [] : [text]
+  const names = secretNames(entry)
+  const secrets: Record<string, SecretPlaceholder> = {}
+  for (const name of names) secrets[name] = { secret: `custom.${item}.${name}`, kind: 'text', half: 'whole' }
+  const values = { ...markAsPlainData({ lab: labForTemplates(lab), host }), ...(names.length > 0 && { secrets }) }
+  return template({ name: `files/${source}`, text }, values) as RenderedText
 }
 
 const templateLabCache = new WeakMap<Lab, Omit<Lab, 'files' | 'asFound'>>()
@@ -192,4 +145,18 @@ function labForTemplates(lab: Lab): Omit<Lab, 'files' | 'asFound'> {
   const { files: _, asFound: __, ...rest } = lab
   templateLabCache.set(lab, rest)
   return rest
+}
+
+export function customItems(lab: Lab): CustomService {
+  return serviceDefinition<CustomService>(lab, 'custom') ?? {}
+}
+
+/** Returns the secrets that a file's template may print. */
+export function secretNames(entry: CustomFileEntry): readonly string[] {
+  return typeof entry === 'string' ? [] : (entry.secrets ?? [])
+}
+
+/** Returns the destination path of an entry in an item's `files`. */
+export function destinationPath(entry: CustomFileEntry): string {
+  return typeof entry === 'string' ? entry : entry.path
 }

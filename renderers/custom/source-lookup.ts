@@ -4,21 +4,12 @@ import { acmeSourceFiles } from '../shared/certificates/acme-certificates.ts'
 
 /**
  * Finds the source of a host's file in lab/files/. The folders are searched in this order: the host's name, its tags,
- * "nodes" or "guests", "all".
+ * "nodes" or "guests", "all". A source that ends in ".njk" is a template.
  */
 export function findCustomFileSource({ files }: Lab, host: Host, path: string): string | null {
   const byOwner = indexSources(files).get(path)
-  const owner = byOwner && sourceFolders(host).find((name) => byOwner.has(name))
+  const owner = byOwner && [host.name, ...host.tags, `${host.kind}s`, 'all'].find((name) => byOwner.has(name))
   return (owner && byOwner.get(owner)) ?? null
-}
-
-/** Returns the paths at which a source may be, most specific first. A path that ends in ".njk" is a template. */
-export function customFileSourceCandidates(host: Host, path: string): readonly string[] {
-  return sourceFolders(host).flatMap((owner) => [`${owner}${path}`, `${owner}${path}.njk`])
-}
-
-function sourceFolders({ name, kind, tags }: Host): readonly string[] {
-  return [name, ...tags, `${kind}s`, 'all']
 }
 
 /** Sources keyed by destination path, then by their folder in lab/files/. */
@@ -49,14 +40,13 @@ function indexSources(files: Lab['files']): SourceIndex {
 
 /** Returns the paths in lab/files/, except those that a guest names as its cloud-init data, or that another service uses. */
 export function listFilesForCustomService(lab: Lab): readonly string[] {
-  const { files, hosts } = lab
-  const cloudInit = new Set(Object.values(hosts).map(({ guest }) => guest?.create?.cloudInit))
   const { backends = {} } =
     serviceDefinition<{ backends: Record<string, { tls?: { caFile?: string } }> }>(lab, 'haproxy') ?? {}
   const used = new Set([
+    ...Object.values(lab.hosts).map(({ guest }) => guest?.create?.cloudInit),
     ...acmeSourceFiles(lab),
     ...notifySourceFiles(lab),
     ...Object.values(backends).map(({ tls }) => tls?.caFile),
   ])
-  return Object.keys(files).filter((path) => !cloudInit.has(path) && !used.has(path))
+  return Object.keys(lab.files).filter((path) => !used.has(path))
 }
