@@ -2,11 +2,10 @@
 import {
   filesAndUnitsRollback,
   hostLabPath,
-  networkAttachmentId,
   networkLabPath,
   serviceLabPath,
-  type HostAction,
-  type HostEffect,
+  allNetworkSources,
+  serviceDefinition,
   type ManagedFile,
   type Group,
   type ClientFacingService,
@@ -16,7 +15,10 @@ import {
   type Probe,
   type Renderer,
   type FileSyntax,
-  type Template,
+  type PartActivation,
+  type ReloadCheck,
+  type Flow,
+  type Lab,
 } from '../renderer.ts'
 import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
 import { template } from '../shared/templates/template.ts'
@@ -25,20 +27,19 @@ import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { unique } from '../shared/collections.ts'
 import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
-import {
-  dnsmasqBindModeConflictChecks,
-  dnsmasqInterfaceBindMode,
-  dnsmasqStartRetryDropIn,
-} from './interface-binding.ts'
+import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { enableAndRestartActions, startAndReloadActions, daemonReloadEffect } from '../shared/units/unit-actions.ts'
+import { noEffect } from '../shared/model/host-effect.ts'
+import type { FileContent } from '../shared/model/managed-file.ts'
+import { defineMember, definePool } from '../shared/service-members.ts'
 import conf from './dnsmasq.conf.njk'
-import { dnsmasqNetworkFlows } from './flows.ts'
 import names from './names.njk'
 import ownConf from './own.conf.njk'
 import { validateDnsmasqService } from './problems.ts'
-import { dnsmasqReloadCheck } from './reload-check.ts'
 import reservations from './reservations.njk'
 import schema from './schema.json' with { type: 'json' }
 import { dnsmasqConfPath, dnsmasqSettingsByHost, type DnsmasqSettings } from './settings.ts'
+import type { DnsmasqService } from './schema.ts'
 
 export const dnsmasq: Renderer<DnsmasqSettings> = {
   service: 'dnsmasq',
@@ -47,11 +48,11 @@ export const dnsmasq: Renderer<DnsmasqSettings> = {
   problems: validateDnsmasqService,
   flows: dnsmasqNetworkFlows,
   settings: dnsmasqSettingsByHost,
-  parts,
+  parts: (host, settings) => [renderPart(host, settings)],
   groups,
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
-  reloadCheck: dnsmasqReloadCheck,
+  reloadCheck,
   reader: async () => (await import('./read.ts')).dnsmasqImportReader,
 }
 
@@ -63,136 +64,135 @@ const unit = 'dnsmasq.service'
 const namesPath = '/etc/dnsmasq.names'
 const reservationsPath = '/etc/dnsmasq.reservations'
 
-function parts(host: string, settings: DnsmasqSettings): readonly Part[] {
+function renderPart(host: string, settings: DnsmasqSettings): Part {
   const from = [
     serviceLabPath('dnsmasq'),
     hostLabPath({ name: host, kind: settings.kind }, 'addresses', settings.network),
     networkLabPath(settings.network),
   ]
+  return definePart({
+    id: 'dnsmasq',
+    layer: layers.nameServices,
+    files: [...renderFiles(host, settings, from), ...startRetryDropIn(settings, from)],
+    onRemove: { acts: stopAndDisableUnitActions(unit), interrupts: [memberId(host)], maxSeconds: 5 },
+    needs: { packages: { dnsmasq: '/usr/sbin/dnsmasq', 'bind9-dnsutils': '/usr/bin/dig' }, directories: [] },
+    check: [
+      defineProbe({
+        title: `dnsmasq accepts ${dnsmasqConfPath}`,
+        // Uses the same options as Debian's unit. Without -7, dnsmasq skips /etc/dnsmasq.d, and an error there would
+        // only show up at the restart.
+        run: ['dnsmasq', '--test', '-C', dnsmasqConfPath, '-7', '/etc/dnsmasq.d,.dpkg-dist,.dpkg-old,.dpkg-new'],
+        stderrNot: 'error|bad |unknown|illegal|cannot',
+      }),
+      ...bindModeChecks(settings),
+    ],
+    probe: [
+      systemdUnitActiveProbe(unit, 10),
+      ...settings.addresses.map((ip) => interfaceAddressProbe(ip, settings.interface, 10)),
+      ...dnsProbes(host, settings),
+    ],
+  })
+}
+
+/** The syntax follows read_file in dnsmasq's option.c. Lines with the same key are tried in order. */
+const lineSyntax: FileSyntax = { comments: '#', inline: true, indents: true, between: ' ', order: 'lines' }
+
+function renderFiles(host: string, settings: DnsmasqSettings, from: readonly LabPath[]): readonly ManagedFile[] {
+  // A restart is needed because dnsmasq reads its configuration only at startup (dnsmasq(8), NOTES).
+  const restart = { acts: enableAndRestartActions(unit), interrupts: [memberId(host)], maxSeconds: 2 }
+  const syntax: FileSyntax = { ...lineSyntax, between: '=', order: 'keys' }
+  if (settings.own === true) {
+    const text = template(ownConf, { options: [], ...settings })
+    const ownSyntax = { ...syntax, sets: ['dhcp-host'] }
+    return [defineFile({ path: dnsmasqConfPath, text, from, onChange: restart, syntax: ownSyntax })]
+  }
+  // SIGHUP rereads the names and reservations files and clears the cache.
+  const onChange = { ...noEffect, acts: startAndReloadActions(unit) }
+  const listFile = (path: string, text: FileContent) => defineFile({ path, text, from, onChange, syntax: lineSyntax })
   return [
-    definePart({
-      id: 'dnsmasq',
-      layer: layers.nameServices,
-      files: [...renderFiles(host, settings, from), ...dnsmasqStartRetryDropIn(unit, settings, from)],
-      onRemove: {
-        acts: stopAndDisableUnitActions(unit),
-        interrupts: [memberId(host)],
-        maxSeconds: 5,
-      },
-      needs: { packages: { dnsmasq: '/usr/sbin/dnsmasq', 'bind9-dnsutils': '/usr/bin/dig' }, directories: [] },
-      check: [
-        defineProbe({
-          title: `dnsmasq accepts ${dnsmasqConfPath}`,
-          // Uses the same options as Debian's unit. Without -7, dnsmasq skips /etc/dnsmasq.d, and an error there would
-          // only show up at the restart.
-          run: ['dnsmasq', '--test', '-C', dnsmasqConfPath, '-7', '/etc/dnsmasq.d,.dpkg-dist,.dpkg-old,.dpkg-new'],
-          stderrNot: 'error|bad |unknown|illegal|cannot',
-        }),
-        ...dnsmasqBindModeConflictChecks(settings),
-      ],
-      probe: [
-        systemdUnitActiveProbe(unit, 10),
-        ...settings.addresses.map((ip) => interfaceAddressProbe(ip, settings.interface, 10)),
-        ...dnsProbes(host, settings),
-      ],
-    }),
+    defineFile({ path: dnsmasqConfPath, text: renderConf(settings), from, onChange: restart, syntax }),
+    listFile(namesPath, template(names, { hosts: settings.hosts, domain: settings.domain })),
+    listFile(reservationsPath, template(reservations, { reservations: settings.reservations })),
   ]
 }
 
-function renderFiles(host: string, settings: DnsmasqSettings, from: readonly LabPath[]): readonly ManagedFile[] {
-  const { options = [] } = settings
-  if (settings.own === true) {
-    const syntax: FileSyntax = { ...lineSyntax, between: '=', order: 'keys', sets: ['dhcp-host'] }
-    return [{ ...configFile(dnsmasqConfPath, ownConf, { ...settings, options }, from, restartEffect(host)), syntax }]
-  }
-  return [
-    {
-      ...configFile(
-        dnsmasqConfPath,
-        conf,
-        {
-          ...settings,
-          ...dhcpTemplateValues(settings),
-          ...bindingTemplateValues(settings),
-          namesPath,
-          reservationsPath,
-        },
-        from,
-        restartEffect(host),
-      ),
-      syntax: { ...lineSyntax, between: '=', order: 'keys' },
-    },
-    {
-      ...configFile(namesPath, names, { hosts: settings.hosts, domain: settings.domain }, from, reloadEffect),
-      syntax: lineSyntax,
-    },
-    {
-      ...configFile(reservationsPath, reservations, { reservations: settings.reservations }, from, reloadEffect),
-      syntax: lineSyntax,
-    },
-  ]
+function renderConf(settings: DnsmasqSettings): FileContent {
+  const { lateInterface, peerInterface = null, ranges, options = [] } = settings
+  const binding = bindMode(settings)
+  return template(conf, {
+    ...settings,
+    // Only the sole DHCP server of a network may be authoritative (dnsmasq(8)). An authoritative server rejects requests
+    // meant for another server ("wrong server-ID"), and the client loses its address.
+    isAuthoritative: settings.amongOthers !== true,
+    // Announced because clients otherwise send 1500-byte packets, which a bridge with a lower MTU drops silently.
+    mtu: settings.mtu ?? null,
+    binding,
+    followsInterface: binding === 'bind-dynamic' && lateInterface === 'vpn' && ranges.length > 0,
+    // With bind-dynamic, dnsmasq ignores a query that arrives at an unlisted interface, whatever its destination.
+    peerInterface: binding === 'bind-dynamic' ? peerInterface : null,
+    options: options.filter((line) => line !== binding),
+    namesPath,
+    reservationsPath,
+  })
 }
 
 /**
- * Only the sole DHCP server of a network may be authoritative (dnsmasq(8)). An authoritative server rejects requests
- * meant for another server ("wrong server-ID"), and the client loses its address. The MTU is announced because clients
- * otherwise send 1500-byte packets, which a bridge with a lower MTU drops silently.
+ * With bind-interfaces, dnsmasq exits if its interface is missing, and never listens on an address that appears later. bind-dynamic follows the
+ * interface (dnsmasq(8)), but dnsmasq refuses to start with both.
  */
-function dhcpTemplateValues({ amongOthers, mtu }: DnsmasqSettings) {
-  return { isAuthoritative: amongOthers !== true, mtu: mtu ?? null }
+export function bindMode({ options = [] }: DnsmasqSettings): 'bind-dynamic' | 'bind-interfaces' {
+  return options.includes('bind-interfaces') ? 'bind-interfaces' : 'bind-dynamic'
 }
 
-function bindingTemplateValues(settings: DnsmasqSettings) {
-  const { lateInterface, ranges, options = [] } = settings
-  const binding = dnsmasqInterfaceBindMode(settings)
-  const followsInterface = binding === 'bind-dynamic' && lateInterface === 'vpn' && ranges.length > 0
-  // With bind-dynamic, dnsmasq ignores a query that arrives at an unlisted interface, whatever its destination.
-  const peerInterface = (binding === 'bind-dynamic' ? settings.peerInterface : undefined) ?? null
-  return { binding, followsInterface, peerInterface, options: options.filter((line) => line !== binding) }
+/**
+ * Returns a drop-in that restarts dnsmasq until its interface exists. The retries are needed with bind-interfaces,
+ * which an imported file in as-found/ may also set. Waiting for the device would deadlock, because wg-quick@.service
+ * waits for dnsmasq (nss-lookup.target).
+ */
+function startRetryDropIn(settings: DnsmasqSettings, from: readonly LabPath[]): readonly ManagedFile[] {
+  if (settings.lateInterface === undefined) return []
+  if (settings.own === true && bindMode(settings) !== 'bind-interfaces') return []
+  const dropIn = { unit, after: ['networking.service'], interfaces: [], startPost: null, stopPost: null }
+  return [renderSystemdDropIn(dropIn, from, daemonReloadEffect)]
+}
+
+/**
+ * Checks that no file in /etc/dnsmasq.d sets bind-interfaces, because "dnsmasq --test" (2.90) does not detect the
+ * conflict with bind-dynamic.
+ */
+function bindModeChecks(settings: DnsmasqSettings): readonly Probe[] {
+  if (settings.byHand === true || bindMode(settings) === 'bind-interfaces') return []
+  const ignored = ['*.dpkg-dist', '*.dpkg-old', '*.dpkg-new', '*~', '.*', '#*#'].map((name) => `--exclude=${name}`)
+  const title =
+    'no file in /etc/dnsmasq.d sets bind-interfaces (remove the line there, or add it to "options" in services/dnsmasq.yaml)'
+  const run = ['grep', '-RsE', ...ignored, '^[[:space:]]*bind-interfaces([[:space:]]|$)', '/etc/dnsmasq.d']
+  return [defineProbe({ title, run, exit: [1, 2] })]
 }
 
 function groups(byHost: PerHost<DnsmasqSettings>): readonly Group[] {
-  const members = Object.entries(byHost).map(([host, settings]) => ({
-    id: memberId(host),
-    host,
-    votes: 1,
-    needs: [[networkAttachmentId(settings.network, host)]],
-    provides: [],
-    up: [systemdUnitActiveProbe(unit, 10), ...dnsProbes(host, settings)],
-  }))
+  const members = Object.entries(byHost).map(([host, settings]) => {
+    const up = [systemdUnitActiveProbe(unit, 10), ...dnsProbes(host, settings)]
+    return defineMember(memberId(host), host, settings.network, up)
+  })
   if (members.length === 0) return []
-  const networks = unique(Object.values(byHost).map(({ network }) => network))
-  const offers = networks.flatMap((network) => dnsOffers(network, byHost))
-  const first = Object.values(byHost).find(({ ranges }) => ranges.length > 0)
-  const leases: readonly ClientFacingService[] =
-    first === undefined ? [] : [{ kind: 'leases', title: `leases in "${first.network}"`, network: first.network }]
-  return [
-    {
-      id: 'dnsmasq',
-      kind: 'pool',
-      minimum: Math.min(1, members.length - 1),
-      soakSeconds: 2,
-      members,
-      agree: [],
-      offers: [...offers, ...leases],
-    },
-  ]
+  const servers = Object.values(byHost)
+  const offers = unique(servers.map(({ network }) => network)).flatMap((network) => dnsOffers(network, byHost))
+  const dhcp = servers.find(({ ranges }) => ranges.length > 0)
+  if (dhcp !== undefined) offers.push({ kind: 'leases', title: `leases in "${dhcp.network}"`, network: dhcp.network })
+  return [{ ...definePool('dnsmasq', 2, members), offers }]
 }
 
-/**
- * Describes DNS as a guest uses it. Like resolv.conf(5), the guest tries each server of its network until one responds.
- */
+function memberId(host: string): string {
+  return `dnsmasq@${host}`
+}
+
+/** Describes DNS as a guest uses it. Like resolv.conf(5), the guest tries each server until one responds. */
 function dnsOffers(network: string, byHost: PerHost<DnsmasqSettings>): readonly ClientFacingService[] {
-  const servers = Object.entries(byHost).filter(
-    ([, settings]) => settings.network === network && settings.addresses.length > 0,
-  )
-  const [first] = servers
-  if (first === undefined) return []
-  const [host, { domain }] = first
-  const name = domain === null ? host : `${host}.${domain}`
-  const addresses = servers.flatMap(([, settings]) => settings.addresses.slice(0, 1))
+  const servers = Object.entries(byHost).filter(([, each]) => each.network === network && each.addresses.length > 0)
+  if (servers[0] === undefined) return []
+  const addresses = servers.map(([, settings]) => settings.addresses[0]!)
   const from = servers.map(([server], index) => `${server} (${addresses[index]})`).join(' or ')
-  return [{ kind: 'names', title: `names from ${from}`, network, addresses, name }]
+  return [{ kind: 'names', title: `names from ${from}`, network, addresses, name: qualifyName(...servers[0]) }]
 }
 
 /**
@@ -200,48 +200,50 @@ function dnsOffers(network: string, byHost: PerHost<DnsmasqSettings>): readonly 
  * hand-written, because the host may have a different name there.
  */
 function dnsProbes(host: string, settings: DnsmasqSettings): readonly Probe[] {
-  const name = settings.domain === null ? host : `${host}.${settings.domain}`
-  return settings.addresses.slice(0, 1).map((ip) =>
-    defineProbe({
-      title: `dnsmasq@${host} answers for ${name}`,
-      run: ['dig', '+short', '+time=2', '+tries=1', `@${ip}`, name, ip.includes(':') ? 'AAAA' : 'A'],
-      ...(settings.byHand === true ? {} : { stdout: `^${ip.replaceAll('.', String.raw`\.`)}$` }),
-      withinSeconds: 10,
-    }),
-  )
+  const [ip] = settings.addresses
+  if (ip === undefined) return []
+  const name = qualifyName(host, settings)
+  const title = `dnsmasq@${host} answers for ${name}`
+  const { run, stdout } = addressQuery(ip, name, ip)
+  return [defineProbe({ title, run, ...(settings.byHand !== true && { stdout }), withinSeconds: 10 })]
 }
 
-/** The syntax follows read_file in dnsmasq's option.c. Lines with the same key are tried in order. */
-const lineSyntax: FileSyntax = { comments: '#', inline: true, indents: true, between: ' ', order: 'lines' }
-
-function configFile(
-  filePath: string,
-  source: Template,
-  values: object,
-  from: readonly LabPath[],
-  onChange: HostEffect,
-): ManagedFile {
-  return defineFile({
-    path: filePath,
-    text: template(source, values),
-    from,
-    onChange,
-  })
+/**
+ * Asks for an address that only the new names file has. dnsmasq rereads the names and the reservations before it answers
+ * the next query. A change that adds no address cannot be proven this way.
+ */
+function reloadCheck({ before, after }: PartActivation<DnsmasqSettings>): ReloadCheck | null {
+  const server = after?.addresses[0]
+  if (before === null || after === null || server === undefined) return null
+  const known = new Set(before.hosts.flatMap(({ name, ips }) => ips.map((ip) => `${name} ${ip}`)))
+  for (const { name, ips } of after.hosts)
+    for (const ip of ips) if (!known.has(`${name} ${ip}`)) return addressQuery(server, qualifyName(name, after), ip)
+  return null
 }
 
-/** A restart is needed because dnsmasq reads its configuration only at startup (dnsmasq(8), NOTES). */
-function restartEffect(host: string): HostEffect {
-  return { acts: [enableUnit, { unit, do: 'restart' }], interrupts: [memberId(host)], maxSeconds: 2 }
+function addressQuery(server: string, name: string, ip: string): Required<ReloadCheck> {
+  const run = ['dig', '+short', '+time=2', '+tries=1', `@${server}`, name, ip.includes(':') ? 'AAAA' : 'A']
+  return { run, stdout: `^${ip.replaceAll('.', String.raw`\.`)}$` }
 }
 
-const enableUnit: HostAction = { unit, do: 'enable' }
-/** SIGHUP rereads the names and reservations files and clears the cache. */
-const reloadEffect: HostEffect = {
-  acts: [enableUnit, { unit, do: 'start' }, { unit, do: 'reload' }],
-  interrupts: [],
-  maxSeconds: 0,
+function qualifyName(name: string, { domain }: DnsmasqSettings): string {
+  return domain === null ? name : `${name}.${domain}`
 }
 
-function memberId(host: string): string {
-  return `dnsmasq@${host}`
+/** The source address of a DHCP client that has no lease yet (RFC 2131, 4.1). */
+const unspecifiedAddress = '0.0.0.0'
+
+/** Allows DNS and DHCP requests from the whole network to the dnsmasq servers. */
+export function dnsmasqNetworkFlows(lab: Lab): readonly Flow[] {
+  const service = serviceDefinition<DnsmasqService>(lab, 'dnsmasq')
+  if (service === null) return []
+  const { network } = service
+  const to = Object.keys(service.servers).toSorted()
+  const subnets = allNetworkSources(lab, network)
+  const dhcpClients = [unspecifiedAddress, ...subnets.filter((subnet) => !subnet.includes(':'))]
+  const dns = (['tcp', 'udp'] as const).map((protocol) => ({ protocol, ports: [53] }))
+  return [
+    { title: 'dnsmasq names', from: subnets, network, to, traffic: dns },
+    { title: 'dnsmasq leases', from: dhcpClients, network, to, traffic: [{ protocol: 'udp', ports: [67] }] },
+  ]
 }

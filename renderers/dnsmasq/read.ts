@@ -1,4 +1,4 @@
-/** Reads the dnsmasq configuration of running hosts into lab/services/dnsmasq.yaml. */
+/** Reads the dnsmasq configuration of running hosts (dnsmasq(8)) into lab/services/dnsmasq.yaml. */
 import {
   reconcileObservedValues,
   type ImportConflict,
@@ -9,30 +9,65 @@ import {
   type ImportReader,
   type ImportedService,
   type RunningHost,
+  type HostFileLocation,
 } from '../renderer.ts'
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
-import { formatDnsmasqOption, importHandWrittenDnsmasqConf, type HandWrittenDnsmasqConf } from './read-custom-conf.ts'
-import { nonCommentLines, readDnsmasqOptions, type DnsmasqOption } from './parse-conf.ts'
-import { isReservedDnsmasqOption } from './reserved-options.ts'
-import { dnsmasqConfPath as conf } from './settings.ts'
+import { unique, omitUndefined, unlessEmpty, compareStringsByCodeUnit } from '../shared/collections.ts'
+import type { ImportRemark } from '../shared/model/import-reader.ts'
+import type { ObservedValue } from '../shared/model/reconcile-values.ts'
+import { isReservedDnsmasqOption } from './problems.ts'
+import { dnsmasqConfPath } from './settings.ts'
 
 export const dnsmasqImportReader: ImportReader = {
-  paths: [conf, '/etc/dnsmasq.d/*', '/etc/dnsmasq.names', '/etc/dnsmasq.reservations'],
+  paths: [dnsmasqConfPath, '/etc/dnsmasq.d/*', '/etc/dnsmasq.names', '/etc/dnsmasq.reservations'],
   needs: ['/usr/bin/dig'],
   facts: readFacts,
   service: readService,
 }
 
+export interface DnsmasqOption {
+  /** The option name without leading hyphens, for example "dhcp-range". */
+  readonly key: string
+  readonly value: string
+  readonly at: HostFileLocation
+}
+
+interface RunningServer {
+  readonly host: RunningHost
+  readonly labHost: Host
+  readonly options: readonly DnsmasqOption[]
+}
+
+interface DnsmasqImport {
+  readonly lab: Lab
+  readonly network: string
+  /** Never empty. */
+  readonly servers: readonly RunningServer[]
+  /** Whether a line is allowed in a lab. */
+  readonly isOption: (line: string) => boolean
+}
+
+/** The settings that all servers share. */
+interface SharedConf {
+  readonly upstream: readonly string[]
+  readonly lease: string | undefined
+  readonly reservations: readonly (readonly [string, Json])[]
+  readonly options: readonly string[]
+}
+
+type Ranges = readonly string[]
+
+/** Identifies a configuration that quorate generated. */
+const generatedLine = 'addn-hosts=/etc/dnsmasq.names'
+
 function readFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
-  return hosts.flatMap((host) =>
-    readDnsmasqOptions(host).flatMap((option): readonly ImportFact[] => {
-      const { key, value, at } = option
-      const [domain = ''] = value.toLowerCase().split(',')
-      if (key === 'domain' && /^[a-z0-9.-]+$/.test(domain)) return [{ at, kind: 'domain', domain }]
-      return gatewayAddresses(option).map((address): ImportFact => ({ at, kind: 'router', address }))
-    }),
-  )
+  return hosts.flatMap(readOptions).flatMap((option): readonly ImportFact[] => {
+    const { key, value, at } = option
+    const [domain = ''] = value.toLowerCase().split(',')
+    if (key === 'domain' && /^[a-z0-9.-]+$/.test(domain)) return [{ at, kind: 'domain', domain }]
+    return gatewayAddresses(option).map((address) => ({ at, kind: 'router', address }))
+  })
 }
 
 /** Returns the gateways announced to clients in DHCP option 3 (RFC 2132). */
@@ -42,110 +77,24 @@ function gatewayAddresses({ key, value }: DnsmasqOption): readonly string[] {
   return isRouter ? parts.filter((part) => isIpAddress(part)) : []
 }
 
-interface RunningServer {
-  readonly host: RunningHost
-  readonly labHost: Host
-  readonly options: readonly DnsmasqOption[]
-}
-
 function readService(
   hosts: readonly RunningHost[],
   lab: Lab,
   isLegal: (service: Json) => boolean,
   maySecret: (text: string) => boolean,
 ): ImportedService {
-  const servers = hosts.flatMap((host): readonly RunningServer[] => {
-    const [labHost, options] = [lab.hosts[host.name], readDnsmasqOptions(host)]
-    return labHost === undefined || options.length === 0 ? [] : [{ host, labHost, options }]
-  })
-  const [first] = servers
-  if (first === undefined) return { service: null }
-  const disagreements: ImportConflict[] = []
-  const optionsWithKey = (key: string) =>
-    servers.flatMap(({ options }) => options.filter((option) => option.key === key))
-  const network = findServedNetwork(first, lab)
+  const servers: RunningServer[] = []
+  for (const host of hosts) {
+    const labHost = lab.hosts[host.name]
+    const options = readOptions(host)
+    if (labHost !== undefined && options.length > 0) servers.push({ host, labHost, options })
+  }
+  if (servers[0] === undefined) return { service: null }
+  const network = findServedNetwork(servers[0], lab)
   const isOption = (line: string) =>
     !maySecret(line) && isLegal({ network, servers: { a: {} }, additions: false, options: [line] })
-  const custom = importHandWrittenDnsmasqConf(
-    Object.fromEntries(servers.map(({ host, options }) => [host.name, options])),
-    isOption,
-  )
-  if (custom !== null) return { service: customConfService(custom, servers, network, lab) }
-  const leases = optionsWithKey('dhcp-range').flatMap(({ at, value }) => {
-    const lease = value.split(',').findLast(isLeaseTime)
-    return lease === undefined ? [] : [{ at, value: lease }]
-  })
-  const upstream = servers.map(({ host, options }) => ({
-    at: options.find(({ key }) => key === 'server')?.at ?? { host: host.name, path: conf, line: 0 },
-    value: upstreamResolvers(options).join(', '),
-  }))
-  const upstreamServers = (
-    reconcileObservedValues('the upstream DNS servers of dnsmasq', upstream, disagreements) ?? ''
-  )
-    .split(', ')
-    .filter(Boolean)
-  const lease = reconcileObservedValues('the lease time', leases, disagreements)
-  const reserved = readReservations(servers)
-  const unknown = servers.map(({ options }) => options.filter((option) => !isCoveredByLab(option, options, lab)))
-  // Imports an extra option only if it appears in the main dnsmasq.conf of every server. Files in dnsmasq.d do not
-  // count.
-  const sharedOptions = (unknown[0] ?? [])
-    .filter(({ at }) => at.path === conf)
-    .map(formatDnsmasqOption)
-    .filter((line) =>
-      unknown.every((others) => others.some((other) => other.at.path === conf && formatDnsmasqOption(other) === line)),
-    )
-    .filter((line) => isOption(line) && !isReservedDnsmasqOption(line, true))
-  const lines = [...(servers.some(needsBindInterfaces) ? ['bind-interfaces'] : []), ...new Set(sharedOptions)]
-  const value: Json = {
-    network,
-    ...(lines.length === 0 ? {} : { options: lines }),
-    ...(upstreamServers.length === 0 ? {} : { upstream: upstreamServers }),
-    ...(lease === undefined || lease === '12h' ? {} : { lease }),
-    servers: Object.fromEntries(servers.map((server) => [server.host.name, serverEntry(server, network, lab)])),
-    ...(Object.keys(reserved).length === 0 ? {} : { reservations: reserved }),
-  }
-  const remarks = unknown.flatMap((options) =>
-    options
-      .filter((option) => !sharedOptions.includes(formatDnsmasqOption(option)))
-      .map(({ key, at }) => {
-        return { at, message: `quorate does not support the dnsmasq option "${key}", or not with this value` }
-      }),
-  )
-  return { service: value, remarks, disagreements }
-}
-
-/**
- * Whether the import must keep bind-interfaces. That is the case if:
- * - a file in dnsmasq.d sets the option, which rules out bind-dynamic, or
- * - quorate wrote the existing configuration with the option.
- */
-function needsBindInterfaces({ options }: RunningServer): boolean {
-  const isRendered = options.some((option) => formatDnsmasqOption(option) === 'addn-hosts=/etc/dnsmasq.names')
-  return options.some(({ key, at }) => key === 'bind-interfaces' && (isRendered || at.path !== conf))
-}
-
-/** Builds a service definition that renders exactly the lines of the hand-written configuration. */
-function customConfService(
-  { upstream, lease, ranges, reservations, options }: HandWrittenDnsmasqConf,
-  servers: readonly RunningServer[],
-  network: string,
-  lab: Lab,
-): Json {
-  const serverEntries = servers.map((server) => {
-    const { [server.host.name]: serverRanges = [] } = ranges
-    const { ranges: _, ...rest } = serverEntry(server, network, lab)
-    return [server.host.name, { ...(serverRanges.length === 0 ? {} : { ranges: serverRanges }), ...rest }] as const
-  })
-  return {
-    network,
-    additions: false,
-    ...(options.length === 0 ? {} : { options }),
-    ...(upstream.length === 0 ? {} : { upstream }),
-    ...(lease === null || lease === '12h' ? {} : { lease }),
-    servers: Object.fromEntries(serverEntries),
-    ...(Object.keys(reservations).length === 0 ? {} : { reservations }),
-  }
+  const context = { lab, network, servers, isOption }
+  return readHandWrittenConf(context) ?? readWithAdditions(context)
 }
 
 /**
@@ -157,8 +106,8 @@ function findServedNetwork({ labHost, options }: RunningServer, lab: Lab): strin
     ({ subnets }) => firstLeaseAddress !== undefined && findContainingSubnet(firstLeaseAddress, subnets) !== null,
   )
   const attachments = Object.values(labHost.addresses)
-  const listenAddresses = options.filter(({ key }) => key === 'listen-address').flatMap(({ value }) => value.split(','))
-  const names = options.filter(({ key }) => key === 'interface').map(({ value }) => value)
+  const listenAddresses = optionValues(options, 'listen-address').flatMap((value) => value.split(','))
+  const names = optionValues(options, 'interface')
   const attachment =
     attachments.find(({ addresses }) => addresses.some(({ ip }) => listenAddresses.includes(ip))) ??
     attachments.find(({ network }) => names.includes(nodeInterfaceNameForNetwork(lab, labHost, network) ?? '')) ??
@@ -166,61 +115,112 @@ function findServedNetwork({ labHost, options }: RunningServer, lab: Lab): strin
   return found?.name ?? attachment?.network ?? ''
 }
 
-function serverEntry({ labHost, options }: RunningServer, network: string, lab: Lab): Readonly<Record<string, Json>> {
-  const ranges = dhcpRanges(options).map(([from, to]) => `${from}-${to}`)
-  const names = options.filter(({ key, value }) => key === 'interface' && value !== 'lo').map(({ value }) => value)
-  const defaultInterface = nodeInterfaceNameForNetwork(lab, labHost, network) ?? 'eth0'
-  const customInterface = names.length === 0 || names.includes(defaultInterface) ? undefined : names[0]
+/**
+ * Converts a hand-written dnsmasq.conf into settings with "additions: false" that render the same lines. Returns null if
+ * the servers disagree, if other files contain part of the configuration, or if quorate generated it.
+ */
+function readHandWrittenConf(context: DnsmasqImport): ImportedService | null {
+  const { network, servers, isOption } = context
+  if (servers.some((server) => !server.options.every(isInMainFile))) return null
+  const confs = servers.map((server) => parseServerConf(server.options))
+  const variants = unique(confs.map((conf) => JSON.stringify([conf.upstream, conf.reservations, conf.options])))
+  const leases = unique(confs.flatMap(({ lease }) => lease ?? []))
+  if (leases.length > 1 || variants.length > 1) return null
+  const first = confs[0]!
+  const isUserOption = (line: string) =>
+    isOption(line) && line !== generatedLine && !isReservedDnsmasqOption(line, false)
+  if (!first.options.every(isUserOption) || unique(first.options).length < first.options.length) return null
+  const ranges = confs.map((conf) => conf.ranges)
+  return { service: { network, additions: false, ...buildKeys(context, { ...first, lease: leases[0] }, ranges) } }
+}
+
+const resolverPattern = /^[0-9a-f.:]+(?:#\d{1,5})?$/
+const rangePattern = /^(\d+\.\d+\.\d+\.\d+),(\d+\.\d+\.\d+\.\d+),(\d{1,7}[mhdw]?|infinite)$/
+const reservationPattern =
+  /^([0-9a-f]{2}(?::[0-9a-f]{2}){5}),([a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?),(\d+\.\d+\.\d+\.\d+)$/
+
+/**
+ * Converts options to lab settings if those settings render exactly the same lines. All other options are kept
+ * verbatim.
+ */
+function parseServerConf(all: readonly DnsmasqOption[]): SharedConf & { readonly ranges: Ranges } {
+  const servers = optionValues(all, 'server')
+  const hasPlainServers = servers.length > 0 && servers.every((server) => resolverPattern.test(server))
+  const usesOnlyUpstream = hasPlainServers && optionValues(all, 'no-resolv').length === 1
+  const rangeMatches = optionValues(all, 'dhcp-range').map((value) => rangePattern.exec(value))
+  const leases = unique(rangeMatches.map((match) => match?.[3]))
+  const hasSimpleRanges = leases.length === 1 && leases[0] !== undefined
+  const reservations = optionValues(all, 'dhcp-host').flatMap((value) => {
+    const [, mac = '', name = '', address = ''] = reservationPattern.exec(value) ?? []
+    return mac === '' ? [] : [[name, { mac, address }] as const]
+  })
+  const hasUniqueNames = new Map(reservations).size === reservations.length
+  const isConverted = ({ key, value }: DnsmasqOption) =>
+    (usesOnlyUpstream && (key === 'server' || key === 'no-resolv')) ||
+    (hasSimpleRanges && key === 'dhcp-range') ||
+    (hasUniqueNames && key === 'dhcp-host' && reservationPattern.test(value))
   return {
-    ...(ranges.length === 0 ? {} : { ranges }),
-    ...(customInterface === undefined ? {} : { interface: customInterface }),
+    upstream: usesOnlyUpstream ? servers : [],
+    lease: hasSimpleRanges ? leases[0] : undefined,
+    ranges: hasSimpleRanges ? rangeMatches.map((match) => `${match?.[1]}-${match?.[2]}`) : [],
+    reservations: hasUniqueNames ? reservations : [],
+    options: all.filter((option) => !isConverted(option)).map(formatOption),
   }
 }
 
-/** A lease time is a number of seconds, a number followed by m, h, d or w, or "infinite". */
-function isLeaseTime(part: string): boolean {
-  return /^(?:\d{1,7}[mhdw]?|infinite)$/.test(part)
+/** Imports what the lab can express next to quorate's generated options, and remarks on the rest. */
+function readWithAdditions(context: DnsmasqImport): ImportedService {
+  const { lab, network, servers, isOption } = context
+  const disagreements: ImportConflict[] = []
+  const upstream = readUpstream(servers, disagreements)
+  const lease = readLeaseTime(servers, disagreements)
+  const unknown = servers.map((server) => server.options.filter((each) => !isCoveredByLab(each, server.options, lab)))
+  // Imports an extra option only if it appears in the main dnsmasq.conf of every server. Files in dnsmasq.d do not count.
+  const [first = [], ...others] = unknown.map((ofServer) => ofServer.filter(isInMainFile).map(formatOption))
+  const shared = unique(first)
+    .filter((line) => others.every((lines) => lines.includes(line)))
+    .filter((line) => isOption(line) && !isReservedDnsmasqOption(line, true))
+  const remarks: ImportRemark[] = []
+  for (const option of unknown.flat()) {
+    const message = `quorate does not support the dnsmasq option "${option.key}", or not with this value`
+    if (!shared.includes(formatOption(option))) remarks.push({ at: option.at, message })
+  }
+  const options = servers.some(needsBindInterfaces) ? ['bind-interfaces', ...shared] : shared
+  const ranges = servers.map((server) => dhcpRanges(server.options).map((range) => range.join('-')))
+  const keys = buildKeys(context, { upstream, lease, options, reservations: servers.flatMap(readReservations) }, ranges)
+  return { service: { network, ...keys }, remarks, disagreements }
 }
 
-function dhcpRanges(options: readonly DnsmasqOption[]): readonly (readonly [string, string])[] {
-  return options.flatMap(({ key, value }) => {
-    const [from = '', to = ''] = value.split(',').filter((part) => isIpAddress(part) && !part.includes(':'))
-    return key === 'dhcp-range' && from !== '' && to !== '' ? [[from, to] as const] : []
-  })
+function readUpstream(servers: readonly RunningServer[], disagreements: ImportConflict[]): readonly string[] {
+  const observed = servers.map(({ host, options }) => ({
+    at: options.find(({ key }) => key === 'server')?.at ?? { host: host.name, path: dnsmasqConfPath, line: 0 },
+    value: upstreamResolvers(options).join(', '),
+  }))
+  const agreed = reconcileObservedValues('the upstream DNS servers of dnsmasq', observed, disagreements) ?? ''
+  return agreed.split(', ').filter(Boolean)
 }
 
-/**
- * Without upstream servers, dnsmasq uses those in the host's /etc/resolv.conf. An empty list means the same in the lab.
- */
+/** Without upstream servers, dnsmasq uses those in /etc/resolv.conf. An empty list means the same in the lab. */
 function upstreamResolvers(options: readonly DnsmasqOption[]): readonly string[] {
-  return options.filter((option) => option.key === 'server' && isResolver(option.value)).map(({ value }) => value)
+  return optionValues(options, 'server').filter(isResolver)
 }
 
 function isResolver(value: string): boolean {
   return isIpAddress(value.replace(/#\d+$/, ''))
 }
 
-/**
- * Parses entries such as "bc:24:11:00:00:15,10.0.1.21,vdi1,45m", whose fields may be in any order. A reservation
- * without a name is named after its address.
- */
-function readReservations(servers: readonly RunningServer[]): Readonly<Record<string, Json>> {
-  const texts = servers.flatMap(({ host, options }) => [
-    ...options.filter(({ key }) => key === 'dhcp-host').map(({ value }) => value),
-    ...nonCommentLines(host.files['/etc/dnsmasq.reservations']?.text).map(({ text }) => text),
-  ])
-  const found = texts.flatMap((text) => {
-    const parts = text.split(',').map((part) => part.trim())
-    const mac = parts.find((part) => /^[0-9A-Fa-f]{2}(?::[0-9A-Fa-f]{2}){5}$/.test(part))
-    const address = parts.find((part) => isIpAddress(part) && !part.includes(':'))
-    const names = parts
-      .filter((part) => part !== mac && part !== address && !isLeaseTime(part))
-      .map((part) => part.toLowerCase())
-    const name =
-      names.find((part) => /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(part)) ?? `at-${address?.replaceAll('.', '-')}`
-    return mac === undefined || address === undefined ? [] : [[name, { mac, address }] as const]
-  })
-  return Object.fromEntries(found.toSorted(([a], [b]) => (a < b ? -1 : 1)))
+function readLeaseTime(servers: readonly RunningServer[], disagreements: ImportConflict[]): string | undefined {
+  const observed: ObservedValue<string>[] = []
+  for (const { key, value, at } of servers.flatMap(({ options }) => options)) {
+    const lease = value.split(',').findLast(isLeaseTime)
+    if (key === 'dhcp-range' && lease !== undefined) observed.push({ at, value: lease })
+  }
+  return reconcileObservedValues('the lease time', observed, disagreements)
+}
+
+/** A lease time is a number of seconds, a number followed by m, h, d or w, or "infinite". */
+function isLeaseTime(part: string): boolean {
+  return /^(?:\d{1,7}[mhdw]?|infinite)$/.test(part)
 }
 
 /** Whether the rendered file also contains the option, or the lab has a setting for it. */
@@ -250,4 +250,93 @@ function isCoveredByLab(option: DnsmasqOption, all: readonly DnsmasqOption[], la
   if (gatewayAddresses(option).some((ip) => !Object.values(lab.networks).some(({ router }) => router.includes(ip))))
     return false
   return Object.hasOwn(knownValues, key) && knownValues[key]?.test(value) === true
+}
+
+/**
+ * Whether the import must keep bind-interfaces. That is the case if:
+ * - a file in dnsmasq.d sets the option, which rules out bind-dynamic, or
+ * - quorate wrote the existing configuration with the option.
+ */
+function needsBindInterfaces({ options }: RunningServer): boolean {
+  const isGenerated = options.map(formatOption).includes(generatedLine)
+  return options.some((option) => option.key === 'bind-interfaces' && (isGenerated || !isInMainFile(option)))
+}
+
+function dhcpRanges(options: readonly DnsmasqOption[]): readonly (readonly string[])[] {
+  const ranges = optionValues(options, 'dhcp-range').map((value) => value.split(',').filter(isIpv4Address).slice(0, 2))
+  return ranges.filter((range) => range.length === 2)
+}
+
+/**
+ * Parses entries such as "bc:24:11:00:00:15,10.0.1.21,vdi1,45m", whose fields may be in any order. A reservation
+ * without a name is named after its address.
+ */
+function readReservations({ host, options }: RunningServer): SharedConf['reservations'] {
+  const listed = nonCommentLines(host.files['/etc/dnsmasq.reservations']?.text).map(({ text }) => text)
+  return [...optionValues(options, 'dhcp-host'), ...listed].flatMap((text) => {
+    const parts = text.split(',').map((part) => part.trim())
+    const mac = parts.find((part) => /^[0-9A-Fa-f]{2}(?::[0-9A-Fa-f]{2}){5}$/.test(part))
+    const address = parts.find(isIpv4Address)
+    if (mac === undefined || address === undefined) return []
+    const others = parts.filter((part) => !isLeaseTime(part)).map((part) => part.toLowerCase())
+    const name = others.find((part) => /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(part))
+    return [[name ?? `at-${address.replaceAll('.', '-')}`, { mac, address }] as const]
+  })
+}
+
+function isIpv4Address(text: string): boolean {
+  return isIpAddress(text) && !text.includes(':')
+}
+
+/** Builds the keys of dnsmasq.yaml, without defaults. `ranges` has one entry for each server. */
+function buildKeys(context: DnsmasqImport, conf: SharedConf, ranges: readonly Ranges[]): Record<string, Json> {
+  const servers: Record<string, Json> = {}
+  for (const [index, { host, labHost, options }] of context.servers.entries()) {
+    const names = optionValues(options, 'interface').filter((name) => name !== 'lo')
+    const usesDefault = names.includes(nodeInterfaceNameForNetwork(context.lab, labHost, context.network) ?? 'eth0')
+    const ownInterface = usesDefault ? undefined : names[0]
+    servers[host.name] = omitUndefined({ ranges: unlessEmpty(ranges[index]), interface: ownInterface })
+  }
+  const reservations = conf.reservations.toSorted(([a], [b]) => compareStringsByCodeUnit(a, b))
+  return omitUndefined({
+    options: unlessEmpty(conf.options),
+    upstream: unlessEmpty(conf.upstream),
+    lease: conf.lease === '12h' ? undefined : conf.lease,
+    servers,
+    reservations: reservations.length === 0 ? undefined : Object.fromEntries(reservations),
+  })
+}
+
+/** Returns a host's options in order, from dnsmasq.conf and from the files in /etc/dnsmasq.d that Debian also reads. */
+export function readOptions({ name: host, files }: RunningHost): readonly DnsmasqOption[] {
+  const included = Object.keys(files).filter((path) => /^\/etc\/dnsmasq\.d\/(?!.*\.dpkg-(?:dist|old|new)$)/.test(path))
+  return [dnsmasqConfPath, ...included.toSorted()].flatMap((path) =>
+    nonCommentLines(files[path]?.text).map(({ text, line }) => {
+      const [key = '', ...value] = text.split('=')
+      return { key: key.trim(), value: value.join('=').trim(), at: { host, path, line } }
+    }),
+  )
+}
+
+/**
+ * Returns the non-empty lines of a configuration, hosts or reservations file, without comments and with their line
+ * numbers.
+ */
+export function nonCommentLines(text = ''): readonly { readonly text: string; readonly line: number }[] {
+  return text
+    .split('\n')
+    .map((line, index) => ({ text: line.replace(/(?:^|\s)#.*$/, '').trim(), line: index + 1 }))
+    .filter((line) => line.text !== '')
+}
+
+function formatOption({ key, value }: DnsmasqOption): string {
+  return value === '' ? key : `${key}=${value}`
+}
+
+function optionValues(options: readonly DnsmasqOption[], key: string): readonly string[] {
+  return options.filter((option) => option.key === key).map(({ value }) => value)
+}
+
+function isInMainFile({ at }: DnsmasqOption): boolean {
+  return at.path === dnsmasqConfPath
 }

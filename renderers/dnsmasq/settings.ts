@@ -1,3 +1,4 @@
+/** Derives the ranges, names and reservations of each dnsmasq server from the lab. */
 import { isOnUnmanagedBridge } from '../shared/network/guest-networks.ts'
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
 import { hasWireguardPeers, peerInterfaceName } from '../shared/network/peer-interface.ts'
@@ -10,7 +11,9 @@ import {
   type Network,
   type PerHost,
 } from '../renderer.ts'
-import { ipToBigInt, subnetToNetmask, findContainingSubnet } from '../shared/network/subnet.ts'
+import { subnetToNetmask, findContainingSubnet } from '../shared/network/subnet.ts'
+import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
+import { sortedEntries } from '../shared/collections.ts'
 import type { DnsmasqService } from './schema.ts'
 
 export type DnsmasqSettings = {
@@ -28,12 +31,7 @@ export type DnsmasqSettings = {
   readonly upstream: readonly string[]
   /** Extra configuration lines from the user. Absent if there are none. */
   readonly options?: readonly string[]
-  readonly ranges: readonly {
-    readonly first: string
-    readonly last: string
-    readonly netmask: string
-    readonly lease: string
-  }[]
+  readonly ranges: readonly Readonly<Record<'first' | 'last' | 'netmask' | 'lease', string>>[]
   /** Set if the network has more than one DHCP server. */
   readonly amongOthers?: true
   /**
@@ -55,7 +53,6 @@ export type DnsmasqSettings = {
 
 export const dnsmasqConfPath = '/etc/dnsmasq.conf'
 
-/** Returns the settings of each dnsmasq server. */
 export function dnsmasqSettingsByHost(lab: Lab): PerHost<DnsmasqSettings> {
   const service = serviceDefinition<DnsmasqService>(lab, 'dnsmasq')
   if (service === null) return {}
@@ -66,7 +63,6 @@ export function dnsmasqSettingsByHost(lab: Lab): PerHost<DnsmasqSettings> {
 function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqSettings {
   const network = lab.networks[service.network]
   const server = service.servers[host.name] ?? {}
-  const subnets = network?.subnets ?? []
   const reservations = sortedReservations(lab, service)
   const dhcpServers = Object.values(service.servers).filter(({ ranges = [] }) => ranges.length > 0)
   const isByHand = isAsFound(lab, host.name, dnsmasqConfPath) || service.additions === false
@@ -82,12 +78,8 @@ function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqS
     ...(service.options === undefined ? {} : { options: service.options }),
     ranges: (server.ranges ?? []).map((range) => {
       const [first, last] = splitIpRange(range)
-      return {
-        first,
-        last,
-        netmask: subnetToNetmask(findContainingSubnet(first, subnets) ?? '0.0.0.0/0'),
-        lease: service.lease ?? '12h',
-      }
+      const netmask = subnetToNetmask(findContainingSubnet(first, network?.subnets ?? []) ?? '0.0.0.0/0')
+      return { first, last, netmask, lease: service.lease ?? '12h' }
     }),
     ...(dhcpServers.length > 1 ? { amongOthers: true } : {}),
     ...(typeof network?.mtu === 'number' ? { mtu: network.mtu } : {}),
@@ -135,27 +127,20 @@ export function splitIpRange(range: string): readonly [string, string] {
   return [first, last]
 }
 
-/** The range includes both ends. */
-export function isIpInRange(ip: string, range: string): boolean {
-  const [first, last] = splitIpRange(range)
-  if (!isIpv4(ip)) return false
-  return ipToBigInt(first) <= ipToBigInt(ip) && ipToBigInt(ip) <= ipToBigInt(last)
-}
-
 export function hostIpsInNetwork(host: Host | undefined, network: string): readonly string[] {
   return host?.addresses[network]?.addresses.map((address) => address.ip) ?? []
 }
 
 /** Includes the guests that use DHCP and have both an address and a MAC address in their own file. */
 function sortedReservations(lab: Lab, service: DnsmasqService): DnsmasqSettings['reservations'] {
-  const guests = Object.values(lab.hosts).flatMap(({ name, addresses }) => {
-    const { byDhcp, mac, addresses: own = [] } = addresses[service.network] ?? {}
-    const address = own.find(({ family }) => family === 4)?.ip
-    return byDhcp === undefined || mac === undefined || address === undefined ? [] : [[name, { mac, address }] as const]
-  })
-  return Object.entries({ ...Object.fromEntries(guests), ...service.reservations })
-    .map(([name, { mac, address }]) => ({ name, mac: mac.toLowerCase(), ip: address }))
-    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  const guests: Record<string, { mac: string; address: string }> = {}
+  for (const host of Object.values(lab.hosts)) {
+    const { byDhcp, mac } = host.addresses[service.network] ?? {}
+    const address = firstHostAddressInNetwork(host, service.network)
+    if (byDhcp !== undefined && mac !== undefined && address !== null) guests[host.name] = { mac, address }
+  }
+  const all = sortedEntries({ ...guests, ...service.reservations })
+  return all.map(([name, { mac, address }]) => ({ name, mac: mac.toLowerCase(), ip: address }))
 }
 
 function isIpv4(ip: string): boolean {
