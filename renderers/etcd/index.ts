@@ -4,36 +4,47 @@ import {
   hostLabPath,
   noEffect,
   serviceLabPath,
+  tcpPortId,
+  allNetworkSources,
+  fullMeshFlow,
+  selectServiceHosts,
+  serviceDefinition,
   type HostEffect,
-  type ManagedFile,
   type Part,
   type Probe,
   type Renderer,
-  type Template,
+  type Group,
+  type PerHost,
+  type Flow,
+  type Lab,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { tcpListenProbe } from '../shared/network/listen-probe.ts'
-import { defineFile, definePart } from '../shared/model/defaults.ts'
+import { defineFile, definePart, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
+import { enableAndRestartActions, daemonReloadEffect } from '../shared/units/unit-actions.ts'
+import { defineMember } from '../shared/service-members.ts'
 import environment from './etcd.njk'
 import firstStart from './first-start.njk'
-import { etcdNetworkFlows } from './flows.ts'
-import { etcdQuorumGroups } from './groups.ts'
 import {
   etcdClientUrl,
   etcdDataDirectory,
-  etcdGroupMemberId,
-  etcdMetricsUrl,
   etcdPeerUrl,
   etcdPorts,
-} from './member.ts'
+  etcdctlBaseCommand,
+  etcdMemberListProbe,
+  etcdSettingsByHost,
+  etcdInitialMembers,
+  type EtcdMember,
+  type EtcdSettings,
+} from './settings.ts'
 import { findEtcdPortConflicts, validateEtcdService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { etcdSettingsByHost, type EtcdMember, type EtcdSettings } from './settings.ts'
 import { etcdRolloutStrategy } from './transition.ts'
+import type { EtcdService } from './schema.ts'
 
 export const etcd: Renderer<EtcdSettings> = {
   service: 'etcd',
@@ -55,13 +66,10 @@ const unit = 'etcd.service'
 const firstStartFile = '/etc/default/etcd-first-start'
 
 function parts(host: string, settings: EtcdSettings): readonly Part[] {
-  const { cluster } = settings
+  const { kind, network, cluster } = settings
   const self = cluster.members.find(({ name }) => name === host)
   if (self === undefined) return []
-  const from = [
-    serviceLabPath('etcd'),
-    hostLabPath({ name: host, kind: settings.kind }, 'addresses', settings.network),
-  ] as const
+  const from = [serviceLabPath('etcd'), hostLabPath({ name: host, kind }, 'addresses', network)]
   const values = {
     ...cluster,
     name: host,
@@ -69,11 +77,14 @@ function parts(host: string, settings: EtcdSettings): readonly Part[] {
     folder: etcdDataDirectory(cluster),
     peerUrl: etcdPeerUrl(self),
     clientUrl: etcdClientUrl(self),
-    metricsUrl: etcdMetricsUrl(self),
-    members: cluster.members.map((member) => `${member.name}=${etcdPeerUrl(member)}`),
+    metricsUrl: `http://${self.address}:${etcdPorts.metrics}`,
+    members: etcdInitialMembers(cluster),
   }
-  const file = (path: string, source: Template, onChange: HostEffect): ManagedFile => {
-    return defineFile({ path, text: template(source, values), from, onChange })
+  const restart: HostEffect = {
+    // Restart instead of start, because Debian's default instance may already be running.
+    acts: [systemdDaemonReloadAction, ...enableAndRestartActions(unit)],
+    interrupts: [memberId(host)],
+    maxSeconds: 10 + Math.ceil((2 * cluster.election) / 1000),
   }
   const dropIn = {
     unit,
@@ -92,22 +103,16 @@ function parts(host: string, settings: EtcdSettings): readonly Part[] {
       // clients may fail with it.
       layer: layers.infrastructure,
       files: [
-        file('/etc/default/etcd', environment, {
-          // Restart instead of start, because Debian's default instance may already be running.
-          acts: [systemdDaemonReloadAction, { unit, do: 'enable' }, { unit, do: 'restart' }],
-          interrupts: [etcdGroupMemberId(host)],
-          maxSeconds: 10 + Math.ceil((2 * cluster.election) / 1000),
-        }),
-        file(firstStartFile, firstStart, noEffect),
-        renderSystemdDropIn(dropIn, from, { acts: [systemdDaemonReloadAction], interrupts: [], maxSeconds: 0 }),
+        defineFile({ path: '/etc/default/etcd', text: template(environment, values), from, onChange: restart }),
+        defineFile({ path: firstStartFile, text: template(firstStart, values), from, onChange: noEffect }),
+        renderSystemdDropIn(dropIn, from, daemonReloadEffect),
       ],
-      onRemove: { acts: stopAndDisableUnitActions(unit), interrupts: [etcdGroupMemberId(host)], maxSeconds: 10 },
+      onRemove: { acts: stopAndDisableUnitActions(unit), interrupts: [memberId(host)], maxSeconds: 10 },
       needs: {
         packages: { 'etcd-server': '/usr/bin/etcd', 'etcd-client': '/usr/bin/etcdctl' },
         directories: ['/var/lib/etcd'],
       },
       // etcd has no configuration checker. It exits on an invalid setting, which the probes detect.
-      check: [],
       probe: [systemdUnitActiveProbe(unit, 10), peerPortProbe(self)],
     }),
   ]
@@ -120,4 +125,55 @@ function parts(host: string, settings: EtcdSettings): readonly Part[] {
 function peerPortProbe(self: EtcdMember): Probe {
   const endpoint = `${self.address}:${etcdPorts.peer}`
   return tcpListenProbe(`etcd listens at ${endpoint}`, endpoint)
+}
+
+/**
+ * Returns the etcd quorum group. Each member is probed at its own address only, because another member could otherwise
+ * respond in its place.
+ */
+function etcdQuorumGroups(byHost: PerHost<EtcdSettings>): readonly Group[] {
+  const hosts = Object.keys(byHost)
+  const first = Object.values(byHost)[0]
+  if (first === undefined) return []
+  const members = Object.entries(byHost).map(([host, { network, cluster }]) => {
+    const self = cluster.members.filter(({ name }) => name === host)
+    const list = etcdMemberListProbe(`etcd@${host} has all members, and each has started`, self, cluster.members)
+    const peers = hosts.filter((peer) => peer !== host)
+    const up = self[0] === undefined ? [] : [quorumReadProbe(self[0]), { ...list, peers }]
+    return { ...defineMember(memberId(host), host, network, up), provides: [tcpPortId(etcdPorts.client, host)] }
+  })
+  // A member notices the loss of its leader within the election timeout, and has a new leader after a second timeout.
+  const soakSeconds = Math.max(5, Math.ceil((3 * first.cluster.election) / 1000))
+  return [{ id: 'etcd', kind: 'quorum', minimum: Math.floor(hosts.length / 2) + 1, soakSeconds, members, agree: [] }]
+}
+
+/**
+ * Tests a read through the quorum. "endpoint health" requests a key as a client would (etcdctl 3.4, ep_command.go) and
+ * waits at most 5 s.
+ */
+function quorumReadProbe(self: EtcdMember): Probe {
+  const run = [...etcdctlBaseCommand([self]), 'endpoint', 'health']
+  return defineProbe({ title: `etcd@${self.name} reads what a majority has written`, run, withinSeconds: 30 })
+}
+
+/**
+ * Members reach each other on the peer and client ports. With "clients: anybody", the whole network may also reach the
+ * client port.
+ */
+function etcdNetworkFlows(lab: Lab): readonly Flow[] {
+  const service = serviceDefinition<EtcdService>(lab, 'etcd')
+  if (service === null) return []
+  const { network, clients } = service
+  const { client, peer } = etcdPorts
+  const members = selectServiceHosts(lab, service.hosts)
+  const mesh = fullMeshFlow(lab, 'etcd', members, network, [{ protocol: 'tcp', ports: [client, peer] }])
+  if (clients !== 'anybody') return [mesh]
+  const from = allNetworkSources(lab, network)
+  const to = members.map(({ name }) => name)
+  return [mesh, { title: 'etcd clients', from, network, to, traffic: [{ protocol: 'tcp', ports: [client] }] }]
+}
+
+/** The member's ID in quorate's etcd group. */
+export function memberId(host: string): string {
+  return `etcd@${host}`
 }
