@@ -1,12 +1,29 @@
-import { warningFinding, errorFinding, serviceDefinition, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
+import {
+  warningFinding,
+  serviceDefinition,
+  serviceLabPath,
+  runsProxmox,
+  hostLabPath,
+  type Finding,
+  type Lab,
+} from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
-import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
-import { validateChallengeListeners } from './acme-challenge.ts'
-import type { HaproxyFrontendDefinition } from './definition.ts'
-import { validateHaproxyListenAddresses } from './listen-problems.ts'
-import { validateHaproxyBackendServers } from './server-problems.ts'
+import { errorsForUnknownHostsInList, unknownNetworkError, unknownHostError } from '../shared/unknown-name.ts'
+import { selectHostsInOrder } from '../shared/service-members.ts'
+import { collectFindings, type Reporter } from '../shared/model/findings.ts'
+import { validateCaFile } from '../shared/certificates/ca-file-problems.ts'
+import { acmeCertificate, coveringWildcard } from '../shared/certificates/acme-certificates.ts'
+import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
+import {
+  allListenEntries,
+  haproxyListenSockets,
+  formatSocketAddress,
+  backendServerTarget,
+  type FrontendDefinition,
+  type BackendDefinition,
+} from './settings.ts'
 import type { HaproxyService } from './schema.ts'
-import { validateHaproxyTls } from './tls-problems.ts'
+import { checkListeners } from './listen-problems.ts'
 
 /**
  * Finds errors that `haproxy -c` reports only on the host or not at all, such as a route to a missing backend, two
@@ -16,87 +33,159 @@ export function validateHaproxyService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<HaproxyService>(lab, 'haproxy')
   if (service === null) return []
   const frontends = Object.entries(service.frontends)
-  return [
-    ...errorsForUnknownHostsInList(lab, service.hosts, serviceLabPath('haproxy', 'hosts')),
-    ...validateHaproxyListenAddresses(lab, service),
-    ...validateChallengeListeners(lab, service),
-    ...frontends.flatMap(([name, frontend]) => [
-      ...checkHasBackend(name, frontend),
-      ...checkHttpOnlyKeys(name, frontend),
-      ...backendReferences(name, frontend).flatMap((target) => checkBackendReference(service, frontend, target)),
-    ]),
-    ...validateHaproxyTls(lab, service),
-    ...checkUnusedBackends(service),
-    ...validateHaproxyBackendServers(lab, service),
-  ]
-}
-
-interface BackendReference {
-  readonly backend: string
-  readonly path: readonly string[]
-}
-
-function backendReferences(
-  name: string,
-  { backend, routes = {} }: HaproxyFrontendDefinition,
-): readonly BackendReference[] {
-  const defaultBackend = backend === undefined ? [] : [{ backend, path: ['frontends', name, 'backend'] }]
-  return [
-    ...defaultBackend,
-    ...Object.entries(routes).map(([host, to]) => ({ backend: to, path: ['frontends', name, 'routes', host] })),
-  ]
-}
-
-function checkBackendReference(
-  service: HaproxyService,
-  { mode = 'http' }: HaproxyFrontendDefinition,
-  target: BackendReference,
-): readonly Finding[] {
-  const at = serviceLabPath('haproxy', ...target.path)
-  const backend = service.backends[target.backend]
-  if (backend === undefined) {
-    const help = formatDidYouMeanHelp(target.backend, Object.keys(service.backends), 'backend')
-    return [errorFinding('unknown-backend', at, `there is no backend "${target.backend}"`, help)]
-  }
-  const backendMode = backend.mode ?? 'http'
-  if (backendMode === mode) return []
-  const message = `the frontend uses ${mode} mode, but the backend "${target.backend}" uses ${backendMode} mode`
-  return [errorFinding('modes-differ', at, message, 'give both the same "mode:" (the default is http)')]
-}
-
-function checkHasBackend(name: string, frontend: HaproxyFrontendDefinition): readonly Finding[] {
-  const redirectsAll =
-    frontend.redirect !== undefined && frontend.listen.every(({ certificate }) => certificate === undefined)
-  if (redirectsAll || backendReferences(name, frontend).length > 0) return []
-  const message = `the frontend "${name}" has no backend, so every client gets an error`
-  return [
-    errorFinding('leads-nowhere', serviceLabPath('haproxy', 'frontends', name), message, 'add "backend:" or "routes:"'),
-  ]
-}
-
-/** In tcp mode HAProxy does not parse requests, so it would ignore "redirect" and "routes". */
-function checkHttpOnlyKeys(name: string, frontend: HaproxyFrontendDefinition): readonly Finding[] {
-  if (frontend.mode !== 'tcp') return []
-  const keys = (['redirect', 'routes'] as const).filter((key) => frontend[key] !== undefined)
-  return keys.map((key) => {
-    const at = serviceLabPath('haproxy', 'frontends', name, key)
-    const message = `"${key}" has no effect, because "${name}" uses tcp mode, in which HAProxy does not parse requests`
-    return {
-      ...errorFinding('needs-http', at, message, `remove "${key}:", or remove "mode: tcp" here and in its backends`),
-      onKey: true,
+  const backends = Object.entries(service.backends)
+  const ownSockets = selectHostsInOrder(lab, service.hosts)
+    .flatMap((host) => allListenEntries(service).flatMap((listen) => haproxyListenSockets(lab, host, listen)))
+    .map(formatSocketAddress)
+  return collectFindings(serviceLabPath('haproxy'), (report) => {
+    report.add(errorsForUnknownHostsInList(lab, service.hosts, report.at('hosts').location))
+    checkListeners(report, lab, service)
+    for (const [name, frontend] of frontends) checkFrontend(report.at('frontends', name), service, name, frontend)
+    for (const [name, backend] of backends) {
+      checkVerification(report.at('backends', name, 'tls'), lab, name, backend)
+      checkHttpsPorts(report.at('backends', name), lab, backend)
     }
+    for (const [name, frontend] of frontends)
+      checkRouteNames(report.at('frontends', name, 'routes'), lab, name, frontend)
+    checkRedirects(report.at('frontends'), service)
+    checkUnusedBackends(report.at('backends'), service)
+    for (const [name, backend] of backends) checkServers(report.at('backends', name), lab, backend, ownSockets)
   })
 }
 
-function checkUnusedBackends(service: HaproxyService): readonly Finding[] {
-  const targets = Object.entries(service.frontends).flatMap(([frontend, definition]) =>
-    backendReferences(frontend, definition),
-  )
-  const used = new Set(targets.map(({ backend }) => backend))
-  const names = Object.keys(service.backends).filter((name) => !used.has(name))
-  return names.map((name) => {
-    const at = serviceLabPath('haproxy', 'backends', name)
+function checkFrontend(report: Reporter, service: HaproxyService, name: string, frontend: FrontendDefinition): void {
+  const { mode = 'http', listen, redirect, backend } = frontend
+  const routes = Object.entries(frontend.routes ?? {})
+  const redirectsAll = redirect !== undefined && listen.every(({ certificate }) => certificate === undefined)
+  if (!redirectsAll && backend === undefined && routes.length === 0) {
+    const message = `the frontend "${name}" has no backend, so every client gets an error`
+    report.error('leads-nowhere', message, 'add "backend:" or "routes:"')
+  }
+  for (const key of ['redirect', 'routes'] as const) {
+    if (mode !== 'tcp' || frontend[key] === undefined) continue
+    const message = `"${key}" has no effect, because "${name}" uses tcp mode, in which HAProxy does not parse requests`
+    report.at(key).keyError('needs-http', message, `remove "${key}:", or remove "mode: tcp" here and in its backends`)
+  }
+  if (backend !== undefined) checkBackendReference(report.at('backend'), service, backend, mode)
+  for (const [host, target] of routes) checkBackendReference(report.at('routes', host), service, target, mode)
+}
+
+function checkBackendReference(report: Reporter, { backends }: HaproxyService, name: string, mode: string): void {
+  const backendMode = backends[name]?.mode ?? 'http'
+  if (backends[name] === undefined) {
+    const help = formatDidYouMeanHelp(name, Object.keys(backends), 'backend')
+    report.error('unknown-backend', `there is no backend "${name}"`, help)
+  } else if (backendMode !== mode) {
+    const message = `the frontend uses ${mode} mode, but the backend "${name}" uses ${backendMode} mode`
+    report.error('modes-differ', message, 'give both the same "mode:" (the default is http)')
+  }
+}
+
+function checkVerification(report: Reporter, lab: Lab, name: string, { tls }: BackendDefinition): void {
+  if (tls === undefined) return
+  if (tls.verify === false || (tls.name ?? tls.caFile) !== undefined)
+    return report.add(validateCaFile(lab, tls.caFile, report.at('caFile').location))
+  const message = `"${name}" would accept a publicly trusted certificate for any name`
+  const help = `add "name:" with the name in the servers' certificates, or "caFile:" with your own authority`
+  report.keyError('backend-tls-without-name', message, help)
+}
+
+/** HTTPS and Proxmox Backup Server. */
+const httpsPorts = [443, 8007]
+const pveproxyPort = 8006
+
+function checkHttpsPorts(report: Reporter, lab: Lab, backend: BackendDefinition): void {
+  if (backend.tls !== undefined || backend.mode === 'tcp') return
+  for (const [server, { port = backend.port, address }] of Object.entries(backend.servers)) {
+    const isPveproxy = port === pveproxyPort && (address !== undefined || runsProxmox(lab.hosts[server]))
+    if (!httpsPorts.includes(port) && !isPveproxy) continue
+    const message = `HAProxy sends plain HTTP to port ${port} of ${server}, which is normally an HTTPS port`
+    const help =
+      'add "tls:" with the "name" or "caFile" of the certificate, or skip verification with  tls: { verify: false }'
+    return report.add([{ ...warningFinding('backend-needs-tls', report.location, message, help), onKey: true }])
+  }
+}
+
+/** The names in a certificate that is a secret are unknown. */
+function checkRouteNames(report: Reporter, lab: Lab, name: string, frontend: FrontendDefinition): void {
+  const used = frontend.listen.flatMap(({ certificate }) => certificate ?? [])
+  const certificates = used.map((certificate) => acmeCertificate(lab, certificate))
+  const servesPlainHttp = frontend.redirect === undefined && used.length < frontend.listen.length
+  if (used.length === 0 || servesPlainHttp || certificates.includes(null)) return
+  const names = new Set(certificates.flatMap((certificate) => certificate?.names ?? []))
+  for (const host of Object.keys(frontend.routes ?? {})) {
+    if (names.has(host) || names.has(coveringWildcard(host))) continue
+    const message = `no certificate of "${name}" is valid for ${host}, so clients would reject the connection`
+    const help = `add ${host} to the "names" of "${used[0]}" in services/acme.yaml, or remove the route`
+    report.add([
+      { ...warningFinding('route-without-certificate', report.at(host).location, message, help), onKey: true },
+    ])
+  }
+}
+
+/** A frontend in tcp mode may pass TLS through to its servers. */
+function checkRedirects(report: Reporter, service: HaproxyService): void {
+  if (Object.values(service.frontends).some(({ mode }) => mode === 'tcp')) return
+  if (allListenEntries(service).some(({ certificate }) => certificate !== undefined)) return
+  for (const [name, { redirect }] of Object.entries(service.frontends)) {
+    if (redirect === undefined) continue
+    const message = `"${name}" redirects every request to HTTPS, but no frontend has a certificate`
+    const help = 'add a "listen" entry with port 443 and a "certificate", or replace "redirect" with a "backend"'
+    report.at(name, 'redirect').warning('redirect-without-https', message, help)
+  }
+}
+
+function checkUnusedBackends(report: Reporter, { frontends, backends }: HaproxyService): void {
+  const used = new Set(Object.values(frontends).flatMap((each) => [each.backend, ...Object.values(each.routes ?? {})]))
+  for (const name of Object.keys(backends)) {
+    if (used.has(name)) continue
+    const message = `no frontend uses the backend "${name}"`
     const help = 'use it in a frontend, or remove it'
-    return { ...warningFinding('backend-unused', at, `no frontend uses the backend "${name}"`, help), onKey: true }
-  })
+    report.add([{ ...warningFinding('backend-unused', report.at(name).location, message, help), onKey: true }])
+  }
+}
+
+/** Finds backend servers that have no usable address, point back at HAProxy itself, or are listed twice. */
+function checkServers(report: Reporter, lab: Lab, backend: BackendDefinition, ownSockets: readonly string[]): void {
+  if (lab.networks[backend.network] === undefined)
+    return report.add([unknownNetworkError(lab, backend.network, report.at('network').location)])
+  const servers = Object.keys(backend.servers)
+  const targets = servers.map((server) => backendServerTarget(lab, backend, server) ?? '')
+  for (const [index, server] of servers.entries()) {
+    const at = report.at('servers', server)
+    const target = targets[index]!
+    const first = servers[targets.indexOf(target)]
+    const errors = collectFindings(at.location, (inner) => checkServerAddress(inner, lab, backend, server))
+    if (errors.length > 0) {
+      report.add(errors)
+    } else if (ownSockets.includes(target)) {
+      const message = `HAProxy itself listens on ${target}, so requests would loop`
+      at.keyError('server-is-haproxy', message, 'use the port of the backend server')
+    } else if (first !== server) {
+      const help = 'correct the address or port, or keep one entry and raise its weight'
+      at.keyError('server-twice', `${target} is already listed as the server ${first}`, help)
+    }
+  }
+}
+
+function checkServerAddress(report: Reporter, lab: Lab, backend: BackendDefinition, server: string): void {
+  const { address } = backend.servers[server]!
+  const host = lab.hosts[server]
+  if (address !== undefined && host !== undefined) {
+    const message = `${server} is a host in the lab, so its address is already defined`
+    report.at('address').keyError('server-is-a-host', message, 'remove "address:", or choose another name')
+  } else if (address !== undefined) {
+    const subnets = lab.networks[backend.network]?.subnets ?? []
+    if (isIpAddress(address) && (subnets.length === 0 || findContainingSubnet(address, subnets) !== null)) return
+    const message = `${address} is not an address in network "${backend.network}" (${subnets.join(', ')})`
+    const help = "use the server's address in that network, or choose another network"
+    report.at('address').error('server-outside-network', message, help)
+  } else if (host === undefined) {
+    const finding = unknownHostError(Object.keys(lab.hosts), server, report.location)
+    report.add([{ ...finding, help: `${finding.help} (for a server outside the lab, add "address:" instead)` }])
+  } else if (backendServerTarget(lab, backend, server) === null) {
+    const message = `${server} is a backend server in "${backend.network}" but has no address in that network`
+    const help = `give ${server} an address in "${backend.network}"`
+    report.about(hostLabPath(host, 'addresses')).keyError('server-without-address', message, help)
+  }
 }
