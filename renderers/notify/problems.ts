@@ -1,20 +1,19 @@
+/** Finds targets that cannot be reached, that reveal a secret, or that depend on the lab whose failure they report. */
 import {
-  errorFinding,
-  keyErrorFinding,
   labFile,
   serviceDefinition,
   warningFinding,
+  listNodes,
   type Finding,
   type Lab,
-  type LabPath,
+  type Host,
 } from '../renderer.ts'
-import { listMessageTargets } from '../shared/health/alert-targets.ts'
+import { listMessageTargets, listAlertTargets, type AlertTarget } from '../shared/health/alert-targets.ts'
 import { detectChatWebhook, hasSecretInUrl } from '../shared/health/webhook-url.ts'
 import type { HttpTarget, MailTarget, NotifyTarget } from '../shared/model/notify-targets.ts'
-import { checkTargetsOutsideLab } from './inside-lab.ts'
+import type { AcmeCertificate } from '../shared/certificates/acme-certificates.ts'
+import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import type { NotifyService } from './schema.ts'
-
-type Locate = (...path: readonly string[]) => LabPath
 
 export function validateNotifyTargets(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<NotifyService>(lab, 'notify')
@@ -25,63 +24,119 @@ export function validateNotifyTargets(lab: Lab): readonly Finding[] {
     const help = 'add a target with email, ntfy, discord, slack or webhook'
     return [{ ...warningFinding('nobody-is-told', { file: labFile, path: ['notify'] }, message, help), onKey: true }]
   }
-  const findings = targets.flatMap(([name, target]) => {
-    if (target.kind !== 'email' && target.kind !== 'ntfy' && target.kind !== 'webhook') return []
-    const at: Locate = (...path) => ({ file: labFile, path: ['notify', name, target.kind, ...path] })
-    const { email, ntfy, webhook } = service[name] ?? {}
-    return [
-      ...(target.kind === 'email'
-        ? checkMailServer(target, email?.starttls, at)
-        : checkUrl(name, target, (ntfy ?? webhook)?.secretUrl === true, at)),
-      ...checkCaFile(lab, target, (email ?? ntfy ?? webhook)?.caFile, at),
-    ]
+  const findings = collectFindings({ file: labFile, path: ['notify'] }, (report) => {
+    for (const [name, target] of targets) {
+      if (target.kind !== 'email' && target.kind !== 'ntfy' && target.kind !== 'webhook') continue
+      const at = report.at(name, target.kind)
+      const { email, ntfy, webhook } = service[name] ?? {}
+      if (target.kind === 'email') checkMailServer(at, target, email?.starttls)
+      else checkUrl(at, name, target, (ntfy ?? webhook)?.secretUrl === true)
+      checkCaFile(at.at('caFile'), lab, target, (email ?? ntfy ?? webhook)?.caFile)
+    }
   })
-  return findings.some(({ severity }) => severity === 'error')
-    ? findings
-    : [...findings, ...checkTargetsOutsideLab(lab)]
+  if (findings.some(({ severity }) => severity === 'error')) return findings
+  return [...findings, ...findTargetsInsideLab(lab)]
 }
 
-function checkMailServer({ port, tls }: MailTarget, starttls: boolean | undefined, at: Locate): readonly Finding[] {
+function checkMailServer(report: Reporter, { port, tls }: MailTarget, starttls: boolean | undefined): void {
   if (port < 1 || port > 65_535)
-    return [errorFinding('notify-port', at('server'), `${port} is not a port`, 'mail servers use 465, 587 or 25')]
-  if (starttls !== false || tls !== 'starttls') return []
+    return report.at('server').error('notify-port', `${port} is not a port`, 'mail servers use 465, 587 or 25')
+  if (starttls !== false || tls !== 'starttls') return
   const message = 'without STARTTLS, the password would be sent unencrypted'
-  return [errorFinding('notify-plain-password', at('starttls'), message, 'remove "starttls" or "user"')]
+  report.at('starttls').error('notify-plain-password', message, 'remove "starttls" or "user"')
 }
 
 /** The errors point at a key, because the URL may contain a secret and must not be printed. */
-function checkUrl(name: string, { url, secrets }: HttpTarget, isSecret: boolean, at: Locate): readonly Finding[] {
+function checkUrl(report: Reporter, name: string, { url, secrets }: HttpTarget, isSecret: boolean): void {
   const useSecret = `set  secretUrl: true  and store the URL as the secret notify.${name}.url`
-  if (url === null)
-    return isSecret ? [] : [keyErrorFinding('notify-url', at(), `"${name}" has no URL`, `add "url", or ${useSecret}`)]
-  if (isSecret)
-    return [keyErrorFinding('notify-url', at(), `"${name}" has both url and secretUrl`, 'remove one of them')]
-  if (/^https?:\/\/[^/?#]*@/.test(url)) {
+  if (url === null) {
+    if (!isSecret) report.keyError('notify-url', `"${name}" has no URL`, `add "url", or ${useSecret}`)
+  } else if (isSecret) {
+    report.keyError('notify-url', `"${name}" has both url and secretUrl`, 'remove one of them')
+  } else if (/^https?:\/\/[^/?#]*@/.test(url)) {
     const message = 'the URL contains a username or password, which anyone who can read the lab would see'
-    return [keyErrorFinding('secret-in-url', at(), message, `remove "url", ${useSecret}`)]
-  }
-  if (!URL.canParse(url)) {
+    report.keyError('secret-in-url', message, `remove "url", ${useSecret}`)
+  } else if (!URL.canParse(url)) {
     const help = 'write it like https://alerts.example.com/lab, with an IPv6 address in brackets'
-    return [keyErrorFinding('notify-url', at(), `the URL of "${name}" is not valid`, help)]
-  }
-  if (hasSecretInUrl(url)) {
+    report.keyError('notify-url', `the URL of "${name}" is not valid`, help)
+  } else if (hasSecretInUrl(url)) {
     const chat = detectChatWebhook(url)
     const message = `the URL of "${name}" seems to contain a secret, which anyone who can read the lab would see`
     const help =
       chat === null
         ? `remove "url", ${useSecret}`
         : `write  ${name}: { ${chat}: {} }  and store the URL as the secret notify.${name}.url; for another kind of server, replace "url" with  secretUrl: true`
-    return [{ ...warningFinding('secret-in-url', at(), message, help), onKey: true }]
+    report.add([{ ...warningFinding('secret-in-url', report.location, message, help), onKey: true }])
+  } else if (url.startsWith('http:') && secrets.includes('token')) {
+    report.at('token').warning('notify-plain-token', 'with http://, the token is sent unencrypted', 'use https://')
   }
-  if (!url.startsWith('http:') || !secrets.includes('token')) return []
-  return [
-    warningFinding('notify-plain-token', at('token'), 'with http://, the token is sent unencrypted', 'use https://'),
-  ]
 }
 
-function checkCaFile(lab: Lab, { ca }: NotifyTarget, path: string | undefined, at: Locate): readonly Finding[] {
-  if (path === undefined || ca !== null) return []
+function checkCaFile(report: Reporter, lab: Lab, { ca }: NotifyTarget, path: string | undefined): void {
+  if (path === undefined || ca !== null) return
   const problem = Object.hasOwn(lab.files, path) ? 'contains no certificate' : 'does not exist'
   const help = `save the authority's certificate in PEM format as lab/files/${path}`
-  return [errorFinding('notify-ca', at('caFile'), `lab/files/${path} ${problem}`, help)]
+  report.error('notify-ca', `lab/files/${path} ${problem}`, help)
+}
+
+/** One target outside the lab is enough. A secret URL is assumed to be outside. */
+function findTargetsInsideLab(lab: Lab): readonly Finding[] {
+  // With several nodes, the heartbeat continues when the target's node fails.
+  const hasHeartbeat = Object.values(listAlertTargets(lab)).some(({ kind }) => kind === 'heartbeat')
+  if (hasHeartbeat && listNodes(lab).length === 1) return []
+  const targets = listMessageTargets(lab)
+  const findings = targets.flatMap(([name, target]) => {
+    const dependency = describeDependency(lab, target)
+    if (dependency === null) return []
+    const at = { file: labFile, path: ['notify', name, target.kind] }
+    const help = 'have at least one target outside the lab'
+    return [{ ...warningFinding('notify-inside-lab', at, `"${name}" ${dependency}`, help), onKey: true }]
+  })
+  return findings.length === targets.length ? findings : []
+}
+
+function describeDependency(lab: Lab, target: AlertTarget): string | null {
+  const server = findServerName(target)
+  if (server === null) return null
+  const host = Object.values(lab.hosts).find((candidate) => isNameOfHost(lab, candidate, server))
+  if (host !== undefined)
+    return `is on ${host.name}, so alerts cannot reach it while ${host.guest?.node ?? host.name} is down`
+  const source = describeSharedName(lab, server, target.kind !== 'email')
+  return source === null ? null : `is at ${server}, ${source}, so alerts cannot reach it while the lab is down`
+}
+
+function findServerName(target: AlertTarget): string | null {
+  if (target.kind === 'email') return target.host.toLowerCase().replace(/\.$/, '')
+  return target.url === null ? null : new URL(target.url).hostname.replaceAll(/^\[|[\].]$/g, '')
+}
+
+function isNameOfHost({ domain }: Lab, { name, addresses, reachedAt }: Host, server: string): boolean {
+  const attachments = Object.values(addresses)
+  const ips = attachments.flatMap((each) => each.addresses.map(({ ip }) => ip))
+  if ([name, reachedAt, ...ips].includes(server)) return true
+  const prefixes = [name, ...attachments.map(({ network }) => `${name}.${network}`)]
+  return domain !== null && prefixes.some((prefix) => server === `${prefix}.${domain}`)
+}
+
+type Frontend = {
+  readonly listen: readonly { readonly certificate?: string }[]
+  readonly backend?: string
+  readonly routes?: object
+}
+
+function describeSharedName(lab: Lab, server: string, isHttp: boolean): string | null {
+  for (const { router, virtual = {} } of Object.values(lab.networks))
+    if ([router, ...Object.values(virtual)].flat().includes(server)) return 'a virtual IP of the lab'
+  const haproxy = serviceDefinition<{ readonly frontends: Readonly<Record<string, Frontend>> }>(lab, 'haproxy')
+  const frontends = Object.values(haproxy?.frontends ?? {})
+  if (frontends.some(({ routes = {} }) => Object.hasOwn(routes, server))) return "a route of the lab's HAProxy"
+  // A wildcard also covers names that are hosted elsewhere, so it counts only if HAProxy serves all of them.
+  const catchAll = frontends.flatMap(({ backend, listen }) => (isHttp && backend !== undefined ? listen : []))
+  const wildcard = server.replace(/^[^.]+/, '*')
+  const acme = serviceDefinition<{ readonly certificates: Readonly<Record<string, AcmeCertificate>> }>(lab, 'acme')
+  const found = Object.entries(acme?.certificates ?? {}).find(
+    ([name, { names }]) =>
+      names.includes(server) || (names.includes(wildcard) && catchAll.some(({ certificate }) => certificate === name)),
+  )
+  return found === undefined ? null : `a name of the lab's certificate "${found[0]}"`
 }

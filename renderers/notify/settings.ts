@@ -1,25 +1,24 @@
+/** What each node watches, and the connections over which the nodes tell each other what they have found and sent. */
 import {
   isHostSelected,
   isManagedHost,
   listNodes,
   runsProxmox,
   serviceDefinition,
+  fullMeshFlow,
   type Host,
   type Lab,
   type PerHost,
+  type Flow,
 } from '../renderer.ts'
 import { acmeCertificate } from '../shared/certificates/acme-certificates.ts'
 import { acmeCertificateUses } from '../shared/certificates/certificate-uses.ts'
 import { haproxyTlsListeners } from '../shared/certificates/haproxy-listeners.ts'
 import { isWatchedByProxmoxService, type BackupAndReplicationTargets } from '../shared/health/health-check.ts'
 import { listAlertTargets, type AlertTarget } from '../shared/health/alert-targets.ts'
-import {
-  exchangePort,
-  listCorosyncNetworks,
-  listExchangeNetworks,
-  listExchangeRoutes,
-  type ExchangeRoute,
-} from './exchange.ts'
+import { unique, filterValues, mapValues, groupByKey } from '../shared/collections.ts'
+import { formatHostAndPort, findAddressPair } from '../shared/service-members.ts'
+import type { Traffic } from '../shared/model/flow.ts'
 
 /** The agent reads these settings as they are, from settings.json. */
 export type NotifySettings = Pick<BackupAndReplicationTargets, 'ceph'> & {
@@ -48,6 +47,9 @@ export type NotifySettings = Pick<BackupAndReplicationTargets, 'ceph'> & {
   readonly sockets: readonly string[]
 }
 
+/** A node's own address, and the other node's address in the same network and family. */
+export type ExchangeRoute = { readonly from: string; readonly to: string }
+
 type WatchedGuest = {
   readonly type: 'lxc' | 'vm'
   readonly vmid: number
@@ -63,11 +65,16 @@ type WatchedListener = {
   readonly socket: string
 }
 
+type CorosyncLinks = { readonly links: readonly (string | { readonly network: string })[] }
+
+export const exchangePort = 5490
+
 export function notifySettingsByHost(lab: Lab): PerHost<NotifySettings> {
   const targets = listAlertTargets(lab)
   if (Object.keys(targets).length === 0) return {}
   const nodes = listNodes(lab)
-  const [links, networks] = [listCorosyncNetworks(lab), listExchangeNetworks(lab)]
+  const links = listCorosyncNetworks(lab)
+  const networks = listExchangeNetworks(lab)
   const isWatched = isWatchedByProxmoxService(lab)
   const hasLink = (node: Host): boolean => links.some((network) => Object.hasOwn(node.addresses, network))
   const ceph = serviceDefinition<{ readonly acceptedChecks?: readonly string[] }>(lab, 'ceph')
@@ -89,44 +96,61 @@ export function notifySettingsByHost(lab: Lab): PerHost<NotifySettings> {
     clustered: runsProxmox(node) || hasLink(node),
     deploysHealthCheck: !(isWatched && runsProxmox(node)),
     ...(ups !== null && (ups.host === node.name || isHostSelected(node, ups.feeds)) ? { ups: true } : {}),
-    peers: Object.fromEntries(
-      nodes
-        .map((peer) => [peer.name, peer === node ? [] : listExchangeRoutes(networks, node, peer)] as const)
-        .filter(([, routes]) => routes.length > 0),
-    ),
+    peers: listPeers(networks, node, nodes),
     // A listener in a guest is checked by every node, because the guest may be on any of them.
     listeners: listListeners(lab, (host) => host === node.name || lab.hosts[host]?.kind === 'guest'),
   })
   return Object.fromEntries(nodes.map((node) => [node.name, nodeSettings(node)]))
 }
 
-/** Returns ADDRESS:PORT, with an IPv6 address in brackets. */
-export function formatSocket(ip: string, port: number): string {
-  return ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`
-}
-
 function listGuests(lab: Lab): PerHost<WatchedGuest> {
-  const guests = Object.values(lab.hosts).flatMap((host) => {
-    if (host.guest === null) return []
-    const { type, vmid, backup } = host.guest
-    return [[host.name, { type, vmid, managed: isManagedHost(host), backup: backup !== undefined }] as const]
+  const guests = filterValues(lab.hosts, ({ guest }) => guest !== null)
+  return mapValues(guests, (host) => {
+    const { type, vmid, backup } = host.guest!
+    return { type, vmid, managed: isManagedHost(host), backup: backup !== undefined }
   })
-  return Object.fromEntries(guests)
 }
 
 function listOrders(lab: Lab): PerHost<readonly string[]> {
-  const orders = new Map<string, Set<string>>()
-  for (const { host, certificate } of acmeCertificateUses(lab))
-    orders.set(host, (orders.get(host) ?? new Set<string>()).add(certificate))
-  return Object.fromEntries([...orders].map(([host, names]) => [host, [...names].toSorted()]))
+  const byHost = Object.fromEntries(groupByKey(acmeCertificateUses(lab), ({ host }) => host))
+  return mapValues(byHost, (uses) => unique(uses.map(({ certificate }) => certificate)).toSorted())
 }
 
 function listListeners(lab: Lab, isWanted: (host: string) => boolean): readonly WatchedListener[] {
-  const listeners = haproxyTlsListeners(lab)
-    .filter(({ host }) => isWanted(host))
-    .map(({ certificate, ip, port }) => {
-      const acme = acmeCertificate(lab, certificate) !== null
-      return { certificate, acme, ip, port, socket: formatSocket(ip, port) }
-    })
-  return [...new Map(listeners.map((listener) => [listener.socket, listener])).values()]
+  const bySocket = new Map<string, WatchedListener>()
+  for (const { certificate, ip, port } of haproxyTlsListeners(lab).filter(({ host }) => isWanted(host))) {
+    const socket = formatHostAndPort(ip, port)
+    bySocket.set(socket, { certificate, acme: acmeCertificate(lab, certificate) !== null, ip, port, socket })
+  }
+  return [...bySocket.values()]
+}
+
+export function notifyExchangeFlows(lab: Lab): readonly Flow[] {
+  if (serviceDefinition(lab, 'notify') === null) return []
+  const traffic: Traffic[] = [{ protocol: 'tcp', ports: [exchangePort] }]
+  const networks = listExchangeNetworks(lab).filter((network) => listNodes(lab, network).length > 1)
+  return networks.map((network) => fullMeshFlow(lab, 'notify', listNodes(lab, network), network, traffic))
+}
+
+/** Returns one route for each network that the node shares with a peer, in the order to try them. */
+function listPeers(networks: readonly string[], node: Host, nodes: readonly Host[]): NotifySettings['peers'] {
+  const peers: Record<string, readonly ExchangeRoute[]> = {}
+  for (const peer of nodes) {
+    // Both nodes must choose the same pair, because each listens only on the addresses of its own routes.
+    const routes = networks.flatMap((network) => findAddressPair(node, peer, network) ?? [])
+    if (peer !== node && routes.length > 0) peers[peer.name] = routes
+  }
+  return peers
+}
+
+/** The networks of corosync's links, and the management network if a node is in none of them. */
+export function listExchangeNetworks(lab: Lab): readonly string[] {
+  const links = listCorosyncNetworks(lab)
+  const isComplete = listNodes(lab).every((node) => links.some((network) => Object.hasOwn(node.addresses, network)))
+  return unique([...links, ...(isComplete ? [] : [lab.management.network])])
+}
+
+export function listCorosyncNetworks(lab: Lab): readonly string[] {
+  const links = serviceDefinition<CorosyncLinks>(lab, 'corosync')?.links ?? []
+  return links.map((link) => (typeof link === 'string' ? link : link.network))
 }

@@ -17,6 +17,16 @@ export function commonAddressFamily(hosts: readonly Host[], network: string): 4 
   return attached.some((host) => firstHostAddressInNetwork(host, network, 4) === null) ? 6 : 4
 }
 
+/** Returns the addresses of two hosts in a family that both have. IPv4 is preferred. */
+export function findAddressPair(host: Host, peer: Host, network: string): { from: string; to: string } | null {
+  for (const family of [4, 6] as const) {
+    const from = firstHostAddressInNetwork(host, network, family)
+    const to = firstHostAddressInNetwork(peer, network, family)
+    if (from !== null && to !== null) return { from, to }
+  }
+  return null
+}
+
 /** For example "10.0.1.21:8080" or "[fd00:1::21]:8080". */
 export function formatHostAndPort(address: string, port: number): string {
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
