@@ -1,12 +1,10 @@
 /** Prepares the nodes for `quorate shutdown`. The program that they run is in shared/power/. */
 import {
   filesAndUnitsRollback,
-  keyErrorFinding,
   listNodes,
   selectHosts,
   serviceDefinition,
   serviceLabPath,
-  warningFinding,
   type Finding,
   type Lab,
   type Renderer,
@@ -16,6 +14,7 @@ import { findSwitchOnText } from '../shared/model/power-program.ts'
 import { renderPowerParts } from '../shared/power/power-parts.ts'
 import { powerSettingsByHost, type PowerSettings } from '../shared/power/power-settings.ts'
 import { inflect } from '../shared/words.ts'
+import { collectFindings } from '../shared/model/findings.ts'
 import schema from './schema.json' with { type: 'json' }
 import type { PowerService } from './schema.ts'
 
@@ -36,24 +35,17 @@ function validateSwitchOn(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<PowerService>(lab, 'power')
   if (service === null) return []
   const names = listNodes(lab).map(({ name }) => name)
-  const unknown = Object.keys(service.switchOn)
-    .filter((key) => !selectHosts(lab, [key]).some(({ kind }) => kind === 'node'))
-    .map((key) =>
-      keyErrorFinding(
-        'unknown-host',
-        serviceLabPath('power', 'switchOn', key),
-        `"${key}" is not a node or a group of nodes`,
-        formatDidYouMeanHelp(key, [...names, 'nodes'], 'node'),
-      ),
-    )
+  const selectsNode = (key: string) => selectHosts(lab, [key]).some(({ kind }) => kind === 'node')
+  const unknown = Object.keys(service.switchOn).filter((key) => !selectsNode(key))
   const unlisted = names.filter((name) => findSwitchOnText(lab, name) === undefined)
-  if (unknown.length > 0 || unlisted.length === 0) return unknown
-  return [
-    warningFinding(
-      'no-switch-on',
-      serviceLabPath('power', 'switchOn'),
-      `"quorate shutdown" will refuse, because nothing says how to switch on ${unlisted.join(', ')}`,
-      `add an entry for ${inflect(unlisted, 'that node', 'each of these nodes')}, or one for "nodes"`,
-    ),
-  ]
+  return collectFindings(serviceLabPath('power', 'switchOn'), (report) => {
+    for (const key of unknown) {
+      const help = formatDidYouMeanHelp(key, [...names, 'nodes'], 'node')
+      report.at(key).keyError('unknown-host', `"${key}" is not a node or a group of nodes`, help)
+    }
+    if (unknown.length > 0 || unlisted.length === 0) return
+    const message = `"quorate shutdown" will refuse, because nothing says how to switch on ${unlisted.join(', ')}`
+    const entries = inflect(unlisted, 'that node', 'each of these nodes')
+    report.warning('no-switch-on', message, `add an entry for ${entries}, or one for "nodes"`)
+  })
 }
