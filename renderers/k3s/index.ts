@@ -3,28 +3,30 @@
  * administrator installs it.
  */
 import {
-  hostLabPath,
-  serviceLabPath,
+  fullMeshFlow,
+  selectServiceHosts,
+  serviceDefinition,
   type PartActivation,
-  type HostEffect,
-  type ManagedFile,
-  type Part,
   type Renderer,
   type RollbackScope,
+  type Flow,
+  type Lab,
+  type Group,
+  type GroupMember,
+  type PerHost,
+  type Probe,
 } from '../renderer.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
-import { definePart } from '../shared/model/defaults.ts'
-import { renderK3sConfig, k3sAgentTokenPath, k3sAgentTokenSecretId, k3sTokenPath, k3sTokenSecretId } from './config.ts'
-import { k3sNetworkFlows } from './flows.ts'
-import { k3sAvailabilityGroups, k3sGroupMemberId } from './groups.ts'
-import { k3sPrerequisites } from './prerequisites.ts'
+import { defineProbe } from '../shared/model/defaults.ts'
+import { unique } from '../shared/collections.ts'
+import { selectHostsInOrder, definePool, defineMember } from '../shared/service-members.ts'
+import { k3sMemberId, k3sParts } from './parts.ts'
 import { validateK3sService } from './problems.ts'
 import { k3sBinaryUpgradeSpec } from './upgrade.ts'
 import schema from './schema.json' with { type: 'json' }
-import { k3sSettingsByHost, type K3sSettings } from './settings.ts'
-import { k3sStartHookParts } from './start-hooks.ts'
+import { k3sSettingsByHost, k3sRanges, type K3sSettings } from './settings.ts'
 import { k3sRolloutStrategy } from './transition.ts'
+import type { K3sService } from './schema.ts'
 
 export const k3s: Renderer<K3sSettings> = {
   service: 'k3s',
@@ -34,7 +36,7 @@ export const k3s: Renderer<K3sSettings> = {
   problems: validateK3sService,
   flows: k3sNetworkFlows,
   settings: k3sSettingsByHost,
-  parts,
+  parts: k3sParts,
   groups: k3sAvailabilityGroups,
   transition: k3sRolloutStrategy,
   rollback,
@@ -51,46 +53,81 @@ function rollback({ before, acts }: PartActivation<K3sSettings>): RollbackScope 
   return { irreversible: before === null && acts.some((act) => 'unit' in act) ? [leftovers] : [] }
 }
 
-function parts(host: string, settings: K3sSettings): readonly Part[] {
-  const { role } = settings
-  const unit = role === 'server' ? 'k3s.service' : 'k3s-agent.service'
-  const interrupts = [k3sGroupMemberId(role, host)]
-  const onChange: HostEffect = {
-    acts: [
-      { unit, do: 'enable' },
-      { unit, do: 'restart' },
-    ],
-    interrupts,
-    maxSeconds: 90,
-  }
-  const from = [serviceLabPath('k3s'), hostLabPath({ name: host, kind: settings.kind }, 'addresses', settings.network)]
-  const fileDefaults = { mode: '0600', owner: 'root:root', store: 'disk', from, onChange } as const
-  const files: readonly ManagedFile[] = [
-    { ...fileDefaults, path: '/etc/rancher/k3s/config.yaml', text: [renderK3sConfig(settings)] },
-    ...Object.entries(tokenSecretsByPath(settings)).map(([path, secret]): ManagedFile => ({
-      ...fileDefaults,
-      path,
-      text: [{ secret, kind: 'text', half: 'whole' }, '\n'],
-    })),
+const ports = { api: 6443, etcd: [2379, 2380], kubelet: 10_250, vxlan: 8472 } as const
+
+/**
+ * The ports are from docs.k3s.io/installation/requirements. Pods reach the API and the kubelet on a host's own address,
+ * through the pod network's interfaces.
+ */
+export function k3sNetworkFlows(lab: Lab): readonly Flow[] {
+  const service = serviceDefinition<K3sService>(lab, 'k3s')
+  if (service === null) return []
+  const { network, agents = [], datastore = [] } = service
+  const servers = selectHostsInOrder(lab, service.servers)
+  const members = unique([...servers, ...selectServiceHosts(lab, agents)])
+  const tcp = { protocol: 'tcp', ports: [ports.api, ports.kubelet] } as const
+  const to = members.map(({ name }) => name)
+  const flows = [
+    fullMeshFlow(lab, 'k3s', members, network, [tcp, { protocol: 'udp', ports: [ports.vxlan] }]),
+    { title: 'k3s pods', from: [k3sRanges(service).pods], network: null, to, traffic: [tcp] },
   ]
-  return [
-    definePart({
-      id: `k3s.${role}`,
-      // Like other services between guests, k3s fails if its VPN (layer 4) fails, and it expects DNS and the routers to
-      // be up. Servers must accept an agent token before the agents use it, so they come one layer earlier.
-      layer: role === 'server' && settings.cluster.agentToken === true ? 2 : 3,
-      files,
-      onRemove: { acts: stopAndDisableUnitActions(unit), interrupts, maxSeconds: 90 },
-      needs: k3sPrerequisites(settings),
-      probe: [systemdUnitActiveProbe(unit, 90)],
-    }),
-    ...k3sStartHookParts(settings),
-  ]
+  if (datastore.length > 0) return flows
+  return [...flows, fullMeshFlow(lab, 'k3s etcd', servers, network, [{ protocol: 'tcp', ports: ports.etcd }])]
 }
 
-/** The server token gives full access to the cluster, and the agent token can only add agents (docs.k3s.io/cli/token). */
-function tokenSecretsByPath({ role, cluster }: K3sSettings): Readonly<Record<string, string>> {
-  if (cluster.agentToken !== true) return { [k3sTokenPath]: k3sTokenSecretId }
-  if (role === 'agent') return { [k3sTokenPath]: k3sAgentTokenSecretId }
-  return { [k3sTokenPath]: k3sTokenSecretId, [k3sAgentTokenPath]: k3sAgentTokenSecretId }
+/**
+ * Servers form a quorum if they use embedded etcd, and a pool if they use an external datastore. Agents form a pool
+ * that needs at least one server.
+ */
+function k3sAvailabilityGroups(byHost: PerHost<K3sSettings>): readonly Group[] {
+  const cluster = Object.values(byHost)[0]?.cluster
+  if (cluster === undefined) return []
+  const names = cluster.servers.map(({ name }) => name).filter((name) => byHost[name] !== undefined)
+  // The first server creates the cluster that the others join.
+  const servers = names.map((name) => groupMember(byHost[name]!, [apiReadyProbe(name), serverListProbe(name, names)]))
+  const pool = definePool('k3s.server', 10, servers)
+  const minimum = Math.floor(names.length / 2) + 1
+  const serverGroup: Group = cluster.datastore.length === 0 ? { ...pool, kind: 'quorum', minimum } : pool
+  const anyServer = names.map((name) => k3sMemberId('server', name))
+  const agents = Object.values(byHost)
+    .filter(({ role }) => role === 'agent')
+    .map((settings) => groupMember(settings, agentProbes))
+    .map(({ needs, up, ...member }) => ({ ...member, needs: [...needs, anyServer], up }))
+  return agents.length === 0 ? [serverGroup] : [serverGroup, definePool('k3s.agent', 5, agents)]
 }
+
+function groupMember({ role, name, network, cluster: { stores } }: K3sSettings, up: readonly Probe[]): GroupMember {
+  const member = defineMember(k3sMemberId(role, name), name, network, up)
+  return role === 'server' && stores !== undefined ? { ...member, needs: [...member.needs, stores] } : member
+}
+
+/** Queries the host's own API server, which only reports ready if it can reach its etcd. */
+function apiReadyProbe(name: string): Probe {
+  const run = ['k3s', 'kubectl', 'get', '--raw=/readyz']
+  return defineProbe({ title: `the API server of ${name} is ready`, run, stdout: '^ok$', withinSeconds: 120 })
+}
+
+/**
+ * Checks the cluster's list of servers. A removed server that is still listed fails the probe, because it remains a
+ * member of the embedded etcd until its Kubernetes node is deleted.
+ */
+function serverListProbe(name: string, servers: readonly string[]): Probe {
+  const rows = servers.map((server) => String.raw`(?=[^]*^${server}\s+Ready[\s,])`)
+  return defineProbe({
+    title: `${name} sees all servers ready, and none that is gone`,
+    run: ['k3s', 'kubectl', 'get', 'nodes', '--no-headers'],
+    stdout: String.raw`(?<![^])${rows.join('')}(?![^]*^\S+\s+NotReady\S*\s+\S*(?:etcd|control-plane))`,
+    quote: String.raw`^\S+ +\S+(?= +\S*(?:etcd|control-plane))`,
+    withinSeconds: 120,
+    peers: servers.filter((peer) => peer !== name),
+  })
+}
+
+const agentProbes: readonly Probe[] = [
+  systemdUnitActiveProbe('k3s-agent.service', 60),
+  defineProbe({
+    title: 'the kubelet is well',
+    run: ['curl', '-sS', '--fail', '--max-time', '2', 'http://127.0.0.1:10248/healthz'],
+    withinSeconds: 60,
+  }),
+]

@@ -7,23 +7,25 @@ import {
   type ImportReader,
   type ImportedService,
   type RunningHost,
+  type Id,
 } from '../renderer.ts'
+import type { HostFileLocation, ImportRemark, ImportedSecret } from '../shared/model/import-reader.ts'
+import { omitUndefined, unlessEmpty } from '../shared/collections.ts'
 import {
   k3sAgentTokenPath,
   k3sAgentTokenSecretId,
   k3sRejoinConfigPath,
   k3sTokenPath,
   k3sTokenSecretId,
-} from './config.ts'
+} from './parts.ts'
 
 const configPath = '/etc/rancher/k3s/config.yaml'
 const units = ['k3s.service', 'k3s-agent.service']
-const knownFlags =
-  'advertise-address agent-token agent-token-file cluster-cidr cluster-init datastore-endpoint disable flannel-iface node-ip node-name server service-cidr tls-san token token-file'.split(
-    ' ',
-  )
+const knownFlags = `advertise-address agent-token agent-token-file cluster-cidr cluster-init datastore-endpoint disable
+  flannel-iface node-ip node-name server service-cidr tls-san token token-file`.split(/\s+/)
 
 type Flags = ReadonlyMap<string, readonly string[]>
+type RunningMember = RunningHost & { readonly at: HostFileLocation; readonly flags: Flags }
 
 export const k3sImportReader: ImportReader = {
   paths: [
@@ -37,67 +39,59 @@ export const k3sImportReader: ImportReader = {
 }
 
 function readService(hosts: readonly RunningHost[], lab: Lab, isLegal: (service: Json) => boolean): ImportedService {
-  const members = hosts
-    .filter(({ enabled }) => units.some((unit) => enabled.includes(unit)))
-    .map((host) => ({
-      ...host,
-      at: { host: host.name, path: configPath, line: 0 },
-      flags: parseFlags(host.files[configPath]?.text ?? ''),
-    }))
-  const remarks = members.flatMap((host) =>
-    [unsupportedReason(host, host.flags) ?? []]
-      .flat()
-      .map((reason) => ({ at: host.at, message: `k3s was not imported, because ${reason}` })),
-  )
+  const members: RunningMember[] = []
+  const remarks: ImportRemark[] = []
+  for (const host of hosts.filter(({ enabled }) => units.some((unit) => enabled.includes(unit)))) {
+    const at = { host: host.name, path: configPath, line: 0 }
+    const flags = parseFlags(host.files[configPath]?.text ?? '')
+    const reason = unsupportedReason(host, flags)
+    if (reason === null) members.push({ ...host, at, flags })
+    else remarks.push({ at, message: `k3s was not imported, because ${reason}` })
+  }
   const servers = members
     .filter(({ enabled }) => enabled.includes('k3s.service'))
     .toSorted((a, b) => Number(a.flags.has('server')) - Number(b.flags.has('server')))
   const [first] = servers
   if (first === undefined || remarks.length > 0) return { service: null, remarks }
   const disagreements: ImportConflict[] = []
-  const sharedFlag = (flag: string) =>
-    reconcileObservedValues(
-      `the k3s option ${flag}`,
-      servers.map(({ at, flags }) => ({ at, value: flags.get(flag)?.join(',') || null })),
-      disagreements,
-    ) ?? undefined
-  const nodeIp = first.flags.get('node-ip')?.[0]
-  const network = Object.values(lab.hosts[first.name]?.addresses ?? {}).find(
-    ({ addresses, gateways }, _index, { length }) =>
-      nodeIp === undefined ? length === 1 || gateways.length > 0 : addresses.some(({ ip }) => ip === nodeIp),
-  )?.network
-  const agents = members.filter((host) => !servers.includes(host)).map(({ name }) => name)
-  const definition = {
+  const sharedFlag = (flag: string) => {
+    const observed = servers.map(({ at, flags }) => ({ at, value: flags.get(flag)?.join(',') || null }))
+    return reconcileObservedValues(`the k3s option ${flag}`, observed, disagreements) ?? undefined
+  }
+  const network = findNetwork(lab, first)
+  const virtual = Object.entries(lab.networks[network ?? '']?.virtual ?? {})
+  const service = omitUndefined({
     network,
     servers: servers.map(({ name }) => name),
-    agents: agents.length === 0 ? undefined : agents,
+    agents: unlessEmpty(members.filter((host) => !servers.includes(host)).map(({ name }) => name)),
     agentToken: first.flags.has('agent-token') || first.flags.has('agent-token-file') ? true : undefined,
-    api: Object.entries(lab.networks[network ?? '']?.virtual ?? {}).find(([, ips]) =>
-      ips.some((ip) => first.flags.get('tls-san')?.includes(ip)),
-    )?.[0],
+    api: virtual.find(([, ips]) => ips.some((ip) => first.flags.get('tls-san')?.includes(ip)))?.[0],
     pods: sharedFlag('cluster-cidr'),
     services: sharedFlag('service-cidr'),
     podInterface: sharedFlag('flannel-iface'),
     datastore: sharedFlag('datastore-endpoint')?.split(','),
     disable: sharedFlag('disable')?.split(','),
+  })
+  if (!isLegal(service)) {
+    const message = 'k3s was not imported, because quorate does not support one of its values'
+    return { service: null, remarks: [{ at: first.at, message }] }
   }
-  const json = JSON.parse(JSON.stringify(definition)) as Json
-  if (!isLegal(json))
-    return {
-      service: null,
-      remarks: [{ at: first.at, message: 'k3s was not imported, because quorate does not support one of its values' }],
-    }
-  const readToken = (id: string, path: string, flag: string) => {
-    const fromFile = first.files[path]?.text.trim()
-    const [value, at] =
-      fromFile === undefined ? [first.flags.get(flag)?.[0], first.at] : [fromFile, { ...first.at, path }]
-    return value === undefined ? [] : [{ id, value, at }]
-  }
-  const secrets = [
-    ...readToken(k3sTokenSecretId, k3sTokenPath, 'token'),
-    ...(definition.agentToken === true ? readToken(k3sAgentTokenSecretId, k3sAgentTokenPath, 'agent-token') : []),
-  ]
-  return { service: json, disagreements, secrets }
+  const secrets = readToken(first, k3sTokenSecretId, k3sTokenPath, 'token')
+  if (service.agentToken) secrets.push(...readToken(first, k3sAgentTokenSecretId, k3sAgentTokenPath, 'agent-token'))
+  return { service, disagreements, secrets }
+}
+
+function findNetwork(lab: Lab, { name, flags }: RunningMember): string | undefined {
+  const all = Object.values(lab.hosts[name]?.addresses ?? {})
+  const nodeIp = flags.get('node-ip')?.[0]
+  if (nodeIp === undefined) return all.find(({ gateways }) => all.length === 1 || gateways.length > 0)?.network
+  return all.find(({ addresses }) => addresses.some(({ ip }) => ip === nodeIp))?.network
+}
+
+function readToken({ files, flags, at }: RunningMember, id: Id, path: string, flag: string): ImportedSecret[] {
+  if (files[path] !== undefined) return [{ id, value: files[path].text.trim(), at: { ...at, path } }]
+  const value = flags.get(flag)?.[0]
+  return value === undefined ? [] : [{ id, value, at }]
 }
 
 function unsupportedReason({ name, files }: RunningHost, flags: Flags): string | null {
@@ -123,10 +117,8 @@ function unsupportedReason({ name, files }: RunningHost, flags: Flags): string |
 function parseFlags(text: string): Flags {
   const flags = new Map<string, readonly string[]>()
   let key = '?'
-  for (const line of text
-    .replace(/^\uFEFF/, '')
-    .replaceAll(/(^|\s)#.*|^---|^[{}]/gm, '')
-    .split(/\r?\n/)) {
+  const body = text.replace(/^\uFEFF/, '').replaceAll(/(^|\s)#.*|^---|^[{}]/gm, '')
+  for (const line of body.split(/\r?\n/)) {
     const [, name, rest = line.replace(/^\s*- /, '')] = /^\s*"?([\w+-]+)"?:(?:\s|$)(.*)/.exec(line) ?? []
     key = name ?? key
     const values = rest

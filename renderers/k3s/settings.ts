@@ -1,3 +1,4 @@
+/** Derives the settings of each k3s server and agent from the lab. */
 import {
   selectServiceHosts,
   virtualIps,
@@ -9,7 +10,8 @@ import {
   type PerHost,
 } from '../renderer.ts'
 import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
-import { unique } from '../shared/collections.ts'
+import { selectHostsInOrder } from '../shared/service-members.ts'
+import { omitUndefined } from '../shared/collections.ts'
 import type { K3sService } from './schema.ts'
 
 export type K3sSettings = {
@@ -24,11 +26,11 @@ export type K3sSettings = {
   /** Only on the first of several servers with embedded etcd: the addresses of the others. */
   readonly rejoinAddresses?: readonly string[]
   /** Identical on every host. */
-  readonly cluster: K3sClusterSettings
+  readonly cluster: K3sCluster
 }
 
 /** The single source of the settings that must match on all servers. */
-export type K3sClusterSettings = {
+export type K3sCluster = {
   /** In definition order. The first server creates the cluster. */
   readonly servers: readonly { readonly name: string; readonly address: string }[]
   /** The API's virtual IPs. Empty if there are none. */
@@ -45,7 +47,6 @@ export type K3sClusterSettings = {
   readonly agentToken?: true
 }
 
-/** Returns the settings of each server and agent. */
 export function k3sSettingsByHost(lab: Lab): PerHost<K3sSettings> {
   const service = serviceDefinition<K3sService>(lab, 'k3s')
   if (service === null) return {}
@@ -55,35 +56,30 @@ export function k3sSettingsByHost(lab: Lab): PerHost<K3sSettings> {
       const address = firstHostAddressInNetwork(host, network)
       return address === null ? [] : [{ name: host.name, kind: host.kind, address }]
     })
-  const servers = withAddresses(k3sServerHosts(lab, service))
-  const cluster: K3sClusterSettings = {
+  const servers = withAddresses(selectHostsInOrder(lab, service.servers))
+  const cluster: K3sCluster = {
     servers: servers.map(({ name, address }) => ({ name, address })),
     api: api === undefined ? [] : virtualIps(lab.networks[network], api),
-    ...k3sPodAndServiceCidrs(service),
+    ...k3sRanges(service),
     datastore,
     ...datastoreDependencies(lab, datastore),
     ...(service.podInterface === undefined ? {} : { podInterface: service.podInterface }),
     ...(service.agentToken === true ? { agentToken: true } : {}),
     disable: disable.toSorted(),
   }
-  const members = [
-    ...withAddresses(selectServiceHosts(lab, service.agents ?? [])).map((host) => ({
-      ...host,
-      role: 'agent' as const,
-    })),
-    ...servers.map((host) => ({ ...host, role: 'server' as const })),
-  ]
-  const release = service.release === undefined ? {} : { release: service.release }
-  const rejoin = (name: string) =>
-    name === servers[0]?.name && servers.length > 1 && datastore.length === 0
-      ? { rejoinAddresses: servers.slice(1).map(({ address }) => address) }
-      : {}
-  return Object.fromEntries(
-    members.map((host) => [host.name, { ...host, network, ...release, ...rejoin(host.name), cluster }]),
-  )
+  const common = omitUndefined({ network, release: service.release })
+  const byHost: Record<string, K3sSettings> = {}
+  for (const host of withAddresses(selectServiceHosts(lab, service.agents ?? [])))
+    byHost[host.name] = { ...host, role: 'agent', ...common, cluster }
+  const rejoinAddresses = servers.slice(1).map(({ address }) => address)
+  for (const host of servers) {
+    const canRejoin = host === servers[0] && servers.length > 1 && datastore.length === 0
+    byHost[host.name] = { ...host, role: 'server', ...common, ...(canRejoin && { rejoinAddresses }), cluster }
+  }
+  return byHost
 }
 
-function datastoreDependencies(lab: Lab, urls: readonly string[]): Pick<K3sClusterSettings, 'stores'> {
+function datastoreDependencies(lab: Lab, urls: readonly string[]): Pick<K3sCluster, 'stores'> {
   const stores = urls.flatMap((url) => {
     const [, ip = '', port] = /\/\/(.*):(\d+)/.exec(url) ?? []
     const host = Object.values(lab.hosts).find((candidate) =>
@@ -94,15 +90,7 @@ function datastoreDependencies(lab: Lab, urls: readonly string[]): Pick<K3sClust
   return stores.length > 0 && stores.length === urls.length ? { stores } : {}
 }
 
-/** In definition order, without duplicates. The hosts of a group are sorted by name. */
-export function k3sServerHosts(lab: Lab, { servers }: K3sService): readonly Host[] {
-  return unique(servers.flatMap((name) => selectServiceHosts(lab, [name])))
-}
-
 /** Unset ranges get k3s's defaults (docs.k3s.io/cli/server). */
-export function k3sPodAndServiceCidrs({
-  pods = '10.42.0.0/16',
-  services = '10.43.0.0/16',
-}: K3sService): Pick<K3sClusterSettings, 'pods' | 'services'> {
-  return { pods, services }
+export function k3sRanges(service: K3sService): Pick<K3sCluster, 'pods' | 'services'> {
+  return { pods: service.pods ?? '10.42.0.0/16', services: service.services ?? '10.43.0.0/16' }
 }

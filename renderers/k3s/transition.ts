@@ -1,8 +1,9 @@
+/** Decides how a change of k3s is rolled out. The commands in the manual instructions are from docs.k3s.io. */
 import type { Id, PerHost, RolloutTransition } from '../renderer.ts'
 import { defineProbe } from '../shared/model/defaults.ts'
-import { recreateK3sClusterInstructions, readdressK3sServersInstructions } from './recreate-cluster.ts'
-import { k3sTokenSecretId } from './config.ts'
-import type { K3sClusterSettings, K3sSettings } from './settings.ts'
+import { setDifference } from '../shared/model/lab-effect.ts'
+import { k3sTokenSecretId } from './parts.ts'
+import type { K3sCluster, K3sSettings } from './settings.ts'
 
 /**
  * Chooses a rolling update. Refuses a change to a setting that the cluster's data depends on, and a change that would
@@ -39,7 +40,7 @@ const oldNodeIsDeletedScript = [
 function rejoinFirstServer(
   before: PerHost<K3sSettings>,
   after: PerHost<K3sSettings>,
-  { servers, datastore }: K3sClusterSettings,
+  { servers, datastore }: K3sCluster,
 ): RolloutTransition | null {
   const [first = '', ...others] = servers.map(({ name }) => name)
   const peer = others.find((name) => before[name]?.role === 'server')
@@ -57,7 +58,7 @@ function rejoinFirstServer(
   }
 }
 
-function refuseUnsafeChange(previous: K3sClusterSettings, next: K3sClusterSettings): RolloutTransition | null {
+function refuseUnsafeChange(previous: K3sCluster, next: K3sCluster): RolloutTransition | null {
   // Switching to other members of the same etcd needs only a restart.
   const isSameStore = previous.datastore.some((url) => next.datastore.includes(url))
   const immutableKey = (['pods', 'services', 'datastore'] as const).find(
@@ -65,18 +66,19 @@ function refuseUnsafeChange(previous: K3sClusterSettings, next: K3sClusterSettin
   )
   if (immutableKey !== undefined) {
     const why = `"${immutableKey}" changes, and k3s cannot migrate an existing cluster to the new value`
-    const recreateOption = `Or create a new cluster, which loses everything that runs in this one. ${recreateK3sClusterInstructions(previous, next)}`
+    const recreateOption = `Or create a new cluster, which loses everything that runs in this one. ${recreateInstructions(previous, next)}`
     return refuse(why, `Restore the old value of "${immutableKey}", and run quorate deploy --apply. ${recreateOption}`)
   }
   // Servers only track each other by name and address if they use embedded etcd.
   return next.datastore.length > 0 ? null : refuseUnsafeMemberChange(previous, next)
 }
 
-function refuseUnsafeMemberChange(previous: K3sClusterSettings, next: K3sClusterSettings): RolloutTransition | null {
-  const missing = (from: K3sClusterSettings, to: K3sClusterSettings) =>
-    from.servers.filter(({ name }) => !to.servers.some((server) => server.name === name)).map(({ name }) => name)
-  const [joined, left] = [missing(next, previous), missing(previous, next)]
-  const first = next.servers[0]?.name ?? ''
+function refuseUnsafeMemberChange(previous: K3sCluster, next: K3sCluster): RolloutTransition | null {
+  const oldNames = previous.servers.map(({ name }) => name)
+  const names = next.servers.map(({ name }) => name)
+  const joined = setDifference(names, oldNames)
+  const left = setDifference(oldNames, names)
+  const [first = ''] = names
   if (left.length === previous.servers.length) {
     const why = `${left.join(', ')} would leave before a new server has the cluster's data`
     const manual = `Keep the old servers, add the new ones at the end of "servers" in services/k3s.yaml, and run quorate deploy --apply. Then remove one old server per commit: run quorate deploy --apply, and on a new server: k3s kubectl delete node NAME.`
@@ -93,11 +95,13 @@ function refuseUnsafeMemberChange(previous: K3sClusterSettings, next: K3sCluster
   }
   if (joined.length > 0 && left.length > 0) {
     const why = `${joined.join(', ')} would join while the embedded etcd still counts ${left.join(', ')} among its members`
-    return refuse(
-      why,
-      `In a separate commit, remove ${left.join(', ')}, run quorate deploy --apply, and run this on a server: k3s kubectl delete node ${left.join(' ')}. Then add the new server.`,
-    )
+    const manual = `In a separate commit, remove ${left.join(', ')}, run quorate deploy --apply, and run this on a server: k3s kubectl delete node ${left.join(' ')}. Then add the new server.`
+    return refuse(why, manual)
   }
+  return refuseAddressChange(previous, next)
+}
+
+function refuseAddressChange(previous: K3sCluster, next: K3sCluster): RolloutTransition | null {
   const [moved, ...more] = next.servers.filter(({ name, address }) =>
     previous.servers.some((server) => server.name === name && server.address !== address),
   )
@@ -105,15 +109,39 @@ function refuseUnsafeMemberChange(previous: K3sClusterSettings, next: K3sCluster
   if (more.length > 0 || next.servers.length === 1) {
     const names = [moved, ...more].map(({ name }) => name).join(', ')
     const why = `the embedded etcd identifies its members by address, and the address changes for ${names}`
-    return refuse(why, readdressK3sServersInstructions(next))
+    return refuse(why, readdressInstructions(next))
   }
   const why = `the address of the server ${moved.name} changes, but etcd on the other servers would keep using the old one`
-  return refuse(
-    why,
-    `Use separate commits: remove ${moved.name}, run quorate deploy --apply, and run this on a server: k3s kubectl delete node ${moved.name}. Then add it again at the end of "servers", with its new address.`,
-  )
+  const manual = `Use separate commits: remove ${moved.name}, run quorate deploy --apply, and run this on a server: k3s kubectl delete node ${moved.name}. Then add it again at the end of "servers", with its new address.`
+  return refuse(why, manual)
 }
 
 function refuse(why: string, manual: string): RolloutTransition {
   return { kind: 'refuse', why, manual }
+}
+
+const dataDirectory = '/var/lib/rancher/k3s'
+
+/** For a setting that k3s applies only when it creates a cluster. The old cluster's data is discarded. */
+export function recreateInstructions(previous: K3sCluster, next: K3sCluster): string {
+  const keepsDatastore = next.datastore.length > 0 && String(previous.datastore) === String(next.datastore)
+  const clearDatastoreStep = keepsDatastore
+    ? `; on a datastore member, unless other programs keep keys there: etcdctl --endpoints=${next.datastore[0]} del --prefix /`
+    : ''
+  return withServiceRemoved(`on each k3s host: k3s-killall.sh, and rm -rf ${dataDirectory}${clearDatastoreStep}`)
+}
+
+/**
+ * For a change of every server's address. The first server is reset to a single-member cluster that keeps all data, and
+ * the others rejoin it.
+ */
+export function readdressInstructions({ servers }: K3sCluster): string {
+  const [first, ...others] = servers
+  const joining = others.map(({ name }) => name).join(', ')
+  const rejoinStep = others.length === 0 ? '' : `; on ${joining}: rm -rf ${dataDirectory}/server/db`
+  return withServiceRemoved(`on ${first?.name}: k3s server --cluster-reset --node-ip=${first?.address}${rejoinStep}`)
+}
+
+function withServiceRemoved(steps: string): string {
+  return `Remove services/k3s.yaml from the lab, and run quorate deploy --apply; ${steps}; then add services/k3s.yaml again as it is now, and run quorate deploy --apply.`
 }

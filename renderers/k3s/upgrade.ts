@@ -8,24 +8,16 @@ export function k3sBinaryUpgradeSpec(lab: Lab): UpgradableProgram | null {
   const release = serviceDefinition<K3sService>(lab, 'k3s')?.release
   if (release === undefined) return null
   const members = Object.values(k3sSettingsByHost(lab))
-  const [servers = [], agents = []] = ['server', 'agent'].map((role) =>
-    members.filter((member) => member.role === role).map(({ name }) => name),
-  )
+  const servers = members.filter(({ role }) => role === 'server').map(({ name }) => name)
+  const agents = members.filter(({ role }) => role === 'agent').map(({ name }) => name)
+  const script = ['sh', '-c', install.text, 'sh']
   const { version, sha256 } = release
   return {
     name: 'k3s',
     version,
     hosts: [...servers, ...agents],
-    ask: ['sh', '-c', install.text, 'sh'],
-    install: (host) => [
-      'sh',
-      '-c',
-      install.text,
-      'sh',
-      version,
-      servers.includes(host) ? 'k3s' : 'k3s-agent',
-      ...sha256,
-    ],
+    ask: script,
+    install: (host) => [...script, version, servers.includes(host) ? 'k3s' : 'k3s-agent', ...sha256],
     refusal: (_host, versions) =>
       versionSkewError(version, versions, servers, 1) ?? versionSkewError(version, versions, agents, 3),
   }
