@@ -1,5 +1,7 @@
 /** Writes `options` as NUT's drivers read them, and reports the values that they would misread. */
-import { serviceLabPath, warningFinding, type Finding } from '../renderer.ts'
+import { serviceLabPath, type Finding } from '../renderer.ts'
+import { sortedEntries } from '../shared/collections.ts'
+import { collectFindings } from '../shared/model/findings.ts'
 import type { UpsService } from './schema.ts'
 
 type DriverOptions = NonNullable<UpsService['options']>
@@ -17,13 +19,10 @@ const flags = `allow_duplicates allow_killpower allow_shutdown battery_voltage_r
   use_crlf use_pre_lf wait winhid`.split(/\s+/)
 
 /** Sorted by name. A flag has the value null, and is left out if it is off. */
-export function listDriverOptions(
-  options: DriverOptions,
-): readonly { readonly name: string; readonly value: string | null }[] {
-  return Object.entries(options)
+export function listDriverOptions(options: DriverOptions): readonly { name: string; value: string | null }[] {
+  return sortedEntries(options)
     .filter(([name, value]) => value !== false && !isFlagOff(name.toLowerCase(), String(value)))
     .map(([name, value]) => ({ name, value: value === true ? null : String(value) }))
-    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
 }
 
 /** belkinunv's "wait" also takes a battery level. */
@@ -32,16 +31,16 @@ function isFlagOff(name: string, value: string): boolean {
 }
 
 export function findMisreadDriverOptions(options: DriverOptions): readonly Finding[] {
-  return Object.entries(options).flatMap(([name, value]) => {
-    const warn = (message: string, correction: string) => [
-      warningFinding('option-value', serviceLabPath('ups', 'options', name), message, `write  ${name}: ${correction}`),
-    ]
-    if (name === 'synchronous' && typeof value === 'boolean')
-      return warn(`"${name}" is not a flag, so ups.conf gets no value for it`, value ? 'yes' : 'no')
-    const [text = '', digits = ''] = /^(?:0x)?([\da-f]{1,4})$/i.exec(String(value)) ?? []
-    const id = digits.padStart(4, '0')
-    return /^(?:vendor|product)id$/i.test(name) && text !== '' && text !== id
-      ? warn(`${text} matches no device, because NUT compares it with four hexadecimal digits`, `'${id}'`)
-      : []
+  return collectFindings(serviceLabPath('ups', 'options'), (report) => {
+    for (const [name, value] of Object.entries(options)) {
+      const warn = (message: string, correction: string) =>
+        report.at(name).warning('option-value', message, `write  ${name}: ${correction}`)
+      if (name === 'synchronous' && typeof value === 'boolean')
+        warn(`"${name}" is not a flag, so ups.conf gets no value for it`, value ? 'yes' : 'no')
+      const [text = '', digits = ''] = /^(?:0x)?([\da-f]{1,4})$/i.exec(String(value)) ?? []
+      const id = digits.padStart(4, '0')
+      if (/^(?:vendor|product)id$/i.test(name) && text !== '' && text !== id)
+        warn(`${text} matches no device, because NUT compares it with four hexadecimal digits`, `'${id}'`)
+    }
   })
 }

@@ -1,8 +1,8 @@
-import { hostSourceAddresses, type Lab, type PerHost } from '../renderer.ts'
+/** Decides how each node reaches the UPS, and when its shutdown starts. The latter needs `lab.guestOrder`. */
+import { hostSourceAddresses, selectHosts, serviceDefinition, type Lab, type PerHost, type Host } from '../renderer.ts'
 import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 import { powerSettingsByHost, type PowerSettings } from '../shared/power/power-settings.ts'
-import { shutdownAfterSeconds } from './battery-time.ts'
-import { listFedNodes, listUpsClients, nutPort, upsDefinition, upsNetwork } from './definition.ts'
+import { estimateShutdownSeconds } from '../shared/power/shutdown-time.ts'
 import { listDriverOptions } from './driver-options.ts'
 import type { UpsService } from './schema.ts'
 
@@ -34,23 +34,24 @@ export type UpsServerSettings = {
   readonly clients: readonly string[]
 }
 
+export const nutPort = 3493
+
 export function upsSettingsByHost(lab: Lab): PerHost<UpsSettings> {
   const service = upsDefinition(lab)
   if (service === null) return {}
-  const poweredNodes = listFedNodes(lab).map(({ name }) => name)
+  const poweredNodes = listFedNames(lab)
   const power = Object.hasOwn(lab.services, 'power') ? {} : powerSettingsByHost(lab)
   const delay = shutdownAfterSeconds(lab, service)
   const nodes = new Set([...poweredNodes, ...(service.host === undefined ? [] : [service.host]), ...Object.keys(power)])
-  const nodeSettings = (node: string): UpsSettings => {
-    const [isFed, hasCable] = [poweredNodes.includes(node), node === service.host]
-    return {
-      monitor:
-        isFed || hasCable ? { ...monitorLogin(lab, service, node), shutdownAfterSeconds: isFed ? delay : null } : null,
-      server: hasCable ? serverSettings(lab, service) : null,
-      power: power[node] ?? null,
-    }
+  const byHost: Record<string, UpsSettings> = {}
+  for (const node of [...nodes].toSorted()) {
+    const isFed = poweredNodes.includes(node)
+    const server = node === service.host ? serverSettings(lab, service) : null
+    const timer = { shutdownAfterSeconds: isFed ? delay : null }
+    const monitor = isFed || server !== null ? { ...monitorLogin(lab, service, node), ...timer } : null
+    byHost[node] = { monitor, server, power: power[node] ?? null }
   }
-  return Object.fromEntries([...nodes].toSorted().map((node) => [node, nodeSettings(node)]))
+  return byHost
 }
 
 function monitorLogin(lab: Lab, service: UpsService, node: string): Omit<UpsMonitorSettings, 'shutdownAfterSeconds'> {
@@ -67,12 +68,7 @@ function serverSettings(lab: Lab, service: UpsService): UpsServerSettings {
   const { driver = 'usbhid-ups', port = 'auto', options = {} } = service
   const all = { ...(driver === 'usbhid-ups' ? usbhidDelays(options['offdelay']) : {}), ...options }
   const sources = hostSourceAddresses(lab, listUpsClients(lab, service), upsNetwork(lab, service))
-  return {
-    driver,
-    port,
-    options: listDriverOptions(all),
-    clients: sources.filter((address) => !address.includes(':')),
-  }
+  return { driver, port, options: listDriverOptions(all), clients: sources.filter((address) => !address.includes(':')) }
 }
 
 /**
@@ -82,4 +78,44 @@ function serverSettings(lab: Lab, service: UpsService): UpsServerSettings {
  */
 function usbhidDelays(offdelay: string | number | boolean = 60): Readonly<Record<string, number>> {
   return { offdelay: 60, ondelay: Math.max(60, Number(offdelay) || 0) + 60 }
+}
+
+/** POLLFREQ and HOSTSYNC in upsmon.conf, and the time until every node has joined the shutdown. */
+const upsmonDelaySeconds = 20
+/** Outlasts a self-test of the UPS, and the reclosing of a power line. */
+export const minDefaultSeconds = 60
+
+/** The default leaves half of the spare time for an aged battery, or for a second outage before it has recharged. */
+export function shutdownAfterSeconds(lab: Lab, service: UpsService): number {
+  if (service.shutdownAfter !== undefined) return parseUpsSeconds(service.shutdownAfter)
+  const spareSeconds = parseUpsSeconds(service.batteryTime) - upsShutdownSeconds(lab)
+  return Math.max(minDefaultSeconds, Math.floor(spareSeconds / 2 / 60) * 60)
+}
+
+export function upsShutdownSeconds(lab: Lab): number {
+  return upsmonDelaySeconds + estimateShutdownSeconds(lab, listFedNames(lab))
+}
+
+export function parseUpsSeconds(duration: string): number {
+  return Number.parseInt(duration, 10) * (duration.endsWith('h') ? 3600 : duration.endsWith('m') ? 60 : 1)
+}
+
+export function upsDefinition(lab: Lab): UpsService | null {
+  return serviceDefinition<UpsService>(lab, 'ups')
+}
+
+/** Guests in a group are left out, because their node shuts them down. */
+export function listFedNames(lab: Lab): readonly string[] {
+  const hosts = selectHosts(lab, upsDefinition(lab)?.feeds ?? [])
+  return hosts.filter(({ kind }) => kind === 'node').map(({ name }) => name)
+}
+
+/** Returns the nodes that connect to `host` over the network. */
+export function listUpsClients(lab: Lab, { host }: UpsService): readonly Host[] {
+  const clients = listFedNames(lab).filter((name) => name !== host)
+  return clients.map((name) => lab.hosts[name]!)
+}
+
+export function upsNetwork(lab: Lab, { network }: UpsService): string {
+  return network ?? lab.management.network
 }
