@@ -7,33 +7,55 @@ import {
   type Part,
   type Probe,
   type FileContent,
+  type Id,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { renderSystemdDropIn, systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { tcpListenProbe } from '../shared/network/listen-probe.ts'
 import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
-import { slapdCertificatePath, renderSlapdConf, slapdPidFile } from './conf.ts'
+import { enableAndRestartActions } from '../shared/units/unit-actions.ts'
+import { formatHostAndPort } from '../shared/service-members.ts'
 import defaults from './default.njk'
-import { ldapsPort } from './flows.ts'
 import frame from './frame.njk'
-import type { SlapdSettings } from './settings.ts'
+import copy from './copy.njk'
+import overlays from './overlays.njk'
+import conf from './slapd.conf.njk'
+
+export type SlapdSettings = {
+  readonly kind: 'node' | 'guest'
+  readonly network: string
+  /** The host's interface in the network that slapd serves. Null on a guest. */
+  readonly interface: string | null
+  /** The host's addresses in the network that slapd serves. */
+  readonly addresses: readonly string[]
+  /** The base DN, for example "dc=example,dc=lab". */
+  readonly base: string
+  /** Sorted by name. */
+  readonly readers: readonly { readonly name: string; readonly secret: Id }[]
+  /** The primary server, on which users are managed. */
+  readonly main: string
+  /** The address at which replicas reach the primary. Null if there are no replicas. */
+  readonly source: string | null
+}
+
+/** slapd is reachable over TLS only. */
+export const ldapsPort = 636
 
 const configPath = '/etc/ldap/slapd.conf'
 const baseEntriesPath = '/etc/ldap/frame.ldif'
+
+export const slapdCertificatePath = '/etc/ldap/slapd.pem'
+export const slapdPidFile = '/run/slapd/slapd.pid'
 const unit = 'slapd.service'
 /** Authenticates as root through the local socket. */
 const rootAuthArgs = ['-Q', '-Y', 'EXTERNAL', '-H', 'ldapi:///']
 
-export function slapdPoolMemberId(host: string): string {
-  return `slapd@${host}`
-}
-
 export function renderSlapdServicePart(host: string, settings: SlapdSettings): Part {
   const restart: HostEffect = {
-    acts: [{ run: ['systemctl', 'daemon-reload'] }, { unit, do: 'enable' }, { unit, do: 'restart' }],
+    acts: [systemdDaemonReloadAction, ...enableAndRestartActions(unit)],
     interrupts: [slapdPoolMemberId(host)],
     maxSeconds: 20,
   }
@@ -53,28 +75,27 @@ export function renderSlapdServicePart(host: string, settings: SlapdSettings): P
       defineProbe({ title: `${configPath} is there and not empty`, run: ['test', '-s', configPath] }),
       // slapdn parses the file in the same way as slaptest. slaptest fails before the first start, because it tests the
       // PID file, whose directory does not exist yet.
-      defineProbe({
-        title: `slapd accepts ${configPath}`,
-        run: ['slapdn', '-f', configPath, settings.base],
-      }),
+      defineProbe({ title: `slapd accepts ${configPath}`, run: ['slapdn', '-f', configPath, settings.base] }),
     ],
     probe: [
       systemdUnitActiveProbe(unit, 10),
       slapdNamingContextProbe(settings),
-      ...settings.addresses.map(listenProbe),
+      ...settings.addresses.map((ip) => tcpListenProbe(`slapd listens at ${ip}`, formatHostAndPort(ip, ldapsPort))),
     ],
   })
+}
+
+export function slapdPoolMemberId(host: string): string {
+  return `slapd@${host}`
 }
 
 function renderFiles(host: string, settings: SlapdSettings, onChange: HostEffect): readonly ManagedFile[] {
   const { base, network, addresses, main } = settings
   const from = [serviceLabPath('slapd'), hostLabPath({ name: host, kind: settings.kind }, 'addresses', network)]
-  const file = (filePath: string, text: FileContent): ManagedFile => {
-    return defineFile({ path: filePath, text, from, onChange })
-  }
+  const file = (path: string, text: FileContent) => defineFile({ path, text, from, onChange })
   const restricted = { mode: '0640', owner: 'root:openldap' } as const
   const placeholder = { secret: 'slapd.certificate', kind: 'certificate-and-key', half: 'whole' } as const
-  const urls = [...addresses.map((ip) => `ldaps://${socketAddress(ip)}/`), 'ldapi:///']
+  const urls = [...addresses.map((ip) => `ldaps://${formatHostAndPort(ip, ldapsPort)}/`), 'ldapi:///']
   const names = base.split(',').map((part) => part.slice('dc='.length))
   // slapd 2.5 can report that it has started before it listens, especially on a busy machine.
   const waitUntilListening = `until /usr/bin/ldapwhoami ${rootAuthArgs.join(' ')}; do sleep 0.2; done`
@@ -97,6 +118,34 @@ function renderFiles(host: string, settings: SlapdSettings, onChange: HostEffect
     file('/etc/default/slapd', template(defaults, { path: configPath, pidFile: slapdPidFile, urls })),
     renderSystemdDropIn(dropIn, from, onChange),
   ]
+}
+
+const modules = ['back_mdb', 'back_null', 'dynlist', 'refint', 'ppolicy', 'syncprov', 'argon2']
+
+/**
+ * Renders slapd's configuration as a single file. Debian's cn=config database is not used, because it can be changed at
+ * runtime. A file can be compared, checked before it takes effect, and rolled back.
+ */
+function renderSlapdConf(host: string, { base, readers, main, source }: SlapdSettings): FileContent {
+  const replication = source === null ? null : account(`ou=copies,${base}`, 'slapd.copies.password')
+  const accounts = readers.map(({ name, secret }) => account(`cn=${name},${base}`, secret))
+  if (replication !== null) accounts.push(replication)
+  const isMain = host === main
+  const isReplica = !isMain && replication !== null
+  const copies = replication?.dn ?? null
+  return [
+    ...template(conf, { base, certificate: slapdCertificatePath, pidFile: slapdPidFile, modules, accounts, copies }),
+    ...(isReplica ? template(copy, { ...replication, base, source: `ldaps://${source}:${ldapsPort}` }) : []),
+    ...template(overlays, { base, isMain }),
+  ]
+}
+
+/**
+ * Passwords must not contain quotation marks, which slapd would drop, or braces, because a leading {WORD} marks the
+ * rest as a hash (tested with 2.5.13).
+ */
+function account(dn: string, secret: string) {
+  return { dn, password: { secret, kind: 'text', half: 'whole', without: String.raw`"\{` } } as const
 }
 
 /**
@@ -125,13 +174,4 @@ export function slapdBaseEntryProbe(host: string, { base, main }: SlapdSettings)
     withinSeconds: 20,
     ...(host === main ? {} : { peers: [main] }),
   })
-}
-
-function listenProbe(ip: string): Probe {
-  return tcpListenProbe(`slapd listens at ${ip}`, socketAddress(ip))
-}
-
-/** For example "10.0.1.54:636" or "[fd00:1::54]:636". */
-function socketAddress(ip: string): string {
-  return `${ip.includes(':') ? `[${ip}]` : ip}:${ldapsPort}`
 }
