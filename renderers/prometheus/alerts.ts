@@ -2,22 +2,16 @@
  * The alerts derived from the lab. Each has a test case in which it fires and one in which it does not, and promtool
  * runs both.
  */
-import { metricsCollectorOutputPath } from './paths.ts'
-import type { PrometheusServerSettings } from './settings.ts'
-import type { BuiltinAlertParameters } from './alert-scope.ts'
+import { factsOutputPath } from './paths.ts'
+import type { PrometheusServerSettings, BuiltinAlertParameters } from './settings.ts'
 
-export interface PrometheusAlertRule {
+interface TestedAlert {
   readonly name: string
   readonly expr: string
-  /** How long the condition must last, for example "2m". Null fires immediately. */
-  readonly for: string | null
+  /** How long the condition must last, in minutes or hours, for example "2m". */
+  readonly for: string
   readonly severity: 'warning' | 'critical'
   readonly summary: string
-}
-
-export interface AlertRuleWithTestCases extends PrometheusAlertRule {
-  /** In minutes or hours. */
-  readonly for: string
   /**
    * The test input, as series (name and labels) and their values. The alert must fire for `firingCase` and must not for
    * `quietSeries`.
@@ -34,10 +28,7 @@ export interface AlertRuleWithTestCases extends PrometheusAlertRule {
 type Series = Readonly<Record<string, string>>
 
 /** Returns the alerts in the order of the rules file. */
-export function builtinPrometheusAlerts({
-  watched,
-  jobs,
-}: Pick<PrometheusServerSettings, 'watched' | 'jobs'>): readonly AlertRuleWithTestCases[] {
+export function builtinPrometheusAlerts({ watched, jobs }: PrometheusServerSettings): readonly TestedAlert[] {
   return [
     hostDown,
     ...(jobs.some(({ name }) => name !== 'node') ? [targetDown] : []),
@@ -79,28 +70,29 @@ export const reservedAlertNames: readonly string[] = [
   'QuorateCephWarning',
 ]
 
-const hostSelectorStart = (host: string) => `{host="${host}",instance="${host}:9100",job="node"`
+const hostSeries = (metric: string, host: string, ...labels: string[]) =>
+  `${metric}{${[`host="${host}",instance="${host}:9100",job="node"`, ...labels].join(',')}}`
 const hostLabels = (host: string) => ({ host, instance: `${host}:9100`, job: 'node' })
 
 /**
  * The alert matches only targets with a host label. This excludes targets that Debian's default configuration scraped
  * before the first deployment.
  */
-const hostDown: AlertRuleWithTestCases = {
+const hostDown: TestedAlert = {
   name: 'HostDown',
   expr: 'up{job="node",host!=""} == 0',
   for: '2m',
   severity: 'critical',
   summary: '{{ $labels.host }} does not answer',
   firingCase: {
-    series: { [`up${hostSelectorStart('a')}}`]: '0', [`up${hostSelectorStart('b')}}`]: '1' },
+    series: { [hostSeries('up', 'a')]: '0', [hostSeries('up', 'b')]: '1' },
     labels: hostLabels('a'),
     summary: 'a does not answer',
   },
-  quietSeries: { [`up${hostSelectorStart('a')}}`]: '1', 'up{instance="localhost:9100",job="node"}': '0' },
+  quietSeries: { [hostSeries('up', 'a')]: '1', 'up{instance="localhost:9100",job="node"}': '0' },
 }
 
-const targetDown: AlertRuleWithTestCases = {
+const targetDown: TestedAlert = {
   name: 'TargetDown',
   expr: 'up{job!="node"} == 0',
   for: '2m',
@@ -111,17 +103,16 @@ const targetDown: AlertRuleWithTestCases = {
     labels: { instance: 'a:80', job: 'web' },
     summary: 'web at a:80 does not answer',
   },
-  quietSeries: { 'up{instance="a:80",job="web"}': '1', [`up${hostSelectorStart('a')}}`]: '0' },
+  quietSeries: { 'up{instance="a:80",job="web"}': '1', [hostSeries('up', 'a')]: '0' },
 }
 
 /** Read-only images, which are always full, and in-memory file systems. */
 const ignoredFilesystems = 'tmpfs|ramfs|squashfs|iso9660|fuse.*'
 
-function diskFull(percent: number): AlertRuleWithTestCases {
-  const disk = (name: string) =>
-    `node_filesystem_${name}_bytes${hostSelectorStart('a')},fstype="ext4",mountpoint="/srv"}`
+function diskFull(percent: number): TestedAlert {
+  const disk = (name: string) => hostSeries(`node_filesystem_${name}_bytes`, 'a', 'fstype="ext4",mountpoint="/srv"')
   const image = (name: string) =>
-    `node_filesystem_${name}_bytes${hostSelectorStart('a')},fstype="squashfs",mountpoint="/snap"}`
+    hostSeries(`node_filesystem_${name}_bytes`, 'a', 'fstype="squashfs",mountpoint="/snap"')
   return {
     name: 'DiskFull',
     expr: `100 * node_filesystem_avail_bytes{fstype!~"${ignoredFilesystems}"} / node_filesystem_size_bytes < ${percent}`,
@@ -142,28 +133,28 @@ function diskFull(percent: number): AlertRuleWithTestCases {
   }
 }
 
-const factsModifiedTime = `node_textfile_mtime_seconds{file="${metricsCollectorOutputPath}"}`
+const factsModifiedTime = `node_textfile_mtime_seconds{file="${factsOutputPath}"}`
 
 /** Without this alert, the last values written by a failed script would be trusted forever. */
-const factsStale: AlertRuleWithTestCases = {
+const factsStale: TestedAlert = {
   name: 'FactsStale',
   expr: `(time() - max by (host) (${factsModifiedTime}) > 300) or (max by (host) (up{job="node"} == 1) unless on (host) ${factsModifiedTime})`,
   for: '5m',
   severity: 'warning',
   summary: '{{ $labels.host }} has sent no state for minutes: systemctl status quorate-facts.service',
   firingCase: {
-    series: { [`up${hostSelectorStart('a')}}`]: '1' },
+    series: { [hostSeries('up', 'a')]: '1' },
     labels: { host: 'a' },
     summary: 'a has sent no state for minutes: systemctl status quorate-facts.service',
   },
   quietSeries: {
-    [`up${hostSelectorStart('a')}}`]: '1',
-    [`node_textfile_mtime_seconds${hostSelectorStart('a')},file="${metricsCollectorOutputPath}"}`]: '0+60',
+    [hostSeries('up', 'a')]: '1',
+    [hostSeries('node_textfile_mtime_seconds', 'a', `file="${factsOutputPath}"`)]: '0+60',
   },
 }
 
 /** If a daemon cannot load its new configuration, it only logs the error and keeps the old one. */
-const reloadFailed: AlertRuleWithTestCases = {
+const reloadFailed: TestedAlert = {
   name: 'ReloadFailed',
   expr: '{__name__=~"(prometheus|alertmanager)_config_last_reload_successful"} == 0',
   for: '5m',
@@ -177,13 +168,14 @@ const reloadFailed: AlertRuleWithTestCases = {
   quietSeries: { 'prometheus_config_last_reload_successful{host="a",job="prometheus"}': '1' },
 }
 
-function quorumAlerts(hosts: readonly string[]): readonly AlertRuleWithTestCases[] {
+function quorumAlerts(hosts: readonly string[]): readonly TestedAlert[] {
   if (hosts.length === 0) return []
   const quorate = '(count(quorate_quorum == 1) or vector(0))'
   const [first = '', ...others] = hosts
   const allHostsSeries = (value: string) =>
-    Object.fromEntries(hosts.map((host) => [`quorate_quorum${hostSelectorStart(host)}}`, value]))
-  const notQuorateSeries = (host: string) => ({ [`quorate_quorum${hostSelectorStart(host)}}`]: '0' })
+    Object.fromEntries(hosts.map((host) => [hostSeries('quorate_quorum', host), value]))
+  const firstSeries = hostSeries('quorate_quorum', first)
+  const lostSummary = `none of ${hosts.join(', ')} says that it is in a quorate cluster`
   return [
     {
       name: 'QuorumMemberMissing',
@@ -192,7 +184,7 @@ function quorumAlerts(hosts: readonly string[]): readonly AlertRuleWithTestCases
       severity: 'critical',
       summary: `{{ $value }} of ${hosts.length} hosts say that they are in a quorate cluster`,
       firingCase: {
-        series: { ...allHostsSeries('1'), ...notQuorateSeries(first) },
+        series: { ...allHostsSeries('1'), [firstSeries]: '0' },
         labels: {},
         summary: `${others.length} of ${hosts.length} hosts say that they are in a quorate cluster`,
       },
@@ -203,21 +195,17 @@ function quorumAlerts(hosts: readonly string[]): readonly AlertRuleWithTestCases
       expr: `${quorate} == 0`,
       for: '1m',
       severity: 'critical',
-      summary: `none of ${hosts.join(', ')} says that it is in a quorate cluster`,
-      firingCase: {
-        series: {},
-        labels: {},
-        summary: `none of ${hosts.join(', ')} says that it is in a quorate cluster`,
-      },
-      quietSeries: { ...allHostsSeries('0'), [`quorate_quorum${hostSelectorStart(first)}}`]: '1' },
+      summary: lostSummary,
+      firingCase: { series: {}, labels: {}, summary: lostSummary },
+      quietSeries: { ...allHostsSeries('0'), [firstSeries]: '1' },
     },
   ]
 }
 
 const vipSeries = (host: string, network = 'net') =>
-  `quorate_virtual_address${hostSelectorStart(host)},network="${network}",address="10.0.0.1"}`
+  hostSeries('quorate_virtual_address', host, `network="${network}",address="10.0.0.1"`)
 
-const duplicateVip: AlertRuleWithTestCases = {
+const duplicateVip: TestedAlert = {
   name: 'VirtualAddressTwice',
   expr: 'sum by (network, address) (quorate_virtual_address) > 1',
   for: '1m',
@@ -231,7 +219,7 @@ const duplicateVip: AlertRuleWithTestCases = {
   quietSeries: { [vipSeries('a')]: '1', [vipSeries('b')]: '0' },
 }
 
-function missingVipAlerts({ owners }: BuiltinAlertParameters): readonly AlertRuleWithTestCases[] {
+function missingVipAlerts({ owners }: BuiltinAlertParameters): readonly TestedAlert[] {
   const networks = owners.filter(({ all }) => all).map(({ network }) => network)
   const [network] = networks
   if (network === undefined) return []
@@ -252,102 +240,102 @@ function missingVipAlerts({ owners }: BuiltinAlertParameters): readonly AlertRul
   ]
 }
 
-const peerSeries = `quorate_peer_reachable${hostSelectorStart('a')},network="net",peer="b"}`
+const peerSeries = hostSeries('quorate_peer_reachable', 'a', 'network="net",peer="b"')
 
 /** Excludes peers that are down, so that a failed host is reported once and not by each of its peers. */
-const vpnPairDown: AlertRuleWithTestCases = {
+const vpnPairDown: TestedAlert = {
   name: 'VpnPairDown',
   expr: 'quorate_peer_reachable == 0 unless on (peer) label_replace(up{job="node"} == 0, "peer", "$1", "host", "(.+)")',
   for: '2m',
   severity: 'warning',
   summary: '{{ $labels.host }} does not reach {{ $labels.peer }} through "{{ $labels.network }}"',
   firingCase: {
-    series: { [peerSeries]: '0', [`up${hostSelectorStart('b')}}`]: '1' },
+    series: { [peerSeries]: '0', [hostSeries('up', 'b')]: '1' },
     labels: { ...hostLabels('a'), network: 'net', peer: 'b' },
     summary: 'a does not reach b through "net"',
   },
-  quietSeries: { [peerSeries]: '0', [`up${hostSelectorStart('b')}}`]: '0' },
+  quietSeries: { [peerSeries]: '0', [hostSeries('up', 'b')]: '0' },
 }
 
-const deployedHalfway: AlertRuleWithTestCases = {
+const deployedHalfway: TestedAlert = {
   name: 'DeployedHalfway',
   expr: 'quorate_deployed_whole == 0',
   for: '1h',
   severity: 'warning',
   summary: '{{ $labels.host }} is between two commits: a deployment was not finished',
   firingCase: {
-    series: { [`quorate_deployed_whole${hostSelectorStart('a')}}`]: '0' },
+    series: { [hostSeries('quorate_deployed_whole', 'a')]: '0' },
     labels: hostLabels('a'),
     summary: 'a is between two commits: a deployment was not finished',
   },
-  quietSeries: { [`quorate_deployed_whole${hostSelectorStart('a')}}`]: '1' },
+  quietSeries: { [hostSeries('quorate_deployed_whole', 'a')]: '1' },
 }
 
-const managedFilesChanged: AlertRuleWithTestCases = {
+const managedFilesChanged: TestedAlert = {
   name: 'ManagedFilesChanged',
   expr: 'quorate_managed_files_changed > 0',
   for: '15m',
   severity: 'warning',
   summary: '{{ $value }} deployed files on {{ $labels.host }} were changed: quorate drift',
   firingCase: {
-    series: { [`quorate_managed_files_changed${hostSelectorStart('a')}}`]: '2' },
+    series: { [hostSeries('quorate_managed_files_changed', 'a')]: '2' },
     labels: hostLabels('a'),
     summary: '2 deployed files on a were changed: quorate drift',
   },
-  quietSeries: { [`quorate_managed_files_changed${hostSelectorStart('a')}}`]: '0' },
+  quietSeries: { [hostSeries('quorate_managed_files_changed', 'a')]: '0' },
 }
 
 /**
  * Covers everything that a node's own health check reports, such as stale replicas, missing backups and failing disks.
  */
-const guestsAtRisk: AlertRuleWithTestCases = {
+const guestsAtRisk: TestedAlert = {
   name: 'QuorateGuestsAtRisk',
   expr: 'quorate_trouble > 0',
   for: '10m',
   severity: 'warning',
   summary: '{{ $labels.host }} reports {{ $labels.kind }} for {{ $labels.subject }}: quorate status',
   firingCase: {
-    series: { [`quorate_trouble${hostSelectorStart('a')},kind="degraded",subject="rpool"}`]: '1' },
+    series: { [hostSeries('quorate_trouble', 'a', 'kind="degraded",subject="rpool"')]: '1' },
     labels: { ...hostLabels('a'), kind: 'degraded', subject: 'rpool' },
     summary: 'a reports degraded for rpool: quorate status',
   },
-  quietSeries: { [`up${hostSelectorStart('a')}}`]: '1' },
+  quietSeries: { [hostSeries('up', 'a')]: '1' },
 }
 
-const healthStale: AlertRuleWithTestCases = {
+const healthStale: TestedAlert = {
   name: 'QuorateHealthStale',
   expr: 'changes(quorate_health_time_seconds[20m]) == 0',
   for: '15m',
   severity: 'warning',
   summary: '{{ $labels.host }} has stopped looking after its disks: systemctl status quorate-health.service',
   firingCase: {
-    series: { [`quorate_health_time_seconds${hostSelectorStart('a')}}`]: '1' },
+    series: { [hostSeries('quorate_health_time_seconds', 'a')]: '1' },
     labels: hostLabels('a'),
     summary: 'a has stopped looking after its disks: systemctl status quorate-health.service',
   },
-  quietSeries: { [`quorate_health_time_seconds${hostSelectorStart('a')}}`]: '0+60' },
+  quietSeries: { [hostSeries('quorate_health_time_seconds', 'a')]: '0+60' },
 }
 
-const upkeepDue: AlertRuleWithTestCases = {
+const upkeepDue: TestedAlert = {
   name: 'QuorateUpkeepDue',
   expr: 'quorate_days_since_updates > 45 or quorate_restart_pending == 1 or quorate_update_unfinished == 1',
   for: '1h',
   severity: 'warning',
   summary: '{{ $labels.host }} waits for updates or a restart: quorate upkeep',
   firingCase: {
-    series: { [`quorate_days_since_updates${hostSelectorStart('a')}}`]: '46' },
+    series: { [hostSeries('quorate_days_since_updates', 'a')]: '46' },
     labels: hostLabels('a'),
     summary: 'a waits for updates or a restart: quorate upkeep',
   },
   quietSeries: {
-    [`quorate_days_since_updates${hostSelectorStart('a')}}`]: '45',
-    [`quorate_restart_pending${hostSelectorStart('a')}}`]: '0',
+    [hostSeries('quorate_days_since_updates', 'a')]: '45',
+    [hostSeries('quorate_restart_pending', 'a')]: '0',
   },
 }
 
-const cephAnswersSeries = `quorate_ceph_answers${hostSelectorStart('a')}}`
+const cephAnswersSeries = hostSeries('quorate_ceph_answers', 'a')
 
-const cephAlerts: readonly AlertRuleWithTestCases[] = [
+const cephAlerts: readonly TestedAlert[] = [
   {
     name: 'QuorateCephNotAnswering',
     expr: 'quorate_ceph_answers == 0',
@@ -366,12 +354,9 @@ const cephAlerts: readonly AlertRuleWithTestCases[] = [
 ]
 
 /** Every node reports the same checks, so they are merged into one alert for each check. */
-function cephCheckAlert(
-  rule: Pick<AlertRuleWithTestCases, 'name' | 'for' | 'severity'>,
-  level: string,
-): AlertRuleWithTestCases {
+function cephCheckAlert(rule: Pick<TestedAlert, 'name' | 'for' | 'severity'>, level: string): TestedAlert {
   const series = (host: string, value: string) =>
-    `quorate_ceph_check${hostSelectorStart(host)},check="OSD_DOWN",level="${value}"}`
+    hostSeries('quorate_ceph_check', host, `check="OSD_DOWN",level="${value}"`)
   return {
     ...rule,
     expr: `max by (check) (quorate_ceph_check{level="${level}"}) > 0`,

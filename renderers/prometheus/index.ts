@@ -4,39 +4,41 @@
  */
 import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
 import {
-  hostLabPath,
-  noEffect,
-  serviceLabPath,
-  type HostAction,
-  type HostEffect,
-  type ManagedFile,
-  type Part,
-  type LabPath,
-  type Probe,
+  hostSourceAddresses,
+  fullMeshFlow,
+  serviceDefinition,
   type Renderer,
+  type Flow,
+  type Host,
+  type Lab,
+  type Group,
+  type ClientFacingService,
+  type PerHost,
+  type PartActivation,
+  type RollbackScope,
+  type ReloadCheck,
 } from '../renderer.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
-import { tcpListenProbe } from '../shared/network/listen-probe.ts'
-import { definePart, defineProbe } from '../shared/model/defaults.ts'
-import { layers } from '../shared/model/part.ts'
-import { formatHostAndPort } from '../shared/service-members.ts'
+import { formatHostAndPort, defineMember, definePool } from '../shared/service-members.ts'
+import { sortedEntries } from '../shared/collections.ts'
+import type { GroupMember } from '../shared/model/group.ts'
 import {
-  renderAlertmanagerConfig,
-  renderEtcDefaultArgsFile,
-  renderMetricsCollectorFiles,
-  renderPrometheusServerFiles,
-} from './files.ts'
-import { prometheusNetworkFlows } from './flows.ts'
-import { prometheusReadyProbe, prometheusAvailabilityGroups, prometheusGroupMemberId } from './groups.ts'
-import { renderLabTargetsFiles } from './lab-targets.ts'
-import * as paths from './paths.ts'
+  prometheusMemberId,
+  prometheusParts,
+  prometheusReadyProbes,
+  prometheusTitles,
+  prometheusUnits,
+  type PrometheusDaemon,
+} from './parts.ts'
 import { validatePrometheusService } from './problems.ts'
-import { prometheusReloadCheck } from './reload-check.ts'
-import { prometheusRollbackScope } from './rollback.ts'
 import schema from './schema.json' with { type: 'json' }
-import { prometheusPorts, prometheusSettingsByHost, type PrometheusSettings } from './settings.ts'
+import {
+  prometheusPorts,
+  prometheusSettingsByHost,
+  listMonitoredHosts,
+  listScrapedHosts,
+  type PrometheusSettings,
+} from './settings.ts'
+import type { PrometheusService } from './schema.ts'
 
 export const prometheus: Renderer<PrometheusSettings> = {
   service: 'prometheus',
@@ -45,7 +47,7 @@ export const prometheus: Renderer<PrometheusSettings> = {
   problems: validatePrometheusService,
   flows: prometheusNetworkFlows,
   settings: prometheusSettingsByHost,
-  parts,
+  parts: prometheusParts,
   groups: prometheusAvailabilityGroups,
   // Order does not matter, because servers and exporters reconnect at the next scrape.
   transition: () => ({ kind: 'rolling' }),
@@ -55,202 +57,90 @@ export const prometheus: Renderer<PrometheusSettings> = {
   reader: createReportOnlyImportReader('/etc/prometheus/*.yml'),
 }
 
-const daemonReloadEffect: HostEffect = { acts: [systemdDaemonReloadAction], interrupts: [], maxSeconds: 0 }
-
-function parts(host: string, settings: PrometheusSettings): readonly Part[] {
-  const from = [
-    serviceLabPath('prometheus'),
-    hostLabPath({ name: host, kind: settings.kind }, 'addresses', settings.network),
-  ] as const
-  return [
-    ...serverPart(host, settings, from),
-    ...alertmanagerPart(host, settings, from),
-    ...exporterPart(host, settings, from),
+/**
+ * Allows the servers to scrape their targets, and to agree on which server sends notifications. Access for users must
+ * be added as a firewall flow in the lab.
+ */
+export function prometheusNetworkFlows(lab: Lab): readonly Flow[] {
+  const service = serviceDefinition<PrometheusService>(lab, 'prometheus')
+  if (service === null) return []
+  const { network } = service
+  const servers = listMonitoredHosts(lab, service, service.servers)
+  const from = hostSourceAddresses(lab, servers, network)
+  const scrapeFlow = (job: string, hosts: readonly Host[], port: number): Flow => {
+    const to = hosts.map(({ name }) => name)
+    return { title: `prometheus ${job}`, from, network, to, traffic: [{ protocol: 'tcp', ports: [port] }] }
+  }
+  const flows = [
+    scrapeFlow('node', listMonitoredHosts(lab, service, service.exporters), prometheusPorts.exporter),
+    fullMeshFlow(lab, 'prometheus', servers, network, [
+      { protocol: 'tcp', ports: [prometheusPorts.server, prometheusPorts.alertmanager, prometheusPorts.mesh] },
+      { protocol: 'udp', ports: [prometheusPorts.mesh] },
+    ]),
   ]
+  for (const [name, { hosts = [], port }] of sortedEntries(service.targets ?? {}))
+    if (port !== undefined) flows.push(scrapeFlow(name, listScrapedHosts(lab, service, hosts), port))
+  return flows
 }
 
-function serverPart(host: string, settings: PrometheusSettings, from: readonly LabPath[]): readonly Part[] {
-  const { server, address } = settings
-  if (server === null) return []
-  const unit = 'prometheus.service'
-  const args = [
-    `--web.listen-address=${formatHostAndPort(address, prometheusPorts.server)}`,
-    `--storage.tsdb.retention.time=${server.retention}`,
-  ]
-  return [
-    definePart({
-      id: 'prometheus.server',
-      layer: layers.applications,
-      files: [
-        renderEtcDefaultArgsFile(
-          'prometheus',
-          args,
-          from,
-          restartEffect(unit, [prometheusGroupMemberId('server', host)], 60),
-        ),
-        ...renderPrometheusServerFiles(server, from, reloadEffect(unit), noEffect),
-        waitForInterfaceDropIn(unit, settings, from),
-      ],
-      onRemove: {
-        acts: stopAndDisableUnitActions(unit),
-        interrupts: [prometheusGroupMemberId('server', host)],
-        maxSeconds: 20,
-      },
-      needs: { packages: { prometheus: '/usr/bin/prometheus' }, directories: ['/etc/prometheus'] },
-      check: [
-        configCheck(`promtool accepts ${paths.prometheusConfigPath}`, [
-          'promtool',
-          'check',
-          'config',
-          paths.prometheusConfigPath,
-        ]),
-        // Without --lint-fatal, promtool reports a duplicate rule as a failure but exits with 0.
-        configCheck(`promtool accepts ${paths.alertRulesPath}`, [
-          'promtool',
-          'check',
-          'rules',
-          '--lint-fatal',
-          paths.alertRulesPath,
-        ]),
-        configCheck('every alert fires when it has to, and only then', [
-          'promtool',
-          'test',
-          'rules',
-          paths.alertRuleTestsPath,
-        ]),
-      ],
-      probe: [systemdUnitActiveProbe(unit, 10), prometheusReadyProbe('server', host, settings)],
-    }),
-  ]
+/**
+ * Returns one pool of Prometheus servers and one of Alertmanagers. A single instance may be down during a change,
+ * because no service depends on it.
+ */
+function prometheusAvailabilityGroups(byHost: PerHost<PrometheusSettings>): readonly Group[] {
+  return [...daemonGroups(byHost, 'alertmanager'), ...daemonGroups(byHost, 'server'), ...exporterGroups(byHost)]
 }
 
-function alertmanagerPart(host: string, settings: PrometheusSettings, from: readonly LabPath[]): readonly Part[] {
-  const { alertmanager, address } = settings
-  if (alertmanager === null) return []
-  const unit = 'prometheus-alertmanager.service'
-  const mesh = alertmanager.peers.length === 0 ? '' : formatHostAndPort(address, prometheusPorts.mesh)
-  const args = [
-    `--web.listen-address=${formatHostAndPort(address, prometheusPorts.alertmanager)}`,
-    `--cluster.listen-address=${mesh}`,
-    ...alertmanager.peers.map((peer) => `--cluster.peer=${peer}`),
-  ]
-  return [
-    definePart({
-      id: 'prometheus.alertmanager',
-      layer: layers.applications,
-      files: [
-        renderEtcDefaultArgsFile(
-          'prometheus-alertmanager',
-          args,
-          from,
-          restartEffect(unit, [prometheusGroupMemberId('alertmanager', host)], 20),
-        ),
-        ...(alertmanager.receiver.kind === 'notify'
-          ? renderLabTargetsFiles(alertmanager.receiver, from, reloadEffect(unit))
-          : [renderAlertmanagerConfig(alertmanager.receiver, from, reloadEffect(unit))]),
-        waitForInterfaceDropIn(unit, settings, from),
-      ],
-      onRemove: {
-        acts: stopAndDisableUnitActions(unit),
-        interrupts: [prometheusGroupMemberId('alertmanager', host)],
-        maxSeconds: 20,
-      },
-      needs: {
-        packages: { 'prometheus-alertmanager': '/usr/bin/prometheus-alertmanager' },
-        directories: ['/etc/prometheus'],
-      },
-      check: [
-        configCheck(`amtool accepts ${paths.alertmanagerConfigPath}`, [
-          'amtool',
-          'check-config',
-          paths.alertmanagerConfigPath,
-        ]),
-      ],
-      probe: [systemdUnitActiveProbe(unit, 10), prometheusReadyProbe('alertmanager', host, settings)],
-    }),
-  ]
+function daemonGroups(byHost: PerHost<PrometheusSettings>, daemon: PrometheusDaemon): readonly Group[] {
+  const members: GroupMember[] = []
+  const offers: ClientFacingService[] = []
+  for (const [host, { network, address }] of Object.entries(byHost).filter(([, each]) => each[daemon] !== null)) {
+    const up = prometheusReadyProbes(daemon, host, address)
+    members.push(defineMember(prometheusMemberId(daemon, host), host, network, up))
+    const title = `${prometheusTitles[daemon]} on ${host} (${address})`
+    offers.push({ kind: 'port', title, network, address, port: prometheusPorts[daemon] })
+  }
+  return members.length === 0 ? [] : [{ ...definePool(`prometheus.${daemon}`, 2, members), offers }]
 }
 
-function exporterPart(host: string, settings: PrometheusSettings, from: readonly LabPath[]): readonly Part[] {
-  const { facts, address } = settings
-  if (facts === null) return []
-  const unit = 'prometheus-node-exporter.service'
-  const timer = 'quorate-facts.timer'
-  const id = prometheusGroupMemberId('node-exporter', host)
-  const args = [
-    `--web.listen-address=${formatHostAndPort(address, prometheusPorts.exporter)}`,
-    `--collector.textfile.directory=${paths.textfileCollectorDirectory}`,
-  ]
-  return [
-    definePart({
-      id: 'prometheus.node-exporter',
-      layer: layers.applications,
-      files: [
-        renderEtcDefaultArgsFile('prometheus-node-exporter', args, from, restartEffect(unit, [id], 5)),
-        waitForInterfaceDropIn(unit, settings, from),
-        ...renderMetricsCollectorFiles(facts, from, restartEffect(timer, [], 0), noEffect),
-      ],
-      onRemove: {
-        acts: [...stopAndDisableUnitActions(unit), ...stopAndDisableUnitActions(timer)],
-        interrupts: [id],
-        maxSeconds: 5,
-      },
-      needs: {
-        packages: {
-          'prometheus-node-exporter': '/usr/bin/prometheus-node-exporter',
-          ...(facts.some(({ kind }) => kind === 'peer') ? { 'iputils-ping': '/usr/bin/ping' } : {}),
-        },
-        directories: [paths.textfileCollectorDirectory],
-      },
-      // node exporter cannot check its arguments in advance. It exits on an invalid one, which the probe detects.
-      check: [],
-      probe: [
-        systemdUnitActiveProbe(unit, 10),
-        exporterListenProbe(address),
-        systemdUnitActiveProbe(timer, 10),
-        factsFreshProbe,
-      ],
-    }),
-  ]
+/**
+ * Each exporter depends on the network that it listens in, so it is deployed after the service that provides that
+ * network. Exporters are not probed and may all be down, because a gap in monitoring is no reason to stop a rollout.
+ */
+function exporterGroups(byHost: PerHost<PrometheusSettings>): readonly Group[] {
+  const members = Object.entries(byHost)
+    .filter(([, { facts }]) => facts !== null)
+    .map(([host, { network }]) => defineMember(prometheusMemberId('node-exporter', host), host, network, []))
+  return members.length === 0 ? [] : [{ ...definePool('prometheus.node-exporter', 0, members), minimum: 0 }]
 }
 
-/** Makes the unit wait for its interface at boot, because it would fail without its address. */
-function waitForInterfaceDropIn(unit: string, settings: PrometheusSettings, from: readonly LabPath[]): ManagedFile {
-  const interfaces = settings.interface === null ? [] : [settings.interface]
-  return renderSystemdDropIn(
-    { unit, after: ['networking.service'], interfaces, startPost: null, stopPost: null },
-    from,
-    daemonReloadEffect,
-  )
+/** Prometheus deletes expired blocks as soon as it starts, so a shorter retention cannot be rolled back. */
+function prometheusRollbackScope({ before, after, acts }: PartActivation<PrometheusSettings>): RollbackScope {
+  const old = before?.server?.retention
+  const next = after?.server?.retention
+  if (old === undefined || next === undefined || toHours(next) >= toHours(old)) return {}
+  const restarts = acts.some((act) => 'unit' in act && act.unit === prometheusUnits.server && act.do === 'restart')
+  return restarts ? { irreversible: [`the deletion of metrics that are older than ${next}`] } : {}
 }
 
-/** A restart is needed because arguments are read only at startup. */
-function restartEffect(unit: string, interrupts: readonly string[], maxSeconds: number): HostEffect {
-  return { acts: [systemdDaemonReloadAction, { unit, do: 'enable' }, { unit, do: 'restart' }], interrupts, maxSeconds }
+/** For example, "2d" is 48. */
+function toHours(duration: string): number {
+  const hoursPerUnit: Readonly<Record<string, number>> = { h: 1, d: 24, w: 168, y: 8760 }
+  return Number(duration.slice(0, -1)) * (hoursPerUnit[duration.slice(-1)] ?? 0)
 }
 
-/** Sends SIGHUP. An invalid file would leave the old configuration active, but the check has already validated it. */
-function reloadEffect(unit: string): HostEffect {
-  const acts: readonly HostAction[] = [
-    { unit, do: 'enable' },
-    { unit, do: 'start' },
-    { unit, do: 'reload' },
-  ]
-  return { acts: [systemdDaemonReloadAction, ...acts], interrupts: [], maxSeconds: 1 }
-}
+/** $1: the URL of the daemon's metrics; then the files. Without curl, nothing is proven. */
+const reloadCheckScript = [
+  `loaded=$(curl -fsg --noproxy '*' --max-time 2 "$1" | awk '$1 ~ /^(prometheus|alertmanager)_config_last_reload_success_timestamp_seconds$/ { printf "%.0f", int($2) }')`,
+  'shift',
+  'for file; do [ "${loaded:-0}" -ge "$(stat -c %Z "$file")" ] || exit 1; done',
+].join('; ')
 
-function configCheck(title: string, run: readonly string[]): Probe {
-  return defineProbe({ title, run, stderrNot: 'FAILED|error|warn|unknown' })
+/** Prometheus and Alertmanager report when they last loaded all their files. That must not be before the files changed. */
+export function prometheusReloadCheck({ after, acts, files }: PartActivation<PrometheusSettings>): ReloadCheck | null {
+  const paths = files.flatMap(({ path, kind }) => (kind === 'removed' ? [] : [path]))
+  if (after === null || paths.length === 0) return null
+  const isServer = acts.some((act) => 'unit' in act && act.unit === prometheusUnits.server)
+  const address = formatHostAndPort(after.address, prometheusPorts[isServer ? 'server' : 'alertmanager'])
+  return { run: ['sh', '-c', reloadCheckScript, 'sh', `http://${address}/metrics`, ...paths] }
 }
-
-function exporterListenProbe(address: string): Probe {
-  const socket = formatHostAndPort(address, prometheusPorts.exporter)
-  return tcpListenProbe(`node exporter listens at ${socket}`, socket)
-}
-
-const factsFreshProbe: Probe = defineProbe({
-  title: `${paths.metricsCollectorOutputPath} is written every half minute`,
-  run: ['find', paths.textfileCollectorDirectory, '-name', 'quorate.prom', '-newermt', '2 minutes ago'],
-  stdout: String.raw`quorate\.prom$`,
-  withinSeconds: 90,
-})

@@ -6,15 +6,11 @@ import {
   template,
   type FileContent,
   type Host,
-  type HostEffect,
   type Lab,
-  type LabPath,
-  type ManagedFile,
 } from '../renderer.ts'
 import { listMessageTargets, type AlertTarget } from '../shared/health/alert-targets.ts'
 import { notifySecretPlaceholder, type HttpTarget, type MailTarget } from '../shared/model/notify-targets.ts'
-import { defineFile } from '../shared/model/defaults.ts'
-import { buildChatConfig } from './chat-receivers.ts'
+import { formatHostAndPort } from '../shared/service-members.ts'
 import configTemplate from './lab-targets.yml.njk'
 import { alertmanagerConfigPath } from './paths.ts'
 
@@ -48,77 +44,63 @@ export function canUseTarget({ debian = defaultDebianRelease }: Host, { secrets 
   return debian > 12 || !secrets.includes('url')
 }
 
-export function renderLabTargetsFiles(
-  { targets, nodes, ceph }: LabTargetsReceiver,
-  from: readonly LabPath[],
-  onChange: HostEffect,
-): readonly ManagedFile[] {
-  const file = (path: string, text: FileContent): ManagedFile => {
-    return defineFile({ path, mode: '0640', owner: 'root:prometheus', text, from, onChange })
+/** Returns alertmanager.yml and the files that it refers to, by path. */
+export function renderLabTargetsFiles(receiver: LabTargetsReceiver): Readonly<Record<string, FileContent>> {
+  const files: Record<string, FileContent> = { [alertmanagerConfigPath]: renderConfig(receiver) }
+  for (const [name, { kind, secrets, ca }] of Object.entries(receiver.targets)) {
+    for (const key of kind === 'email' ? [] : secrets) {
+      const query = kind === 'ntfy' && key === 'url' ? [ntfyQuery] : []
+      files[targetFile(name, key)] = [notifySecretPlaceholder(name, key), ...query, '\n']
+    }
+    if (ca !== null) files[targetFile(name, 'ca')] = [ca]
   }
-  const entries = Object.entries(targets)
-  // JSON is valid YAML.
-  const values = {
-    emails: entries.flatMap(([name, target]) => (target.kind === 'email' ? emailValues(name, target) : [])),
-    webhooks: JSON.stringify(
-      entries.flatMap(([name, target]) =>
-        target.kind === 'ntfy' || target.kind === 'webhook' ? webhookConfig(name, target) : [],
-      ),
-    ),
-    chats: (['discord', 'slack'] as const).flatMap((kind) => {
-      const configs = entries.flatMap(([name, target]) =>
-        target.kind === kind ? buildChatConfig(kind, targetFile(name, 'url')) : [],
-      )
-      return configs.length === 0 ? [] : `${kind}_configs: ${JSON.stringify(configs)}`
-    }),
+  return files
+}
+
+/** The values are written as JSON, which is valid YAML. */
+function renderConfig({ targets, nodes, ceph }: LabTargetsReceiver): FileContent {
+  const emails: object[] = []
+  const webhooks: object[] = []
+  const chats: Record<'discord' | 'slack', object[]> = { discord: [], slack: [] }
+  for (const [name, target] of Object.entries(targets)) {
+    const { kind } = target
+    if (kind === 'email') emails.push(emailValues(name, target))
+    if (kind === 'ntfy' || kind === 'webhook') webhooks.push(webhookConfig(name, target))
+    if (kind === 'discord' || kind === 'slack') chats[kind].push(buildChatConfig(kind, targetFile(name, 'url')))
+  }
+  const usedChats = Object.entries(chats).filter(([, configs]) => configs.length > 0)
+  return template(configTemplate, {
+    emails,
+    webhooks: JSON.stringify(webhooks),
+    chats: usedChats.map(([kind, configs]) => `${kind}_configs: ${JSON.stringify(configs)}`),
     hasCeph: ceph === true,
     nodes: JSON.stringify(nodes.join('|')),
-  }
-  return [
-    file(alertmanagerConfigPath, template(configTemplate, values)),
-    ...entries.flatMap(([name, { kind, secrets, ca }]) => [
-      ...(kind === 'email' ? [] : secrets).map((key) =>
-        file(targetFile(name, key), [
-          notifySecretPlaceholder(name, key),
-          ...(kind === 'ntfy' && key === 'url' ? [ntfyQuery] : []),
-          '\n',
-        ]),
-      ),
-      ...(ca === null ? [] : [file(targetFile(name, 'ca'), [ca])]),
-    ]),
-  ]
+  })
 }
 
 /** The password is not in a file of its own, because Alertmanager 0.25 would send the file's final newline too. */
-function emailValues(name: string, target: MailTarget) {
-  return {
-    lines: Object.entries(emailConfig(name, target)).map(([key, value]) => `${key}: ${JSON.stringify(value)}`),
-    password: target.user === null ? null : notifySecretPlaceholder(name, 'password'),
-  }
-}
-
-function emailConfig(name: string, { to, from, host, port, tls, user, ca }: MailTarget): object {
-  return {
+function emailValues(name: string, { to, from, host, port, tls, user, ca }: MailTarget): object {
+  const config = {
     to: to.join(', '),
     from,
-    smarthost: host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`,
+    smarthost: formatHostAndPort(host, port),
     // This means STARTTLS. On port 465, Alertmanager uses TLS regardless.
     require_tls: tls === 'starttls',
     ...(user === null ? {} : { auth_username: user }),
     ...tlsConfig(name, ca),
   }
+  const lines = Object.entries(config).map(([key, value]) => `${key}: ${JSON.stringify(value)}`)
+  return { lines, password: user === null ? null : notifySecretPlaceholder(name, 'password') }
 }
 
 function webhookConfig(name: string, { kind, url, secrets, ca }: HttpTarget): object {
-  const authorization = secrets.includes('token')
-    ? { authorization: { credentials_file: targetFile(name, 'token') } }
-    : {}
+  const token = secrets.includes('token') ? { authorization: { credentials_file: targetFile(name, 'token') } } : {}
   return {
     ...(url === null ? { url_file: targetFile(name, 'url') } : { url: kind === 'ntfy' ? `${url}${ntfyQuery}` : url }),
     // ntfy limits the size of a request.
     ...(kind === 'ntfy' ? { max_alerts: 5 } : {}),
     send_resolved: true,
-    http_config: { follow_redirects: false, ...authorization, ...tlsConfig(name, ca) },
+    http_config: { follow_redirects: false, ...token, ...tlsConfig(name, ca) },
   }
 }
 
@@ -128,4 +110,17 @@ function tlsConfig(name: string, ca: string | null): object {
 
 function targetFile(name: string, key: string): string {
   return `/etc/prometheus/notify-${name}.${key}`
+}
+
+/** Alertmanager's configuration for Discord and Slack. Labels come from scraped hosts, and must never mention anybody. */
+/** For Discord and Slack. Labels come from scraped hosts, and must never mention anybody. */
+const breakMentions = 'reReplaceAll "@" "@\\u200b" | reReplaceAll "<" "‹" | reReplaceAll ">" "›"'
+const title = `{{ .Status }}: {{ .CommonLabels.alertname | ${breakMentions} }}`
+const text = `{{ range .Alerts }}{{ .Status }}: {{ .Annotations.summary | ${breakMentions} }}\n{{ end }}`
+
+export function buildChatConfig(kind: 'discord' | 'slack', urlFile: string): object {
+  const common = { send_resolved: true, http_config: { follow_redirects: false }, title }
+  return kind === 'discord'
+    ? { ...common, webhook_url_file: urlFile, message: text }
+    : { ...common, api_url_file: urlFile, text, fallback: title, link_names: false }
 }

@@ -9,8 +9,8 @@ export const alertmanagerConfigPath = '/etc/prometheus/alertmanager.yml'
  * The list of metrics to collect, and the script that collects them. Both are under /etc, so that pre-deployment checks
  * can see their staged versions.
  */
-export const metricsCollectorConfigPath = '/etc/quorate/facts'
-export const metricsCollectorScriptPath = '/etc/quorate/facts.sh'
+export const factsConfigPath = '/etc/quorate/facts'
+export const factsScriptPath = '/etc/quorate/facts.sh'
 /** The script writes its results here. Debian's node exporter reads every *.prom file in this directory. */
-export const textfileCollectorDirectory = '/var/lib/prometheus/node-exporter'
-export const metricsCollectorOutputPath = `${textfileCollectorDirectory}/quorate.prom`
+export const textfileDirectory = '/var/lib/prometheus/node-exporter'
+export const factsOutputPath = `${textfileDirectory}/quorate.prom`

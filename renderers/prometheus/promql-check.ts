@@ -17,11 +17,8 @@ export function findPromqlError(expr: string): PromqlError | null {
     const character = expr.charAt(index)
     if (character === '"' || character === "'" || character === '`') {
       const end = endOfString(expr, index)
-      if (end === null)
-        return {
-          message: `the string that starts at ${expr.slice(index, index + 20)} is not closed`,
-          help: 'add the closing quote',
-        }
+      const message = `the string that starts at ${expr.slice(index, index + 20)} is not closed`
+      if (end === null) return { message, help: 'add the closing quote' }
       index = end
     } else if (closingBrackets[character] !== undefined) {
       open.push(closingBrackets[character])
@@ -30,10 +27,8 @@ export function findPromqlError(expr: string): PromqlError | null {
       if (expected !== character) return unbalancedBracketError(character, expected)
     } else if (character === '=' && open.at(-1) !== '}') {
       if (!isComparison(expr, index)) {
-        return {
-          message: `"=" is not a comparison operator: ${expr.slice(Math.max(0, index - 12), index + 6).trim()}`,
-          help: 'write ==',
-        }
+        const excerpt = expr.slice(Math.max(0, index - 12), index + 6).trim()
+        return { message: `"=" is not a comparison operator: ${excerpt}`, help: 'write ==' }
       }
       if (expr.charAt(index + 1) === '=') index++
     }

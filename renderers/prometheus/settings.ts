@@ -1,17 +1,18 @@
+/** Derives from the lab what each Prometheus server scrapes, and what each host reports about itself. */
 import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
-import { serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { formatHostAndPort } from '../shared/service-members.ts'
-import { listHostSelfCheckMetrics, type HostSelfCheckMetric } from './facts.ts'
 import {
-  hostIpInMonitoringNetwork,
-  hostsWithMonitoringAddress,
-  listScrapedHosts,
-  type ScrapeJobDefinition,
-  type EmailReceiverDefinition,
-  type AlertRuleDefinition,
-  type WebhookReceiverDefinition,
-} from './service.ts'
-import { deriveBuiltinAlertParameters, type BuiltinAlertParameters } from './alert-scope.ts'
+  serviceDefinition,
+  isHostSelected,
+  selectHosts,
+  selectServiceHosts,
+  listNodes,
+  type Host,
+  type Lab,
+  type PerHost,
+} from '../renderer.ts'
+import { formatHostAndPort, findAddressPair, commonAddressFamily } from '../shared/service-members.ts'
+import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
+import { unique, sortedEntries } from '../shared/collections.ts'
 import { buildLabTargetsReceiver, type LabTargetsReceiver } from './lab-targets.ts'
 import type { PrometheusService } from './schema.ts'
 
@@ -25,7 +26,7 @@ export type PrometheusSettings = {
   readonly server: PrometheusServerSettings | null
   readonly alertmanager: AlertmanagerSettings | null
   /** The facts that the host collects in addition to node exporter's metrics. Null if it runs no exporter. */
-  readonly facts: readonly HostSelfCheckMetric[] | null
+  readonly facts: readonly MonitoredFact[] | null
 }
 
 export type PrometheusServerSettings = {
@@ -55,6 +56,22 @@ export type ScrapeTarget = {
   readonly host: string | null
 }
 
+export type BuiltinAlertParameters = {
+  /** DiskFull fires below this percentage of free space. */
+  readonly diskFree: number
+  /** The hosts that report their quorum state, sorted. */
+  readonly quorum: readonly string[]
+  /**
+   * The networks in which nodes report whether they have a virtual IP, sorted. `all` is true if every node in the
+   * network reports this.
+   */
+  readonly owners: readonly { readonly network: string; readonly all: boolean }[]
+  /** The VPNs in which reachability between peers is monitored, sorted. */
+  readonly pairs: readonly string[]
+  /** Set if the lab has services/ceph.yaml. */
+  readonly ceph?: true
+}
+
 export type AlertmanagerSettings = {
   /** The other Alertmanagers (ADDRESS:PORT), with which this one coordinates notifications. */
   readonly peers: readonly string[]
@@ -71,110 +88,161 @@ export type AlertReceiver =
       readonly login: { readonly user: string; readonly password: string } | null
     }
 
+/**
+ * A metric ("fact") that a host checks about itself because node exporter does not cover it. Each is one line in the
+ * file that facts.sh reads.
+ */
+export type MonitoredFact =
+  /** Whether the host is in a quorate cluster. */
+  | { readonly kind: 'quorum' }
+  /** Whether the host currently has a virtual IP. */
+  | { readonly kind: 'address'; readonly network: string; readonly address: string }
+  /** Whether another host is reachable through a VPN. */
+  | { readonly kind: 'peer'; readonly network: string; readonly host: string; readonly address: string }
+
+export type ScrapeJobDefinition = NonNullable<PrometheusService['targets']>[string]
+
+export type AlertRuleDefinition = NonNullable<PrometheusService['rules']>[string]
+
 export const prometheusPorts = { server: 9090, alertmanager: 9093, mesh: 9094, exporter: 9100 } as const
 
 /** Returns the settings of each host that runs a server or an exporter. */
 export function prometheusSettingsByHost(lab: Lab): PerHost<PrometheusSettings> {
   const service = serviceDefinition<PrometheusService>(lab, 'prometheus')
   if (service === null) return {}
-  const servers = hostsWithMonitoringAddress(lab, service, service.servers)
-  const exporters = hostsWithMonitoringAddress(lab, service, service.exporters)
+  const servers = new Set(listMonitoredHosts(lab, service, service.servers))
+  const exporters = new Set(listMonitoredHosts(lab, service, service.exporters))
   const server = serverSettings(lab, service)
-  const [serverHosts, exporterHosts] = [new Set(servers), new Set(exporters)]
-  const hosts = Object.values(lab.hosts).filter((host) => serverHosts.has(host) || exporterHosts.has(host))
-  return Object.fromEntries(
-    hosts.map((host): [string, PrometheusSettings] => {
-      const isServer = serverHosts.has(host)
-      const hostSettings: PrometheusSettings = {
-        kind: host.kind,
-        network: service.network,
-        address: hostIpInMonitoringNetwork(lab, service, host) ?? '',
-        interface: nodeInterfaceNameForNetwork(lab, host, service.network),
-        server: isServer ? server : null,
-        alertmanager: isServer ? alertmanagerSettings(lab, service, servers, host) : null,
-        facts: exporterHosts.has(host) ? listHostSelfCheckMetrics(lab, service, host) : null,
-      }
-      return [host.name, hostSettings]
-    }),
-  )
+  const byHost: Record<string, PrometheusSettings> = {}
+  for (const host of Object.values(lab.hosts)) {
+    if (!servers.has(host) && !exporters.has(host)) continue
+    byHost[host.name] = {
+      kind: host.kind,
+      network: service.network,
+      address: monitoringAddress(lab, service, host) ?? '',
+      interface: nodeInterfaceNameForNetwork(lab, host, service.network),
+      server: servers.has(host) ? server : null,
+      alertmanager: servers.has(host) ? alertmanagerSettings(lab, service, host) : null,
+      facts: exporters.has(host) ? listFacts(lab, service, host) : null,
+    }
+  }
+  return byHost
+}
+
+function serverSettings(lab: Lab, service: PrometheusService): PrometheusServerSettings {
+  const servers = listMonitoredHosts(lab, service, service.servers)
+  const builtin = {
+    alertmanager: hasAlertmanager(lab, service) ? hostTargets(lab, service, servers, prometheusPorts.alertmanager) : [],
+    node: hostTargets(lab, service, listMonitoredHosts(lab, service, service.exporters), prometheusPorts.exporter),
+    prometheus: hostTargets(lab, service, servers, prometheusPorts.server),
+  }
+  const jobs: ScrapeJob[] = []
+  for (const [name, targets] of Object.entries(builtin))
+    if (targets.length > 0) jobs.push({ name, scheme: 'http', path: '/metrics', targets })
+  for (const [name, job] of sortedEntries(service.targets ?? {})) {
+    const { hosts = [], port = 0, addresses = [], path = '/metrics', scheme = 'http' } = job
+    const inLab = hostTargets(lab, service, listScrapedHosts(lab, service, hosts), port)
+    const external = addresses.toSorted().map((address) => ({ address, host: null }))
+    jobs.push({ name, scheme, path, targets: [...inLab, ...external] })
+  }
+  const { interval = 15, retention = '15d', rules = {} } = service
+  const alertmanagers = builtin.alertmanager.map(({ address }) => address)
+  return { lab: lab.name, interval, retention, jobs, alertmanagers, watched: alertParameters(lab, service), rules }
+}
+
+function hostTargets(lab: Lab, service: PrometheusService, hosts: readonly Host[], port: number): ScrapeTarget[] {
+  return hosts.map((host) => ({
+    address: formatHostAndPort(monitoringAddress(lab, service, host) ?? '', port),
+    host: host.name,
+  }))
+}
+
+/**
+ * Derives the alert parameters from what the monitored hosts report about themselves. A missing virtual IP can only be
+ * detected if all nodes of its network are monitored.
+ */
+export function alertParameters(lab: Lab, service: PrometheusService): BuiltinAlertParameters {
+  const exporters = listMonitoredHosts(lab, service, service.exporters)
+  const exporterHosts = new Set(exporters)
+  const facts = exporters.flatMap((host) => listFacts(lab, service, host))
+  const networks = (kind: 'address' | 'peer') =>
+    unique(facts.flatMap((fact) => (fact.kind === kind ? [fact.network] : []))).toSorted()
+  return {
+    diskFree: service.diskFree ?? 10,
+    quorum: exporters.filter((host) => isHostSelected(host, service.quorum ?? [])).map(({ name }) => name),
+    owners: networks('address').map((network) => ({
+      network,
+      all: listNodes(lab, network).every((node) => exporterHosts.has(node)),
+    })),
+    pairs: networks('peer'),
+    ...(serviceDefinition(lab, 'ceph') === null ? {} : { ceph: true }),
+  }
+}
+
+/** Returns one host's facts in file order. */
+function listFacts(lab: Lab, service: PrometheusService, host: Host): readonly MonitoredFact[] {
+  const facts: MonitoredFact[] = isHostSelected(host, service.quorum ?? []) ? [{ kind: 'quorum' }] : []
+  if (host.kind !== 'node') return facts
+  const networks = Object.values(lab.networks).filter(({ name }) => host.addresses[name] !== undefined)
+  for (const { name: network, router } of networks)
+    for (const address of router) facts.push({ kind: 'address', network, address })
+  // Guests are not peers, because they connect through the network's bridge.
+  for (const { name: network } of networks.filter(({ carrier }) => carrier !== 'physical'))
+    for (const peer of listNodes(lab, network).filter(({ name }) => name !== host.name)) {
+      const pair = findAddressPair(host, peer, network)
+      if (pair !== null) facts.push({ kind: 'peer', network, host: peer.name, address: pair.to })
+    }
+  return facts
+}
+
+function alertmanagerSettings(lab: Lab, service: PrometheusService, host: Host): AlertmanagerSettings | null {
+  if (!hasAlertmanager(lab, service)) return null
+  const { servers, alertmanager } = service
+  const others = listMonitoredHosts(lab, service, servers).filter(({ name }) => name !== host.name)
+  return {
+    peers: hostTargets(lab, service, others, prometheusPorts.mesh).map(({ address }) => address),
+    receiver: alertmanager === undefined ? buildLabTargetsReceiver(lab, host) : buildReceiver(alertmanager),
+  }
 }
 
 export function hasAlertmanager(lab: Lab, service: PrometheusService): boolean {
   return service.alertmanager !== undefined || serviceDefinition(lab, 'notify') !== null
 }
 
-function serverSettings(lab: Lab, service: PrometheusService): PrometheusServerSettings {
-  const alertmanagers = hasAlertmanager(lab, service) ? hostTargets(lab, service, service.servers, 'alertmanager') : []
-  const builtinJobs: readonly (readonly [string, readonly ScrapeTarget[]])[] = [
-    ['alertmanager', alertmanagers],
-    ['node', hostTargets(lab, service, service.exporters, 'exporter')],
-    ['prometheus', hostTargets(lab, service, service.servers, 'server')],
-  ]
-  const userJobs = Object.entries(service.targets ?? {}).toSorted(([a], [b]) => (a < b ? -1 : 1))
-  return {
-    lab: lab.name,
-    interval: service.interval ?? 15,
-    retention: service.retention ?? '15d',
-    jobs: [
-      ...builtinJobs
-        .filter(([, jobTargets]) => jobTargets.length > 0)
-        .map(([name, jobTargets]): ScrapeJob => ({ name, scheme: 'http', path: '/metrics', targets: jobTargets })),
-      ...userJobs.map(([name, job]): ScrapeJob => buildJob(lab, service, name, job)),
-    ],
-    alertmanagers: alertmanagers.map(({ address }) => address),
-    watched: deriveBuiltinAlertParameters(lab, service),
-    rules: service.rules ?? {},
-  }
-}
-
-function hostTargets(
-  lab: Lab,
-  service: PrometheusService,
-  names: readonly string[],
-  port: keyof typeof prometheusPorts | number,
-): readonly ScrapeTarget[] {
-  const portNumber = typeof port === 'number' ? port : prometheusPorts[port]
-  const select = typeof port === 'number' ? listScrapedHosts : hostsWithMonitoringAddress
-  return select(lab, service, names).map((host) => ({
-    address: formatHostAndPort(hostIpInMonitoringNetwork(lab, service, host) ?? '', portNumber),
-    host: host.name,
-  }))
-}
-
-function buildJob(lab: Lab, service: PrometheusService, name: string, job: ScrapeJobDefinition): ScrapeJob {
-  const { hosts = [], port = 0, addresses = [], path = '/metrics', scheme = 'http' } = job
-  const external = addresses.toSorted().map((address) => ({ address, host: null }))
-  return { name, scheme, path, targets: [...hostTargets(lab, service, hosts, port), ...external] }
-}
-
-function alertmanagerSettings(
-  lab: Lab,
-  service: PrometheusService,
-  servers: readonly Host[],
-  host: Host,
-): AlertmanagerSettings | null {
-  if (!hasAlertmanager(lab, service)) return null
-  const others = servers.filter(({ name }) => name !== host.name)
-  return {
-    peers: others.map((other) =>
-      formatHostAndPort(hostIpInMonitoringNetwork(lab, service, other) ?? '', prometheusPorts.mesh),
-    ),
-    receiver:
-      service.alertmanager === undefined ? buildLabTargetsReceiver(lab, host) : buildReceiver(service.alertmanager),
-  }
-}
-
-function buildReceiver({
-  webhook,
-  email,
-}: {
-  readonly webhook?: WebhookReceiverDefinition
-  readonly email?: EmailReceiverDefinition
-}): AlertReceiver {
+function buildReceiver({ webhook, email }: NonNullable<PrometheusService['alertmanager']>): AlertReceiver {
   if (webhook !== undefined) {
     return { kind: 'webhook', url: webhook.url, token: webhook.token === true ? 'prometheus.webhook.token' : null }
   }
   const { to = [], from = '', server = '', user } = email ?? {}
   const login = user === undefined ? null : { user, password: 'prometheus.email.password' }
   return { kind: 'email', to: to.toSorted(), from, server, login }
+}
+
+/** Returns the listed servers or exporters that have a usable address in the monitoring network, sorted by name. */
+export function listMonitoredHosts(lab: Lab, service: PrometheusService, names: readonly string[]): readonly Host[] {
+  return selectServiceHosts(lab, names).filter((host) => monitoringAddress(lab, service, host) !== null)
+}
+
+/** The same for the hosts of a job under "targets", which may be guests with `os: other`. */
+export function listScrapedHosts(lab: Lab, service: PrometheusService, names: readonly string[]): readonly Host[] {
+  return selectHosts(lab, names).filter((host) => monitoringAddress(lab, service, host) !== null)
+}
+
+/** Returns the host's address in the monitoring network, in the family that all hosts share, or null if it has none. */
+export function monitoringAddress(lab: Lab, service: PrometheusService, host: Host): string | null {
+  return firstHostAddressInNetwork(host, service.network, cachedFamily(lab, service))
+}
+
+const familyCache = new WeakMap<PrometheusService, { readonly hosts: Lab['hosts']; readonly family: 4 | 6 }>()
+
+/** Computed once per lab, because it is needed for every host's address. */
+function cachedFamily(lab: Lab, service: PrometheusService): 4 | 6 {
+  const cached = familyCache.get(service)
+  if (cached?.hosts === lab.hosts) return cached.family
+  const { network, servers, exporters, targets = {} } = service
+  const scraped = Object.values(targets).flatMap((job) => job.hosts ?? [])
+  const hosts = [...selectServiceHosts(lab, [...servers, ...exporters]), ...selectHosts(lab, scraped)]
+  const family = commonAddressFamily(hosts, network)
+  familyCache.set(service, { hosts: lab.hosts, family })
+  return family
 }

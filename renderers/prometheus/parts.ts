@@ -1,0 +1,295 @@
+/**
+ * The files of a host's Prometheus server, Alertmanager and node exporter. Every YAML value is written as a quoted JSON
+ * string, which YAML parses the same way, so that no value can break out of its quotes.
+ */
+import {
+  serviceLabPath,
+  hostLabPath,
+  noEffect,
+  type LabPath,
+  type Part,
+  type FileContent,
+  type SecretPlaceholder,
+  type Probe,
+  type ManagedFile,
+  type HostEffect,
+} from '../renderer.ts'
+import { formatHostAndPort } from '../shared/service-members.ts'
+import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
+import { layers } from '../shared/model/part.ts'
+import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { template } from '../shared/templates/template.ts'
+import { mapValues } from '../shared/collections.ts'
+import { implicitTlsMailPort } from '../shared/model/notify-targets.ts'
+import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { tcpListenProbe } from '../shared/network/listen-probe.ts'
+import { renderSystemdDropIn, systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import { daemonReloadEffect, enableAndRestartActions, startAndReloadActions } from '../shared/units/unit-actions.ts'
+import {
+  prometheusPorts,
+  type PrometheusSettings,
+  type PrometheusServerSettings,
+  type AlertmanagerSettings,
+  type AlertReceiver,
+  type MonitoredFact,
+} from './settings.ts'
+import {
+  prometheusConfigPath,
+  alertRulesPath,
+  alertRuleTestsPath,
+  alertmanagerConfigPath,
+  textfileDirectory,
+  factsOutputPath,
+  factsScriptPath,
+  factsConfigPath,
+} from './paths.ts'
+import prometheusYml from './prometheus.yml.njk'
+import { builtinPrometheusAlerts } from './alerts.ts'
+import rules from './rules.njk'
+import ruleTests from './rule-tests.njk'
+import { renderLabTargetsFiles } from './lab-targets.ts'
+import alertmanagerYml from './alertmanager.yml.njk'
+import script from './facts.sh'
+import asked from './asked.njk'
+import factsService from './facts.service.njk'
+import factsTimer from './facts.timer.njk'
+import argumentsFile from './arguments.njk'
+
+export type PrometheusDaemon = 'server' | 'alertmanager'
+type HostContext = PrometheusSettings & { readonly host: string; readonly from: readonly LabPath[] }
+
+export const prometheusTitles = { server: 'Prometheus', alertmanager: 'Alertmanager' }
+export const prometheusUnits = { server: 'prometheus.service', alertmanager: 'prometheus-alertmanager.service' }
+const factsTimerUnit = 'quorate-facts.timer'
+
+export function prometheusParts(host: string, settings: PrometheusSettings): readonly Part[] {
+  const { kind, network, server, alertmanager, facts } = settings
+  const from = [serviceLabPath('prometheus'), hostLabPath({ name: host, kind }, 'addresses', network)]
+  const context = { ...settings, host, from }
+  const parts: Part[] = []
+  if (server !== null) parts.push(serverPart(context, server))
+  if (alertmanager !== null) parts.push(alertmanagerPart(context, alertmanager))
+  if (facts !== null) parts.push(exporterPart(context, facts))
+  return parts
+}
+
+function serverPart(context: HostContext, server: PrometheusServerSettings): Part {
+  const { host, address, from } = context
+  const unit = prometheusUnits.server
+  const interrupts = [prometheusMemberId('server', host)]
+  const args = [
+    `--web.listen-address=${formatHostAndPort(address, prometheusPorts.server)}`,
+    `--storage.tsdb.retention.time=${server.retention}`,
+  ]
+  return definePart({
+    id: 'prometheus.server',
+    layer: layers.applications,
+    files: [
+      argsFile(context, 'prometheus', args, restartEffect(unit, interrupts, 60)),
+      defineFile({ path: prometheusConfigPath, text: renderServerConfig(server), from, onChange: reloadEffect(unit) }),
+      defineFile({ path: alertRulesPath, text: renderRules(server), from, onChange: reloadEffect(unit) }),
+      defineFile({ path: alertRuleTestsPath, text: renderRuleTests(server), from, onChange: noEffect }),
+      waitForInterfaceDropIn(context, unit),
+    ],
+    onRemove: { acts: stopAndDisableUnitActions(unit), interrupts, maxSeconds: 20 },
+    needs: { packages: { prometheus: '/usr/bin/prometheus' }, directories: ['/etc/prometheus'] },
+    check: [
+      configCheck(`promtool accepts ${prometheusConfigPath}`, ['promtool', 'check', 'config', prometheusConfigPath]),
+      // Without --lint-fatal, promtool reports a duplicate rule as a failure but exits with 0.
+      configCheck(`promtool accepts ${alertRulesPath}`, ['promtool', 'check', 'rules', '--lint-fatal', alertRulesPath]),
+      configCheck('every alert fires when it has to, and only then', ['promtool', 'test', 'rules', alertRuleTestsPath]),
+    ],
+    probe: prometheusReadyProbes('server', host, address),
+  })
+}
+
+function renderServerConfig({ lab, interval, alertmanagers, jobs }: PrometheusServerSettings): FileContent {
+  return template(prometheusYml, {
+    lab: quote(lab),
+    interval,
+    rulesFile: quote(alertRulesPath),
+    alertmanagers: alertmanagers.map(quote),
+    jobs: jobs.map(({ name, scheme, path, targets }) => ({
+      ...mapValues({ name, scheme, path }, quote),
+      isSpecial: scheme !== 'http' || path !== '/metrics',
+      targets: targets.map((target) => mapValues(target, quote)),
+    })),
+  })
+}
+
+function renderRules(server: PrometheusServerSettings): FileContent {
+  const own = Object.entries(server.rules).map(([name, rule]) => ({ name, ...rule }))
+  const alerts = [...builtinPrometheusAlerts(server), ...own].map((alert) => {
+    const { name, expr, severity = 'warning', summary } = alert
+    return mapValues({ name, expr, for: alert.for ?? null, severity, summary }, quote)
+  })
+  return template(rules, { group: quote(server.lab), alerts })
+}
+
+function renderRuleTests(server: PrometheusServerSettings): FileContent {
+  const tests = builtinPrometheusAlerts(server).flatMap(({ name, for: duration, severity, ...cases }) => {
+    // A test is evaluated 10 minutes after the alert's "for" duration has passed.
+    const minutes = Number.parseInt(duration, 10) * (duration.endsWith('h') ? 60 : 1)
+    const test = (outcome: 'fires' | 'holds', series: Readonly<Record<string, string>>) => ({
+      name: quote(`${name} ${outcome}`),
+      alert: quote(name),
+      at: `${minutes + 10}m`,
+      fires: outcome === 'fires',
+      // Repeats or increments the value for longer than any alert's "for" duration.
+      series: Object.entries(series).map(([key, value]) => ({ name: quote(key), values: quote(`${value}x100`) })),
+    })
+    const { labels, summary } = cases.firingCase
+    const expected = { labels: mapValues({ ...labels, severity }, quote), summary: quote(summary) }
+    return [
+      { ...test('fires', cases.firingCase.series), ...expected },
+      { ...test('holds', cases.quietSeries), labels: {}, summary: '' },
+    ]
+  })
+  return template(ruleTests, { rulesFile: quote(alertRulesPath), tests })
+}
+
+function alertmanagerPart(context: HostContext, { peers, receiver }: AlertmanagerSettings): Part {
+  const { host, address, from } = context
+  const unit = prometheusUnits.alertmanager
+  const interrupts = [prometheusMemberId('alertmanager', host)]
+  const args = [
+    `--web.listen-address=${formatHostAndPort(address, prometheusPorts.alertmanager)}`,
+    `--cluster.listen-address=${peers.length === 0 ? '' : formatHostAndPort(address, prometheusPorts.mesh)}`,
+    ...peers.map((peer) => `--cluster.peer=${peer}`),
+  ]
+  const config = alertmanagerConfigPath
+  const texts = receiver.kind === 'notify' ? renderLabTargetsFiles(receiver) : { [config]: renderReceiver(receiver) }
+  // Readable only by root and the daemon's group, because they may contain a secret.
+  const restricted = { mode: '0640', owner: 'root:prometheus', from, onChange: reloadEffect(unit) }
+  const packages = { 'prometheus-alertmanager': '/usr/bin/prometheus-alertmanager' }
+  return definePart({
+    id: 'prometheus.alertmanager',
+    layer: layers.applications,
+    files: [
+      argsFile(context, 'prometheus-alertmanager', args, restartEffect(unit, interrupts, 20)),
+      ...Object.entries(texts).map(([path, text]) => defineFile({ path, text, ...restricted })),
+      waitForInterfaceDropIn(context, unit),
+    ],
+    onRemove: { acts: stopAndDisableUnitActions(unit), interrupts, maxSeconds: 20 },
+    needs: { packages, directories: ['/etc/prometheus'] },
+    check: [configCheck(`amtool accepts ${config}`, ['amtool', 'check-config', config])],
+    probe: prometheusReadyProbes('alertmanager', host, address),
+  })
+}
+
+function renderReceiver(receiver: AlertReceiver): FileContent {
+  const placeholder = (secret: string): SecretPlaceholder => ({ secret, kind: 'text', half: 'whole' })
+  if (receiver.kind === 'webhook') {
+    const token = receiver.token === null ? null : placeholder(receiver.token)
+    return template(alertmanagerYml, { webhook: { url: quote(receiver.url), token }, email: null })
+  }
+  const { to, from, server, login } = receiver
+  const email = {
+    to: to.map(quote),
+    from: quote(from),
+    server: quote(server),
+    isImplicitTls: server.endsWith(`:${implicitTlsMailPort}`),
+    login: login === null ? null : { user: quote(login.user), password: placeholder(login.password) },
+  }
+  return template(alertmanagerYml, { webhook: null, email })
+}
+
+function exporterPart(context: HostContext, facts: readonly MonitoredFact[]): Part {
+  const unit = 'prometheus-node-exporter.service'
+  const interrupts = [prometheusMemberId('node-exporter', context.host)]
+  const socket = formatHostAndPort(context.address, prometheusPorts.exporter)
+  const args = [`--web.listen-address=${socket}`, `--collector.textfile.directory=${textfileDirectory}`]
+  const packages: Record<string, string> = { 'prometheus-node-exporter': '/usr/bin/prometheus-node-exporter' }
+  if (facts.some(({ kind }) => kind === 'peer')) packages['iputils-ping'] = '/usr/bin/ping'
+  return definePart({
+    id: 'prometheus.node-exporter',
+    layer: layers.applications,
+    files: [
+      argsFile(context, 'prometheus-node-exporter', args, restartEffect(unit, interrupts, 5)),
+      waitForInterfaceDropIn(context, unit),
+      ...renderFactsFiles(context, facts),
+    ],
+    onRemove: { acts: [unit, factsTimerUnit].flatMap(stopAndDisableUnitActions), interrupts, maxSeconds: 5 },
+    needs: { packages, directories: [textfileDirectory] },
+    // node exporter cannot check its arguments in advance. It exits on an invalid one, which the probe detects.
+    probe: [
+      systemdUnitActiveProbe(unit, 10),
+      tcpListenProbe(`node exporter listens at ${socket}`, socket),
+      systemdUnitActiveProbe(factsTimerUnit, 10),
+      factsFreshProbe,
+    ],
+  })
+}
+
+const factsFreshProbe: Probe = defineProbe({
+  title: `${factsOutputPath} is written every half minute`,
+  run: ['find', textfileDirectory, '-name', 'quorate.prom', '-newermt', '2 minutes ago'],
+  stdout: String.raw`quorate\.prom$`,
+  withinSeconds: 90,
+})
+
+/** Renders facts.sh, its list of facts, and the systemd service and timer that run it. */
+function renderFactsFiles({ from }: HostContext, facts: readonly MonitoredFact[]): readonly ManagedFile[] {
+  const file = (path: string, text: FileContent, onChange = noEffect) => defineFile({ path, text, from, onChange })
+  const units = '/etc/systemd/system/quorate-facts'
+  const restart = restartEffect(factsTimerUnit, [], 0)
+  return [
+    { ...file(factsScriptPath, [script.text]), mode: '0755' },
+    file(factsConfigPath, template(asked, { lines: facts.map(formatFact) })),
+    file(`${units}.service`, template(factsService, { scriptFile: factsScriptPath }), restart),
+    file(`${units}.timer`, template(factsTimer, {}), restart),
+  ]
+}
+
+function formatFact(fact: MonitoredFact): string {
+  if (fact.kind === 'quorum') return 'quorum'
+  if (fact.kind === 'address') return `address ${fact.network} ${fact.address}`
+  return `peer ${fact.network} ${fact.host} ${fact.address}`
+}
+
+/** Renders the file in /etc/default from which a Debian daemon reads its arguments at startup. */
+function argsFile({ from }: HostContext, daemon: string, args: readonly string[], onChange: HostEffect): ManagedFile {
+  const text = template(argumentsFile, { arguments: args })
+  return defineFile({ path: `/etc/default/${daemon}`, text, from, onChange })
+}
+
+/** Makes the unit wait for its interface at boot, because it would fail without its address. */
+function waitForInterfaceDropIn(context: HostContext, unit: string): ManagedFile {
+  const interfaces = context.interface === null ? [] : [context.interface]
+  const dropIn = { unit, after: ['networking.service'], interfaces, startPost: null, stopPost: null }
+  return renderSystemdDropIn(dropIn, context.from, daemonReloadEffect)
+}
+
+/** A restart is needed because arguments are read only at startup. */
+function restartEffect(unit: string, interrupts: readonly string[], maxSeconds: number): HostEffect {
+  return { acts: [systemdDaemonReloadAction, ...enableAndRestartActions(unit)], interrupts, maxSeconds }
+}
+
+/** Sends SIGHUP. An invalid file would leave the old configuration active, but the check has already validated it. */
+function reloadEffect(unit: string): HostEffect {
+  return { acts: [systemdDaemonReloadAction, ...startAndReloadActions(unit)], interrupts: [], maxSeconds: 1 }
+}
+
+function configCheck(title: string, run: readonly string[]): Probe {
+  return defineProbe({ title, run, stderrNot: 'FAILED|error|warn|unknown' })
+}
+
+/** Prometheus does not respond until it has loaded its stored data, or if its configuration is invalid. */
+export function prometheusReadyProbes(daemon: PrometheusDaemon, host: string, address: string): readonly Probe[] {
+  const url = `http://${formatHostAndPort(address, prometheusPorts[daemon])}`
+  const title = `${prometheusTitles[daemon]}@${host} answers at ${url}`
+  const run =
+    daemon === 'server'
+      ? ['promtool', 'query', 'instant', url, 'vector(1)']
+      : ['amtool', `--alertmanager.url=${url}`, 'cluster', 'show']
+  // Prometheus may need to load days of samples.
+  return [systemdUnitActiveProbe(prometheusUnits[daemon], 10), defineProbe({ title, run, withinSeconds: 60 })]
+}
+
+export function prometheusMemberId(daemon: PrometheusDaemon | 'node-exporter', host: string): string {
+  return `prometheus.${daemon}@${host}`
+}
+
+function quote(text: string | null): string | null {
+  return text === null ? null : JSON.stringify(text)
+}
