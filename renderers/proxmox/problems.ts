@@ -9,7 +9,7 @@ import { checkAntiAffinity, checkHaDefinition, checkGuestsCanFailOver } from './
 import { checkAclPaths } from './acl-path-problems.ts'
 import { proxmoxNodes, proxmoxService, proxmoxNodeNames } from './definition.ts'
 import { checkRealms, checkOwnLdapServers, checkRealmLogins } from './users/realms.ts'
-import { checkBackupRetention, checkBackups, checkSelfBackups } from './backups.ts'
+import { checkBackupRetention, checkBackups, checkSelfBackups } from './backup-jobs.ts'
 import { checkStorages } from './storage-problems.ts'
 import { checkAccessControl } from './users/access-problems.ts'
 import { checkWebCertificate } from './web-certificate/certificate.ts'

@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { validateBackupEncryptionKeys } from '../../renderers/proxmox/backups.ts'
+import { validateBackupEncryptionKeys } from '../../renderers/proxmox/backup-jobs.ts'
 import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-failures.ts'
 import { collectFaultToleranceSuggestions } from '../../scripts/lib/analysis/failure-fixes.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
