@@ -9,7 +9,7 @@ import {
   subnetOfInterfaceAddress,
   unassignableIpReason,
   parseIpRange,
-} from '../../scripts/lib/definition/ip-address.ts'
+} from '../../renderers/shared/network/subnet.ts'
 
 // An independent model of addresses: plain numbers, formatted without the library.
 const bitsOf = { 4: 32, 6: 128 } as const

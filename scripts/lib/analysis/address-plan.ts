@@ -7,7 +7,7 @@ import {
   parseIpAddress,
   parseIpRange,
   type IpRange,
-} from '../definition/ip-address.ts'
+} from '../../../renderers/shared/network/subnet.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { hostsInNetwork } from './hosts-in-network.ts'
 

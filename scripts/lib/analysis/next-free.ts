@@ -1,7 +1,7 @@
 /** Finds the next address, VMID, router ID or port that no file of the lab uses. Works even if the lab has errors. */
 import type { Json } from '../../../renderers/shared/model/lab.ts'
 import { formatDidYouMeanHelp } from '../../../renderers/shared/did-you-mean.ts'
-import { nextFreeIpInSubnet } from '../definition/ip-address.ts'
+import { nextFreeIpInSubnet } from '../../../renderers/shared/network/subnet.ts'
 import type { PartiallyResolvedLab } from '../definition/resolve/draft.ts'
 import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'

@@ -1,8 +1,7 @@
 /** Turns the host arguments of `quorate import` into SSH routes, before any lab exists. */
 import type { PerHost } from '../../../renderers/renderer.ts'
 import type { SshRoute } from '../bundle/rendering.ts'
-import { isPrivateAddress } from '../../../renderers/shared/network/subnet.ts'
-import { parseIpAddress } from '../definition/ip-address.ts'
+import { isPrivateAddress, parseIpAddress } from '../../../renderers/shared/network/subnet.ts'
 import { usageError, type FailureError } from '../failure.ts'
 
 /**

@@ -1,9 +1,8 @@
 /** Converts the guests found on the nodes into hosts of the lab. */
 import type { Attachment, Guest, Host, Lab, ImportRemark, Network, RunningHost } from '../../../renderers/renderer.ts'
-import { isIpInSubnet, subnetOfInterfaceAddress } from '../definition/ip-address.ts'
+import { isIpInSubnet, subnetOfInterfaceAddress, parseCidrAddress } from '../../../renderers/shared/network/subnet.ts'
 import type { ImportFactOfKind } from './filter-facts.ts'
 import { findNetworkOfNic, type ImportedGuestNic } from './networks/guest-networks.ts'
-import { parseCidrAddress } from './networks/parse-cidr-address.ts'
 import { withAddresses } from './prune-lab.ts'
 import { mayContainSecret } from './secrets/detect-secrets.ts'
 

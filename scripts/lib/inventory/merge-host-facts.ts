@@ -11,7 +11,7 @@ import {
   type RunningHost,
 } from '../../../renderers/renderer.ts'
 import type { SshRoute } from '../bundle/rendering.ts'
-import { parseIpAddress } from '../definition/ip-address.ts'
+import { parseIpAddress, parseCidrAddress } from '../../../renderers/shared/network/subnet.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { filterImportFactsByKind, type ImportFactOfKind } from './filter-facts.ts'
 import { importNodeNetworkAttachments } from './networks/node-attachments.ts'
@@ -22,7 +22,6 @@ import { assignNetworkNames } from './networks/assign-network-names.ts'
 import { addGuestNetworks } from './networks/guest-networks.ts'
 import { importNetworks } from './networks/import-networks.ts'
 import { dropRedundantMeshAttachments } from './networks/mesh-attachments.ts'
-import { parseCidrAddress } from './networks/parse-cidr-address.ts'
 import { removeUnusedNetworks } from './prune-lab.ts'
 
 export interface LabMergedFromHostFacts {

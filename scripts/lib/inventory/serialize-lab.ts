@@ -1,7 +1,7 @@
 /** Serializes a lab to the YAML files that define it. This is the inverse of the definition stage. */
 import type { Attachment, Host, Json, Lab, Network } from '../../../renderers/renderer.ts'
 import { asFoundFolder, hostDefinitionFile, labFile, networksFile } from '../../../renderers/shared/model/lab.ts'
-import { subnetOfInterfaceAddress } from '../definition/ip-address.ts'
+import { subnetOfInterfaceAddress } from '../../../renderers/shared/network/subnet.ts'
 import { currentLabFormatVersion } from '../definition/format-migrations.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
 import { serializeGuestCreateOptions } from '../definition/resolve/resolve-creation.ts'

@@ -1,6 +1,6 @@
 /** The user's answers to `quorate init`, which describe a new lab. */
 import { newestDebianRelease, type DebianRelease } from '../../../renderers/shared/model/lab.ts'
-import { doSubnetsOverlap, parseIpAddress, subnetOfInterfaceAddress } from '../definition/ip-address.ts'
+import { doSubnetsOverlap, parseIpAddress, subnetOfInterfaceAddress } from '../../../renderers/shared/network/subnet.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 
 export interface InitWizardAnswers {

@@ -5,7 +5,7 @@ import {
   parseIpAddress,
   subnetToIpRange,
   usableIpRangeOfSubnet,
-} from '../definition/ip-address.ts'
+} from '../../../renderers/shared/network/subnet.ts'
 import { isProxmoxPlatform, type InitWizardAnswers } from './answers.ts'
 
 export const exampleGuestPath = 'guests/wiki.yaml'

@@ -3,7 +3,12 @@
  * them and a guest network that they route. On a LAN, the nodes keep the network configuration of their installer.
  */
 import { networksFile, labFile, type Platform, type Renderer } from '../../../renderers/renderer.ts'
-import { doSubnetsOverlap, isIpInSubnet, nextFreeIpInSubnet, parseIpAddress } from '../definition/ip-address.ts'
+import {
+  doSubnetsOverlap,
+  isIpInSubnet,
+  nextFreeIpInSubnet,
+  parseIpAddress,
+} from '../../../renderers/shared/network/subnet.ts'
 import { parseAndValidateLab } from '../definition/definition.ts'
 import { classifyLabFile } from '../definition/file-kind.ts'
 import { currentLabFormatVersion } from '../definition/format-migrations.ts'

@@ -1,6 +1,6 @@
 /** Parses a node given on one line, such as "pve1=198.51.100.11/24,198.51.100.1". */
 import base from '../definition/schema/base.schema.json' with { type: 'json' }
-import { ipFromBigInt, usableIpRangeOfSubnet, parseIpAddress } from '../definition/ip-address.ts'
+import { ipFromBigInt, usableIpRangeOfSubnet, parseIpAddress } from '../../../renderers/shared/network/subnet.ts'
 import type { InitWizardNode } from './answers.ts'
 import { invalidInitAnswerError } from './invalid-answer.ts'
 

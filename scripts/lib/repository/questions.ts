@@ -1,5 +1,5 @@
 /** The questions of `quorate init`. Each has a command-line option, a prompt, and usually a default. */
-import { usableIpRangeOfSubnet, parseIpAddress } from '../definition/ip-address.ts'
+import { usableIpRangeOfSubnet, parseIpAddress } from '../../../renderers/shared/network/subnet.ts'
 import { findFreeSubnet, isProxmoxPlatform, type InitWizardAnswers, type InitWizardStorage } from './answers.ts'
 import { findSharedSubnet, isOnPrivateLan } from './lab-shape.ts'
 import { parseNodeArgument } from './parse-node.ts'

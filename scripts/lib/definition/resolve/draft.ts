@@ -1,7 +1,7 @@
 /** A partially resolved lab: everything that could be resolved, with the source locations that the rules report. */
 import type { InterfaceAddress, Lab, LabPath } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import type { IpRange } from '../ip-address.ts'
+import type { IpRange } from '../../../../renderers/shared/network/subnet.ts'
 
 export interface PartiallyResolvedLab {
   /** The lab without the items that could not be resolved. */

@@ -1,24 +1,24 @@
 /** Resolves the file of a node or guest into a host. */
-import type {
-  InterfaceAddress,
-  Attachment,
-  Host,
-  Network,
-  LabPath,
-  Platform,
-  DebianRelease,
+import {
+  hostDefinitionFile,
+  hostLabPath,
+  type InterfaceAddress,
+  type Attachment,
+  type Host,
+  type Network,
+  type LabPath,
+  type Platform,
+  type DebianRelease,
 } from '../../../../renderers/shared/model/lab.ts'
-import { hostDefinitionFile, hostLabPath } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { isIpInSubnet, parseIpAddress } from '../ip-address.ts'
-import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
-import type { IpAddressWithSourceLocation, GatewayWithSourceLocation } from './draft.ts'
+import { isIpInSubnet, parseIpAddress } from '../../../../renderers/shared/network/subnet.ts'
+import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
 import { sortEntriesByKey } from '../definition-file.ts'
+import { sortKeysDeep } from '../sort-keys.ts'
+import type { IpAddressWithSourceLocation, GatewayWithSourceLocation } from './draft.ts'
 import { parseMebibytes } from './mebibytes.ts'
 import { resolveGuestCreateOptions, type RawGuestCreateSection } from './resolve-creation.ts'
 import { invalidIpAddressError } from './resolve-networks.ts'
-import { sortKeysDeep } from '../sort-keys.ts'
-import { keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
 
 /** A host's file after schema validation. A node has an id, and a guest has a type, vmid and node. */
 export interface RawHostDefinition {

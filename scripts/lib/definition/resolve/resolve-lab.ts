@@ -1,8 +1,7 @@
 /** Resolves the files of a lab into a draft. */
 import type { Json, Lab, ManagementAccess, Platform, DebianRelease } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { parseIpAddress, parseIpRange } from '../ip-address.ts'
-import type { PartiallyResolvedLab } from './draft.ts'
+import { parseIpAddress, parseIpRange } from '../../../../renderers/shared/network/subnet.ts'
 import { hostOrServiceNameFromYamlPath } from '../file-kind.ts'
 import {
   isValidLabYamlFile,
@@ -10,9 +9,10 @@ import {
   errorFreeTopLevelYamlEntries,
   type ParsedLabYamlFile,
 } from '../definition-file.ts'
+import { sortKeysDeep } from '../sort-keys.ts'
+import type { PartiallyResolvedLab } from './draft.ts'
 import { resolveAllHostDefinitions } from './resolve-hosts.ts'
 import { resolveNetworkDefinitions } from './resolve-networks.ts'
-import { sortKeysDeep } from '../sort-keys.ts'
 
 /**
  * `texts` are the lab's non-YAML files. `knownServices` lists all available services, and `possibleCarriers` lists those that

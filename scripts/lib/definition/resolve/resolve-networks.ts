@@ -1,12 +1,11 @@
 /** Resolves networks.yaml into networks. */
-import type { Network } from '../../../../renderers/shared/model/lab.ts'
-import { networkLabPath } from '../../../../renderers/shared/model/lab.ts'
+import { networkLabPath, type Network } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { parseIpAddress, subnetOfInterfaceAddress } from '../ip-address.ts'
+import { parseIpAddress, subnetOfInterfaceAddress } from '../../../../renderers/shared/network/subnet.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
-import type { VirtualIpWithSourceLocation, UnresolvedLabItemNames } from './draft.ts'
 import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
 import { errorFreeTopLevelYamlEntries, sortEntriesByKey, type ParsedLabYamlFile } from '../definition-file.ts'
+import type { VirtualIpWithSourceLocation, UnresolvedLabItemNames } from './draft.ts'
 
 export interface ResolvedNetworkDefinitions {
   readonly networks: Readonly<Record<string, Network>>

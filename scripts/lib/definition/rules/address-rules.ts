@@ -2,7 +2,12 @@
 import type { Network } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { hasHostPrefix, isLoopbackOrDummyName, isRoutedAttachment } from '../../../../renderers/shared/network/mesh.ts'
-import { nextFreeIpInSubnet, isIpInSubnet, subnetOfInterfaceAddress, unassignableIpReason } from '../ip-address.ts'
+import {
+  nextFreeIpInSubnet,
+  isIpInSubnet,
+  subnetOfInterfaceAddress,
+  unassignableIpReason,
+} from '../../../../renderers/shared/network/subnet.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
 import type { PartiallyResolvedLab, IpAddressWithSourceLocation } from '../resolve/draft.ts'
 

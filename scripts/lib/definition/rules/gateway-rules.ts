@@ -1,6 +1,6 @@
 /** Checks that default gateways are reachable, and that a host has at most one per address family. */
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { isIpInSubnet, subnetOfInterfaceAddress } from '../ip-address.ts'
+import { isIpInSubnet, subnetOfInterfaceAddress } from '../../../../renderers/shared/network/subnet.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
 import type { PartiallyResolvedLab, GatewayWithSourceLocation } from '../resolve/draft.ts'
 import { networkLabPath } from '../../../../renderers/shared/model/lab.ts'

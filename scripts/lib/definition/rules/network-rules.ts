@@ -1,7 +1,12 @@
 /** Checks the networks and the conflicts between them. */
-import { networkLabPath, type Network, listNodes } from '../../../../renderers/shared/model/lab.ts'
+import { networkLabPath, listNodes, type Network } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { isIpInSubnet, doIpRangesOverlap, subnetToIpRange, subnetOfInterfaceAddress } from '../ip-address.ts'
+import {
+  isIpInSubnet,
+  doIpRangesOverlap,
+  subnetToIpRange,
+  subnetOfInterfaceAddress,
+} from '../../../../renderers/shared/network/subnet.ts'
 import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
 import type { PartiallyResolvedLab } from '../resolve/draft.ts'
 import { suggestFreeIpAddress } from './address-rules.ts'

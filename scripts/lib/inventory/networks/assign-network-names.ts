@@ -1,9 +1,13 @@
 /** Groups physical attachments into networks by subnet, because NIC names differ from server to server. */
-import { doIpRangesOverlap, subnetToIpRange, subnetOfInterfaceAddress } from '../../definition/ip-address.ts'
+import {
+  doIpRangesOverlap,
+  subnetToIpRange,
+  subnetOfInterfaceAddress,
+  parseCidrAddress,
+} from '../../../../renderers/shared/network/subnet.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { PhysicalNetworkAttachment } from './attachment.ts'
 import { hasOnlyRoutedAddresses } from './mesh-attachments.ts'
-import { parseCidrAddress } from './parse-cidr-address.ts'
 
 /** `taken` has the names already used by VPN networks. */
 export function assignNetworkNames(

@@ -1,12 +1,11 @@
 /** Adds the networks that only guests' NICs reveal: VLANs, and bridges on which no node has an address. */
 import type { GuestImportFact, Lab, Network } from '../../../../renderers/renderer.ts'
-import { subnetOfInterfaceAddress } from '../../definition/ip-address.ts'
+import { subnetOfInterfaceAddress, parseCidrAddress } from '../../../../renderers/shared/network/subnet.ts'
 import type { ImportFactOfKind } from '../filter-facts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { sanitizeNetworkName, uniqueName } from './assign-network-names.ts'
 import type { ImportedNetworkAttachment } from './attachment.ts'
 import { isDegenerateSubnet, subnetsOverlap } from './import-networks.ts'
-import { parseCidrAddress } from './parse-cidr-address.ts'
 
 export type ImportedGuestNic = GuestImportFact['feet'][number]
 

@@ -1,9 +1,13 @@
 /** Builds the lab's networks from the attachments of all nodes. */
 import { reconcileObservedValues, type ImportConflict, type Lab, type Network } from '../../../../renderers/renderer.ts'
-import { doIpRangesOverlap, subnetToIpRange, subnetOfInterfaceAddress } from '../../definition/ip-address.ts'
+import {
+  doIpRangesOverlap,
+  subnetToIpRange,
+  subnetOfInterfaceAddress,
+  parseCidrAddress,
+} from '../../../../renderers/shared/network/subnet.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { ImportedNetworkAttachment } from './attachment.ts'
-import { parseCidrAddress } from './parse-cidr-address.ts'
 
 /** Returns the networks sorted by name. `guestBridges` are the bridges to which guests are connected. */
 export function importNetworks(

@@ -1,7 +1,7 @@
 /** Recognizes the attachments of a mesh without a switch. */
 import { hasHostPrefix, isLoopbackOrDummyName } from '../../../../renderers/shared/network/mesh.ts'
+import { parseCidrAddress } from '../../../../renderers/shared/network/subnet.ts'
 import type { PhysicalNetworkAttachment } from './attachment.ts'
-import { parseCidrAddress } from './parse-cidr-address.ts'
 
 export function hasOnlyRoutedAddresses({ addresses, gateways, bridge }: PhysicalNetworkAttachment): boolean {
   return bridge === null && gateways.length === 0 && addresses.flatMap(parseCidrAddress).every(hasHostPrefix)

@@ -13,7 +13,8 @@ import {
   parseIpAddress,
   subnetOfInterfaceAddress,
   unassignableIpReason,
-} from '../../definition/ip-address.ts'
+  parseCidrAddress,
+} from '../../../../renderers/shared/network/subnet.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import {
   createPhysicalNetworkAttachment,
@@ -21,7 +22,6 @@ import {
   type PhysicalNetworkAttachment,
 } from './attachment.ts'
 import { addSshAddressToAttachments } from './connected-address.ts'
-import { parseCidrAddress } from './parse-cidr-address.ts'
 
 export interface NodeNetworkAttachments {
   readonly physical: readonly PhysicalNetworkAttachment[]

@@ -1,6 +1,6 @@
 /** Assigns the virtual IPs found on the hosts to the lab's networks. */
 import type { Host, Lab, Network, ImportRemark } from '../../../../renderers/renderer.ts'
-import { isIpInSubnet, parseIpAddress, subnetOfInterfaceAddress } from '../../definition/ip-address.ts'
+import { isIpInSubnet, parseIpAddress, subnetOfInterfaceAddress } from '../../../../renderers/shared/network/subnet.ts'
 import type { ImportFactOfKind } from '../filter-facts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 

@@ -3,7 +3,7 @@ import type { CephSettings, ConfigSnippet } from '../../../../renderers/renderer
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
-import { parseIpAddress } from '../../definition/ip-address.ts'
+import { parseIpAddress } from '../../../../renderers/shared/network/subnet.ts'
 import { omitUndefined } from '../../../../renderers/shared/collections.ts'
 import {
   listCephDaemonNodes,

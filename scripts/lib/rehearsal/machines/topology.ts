@@ -12,7 +12,7 @@ import {
   isIpInSubnet,
   doSubnetsOverlap,
   subnetOfInterfaceAddress,
-} from '../../definition/ip-address.ts'
+} from '../../../../renderers/shared/network/subnet.ts'
 import { compareStringsByCodeUnit } from '../../../../renderers/shared/collections.ts'
 import { failed } from '../../failure.ts'
 import { listInheritedGateways, nodeBridgeName } from '../../../../renderers/shared/network/guest-networks.ts'

@@ -1,7 +1,7 @@
 /** Finds a server's NIC, bridge, addresses and gateways in the output of `ip -json`. */
 import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import { formatUntrustedValueForMessage as quote } from '../../definition/display-value.ts'
-import { isIpInSubnet, parseIpAddress } from '../../definition/ip-address.ts'
+import { isIpInSubnet, parseIpAddress } from '../../../../renderers/shared/network/subnet.ts'
 import type { ServerGateway, ServerNetworkFacts } from './facts.ts'
 import {
   asJsonObject,

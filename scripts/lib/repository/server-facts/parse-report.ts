@@ -2,7 +2,7 @@
 import { debianReleases, parseDebianRelease, type DebianRelease } from '../../../../renderers/shared/model/lab.ts'
 import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import { formatUntrustedValueForMessage as quote } from '../../definition/display-value.ts'
-import { parseIpAddress } from '../../definition/ip-address.ts'
+import { parseIpAddress } from '../../../../renderers/shared/network/subnet.ts'
 import base from '../../definition/schema/base.schema.json' with { type: 'json' }
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { ServerFacts, ServerProxmoxFacts } from './facts.ts'
