@@ -10,11 +10,11 @@ import {
 } from '../../renderer.ts'
 import type { AcmeService } from '../schema.ts'
 import { defineFile } from '../../shared/model/defaults.ts'
-import cloudflare from './cloudflare.py'
+import cloudflareModule from './cloudflare.py'
 import hook from './hook.py'
 import lookup from './lookup.py'
-import rfc2136 from './rfc2136.py'
-import script from './script.py'
+import rfc2136Module from './rfc2136.py'
+import scriptModule from './script.py'
 
 export type DnsProvider = NonNullable<AcmeService['dns']>[string]
 
@@ -71,7 +71,7 @@ interface ProviderFiles {
 }
 
 const folder = '/etc/quorate/acme/dns'
-const modules = { cloudflare, rfc2136, script }
+const modules = { cloudflare: cloudflareModule, rfc2136: rfc2136Module, script: scriptModule }
 
 export function dnsHook(name: string, settings: DnsHookSettings): DnsHook {
   const { type, waitSeconds, nameServers } = settings
