@@ -1,4 +1,4 @@
-/** The files of NUT: upsmon with the script that starts the shutdown, and the driver and upsd on the node with the cable. */
+/** NUT's files: upsmon with the script that starts the shutdown, and the driver and upsd on the node with the cable. */
 import {
   serviceLabPath,
   template,
@@ -73,16 +73,17 @@ function contactTask({ ups }: UpsMonitorSettings, hasCable: boolean): PartTask {
 
 const script = '/etc/nut/quorate-handle-event'
 const events = ['ONBATT', 'ONLINE', 'LOWBATT', 'FSD', 'COMMBAD', 'COMMOK']
-const restart: HostAction[] = [{ unit: 'nut.target', do: 'enable' }, ...enableAndRestartActions(nutMonitorUnit)]
+const restartMonitor: HostAction[] = [{ unit: 'nut.target', do: 'enable' }, ...enableAndRestartActions(nutMonitorUnit)]
 
 export function renderNutMonitorFiles(monitor: UpsMonitorSettings, hasCable: boolean): readonly ManagedFile[] {
   const { ups, user, secret, shutdownAfterSeconds: seconds } = monitor
   const login = { ups, user, password: nutPasswordPlaceholder(secret), role: hasCable ? 'primary' : 'secondary' }
+  const monitorConf = template(upsmonConf, { ...login, script, events, isFed: seconds !== null })
   const files = [
-    unitFile(origin, `${nutMonitorUnit}.d/quorate.conf`, formatMonitorDropIn(!hasCable), restart),
-    ...(hasCable ? [] : [unitFile(origin, shutdownTriggerUnit, trigger, restart)]),
-    nutConfigFile('nut.conf', template(nutConf, { mode: hasCable ? 'netserver' : 'netclient' }), restart),
-    nutConfigFile('upsmon.conf', template(upsmonConf, { ...login, script, events, isFed: seconds !== null }), restart),
+    unitFile(origin, `${nutMonitorUnit}.d/quorate.conf`, formatMonitorDropIn(!hasCable), restartMonitor),
+    ...(hasCable ? [] : [unitFile(origin, shutdownTriggerUnit, trigger, restartMonitor)]),
+    nutConfigFile('nut.conf', template(nutConf, { mode: hasCable ? 'netserver' : 'netclient' }), restartMonitor),
+    nutConfigFile('upsmon.conf', monitorConf, restartMonitor),
   ]
   if (seconds === null) return files
   return [
