@@ -70,8 +70,11 @@ export const reservedAlertNames: readonly string[] = [
   'QuorateCephWarning',
 ]
 
-const hostSeries = (metric: string, host: string, ...labels: string[]) =>
-  `${metric}{${[`host="${host}",instance="${host}:9100",job="node"`, ...labels].join(',')}}`
+function hostSeries(metric: string, host: string, ...moreLabels: string[]): string {
+  const labels = [`host="${host}",instance="${host}:9100",job="node"`, ...moreLabels]
+  return `${metric}{${labels.join(',')}}`
+}
+
 const hostLabels = (host: string) => ({ host, instance: `${host}:9100`, job: 'node' })
 
 /**

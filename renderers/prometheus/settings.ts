@@ -56,6 +56,7 @@ export type ScrapeTarget = {
   readonly host: string | null
 }
 
+/** The inputs of the built-in alerts, which are identical on every server. */
 export type BuiltinAlertParameters = {
   /** DiskFull fires below this percentage of free space. */
   readonly diskFree: number
