@@ -1,7 +1,7 @@
 /** Advice after a lost node, a Ceph daemon that stays down, and a refused call. Ceph is a test double. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { createHostRefusedCallError } from '../../scripts/lib/hosts/host-refusal.ts'
+import { createHostRefusedCallError } from '../../scripts/lib/hosts/call-errors.ts'
 import type { NodeReplacementPlan } from '../../scripts/lib/procedures/replace-node.ts'
 import {
   buildNodeReplacementJsonOutput,

@@ -2,9 +2,9 @@
  * Calls that bypass the typed client, for tests of the host script itself and for sessions whose replies a test
  * supplies.
  */
-import { createHostRefusedCallError } from '../../scripts/lib/hosts/host-refusal.ts'
+import { createHostRefusedCallError } from '../../scripts/lib/hosts/call-errors.ts'
 import type { TabSeparatedFields, HostScriptResponse } from '../../scripts/lib/hosts/script-call.ts'
-import { sendRawHostScriptCall } from '../../scripts/lib/hosts/protocol/raw-call.ts'
+import { sendRawHostScriptCall } from '../../scripts/lib/hosts/protocol/call.ts'
 import { decodeHostScriptReply } from '../../scripts/lib/hosts/protocol/records.ts'
 import { hostScriptVerbs } from '../../scripts/lib/hosts/protocol/verbs.ts'
 import type { Session } from '../../scripts/lib/hosts/session.ts'

@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { HostCommandRunner } from '../../scripts/lib/hosts/command-runner.ts'
-import { describeJobProgress } from '../../scripts/lib/hosts/job-progress.ts'
+import { describeJobProgress } from '../../scripts/lib/hosts/wait-for-job.ts'
 import { queryNodeDevices } from '../../scripts/lib/proxmox/guests/passthrough/node-devices.ts'
 import { parseReclaimableArcBytes } from '../../scripts/lib/proxmox/spare-memory.ts'
 import { lvm } from '../proxmox/contract/rows/lvm.ts'

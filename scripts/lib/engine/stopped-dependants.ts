@@ -7,7 +7,7 @@ import type { LabRendering } from '../bundle/rendering.ts'
 import { asFailure, FailureError, refused, reworded } from '../failure.ts'
 import type { GroupHealthCheckSpec } from '../hosts/groups/group-health.ts'
 import { buildRestartedGuestHealthCheck } from '../hosts/groups/restarted-guest.ts'
-import { queryHostNetworkSockets } from '../hosts/client/traffic.ts'
+import { queryHostNetworkSockets } from '../hosts/client/inspection.ts'
 import {
   listRunningDependants,
   mergeDependants,

@@ -2,18 +2,13 @@
 import { failed, FailureError, type Failure } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import type { Clock } from '../clock.ts'
+import { timeoutFactor, type TimeoutFactors } from '../bundle/timeout-factors.ts'
 import { truncateOutput } from './truncate-output.ts'
 import type { TabSeparatedFields } from './script-call.ts'
 import { describeTimeout, type CommandResult } from './probe-failure.ts'
-import { HostRefusedCallError } from './host-refusal.ts'
+import { HostRefusedCallError } from './call-errors.ts'
 import type { Session } from './session.ts'
-import {
-  describeCommand,
-  queryHostBackgroundTask,
-  runReadOnlyHostCommand,
-  startHostBackgroundTask,
-} from './client/commands.ts'
-import { timeoutFactor, type TimeoutFactors } from '../bundle/timeout-factors.ts'
+import { describeCommand, queryHostBackgroundTask, runReadOnlyHostCommand, startHostTask } from './client/commands.ts'
 import { longJobHours, waitForHostJob, type HostJobContext } from './wait-for-job.ts'
 
 /** Both methods throw a FailureError if the host does not report the command's result. */
@@ -41,19 +36,15 @@ export function createHostCommandRunner(
   let count = 0
   return {
     timeoutFactors: session.timeoutFactors,
-    query: (host, argv) => runReadOnlyHostCommand(session, host, argv),
+    ...createQueryRunner(session),
     async run(host, argv, whileRunning) {
       const name = `${session.fence}-${(count += 1)}`
-      await startHostBackgroundTask(session, host, { name, command: argv }).catch((error: unknown) => {
+      await startHostTask(session, host, name, argv).catch((error: unknown) => {
         // The command may have started even if the response was lost.
         if (error instanceof HostRefusedCallError || !(error instanceof FailureError)) throw error
       })
-      const end = await waitForHostTask(
-        { session, clock, keepLease: () => onPoll().then(whileRunning) },
-        host,
-        name,
-        describeCommand(argv),
-      )
+      const keepLease = () => onPoll().then(whileRunning)
+      const end = await waitForHostTask({ session, clock, keepLease }, host, name, describeCommand(argv))
       if (end === undefined) throw unfinishedTaskError('command-unfinished', host, 'a command did not finish')
       return end
     },

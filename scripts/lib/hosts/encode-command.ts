@@ -6,23 +6,14 @@
  */
 export function encodeArgvAsTabSeparatedFields(argv: readonly string[]): readonly string[] {
   if (!argv.some(needsEncoding)) return argv
-  return [
-    '/bin/sh',
-    '-c',
-    decodeAndExecScript,
-    'sh',
-    ...argv.map((arg) => (needsEncoding(arg) ? `${base64Prefix}${toBase64(arg)}` : arg)),
-  ]
+  const words = argv.map((arg) => (needsEncoding(arg) ? base64Prefix + Buffer.from(arg).toString('base64') : arg))
+  return ['/bin/sh', '-c', decodeAndExecScript, 'sh', ...words]
 }
 
 const base64Prefix = 'base64:'
 
 function needsEncoding(arg: string): boolean {
   return arg === '' || arg.startsWith(base64Prefix) || /[\u0000-\u001f\u007f]/.test(arg)
-}
-
-function toBase64(arg: string): string {
-  return Buffer.from(arg).toString('base64')
 }
 
 /** Command substitution strips trailing newlines. The appended x preserves them. */

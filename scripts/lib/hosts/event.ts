@@ -5,8 +5,12 @@ import type { DurationEstimate } from '../rollout/typical-times.ts'
 
 export type RolloutStepPhase = 'staged' | 'validated' | 'gated' | 'armed' | 'activated' | 'probed' | 'confirmed'
 
-/** The other steps that were merged into the reported step. */
-type MergedStepIds = readonly number[]
+interface StepEvent {
+  readonly step: number
+  /** The other steps that were merged into the reported step. */
+  readonly mergedSteps?: readonly number[]
+  readonly steps: number
+}
 
 export type DeployEvent =
   | { readonly kind: 'lease'; readonly hosts: readonly string[]; readonly fence: number; readonly seconds: number }
@@ -34,43 +38,19 @@ export type DeployEvent =
       readonly steps: number
       readonly estimate?: DurationEstimate
     }
-  | {
+  | (StepEvent & {
       readonly kind: 'phase'
-      readonly step: number
-      readonly mergedSteps?: MergedStepIds
-      readonly steps: number
       readonly hosts: readonly string[]
       readonly phase: RolloutStepPhase
       readonly detail: string
       readonly isRollback: boolean
-    }
-  | {
-      readonly kind: 'failed'
-      readonly step: number
-      readonly mergedSteps?: MergedStepIds
-      readonly steps: number
-      readonly hosts: readonly string[]
-      readonly why: string
-    }
-  | {
-      readonly kind: 'reverted'
-      readonly step: number
-      readonly mergedSteps?: MergedStepIds
-      readonly steps: number
-      readonly host: string
-      readonly detail: string
-    }
+    })
+  | (StepEvent & { readonly kind: 'failed'; readonly hosts: readonly string[]; readonly why: string })
+  | (StepEvent & { readonly kind: 'reverted'; readonly host: string; readonly detail: string })
   /** Unmanaged file content was overwritten. A backup is kept on the host. */
   | { readonly kind: 'kept'; readonly host: string; readonly path: string; readonly backupPath: string }
   /** HA was disarmed for a step, or re-armed after it. */
-  | {
-      readonly kind: 'ha'
-      readonly step: number
-      readonly mergedSteps?: MergedStepIds
-      readonly steps: number
-      readonly ha: 'disarmed' | 'armed-again'
-      readonly detail: string
-    }
+  | (StepEvent & { readonly kind: 'ha'; readonly ha: 'disarmed' | 'armed-again'; readonly detail: string })
   /** Something that needs attention, but does not stop the run. */
   | { readonly kind: 'warning'; readonly detail: string }
   | { readonly kind: 'waiting'; readonly detail: string }

@@ -1,6 +1,7 @@
 /** Implements --only, which limits a run to some hosts and leaves all others unchanged. */
 import type { LabRendering } from '../bundle/rendering.ts'
 import { refuseUnknownHostNames } from '../bundle/unknown-hosts.ts'
+import { filterValues, sortedEntries } from '../../../renderers/shared/collections.ts'
 
 export interface HostSelection {
   /** The desired state of the hosts. */
@@ -25,11 +26,9 @@ export function limitTargetToSelectedHosts(
   refuseUnknownHostNames(target, only, '--only', 'nothing was changed')
   if (only.length === 0) return target
   const others = [...hosts].filter((host) => !only.includes(host))
-  const unchanged = others.flatMap((host) =>
-    before.hosts[host] === undefined ? [] : [[host, before.hosts[host]] as const],
-  )
-  const wanted = Object.entries(target.hosts).filter(([host]) => !others.includes(host))
-  return { ...target, hosts: Object.fromEntries([...unchanged, ...wanted].toSorted(([a], [b]) => (a < b ? -1 : 1))) }
+  const unchanged = filterValues(before.hosts, (_, host) => others.includes(host))
+  const wanted = filterValues(target.hosts, (_, host) => !others.includes(host))
+  return { ...target, hosts: Object.fromEntries(sortedEntries({ ...unchanged, ...wanted })) }
 }
 
 /** Shortens a long list, for example to "n1, n2, n3, n4 and 8 more". */

@@ -37,6 +37,7 @@ export async function findHostsOnOlderCommit(
   )
   if (candidates.length === 0 || facts.some(({ lease }) => lease !== null)) return new Map()
   const expected = await findExpectedCommit(facts, history)
+  if (expected === null) return new Map()
   const renderings = new Map<string, LabRendering | null>()
   const render = async (commit: string) => {
     if (!renderings.has(commit)) renderings.set(commit, await history.render(commit))
@@ -45,8 +46,8 @@ export async function findHostsOnOlderCommit(
   const outdatedHosts = new Map<string, string>()
   for (const { host, manifest, deployed } of candidates) {
     const commit = deployed?.commit ?? null
-    const wanted = expected === null || commit === expected ? undefined : (await render(expected))?.hosts[host]
-    if (expected === null || wanted === undefined) continue
+    const wanted = commit === expected ? undefined : (await render(expected))?.hosts[host]
+    if (wanted === undefined) continue
     const actual = (commit === null ? undefined : (await render(commit))?.hosts[host]) ?? manifest
     if (differs(host, actual, wanted)) outdatedHosts.set(host, expected)
   }

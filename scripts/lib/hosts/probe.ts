@@ -39,16 +39,12 @@ function currentBatch(host: string, session: Session): CommandBatch {
   const runs = new Map<string, TabSeparatedFields>()
   const results = new Promise<void>((resolve) => setImmediate(resolve)).then(async () => {
     batches.delete(host)
-    return await sendBatch(host, session, runs)
+    const outputs = await runProbeCommands(session, host, [...runs.values()])
+    return new Map([...runs.keys()].map((key, index) => [key, outputs[index] as CommandResult]))
   })
   const batch = { runs, results }
   batches.set(host, batch)
   return batch
-}
-
-async function sendBatch(host: string, session: Session, runs: ReadonlyMap<string, TabSeparatedFields>) {
-  const results = await runProbeCommands(session, host, [...runs.values()])
-  return new Map([...runs.keys()].map((key, index) => [key, results[index] as CommandResult]))
 }
 
 /** Runs the probes and returns a message for each one that failed. */
@@ -57,10 +53,7 @@ export async function runProbesAndListFailures(
   session: Session,
   probes: readonly Probe[],
 ): Promise<readonly string[]> {
-  const results = await runBatchedHostCommands(
-    host,
-    session,
-    probes.map((probe) => probe.run),
-  )
+  const runs = probes.map((probe) => probe.run)
+  const results = await runBatchedHostCommands(host, session, runs)
   return probes.flatMap((probe, index) => describeProbeFailure(probe, results[index] as CommandResult) ?? [])
 }

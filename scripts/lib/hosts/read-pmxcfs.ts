@@ -13,10 +13,10 @@ export async function readPmxcfsFiles(
   const argv = ['sh', '-c', printFilesScript, 'sh', ...paths]
   const output = await queryOrFail(commands, node, argv, 'reading the configuration in /etc/pve')
   const files = output.split('\n==> ')
-  return new Map(
-    paths.flatMap((path) => {
-      const text = files.find((each) => each.startsWith(`${path}\n`))
-      return text === undefined ? [] : [[path, text.slice(path.length + 1)] as const]
-    }),
-  )
+  const texts = new Map<string, string>()
+  for (const path of paths) {
+    const text = files.find((each) => each.startsWith(`${path}\n`))
+    if (text !== undefined) texts.set(path, text.slice(path.length + 1))
+  }
+  return texts
 }

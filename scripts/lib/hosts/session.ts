@@ -1,15 +1,15 @@
 /** The SSH connections of one run. Each host has one, which is opened on first use and reopened after it is lost. */
 import { asFailure, type FailureError } from '../failure.ts'
-import { type SshEndpoint, intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../bundle/ssh-endpoint.ts'
+import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-endpoint.ts'
 import type { Clock } from '../clock.ts'
-import { callHostScript } from './script-call.ts'
 import type { SshHostConnector, RemoteHostConnection, SftpFileUpload } from '../ssh/remote.ts'
 import { probeSftp } from '../ssh/shell-greeting.ts'
 import type { OrderedSshRoute } from '../ssh/routes.ts'
-import { sendRawHostScriptCall, type RawHostScriptCallSender } from './protocol/raw-call.ts'
+import { callHostScript } from './script-call.ts'
+import { sendRawHostScriptCall, type RawCallSender } from './protocol/call.ts'
 
 /** The functions in client/ send the calls. */
-export interface Session extends RawHostScriptCallSender {
+export interface Session extends RawCallSender {
   put(host: string, files: readonly SftpFileUpload[], ms: number): Promise<void>
   /** The public keys that this run may log in with, in authorized_keys encoding. */
   loginKeys(host: string): Promise<readonly string[]>
@@ -102,10 +102,7 @@ export function openMultiHostSshSession(
     if (old !== undefined) retire(host, old)
   }
   /** A connection is not reused after an error. The caller decides whether to retry. */
-  const withConnection = async <T>(
-    host: string,
-    use: (getConnection: RemoteHostConnection) => Promise<T>,
-  ): Promise<T> => {
+  const withConnection = async <T>(host: string, use: (current: RemoteHostConnection) => Promise<T>): Promise<T> => {
     const opened = getConnection(host)
     idle.delete(host)
     activeCalls.set(opened, (activeCalls.get(opened) ?? 0) + 1)
@@ -130,12 +127,12 @@ export function openMultiHostSshSession(
     reconnect(oldest)
   }
 
-  const factors = Object.entries(routes).flatMap(([host, { timeoutFactor }]) =>
-    timeoutFactor === undefined ? [] : [[host, timeoutFactor] as const],
-  )
+  const factors: Record<string, number> = {}
+  for (const [host, { timeoutFactor }] of Object.entries(routes))
+    if (timeoutFactor !== undefined) factors[host] = timeoutFactor
 
   return {
-    timeoutFactors: { lab: 1, hosts: Object.fromEntries(factors) },
+    timeoutFactors: { lab: 1, hosts: factors },
     [sendRawHostScriptCall](host, { verb, args, input, timeoutMs, isFenced }) {
       if (verb === 'lease') leased.add(host)
       // The command "open" is always followed by an upload. The SFTP connection for that upload takes longer to set up

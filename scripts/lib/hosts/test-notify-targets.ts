@@ -37,21 +37,14 @@ export async function testNotifyTargets(
     return { node, targets: [], failure: { what, next: deploy } }
   }
   const missing = expected.filter((name) => !targets.some(({ target }) => target === name))
-  return {
-    node,
-    targets,
-    failure: missing.length === 0 ? null : { what: `not deployed: ${missing.join(', ')}`, next: deploy },
-  }
+  const failure = missing.length === 0 ? null : { what: `not deployed: ${missing.join(', ')}`, next: deploy }
+  return { node, targets, failure }
 }
 
 function parseTargets(output: string): NodeNotifyResult['targets'] | null {
   try {
-    return (JSON.parse(output) as NodeNotifyResult['targets']).map(({ target, kind, sent, reply }) => ({
-      target,
-      kind,
-      sent,
-      reply,
-    }))
+    const targets = JSON.parse(output) as NodeNotifyResult['targets']
+    return targets.map(({ target, kind, sent, reply }) => ({ target, kind, sent, reply }))
   } catch {
     return null
   }

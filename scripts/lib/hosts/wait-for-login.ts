@@ -41,11 +41,9 @@ const lastingCodes: readonly FailureCode[] = [
 const graceSeconds = 20
 
 /** Returns null once the login works. Gives up early on an error that more time cannot fix. */
-export async function waitForLogin(
-  { session, clock, keepLease }: LoginContext,
-  host: string,
-  { seconds, awaitsKeys = false }: LoginWait,
-): Promise<LoginProblem | null> {
+export async function waitForLogin(context: LoginContext, host: string, wait: LoginWait): Promise<LoginProblem | null> {
+  const { session, clock, keepLease } = context
+  const { seconds, awaitsKeys = false } = wait
   const deadlineIn = (duration: number) => clock.now() + duration * 1000 * timeoutFactor(session, host)
   const end = deadlineIn(seconds)
   let deadline = end

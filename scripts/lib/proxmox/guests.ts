@@ -1,5 +1,5 @@
 /** Queries the guests of a cluster, their tasks and their guest agents, and interprets their HA state. */
-import { createMalformedHostReplyError } from '../hosts/malformed-reply.ts'
+import { createMalformedHostReplyError } from '../hosts/call-errors.ts'
 import type { CommandResult } from '../hosts/probe-failure.ts'
 import { parsePveObject, queryPveList, type PveQueryRunner } from './pvesh.ts'
 import { parseGuestPower, queryGuestPower, type GuestPower } from './guest-power.ts'

@@ -1,6 +1,6 @@
 /** Queries the Proxmox VE API by running pvesh(1) on a node. The other files of this folder decode its replies. */
 import { queryOrFail, type HostCommandRunner } from '../hosts/command-runner.ts'
-import { createMalformedHostReplyError } from '../hosts/malformed-reply.ts'
+import { createMalformedHostReplyError } from '../hosts/call-errors.ts'
 
 /** Every query throws a FailureError if the command fails or its reply is malformed. */
 export type PveQueryRunner = Pick<HostCommandRunner, 'query'>

@@ -2,7 +2,7 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
-import { HostRefusedCallError } from '../../../scripts/lib/hosts/host-refusal.ts'
+import { HostRefusedCallError } from '../../../scripts/lib/hosts/call-errors.ts'
 import { uploadAndStageHostFiles, type FileStagingRequest } from '../../../scripts/lib/hosts/client/stage.ts'
 import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
 import { rawQuery } from '../raw-calls.ts'

@@ -5,7 +5,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { emptyHostInspectionQuery, inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
-import { HostRefusedCallError } from '../../../scripts/lib/hosts/host-refusal.ts'
+import { HostRefusedCallError } from '../../../scripts/lib/hosts/call-errors.ts'
 import {
   uploadAndStageHostFiles,
   type FileStagingRequest,

@@ -1,5 +1,5 @@
 /** Records the calls that change a host. Queries, the lease and the fence are left out. */
-import { readOnlyVerbs } from '../../../scripts/lib/hosts/protocol/slow-calls.ts'
+import { readOnlyVerbs } from '../../../scripts/lib/hosts/protocol/verbs.ts'
 import type { SshHostConnector } from '../../../scripts/lib/ssh/remote.ts'
 
 export interface ChangingCall {

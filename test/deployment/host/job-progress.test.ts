@@ -1,7 +1,7 @@
 /** The lines follow the format strings in the programs' sources. download-image.test.ts reads the real wget. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { describeJobProgress } from '../../../scripts/lib/hosts/job-progress.ts'
+import { describeJobProgress } from '../../../scripts/lib/hosts/wait-for-job.ts'
 
 const dots = '........ ........ ........ ........'
 const time = '2026-12-30 04:00:01'

@@ -2,7 +2,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import type { Clock } from '../../../scripts/lib/clock.ts'
-import { keepDeployLeaseAlive } from '../../../scripts/lib/hosts/lease/keep-lease.ts'
+import { keepDeployLeaseAlive } from '../../../scripts/lib/hosts/lease/lease.ts'
 import { completeReply, fakeSession } from '../raw-calls.ts'
 
 const holder = { owner: 'somebody', run: 'by hand', token: 't', seconds: 60 }

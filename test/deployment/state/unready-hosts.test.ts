@@ -3,11 +3,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { HostRespondedButUnusableError } from '../../../scripts/lib/ssh/reachable-host-error.ts'
-import { createMalformedHostReplyError } from '../../../scripts/lib/hosts/malformed-reply.ts'
+import { createMalformedHostReplyError, createHostRefusedCallError } from '../../../scripts/lib/hosts/call-errors.ts'
 import { refuseHostsNotReadyToDeploy, refuseUnreachableHosts } from '../../../scripts/lib/hosts/state/survey.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 import { UntrustedSshHostKeyError } from '../../../scripts/lib/ssh/connect-errors.ts'
-import { createHostRefusedCallError } from '../../../scripts/lib/hosts/host-refusal.ts'
 
 const lost = new FailureError(
   { code: 'host-unreachable', what: 'n1 cannot be reached', where: 'n1', now: '-', next: '-' },

@@ -2,7 +2,7 @@
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { failed } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
-import { exportQdeviceCertificates, importQdeviceCertificates } from '../../hosts/client/proxmox-cluster.ts'
+import { exportQdeviceCertificates, importQdeviceCertificates } from '../../hosts/client/quorum-device.ts'
 import type { Operation } from '../../hosts/operations/operation.ts'
 import type { ReplacedNodeMembership } from '../../proxmox/cluster/check-node-replacement.ts'
 import { removeDeadNodeFromCluster } from '../../proxmox/cluster/change-membership.ts'

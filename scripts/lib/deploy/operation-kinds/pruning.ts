@@ -1,7 +1,7 @@
 /** Pauses the pruning of backup jobs that move to another place, and resumes it once that place has been listed. */
 import { refused } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
-import { replaceJobsFile, writeFormerJobs } from '../../hosts/client/backup-jobs.ts'
+import { replaceJobsFile, writeFormerJobs } from '../../hosts/client/proxmox-cluster.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import { listPruningJobs } from '../../proxmox/cluster/config/backup-loss.ts'
 import { adviseOnPveConfigProblems, readPveConfigFiles } from '../../proxmox/cluster/config/config-files.ts'

@@ -1,6 +1,6 @@
 /** Reads the "output" records of host-script/traffic.sh. */
 import { truncateOutput } from '../../hosts/truncate-output.ts'
-import type { NamedCommandOutputs } from '../../hosts/client/traffic.ts'
+import type { NamedCommandOutputs } from '../../hosts/client/inspection.ts'
 
 /** A host did not respond to a query about its traffic, or the response cannot be parsed. */
 export class HostNetworkQueryError extends Error {

@@ -1,6 +1,6 @@
 /** Parses the output of `ip -o addr show`. */
+import type { NamedCommandOutputs } from '../../hosts/client/inspection.ts'
 import { requiredCommandOutput, HostNetworkQueryError } from './command-output.ts'
-import type { NamedCommandOutputs } from '../../hosts/client/traffic.ts'
 
 export interface LiveInterfaceAddress {
   readonly interface: string

@@ -18,7 +18,7 @@ import {
   type HostFileGenerationRef,
 } from '../../hosts/client/generation.ts'
 import type { Session } from '../../hosts/session.ts'
-import { HostRefusedCallError } from '../../hosts/host-refusal.ts'
+import { HostRefusedCallError } from '../../hosts/call-errors.ts'
 
 const recoveryActions = {
   open: 'discard',

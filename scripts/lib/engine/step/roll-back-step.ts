@@ -3,7 +3,7 @@ import { FailureError, nullForFailure } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { inspectHost } from '../../hosts/state/inspect.ts'
 import type { ConfigGenerationState } from '../../hosts/state/facts.ts'
-import { HostRefusedCallError } from '../../hosts/host-refusal.ts'
+import { HostRefusedCallError } from '../../hosts/call-errors.ts'
 import {
   stuckRollbackRemedy,
   describeHostWithStuckRollback,

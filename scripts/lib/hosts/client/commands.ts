@@ -1,15 +1,16 @@
 /** Runs commands on a host. */
-import { createMalformedHostReplyError } from '../malformed-reply.ts'
+import { createMalformedHostReplyError } from '../call-errors.ts'
 import { hasTimedOut, probeTimeoutSeconds, type CommandResult } from '../probe-failure.ts'
-import { callHostScriptVerb, type HostScriptVerbReply } from '../protocol/call.ts'
+import { callHostScriptVerb } from '../protocol/call.ts'
+import type { VerbReply } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
 import { encodeArgvAsTabSeparatedFields } from '../encode-command.ts'
-import type { HostFileGenerationRef } from './generation.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import type { HostFileGenerationRef } from './generation.ts'
 
 type Argv = readonly string[]
 
-export type HostBackgroundTaskStatus =
+export type HostTaskStatus =
   /** `log` is the end of its output so far. */
   | { readonly kind: 'running'; readonly log: string }
   /** The task never started, or a reboot ended it. */
@@ -35,12 +36,8 @@ export async function runProbeCommands(
 ): Promise<readonly CommandResult[]> {
   const seconds = probeTimeoutSeconds * timeoutFactor(session, host)
   return await runWithRetry(commands, { seconds, retry }, async (batch) => {
-    const options = {
-      args: [seconds],
-      input: batch.map(runLine),
-      timeoutMs: batchTimeoutMs(batch.length),
-      isReadOnly: retry,
-    }
+    const timeoutMs = batchTimeoutMs(batch.length)
+    const options = { args: [seconds], input: batch.map(runLine), timeoutMs, isReadOnly: retry }
     return splitOutput(host, await callHostScriptVerb(session, host, 'probe', options), batch.length)
   })
 }
@@ -57,11 +54,8 @@ export async function runConfigCheckersOnStagedFiles(
   const seconds = checkerSeconds * timeoutFactor(session, host)
   let atRealPaths = true
   const results = await runWithRetry(commands, { seconds, retry: true }, async (batch) => {
-    const options = {
-      args: [generation, seconds],
-      input: batch.map(runLine),
-      timeoutMs: 2 * batchTimeoutMs(batch.length),
-    }
+    const timeoutMs = 2 * batchTimeoutMs(batch.length)
+    const options = { args: [generation, seconds], input: batch.map(runLine), timeoutMs }
     const reply = await callHostScriptVerb(session, host, 'validate', options)
     atRealPaths &&= reply.checked.on === 'real'
     return splitOutput(host, reply, batch.length)
@@ -130,20 +124,12 @@ async function runWithRetry(
 }
 
 /** Starts a command in a systemd unit that outlives the connection. A host runs one task at a time. */
-export async function startHostBackgroundTask(
-  session: Session,
-  host: string,
-  { name, command }: { readonly name: string; readonly command: Argv },
-): Promise<void> {
+export async function startHostTask(session: Session, host: string, name: string, command: Argv): Promise<void> {
   await callHostScriptVerb(session, host, 'task', { args: [name], input: [runLine(command)], timeoutMs: 30_000 })
 }
 
 /** The status is "running" while any task runs, whatever its name. */
-export async function queryHostBackgroundTask(
-  session: Session,
-  host: string,
-  name: string,
-): Promise<HostBackgroundTaskStatus> {
+export async function queryHostBackgroundTask(session: Session, host: string, name: string): Promise<HostTaskStatus> {
   const { running, ended } = await callHostScriptVerb(session, host, 'tasked', { args: [name], timeoutMs: 30_000 })
   if (running !== undefined) return { kind: 'running', log: running.log }
   if (ended === undefined) return { kind: 'unknown' }
@@ -158,11 +144,7 @@ function batchTimeoutMs(count: number): number {
   return Math.ceil(count / 8) * (probeTimeoutSeconds + 2) * 1000 + 10_000
 }
 
-function splitOutput(
-  host: string,
-  { ran, said }: HostScriptVerbReply<'probe'>,
-  count: number,
-): readonly CommandResult[] {
+function splitOutput(host: string, { ran, said }: VerbReply<'probe'>, count: number): readonly CommandResult[] {
   const output = said?.output ?? Buffer.alloc(0)
   let offset = 0
   const take = (length: number) => output.subarray(offset, (offset += length)).toString()

@@ -1,6 +1,10 @@
-/** Moves a generation (one version of a host's files) through the phases of a rollout step. */
-import { createMalformedHostReplyError } from '../malformed-reply.ts'
-import { callHostScriptVerb, type HostScriptVerbReply } from '../protocol/call.ts'
+/**
+ * Moves a generation (one version of a host's files) through the phases of a rollout step. A lockstep is a step that
+ * changes several hosts together.
+ */
+import { createMalformedHostReplyError } from '../call-errors.ts'
+import { callHostScriptVerb } from '../protocol/call.ts'
+import type { VerbReply, VerbName } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
@@ -11,16 +15,16 @@ export interface HostFileGenerationRef {
 }
 
 /** Settings that a running guest only gets at its next start. `keys` are separated by spaces. */
-export type GuestChangeAwaitingRestart = HostScriptVerbReply<'activate'>['waits'][number]
+export type GuestChangeAwaitingRestart = VerbReply<'activate'>['waits'][number]
 
-export interface StagedFilesActivationResult {
+export interface ActivationResult {
   /** VMIDs of guests that were not restarted because they are stopped. */
   readonly stoppedGuests: readonly number[]
   readonly pendingChanges: readonly GuestChangeAwaitingRestart[]
   /** The indexes of the optional actions whose unit stays off, as it was before the steps that are rolled back. */
   readonly skipped: readonly number[]
   /** The optional actions that failed. */
-  readonly tolerated: HostScriptVerbReply<'activate'>['tolerated']
+  readonly tolerated: VerbReply<'activate'>['tolerated']
 }
 
 /** An action that failed, or a part of the running state that differs, although the step is closed. */
@@ -64,6 +68,20 @@ interface RollbackOptions {
   readonly isFinal?: boolean
 }
 
+/** The duration of the step's rollback timer. */
+interface Timer {
+  readonly seconds: number
+}
+
+function callPhase<Verb extends VerbName>(
+  session: Session,
+  { host, generation }: HostFileGenerationRef,
+  verb: Verb,
+  timeoutMs = 30_000,
+): Promise<VerbReply<Verb>> {
+  return callHostScriptVerb(session, host, verb, { args: [generation], timeoutMs })
+}
+
 /** A rollback timer already includes the factor by which the connection multiplies a call's limit. */
 function timerCallMs(session: Session, host: string, seconds: number): number {
   return (seconds * 1000) / timeoutFactor(session, host)
@@ -72,96 +90,66 @@ function timerCallMs(session: Session, host: string, seconds: number): number {
 /** Deletes uploaded files whose rollback timer was never started. */
 export async function discardStagedGeneration(
   session: Session,
-  { host, generation }: HostFileGenerationRef,
-  { timeoutMs = 30_000 }: TimeLimit = {},
+  ref: HostFileGenerationRef,
+  limit?: TimeLimit,
 ): Promise<void> {
-  await callHostScriptVerb(session, host, 'discard', { args: [generation], timeoutMs })
+  await callPhase(session, ref, 'discard', limit?.timeoutMs)
 }
 
 /** Starts the timer that restores the host's previous files unless the change is confirmed within `seconds`. */
 export async function armRollbackTimer(
   session: Session,
-  { host, generation }: HostFileGenerationRef,
-  { seconds }: { readonly seconds: number },
+  ref: HostFileGenerationRef,
+  { seconds }: Timer,
 ): Promise<void> {
-  await callHostScriptVerb(session, host, 'arm', { args: [generation, seconds], timeoutMs: 30_000 })
+  await callHostScriptVerb(session, ref.host, 'arm', { args: [ref.generation, seconds], timeoutMs: 30_000 })
 }
 
-/**
- * For a step that changes several hosts together (lockstep), runs the actions that come before any host's files change.
- * `seconds` is the duration of the rollback timer.
- */
-export async function runLockstepPreActions(
-  session: Session,
-  { host, generation }: HostFileGenerationRef,
-  { seconds }: { readonly seconds: number },
-): Promise<void> {
-  await callHostScriptVerb(session, host, 'begin', {
-    args: [generation],
-    timeoutMs: timerCallMs(session, host, seconds),
-  })
+/** In a lockstep, runs the actions that come before any host's files change. */
+export async function runLockstepPreActions(session: Session, ref: HostFileGenerationRef, timer: Timer): Promise<void> {
+  await callPhase(session, ref, 'begin', timerCallMs(session, ref.host, timer.seconds))
 }
 
-/**
- * Moves the staged files into place and runs the systemd unit actions. `seconds` is the duration of the rollback timer.
- */
+/** Moves the staged files into place and runs the systemd unit actions. */
 export async function activateStagedGeneration(
   session: Session,
-  { host, generation }: HostFileGenerationRef,
-  { seconds }: { readonly seconds: number },
-): Promise<StagedFilesActivationResult> {
-  const { off, waits, skipped, tolerated } = await callHostScriptVerb(session, host, 'activate', {
-    args: [generation],
-    timeoutMs: timerCallMs(session, host, seconds),
-  })
-  return {
-    stoppedGuests: off.map(({ vmid }) => vmid),
-    pendingChanges: waits,
-    skipped: skipped.map(({ index }) => index),
-    tolerated,
-  }
+  ref: HostFileGenerationRef,
+  timer: Timer,
+): Promise<ActivationResult> {
+  const timeoutMs = timerCallMs(session, ref.host, timer.seconds)
+  const { off, waits, skipped, tolerated } = await callPhase(session, ref, 'activate', timeoutMs)
+  const stoppedGuests = off.map(({ vmid }) => vmid)
+  return { stoppedGuests, pendingChanges: waits, skipped: skipped.map(({ index }) => index), tolerated }
 }
 
 /**
- * For a step that changes several hosts together (lockstep), makes this host wait for the leading host's outcome. From
- * now on, this host's rollback timer stops the units instead of rolling back.
+ * In a lockstep, makes this host wait for the leading host's outcome. From now on, this host's rollback timer stops the
+ * units instead of rolling back.
  */
-export async function prepareLockstepCommit(
-  session: Session,
-  { host, generation }: HostFileGenerationRef,
-): Promise<void> {
-  await callHostScriptVerb(session, host, 'prepare', { args: [generation], timeoutMs: 30_000 })
+export async function prepareLockstepCommit(session: Session, ref: HostFileGenerationRef): Promise<void> {
+  await callPhase(session, ref, 'prepare')
 }
 
-/**
- * For a step that changes several hosts together (lockstep), stops this host's affected units before the leading host
- * rolls back.
- */
-export async function stopUnitsBeforeLockstepRollback(
-  session: Session,
-  { host, generation }: HostFileGenerationRef,
-): Promise<void> {
-  await callHostScriptVerb(session, host, 'hold', { args: [generation], timeoutMs: 60_000 })
+/** In a lockstep, stops this host's affected units before the leading host rolls back. */
+export async function stopUnitsBeforeLockstepRollback(session: Session, ref: HostFileGenerationRef): Promise<void> {
+  await callPhase(session, ref, 'hold', 60_000)
 }
 
 /** Stops the rollback timer and records the new files. Returns the replaced files that quorate had not written, and where each is saved. */
 export async function confirmDeployedGeneration(
   session: Session,
-  { host, generation }: HostFileGenerationRef,
-  { timeoutMs = 30_000 }: TimeLimit = {},
-): Promise<HostScriptVerbReply<'confirm'>['kept']> {
-  return (await callHostScriptVerb(session, host, 'confirm', { args: [generation], timeoutMs })).kept
+  ref: HostFileGenerationRef,
+  limit?: TimeLimit,
+): Promise<VerbReply<'confirm'>['kept']> {
+  return (await callPhase(session, ref, 'confirm', limit?.timeoutMs)).kept
 }
 
 /**
  * Finishes a change that an earlier run confirmed just before it was killed. Stops the rollback timer and records the
  * new files as deployed.
  */
-export async function finishInterruptedConfirmation(
-  session: Session,
-  { host, generation }: HostFileGenerationRef,
-): Promise<void> {
-  await callHostScriptVerb(session, host, 'settle', { args: [generation], timeoutMs: 120_000 })
+export async function finishInterruptedConfirmation(session: Session, ref: HostFileGenerationRef): Promise<void> {
+  await callPhase(session, ref, 'settle', 120_000)
 }
 
 /**
@@ -191,15 +179,9 @@ export async function rollBackHostFileGeneration(
   }
 }
 
-/**
- * Records a staged generation (a version of the host's files) as deployed. No rollout step is needed, because no file
- * changes.
- */
-export async function recordUnchangedGeneration(
-  session: Session,
-  { host, generation }: HostFileGenerationRef,
-): Promise<void> {
-  await callHostScriptVerb(session, host, 'record', { args: [generation], timeoutMs: 60_000 })
+/** Records a staged generation as deployed. No rollout step is needed, because no file changes. */
+export async function recordUnchangedGeneration(session: Session, ref: HostFileGenerationRef): Promise<void> {
+  await callPhase(session, ref, 'record', 60_000)
 }
 
 /** Deletes the host's finished generations (saved versions of its files), except those in `keep`. */

@@ -1,11 +1,11 @@
 /** Manages quorate's own state in /var/lib/quorate, except the saved versions of deployed files. */
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
-import { createMalformedHostReplyError } from '../malformed-reply.ts'
-import { callHostScriptVerb, type HostScriptVerbReply } from '../protocol/call.ts'
-import { encodeBase64 } from '../protocol/fields.ts'
+import { createMalformedHostReplyError } from '../call-errors.ts'
+import { callHostScriptVerb, encodeBase64 } from '../protocol/call.ts'
+import type { VerbReply } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
 
-export type HostGeneratedKeyPairs = HostScriptVerbReply<'keys'>['key']
+export type HostGeneratedKeyPairs = VerbReply<'keys'>['key']
 
 export interface KeyPairGenerationRequest {
   readonly id: Id
@@ -20,11 +20,10 @@ export async function generateKeyPairsOnHost(
   host: string,
   keys: readonly KeyPairGenerationRequest[],
 ): Promise<HostGeneratedKeyPairs> {
-  const input = keys.map(({ id, algorithm, adoptFrom }) => [
-    algorithm === 'x25519' ? 'x25519' : 'key',
-    id,
-    ...(adoptFrom === null ? [] : [adoptFrom]),
-  ])
+  const input = keys.map(({ id, algorithm, adoptFrom }) => {
+    const kind = algorithm === 'x25519' ? 'x25519' : 'key'
+    return adoptFrom === null ? [kind, id] : [kind, id, adoptFrom]
+  })
   return (await callHostScriptVerb(session, host, 'keys', { input, timeoutMs: 30_000 * keys.length })).key
 }
 
@@ -40,14 +39,10 @@ export async function storeFailedRunOnHost(session: Session, host: string, json:
 export async function previewHostStateRemoval(
   session: Session,
   host: string,
-): Promise<{ readonly hasState: boolean; readonly kept: HostScriptVerbReply<'release'>['kept'] }> {
+): Promise<{ readonly hasState: boolean; readonly kept: VerbReply<'release'>['kept'] }> {
   const overrides = { isFenced: false, purpose: 'list the files that would remain' }
-  const { state, kept } = await callHostScriptVerb(session, host, 'release', {
-    args: ['look'],
-    isReadOnly: true,
-    timeoutMs: 30_000,
-    overrides,
-  })
+  const options = { args: ['look'], isReadOnly: true, timeoutMs: 30_000, overrides }
+  const { state, kept } = await callHostScriptVerb(session, host, 'release', options)
   return { hasState: state !== undefined, kept }
 }
 

@@ -1,10 +1,11 @@
-/** Read-only queries about a host and its files. */
+/** Read-only queries about a host, its files, and the connections that a firewall could cut off. */
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
-import { callHostScriptVerb, type HostScriptVerbReply } from '../protocol/call.ts'
+import { callHostScriptVerb } from '../protocol/call.ts'
+import type { VerbReply } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
 
-export type HostStatusReply = HostScriptVerbReply<'inspect'>
-export type FileStatusReply = HostScriptVerbReply<'look'>
+export type HostStatusReply = VerbReply<'inspect'>
+export type FileStatusReply = VerbReply<'look'>
 
 export interface HostFileStatusQuery {
   /** Files whose hash, mode and owner are wanted. */
@@ -40,7 +41,7 @@ export function queryFileStatus(session: Session, host: string, query: HostFileS
   return callHostScriptVerb(session, host, 'look', { input: queryLines(query), timeoutMs })
 }
 
-export function queryHaStatus(session: Session, host: string): Promise<HostScriptVerbReply<'fencing'>> {
+export function queryHaStatus(session: Session, host: string): Promise<VerbReply<'fencing'>> {
   // The host tries "ha-manager status" for 15 s, and then for 30 s.
   return callHostScriptVerb(session, host, 'fencing', { timeoutMs: 2 * timeoutMs })
 }
@@ -50,30 +51,40 @@ export function readLiveAndDeployedFiles(
   session: Session,
   host: string,
   files: readonly { readonly path: string; readonly withContent: boolean }[],
-): Promise<HostScriptVerbReply<'show'>> {
+): Promise<VerbReply<'show'>> {
   const input = files.map(({ path, withContent }) => [withContent ? 'path' : 'access', path])
   return callHostScriptVerb(session, host, 'show', { input, timeoutMs })
 }
 
 function queryLines(query: HostStatusQuery): readonly (readonly string[])[] {
-  const {
-    paths = [],
-    texts = [],
-    requiredPaths = [],
-    packages = {},
-    serials = [],
-    keys = [],
-    guests = [],
-    repository,
-  } = query
+  const { paths = [], texts = [], requiredPaths = [], packages = {} } = query
+  const { serials = [], keys = [], units = [], guests = [], repository } = query
   return [
     ...paths.map((path) => ['path', path]),
     ...texts.map((path) => ['text', path]),
     ...requiredPaths.map((path) => ['need', path, ...(packages[path] === undefined ? [] : [packages[path]])]),
     ...serials.map(({ path, prefix }) => ['serial', path, prefix]),
     ...keys.map((id) => ['key', id]),
-    ...(query.units ?? []).map((unit) => ['unit', unit]),
+    ...units.map((unit) => ['unit', unit]),
     ...guests.map((vmid) => ['guest', String(vmid)]),
     ...(repository === undefined ? [] : [['repository', repository]]),
   ]
+}
+
+/** The results of the commands that the host ran, each with a name. */
+export type NamedCommandOutputs = VerbReply<'pvefirewall'>['output']
+export type HostSocketListReply = VerbReply<'sockets'>
+
+export function queryHostNetworkSockets(session: Session, host: string): Promise<HostSocketListReply> {
+  return callHostScriptVerb(session, host, 'sockets', { timeoutMs })
+}
+
+/** Reads the configuration of Proxmox VE's own firewall for the cluster, this node and these guests. */
+export async function queryPveFirewall(
+  session: Session,
+  node: string,
+  vmids: readonly number[],
+): Promise<NamedCommandOutputs> {
+  const input = [['node', node], ...vmids.map((vmid) => ['guest', String(vmid)])]
+  return (await callHostScriptVerb(session, node, 'pvefirewall', { input, timeoutMs })).output
 }

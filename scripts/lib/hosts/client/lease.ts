@@ -1,10 +1,9 @@
 /** Manages one host's deployment lease (a lock that expires) and its fencing number, which locks out older runs. */
-import type { HostRefusedCallError } from '../host-refusal.ts'
-import { callHostScriptVerb, tryHostScriptVerb } from '../protocol/call.ts'
-import { encodeBase64 } from '../protocol/fields.ts'
+import type { HostRefusedCallError } from '../call-errors.ts'
+import { callHostScriptVerb, tryVerb, encodeBase64, type VerbCallOptions } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
-export interface DeployLeaseHolder {
+export interface LeaseHolder {
   /** Who is deploying. Shown to anyone who finds the lease taken. */
   readonly owner: string
   /** The URL of the workflow run, or "by hand". */
@@ -14,59 +13,48 @@ export interface DeployLeaseHolder {
   readonly seconds: number
 }
 
-export type DeployLeaseDenial =
+export type FenceDenial =
   | { readonly kind: 'held'; readonly owner: string; readonly run: string; readonly leftSeconds: number }
-  /** The rollback timer of a killed run can still fire. */
-  | { readonly kind: 'timer-pending'; readonly seconds: number }
   | { readonly kind: 'refused'; readonly refusal: HostRefusedCallError }
+
+/** "timer-pending" means that the rollback timer of a killed run can still fire. */
+export type LeaseDenial = FenceDenial | { readonly kind: 'timer-pending'; readonly seconds: number }
+
+/** `fence` is the highest fencing number that the host has seen. */
+type LeaseReply = { readonly kind: 'granted'; readonly fence: number } | LeaseDenial
 
 const timeoutMs = 15_000
 
-/** `fence` is the highest fencing number that the host has seen. */
-export async function takeDeployLeaseOnHost(
-  session: Session,
-  host: string,
-  holder: DeployLeaseHolder,
-): Promise<{ readonly kind: 'granted'; readonly fence: number } | DeployLeaseDenial> {
-  const { refusal, reply } = await tryHostScriptVerb(session, host, 'lease', {
-    args: ['take'],
-    input: [leaseLine(holder)],
-    timeoutMs,
-  })
+export async function takeLeaseOnHost(session: Session, host: string, holder: LeaseHolder): Promise<LeaseReply> {
+  const { refusal, reply } = await tryVerb(session, host, 'lease', leaseCall('take', holder))
   if (refusal === null) return { kind: 'granted', fence: reply.fence.number }
   if (reply.pending !== undefined) return { kind: 'timer-pending', ...reply.pending }
   return reply.held === undefined ? { kind: 'refused', refusal } : { kind: 'held', ...reply.held }
 }
 
-export async function renewDeployLeaseOnHost(session: Session, host: string, holder: DeployLeaseHolder): Promise<void> {
+export async function renewLeaseOnHost(session: Session, host: string, holder: LeaseHolder): Promise<void> {
   const overrides = { purpose: 'renew the lock' }
-  await callHostScriptVerb(session, host, 'lease', {
-    args: ['renew'],
-    input: [leaseLine(holder)],
-    timeoutMs,
-    overrides,
-  })
+  await callHostScriptVerb(session, host, 'lease', { ...leaseCall('renew', holder), overrides })
 }
 
-export async function dropDeployLeaseOnHost(session: Session, host: string, holder: DeployLeaseHolder): Promise<void> {
-  await callHostScriptVerb(session, host, 'lease', { args: ['drop'], input: [leaseLine(holder)], timeoutMs })
+export async function dropLeaseOnHost(session: Session, host: string, holder: LeaseHolder): Promise<void> {
+  await callHostScriptVerb(session, host, 'lease', leaseCall('drop', holder))
+}
+
+function leaseCall(action: 'take' | 'renew' | 'drop', { seconds, token, owner, run }: LeaseHolder): VerbCallOptions {
+  const encode = (value: string) => encodeBase64(value === '' ? '-' : value)
+  return { args: [action], input: [['lease', String(seconds), token, encode(owner), encode(run)]], timeoutMs }
 }
 
 /** Returns null on success. */
-export async function tryRaiseFencingTokenOnHost(
+export async function tryRaiseFence(
   session: Session,
   host: string,
-  { fence, token }: { readonly fence: number; readonly token: string },
-): Promise<Exclude<DeployLeaseDenial, { readonly kind: 'timer-pending' }> | null> {
-  const { refusal, reply } = await tryHostScriptVerb(session, host, 'fence', {
-    input: [['raise', String(fence), token]],
-    timeoutMs,
-  })
+  fence: number,
+  token: string,
+): Promise<FenceDenial | null> {
+  const input = [['raise', String(fence), token]]
+  const { refusal, reply } = await tryVerb(session, host, 'fence', { input, timeoutMs })
   if (refusal === null) return null
   return reply.held === undefined ? { kind: 'refused', refusal } : { kind: 'held', ...reply.held }
-}
-
-function leaseLine({ seconds, token, owner, run }: DeployLeaseHolder): readonly string[] {
-  const encode = (value: string) => encodeBase64(value === '' ? '-' : value)
-  return ['lease', String(seconds), token, encode(owner), encode(run)]
 }

@@ -1,6 +1,7 @@
-/** Runs apt on a host, in a systemd unit that outlives the connection. */
-import { createMalformedHostReplyError } from '../malformed-reply.ts'
-import { callHostScriptVerb, hostScriptUploadInputLine } from '../protocol/call.ts'
+/** Runs apt on a host, in a systemd unit that outlives the connection, and enables or disables the packages' units. */
+import { createMalformedHostReplyError } from '../call-errors.ts'
+import { callHostScriptVerb, scriptUploadLine } from '../protocol/call.ts'
+import type { VerbReply } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 
@@ -34,7 +35,7 @@ export async function startAptJob(session: Session, host: string, job: AptJob): 
     ...startAtOnce.map((name) => ['starts', name]),
     ...units.map((unit) => ['unit', unit]),
     ...paths.map((path) => ['path', path]),
-    hostScriptUploadInputLine(session, host),
+    scriptUploadLine(session, host),
   ]
   await callHostScriptVerb(session, host, 'packages', { args: [action], input, timeoutMs: 60_000 })
 }
@@ -76,4 +77,23 @@ export async function updateUnitsDisabledUntilDeployed(
 /** Switches apt to Proxmox's "enterprise" or "no-subscription" repositories. */
 export async function setProxmoxRepository(session: Session, host: string, repository: string): Promise<void> {
   await callHostScriptVerb(session, host, 'repository', { args: [repository], timeoutMs: 60_000 })
+}
+
+export interface UnitRepair {
+  /**
+   * "add-wants" links the unit from multi-user.target. "start" leaves a running unit alone. "check" only reports a
+   * unit that is not running.
+   */
+  readonly command: 'enable' | 'add-wants' | 'start' | 'check'
+  readonly unit: string
+}
+
+/** A command that fails is reported in the reply, and the others still run. */
+export function repairUnitsOnHost(
+  session: Session,
+  host: string,
+  repairs: readonly UnitRepair[],
+): Promise<VerbReply<'enable'>> {
+  const input = [...new Map(repairs.map(({ command, unit }) => [`${command} ${unit}`, [command, unit]])).values()]
+  return callHostScriptVerb(session, host, 'enable', { input, timeoutMs: 30_000 + 32_000 * input.length })
 }

@@ -1,10 +1,11 @@
-/** Creates, joins and leaves a Proxmox VE cluster. */
-import { callHostScriptVerb, hostScriptUploadInputLine, type HostScriptVerbReply } from '../protocol/call.ts'
-import { encodeBase64 } from '../protocol/fields.ts'
+/** Creates, joins and leaves a Proxmox VE cluster, and checks or changes its configuration outside of a step. */
+import { createHash } from 'node:crypto'
+import { callHostScriptVerb, scriptUploadLine, encodeBase64 } from '../protocol/call.ts'
+import type { VerbReply } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
 
 /** The state of "pvecm create" or "pvecm add", and its last lines of output. */
-export type PvecmCreateOrJoinStatus = HostScriptVerbReply<'cluster-moved'>['move']
+export type PvecmCreateOrJoinStatus = VerbReply<'cluster-moved'>['move']
 
 /** Starts "pvecm create" or "pvecm add" in a systemd unit that outlives the connection. */
 export async function startPvecmCreateOrJoin(
@@ -12,10 +13,8 @@ export async function startPvecmCreateOrJoin(
   node: string,
   command: readonly string[],
 ): Promise<void> {
-  await callHostScriptVerb(session, node, 'cluster-move', {
-    input: [hostScriptUploadInputLine(session, node), ['run', ...command]],
-    timeoutMs: 60_000,
-  })
+  const input = [scriptUploadLine(session, node), ['run', ...command]]
+  await callHostScriptVerb(session, node, 'cluster-move', { input, timeoutMs: 60_000 })
 }
 
 export async function queryPvecmCreateOrJoin(session: Session, node: string): Promise<PvecmCreateOrJoinStatus> {
@@ -40,7 +39,7 @@ export async function runPvecm(
   session: Session,
   node: string,
   args: readonly string[],
-): Promise<HostScriptVerbReply<'cluster-tell'>['told']> {
+): Promise<VerbReply<'cluster-tell'>['told']> {
   return (await callHostScriptVerb(session, node, 'cluster-tell', { input: [['run', ...args]], timeoutMs: 90_000 }))
     .told
 }
@@ -94,10 +93,8 @@ export async function makeClusterNodeStandalone(
   node: string,
   { afterFailedJoin }: { readonly afterFailedJoin: boolean },
 ): Promise<void> {
-  await callHostScriptVerb(session, node, 'cluster-leave', {
-    input: [[afterFailedJoin ? 'joined' : 'node', node]],
-    timeoutMs: 600_000,
-  })
+  const input = [[afterFailedJoin ? 'joined' : 'node', node]]
+  await callHostScriptVerb(session, node, 'cluster-leave', { input, timeoutMs: 600_000 })
 }
 
 /** On `member`, removes the root key of `node` from the cluster's authorized_keys. The deployer's keys stay. */
@@ -106,11 +103,8 @@ export async function revokeNodeRootSshKey(
   member: string,
   { node, rootKey }: { readonly node: string; readonly rootKey: string | null },
 ): Promise<void> {
-  const input = [
-    ['server', node],
-    ...(await deployerKeyLines(session, member)),
-    ...(rootKey === null ? [] : [['key', rootKey]]),
-  ]
+  const input = [['server', node], ...(await deployerKeyLines(session, member))]
+  if (rootKey !== null) input.push(['key', rootKey])
   await callHostScriptVerb(session, member, 'cluster-revoke', { input, timeoutMs: 120_000 })
 }
 
@@ -138,22 +132,6 @@ export async function moveGuestConfigsOffDeadNode(
   await callHostScriptVerb(session, member, 'cluster-rescue', { input, timeoutMs: 90_000 + moves.length * 5000 })
 }
 
-/** An archive of the node's certificates for the quorum device, or null if it has none. */
-export async function exportQdeviceCertificates(session: Session, node: string): Promise<Buffer | null> {
-  return (
-    (await callHostScriptVerb(session, node, 'cluster-certificates', { timeoutMs: 30_000 })).certificates?.archive ??
-    null
-  )
-}
-
-/** A node that has certificates keeps them. */
-export async function importQdeviceCertificates(session: Session, node: string, archive: Buffer): Promise<void> {
-  await callHostScriptVerb(session, node, 'cluster-certify', {
-    input: [['certificates', archive.toString('base64')]],
-    timeoutMs: 30_000,
-  })
-}
-
 interface ParserInput {
   /** All nodes of the cluster. */
   readonly nodes: readonly string[]
@@ -166,17 +144,24 @@ export async function runPveConfigParsersOnNode(
   session: Session,
   node: string,
   { nodes, files }: ParserInput,
-): Promise<HostScriptVerbReply<'parse'>['complaint'] | null> {
+): Promise<VerbReply<'parse'>['complaint'] | null> {
   const encode = (text: string) => encodeBase64(`${text}\n`, 'latin1')
   const input = files.map(({ name, before, after }) => ['file', name, encode(before), encode(after)])
-  const { parsed, complaint } = await callHostScriptVerb(session, node, 'parse', {
-    args: nodes,
-    input,
-    timeoutMs: 150_000,
-  })
-  return parsed === undefined ? null : complaint
+  const reply = await callHostScriptVerb(session, node, 'parse', { args: nodes, input, timeoutMs: 150_000 })
+  return reply.parsed === undefined ? null : reply.complaint
 }
 
 async function deployerKeyLines(session: Session, host: string): Promise<readonly (readonly string[])[]> {
   return (await session.loginKeys(host)).map((key) => ['own', key])
+}
+
+/** Both texts have one character per byte. The host refuses the call unless jobs.cfg still is `before`. */
+export async function replaceJobsFile(session: Session, node: string, before: string, after: string): Promise<void> {
+  const input = [['config', createHash('sha256').update(before, 'latin1').digest('hex'), encodeBase64(after, 'latin1')]]
+  await callHostScriptVerb(session, node, 'jobs', { input, timeoutMs: 120_000 })
+}
+
+/** Records the earlier places of the backup jobs. */
+export async function writeFormerJobs(session: Session, node: string, json: string): Promise<void> {
+  await callHostScriptVerb(session, node, 'jobs', { input: [['former', json]], timeoutMs: 120_000 })
 }

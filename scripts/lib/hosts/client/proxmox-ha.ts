@@ -1,6 +1,6 @@
 /** Disarms Proxmox VE's HA for a step, and arms it again. */
-import { createMalformedHostReplyError } from '../malformed-reply.ts'
-import { callHostScriptVerb, hostScriptUploadInputLine } from '../protocol/call.ts'
+import { createMalformedHostReplyError } from '../call-errors.ts'
+import { callHostScriptVerb, scriptUploadLine } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
 const timeoutMs = 90_000
@@ -14,11 +14,8 @@ export async function scheduleHaRearm(
   node: string,
   { step, seconds }: { readonly step: string; readonly seconds: number },
 ): Promise<void> {
-  await callHostScriptVerb(session, node, 'note-ha', {
-    args: [step, seconds],
-    input: [hostScriptUploadInputLine(session, node)],
-    timeoutMs,
-  })
+  const input = [scriptUploadLine(session, node)]
+  await callHostScriptVerb(session, node, 'note-ha', { args: [step, seconds], input, timeoutMs })
 }
 
 /**
@@ -30,10 +27,8 @@ export async function requestHaDisarm(
   node: string,
   { step, neededSeconds }: { readonly step: string; readonly neededSeconds: number },
 ): Promise<string | null> {
-  const { told, failed } = await callHostScriptVerb(session, node, 'disarm-ha', {
-    args: [step, neededSeconds],
-    timeoutMs,
-  })
+  const args = [step, neededSeconds]
+  const { told, failed } = await callHostScriptVerb(session, node, 'disarm-ha', { args, timeoutMs })
   if (failed !== undefined) return failed.reason
   if (told === undefined) throw createMalformedHostReplyError(node, 'the "told" record is missing')
   return null

@@ -54,3 +54,15 @@ export async function controlQdeviceOnNode(
   const { configured, running } = await callHostScriptVerb(session, node, 'cluster-device', options)
   return { isConfigured: configured !== undefined, isRunning: running !== undefined }
 }
+
+/** An archive of the node's certificates for the quorum device, or null if it has none. */
+export async function exportQdeviceCertificates(session: Session, node: string): Promise<Buffer | null> {
+  const { certificates } = await callHostScriptVerb(session, node, 'cluster-certificates', { timeoutMs: 30_000 })
+  return certificates?.archive ?? null
+}
+
+/** A node that has certificates keeps them. */
+export async function importQdeviceCertificates(session: Session, node: string, archive: Buffer): Promise<void> {
+  const input = [['certificates', archive.toString('base64')]]
+  await callHostScriptVerb(session, node, 'cluster-certify', { input, timeoutMs: 30_000 })
+}

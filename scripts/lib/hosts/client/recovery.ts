@@ -1,7 +1,6 @@
 /** Records the recovery of lost guests, configures restored ones, and restores the files that they need. */
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
-import { callHostScriptVerb } from '../protocol/call.ts'
-import { encodeBase64 } from '../protocol/fields.ts'
+import { callHostScriptVerb, encodeBase64 } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
 export const recoveryStates = ['missing', 'restoring', 'stopped', 'started', 'empty', 'done'] as const
@@ -40,14 +39,8 @@ export async function configureRestoredGuest(
   settings: readonly string[],
   movedNics: readonly string[],
 ): Promise<void> {
-  await callHostScriptVerb(session, node, 'configure', {
-    args: [tool, vmid],
-    input: [
-      ['set', ...settings],
-      ['set', ...movedNics],
-    ],
-    timeoutMs: 1_000_000,
-  })
+  const input = [settings, movedNics].map((lines) => ['set', ...lines])
+  await callHostScriptVerb(session, node, 'configure', { args: [tool, vmid], input, timeoutMs: 1_000_000 })
 }
 
 export interface ArchivedFile {

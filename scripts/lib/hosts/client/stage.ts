@@ -2,7 +2,6 @@
  * Uploads a generation (a new version of a host's files), which the host verifies and syncs to disk. No file is moved
  * into place yet.
  */
-import { createHash } from 'node:crypto'
 import { join } from 'node:path/posix'
 import type { HostAction, RollbackScope } from '../../../../renderers/renderer.ts'
 import { setScriptTimeoutFactor, fullHostShellScript } from '../../host-script/host-script.ts'
@@ -10,8 +9,10 @@ import type { TabSeparatedFields } from '../script-call.ts'
 import { callHostScriptVerb } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 import { encodeArgvAsTabSeparatedFields } from '../encode-command.ts'
-import type { HostFileGenerationRef } from './generation.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import type { SftpFileUpload } from '../../ssh/remote.ts'
+import { sha256 } from '../../bundle/canonical.ts'
+import type { HostFileGenerationRef } from './generation.ts'
 
 /** The files and actions to upload to one host for one step. */
 export interface FileStagingRequest extends HostFileGenerationRef {
@@ -123,51 +124,43 @@ const stageTimeoutMs = 60_000
  * the next run discards the upload.
  */
 export async function uploadAndStageHostFiles(session: Session, request: FileStagingRequest): Promise<void> {
-  const { host, generation } = request
-  const folder = (await callHostScriptVerb(session, host, 'open', { args: [generation], timeoutMs: stageTimeoutMs }))
-    .folder.path
+  const { host, generation, record } = request
+  const options = { args: [generation], timeoutMs: stageTimeoutMs }
+  const folder = (await callHostScriptVerb(session, host, 'open', options)).folder.path
   const isGenerationFolder = folder.endsWith(`/var/lib/quorate/generations/${generation}`)
-  if (!isGenerationFolder && folder !== `/run/quorate-upload-${generation}`) {
+  if (!isGenerationFolder && folder !== `/run/quorate-upload-${generation}`)
     throw new Error(`${host} returned the unexpected folder "${folder}" for generation ${generation}`)
+  const ownFiles = Object.entries({
+    'host.sh': setScriptTimeoutFactor(fullHostShellScript, timeoutFactor(session, host)),
+    ...(record !== null && { 'manifest.json': record.manifest, deployed: record.deployed }),
+  })
+  const uploads = ownFiles.map(([name, text]): SftpFileUpload => ({
+    path: join(folder, name),
+    content: Buffer.from(text),
+  }))
+  for (const [index, file] of request.files.entries()) {
+    if (file.op === 'put' && typeof file.source !== 'string')
+      uploads.push({ path: join(folder, 'new', String(index)), content: file.source })
   }
-  const { record } = request
-  const written = record === null ? {} : { 'manifest.json': record.manifest, deployed: record.deployed }
-  const extra = { 'host.sh': setScriptTimeoutFactor(fullHostShellScript, timeoutFactor(session, host)), ...written }
-  const uploads = [
-    ...Object.entries(extra).map(([name, content]) => ({ path: join(folder, name), content: Buffer.from(content) })),
-    ...request.files.flatMap((file, index) =>
-      file.op === 'put' && typeof file.source !== 'string'
-        ? [{ path: join(folder, 'new', String(index)), content: file.source }]
-        : [],
-    ),
-  ]
   await session.put(host, uploads, stageTimeoutMs)
-  const sums = Object.entries(extra).map(([name, content]) => ['sum', name, sha256(content)])
-  const actionLines = [
+  const sums = ownFiles.map(([name, text]) => ['sum', name, sha256(text)])
+  await callHostScriptVerb(session, host, 'stage', { ...options, input: [...planLines(request), ...sums] })
+}
+
+function planLines(request: FileStagingRequest): readonly TabSeparatedFields[] {
+  const { files, lockstep, folders = [], actionNotes, unmanaged = [], origins = [] } = request
+  return [
+    ...files.map(fileLine),
+    ...(lockstep ? [['lockstep'], ...lockstep.preActions.map((action) => actionLine('first', action))] : []),
+    ...folders.map((path) => ['made', path]),
     ...request.actions.map((action) => actionLine('act', action)),
     ...request.copyRestoreActions.map((action) => actionLine('copied', action)),
-  ]
-  const { lockstep } = request
-  const lockstepLines =
-    lockstep === undefined ? [] : [['lockstep'], ...lockstep.preActions.map((action) => actionLine('first', action))]
-  const folderLines = (request.folders ?? []).map((path) => ['made', path])
-  const unmanaged = (request.unmanaged ?? []).map((path) => ['strange', path])
-  const sharedFileLines = request.files.flatMap(({ path, isCoManaged }) =>
-    isCoManaged === true ? [['among', path]] : [],
-  )
-  const lines = [
-    ...request.files.map(fileLine),
-    ...lockstepLines,
-    ...folderLines,
-    ...actionLines,
-    ...(request.actionNotes === undefined ? [] : actionNoteLines(request.actionNotes)),
+    ...(actionNotes ? actionNoteLines(actionNotes) : []),
     ...stateLines(request),
-    ...unmanaged,
-    ...(request.origins ?? []).map(originLine),
-    ...sharedFileLines,
-    ...sums,
+    ...unmanaged.map((path) => ['strange', path]),
+    ...origins.map(originLine),
+    ...files.filter(({ isCoManaged }) => isCoManaged).map(({ path }) => ['among', path]),
   ]
-  await callHostScriptVerb(session, host, 'stage', { args: [generation], input: lines, timeoutMs: stageTimeoutMs })
 }
 
 /** An action as the argument vector that the host runs. */
@@ -206,32 +199,16 @@ function stateLines({ rollback = {}, undoneGenerations = [] }: FileStagingReques
 }
 
 function fileLine(file: StagedFile, index: number): TabSeparatedFields {
-  const serial = file.op === 'put' || file.op === 'copy' ? file.serial : null
-  const source =
-    file.op === 'put'
-      ? file.source
-      : file.op === 'copy'
-        ? file.originalPath
-        : file.op === 'keep'
-          ? file.recordedBefore
-          : null
-  return [
-    'file',
-    String(index),
-    file.op,
-    file.path,
-    file.mode,
-    file.owner,
-    file.store,
-    file.op === 'remove' ? '-' : (file.hash ?? '-'),
-    file.expectedHash,
-    'renderHash' in file ? file.renderHash : '-',
-    serial === null ? '-' : serial.prefix,
-    serial === null ? '-' : String(serial.onRevert),
-    typeof source === 'string' ? source : '-',
-  ]
+  const { op, path, mode, owner, store, expectedHash } = file
+  const hash = op === 'remove' ? '-' : (file.hash ?? '-')
+  const hashes = [hash, expectedHash, 'renderHash' in file ? file.renderHash : '-']
+  const serial = op === 'put' || op === 'copy' ? file.serial : null
+  const serialFields = serial === null ? ['-', '-'] : [serial.prefix, String(serial.onRevert)]
+  return ['file', String(index), op, path, mode, owner, store, ...hashes, ...serialFields, sourceField(file)]
 }
 
-function sha256(content: string): string {
-  return createHash('sha256').update(content).digest('hex')
+function sourceField(file: StagedFile): string {
+  if (file.op === 'copy') return file.originalPath
+  if (file.op === 'keep') return file.recordedBefore ?? '-'
+  return file.op === 'put' && typeof file.source === 'string' ? file.source : '-'
 }

@@ -1,21 +1,27 @@
-/** Allows one deployment at a time, using a lease on a majority of the nodes and a fencing number on every host. */
+/**
+ * Allows one deployment at a time, using a lease on a majority of the nodes and a fencing number on every host. The
+ * lease is short, so that a killed run does not block others for long, and is renewed while a run is active.
+ */
 import pLimit from 'p-limit'
-import { refused, FailureError, nothingChangedMessage } from '../../failure.ts'
+import { refused, FailureError, nothingChangedMessage, failed, asFailure, nullForFailure } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { Session } from '../session.ts'
 import { maxConcurrentHosts } from '../state/survey.ts'
 import {
-  dropDeployLeaseOnHost,
-  tryRaiseFencingTokenOnHost,
-  renewDeployLeaseOnHost,
-  takeDeployLeaseOnHost,
-  type DeployLeaseDenial,
-  type DeployLeaseHolder,
+  dropLeaseOnHost,
+  tryRaiseFence,
+  renewLeaseOnHost,
+  takeLeaseOnHost,
+  type LeaseDenial,
+  type LeaseHolder,
+  type FenceDenial,
 } from '../client/lease.ts'
-import { HostRefusedCallError } from '../host-refusal.ts'
+import { HostRefusedCallError } from '../call-errors.ts'
+import type { Clock } from '../../clock.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { majorityCount } from './majority.ts'
 
-export type DeployLeaseAttemptResult =
+export type LeaseAttempt =
   | { readonly kind: 'held'; readonly hosts: readonly string[]; readonly fence: number }
   /** A killed run's rollback timer can still fire on this host. */
   | { readonly kind: 'wait'; readonly host: string; readonly seconds: number }
@@ -29,19 +35,18 @@ export type DeployLeaseAttemptResult =
 export async function takeDeployLeaseOnMajority(
   session: Session,
   nodes: readonly string[],
-  holder: DeployLeaseHolder,
-): Promise<DeployLeaseAttemptResult> {
+  holder: LeaseHolder,
+): Promise<LeaseAttempt> {
   const sorted = nodes.toSorted()
   const needed = majorityCount(sorted.length)
   const lockedNodes: string[] = []
   const unreachable: string[] = []
-  const refusals: { readonly node: string; readonly denial: DeployLeaseDenial }[] = []
+  const refusals: { readonly node: string; readonly denial: LeaseDenial }[] = []
   let fence = 0
   const take = async (node: string): Promise<void> => {
     if (refusals.length > 0) return
-    const response = await takeDeployLeaseOnHost(session, node, holder).catch((error: unknown) => {
-      if (!(error instanceof FailureError)) throw error
-      unreachable.push(`${node}: ${error.failure.what}`)
+    const response = await takeLeaseOnHost(session, node, holder).catch((error: unknown) => {
+      unreachable.push(`${node}: ${asFailure(error).failure.what}`)
       return null
     })
     if (response === null) return
@@ -77,13 +82,122 @@ export async function fenceOutOlderDeployRuns(
   session: Session,
   host: string,
   fence: number,
-  holder: DeployLeaseHolder,
+  holder: LeaseHolder,
 ): Promise<void> {
-  const denial = await tryRaiseFencingTokenOnHost(session, host, { fence, token: holder.token })
+  const denial = await tryRaiseFence(session, host, fence, holder.token)
   if (denial !== null) throw denialError(host, denial)
 }
 
-export interface PendingDeployLeaseRenewal {
+function denialError(node: string, denial: FenceDenial): FailureError {
+  return denial.kind === 'refused' ? denial.refusal : new LeaseHeldError(node, denial)
+}
+
+type HeldLease = Extract<LeaseDenial, { readonly kind: 'held' }>
+
+export class LeaseHeldError extends FailureError {
+  readonly node: string
+  readonly lease: HeldLease
+
+  constructor(node: string, lease: HeldLease) {
+    const what = `${lease.owner} is deploying and holds the lock on ${node} (${lease.run}); the lock expires in ${lease.leftSeconds} s unless that run renews it`
+    const next = 'wait for that run to finish, then run again'
+    super({ code: 'lease-held', what, where: node, now: nothingChangedMessage, next }, 5)
+    this.node = node
+    this.lease = lease
+  }
+}
+
+export interface LeaseRenewer {
+  /**
+   * Verifies before a step that this run still holds the lease. Throws a FailureError with exit 5 if another run holds
+   * it, or exit 4 if too few nodes respond.
+   */
+  keep(): Promise<void>
+  /** Runs `removeState`, and sends the node no lease call from then on, because that would recreate its state folder. */
+  leaveNode(node: string, removeState: () => Promise<void>): Promise<void>
+  /** Stops renewing and releases the lease. */
+  release(): Promise<void>
+}
+
+/** A run that starts no new step for this long is considered stuck, and its lease is no longer renewed. */
+const maxStepSeconds = 900
+/** Renewing more often would only add traffic. */
+const minRenewalIntervalSeconds = 5
+
+/** `leaseHosts` are the nodes that granted the lease. A majority of `nodeCount` must renew it before each step. */
+export function keepDeployLeaseAlive(
+  session: Session,
+  clock: Clock,
+  leaseHosts: readonly string[],
+  nodeCount: number,
+  holder: LeaseHolder,
+): LeaseRenewer {
+  const intervalMs = Math.max(minRenewalIntervalSeconds, holder.seconds / 3) * 1000
+  const held = new Set(leaseHosts)
+  const renewing = new Set(leaseHosts)
+  let renewedAt = clock.now()
+  let lastStepAt = clock.now()
+  let ended = false
+  let cancel = () => {}
+  let inFlight: Promise<unknown> = Promise.resolve()
+  let pendingRenewal: Promise<number> | null = null
+  let renewalError: FailureError | null = null
+
+  const needed = nodeCount === 0 ? 0 : majorityCount(nodeCount)
+  const renew = () => {
+    const { renewalCount, allSettled } = renewDeployLeaseOnNodes(session, [...renewing], holder, needed)
+    inFlight = Promise.all([inFlight, allSettled])
+    return renewalCount
+  }
+  const renewInBackground = async () => {
+    try {
+      if ((await renew()) >= needed) renewedAt = clock.now()
+    } catch (error) {
+      // Nothing awaits a background renewal, so the error is stored and thrown before the next step.
+      renewalError = error instanceof FailureError ? error : leaseLostError(String(error), error)
+    }
+    scheduleRenewal()
+  }
+  const scheduleRenewal = () => {
+    if (ended || renewalError !== null || clock.now() > lastStepAt + maxStepSeconds * 1000 * timeoutFactor(session))
+      return
+    cancel = clock.after(intervalMs, () => void renewInBackground())
+  }
+  scheduleRenewal()
+
+  return {
+    async keep() {
+      if (renewalError !== null) throw renewalError
+      lastStepAt = clock.now()
+      if (clock.now() < renewedAt + intervalMs) return
+      // Steps that start together share one renewal.
+      const renewedCount = await (pendingRenewal ??= renew().finally(() => (pendingRenewal = null)))
+      if (renewedCount < needed)
+        throw leaseLostError(`the lock could be renewed on only ${renewedCount} of ${nodeCount} nodes`)
+      renewedAt = clock.now()
+    },
+    async leaveNode(node, removeState) {
+      renewing.delete(node)
+      await inFlight
+      await removeState()
+      held.delete(node)
+    },
+    async release() {
+      ended = true
+      cancel()
+      // Waits for pending renewals, because one that arrives after the release would take the lease again.
+      await inFlight
+      await releaseDeployLeaseOnNodes(session, [...held], holder)
+    },
+  }
+}
+
+function leaseLostError(what: string, cause?: unknown): FailureError {
+  const next = 'bring the nodes back online and run again'
+  return failed('lease-lost', 'lock', { what, now: 'no further step was started', next, cause })
+}
+
+export interface PendingRenewal {
   /**
    * The number of nodes that renewed the lease. Resolves as soon as `needed` have, or when all requests have ended.
    * Rejects with exit 5 if another run holds the lease.
@@ -97,16 +211,16 @@ export interface PendingDeployLeaseRenewal {
 export function renewDeployLeaseOnNodes(
   session: Session,
   hosts: readonly string[],
-  holder: DeployLeaseHolder,
+  holder: LeaseHolder,
   needed: number,
-): PendingDeployLeaseRenewal {
+): PendingRenewal {
   let answeredCount = 0
   let resolveMajority = () => {}
   const majorityReached = new Promise<void>((resolve) => (resolveMajority = resolve))
   const limit = pLimit(maxConcurrentHosts)
   const requests = hosts.map(async (host) => {
     try {
-      await limit(renewDeployLeaseOnHost, session, host, holder)
+      await limit(renewLeaseOnHost, session, host, holder)
     } catch (error) {
       if (error instanceof HostRefusedCallError || !(error instanceof FailureError)) throw error
       return
@@ -124,34 +238,8 @@ export function renewDeployLeaseOnNodes(
 export async function releaseDeployLeaseOnNodes(
   session: Session,
   hosts: readonly string[],
-  holder: DeployLeaseHolder,
+  holder: LeaseHolder,
 ): Promise<void> {
   const limit = pLimit(maxConcurrentHosts)
-  await mapConcurrently(hosts, (host) =>
-    limit(dropDeployLeaseOnHost, session, host, holder).catch((error: unknown) => {
-      if (!(error instanceof FailureError)) throw error
-    }),
-  )
-}
-
-function denialError(
-  node: string,
-  denial: Exclude<DeployLeaseDenial, { readonly kind: 'timer-pending' }>,
-): FailureError {
-  return denial.kind === 'refused' ? denial.refusal : new LeaseHeldError(node, denial)
-}
-
-type HeldLease = Extract<DeployLeaseDenial, { readonly kind: 'held' }>
-
-export class LeaseHeldError extends FailureError {
-  readonly node: string
-  readonly lease: HeldLease
-
-  constructor(node: string, lease: HeldLease) {
-    const what = `${lease.owner} is deploying and holds the lock on ${node} (${lease.run}); the lock expires in ${lease.leftSeconds} s unless that run renews it`
-    const next = 'wait for that run to finish, then run again'
-    super({ code: 'lease-held', what, where: node, now: nothingChangedMessage, next }, 5)
-    this.node = node
-    this.lease = lease
-  }
+  await mapConcurrently(hosts, (host) => limit(dropLeaseOnHost, session, host, holder).catch(nullForFailure))
 }

@@ -1,22 +1,17 @@
 /** Waits for a killed run's lease, and for what that run has set in motion, because the next may start seconds later. */
 import pLimit from 'p-limit'
-import { FailureError, refused, nothingChangedMessage } from '../../failure.ts'
+import { refused, nothingChangedMessage, nullForFailure } from '../../failure.ts'
 import type { Clock } from '../../clock.ts'
-import type { DeployLeaseHolder } from '../client/lease.ts'
+import type { LeaseHolder } from '../client/lease.ts'
 import { pollUntil } from '../poll-until.ts'
 import { findStopReason, refuseIfStopped, type StopConditions } from '../stop.ts'
-import {
-  LeaseHeldError,
-  releaseDeployLeaseOnNodes,
-  takeDeployLeaseOnMajority,
-  type DeployLeaseAttemptResult,
-} from './lease.ts'
 import type { HostFacts, LabFacts } from '../state/facts.ts'
 import type { Hosts } from '../hosts.ts'
 import { inspectHost } from '../state/inspect.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { maxConcurrentHosts } from '../state/survey.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { LeaseHeldError, releaseDeployLeaseOnNodes, takeDeployLeaseOnMajority, type LeaseAttempt } from './lease.ts'
 
 type WaitingRun = Hosts & StopConditions
 
@@ -35,12 +30,12 @@ const toleranceMs = 2000
 export async function takeDeployLeaseOnceExpired(
   run: WaitingRun,
   nodes: readonly string[],
-  holder: DeployLeaseHolder,
-): Promise<DeployLeaseAttemptResult> {
+  holder: LeaseHolder,
+): Promise<LeaseAttempt> {
   const { session, clock, report } = run
   const isRenewed = createRenewalDetector(clock)
   let last: { readonly held: LeaseHeldError; readonly earliestExpiry: number } | undefined
-  const attempt = async (): Promise<DeployLeaseAttemptResult | null> => {
+  const attempt = async (): Promise<LeaseAttempt | null> => {
     const askedAt = clock.now()
     try {
       return await takeDeployLeaseOnMajority(session, nodes, holder)
@@ -60,7 +55,7 @@ export async function takeDeployLeaseOnceExpired(
     deadline: Infinity,
     pauseMs: pollMs,
     beforePause: () => refuseIfStopped(run, 'lock', nothingChangedMessage),
-  })) as DeployLeaseAttemptResult
+  })) as LeaseAttempt
   if (last === undefined || clock.now() >= last.earliestExpiry) return result
   // The other run has just changed the hosts, so this run may no longer be wanted.
   if (result.kind === 'held') await releaseDeployLeaseOnNodes(session, result.hosts, holder)
@@ -108,12 +103,8 @@ export async function waitForRollbacksOfKilledRun(
   const limit = pLimit(maxConcurrentHosts)
   const isSettled = async (host: string) => {
     session.reconnect(host)
-    try {
-      return !isRollingBack(await inspectHost(host, session))
-    } catch (error) {
-      if (!(error instanceof FailureError)) throw error
-      return false
-    }
+    const facts = await inspectHost(host, session).catch(nullForFailure)
+    return facts !== null && !isRollingBack(facts)
   }
   await pollUntil(clock, {
     awaited: 'the hosts to finish the rollback of a killed run',

@@ -4,7 +4,7 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { nothingChangedMessage, failed, reasonOf, type FailureError } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import type { DeployLeaseHolder } from '../client/lease.ts'
+import type { LeaseHolder } from '../client/lease.ts'
 import { createHostCommandRunner, waitForHostTask, type HostCommandRunner } from '../command-runner.ts'
 import type { Hosts } from '../hosts.ts'
 import type { LabFacts } from '../state/facts.ts'
@@ -12,8 +12,7 @@ import { inspectHost } from '../state/inspect.ts'
 import { describeKilledRunLeftovers } from '../state/killed-run-leftovers.ts'
 import { maxConcurrentHosts } from '../state/survey.ts'
 import { refuseIfStopped, type StopConditions } from '../stop.ts'
-import { keepDeployLeaseAlive, type DeployLeaseRenewer } from './keep-lease.ts'
-import { fenceOutOlderDeployRuns } from './lease.ts'
+import { keepDeployLeaseAlive, fenceOutOlderDeployRuns, type LeaseRenewer } from './lease.ts'
 import {
   takeDeployLeaseOnceExpired,
   waitForRollbacksOfKilledRun,
@@ -21,7 +20,7 @@ import {
   waitForTasksOfKilledRun,
 } from './wait-for-lease.ts'
 
-export interface LeaseRequest extends Omit<DeployLeaseHolder, 'seconds'>, StopConditions {
+export interface LeaseRequest extends Omit<LeaseHolder, 'seconds'>, StopConditions {
   readonly target: LabRendering
   /** The default is 60. After a killed run, the next one waits for this long. */
   readonly leaseSeconds?: number
@@ -46,7 +45,7 @@ export interface LeaseOptions<Found> {
   readonly toleratesNoMajority?: boolean
 }
 
-export interface LeasedHosts extends Hosts, Pick<DeployLeaseRenewer, 'leaveNode'> {
+export interface LeasedHosts extends Hosts, Pick<LeaseRenewer, 'leaveNode'> {
   /** The nodes that have granted the lease. */
   readonly leasedNodes: readonly string[]
   /** Renews the lease if that is due. Throws a FailureError (exit 5) if another run holds it. */
@@ -94,7 +93,7 @@ export async function withLease<Found extends { readonly facts: LabFacts }, T>(
 async function takeLease(
   run: Hosts & StopConditions,
   nodes: readonly string[],
-  holder: DeployLeaseHolder,
+  holder: LeaseHolder,
   ifTimerPending: LeaseOptions<unknown>['ifTimerPending'],
 ): Promise<{ readonly hosts: readonly string[]; readonly fence: number }> {
   for (;;) {

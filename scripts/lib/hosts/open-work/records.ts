@@ -1,8 +1,8 @@
 /** Decodes the records of open work that an inspection returns. Older releases have written them too. Pure. */
-import { createMalformedHostReplyError, MalformedHostReplyError } from '../malformed-reply.ts'
+import { createMalformedHostReplyError, MalformedHostReplyError } from '../call-errors.ts'
 import type { HostStatusReply } from '../client/inspection.ts'
 import { recoveryStates, type RecoveryRecord } from '../client/recovery.ts'
-import { type Sha256 } from '../../bundle/rendering.ts'
+import type { Sha256 } from '../../bundle/rendering.ts'
 
 /** Every node has a copy, so that it can be read while that node is off, without quorum and without Proxmox VE. */
 export const maintenanceRecordPath = '/var/lib/quorate/maintenance'

@@ -1,12 +1,12 @@
 /** Starts an apt job in its own systemd unit on a host, and follows its log until it ends. */
 import { failed } from '../../failure.ts'
 import type { DeployEventListener } from '../event.ts'
-import { HostRefusedCallError } from '../host-refusal.ts'
+import { HostRefusedCallError } from '../call-errors.ts'
 import { queryAptJob, startAptJob, type AptJob, type AptJobResult } from '../client/packages.ts'
 import { longJobHours, waitForHostJob, type HostJobContext } from '../wait-for-job.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
-export interface PackageInstallContext extends HostJobContext {
+export interface AptContext extends HostJobContext {
   readonly report: DeployEventListener
 }
 
@@ -21,7 +21,7 @@ const stillRunning = 'apt continues in the background; no file was changed on an
  * Starts the job and waits for it to end. Reports apt's output only if the job fails. Throws a FailureError if it does
  * not end, or the host stops responding.
  */
-export async function runAptJob(tools: PackageInstallContext, host: string, job: AptJob): Promise<FinishedAptJob> {
+export async function runAptJob(tools: AptContext, host: string, job: AptJob): Promise<FinishedAptJob> {
   const say = (detail: string) => tools.report({ kind: 'installing', host, detail })
   const names = job.packages.join(', ') || 'the packages of an earlier run'
   if (job.action === 'install') say(`installing ${names}`)
@@ -39,7 +39,7 @@ export async function runAptJob(tools: PackageInstallContext, host: string, job:
 }
 
 /** Waits for the host's current apt job to end, even if another run started it. */
-export async function waitForAptJob(tools: PackageInstallContext, host: string): Promise<FinishedAptJob> {
+export async function waitForAptJob(tools: AptContext, host: string): Promise<FinishedAptJob> {
   const { session, report } = tools
   const log: string[] = []
   const readNewLines = async (): Promise<{ readonly result: AptJobResult | null }> => {

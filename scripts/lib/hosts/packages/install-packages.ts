@@ -15,7 +15,7 @@ import {
 } from './install-errors.ts'
 import { findUnsafeAptInstallReason } from './install-safety.ts'
 import { parseAptSimulation } from './parse-apt-simulation.ts'
-import { runAptJob, waitForAptJob, type FinishedAptJob, type PackageInstallContext } from './apt-job.ts'
+import { runAptJob, waitForAptJob, type FinishedAptJob, type AptContext } from './apt-job.ts'
 
 export interface PackageInstallResult {
   readonly host: string
@@ -36,7 +36,7 @@ const planChangedExitCode = 7
  * to the user. Throws a FailureError if the installation fails. The host then removes what it could not configure.
  */
 export async function installMissingPackages(
-  tools: PackageInstallContext,
+  tools: AptContext,
   target: LabRendering,
   host: string,
 ): Promise<PackageInstallResult | null> {
@@ -60,7 +60,7 @@ export async function installMissingPackages(
  * neither configure nor safely remove. Throws a FailureError if the lab needs one of them.
  */
 export async function finishInterruptedInstallation(
-  tools: PackageInstallContext,
+  tools: AptContext,
   target: LabRendering,
   host: string,
 ): Promise<{ readonly installed: PackageInstallResult | null; readonly unconfigured: readonly string[] }> {
@@ -77,11 +77,7 @@ export async function finishInterruptedInstallation(
   return { installed: null, unconfigured }
 }
 
-async function queryMissingPackages(
-  { session }: PackageInstallContext,
-  target: LabRendering,
-  { host, parts }: HostConfigBundle,
-) {
+async function queryMissingPackages({ session }: AptContext, target: LabRendering, { host, parts }: HostConfigBundle) {
   const paths = new Set(parts.flatMap(({ needs }) => Object.values(needs.packages)))
   const status = await queryFileStatus(session, host, { requiredPaths: [...paths] })
   const missing = status.missing.map(({ path }) => path)
@@ -93,7 +89,7 @@ async function queryMissingPackages(
 }
 
 async function planAndInstall(
-  tools: PackageInstallContext,
+  tools: AptContext,
   bundle: HostConfigBundle,
   wanted: readonly string[],
 ): Promise<PackageInstallResult> {

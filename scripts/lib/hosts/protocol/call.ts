@@ -1,22 +1,42 @@
-/** Calls a command (verb) of the host script and decodes its reply. */
+/** Calls a command (verb) of the host script and decodes its reply. Only hosts/ may import this folder. */
+import type { TabSeparatedFields, HostScriptResponse } from '../script-call.ts'
+import { timeoutFactor, type TimeoutFactors } from '../../bundle/timeout-factors.ts'
 import { setScriptTimeoutFactor, fullHostShellScript } from '../../host-script/host-script.ts'
-import { createHostRefusedCallError, type HostRefusedCallError } from '../host-refusal.ts'
-import type { TabSeparatedFields } from '../script-call.ts'
-import { encodeBase64 } from './fields.ts'
-import { sendRawHostScriptCall, type RawHostScriptCallSender } from './raw-call.ts'
-import { decodeHostScriptReply, type DecodedHostReply, type HostReplyLayout } from './records.ts'
-import { hostScriptVerbs, type HostScriptVerb } from './verbs.ts'
-import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { createHostRefusedCallError, type HostRefusedCallError } from '../call-errors.ts'
 import { whileWaiting } from '../../waits.ts'
 import { retryIfTooSlow } from '../../ssh/too-slow.ts'
-import { readOnlyVerbs, awaitedActivities } from './slow-calls.ts'
+import { mapValues } from '../../../../renderers/shared/collections.ts'
+import { decodeHostScriptReply, type ReplyRecordLayout } from './records.ts'
+import {
+  hostScriptVerbs,
+  readOnlyVerbs,
+  awaitedActivities,
+  type HostScriptVerb,
+  type VerbReply,
+  type VerbName,
+} from './verbs.ts'
 
-export type HostScriptVerbName = keyof typeof hostScriptVerbs
-export type HostScriptVerbReply<Verb extends HostScriptVerbName> = DecodedHostReply<
-  (typeof hostScriptVerbs)[Verb]['reply']
->
+/** The untyped call to the host script, on which the typed functions in client/ are built. */
+export interface RawVerbCall {
+  readonly verb: string
+  readonly args: TabSeparatedFields
+  readonly input: readonly TabSeparatedFields[]
+  readonly timeoutMs: number
+  /** Puts the run's fencing number before the input. */
+  readonly isFenced: boolean
+}
 
-interface CallOptions {
+/** The method's key is a symbol, so that only code that may import this file can send a raw call through a session. */
+export const sendRawHostScriptCall: unique symbol = Symbol('sendRawHostScriptCall')
+
+export interface RawCallSender {
+  /** The connection applies these to `timeoutMs`. A caller applies them only to its own deadlines. */
+  readonly timeoutFactors?: TimeoutFactors
+  /** Throws a FailureError if the connection is lost or the reply is cut off. A refusal is returned. */
+  [sendRawHostScriptCall](host: string, call: RawVerbCall): Promise<HostScriptResponse>
+}
+
+export interface VerbCallOptions {
   readonly args?: readonly (string | number)[]
   readonly input?: readonly TabSeparatedFields[]
   /** The connection multiplies it by the host's timeout factor. */
@@ -30,13 +50,13 @@ interface CallOptions {
 }
 
 /** Throws a HostRefusedCallError if the host refuses, and another FailureError if the outcome is unknown. */
-export async function callHostScriptVerb<Verb extends HostScriptVerbName>(
-  session: RawHostScriptCallSender,
+export async function callHostScriptVerb<Verb extends VerbName>(
+  session: RawCallSender,
   host: string,
   verb: Verb,
-  options: CallOptions,
-): Promise<HostScriptVerbReply<Verb>> {
-  const result = await tryHostScriptVerb(session, host, verb, options)
+  options: VerbCallOptions,
+): Promise<VerbReply<Verb>> {
+  const result = await tryVerb(session, host, verb, options)
   if (result.refusal !== null) throw result.refusal
   return result.reply
 }
@@ -47,49 +67,36 @@ type CallResult<Reply> =
   | { readonly refusal: HostRefusedCallError; readonly reply: Partial<Reply> }
 
 /** Like `callHostScriptVerb`, but returns a refusal instead of throwing it. */
-export async function tryHostScriptVerb<Verb extends HostScriptVerbName>(
-  session: RawHostScriptCallSender,
+export async function tryVerb<Verb extends VerbName>(
+  session: RawCallSender,
   host: string,
   verb: Verb,
-  {
-    args = [],
-    input = [],
-    timeoutMs,
-    overrides,
-    isReadOnly = readOnlyVerbs.has(verb),
-    activity = awaitedActivities[verb],
-  }: CallOptions,
-): Promise<CallResult<HostScriptVerbReply<Verb>>> {
+  options: VerbCallOptions,
+): Promise<CallResult<VerbReply<Verb>>> {
+  const { args = [], input = [], timeoutMs, overrides, isReadOnly = readOnlyVerbs.has(verb) } = options
   const { isFenced, reply, purpose = `run "${verb}"` }: HostScriptVerb = { ...hostScriptVerbs[verb], ...overrides }
-  const raw = { verb, args: args.map(String), input, timeoutMs, isFenced }
-  const send = () => session[sendRawHostScriptCall](host, raw)
+  const send = () => session[sendRawHostScriptCall](host, { verb, args: args.map(String), input, timeoutMs, isFenced })
   // The lease is renewed in the background, so it is rarely what the run waits for.
-  const { records, refused } = await whileWaiting(
-    verb === 'lease' ? 'ssh' : 'call',
-    `${host} to ${activity ?? purpose}`,
-    () => (isReadOnly ? retryIfTooSlow(send) : send()),
-  )
-  const decoded = decodeHostScriptReply(
-    host,
-    refused === null ? reply : allOptional(reply),
-    records,
-  ) as HostScriptVerbReply<Verb>
+  const kind = verb === 'lease' ? 'ssh' : 'call'
+  const awaited = `${host} to ${options.activity ?? awaitedActivities[verb] ?? purpose}`
+  const { records, refused } = await whileWaiting(kind, awaited, () => (isReadOnly ? retryIfTooSlow(send) : send()))
+  const layout = refused === null ? reply : mapValues(reply, makeOptional)
+  const decoded = decodeHostScriptReply(host, layout, records) as VerbReply<Verb>
   return { refusal: refused === null ? null : createHostRefusedCallError(host, purpose, refused), reply: decoded }
 }
 
-function allOptional(reply: HostReplyLayout): HostReplyLayout {
-  return Object.fromEntries(
-    Object.entries(reply).map(([kind, layout]) => [
-      kind,
-      layout.count === 'one' ? { ...layout, count: 'optional' } : layout,
-    ]),
-  )
+function makeOptional(layout: ReplyRecordLayout): ReplyRecordLayout {
+  return layout.count === 'one' ? { ...layout, count: 'optional' } : layout
 }
 
 /**
  * Returns an input line that makes the host save the whole script, so that a systemd unit can run the script after the
  * connection has closed.
  */
-export function hostScriptUploadInputLine(session: RawHostScriptCallSender, host: string): TabSeparatedFields {
+export function scriptUploadLine(session: RawCallSender, host: string): TabSeparatedFields {
   return ['script', encodeBase64(setScriptTimeoutFactor(fullHostShellScript, timeoutFactor(session, host)))]
+}
+
+export function encodeBase64(text: string, encoding: 'utf8' | 'latin1' = 'utf8'): string {
+  return Buffer.from(text, encoding).toString('base64')
 }

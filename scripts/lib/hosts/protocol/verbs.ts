@@ -2,23 +2,26 @@
  * Every command (verb) of the host script that the deployer calls, with the records of its reply. A test compares this
  * table with the script.
  */
-import * as fields from './fields.ts'
-import { repeatedRecord, requiredRecord, optionalRecord, type HostReplyLayout } from './records.ts'
-
-const {
-  anyTextField,
-  base64BytesField,
+import {
+  repeatedRecord,
+  requiredRecord,
+  optionalRecord,
   eitherField,
-  base64TextField,
+  enumField,
   exitCodeField,
   integerField,
-  commaListField,
-  nullableField,
-  enumField,
+  base64TextField,
+  nonEmptyField,
   sha256Field,
   optionalLastField,
-  nonEmptyField,
-} = fields
+  base64BytesField,
+  nullableField,
+  anyTextField,
+  commaListField,
+  type HostReplyLayout,
+  type FieldDecoder,
+  type DecodedHostReply,
+} from './records.ts'
 
 export interface HostScriptVerb<Reply extends HostReplyLayout = HostReplyLayout> {
   /** The call carries the run's fencing number, and the host refuses it if a newer run has taken over. */
@@ -28,12 +31,13 @@ export interface HostScriptVerb<Reply extends HostReplyLayout = HostReplyLayout>
   readonly purpose?: string
 }
 
-const unfenced = <R extends HostReplyLayout>(purpose: string, reply: R): HostScriptVerb<R> => ({
-  isFenced: false,
-  reply,
-  purpose,
-})
-const fenced = <R extends HostReplyLayout>(reply: R): HostScriptVerb<R> => ({ isFenced: true, reply })
+function unfenced<R extends HostReplyLayout>(purpose: string, reply: R): HostScriptVerb<R> {
+  return { isFenced: false, reply, purpose }
+}
+
+function fenced<R extends HostReplyLayout>(reply: R): HostScriptVerb<R> {
+  return { isFenced: true, reply }
+}
 
 /** Records without fields. `done` is required and confirms success. `flag` is optional and reports a condition. */
 const done = requiredRecord({})
@@ -46,7 +50,7 @@ const flag = optionalRecord({})
 const jobState = eitherField(enumField('none', 'running', 'broken'), exitCodeField)
 
 /** Decodes a node name and its number of guests, such as "pve1:2". */
-const guestCount: fields.ReplyFieldDecoder<readonly [node: string, count: number]> = (field) => {
+const guestCount: FieldDecoder<readonly [node: string, count: number]> = (field) => {
   const [, node, count] = /^([^:]+):(\d{1,9})$/.exec(field ?? '') ?? []
   return node === undefined ? undefined : [node, Number(count)]
 }
@@ -352,3 +356,45 @@ export const hostScriptVerbs = {
   'cluster-device': { ...fenced({ configured: flag, running: flag }), purpose: 'change its quorum device' },
   qnetd: unfenced('act as a quorum device', { signed: optionalRecord({ archive: base64BytesField }) }),
 } as const
+
+export type VerbName = keyof typeof hostScriptVerbs
+export type VerbReply<Verb extends VerbName> = DecodedHostReply<(typeof hostScriptVerbs)[Verb]['reply']>
+
+/** Calls that change nothing, and are repeated after a timeout. For "probe" and "ask", that depends on the command. */
+export const readOnlyVerbs: ReadonlySet<VerbName> = new Set<VerbName>([
+  'inspect',
+  'look',
+  'fencing',
+  'show',
+  'sockets',
+  'pvefirewall',
+  'tasked',
+  'installing',
+  'made',
+  'parse',
+  'cluster-moved',
+])
+
+/** Completes "waiting for pve1 to …". Defaults to the verb's purpose. */
+export const awaitedActivities: Readonly<Partial<Record<VerbName, string>>> = {
+  inspect: 'report its state',
+  look: 'report the state of its files',
+  fencing: 'report the state of HA',
+  probe: 'pass its health checks',
+  stage: 'store the new files',
+  arm: 'set its rollback timer',
+  activate: "install the files and run the step's actions",
+  confirm: 'confirm the step',
+  revert: 'roll the step back',
+  keys: 'generate its keys',
+  tasked: 'finish a running command',
+  installing: 'install packages',
+  made: 'create a guest',
+  stop: 'shut a guest down',
+  'note-ha': 'prepare to disarm HA',
+  'disarm-ha': 'disarm HA',
+  'arm-ha': 'rearm HA',
+  'drop-ha': 'rearm HA',
+  'cluster-moved': 'create or join the cluster',
+  'cluster-leave': 'leave the cluster',
+}

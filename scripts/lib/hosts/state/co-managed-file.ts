@@ -2,7 +2,7 @@
 import type { DeployedConfigEntryVersions } from '../../bundle/entries/merge-file.ts'
 
 /** A file that other programs also write, as it currently is on a host. */
-export interface CoManagedFileOnHost {
+export interface LiveSharedFile {
   /** One character per byte. Empty if the file does not exist. */
   readonly text: string
   /** The names of the entries that were deployed to this file earlier. */

@@ -5,7 +5,7 @@ import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../..
 import { findHostGeneratedKeyPairId } from '../../bundle/host-generated-keys.ts'
 import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
 import { mergeEntriesIntoCoManagedFile, isCoManagedFile, sha256Hex } from './shared-entries.ts'
-import type { CoManagedFileOnHost } from './co-managed-file.ts'
+import type { LiveSharedFile } from './co-managed-file.ts'
 import { selectSharedConfigFileFormat } from '../../bundle/entries/select-format.ts'
 
 export interface DesiredFile {
@@ -38,7 +38,7 @@ export function buildDesiredFile(
   file: ManagedFileMetadata,
   secrets: SecretValueProvider,
   serials: Readonly<Record<Id, number>>,
-  live: CoManagedFileOnHost,
+  live: LiveSharedFile,
 ): DesiredFile {
   if (isCoManagedFile(file)) {
     const entries =

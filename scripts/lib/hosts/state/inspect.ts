@@ -7,8 +7,8 @@ import {
   type HostStatusQuery,
   type HostStatusReply,
 } from '../client/inspection.ts'
-import { parseGuestFilesHeader } from '../client/guest-files.ts'
-import { createMalformedHostReplyError } from '../malformed-reply.ts'
+import { parseGuestFilesHeader } from '../client/proxmox-guests.ts'
+import { createMalformedHostReplyError } from '../call-errors.ts'
 import type { Session } from '../session.ts'
 import { parseMaintenanceRecord, toGuestRecovery, parseRecordedGuests } from '../open-work/records.ts'
 import { timeoutAdvice } from '../../ssh/too-slow.ts'

@@ -2,7 +2,7 @@ import { createPublicKey } from 'node:crypto'
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import { isX25519Key } from '../../bundle/text.ts'
 import type { HostGeneratedKeyPairs } from '../client/host-state.ts'
-import { createMalformedHostReplyError } from '../malformed-reply.ts'
+import { createMalformedHostReplyError } from '../call-errors.ts'
 import type { KeyPairGeneratedOnHost } from './facts.ts'
 
 /** Returns the key pairs that exist on the host. Throws a FailureError if a public key is malformed or too short. */

@@ -1,13 +1,13 @@
 import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
 import { pveSectionConfigFormat as format } from '../../bundle/entries/section-format.ts'
 import type { ManagedFileMetadata } from '../../bundle/rendering.ts'
-import type { CoManagedFileOnHost } from './co-managed-file.ts'
+import type { LiveSharedFile } from './co-managed-file.ts'
 
 /**
  * Gives the rules that Proxmox VE converted from quorate's HA groups the names that they have in the lab. Unlike
  * replacing a rule, this keeps the guests, nodes and comment that an administrator added to the group.
  */
-export function renameConvertedHaRules({ own }: ManagedFileMetadata, live: CoManagedFileOnHost): CoManagedFileOnHost {
+export function renameConvertedHaRules({ own }: ManagedFileMetadata, live: LiveSharedFile): LiveSharedFile {
   const converted = Object.keys(own?.by === 'sections' ? (own.replaces ?? {}) : {}).filter((name) =>
     live.names.has(name),
   )

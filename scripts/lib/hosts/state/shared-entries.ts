@@ -28,7 +28,7 @@ import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
 import { inspectFilesOnHost } from './inspect.ts'
 import type { HostFacts, ManagedFileStatus, LabFacts } from './facts.ts'
-import type { CoManagedFileOnHost } from './co-managed-file.ts'
+import type { LiveSharedFile } from './co-managed-file.ts'
 
 export type CoManagedFileManifest = ManagedFileMetadata & { readonly own: EntryOwnership }
 
@@ -47,7 +47,7 @@ export function isFileCreatedByOtherProgram(file: ManagedFileMetadata | null): b
  */
 export function mergeEntriesIntoCoManagedFile(
   file: CoManagedFileManifest,
-  current: CoManagedFileOnHost,
+  current: LiveSharedFile,
   removal: 'remove' | null = null,
   entries = fileEntries(file),
 ): Buffer {
@@ -72,11 +72,7 @@ export function mergeEntriesIntoCoManagedFile(
   return Buffer.from(merged === text ? live.text : merged, 'latin1')
 }
 
-export function currentCoManagedFileOnHost(
-  facts: LabFacts,
-  host: string,
-  file: ManagedFileMetadata,
-): CoManagedFileOnHost {
+export function currentCoManagedFileOnHost(facts: LabFacts, host: string, file: ManagedFileMetadata): LiveSharedFile {
   const { path, store } = file
   const hosts = store === 'pmxcfs' ? hostsSharingPmxcfs(facts, host) : [facts.get(host)]
   const written = hosts.filter((fact) => fact?.managed.some((item) => isSamePathIgnoringGuestNode(item.path, path)))
@@ -122,7 +118,7 @@ function entryVersions(
 /** Returns the texts of quorate's entries by name: the deployed versions, followed by the version in `file`. */
 export function deployedAndDesiredEntryTexts(
   file: ManagedFileMetadata,
-  { previous = new Map() }: Pick<CoManagedFileOnHost, 'previous'>,
+  { previous = new Map() }: Pick<LiveSharedFile, 'previous'>,
 ): DeployedConfigEntryVersions {
   const current = [...fileEntries(file)].map(([name, text]) => [name, [...(previous.get(name) ?? []), text]] as const)
   return new Map([...previous, ...current])
@@ -141,7 +137,7 @@ export function managedAndReplacedEntryNames(file: CoManagedFileManifest): reado
  */
 export function findConflictingUnmanagedEntries(
   file: CoManagedFileManifest,
-  { text, names }: CoManagedFileOnHost,
+  { text, names }: LiveSharedFile,
 ): readonly string[] {
   if (file.own.by === 'keys' && file.own.goes !== undefined) return []
   const format = selectSharedConfigFileFormat(file.own)

@@ -1,6 +1,6 @@
 /** Parses the JSON files in a host's /var/lib/quorate. */
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import { createMalformedHostReplyError } from '../malformed-reply.ts'
+import { createMalformedHostReplyError } from '../call-errors.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 
 /**

@@ -1,13 +1,13 @@
 /** Runs upkeep.sh on a host to query its update and kernel status, and to carry out upkeep actions. */
 import { FailureError } from '../../failure.ts'
 import { queryOrFail, requireCommandSuccess } from '../../hosts/command-runner.ts'
-import { createMalformedHostReplyError } from '../../hosts/malformed-reply.ts'
+import { createMalformedHostReplyError } from '../../hosts/call-errors.ts'
 import type { CommandResult } from '../../hosts/probe-failure.ts'
 import { describeAptSourceErrors } from '../../hosts/packages/apt-source-errors.ts'
+import type { HostCommands } from '../../hosts/hosts.ts'
 import { parseHostUpdateProgressRecord, type HostUpdateProgressRecord } from './update-progress-record.ts'
 import { parsePendingAptUpdates, type PendingAptUpdates } from './pending-updates.ts'
 import { updateAndRebootShellScript } from './upkeep-script.ts'
-import type { HostCommands } from '../../hosts/hosts.ts'
 
 export interface HostUpdateAndKernelStatus {
   /** The boot ID, which changes with every boot. */

@@ -2,7 +2,7 @@
  * The update state that a host stores in /var/lib/quorate/upkeep/note. It has everything that another run needs to
  * resume.
  */
-import { createMalformedHostReplyError } from '../../hosts/malformed-reply.ts'
+import { createMalformedHostReplyError } from '../../hosts/call-errors.ts'
 import type { Dependant } from '../../proxmox/guests/dependants.ts'
 import type { HeldPackageUpdate } from './pending-updates.ts'
 

@@ -5,15 +5,16 @@ import type { LabFacts, HostFacts } from '../../hosts/state/facts.ts'
 import { refused, asFailure, failed, FailureError } from '../../failure.ts'
 import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
 import { quorumDeviceSshRoute } from '../../bundle/quorum-device.ts'
-import { exportQdeviceCertificates, importQdeviceCertificates } from '../../hosts/client/proxmox-cluster.ts'
 import {
+  exportQdeviceCertificates,
+  importQdeviceCertificates,
   createQdeviceCertificateRequest,
   importSignedQdeviceCertificate,
   prepareQnetd,
   controlQdeviceOnNode,
   type QdeviceCertificateRequest,
 } from '../../hosts/client/quorum-device.ts'
-import { HostRefusedCallError } from '../../hosts/host-refusal.ts'
+import { HostRefusedCallError } from '../../hosts/call-errors.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
 import { addTimeoutFactor } from '../../ssh/routes.ts'

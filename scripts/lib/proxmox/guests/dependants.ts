@@ -20,7 +20,7 @@ import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { Cluster } from '../cluster.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
 import { runOrFail, queryOrFail, type HostCommandRunner } from '../../hosts/command-runner.ts'
-import { createMalformedHostReplyError } from '../../hosts/malformed-reply.ts'
+import { createMalformedHostReplyError } from '../../hosts/call-errors.ts'
 import type { PveQueryRunner } from '../pvesh.ts'
 
 /** Plain data, which can be stored as JSON. */

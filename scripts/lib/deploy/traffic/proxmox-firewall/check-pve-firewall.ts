@@ -11,11 +11,11 @@ import type { RolloutState } from '../../../engine/step/rollout-state.ts'
 import { renderDeployedTrafficFlows } from '../deployed-flows.ts'
 import { emptyFirewallCheckFindings, type FirewallCheckFindings } from '../findings.ts'
 import { queryEachHost } from '../read-network.ts'
+import { queryPveFirewall } from '../../../hosts/client/inspection.ts'
 import { findingsForFirewallDroppedFlows } from './dropped-flow-findings.ts'
 import { findFlowsDroppedByPveFirewall } from './dropped-flows.ts'
 import { clusterFirewallPath, listHostsBehindPveFirewall } from './filtered-hosts.ts'
 import { createIsNewlyAddedFlowPredicate } from './new-traffic.ts'
-import { queryPveFirewall } from '../../../hosts/client/traffic.ts'
 
 /** Queries only the nodes on which the Proxmox VE firewall is enabled. */
 export async function checkFlowsPassPveFirewall(

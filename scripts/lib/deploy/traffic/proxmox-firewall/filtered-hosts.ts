@@ -5,10 +5,10 @@ import type { LabIpAddressAssignment, LabAddressesAndNetworkFlows } from '../../
 import { optionalCommandOutput, HostNetworkQueryError } from '../command-output.ts'
 import { parseInterfaceAddresses, type LiveInterfaceAddress } from '../parse-addresses.ts'
 import { canonicalIpAddressKey, isWithinSubnet } from '../address-and-port-ranges.ts'
+import type { NamedCommandOutputs } from '../../../hosts/client/inspection.ts'
 import type { PveFirewallRuleScope } from './compile-rules.ts'
 import { parsePveFirewallFile, type PveFirewallFile } from './parse-firewall-file.ts'
 import { buildGuestFirewallRuleset, buildNodeFirewallRuleset, type PveFirewallRuleset } from './ruleset.ts'
-import type { NamedCommandOutputs } from '../../../hosts/client/traffic.ts'
 
 export const clusterFirewallPath = '/etc/pve/firewall/cluster.fw'
 

@@ -2,7 +2,7 @@
 import { mapConcurrently } from '../../../map-concurrently.ts'
 import { haveSameConfigFileEntries } from '../../../hosts/state/shared-entries.ts'
 import { inspectFilesOnHost } from '../../../hosts/state/inspect.ts'
-import { HostRefusedCallError } from '../../../hosts/host-refusal.ts'
+import { HostRefusedCallError } from '../../../hosts/call-errors.ts'
 import type { Session } from '../../../hosts/session.ts'
 import type { RolloutStepResult } from '../step-result.ts'
 import type { RolloutStepContext } from '../context.ts'

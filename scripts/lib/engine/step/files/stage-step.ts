@@ -1,7 +1,7 @@
 /** Uploads, validates and discards a step's files on all its hosts, without activating them. */
 import { FailureError } from '../../../failure.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
-import { HostRefusedCallError } from '../../../hosts/host-refusal.ts'
+import { HostRefusedCallError } from '../../../hosts/call-errors.ts'
 import type { PreparedRolloutStep } from '../job.ts'
 import { uploadAndStageHostFiles } from '../../../hosts/client/stage.ts'
 import { discardStagedGeneration, type HostFileGenerationRef } from '../../../hosts/client/generation.ts'

@@ -1,7 +1,7 @@
 import type { Probe } from '../../../../../renderers/renderer.ts'
 import { failed, type FailureError } from '../../../failure.ts'
 import { runConfigCheckersOnStagedFiles, runProbeCommands } from '../../../hosts/client/commands.ts'
-import { HostRefusedCallError } from '../../../hosts/host-refusal.ts'
+import { HostRefusedCallError } from '../../../hosts/call-errors.ts'
 import type { CommandResult } from '../../../hosts/probe-failure.ts'
 import type { Session } from '../../../hosts/session.ts'
 import { isCheckSkipped, judgeCheck, needsLiveResult } from './complaints.ts'

@@ -16,7 +16,7 @@ import {
   isQuorumAtRisk,
   type StepRollbackDeadline,
 } from '../deadline.ts'
-import { HostRefusedCallError } from '../../../hosts/host-refusal.ts'
+import { HostRefusedCallError } from '../../../hosts/call-errors.ts'
 import { stepNumbersForProgressEvents, type PreparedRolloutStep } from '../job.ts'
 import type { RolloutStepResult, HaRearmResult } from '../step-result.ts'
 import type { RolloutStepContext } from '../context.ts'

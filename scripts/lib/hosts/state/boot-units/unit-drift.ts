@@ -1,7 +1,7 @@
 /** Finds the lab's units that would not start at the next boot, and how to repair them. Pure. */
-import { type HostSelection, isHostSelectedByOnlyOption } from '../../host-selection.ts'
+import { isHostSelectedByOnlyOption, type HostSelection } from '../../host-selection.ts'
 import type { HostConfigBundle } from '../../../bundle/rendering.ts'
-import type { UnitRepair } from '../../client/units.ts'
+import type { UnitRepair } from '../../client/packages.ts'
 import type { HostFacts } from '../facts.ts'
 import { listLabUnits, type LabUnits, type UnitIntent } from './lab-units.ts'
 import { findBootBlockers, resolveUnitAlias, type BootBlocker, type UnitGraph } from './unit-graph.ts'

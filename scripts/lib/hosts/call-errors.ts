@@ -1,5 +1,6 @@
+/** The errors for a host that has answered a call, but has refused it or sent a reply that cannot be decoded. */
 import { HostRespondedButUnusableError } from '../ssh/reachable-host-error.ts'
-import type { Failure } from '../failure.ts'
+import { failed, type Failure } from '../failure.ts'
 import { timeoutAdvice, raiseTimeoutFactor } from '../ssh/too-slow.ts'
 
 /** The host answered and refused the call. After any other FailureError from a call, it is unknown what the host did. */
@@ -45,4 +46,22 @@ export function createHostRefusedCallError(
     return new HostRefusedCallError(refused, { ...failure, code: 'host-too-slow', what, next: raiseTimeoutFactor }, 4)
   }
   return new HostRefusedCallError(refused, failure, isFenced ? 5 : 4)
+}
+
+export class MalformedHostReplyError extends HostRespondedButUnusableError {}
+
+/** The error for a reply that cannot be decoded. `next` says how to fix it, if that is known. */
+export function createMalformedHostReplyError(
+  host: string,
+  what: string,
+  cause?: unknown,
+  next?: string,
+): MalformedHostReplyError {
+  return failed('malformed-reply', host, {
+    what: `cannot parse the response from ${host}: ${what}`,
+    now: 'the state of the host is unknown',
+    next: next ?? `check that /, /run and /var/lib/quorate are not full on ${host}`,
+    cause,
+    errorClass: MalformedHostReplyError,
+  })
 }
