@@ -6,7 +6,7 @@ import { findStorageDependants, listStorageUsers } from '../bundle/guests/storag
 import type { LabRendering } from '../bundle/rendering.ts'
 import { asFailure, FailureError, refused, reworded } from '../failure.ts'
 import type { GroupHealthCheckSpec } from '../hosts/groups/group-health.ts'
-import { buildRestartedGuestHealthCheck } from '../hosts/groups/restarted-guest.ts'
+import { buildRestartedGuestHealthCheck } from '../hosts/groups/host-health.ts'
 import { queryHostNetworkSockets } from '../hosts/client/inspection.ts'
 import {
   listRunningDependants,

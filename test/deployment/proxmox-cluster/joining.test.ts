@@ -6,13 +6,15 @@ import * as assert from 'uvu/assert'
 import type { Group, GroupMember, Probe } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../../scripts/lib/bundle/rendering.ts'
 import { addEmptyBundlesForRemovedNodes } from '../../../scripts/lib/hosts/state/removed-nodes.ts'
-import { buildGroupHealthCheckSpec } from '../../../scripts/lib/hosts/groups/group-health.ts'
+import {
+  buildGroupHealthCheckSpec,
+  type RolloutProgressLookup,
+} from '../../../scripts/lib/hosts/groups/rollout-checks.ts'
 import { startTestBench } from '../bench.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { unneededForNodeTests, copyDemoLab } from '../labs/demo-copy.ts'
 import { renderers } from '../../../renderers/index.ts'
 import { useAndClose } from '../../tools/closing.ts'
-import type { RolloutProgressLookup } from '../../../scripts/lib/hosts/groups/rollout-progress.ts'
 
 const ping = (peer: string): Probe => ({ title: peer, run: ['ping', peer], exit: [0], withinSeconds: 30 })
 

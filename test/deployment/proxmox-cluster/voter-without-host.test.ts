@@ -7,8 +7,8 @@ import {
   checkGroupKeepsMinimumMembers,
   probeAvailabilityGroupHealth,
   describeUnhealthyGroup,
-  buildGroupHealthCheckSpec,
 } from '../../../scripts/lib/hosts/groups/group-health.ts'
+import { buildGroupHealthCheckSpec } from '../../../scripts/lib/hosts/groups/rollout-checks.ts'
 import { omitAbsentGroupMembers } from '../../../scripts/lib/engine/step/omit-absent-members.ts'
 import type { Session } from '../../../scripts/lib/hosts/session.ts'
 

@@ -3,8 +3,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
-import { runAptJob } from '../../../scripts/lib/hosts/packages/apt-job.ts'
 import {
+  runAptJob,
   finishInterruptedInstallation,
   installMissingPackages,
 } from '../../../scripts/lib/hosts/packages/install-packages.ts'

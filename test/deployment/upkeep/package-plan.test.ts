@@ -1,8 +1,7 @@
 /** Parsing apt's simulation output, and the order in which hosts are updated. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { findUnsafeAptInstallReason } from '../../../scripts/lib/hosts/packages/install-safety.ts'
-import { parseAptSimulation } from '../../../scripts/lib/hosts/packages/parse-apt-simulation.ts'
+import { findUnsafeAptInstallReason, parseAptSimulation } from '../../../scripts/lib/hosts/packages/apt-simulation.ts'
 import { buildPackageInstallQueues } from '../../../scripts/lib/hosts/packages/install-queues.ts'
 import { addFirstStartUnitActions } from '../../../scripts/lib/engine/step/first-start.ts'
 import { addNeededAptPackagesToPlan } from '../../../scripts/lib/rollout/needed-packages.ts'

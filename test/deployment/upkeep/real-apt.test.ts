@@ -1,7 +1,7 @@
 /** The queries that upkeep sends to the real apt, and how it interprets the output. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { describeAptSourceErrors } from '../../../scripts/lib/hosts/packages/apt-source-errors.ts'
+import { describeAptSourceErrors } from '../../../scripts/lib/hosts/packages/install-errors.ts'
 import { parsePendingAptUpdates } from '../../../scripts/lib/procedures/upkeep/pending-updates.ts'
 import { testWithAptHost } from './apt-host.ts'
 

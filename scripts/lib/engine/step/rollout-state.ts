@@ -12,7 +12,7 @@ import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { FileSerialNumber, DesiredFile } from '../../hosts/state/desired-file.ts'
 import type { DeployedCommitRecord, LabFacts } from '../../hosts/state/facts.ts'
 import { isServicePartOfGroupMember } from '../../hosts/state/intermediate-member.ts'
-import type { RolloutProgressLookup } from '../../hosts/groups/rollout-progress.ts'
+import type { RolloutProgressLookup } from '../../hosts/groups/rollout-checks.ts'
 import type { CoManagedFileWrite } from './files/co-managed-write.ts'
 
 export interface RolloutState {

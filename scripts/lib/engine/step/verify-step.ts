@@ -1,10 +1,9 @@
 /** Tests the hosts after a step has been activated. */
 import type { FailureCode } from '../../failure-codes.ts'
+import { diagnoseProbeFailures, recordGroupHealth, type ProbeFailureDiagnosis } from '../../hosts/groups/diagnosis.ts'
 import { describeFailedPeerLogins, type PeerLogin } from './access/peer-logins.ts'
 import { secondsReservedForStepConfirm } from './deadline.ts'
-import { diagnoseProbeFailures, type ProbeFailureDiagnosis } from '../../hosts/groups/diagnosis.ts'
 import { describeGroupUnhealthyAgain, waitUntilGroupsStayHealthy } from './soak.ts'
-import { recordGroupHealth } from '../../hosts/groups/record-health.ts'
 import { describeUnreachableSshEndpoints, type RequiredSshEndpoints } from './verify-ssh-access.ts'
 import type { RolloutStepContext } from './context.ts'
 import type { PreparedRolloutStep } from './job.ts'

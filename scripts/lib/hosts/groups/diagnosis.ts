@@ -1,7 +1,35 @@
-/** Summarizes why a step's probes failed, with the root cause first and each host's failure listed once. */
+/** Records each group's latest health, and summarizes why a step's probes failed, with the root cause first. */
 import type { Id } from '../../../../renderers/renderer.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
 import type { AvailabilityGroupHealth, GroupHealthCheckSpec } from './group-health.ts'
+
+type GroupResult = readonly [GroupHealthCheckSpec, AvailabilityGroupHealth]
+
+export interface GroupHealthRecorder {
+  readonly specs: readonly GroupHealthCheckSpec[]
+  /** The latest result of each selected group. Groups that were never checked are omitted. */
+  lastResults(selected: readonly GroupHealthCheckSpec[]): readonly GroupResult[]
+}
+
+/** `onResult` is called with each result as it arrives. */
+export function recordGroupHealth(
+  specs: readonly GroupHealthCheckSpec[],
+  onResult: (health: AvailabilityGroupHealth) => void,
+): GroupHealthRecorder {
+  const lastResults = new Map<GroupHealthCheckSpec, AvailabilityGroupHealth>()
+  return {
+    specs: specs.map((spec) => ({
+      ...spec,
+      onResult: (health) => {
+        lastResults.set(spec, health)
+        onResult(health)
+      },
+    })),
+    lastResults: (selected) =>
+      selected.filter((spec) => lastResults.has(spec)).map((spec) => [spec, lastResults.get(spec)!]),
+  }
+}
 
 export interface ProbeFailureDiagnosis {
   /** A summary for the user: what to check first, followed briefly by its consequences. */
@@ -22,52 +50,40 @@ interface GroupFailure {
  * first unhealthy group is the cause.
  */
 export function diagnoseProbeFailures(
-  hostResults: readonly (readonly [GroupHealthCheckSpec, AvailabilityGroupHealth])[],
-  groupResults: readonly (readonly [GroupHealthCheckSpec, AvailabilityGroupHealth])[],
+  hostResults: readonly GroupResult[],
+  groupResults: readonly GroupResult[],
   lost: ReadonlySet<string>,
 ): ProbeFailureDiagnosis | null {
-  const unreachable = new Map(
-    [...hostResults, ...groupResults]
-      .flatMap(([, health]) => [...health.unreachable])
-      .filter(([host]) => !lost.has(host)),
-  )
-  const probeFailures = hostResults
-    .flatMap((result) => listGroupFailures(result, lost))
-    .filter(({ host }) => !unreachable.has(host ?? ''))
-  const groupFailures = groupResults.flatMap((result) => listGroupFailures(result, lost))
+  const unreachable = new Map([...hostResults, ...groupResults].flatMap(([, health]) => [...health.unreachable]))
+  for (const host of lost) unreachable.delete(host)
+  const probeFailures = listFailures(hostResults, lost).filter(({ host }) => !unreachable.has(host ?? ''))
+  const groupFailures = listFailures(groupResults, lost)
   const unhealthyGroups = unique(groupFailures.map(({ group }) => group))
-  const faults = [
-    ...unreachable.values(),
-    ...probeFailures.map(({ text }) => text),
-    ...groupFailures.map(({ text }) => text),
-  ]
-  if (faults.length === 0) return null
   const roots = [...unreachable.values(), ...probeFailures.map(({ text }) => text)]
-  if (roots.length > 0) return { text: summarizeCauses(roots, unhealthyGroups), faults: unique(faults) }
+  const faults = unique([...roots, ...groupFailures.map(({ text }) => text)])
+  if (faults.length === 0) return null
+  if (roots.length > 0) return { text: summarizeCauses(roots, unhealthyGroups), faults }
   const first = groupFailures.filter(({ group }) => group === unhealthyGroups[0]).map(({ text }) => text)
-  return { text: summarizeCauses(first, unhealthyGroups.slice(1)), faults: unique(faults) }
+  return { text: summarizeCauses(first, unhealthyGroups.slice(1)), faults }
 }
 
-function listGroupFailures(
-  [spec, health]: readonly [GroupHealthCheckSpec, AvailabilityGroupHealth],
-  lost: ReadonlySet<string>,
-): readonly GroupFailure[] {
-  const group = spec.group.id
-  const down = spec.members.flatMap(({ id, host }) => {
-    const reason = health.down.get(id)
-    return reason === undefined || lost.has(host) || health.onLostNodes?.has(id) === true
-      ? []
-      : [{ host, group, text: id === host ? reason : `${id}: ${reason}` }]
-  })
-  return [...down, ...health.disagreements.map((text) => ({ host: null, group, text }))]
+function listFailures(results: readonly GroupResult[], lost: ReadonlySet<string>): readonly GroupFailure[] {
+  const failures: GroupFailure[] = []
+  for (const [{ group, members }, health] of results) {
+    for (const { id, host } of members) {
+      const reason = health.down.get(id)
+      if (reason === undefined || lost.has(host) || health.onLostNodes?.has(id)) continue
+      failures.push({ host, group: group.id, text: id === host ? reason : `${id}: ${reason}` })
+    }
+    for (const text of health.disagreements) failures.push({ host: null, group: group.id, text })
+  }
+  return failures
 }
 
 function summarizeCauses(roots: readonly string[], unhealthyGroups: readonly Id[]): string {
   const causes = unique(roots)
-  const shown = causes.slice(0, 3).join('; ')
-  const rest =
-    causes.length > 3 ? `; and ${causes.length - 3} more ${causes.length === 4 ? 'problem' : 'problems'}` : ''
-  return unhealthyGroups.length === 0
-    ? `${shown}${rest}`
-    : `${shown}${rest}; also unhealthy: ${unhealthyGroups.join(', ')}`
+  const shown = causes.slice(0, 3)
+  if (causes.length > 3) shown.push(`and ${pluralize(causes.length - 3, 'more problem')}`)
+  if (unhealthyGroups.length > 0) shown.push(`also unhealthy: ${unhealthyGroups.join(', ')}`)
+  return shown.join('; ')
 }

@@ -2,11 +2,14 @@
  * Probes a guest from the node that it is on. The command is built here and not stored in manifests, so that one host
  * cannot make another run a command.
  */
-import type { GuestEndpoint, Probe } from '../../../../renderers/renderer.ts'
+import type { GuestEndpoint, Probe, Id } from '../../../../renderers/renderer.ts'
 import { asFailure, FailureError } from '../../failure.ts'
 import { describeProbeFailure, type CommandResult } from '../probe-failure.ts'
 import { runBatchedHostCommands } from '../probe.ts'
 import type { Session } from '../session.ts'
+import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { isProbedGuestGroup } from '../../rollout/probed-guest-groups.ts'
 
 export interface GuestEndpointHealth {
   /** The node that has the guest. Null if the guest was not found. */
@@ -107,4 +110,26 @@ export async function probeGuestEndpoints(
     else queue.unshift(current)
   }
   return health
+}
+
+export interface GuestGroupStatus {
+  readonly minimum: number
+  /** Keyed by guest. */
+  readonly members: Readonly<Record<string, GuestEndpointHealth>>
+}
+
+/** Probes the groups of services/groups.yaml for `quorate status`. Nodes in `unreachable` are not contacted. */
+export async function queryGuestGroupStatus(
+  session: Session,
+  rendering: LabRendering,
+  unreachable: ReadonlySet<string>,
+): Promise<Readonly<Record<Id, GuestGroupStatus>>> {
+  const groups = listRenderedAvailabilityGroups(rendering).filter(isProbedGuestGroup)
+  const all = groups.map(async ({ id, minimum, members }) => {
+    const results = members.map(
+      async ({ host, endpoint }) => [host, await probeGuestEndpoints(session, [endpoint!], unreachable)] as const,
+    )
+    return [id, { minimum, members: Object.fromEntries(await Promise.all(results)) }] as const
+  })
+  return Object.fromEntries(await Promise.all(all))
 }

@@ -8,18 +8,13 @@ import type {
   PerHost,
   Probe,
 } from '../../../../renderers/renderer.ts'
-import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import { asFailure } from '../../failure.ts'
-import { isGroupWithoutFiles, omitNewGuestsFromGroup } from '../../rollout/probed-guest-groups.ts'
-import { buildMidRolloutGroupMember } from '../state/intermediate-member.ts'
+import { asFailure, FailureError } from '../../failure.ts'
 import { matchRegexWithTimeout } from '../regex-timeout.ts'
 import { runBatchedHostCommands } from '../probe.ts'
 import { describeProbeFailure, isProbeFailureFinal, type CommandResult } from '../probe-failure.ts'
 import type { Session } from '../session.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { probeGuestEndpoints } from './endpoint-probe.ts'
-import { updatePeerAddressProbes } from './peer-address-probes.ts'
-import type { RolloutProgressLookup } from './rollout-progress.ts'
 
 export interface GroupHealthCheckSpec {
   readonly group: Group
@@ -65,101 +60,6 @@ export interface AvailabilityGroupHealth {
 }
 
 /**
- * Returns the group with the members to probe at this point of the rollout. Until all new members are present, only the
- * remaining old members are probed, because a new member cannot be up before its peers know it. After that, the members
- * of the new definition are probed.
- * A probe that only one host's manifest defines runs on that host alone, so that one host cannot make another run a
- * command.
- */
-export function buildGroupHealthCheckSpec(id: Id, position: RolloutProgressLookup): GroupHealthCheckSpec | null {
-  const next = findGroup(position.after, id)
-  const old = findGroup(position.before, id)
-  const group = next ?? old
-  if (group === null) return null
-  if (isGroupWithoutFiles(group))
-    return buildProbedGuestGroupSpec(omitNewGuestsFromGroup(group, position.newGuests ?? []), old)
-  const previousMember = ({ id: member, host }: GroupMember) => findMember(position.before[host], id, member)
-  if (next !== null && position.isCompleted(id))
-    return {
-      group,
-      members: next.members.map((member) => updatePeerAddressProbes(member, previousMember(member), member, position)),
-    }
-  const grows = next?.members.some((member) => !old?.members.some((each) => each.id === member.id)) ?? false
-  const hosts = [...(next?.members ?? []), ...(old?.members ?? [])].map((member) => [member.id, member.host] as const)
-  const members = [...new Map(hosts)].flatMap(([member, host]) => {
-    const after = next?.members.find((each) => each.id === member)
-    if (host === '') return after ?? old?.members.find((each) => each.id === member) ?? []
-    const before = findMember(position.before[host], id, member)
-    if (before === undefined) return []
-    const current = currentMemberDefinition(before, after, grows, position)
-    return current === null ? [] : updatePeerAddressProbes(current, before, after, position)
-  })
-  return { group, members, oldAgreementChecks: previousAgreementChecks(id, position, members) }
-}
-
-function buildProbedGuestGroupSpec(group: Group, old: Group | null): GroupHealthCheckSpec {
-  const target = (endpoint?: GuestEndpoint) => `${endpoint?.address} ${endpoint?.port}`
-  const changed = (old?.members ?? []).flatMap(({ id, endpoint }) => {
-    const next = group.members.find((member) => member.id === id)?.endpoint
-    return endpoint === undefined || target(endpoint) === target(next) ? [] : [[id, endpoint] as const]
-  })
-  return { group, members: group.members, oldEndpoints: new Map(changed) }
-}
-
-/**
- * The member's definition for the current state of its host, or null if it has left. `grows` is true if more members
- * are still to join.
- */
-function currentMemberDefinition(
-  before: GroupMember,
-  after: GroupMember | undefined,
-  grows: boolean,
-  position: RolloutProgressLookup,
-): GroupMember | null {
-  if (!position.isUpdated(before.host))
-    return position.hasChangeStarted(before) ? buildMidRolloutGroupMember(before, after) : before
-  if (after === undefined) return null
-  return grows ? withCommonProbes(after, before) : after
-}
-
-/**
- * Hosts that have not changed yet keep their old agreement checks. For example, they are checked for a router's old
- * address until the router has moved.
- */
-function previousAgreementChecks(
-  id: Id,
-  position: RolloutProgressLookup,
-  members: readonly GroupMember[],
-): PerHost<readonly AgreementCheck[]> {
-  const waiting = members.filter(
-    (member) => member.host !== '' && !position.isUpdated(member.host) && !position.hasChangeStarted(member),
-  )
-  return Object.fromEntries(
-    waiting.flatMap(({ host }) => {
-      const previousGroup = position.before[host]?.groups.find((group) => group.id === id)
-      return previousGroup === undefined ? [] : [[host, previousGroup.agree]]
-    }),
-  )
-}
-
-/**
- * While new members are still to join the group, keeps only the probes that the old and new definitions share, and
- * expects the old results.
- */
-function withCommonProbes(after: GroupMember, before: GroupMember): GroupMember {
-  const commands = new Set(after.up.map(({ run }) => JSON.stringify(run)))
-  return { ...after, up: before.up.filter(({ run }) => commands.has(JSON.stringify(run))) }
-}
-
-function findGroup(bundles: PerHost<HostConfigBundle>, id: Id): Group | null {
-  return Object.values(bundles).flatMap((bundle) => bundle.groups.filter((group) => group.id === id))[0] ?? null
-}
-
-function findMember(bundle: HostConfigBundle | undefined, group: Id, member: Id): GroupMember | undefined {
-  return bundle?.groups.find((each) => each.id === group)?.members.find((each) => each.id === member)
-}
-
-/**
  * Runs the probes and agreement checks of every member. Members on an unreachable host count as down, and hosts in
  * `lost` are not contacted. A member on an unmanaged host is covered by the other members' probes.
  */
@@ -168,107 +68,106 @@ export async function probeAvailabilityGroupHealth(
   session: Session,
   lost: ReadonlySet<string>,
 ): Promise<AvailabilityGroupHealth> {
-  const agreementChecks = ({ host }: GroupMember) => spec.oldAgreementChecks?.[host] ?? spec.group.agree
   // A proxy must be deployable while all servers of one of its backends have yet to be restored.
   const isLostServer = (peer: string) => lost.has(peer) && spec.group.members.every(({ host }) => host !== peer)
-  const canPass = ({ peers = [] }: GroupMember['up'][number]) => peers.length === 0 || !peers.every(isLostServer)
+  const canPass = ({ peers = [] }: Probe) => peers.length === 0 || !peers.every(isLostServer)
   const members = spec.members
     .filter(({ host }) => host !== '')
     .map((member) => ({ ...member, up: member.up.filter(canPass) }))
+  const results = await Promise.all(members.map((member) => probeMember(spec, session, lost, member)))
+  const health = summarizeHealth(spec, results)
+  spec.onResult?.(health)
+  return health
+}
+
+interface MemberResult {
+  readonly member: GroupMember
+  /** Null if the member is up. */
+  readonly fault: string | null
+  readonly isUnreachable?: true
+  readonly isOnLostNode?: boolean
+  readonly isFinal?: boolean
+  /** By the title of the agreement check. */
+  readonly values?: ReadonlyMap<string, string>
+  /** For each failed probe, the seconds for which it may fail. */
+  readonly pauses?: readonly number[]
+  /** The optional probes that passed. */
+  readonly passed?: readonly Probe[]
+}
+
+async function probeMember(
+  spec: GroupHealthCheckSpec,
+  session: Session,
+  lost: ReadonlySet<string>,
+  member: GroupMember,
+): Promise<MemberResult> {
+  const { host, endpoint, up } = member
+  if (lost.has(host)) return { member, fault: 'assumed to be down' }
+  if (endpoint !== undefined) {
+    const old = spec.oldEndpoints?.get(member.id)
+    const { node, fault } = await probeGuestEndpoints(session, old === undefined ? [endpoint] : [endpoint, old], lost)
+    return { member, fault, isOnLostNode: node !== null && lost.has(node) }
+  }
   const { optionalProbes = [] } = spec
-  const results = await Promise.all(
-    members.map(async (member) => {
-      const agreements = agreementChecks(member)
-      if (lost.has(member.host)) return { member, fault: 'assumed to be down', reportedValues: null }
-      if (member.endpoint !== undefined) {
-        const old = spec.oldEndpoints?.get(member.id)
-        const { node, fault } = await probeGuestEndpoints(
-          session,
-          [member.endpoint, ...(old === undefined ? [] : [old])],
-          lost,
-        )
-        return { member, fault, reportedValues: null, isOnLostNode: node !== null && lost.has(node) }
-      }
-      try {
-        const outputs = await runBatchedHostCommands(
-          member.host,
-          session,
-          [...member.up, ...agreements, ...optionalProbes].map((each) => each.run),
-        )
-        const failed = member.up.flatMap((probe, index) => {
-          const output = outputs[index] as CommandResult
-          const reason = describeProbeFailure(probe, output)
-          return reason === null
-            ? []
-            : [{ why: reason, pauses: probe.pausesSeconds ?? 0, isFinal: isProbeFailureFinal(probe, output) }]
-        })
-        const faults = failed.map(({ why: reason }) => reason)
-        const pauses = failed.map((each) => each.pauses)
-        const reportedValues = new Map(
-          agreements.map((agreement, index) => [
-            agreement.title,
-            extractValueMembersMustAgreeOn(agreement, outputs[member.up.length + index] as CommandResult),
-          ]),
-        )
-        const optionalOutputs = outputs.slice(member.up.length + agreements.length)
-        const passed = optionalProbes.filter(
-          (probe, index) => describeProbeFailure(probe, optionalOutputs[index] as CommandResult) === null,
-        )
-        const isFinal = failed.some((each) => each.isFinal)
-        return { member, fault: faults.length > 0 ? faults.join('; ') : null, reportedValues, pauses, passed, isFinal }
-      } catch (error) {
-        const { what } = asFailure(error).failure
-        return { member, fault: what, reportedValues: null, unreachable: what }
-      }
-    }),
-  )
-  const unreachable = new Map(
-    results.flatMap(({ member, unreachable: reason }) =>
-      reason === undefined ? [] : [[member.host, reason] as const],
-    ),
-  )
-  const down = new Map(
-    results.flatMap(({ member, fault: reason }) => (reason === null ? [] : [[member.id, reason] as const])),
-  )
-  const responses = results.flatMap(({ member, reportedValues }) =>
-    reportedValues === null ? [] : [{ member, reportedValues }],
-  )
-  const picked = (title: string) =>
-    responses.flatMap(({ member, reportedValues }) => {
-      const found = reportedValues.get(title)
-      return found === undefined ? [] : [{ host: member.host, value: found }]
+  const agreements = agreementChecks(spec, member)
+  const checks = [...up, ...agreements, ...optionalProbes]
+  const commands = checks.map(({ run }) => run)
+  const outputs = await runBatchedHostCommands(host, session, commands).catch(asFailure)
+  if (outputs instanceof FailureError) return { member, fault: outputs.failure.what, isUnreachable: true }
+  const outputOf = (check: Probe | AgreementCheck) => outputs[checks.indexOf(check)] as CommandResult
+  const failures = up
+    .map((probe) => ({ probe, reason: describeProbeFailure(probe, outputOf(probe)) }))
+    .filter(({ reason }) => reason !== null)
+  return {
+    member,
+    fault: failures.length > 0 ? failures.map(({ reason }) => reason).join('; ') : null,
+    isFinal: failures.some(({ probe }) => isProbeFailureFinal(probe, outputOf(probe))),
+    values: new Map(agreements.map((check) => [check.title, extractValueMembersMustAgreeOn(check, outputOf(check))])),
+    pauses: failures.map(({ probe }) => probe.pausesSeconds ?? 0),
+    passed: optionalProbes.filter((probe) => describeProbeFailure(probe, outputOf(probe)) === null),
+  }
+}
+
+function agreementChecks(spec: GroupHealthCheckSpec, { host }: GroupMember): readonly AgreementCheck[] {
+  return spec.oldAgreementChecks?.[host] ?? spec.group.agree
+}
+
+function summarizeHealth(spec: GroupHealthCheckSpec, results: readonly MemberResult[]): AvailabilityGroupHealth {
+  const down = new Map<Id, string>()
+  const unreachable = new Map<string, string>()
+  const onLostNodes = new Set<Id>()
+  let toleratedSeconds = Infinity
+  for (const { member, fault, isUnreachable, isOnLostNode, pauses = [0] } of results) {
+    if (isOnLostNode) onLostNodes.add(member.id)
+    if (fault === null) continue
+    down.set(member.id, fault)
+    if (isUnreachable) unreachable.set(member.host, fault)
+    toleratedSeconds = Math.min(toleratedSeconds, ...pauses)
+  }
+  const disagreements: string[] = []
+  const agreedValues = new Map<string, string>()
+  const checks = results.length > 0 ? results.flatMap(({ member }) => agreementChecks(spec, member)) : spec.group.agree
+  for (const [title, check] of new Map(checks.map((each) => [each.title, each]))) {
+    const reported = results.flatMap(({ member, values }) => {
+      const value = values?.get(title)
+      return value === undefined ? [] : { host: member.host, value }
     })
-  const agreements = [
-    ...new Map(
-      (members.length > 0 ? members.flatMap(agreementChecks) : spec.group.agree).map((check) => [check.title, check]),
-    ),
-  ].map(([, check]) => check)
-  const disagreements = agreements.flatMap(
-    (agreement) => describeDisagreement(agreement, picked(agreement.title)) ?? [],
-  )
-  const agreedValues = new Map(
-    agreements.flatMap(({ title, across }) =>
-      across === 'same' ? [[title, picked(title)[0]?.value ?? ''] as const] : [],
-    ),
-  )
+    const disagreement = describeDisagreement(check, reported)
+    if (disagreement !== null) disagreements.push(disagreement)
+    if (check.across === 'same') agreedValues.set(title, reported[0]?.value ?? '')
+  }
   const isOnlyPausing = unreachable.size === 0 && disagreements.length === 0 && down.size > 0
-  const toleratedSeconds = isOnlyPausing
-    ? Math.min(...results.flatMap(({ pauses = [0], fault: reason }) => (reason === null ? [] : pauses)))
-    : 0
-  const onLostNodes = new Set(results.flatMap(({ member, isOnLostNode }) => (isOnLostNode === true ? [member.id] : [])))
-  const passed = optionalProbes.filter((probe) => results.every((result) => result.passed?.includes(probe)))
-  const health = {
+  const passed = spec.optionalProbes?.filter((probe) => results.every((each) => each.passed?.includes(probe))) ?? []
+  return {
     down,
     unreachable,
     disagreements,
     agreedValues,
-    ...(passed.length > 0 ? { passedOptionalProbes: new Set(passed.map(({ title }) => title)) } : {}),
-    ...(toleratedSeconds > 0 ? { toleratedSeconds } : {}),
-    ...(results.some(({ isFinal }) => isFinal === true) ? { hasFinalFailure: true as const } : {}),
-    ...(onLostNodes.size > 0 ? { onLostNodes } : {}),
+    ...(passed.length > 0 && { passedOptionalProbes: new Set(passed.map(({ title }) => title)) }),
+    ...(isOnlyPausing && toleratedSeconds > 0 && { toleratedSeconds }),
+    ...(results.some(({ isFinal }) => isFinal) && { hasFinalFailure: true }),
+    ...(onLostNodes.size > 0 && { onLostNodes }),
   }
-  spec.onResult?.(health)
-  return health
 }
 
 /** Returns why the group is unhealthy, or null if it is healthy. Members on lost hosts are ignored. */

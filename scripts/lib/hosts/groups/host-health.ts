@@ -6,6 +6,7 @@ import type { HostAction, AgreementCheck, Probe } from '../../../../renderers/re
 import { systemdUnitMinUptimeSeconds } from '../../rollout/duration.ts'
 import type { ReloadedUnit } from '../../rollout/rollout.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import type { GroupHealthCheckSpec } from './group-health.ts'
 
 /**
@@ -22,12 +23,9 @@ export function buildHostHealthCheckSpec(
   reloaded: readonly ReloadedUnit[] = [],
 ): GroupHealthCheckSpec {
   const units = startedOrReloadedUnits(actions)
-  const up = [
-    ...probes,
-    ...units.flatMap((unit) =>
-      isProbedAsActive(unit, probes) ? [] : [unitNotFailedProbe(unit), unitNotExitedProbe(unit)],
-    ),
-  ]
+  const up = [...probes]
+  for (const unit of units)
+    if (!isProbedAsActive(unit, probes)) up.push(unitNotFailedProbe(unit), unitNotExitedProbe(unit))
   const member = { id: host, host, votes: 0, needs: [], provides: [], up }
   const soakSeconds = isFreshHost || units.length === 0 ? 0 : systemdUnitMinUptimeSeconds
   const agree = isFreshHost ? [] : units.map(sameInvocationCheck)
@@ -44,15 +42,29 @@ export function buildHostHealthCheckSpec(
   }
 }
 
+/** The time from a guest's start until it accepts SSH connections, on a busy node. */
+const bootSeconds = { pct: 60, qm: 300 } as const
+
+/**
+ * A guest that a step has restarted must be reachable, and all its services must be up again. `deployed` is the guest's
+ * current bundle, or null if nothing has been deployed to it yet.
+ */
+export function buildRestartedGuestHealthCheck(
+  guest: string,
+  tool: 'pct' | 'qm',
+  deployed: HostConfigBundle | null,
+): GroupHealthCheckSpec {
+  const reachableProbe = { title: `${guest} is reachable`, run: ['true'], exit: [0], withinSeconds: bootSeconds[tool] }
+  return buildHostHealthCheckSpec(guest, [reachableProbe, ...(deployed?.parts.flatMap(({ probe }) => probe) ?? [])])
+}
+
 /** Removes what `buildHostHealthCheckSpec` has added for these units. The service's own probes stay. */
 export function omitUnitChecks(spec: GroupHealthCheckSpec, units: readonly string[]): GroupHealthCheckSpec {
   if (units.length === 0) return spec
-  const checks = units.flatMap((unit) => [
-    unitNotFailedProbe(unit),
-    unitNotExitedProbe(unit),
-    sameInvocationCheck(unit),
-  ])
-  const isKept = ({ title }: { readonly title: string }) => !checks.some((check) => check.title === title)
+  const titles = [unitNotFailedProbe, unitNotExitedProbe, sameInvocationCheck].flatMap((build) =>
+    units.map((unit) => build(unit).title),
+  )
+  const isKept = ({ title }: { readonly title: string }) => !titles.includes(title)
   const members = spec.members.map((member) => ({ ...member, up: member.up.filter(isKept) }))
   return { ...spec, members, group: { ...spec.group, members, agree: spec.group.agree.filter(isKept) } }
 }
@@ -65,10 +77,10 @@ function isProbedAsActive(unit: string, probes: readonly Probe[]): boolean {
 }
 
 function startedOrReloadedUnits(actions: readonly HostAction[]): readonly string[] {
-  const startActions: readonly string[] = ['start', 'restart', 'reload']
-  return unique(
-    actions.flatMap((action) => ('unit' in action && startActions.includes(action.do) ? [action.unit] : [])),
-  )
+  const starts = actions
+    .filter((action) => 'unit' in action)
+    .filter((action) => ['start', 'restart', 'reload'].includes(action.do))
+  return unique(starts.map(({ unit }) => unit))
 }
 
 /**

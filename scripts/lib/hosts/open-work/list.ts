@@ -5,7 +5,7 @@ import type { RecoveryRecord } from '../client/recovery.ts'
 import type { HostFacts, LabFacts } from '../state/facts.ts'
 import { collectStartedRelocations } from '../state/guest-edits.ts'
 import { listDriftedSettings } from '../state/setting-drift.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
+import { unique, filterValues } from '../../../../renderers/shared/collections.ts'
 import {
   listHaVmids,
   parseFailedRun,
@@ -68,22 +68,14 @@ function listMaintenance(facts: LabFacts, target: LabRendering): readonly OpenWo
   const record = findMaintenance(facts, target.hosts)
   if (record === undefined) return []
   const { node, down } = record
-  const entry = createEntry(
-    'maintenance',
-    [node],
-    `${node} is in maintenance`,
-    `quorate maintenance end ${node} --apply`,
-  )
-  const recordedOn = listHostsWhere(facts, ({ maintenance }) => maintenance !== undefined)
-  return [
-    {
-      ...entry,
-      recordedOn,
-      down,
-      ignoredByHa: listHaVmids(record),
-      ...(record.state === 'ending' && { isEnding: true }),
-    },
-  ]
+  const command = `quorate maintenance end ${node} --apply`
+  const entry: OpenWork = {
+    ...createEntry('maintenance', [node], `${node} is in maintenance`, command),
+    recordedOn: listHostsWhere(facts, ({ maintenance }) => maintenance !== undefined),
+    down,
+    ignoredByHa: listHaVmids(record),
+  }
+  return [record.state === 'ending' ? { ...entry, isEnding: true } : entry]
 }
 
 /** A host with such a record has no facts. The entry is needed only if no other node has a copy. */
@@ -175,9 +167,8 @@ type MaintenanceFacts = ReadonlyMap<string, Pick<HostFacts, 'maintenance'>>
 
 /** The node's own copy comes first. */
 export function listMaintenanceCopies(facts: MaintenanceFacts, node: string): readonly MaintenanceRecord[] {
-  return [facts.get(node), ...facts.values()].flatMap((fact) =>
-    fact?.maintenance?.node === node ? [fact.maintenance] : [],
-  )
+  const copies = [facts.get(node), ...facts.values()].flatMap((fact) => fact?.maintenance ?? [])
+  return copies.filter((copy) => copy.node === node)
 }
 
 /**
@@ -185,11 +176,13 @@ export function listMaintenanceCopies(facts: MaintenanceFacts, node: string): re
  * last, so the other copies count only while that node does not answer.
  */
 export function findMaintenance(facts: MaintenanceFacts, hosts: object): MaintenanceRecord | undefined {
-  const copies = [...facts].flatMap(([host, { maintenance }]) =>
-    maintenance !== undefined && Object.hasOwn(hosts, maintenance.node) ? [{ host, maintenance }] : [],
-  )
-  const own = copies.find(({ host, maintenance }) => maintenance.node === host)
-  return (own ?? copies.find(({ maintenance }) => !facts.has(maintenance.node)))?.maintenance
+  let copy: MaintenanceRecord | undefined
+  for (const [host, { maintenance }] of facts) {
+    if (maintenance === undefined || !Object.hasOwn(hosts, maintenance.node)) continue
+    if (maintenance.node === host) return maintenance
+    if (!facts.has(maintenance.node)) copy ??= maintenance
+  }
+  return copy
 }
 
 /** Returns the node, and the lab's guests that were stopped with it, are on it, or have yet to be created on it. */
@@ -199,10 +192,8 @@ export function listHostsDownForMaintenance(
   { hosts, guests = {} }: LabRendering,
 ): readonly string[] {
   const currentNodes = locateGuests(facts)
-  const guestsOnNode = Object.keys(guests).filter(
-    (name) => (currentNodes.get(guests[name]!.vmid) ?? guests[name]!.node) === node,
-  )
-  return unique([node, ...down, ...guestsOnNode]).filter((host) => Object.hasOwn(hosts, host))
+  const onNode = filterValues(guests, (guest) => (currentNodes.get(guest.vmid) ?? guest.node) === node)
+  return unique([node, ...down, ...Object.keys(onNode)]).filter((host) => Object.hasOwn(hosts, host))
 }
 
 /** By VMID. */
@@ -211,9 +202,8 @@ export function collectRecoveries(facts: LabFacts): ReadonlyMap<number, GuestRec
 }
 
 export function listVmidsInState(facts: LabFacts, states: readonly RecoveryRecord['state'][]): readonly number[] {
-  return [...collectRecoveries(facts).values()].flatMap(({ vmid, record }) =>
-    states.includes(record.state) ? [vmid] : [],
-  )
+  const recoveries = [...collectRecoveries(facts).values()]
+  return recoveries.filter(({ record }) => states.includes(record.state)).map(({ vmid }) => vmid)
 }
 
 /** In these states, nothing may start the guest or back it up. */
@@ -221,15 +211,11 @@ export const unfinishedStates: readonly RecoveryRecord['state'][] = ['missing', 
 
 /** The record of the last failed run. Returns null if there is none, or if anything has been deployed since. */
 export function findLastFailedDeployment(facts: readonly HostFacts[]): FailedDeploymentRecord | null {
-  const all = facts.flatMap(({ failedRunRecord }) =>
-    failedRunRecord === undefined ? [] : (parseFailedRun(failedRunRecord) ?? []),
-  )
+  const all = facts.flatMap(({ failedRunRecord: text }) => (text === undefined ? [] : (parseFailedRun(text) ?? [])))
   const last = all.toSorted((a, b) => b.fence - a.fence)[0]
   if (last === undefined) return null
-  const fences = facts.flatMap(({ generations }) =>
-    generations.map(({ name }) => Number(name.slice(0, name.indexOf('-')))),
-  )
-  return fences.every((fence) => fence <= last.fence) ? last : null
+  const generations = facts.flatMap((fact) => fact.generations)
+  return generations.every(({ name }) => Number(name.slice(0, name.indexOf('-'))) <= last.fence) ? last : null
 }
 
 /** Returns the VMIDs of the guests that HA may ignore until the unfinished work on any of the hosts has ended. */

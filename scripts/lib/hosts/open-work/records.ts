@@ -48,11 +48,10 @@ export function parseMaintenanceRecord(host: string, text: string): MaintenanceR
     const record = JSON.parse(text) as MaintenanceRecord
     const { node, state, since, alertsHeldUntil, down, managed, guests, dependants } = record
     const names = [node, ...down, ...record.unmovable, ...record.units, ...record.cephDaemons, ...record.nooutOsds]
+    const numbers = [since, alertsHeldUntil, ...managed, ...guests, ...dependants.map(({ vmid }) => vmid)]
     const isValid =
       maintenanceStates.includes(state) &&
-      [since, alertsHeldUntil, ...managed, ...guests, ...dependants.map(({ vmid }) => vmid)].every(
-        Number.isSafeInteger,
-      ) &&
+      numbers.every(Number.isSafeInteger) &&
       names.every((name) => typeof name === 'string' && /^\w[\w.:@-]*$/.test(name))
     if (!isValid) throw new Error('invalid value')
     return record
@@ -66,10 +65,8 @@ export function parseMaintenanceRecord(host: string, text: string): MaintenanceR
 type StoppedGuests = Partial<Pick<MaintenanceRecord, 'unmovable' | 'dependants'>>
 
 export function listHaVmids({ unmovable = [], dependants = [] }: StoppedGuests = {}): readonly number[] {
-  return [
-    ...unmovable.map((id) => Number(id.split(':')[1])),
-    ...dependants.flatMap(({ vmid, isHa }) => (isHa ? vmid : [])),
-  ]
+  const haDependants = dependants.filter(({ isHa }) => isHa).map(({ vmid }) => vmid)
+  return [...unmovable.map((id) => Number(id.split(':')[1])), ...haDependants]
 }
 
 /** The guests in the note of an update, or in the list of those that are stopped for a storage server. By VMID. */

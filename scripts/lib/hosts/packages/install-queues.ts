@@ -12,11 +12,8 @@ export function buildPackageInstallQueues(
   const position = (host: string) => (written.includes(host) ? written.indexOf(host) : written.length)
   const inOrder = hosts.toSorted((a, b) => position(a) - position(b))
   const groups = hosts.flatMap((host) => bundles[host]?.groups ?? [])
-  const queueHead = findConnectedComponents(
-    inOrder,
-    groups.map(({ members }) => members.map((member) => member.host)),
-  )
-  return inOrder
-    .filter((host) => queueHead(host) === host)
-    .map((head) => inOrder.filter((host) => queueHead(host) === head))
+  const peers = groups.map(({ members }) => members.map((member) => member.host))
+  const queueHead = findConnectedComponents(inOrder, peers)
+  const heads = inOrder.filter((host) => queueHead(host) === host)
+  return heads.map((head) => inOrder.filter((host) => queueHead(host) === head))
 }

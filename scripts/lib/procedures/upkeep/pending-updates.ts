@@ -1,6 +1,6 @@
 /** Parses the updates that apt would install, and finds reasons not to install them. Pure. */
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import { parseAptSimulation } from '../../hosts/packages/parse-apt-simulation.ts'
+import { parseAptSimulation } from '../../hosts/packages/apt-simulation.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 
 export interface PackageUpdate {

@@ -1,6 +1,31 @@
-/** Decides whether packages are safe to install on a host without supervision. Pure. */
-import type { FinishedAptJob } from './apt-job.ts'
-import type { AptSimulation } from './parse-apt-simulation.ts'
+/** Parses the output of "apt-get -s install", and decides whether that installation is safe without supervision. Pure. */
+import { unique } from '../../../../renderers/shared/collections.ts'
+import type { AptJobResult } from '../client/packages.ts'
+
+export interface AptSimulation {
+  /** The packages that would be newly installed, in apt's order. */
+  readonly installed: readonly string[]
+  /** The packages whose version would change. */
+  readonly upgraded: readonly string[]
+  readonly removed: readonly string[]
+}
+
+/**
+ * apt 2.6 and 3.0 print "Inst NAME [OLD] (NEW ORIGIN …)", "Remv NAME …" and "Purg NAME …". [OLD] is absent for a new
+ * package.
+ */
+export function parseAptSimulation(text: string): AptSimulation {
+  const installed: string[] = []
+  const upgraded: string[] = []
+  const removed: string[] = []
+  for (const line of text.split('\n')) {
+    const [action, name = '', version = ''] = line.split(' ')
+    if (action === 'Remv' || action === 'Purg') removed.push(name)
+    else if (action === 'Inst' && version.startsWith('[')) upgraded.push(name)
+    else if (action === 'Inst') installed.push(name)
+  }
+  return { installed, upgraded, removed: unique(removed) }
+}
 
 /** These packages take over a host's network or resolver configuration, so an error could cause a lockout. */
 const networkPackages =
@@ -8,9 +33,6 @@ const networkPackages =
 
 /** Proxmox packages restart each other's daemons on upgrade, even packages that have no daemon of their own. */
 const platformPackages = /^(?:lib)?(?:pve|proxmox)/
-
-/** Facts that the host reports along with apt's simulated installation. See apt-job.ts. */
-type HostState = Pick<FinishedAptJob, 'running' | 'room'>
 
 /**
  * Returns why the installation is unsafe, for example "would remove exim4", or null if it is safe. `wanted` are the
@@ -21,7 +43,7 @@ type HostState = Pick<FinishedAptJob, 'running' | 'room'>
 export function findUnsafeAptInstallReason(
   { installed, upgraded, removed }: AptSimulation,
   wanted: readonly string[],
-  { running, room }: HostState,
+  { running, room }: Pick<AptJobResult, 'running' | 'room'>,
   replaced: readonly string[] = [],
 ): string | null {
   const lost = removed.filter((name) => !replaced.includes(name))
