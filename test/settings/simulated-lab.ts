@@ -9,7 +9,7 @@ import type { HostConfigBundle, ServicePartManifest, LabRendering } from '../../
 import {
   listHostsWithManagedFiles,
   addEmptyBundlesForRemovedNodes,
-} from '../../scripts/lib/hosts/state/removed-nodes.ts'
+} from '../../scripts/lib/hosts/state/deployed-rendering.ts'
 import { releaseHostsFromManagement, type UnmanageHostsOutcome } from '../../scripts/lib/procedures/release.ts'
 import { parseKnownHosts } from '../../scripts/lib/ssh/known-hosts.ts'
 import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
@@ -20,9 +20,9 @@ import { startTestBench, type TestBench } from '../deployment/bench.ts'
 import { stripChecksDemoCannotSimulate } from '../../scripts/cli/demo/unsimulated-services.ts'
 import { simulateHa, type SimulatedHa } from '../deployment/labs/ha-lab.ts'
 import { runShellAsRoot } from '../deployment/run-shell-as-root.ts'
+import { createSshConnector } from '../../scripts/lib/ssh/connector.ts'
 import { getLabValue, type LabValues } from './lab-files.ts'
 import { renderLabValues } from './state.ts'
-import { createSshConnector } from '../../scripts/lib/ssh/connector.ts'
 
 export interface SettingsTestLab {
   readonly bench: TestBench

@@ -10,7 +10,11 @@ import {
   type ClusterMembershipPlan,
 } from '../proxmox/cluster/plan-membership.ts'
 import { limitTargetToSelectedHosts } from '../hosts/host-selection.ts'
-import { findExistingFilesToAdopt, type AdoptedExistingFile } from '../hosts/state/adopted.ts'
+import {
+  findExistingFilesToAdopt,
+  keepEquivalentHandWrittenFiles,
+  type AdoptedExistingFile,
+} from '../hosts/state/adopted.ts'
 import {
   checkChangesAgainstHostState,
   highestDeployedSerialNumbers,
@@ -18,10 +22,8 @@ import {
   isWrittenByPvecm,
   type PendingFileChangeAssessment,
 } from '../hosts/state/assess.ts'
-import { keepEquivalentHandWrittenFiles } from '../hosts/state/equivalent-files.ts'
 import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
-import { rebuildDeployedStateFromManifests } from '../hosts/state/deployed-rendering.ts'
-import { refreshServicePartRemovalRules } from '../hosts/state/removal-rules.ts'
+import { rebuildDeployedStateFromManifests, refreshServicePartRemovalRules } from '../hosts/state/deployed-rendering.ts'
 import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
 import { findCompletedManualServiceChanges } from '../engine/step/manual-transitions.ts'
 import type { DeploymentRun } from '../engine/run.ts'

@@ -1,6 +1,6 @@
 /** Builds the outcome of a run from its progress so far. */
 import { leftoverFileCommand } from '../bundle/leftover-files.ts'
-import { isFileMissing } from '../hosts/state/assess.ts'
+import { isFileMissing, findOutdatedFiles, describeOutdatedHost } from '../hosts/state/assess.ts'
 import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { Step } from '../rollout/rollout.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
@@ -9,7 +9,6 @@ import { buildJournalctlCommands } from '../engine/after-failure/journal-command
 import type { OperationRecord } from '../hosts/operations/operation.ts'
 import { isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
 import type { HostDeployOutcome, DeployOutcome, RolloutStepOutcome, RunFailureWithExitCode } from '../engine/outcome.ts'
-import { findOutdatedFiles, describeOutdatedHost } from '../hosts/state/outdated-files.ts'
 import { pluralize, inflect } from '../../../renderers/shared/words.ts'
 import { toStoppedGuestsKey } from '../proxmox/guests/pending-changes.ts'
 import type { RolloutStepResult } from '../engine/step/step-result.ts'

@@ -2,7 +2,7 @@
 import type { Rollout } from '../rollout/rollout.ts'
 import { isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
 import type { DeployOutcome, HostPackageInstallOutcome } from '../engine/outcome.ts'
-import { packagesToInstall } from '../hosts/state/prerequisites.ts'
+import { packagesToInstall } from '../hosts/state/readiness.ts'
 import type { DeploymentRunProgress, DeploymentOutcomeInput } from '../engine/run.ts'
 
 /** Lists the packages installed on each host, and the missing packages of hosts where nothing was installed. */

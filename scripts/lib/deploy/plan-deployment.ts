@@ -13,23 +13,23 @@ import {
   addAssumedServiceParts,
   markGroupChangesAppliedByHand,
   markKeptFileSecretsUpToDate,
+  findUnmanagedRunningServiceParts,
 } from '../hosts/state/assumed-state.ts'
-import { readLiveGuestSettings } from '../hosts/state/live-guest-settings.ts'
-import { findPartsAwaitingPackages, listFailedParts, listUnfinishedGuests } from './retried-work.ts'
-import { findUnmanagedRunningServiceParts } from '../hosts/state/running-parts.ts'
+import { readLiveGuestSettings } from '../hosts/state/setting-drift.ts'
 import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
+import { observeHosts, planSafeRolloutOrThrow, type RolloutPlannerInput } from '../engine/plan-or-refuse.ts'
+import type { DeploymentRun } from '../engine/run.ts'
+import type { Hosts } from '../hosts/hosts.ts'
+import { findPartsAwaitingPackages, listFailedParts, listUnfinishedGuests } from './retried-work.ts'
 import {
   compareTargetWithHostFiles,
   resolveDeployedAndTargetState,
   type TargetVsHostsComparison,
 } from './compare-with-hosts.ts'
 import { planHostCommits } from './host-commits.ts'
-import { observeHosts, planSafeRolloutOrThrow, type RolloutPlannerInput } from '../engine/plan-or-refuse.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
-import type { DeploymentRun } from '../engine/run.ts'
-import type { Hosts } from '../hosts/hosts.ts'
 
 /**
  * Collects the refusals of the preflight checks in the run's progress, so the result is safe only if there are none.

@@ -12,7 +12,7 @@ import {
 } from '../proxmox/cluster/plan-membership.ts'
 import { refuseReinstalledClusterNode } from '../proxmox/cluster/check-node-replacement.ts'
 import type { DeployRequest } from '../engine/request.ts'
-import { refuseDisabledAdoptedUnits } from '../hosts/state/disabled-units.ts'
+import { refuseDisabledAdoptedUnits } from '../hosts/state/adopted.ts'
 import { rebuildDeployedStateFromManifests } from '../hosts/state/deployed-rendering.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'

@@ -1,7 +1,7 @@
 import type { LabRendering } from '../bundle/rendering.ts'
 import { loadHostsFromEarlierRevisions } from '../bundle/revisions/previous-hosts.ts'
 import type { DeployRequest } from '../engine/request.ts'
-import { listHostsWithManagedFiles, addEmptyBundlesForRemovedNodes } from '../hosts/state/removed-nodes.ts'
+import { listHostsWithManagedFiles, addEmptyBundlesForRemovedNodes } from '../hosts/state/deployed-rendering.ts'
 import type { DeploymentGitRefs } from './git-refs.ts'
 import { restrictToIndependentHostCells } from './select-cells.ts'
 

@@ -4,7 +4,7 @@ import type { Rollout } from '../rollout/rollout.ts'
 import { listPendingChanges } from '../proxmox/guests/pending-changes.ts'
 import { adviseToStart, findStoppedGuests, listUninspectedGroupMembers } from '../proxmox/guests/stopped-guests.ts'
 import { findRenamedOrMovedGuests } from '../hosts/state/guest-edits.ts'
-import { findOutdatedFiles } from '../hosts/state/outdated-files.ts'
+import { findOutdatedFiles } from '../hosts/state/assess.ts'
 import type { HostInspectionResults } from '../hosts/state/survey.ts'
 import type { DeploymentRun, LockedDeploymentRun } from './run.ts'
 

@@ -1,14 +1,13 @@
 /** How a procedure begins: it inspects the hosts, checks that they are this lab's, and takes the lease to change them. */
 import { hostsToInspect } from '../bundle/select-hosts.ts'
 import type { ChangingCommand } from '../hosts/open-work/rules.ts'
-import { inspectHostsConcurrently, type HostInspectionResults } from '../hosts/state/survey.ts'
+import { inspectHostsConcurrently, inspectLabHosts, type HostInspectionResults } from '../hosts/state/survey.ts'
 import { refuseIfPreflightCheckFails, type HostOwnershipCheckRequest } from '../deploy/preflight.ts'
 import type { Hosts } from '../hosts/hosts.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import { withLease, unfinishedDeploymentError, type LeaseRequest } from '../hosts/lease/with-lease.ts'
 import { listOpenWork, type OpenWork } from '../hosts/open-work/list.ts'
 import { listUninspectedGroupMembers, findStoppedGuests, type StoppedGuest } from '../proxmox/guests/stopped-guests.ts'
-import { inspectLabHosts } from '../hosts/state/inspect-lab.ts'
 
 export interface InspectedHosts extends Hosts {
   /** Those of the hosts that have answered. */

@@ -4,7 +4,7 @@
  */
 import type { Host } from '../../../renderers/renderer.ts'
 import type { HostDriftStatus, LabDriftStatus } from '../procedures/status/drift.ts'
-import { describeUnitDrift } from '../hosts/state/boot-units/unit-drift.ts'
+import { describeUnitDrift } from '../hosts/state/boot-units.ts'
 import { driftKindLabels, formatOtherGuestStatus, formatTroubles } from '../review/text/lab-state-text.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
 import { htmlLinkToDetailPage } from './links.ts'

@@ -8,8 +8,7 @@ import {
   planClusterMembership,
   refusePartialClusterJoinOrLeave,
 } from '../../../scripts/lib/proxmox/cluster/plan-membership.ts'
-import type { PveNodeClusterFacts } from '../../../scripts/lib/hosts/state/pve-facts.ts'
-import type { HostFacts, LabFacts } from '../../../scripts/lib/hosts/state/facts.ts'
+import type { PveNodeClusterFacts, HostFacts, LabFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { renderInitLab } from '../labs/new-lab.ts'
 

@@ -4,7 +4,7 @@
  */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { PveNodeClusterFacts } from '../../../scripts/lib/hosts/state/pve-facts.ts'
+import type { PveNodeClusterFacts, HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import {
   parseCorosyncNodeAddresses,
   checkNodeCanBeReplaced,
@@ -14,7 +14,6 @@ import {
   classifyDeadNodeGuestRecovery,
   type DeadNodeGuestRecoverability,
 } from '../../../scripts/lib/proxmox/cluster/rescue-guests.ts'
-import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 
 const alone: PveNodeClusterFacts = {

@@ -5,10 +5,8 @@ import type { HostConfigBundle } from '../../../scripts/lib/bundle/rendering.ts'
 import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
-import {
-  buildMidRolloutHostBundle,
-  rebuildDeployedStateFromManifests,
-} from '../../../scripts/lib/hosts/state/deployed-rendering.ts'
+import { buildMidRolloutHostBundle } from '../../../scripts/lib/hosts/state/mid-rollout.ts'
+import { rebuildDeployedStateFromManifests } from '../../../scripts/lib/hosts/state/deployed-rendering.ts'
 import { renderSshAccessLab, oldN1Address, newN1Address } from '../labs/ssh-access-lab.ts'
 
 const bundle = (addresses: readonly string[]) => {

@@ -6,7 +6,7 @@ import {
   parseHealthCheck,
   reconcileFindings,
   type LiveGuest,
-} from '../../../scripts/lib/hosts/state/health-findings.ts'
+} from '../../../scripts/lib/hosts/state/host-problems.ts'
 
 const test = suite('stored findings')
 

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { HostRespondedButUnusableError } from '../../../scripts/lib/ssh/reachable-host-error.ts'
 import { createMalformedHostReplyError, createHostRefusedCallError } from '../../../scripts/lib/hosts/call-errors.ts'
-import { refuseHostsNotReadyToDeploy, refuseUnreachableHosts } from '../../../scripts/lib/hosts/state/survey.ts'
+import { refuseHostsNotReadyToDeploy, refuseUnreachableHosts } from '../../../scripts/lib/hosts/state/readiness.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 import { UntrustedSshHostKeyError } from '../../../scripts/lib/ssh/connect-errors.ts'
 

@@ -6,13 +6,13 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOperation, OperationKind, PlanInput } from '../../engine/operation-kind.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
-import { parseUnitCommands } from '../../hosts/state/boot-units/lab-units.ts'
 import {
+  parseUnitCommands,
   describeUnitBootProblem,
   describeUnitDrift,
   findSelectedUnitBootProblems,
   type UnitBootProblem,
-} from '../../hosts/state/boot-units/unit-drift.ts'
+} from '../../hosts/state/boot-units.ts'
 import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 
 type RepairingRun = Pick<DeploymentRun, 'target' | 'only' | 'session' | 'report' | 'progress'>

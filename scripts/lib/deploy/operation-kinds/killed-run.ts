@@ -4,7 +4,7 @@ import { recoverInterruptedClusterJoins } from '../../proxmox/cluster/change-mem
 import { recoverFromKilledDeployment } from '../../engine/after-failure/finish-killed-run.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import { describeKilledRunLeftovers } from '../../hosts/state/killed-run-leftovers.ts'
+import { describeKilledRunLeftovers } from '../../hosts/state/unfinished-steps.ts'
 
 export const killedRun: OperationKind = {
   resume({ facts }) {

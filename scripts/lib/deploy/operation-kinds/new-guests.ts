@@ -22,7 +22,8 @@ import type { DeployOperation, OperationKind } from '../../engine/operation-kind
 import { hasConfirmedStepOnHost } from '../outcome.ts'
 import type { LockedDeploymentRun } from '../../engine/run.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
-import { inspectHostsConcurrently, refuseHostsNotReadyToDeploy } from '../../hosts/state/survey.ts'
+import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
+import { refuseHostsNotReadyToDeploy } from '../../hosts/state/readiness.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { awaitFirstAttempt, planPackageRetries } from './package-retries.ts'
 

@@ -11,7 +11,8 @@ import type { DeployContext, DeployOperation, OperationKind, PlanInput } from '.
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { findPartsAwaitingPackages } from '../retried-work.ts'
-import { inspectHostsConcurrently, refuseHostsNotReadyToDeploy } from '../../hosts/state/survey.ts'
+import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
+import { refuseHostsNotReadyToDeploy } from '../../hosts/state/readiness.ts'
 
 export const packageRetries: OperationKind = {
   plan: (input) =>

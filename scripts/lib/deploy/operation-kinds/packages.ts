@@ -11,7 +11,7 @@ import { buildPackageInstallQueues } from '../../hosts/packages/install-queues.t
 import type { OperationKind, ResumeInput } from '../../engine/operation-kind.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { LockedDeploymentRun } from '../../engine/run.ts'
-import { packagesToInstall } from '../../hosts/state/prerequisites.ts'
+import { packagesToInstall } from '../../hosts/state/readiness.ts'
 import { awaitFirstAttempt, planPackageRetries } from './package-retries.ts'
 
 export const packages: OperationKind = {

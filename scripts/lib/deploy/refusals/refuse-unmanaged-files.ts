@@ -17,7 +17,7 @@ import type { TargetVsHostsComparison } from '../compare-with-hosts.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import type { DeployRequest } from '../../engine/request.ts'
-import { findUnmanagedRunningServiceParts } from '../../hosts/state/running-parts.ts'
+import { findUnmanagedRunningServiceParts } from '../../hosts/state/assumed-state.ts'
 import type { Session } from '../../hosts/session.ts'
 import {
   areEditsKept,
@@ -25,8 +25,8 @@ import {
   indexCoManagedFiles,
   compareDriftWithLab,
   listSettingDifferences,
+  describeSettingDifference,
 } from '../../hosts/state/setting-drift.ts'
-import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 

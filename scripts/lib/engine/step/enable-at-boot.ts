@@ -1,8 +1,7 @@
 /** A step that starts a unit also enables what the unit needs at boot, so that its rollback undoes both. Pure. */
 import type { HostAction } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import { isFileOfUnit, parseUnitCommands } from '../../hosts/state/boot-units/lab-units.ts'
-import { findUnitBootProblems } from '../../hosts/state/boot-units/unit-drift.ts'
+import { isFileOfUnit, parseUnitCommands, findUnitBootProblems } from '../../hosts/state/boot-units.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 

@@ -1,7 +1,7 @@
 /** Tracks the members that a rollout removes from their group. */
 import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
 import type { GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
-import { isServicePartOfGroupMember } from '../../hosts/state/intermediate-member.ts'
+import { isServicePartOfGroupMember } from '../../hosts/state/mid-rollout.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
 import type { RolloutState } from './rollout-state.ts'
 

@@ -8,7 +8,7 @@ import {
   stuckRollbackRemedy,
   describeHostWithStuckRollback,
   describeRollbackRetries,
-} from '../../hosts/state/stuck-rollback.ts'
+} from '../../hosts/state/unfinished-steps.ts'
 import {
   rollBackHostFileGeneration,
   type ActionFailure,

@@ -7,11 +7,11 @@ import type { PveConfigReadBackCheck } from '../../proxmox/cluster/config/api-re
 import type { ClusterMembershipPlan } from '../../proxmox/cluster/plan-membership.ts'
 import type { PerHost, Id } from '../../../../renderers/shared/model/lab.ts'
 import type { HostConfigBundle, LabRendering, SshRoute } from '../../bundle/rendering.ts'
-import type { RunningServicePartsByHost } from '../../hosts/state/running-parts.ts'
+import type { RunningServicePartsByHost } from '../../hosts/state/assumed-state.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { FileSerialNumber, DesiredFile } from '../../hosts/state/desired-file.ts'
 import type { DeployedCommitRecord, LabFacts } from '../../hosts/state/facts.ts'
-import { isServicePartOfGroupMember } from '../../hosts/state/intermediate-member.ts'
+import { isServicePartOfGroupMember } from '../../hosts/state/mid-rollout.ts'
 import type { RolloutProgressLookup } from '../../hosts/groups/rollout-checks.ts'
 import type { CoManagedFileWrite } from './files/co-managed-write.ts'
 

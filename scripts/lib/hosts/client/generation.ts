@@ -17,7 +17,7 @@ export interface HostFileGenerationRef {
 /** Settings that a running guest only gets at its next start. `keys` are separated by spaces. */
 export type GuestChangeAwaitingRestart = VerbReply<'activate'>['waits'][number]
 
-export interface ActivationResult {
+export interface HostActivation {
   /** VMIDs of guests that were not restarted because they are stopped. */
   readonly stoppedGuests: readonly number[]
   readonly pendingChanges: readonly GuestChangeAwaitingRestart[]
@@ -115,7 +115,7 @@ export async function activateStagedGeneration(
   session: Session,
   ref: HostFileGenerationRef,
   timer: Timer,
-): Promise<ActivationResult> {
+): Promise<HostActivation> {
   const timeoutMs = timerCallMs(session, ref.host, timer.seconds)
   const { off, waits, skipped, tolerated } = await callPhase(session, ref, 'activate', timeoutMs)
   const stoppedGuests = off.map(({ vmid }) => vmid)

@@ -10,7 +10,7 @@ import type {
 } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { isGroupWithoutFiles, omitNewGuestsFromGroup } from '../../rollout/probed-guest-groups.ts'
-import { buildMidRolloutGroupMember } from '../state/intermediate-member.ts'
+import { buildMidRolloutGroupMember } from '../state/mid-rollout.ts'
 import type { GroupHealthCheckSpec } from './group-health.ts'
 
 /** How far a rollout has progressed between the old and the new state of the lab. */

@@ -9,7 +9,7 @@ import { createHostCommandRunner, waitForHostTask, type HostCommandRunner } from
 import type { Hosts } from '../hosts.ts'
 import type { LabFacts } from '../state/facts.ts'
 import { inspectHost } from '../state/inspect.ts'
-import { describeKilledRunLeftovers } from '../state/killed-run-leftovers.ts'
+import { describeKilledRunLeftovers } from '../state/unfinished-steps.ts'
 import { maxConcurrentHosts } from '../state/survey.ts'
 import { refuseIfStopped, type StopConditions } from '../stop.ts'
 import { keepDeployLeaseAlive, fenceOutOlderDeployRuns, type LeaseRenewer } from './lease.ts'

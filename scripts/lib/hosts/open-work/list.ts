@@ -1,10 +1,8 @@
 /** Finds in the hosts' facts the work that a command has begun and not finished. Pure. */
-import { haResourcesPath } from '../../bundle/guests/withhold-guests.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { RecoveryRecord } from '../client/recovery.ts'
 import type { HostFacts, LabFacts } from '../state/facts.ts'
 import { collectStartedRelocations } from '../state/guest-edits.ts'
-import { listDriftedSettings } from '../state/setting-drift.ts'
 import { unique, filterValues } from '../../../../renderers/shared/collections.ts'
 import {
   listHaVmids,
@@ -222,18 +220,4 @@ export function findLastFailedDeployment(facts: readonly HostFacts[]): FailedDep
 export function listIgnoredHaGuests(facts: LabFacts, maintenance: MaintenanceRecord | undefined): readonly number[] {
   const records = [...facts.values()].flatMap(({ recordedGuests = {} }) => Object.values(recordedGuests))
   return [...listHaVmids(maintenance), ...records.flatMap(({ ignoredByHa }) => ignoredByHa)]
-}
-
-/** Keeps the HA state "ignored", which quorate gives the guests that it stops, from counting as drift. */
-export function excuseIgnoredHaGuests(fact: HostFacts, all: LabFacts): HostFacts {
-  const vmids = listIgnoredHaGuests(all, fact.maintenance)
-  const edits = vmids.length === 0 ? [] : listDriftedSettings(fact, haResourcesPath)
-  const isExcused = edits.every(
-    ({ entry, field, actual }) => vmids.includes(Number(entry)) && field === 'state' && actual === 'ignored',
-  )
-  if (edits.length === 0 || !isExcused) return fact
-  const managed = fact.managed.map((file) =>
-    file.path === haResourcesPath && file.intact === 'edited' ? { ...file, intact: 'yes' as const } : file,
-  )
-  return { ...fact, managed }
 }

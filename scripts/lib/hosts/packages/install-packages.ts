@@ -3,7 +3,7 @@
  * hand.
  */
 import type { HostConfigBundle, LabRendering, ServicePartManifest } from '../../bundle/rendering.ts'
-import { packagesToInstall } from '../state/prerequisites.ts'
+import { packagesToInstall } from '../state/readiness.ts'
 import { queryFileStatus } from '../client/inspection.ts'
 import { queryAptJob, startAptJob, type AptJob, type AptJobResult } from '../client/packages.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'

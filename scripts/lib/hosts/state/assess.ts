@@ -1,8 +1,14 @@
-/** Determines which changes are still needed and which files quorate does not own. */
+/** Determines which changes are still needed, which files have drifted, and which files quorate does not own. */
 import type { Id } from '../../../../renderers/renderer.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
-import type { ManagedFileMetadata, ServicePartManifest, LabRendering } from '../../bundle/rendering.ts'
+import type {
+  ManagedFileMetadata,
+  ServicePartManifest,
+  LabRendering,
+  HostConfigBundle,
+} from '../../bundle/rendering.ts'
+import { listRenderedFileChanges } from '../../bundle/compare.ts'
 import {
   findConflictingUnmanagedEntries,
   isCoManagedFile,
@@ -10,8 +16,8 @@ import {
   isFileCreatedByOtherProgram,
 } from './shared-entries.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
-import { hostsSharingPmxcfs, pmxcfsInstanceId } from './pmxcfs-sharing.ts'
-import type { HostFacts, ManagedFileStatus, LabFacts } from './facts.ts'
+import { hostsSharingPmxcfs, pmxcfsInstanceId, formatHostPath, type PathOnHost } from './pmxcfs-sharing.ts'
+import type { HostFacts, LabFacts } from './facts.ts'
 import { buildDesiredFile, type DesiredFile } from './desired-file.ts'
 
 export interface PendingFileChangeAssessment {
@@ -27,9 +33,7 @@ export interface PendingFileChangeAssessment {
   readonly exposed: Readonly<Record<string, string>>
 }
 
-export interface FileDrift {
-  readonly host: string
-  readonly path: string
+export interface FileDrift extends PathOnHost {
   readonly kind: 'edited' | 'mode' | 'missing'
 }
 
@@ -52,36 +56,71 @@ export function checkChangesAgainstHostState(
   const upToDateFiles: Record<string, DesiredFile[]> = {}
   const foreign: string[] = []
   const remaining: FileChange[] = []
-  const all = [
-    ...changes,
-    ...overrideChanges(facts, target, changes, drifted, override),
-    ...newlyCreatedFileChanges(facts, target, changes),
-  ]
-  for (const change of all) {
-    const host = facts.get(change.host)
-    const bundle = target.hosts[change.host]
-    if (host === undefined) continue
-    const file = bundle === undefined ? null : findBundleFileByPath(bundle, change.path)
-    if (isFileCreatedByOtherProgram(file) && host.paths[change.path]?.kind === 'absent') continue
+  const changed = new Set(changes.map(formatHostPath))
+  const overridden = drifted.filter(
+    (file) => override.includes(formatHostPath(file)) && !changed.has(formatHostPath(file)),
+  )
+  const rewrites = [...overrideChanges(facts, target, overridden), ...newlyCreatedFileChanges(facts, target, changed)]
+  for (const change of [...changes, ...rewrites]) {
+    const { host, path } = change
+    const fact = facts.get(host)
+    if (fact === undefined) continue
+    const file = findBundleFileByPath(target.hosts[host], path)
+    const isAbsent = fact.paths[path]?.kind === 'absent'
+    if (isAbsent && isFileCreatedByOtherProgram(file)) continue
     if (file !== null) {
-      const live = currentCoManagedFileOnHost(facts, change.host, file)
+      const live = currentCoManagedFileOnHost(facts, host, file)
       const wanted = hasValuesForAllFileSecrets(file, secrets)
         ? buildDesiredFile(target, file, secrets ?? emptySecretSource, serials, live)
         : null
-      if (wanted !== null && isFileUpToDate(host, wanted)) {
-        upToDateFiles[change.host] = [...(upToDateFiles[change.host] ?? []), wanted]
+      if (wanted !== null && isFileUpToDate(fact, wanted)) {
+        upToDateFiles[host] = [...(upToDateFiles[host] ?? []), wanted]
         continue
       }
       // The render hash does not cover keys. If the hash is the same before and after, the change is a new key and must
       // not be skipped.
-      if (wanted === null && change.before !== change.after && isReportedUpToDate(host, file)) continue
-      if (host.paths[change.path]?.kind !== 'absent' && wouldOverwriteUnmanagedFile(facts, file, change.host)) {
-        foreign.push(`${change.host}:${change.path}`)
-      }
+      if (wanted === null && change.before !== change.after && isReportedUpToDate(fact, file)) continue
+      if (!isAbsent && wouldOverwriteUnmanagedFile(facts, file, host)) foreign.push(formatHostPath(change))
     }
     remaining.push(change)
   }
   return { changes: remaining, upToDateFiles, foreign, drifted, exposed: {} }
+}
+
+function overrideChanges(facts: LabFacts, target: LabRendering, drifted: readonly FileDrift[]): FileChange[] {
+  return drifted.flatMap(({ host, path }) => {
+    const part = findOwningPart(target, host, path)
+    const file = part?.files.find((item) => item.path === path)
+    const before = facts.get(host)?.managed.find((item) => item.path === path)
+    return part && file && before ? rewriteChange(host, part, file, before.renderHash) : []
+  })
+}
+
+function findOwningPart({ hosts }: LabRendering, host: string, path: string): ServicePartManifest | undefined {
+  return hosts[host]?.parts.find(({ files }) => files.some((file) => file.path === path))
+}
+
+/**
+ * Returns a change for each shared file that another program has created in the meantime, so that quorate can now add
+ * its own entries.
+ */
+function newlyCreatedFileChanges(facts: LabFacts, target: LabRendering, changed: ReadonlySet<string>): FileChange[] {
+  const changes: FileChange[] = []
+  for (const { host, paths } of facts.values()) {
+    for (const part of target.hosts[host]?.parts ?? []) {
+      for (const file of part.files.filter(isFileCreatedByOtherProgram)) {
+        if (paths[file.path]?.kind !== 'file' || changed.has(`${host}:${file.path}`)) continue
+        if (!isManaged(facts, file, host)) changes.push(rewriteChange(host, part, file, file.renderHash))
+      }
+    }
+  }
+  return changes
+}
+
+/** A change that writes a file again although its rendering is unchanged. */
+function rewriteChange(host: string, part: ServicePartManifest, file: ManagedFileMetadata, before: string): FileChange {
+  const hashes = { before, after: file.renderHash, contentBefore: file.content, contentAfter: file.content }
+  return { host, path: file.path, service: part.service, part: part.id, kind: 'changed', ...hashes }
 }
 
 /**
@@ -100,33 +139,36 @@ export function hasValuesForAllFileSecrets(file: ManagedFileMetadata, secrets: S
   return Object.keys(file.secrets).every((id) => secrets !== null && secrets.has?.(id) !== false)
 }
 
+/** Compares content, mode and owner. */
+export function isFileUpToDate(host: HostFacts, wanted: DesiredFile): boolean {
+  const fact = host.paths[wanted.file.path]
+  if (fact?.kind !== 'file' || fact.content !== wanted.hash) return false
+  return wanted.file.store === 'pmxcfs' || (fact.mode === wanted.file.mode && fact.owner === wanted.file.owner)
+}
+
 function isReportedUpToDate({ managed }: HostFacts, { path, renderHash }: ManagedFileMetadata): boolean {
   return managed.some((item) => item.path === path && item.renderHash === renderHash && item.intact === 'yes')
 }
 
-/**
- * Returns all files that differ from what quorate wrote. A file on pmxcfs is intact if any node that shares it reports
- * it intact.
- */
-export function findDriftedFiles(facts: LabFacts): readonly FileDrift[] {
-  const all = [...facts.values()].flatMap((fact) => fact.managed.map((file) => ({ fact, file })))
-  const storeKey = ({ fact, file }: (typeof all)[number]) => `${pmxcfsInstanceId(fact)} ${file.path}`
-  const intactShared = new Set(all.filter(({ file }) => file.store === 'pmxcfs' && file.intact === 'yes').map(storeKey))
-  return all.flatMap((item) => {
-    const { fact, file } = item
-    if (
-      file.intact === 'yes' ||
-      file.intact === 'pending' ||
-      (file.store === 'pmxcfs' && intactShared.has(storeKey(item)))
-    )
-      return []
-    return [{ host: fact.host, path: file.path, kind: file.intact }]
-  })
+/** Whether writing the file would overwrite content that quorate does not manage. */
+export function wouldOverwriteUnmanagedFile(facts: LabFacts, file: ManagedFileMetadata, host: string): boolean {
+  if (isCoManagedFile(file))
+    return findConflictingUnmanagedEntries(file, currentCoManagedFileOnHost(facts, host, file)).length > 0
+  return !isManaged(facts, file, host)
 }
 
-/** Whether a managed file has been removed by hand. */
-export function isFileMissing(facts: HostFacts | undefined, path: string): boolean {
-  return facts?.managed.some((file) => file.path === path && file.intact === 'missing') === true
+function isManaged(facts: LabFacts, { path, store }: ManagedFileMetadata, host: string): boolean {
+  const hasRecord = (fact?: HostFacts) => fact?.managed.some((item) => item.path === path) === true
+  if (store !== 'pmxcfs') return hasRecord(facts.get(host))
+  return isWrittenByPvecm(facts, host, path) || hostsSharingPmxcfs(facts, host).some(hasRecord)
+}
+
+/** Whether the file is still as pvecm left it when quorate created the cluster or joined a node. */
+export function isWrittenByPvecm(facts: LabFacts, host: string, path: string): boolean {
+  return hostsSharingPmxcfs(facts, host).some(({ paths, pve }) => {
+    const onDisk = facts.get(host)?.paths[path] ?? paths[path]
+    return onDisk?.kind === 'file' && pve?.confHashAfterJoin === onDisk.content
+  })
 }
 
 /** The highest value of each serial number on any host. */
@@ -141,84 +183,55 @@ export function highestDeployedSerialNumbers(facts: LabFacts, ids: Readonly<Reco
   return numbers
 }
 
-/** Compares content, mode and owner. */
-export function isFileUpToDate(host: HostFacts, wanted: DesiredFile): boolean {
-  const fact = host.paths[wanted.file.path]
-  if (fact?.kind !== 'file' || fact.content !== wanted.hash) return false
-  return wanted.file.store === 'pmxcfs' || (fact.mode === wanted.file.mode && fact.owner === wanted.file.owner)
-}
-
-/** Whether writing the file would overwrite content that quorate does not manage. */
-export function wouldOverwriteUnmanagedFile(facts: LabFacts, file: ManagedFileMetadata, host: string): boolean {
-  if (isCoManagedFile(file))
-    return findConflictingUnmanagedEntries(file, currentCoManagedFileOnHost(facts, host, file)).length > 0
-  return !isManaged(facts, file, host)
-}
-
-/** Whether the file is still as pvecm left it when quorate created the cluster or joined a node. */
-export function isWrittenByPvecm(facts: LabFacts, host: string, path: string): boolean {
-  return hostsSharingPmxcfs(facts, host).some(({ paths, pve }) => {
-    const onDisk = facts.get(host)?.paths[path] ?? paths[path]
-    return onDisk?.kind === 'file' && pve?.confHashAfterJoin === onDisk.content
-  })
-}
-
-function isManaged(facts: LabFacts, file: ManagedFileMetadata, host: string): boolean {
-  const manages = (managed: readonly ManagedFileStatus[]) => managed.some((item) => item.path === file.path)
-  if (file.store === 'pmxcfs') {
-    return (
-      isWrittenByPvecm(facts, host, file.path) || hostsSharingPmxcfs(facts, host).some((fact) => manages(fact.managed))
-    )
+/**
+ * Returns all files that differ from what quorate wrote. A file on pmxcfs is intact if any node that shares it reports
+ * it intact.
+ */
+export function findDriftedFiles(facts: LabFacts): readonly FileDrift[] {
+  const intactShared = new Set<string>()
+  for (const fact of facts.values())
+    for (const { path, store, intact } of fact.managed)
+      if (store === 'pmxcfs' && intact === 'yes') intactShared.add(`${pmxcfsInstanceId(fact)} ${path}`)
+  const drifted: FileDrift[] = []
+  for (const fact of facts.values()) {
+    for (const { path, store, intact } of fact.managed) {
+      if (store === 'pmxcfs' && intactShared.has(`${pmxcfsInstanceId(fact)} ${path}`)) continue
+      if (intact !== 'yes' && intact !== 'pending') drifted.push({ host: fact.host, path, kind: intact })
+    }
   }
-  return manages(facts.get(host)?.managed ?? [])
+  return drifted
+}
+
+/** Whether a managed file has been removed by hand. */
+export function isFileMissing(facts: HostFacts | undefined, path: string): boolean {
+  return facts?.managed.some((file) => file.path === path && file.intact === 'missing') === true
+}
+
+/** A file that differs from the lab. `service` is null if no service owns it any more. */
+export interface OutdatedFile extends PathOnHost {
+  readonly service: string | null
 }
 
 /**
- * Returns a change for each shared file that another program has created in the meantime, so that quorate can now add
- * its own entries.
+ * Returns the files that have to be added, changed or removed, and those that were edited on the host. Uses the hosts'
+ * own records, for cases in which no rollout was planned.
  */
-function newlyCreatedFileChanges(
-  facts: LabFacts,
-  target: LabRendering,
-  changes: readonly FileChange[],
-): readonly FileChange[] {
-  const changed = new Set(changes.map((change) => `${change.host}:${change.path}`))
-  return [...facts.values()].flatMap(({ host, paths }) =>
-    (target.hosts[host]?.parts ?? []).flatMap((part) =>
-      part.files
-        .filter(
-          (file) =>
-            isFileCreatedByOtherProgram(file) &&
-            paths[file.path]?.kind === 'file' &&
-            !changed.has(`${host}:${file.path}`),
-        )
-        .filter((file) => !isManaged(facts, file, host))
-        .map((file) => rewriteChange(host, part, file, file.renderHash)),
-    ),
-  )
+export function findOutdatedFiles(facts: LabFacts, target: LabRendering): readonly OutdatedFile[] {
+  const deployed: Record<string, HostConfigBundle> = {}
+  for (const [host, { manifest }] of facts) if (manifest) deployed[host] = manifest
+  // A rendering does not know which key a host generated, so a different key alone does not count as a change.
+  const changes = listRenderedFileChanges({ hosts: deployed }, target).filter(({ before, after }) => before !== after)
+  const changed = new Set(changes.map(formatHostPath))
+  const edited = findDriftedFiles(facts)
+    .filter((file) => !changed.has(formatHostPath(file)))
+    .map(({ host, path }) => ({ host, path, service: findOwningPart(target, host, path)?.service ?? null }))
+  return [...changes, ...edited]
 }
 
-/** A change that writes a file again although its rendering is unchanged. */
-function rewriteChange(host: string, part: ServicePartManifest, file: ManagedFileMetadata, before: string): FileChange {
-  const hashes = { before, after: file.renderHash, contentBefore: file.content, contentAfter: file.content }
-  return { host, path: file.path, service: part.service, part: part.id, kind: 'changed', ...hashes }
-}
-
-function overrideChanges(
-  facts: LabFacts,
-  target: LabRendering,
-  changes: readonly FileChange[],
-  drifted: readonly FileDrift[],
-  override: readonly string[],
-): readonly FileChange[] {
-  const changed = new Set(changes.map((change) => `${change.host}:${change.path}`))
-  return drifted.flatMap(({ host, path }) => {
-    const bundle = target.hosts[host]
-    const part = bundle?.parts.find((item) => item.files.some((file) => file.path === path))
-    const file = part?.files.find((item) => item.path === path)
-    const before = facts.get(host)?.managed.find((item) => item.path === path)
-    if (changed.has(`${host}:${path}`) || !override.includes(`${host}:${path}`)) return []
-    if (part === undefined || file === undefined || before === undefined) return []
-    return [rewriteChange(host, part, file, before.renderHash)]
-  })
+/** Returns null if the host is up to date. `outdated` lists that host's files. */
+export function describeOutdatedHost({ manifest }: HostFacts, outdated: readonly OutdatedFile[]): string | null {
+  const [first, ...more] = outdated
+  if (first === undefined) return null
+  if (manifest === null) return 'not deployed yet'
+  return `not up to date: ${more.length === 0 ? first.path : `${outdated.length} files`}`
 }

@@ -1,11 +1,51 @@
 /**
- * Adds state that no manifest records: the service parts that already ran on a host before quorate managed it, and
- * those of hosts that were declared lost.
+ * Adds state that no manifest records: the service parts that already ran on a host before quorate managed it, which a
+ * change could interrupt, and those of hosts that were declared lost.
  */
-import type { PerHost } from '../../../../renderers/renderer.ts'
-import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import type { ServicePartManifest, LabRendering, HostConfigBundle } from '../../bundle/rendering.ts'
+import { runProbesAndListFailures } from '../probe.ts'
+import type { Session } from '../session.ts'
+import { sortedEntries, mapValues } from '../../../../renderers/shared/collections.ts'
+import type { Group } from '../../../../renderers/renderer.ts'
+import type { HostFacts, LabFacts } from './facts.ts'
 import type { PendingFileChangeAssessment } from './assess.ts'
-import type { RunningServicePartsByHost } from './running-parts.ts'
+import { mapBundleFiles } from './bundle-lookup.ts'
+
+/** By host, the IDs of parts that are not in its manifest but pass the target's probes. */
+export type RunningServicePartsByHost = ReadonlyMap<string, ReadonlySet<string>>
+
+/**
+ * Runs the parts' probes on each reachable host and writes nothing. A part without probes counts as running if any of
+ * its files exists.
+ */
+export async function findUnmanagedRunningServiceParts(
+  session: Session,
+  facts: LabFacts,
+  target: LabRendering,
+): Promise<RunningServicePartsByHost> {
+  const existing = [...facts.values()].filter(({ isUncreated }) => isUncreated !== true)
+  const queries = existing.map(async (fact) => {
+    const deployed = new Set(fact.manifest?.parts.map(({ id }) => id))
+    const unmanaged = (target.hosts[fact.host]?.parts ?? []).filter(({ id }) => !deployed.has(id))
+    const isPartRunning = await Promise.all(unmanaged.map((part) => isRunning(session, fact, part)))
+    const parts = new Set(unmanaged.filter((_, index) => isPartRunning[index]).map(({ id }) => id))
+    const complete = unmanaged.filter((part) =>
+      unmanaged.every((other) => parts.has(other.id) || !isSameMember(part.id, other.id)),
+    )
+    return [fact.host, new Set(complete.map(({ id }) => id))] as const
+  })
+  return new Map(await Promise.all(queries))
+}
+
+async function isRunning(session: Session, fact: HostFacts, { files, probe }: ServicePartManifest): Promise<boolean> {
+  if (probe.length === 0) return files.some(({ path }) => fact.paths[path]?.kind === 'file')
+  return (await runProbesAndListFailures(fact.host, session, probe)).length === 0
+}
+
+/** "corosync" and "corosync.unit" form one member, so neither counts as running without the other. */
+function isSameMember(a: string, b: string): boolean {
+  return a === b || a.startsWith(`${b}.`) || b.startsWith(`${a}.`)
+}
 
 /**
  * Adds the assumed service parts and their availability groups to the deployed rendering. The result contains only
@@ -18,24 +58,56 @@ export function addAssumedServiceParts(
   running: RunningServicePartsByHost,
   lost: readonly string[],
 ): LabRendering {
-  const present = { ...deployed.hosts, ...adoptedBundles(deployed.hosts, target, running) }
-  const others = Object.values(present).filter(({ host }) => !lost.includes(host))
-  const parts = new Set(others.flatMap((bundle) => bundle.parts.map(({ id }) => id)))
-  const groups = new Set(others.flatMap((bundle) => bundle.groups.map(({ id }) => id)))
-  const lostBundles = lost.flatMap((host) => {
-    const bundle = target.hosts[host]
-    return bundle === undefined
-      ? []
-      : [
-          filterBundle(
-            bundle,
-            ({ id }) => parts.has(id),
-            (id) => groups.has(id),
-          ),
-        ]
-  })
-  const hosts = { ...present, ...byHost(lostBundles) }
-  return { ...deployed, hosts: Object.fromEntries(Object.entries(hosts).toSorted(([a], [b]) => (a < b ? -1 : 1))) }
+  const hosts = { ...deployed.hosts }
+  for (const [host, parts] of running) {
+    const wanted = target.hosts[host]
+    if (wanted === undefined || parts.size === 0) continue
+    hosts[host] = addRunningParts(hosts[host] ?? { ...wanted, services: {}, parts: [], groups: [] }, wanted, parts)
+  }
+  const others = Object.values(hosts).filter(({ host }) => !lost.includes(host))
+  const partIds = new Set(others.flatMap(({ parts }) => parts.map(({ id }) => id)))
+  const groupIds = new Set(others.flatMap(({ groups }) => groups.map(({ id }) => id)))
+  for (const host of lost) {
+    const wanted = target.hosts[host]
+    if (wanted === undefined) continue
+    const parts = wanted.parts.filter(({ id }) => partIds.has(id))
+    hosts[host] = { ...wanted, parts, groups: wanted.groups.filter(({ id }) => groupIds.has(id)) }
+  }
+  return { ...deployed, hosts: Object.fromEntries(sortedEntries(hosts)) }
+}
+
+function addRunningParts(
+  deployed: HostConfigBundle,
+  wanted: HostConfigBundle,
+  running: ReadonlySet<string>,
+): HostConfigBundle {
+  const deployedParts = new Set(deployed.parts.map(({ id }) => id))
+  const deployedGroups = new Set(deployed.groups.map(({ id }) => id))
+  // A group can already be running even if one of its members does not exist yet, for example a new router in a
+  // deployed keepalived.
+  const isGroupRunning = (id: string) => {
+    const memberParts = groupMemberParts(wanted, id)
+    const isFound = memberParts.length === 0 || memberParts.some((part) => running.has(part))
+    return isFound && memberParts.every((part) => running.has(part) || deployedParts.has(part))
+  }
+  const parts = [...deployed.parts, ...wanted.parts.filter(({ id }) => running.has(id) && !deployedParts.has(id))]
+  const groups = [
+    ...deployed.groups,
+    ...wanted.groups.filter(({ id }) => !deployedGroups.has(id) && isGroupRunning(id)),
+  ]
+  return { ...deployed, parts: parts.toSorted((a, b) => (a.id < b.id ? -1 : 1)), groups }
+}
+
+/**
+ * The service parts that make up the host's member of a group: the parts named after the member or, if there are none,
+ * all parts of the member's service.
+ */
+function groupMemberParts({ host, parts, groups }: HostConfigBundle, group: string): readonly string[] {
+  const member = groups.find(({ id }) => id === group)?.members.find((candidate) => candidate.host === host)
+  const name = member?.id.slice(0, member.id.indexOf('@')) ?? group
+  const named = parts.filter(({ id }) => id === name || id.startsWith(`${name}.`))
+  const matching = named.length > 0 ? named : parts.filter(({ service }) => service === name.split('.')[0])
+  return matching.map(({ id }) => id)
 }
 
 /**
@@ -46,15 +118,12 @@ export function markKeptFileSecretsUpToDate(
   deployed: LabRendering,
   upToDateFiles: PendingFileChangeAssessment['upToDateFiles'],
 ): LabRendering {
-  const hosts = Object.entries(deployed.hosts).map(([host, bundle]) => {
+  const hosts = mapValues(deployed.hosts, (bundle, host) => {
     const secretsByPath = new Map((upToDateFiles[host] ?? []).map(({ file }) => [file.path, file.secrets]))
-    const parts = bundle.parts.map((part) => ({
-      ...part,
-      files: part.files.map((file) => ({ ...file, secrets: secretsByPath.get(file.path) ?? file.secrets })),
-    }))
-    return [host, secretsByPath.size === 0 ? bundle : { ...bundle, parts }] as const
+    if (secretsByPath.size === 0) return bundle
+    return mapBundleFiles(bundle, (file) => ({ ...file, secrets: secretsByPath.get(file.path) ?? file.secrets }))
   })
-  return { ...deployed, hosts: Object.fromEntries(hosts) }
+  return { ...deployed, hosts }
 }
 
 /**
@@ -67,64 +136,10 @@ export function markGroupChangesAppliedByHand(
   services: readonly string[],
 ): LabRendering {
   if (services.length === 0) return deployed
-  const hosts = Object.entries(deployed.hosts).map(([host, bundle]) => {
-    const isDone = (id: string) => services.some((service) => id === service || id.startsWith(`${service}.`))
-    const next = target.hosts[host]?.groups.filter(({ id }) => isDone(id)) ?? []
-    const groups = bundle.groups.map((group) => next.find(({ id }) => id === group.id) ?? group)
-    return [host, { ...bundle, groups }] as const
+  const isDone = ({ id }: Group) => services.some((service) => id === service || id.startsWith(`${service}.`))
+  const hosts = mapValues(deployed.hosts, (bundle, host) => {
+    const next = target.hosts[host]?.groups.filter(isDone) ?? []
+    return { ...bundle, groups: bundle.groups.map((group) => next.find(({ id }) => id === group.id) ?? group) }
   })
-  return { ...deployed, hosts: Object.fromEntries(hosts) }
-}
-
-function adoptedBundles(
-  deployed: PerHost<HostConfigBundle>,
-  target: LabRendering,
-  running: RunningServicePartsByHost,
-): PerHost<HostConfigBundle> {
-  const bundles = [...running].flatMap(([host, parts]) => {
-    const targetBundle = target.hosts[host]
-    if (targetBundle === undefined || parts.size === 0) return []
-    const deployedBundle = deployed[host]
-    const deployedParts = new Set(deployedBundle?.parts.map(({ id }) => id))
-    // A group can already be running even if one of its members does not exist yet, for example a new router in a
-    // deployed keepalived.
-    const isGroupRunning = (id: string) => {
-      const memberParts = groupMemberParts(targetBundle, id)
-      const isFound = memberParts.length === 0 || memberParts.some((part) => parts.has(part))
-      return isFound && memberParts.every((part) => parts.has(part) || deployedParts.has(part))
-    }
-    const additions = filterBundle(targetBundle, ({ id }) => parts.has(id) && !deployedParts.has(id), isGroupRunning)
-    const groups = new Set(deployedBundle?.groups.map(({ id }) => id))
-    return {
-      ...(deployedBundle ?? { ...additions, services: {} }),
-      parts: [...(deployedBundle?.parts ?? []), ...additions.parts].toSorted((a, b) => (a.id < b.id ? -1 : 1)),
-      groups: [...(deployedBundle?.groups ?? []), ...additions.groups.filter(({ id }) => !groups.has(id))],
-    }
-  })
-  return byHost(bundles)
-}
-
-/**
- * The service parts that make up the host's member of a group: the parts named after the member or, if there are none,
- * all parts of the member's service.
- */
-function groupMemberParts({ host, parts, groups }: HostConfigBundle, group: string): readonly string[] {
-  const member = groups.find(({ id }) => id === group)?.members.find((candidate) => candidate.host === host)
-  const name = member?.id.slice(0, member.id.indexOf('@')) ?? group
-  const matchingParts = parts.filter(({ id }) => id === name || id.startsWith(`${name}.`))
-  const matching =
-    matchingParts.length > 0 ? matchingParts : parts.filter(({ service }) => service === name.split('.')[0])
-  return matching.map(({ id }) => id)
-}
-
-function filterBundle(
-  bundle: HostConfigBundle,
-  hasPart: (part: HostConfigBundle['parts'][number]) => boolean,
-  hasGroup: (id: string) => boolean,
-) {
-  return { ...bundle, parts: bundle.parts.filter(hasPart), groups: bundle.groups.filter(({ id }) => hasGroup(id)) }
-}
-
-function byHost(bundles: readonly HostConfigBundle[]): PerHost<HostConfigBundle> {
-  return Object.fromEntries(bundles.map((bundle) => [bundle.host, bundle]))
+  return { ...deployed, hosts }
 }

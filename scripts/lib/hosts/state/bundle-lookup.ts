@@ -1,17 +1,21 @@
-import { isSamePathIgnoringGuestNode } from '../../../../renderers/shared/guests/config-path.ts'
+/** Finds and maps the files and parts of a host's bundle. */
 import type { HostConfigBundle, ManagedFileMetadata, ServicePartManifest } from '../../bundle/rendering.ts'
+import { isSamePathIgnoringGuestNode } from '../../../../renderers/shared/guests/config-path.ts'
 
-/** Returns null if the bundle has no file at that path. */
-export function findBundleFileByPath(bundle: HostConfigBundle, path: string): ManagedFileMetadata | null {
-  return (
-    bundle.parts.flatMap((part) => part.files.filter((file) => isSamePathIgnoringGuestNode(file.path, path)))[0] ?? null
-  )
+/** Absent for a host that is not in the lab, and null for one that has no manifest. */
+type Bundle = HostConfigBundle | null | undefined
+
+export function filesOfBundle(bundle: Bundle): readonly ManagedFileMetadata[] {
+  return bundle?.parts.flatMap(({ files }) => files) ?? []
 }
 
-export function findBundleServicePartById(
-  bundle: HostConfigBundle | undefined,
-  id: string,
-): ServicePartManifest | undefined {
+export function findBundleFileByPath(bundle: Bundle, path: string): ManagedFileMetadata | null {
+  for (const { files } of bundle?.parts ?? [])
+    for (const file of files) if (isSamePathIgnoringGuestNode(file.path, path)) return file
+  return null
+}
+
+export function findBundleServicePartById(bundle: Bundle, id: string): ServicePartManifest | undefined {
   return bundle?.parts.find((part) => part.id === id)
 }
 

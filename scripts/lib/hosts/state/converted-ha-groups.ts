@@ -8,7 +8,7 @@ import { sha256 } from '../../bundle/canonical.ts'
 import { pveSectionConfigFormat } from '../../bundle/entries/section-format.ts'
 import { haResourcesPath } from '../../bundle/guests/withhold-guests.ts'
 import type { ManagedFileMetadata, ServicePartManifest } from '../../bundle/rendering.ts'
-import type { HostFacts, ManagedFileStatus } from './facts.ts'
+import type { HostFacts } from './facts.ts'
 
 export const haGroupsPath = '/etc/pve/ha/groups.cfg'
 export const haRulesPath = '/etc/pve/ha/rules.cfg'
@@ -38,16 +38,12 @@ export function applyHaGroupConversionToFacts(fact: HostFacts): HostFacts {
     return fact
   const converted = { ...fact, manifest: { ...manifest, parts: manifest.parts.map(convertPart) } }
   // A run may have recorded the converted manifest without writing these files.
-  const statuses = listConvertedFiles(converted).map(({ path, mode, owner, store, renderHash }): ManagedFileStatus => ({
-    path,
-    mode,
-    owner,
-    store,
-    renderHash,
-    intact: 'edited',
-  }))
-  if (statuses.length === 0) return fact
-  return { ...converted, managed: [...fact.managed.filter((file) => !isHaFile(file)), ...statuses] }
+  const files = listConvertedFiles(converted)
+  if (files.length === 0) return fact
+  const managed = fact.managed.filter((file) => !isHaFile(file))
+  for (const { path, mode, owner, store, renderHash } of files)
+    managed.push({ path, mode, owner, store, renderHash, intact: 'edited' })
+  return { ...converted, managed }
 }
 
 function listConvertedFiles({ manifest }: HostFacts): readonly ManagedFileMetadata[] {
@@ -55,25 +51,22 @@ function listConvertedFiles({ manifest }: HostFacts): readonly ManagedFileMetada
 }
 
 function convertPart(part: ServicePartManifest): ServicePartManifest {
-  const [groups, resources] = [haGroupsPath, haResourcesPath].map((path) =>
-    part.files.find((file) => file.path === path),
-  )
+  const groups = part.files.find(({ path }) => path === haGroupsPath)
+  const resources = part.files.find(({ path }) => path === haResourcesPath)
   if (groups === undefined || resources === undefined) return part
-  const [groupSections = [], resourceSections = []] = [groups, resources].map(({ entries = {} }) =>
-    Object.values(entries).flatMap((text) => parsePveSections(text)),
-  )
-  const rules = groupSections.flatMap(({ id, value, isSet }) => {
-    const members = resourceSections.filter(({ get }) => get('group') === id).map((each) => `${each.type}:${each.id}`)
+  const parse = ({ entries = {} }: ManagedFileMetadata) =>
+    Object.values(entries).flatMap((text) => parsePveSections(text))
+  const sections = parse(resources)
+  const rules: Record<string, string> = {}
+  for (const { id, value, isSet } of parse(groups)) {
+    const members = sections.filter(({ get }) => get('group') === id).map((each) => `${each.type}:${each.id}`)
     const properties = `\tnodes ${value('nodes')}\n\tresources ${members.join(',')}\n${isSet('restricted') ? '\tstrict 1\n' : ''}`
-    return members.length === 0 ? [] : [[`ha-group-${id}`, `node-affinity: ha-group-${id}\n${properties}`] as const]
-  })
-  const ungrouped = resourceSections.map(
-    ({ id, text }) => [id, pveSectionConfigFormat.withFields(text, new Map([['group', undefined]]))] as const,
-  )
+    if (members.length > 0) rules[`ha-group-${id}`] = `node-affinity: ha-group-${id}\n${properties}`
+  }
+  const noGroup = new Map([['group', undefined]])
+  const ungrouped = sections.map(({ id, text }) => [id, pveSectionConfigFormat.withFields(text, noGroup)] as const)
   const hashes = { content: convertedHash, renderHash: convertedHash }
-  const files = [
-    { ...resources, ...hashes, entries: Object.fromEntries(ungrouped) },
-    ...(rules.length === 0 ? [] : [{ ...groups, ...hashes, path: haRulesPath, entries: Object.fromEntries(rules) }]),
-  ]
+  const files = [{ ...resources, ...hashes, entries: Object.fromEntries(ungrouped) }]
+  if (Object.keys(rules).length > 0) files.push({ ...groups, ...hashes, path: haRulesPath, entries: rules })
   return { ...part, files }
 }

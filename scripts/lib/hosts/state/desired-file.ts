@@ -4,9 +4,8 @@ import { fillEntrySecrets } from '../../bundle/entries/entry-secrets.ts'
 import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import { findHostGeneratedKeyPairId } from '../../bundle/host-generated-keys.ts'
 import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
-import { mergeEntriesIntoCoManagedFile, isCoManagedFile, sha256Hex } from './shared-entries.ts'
-import type { LiveSharedFile } from './co-managed-file.ts'
 import { selectSharedConfigFileFormat } from '../../bundle/entries/select-format.ts'
+import { mergeEntriesIntoCoManagedFile, isCoManagedFile, sha256Hex, type LiveSharedFile } from './shared-entries.ts'
 
 export interface DesiredFile {
   readonly file: ManagedFileMetadata

@@ -6,10 +6,8 @@ import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import type { GuestFilesHeader, MissedDeployment, StartedRelocation } from '../client/proxmox-guests.ts'
 import type { HostStatusReply } from '../client/inspection.ts'
 import type { MaintenanceRecord, GuestRecovery, RecordedGuests } from '../open-work/records.ts'
-import type { UnitGraph } from './boot-units/unit-graph.ts'
-import type { GuestCreationStatus } from './guest-facts.ts'
-import type { HealthCheckStatus } from './health-findings.ts'
-import type { PveNodeClusterFacts } from './pve-facts.ts'
+import type { PerHost } from '../../../../renderers/renderer.ts'
+import type { HealthCheckStatus } from './host-problems.ts'
 
 /** The facts of the hosts that answered an inspection, by host. */
 export type LabFacts = ReadonlyMap<string, HostFacts>
@@ -31,7 +29,7 @@ export interface HostFacts {
   readonly deployed: DeployedCommitRecord | null
   /** For a guest: the last deployment that passed over it while it was stopped. Absent once it has caught up. */
   readonly missed?: MissedDeployment
-  /** The record that a failed run left on the host, if any (see run/after-failure/). */
+  /** The record that a failed run left on the host, if any (see engine/after-failure/). */
   readonly failedRunRecord?: string
   readonly generations: readonly HostConfigGeneration[]
   readonly freeKib: number
@@ -179,3 +177,55 @@ export interface ManagedFileStatus {
 export type InspectedPathState =
   | { readonly kind: 'absent' | 'other' }
   | { readonly kind: 'file'; readonly content: string; readonly mode: string; readonly owner: string }
+
+export interface UnitGraph {
+  readonly states: Readonly<Record<string, HostStatusReply['unit'][number]['state']>>
+  readonly parents: HostStatusReply['unit-parent']
+}
+
+/** What a node knows about a guest that quorate creates if it does not exist. */
+export interface GuestCreationStatus {
+  readonly vmid: number
+  /**
+   * The recorded state, or null if there is no record.
+   * - making: creation began, and the guest has not been started yet or was unreachable.
+   * - made: the guest has been started.
+   * - stopped: a run rolled back everything that it deployed to the guest.
+   */
+  readonly recordedState: 'making' | 'made' | 'stopped' | null
+  /** The name under which the guest's creation was recorded. */
+  readonly recordedName: string | null
+  /**
+   * The guest's current node, tool, name and lock in Proxmox VE. Each is null if the guest does not exist or has no
+   * such value.
+   */
+  readonly node: string | null
+  readonly tool: 'pct' | 'qm' | null
+  readonly name: string | null
+  readonly lock: string | null
+  /** Whether this node is creating the guest right now. */
+  readonly isCreating: boolean
+  /** Set if this node's last attempt failed, which may be before anything was recorded. */
+  readonly hasCreationFailed?: true
+}
+
+export interface PveNodeClusterFacts {
+  /** Whether /etc/pve is mounted, which requires pve-cluster.service. */
+  readonly isMounted: boolean
+  /** An ID that all members of one cluster share and no other node has. Null for a standalone node. */
+  readonly cluster: string | null
+  /** The nodes listed in this node's corosync.conf. */
+  readonly nodes: readonly string[]
+  /** The number of guests on each node, according to this node's /etc/pve. */
+  readonly guests: PerHost<number>
+  /** SHA-256 of corosync.conf after quorate last joined a node. Null if quorate never did. */
+  readonly confHashAfterJoin: string | null
+  /**
+   * The status of the last "pvecm create" or "pvecm add" that quorate started on the node. Its exit code once it has
+   * finished.
+   */
+  readonly pvecmStatus: PvecmCommandStatus
+}
+
+/** "broken" means that the command started but is no longer running and left no exit code. */
+export type PvecmCommandStatus = 'none' | 'running' | 'broken' | number

@@ -36,14 +36,11 @@ function listDeployed(facts: LabFacts): ReadonlyMap<number, readonly { node: str
 /** The facts as if renamed guests had always had their new names. */
 export function applyGuestRenamesToFacts(facts: LabFacts, { guests = {}, hosts }: LabRendering): LabFacts {
   const deployed = listDeployed(facts)
-  const renames: GuestRenames = new Map([
-    ...Object.entries(guests).flatMap(([host, { vmid }]) =>
-      (deployed.get(vmid) ?? []).flatMap(({ name }) => (Object.hasOwn(hosts, name) ? [] : [[name, host] as const])),
-    ),
-    ...[...facts.values()].flatMap(({ host, manifest }) =>
-      manifest === null || manifest.host === host ? [] : [[manifest.host, host] as const],
-    ),
-  ])
+  const renames = new Map<string, string>()
+  for (const [host, { vmid }] of Object.entries(guests))
+    for (const { name } of deployed.get(vmid) ?? []) if (!Object.hasOwn(hosts, name)) renames.set(name, host)
+  for (const { host, manifest } of facts.values())
+    if (manifest !== null && manifest.host !== host) renames.set(manifest.host, host)
   if (renames.size === 0) return facts
   const renamed = (fact: HostFacts): HostFacts =>
     fact.manifest === null ? fact : { ...fact, renames, manifest: renameGuestsInBundle(fact.manifest, renames) }
@@ -64,19 +61,18 @@ export function findRenamedOrMovedGuests(facts: LabFacts, { guests = {} }: LabRe
   const deployed = listDeployed(facts)
   const newNames = new Set(collectGuestRenames(facts).values())
   const started = collectStartedRelocations(facts)
-  const all = [...facts.values()].flatMap((fact) => fact.guests ?? [])
-  return Object.entries(guests).flatMap(([host, guest]) => {
+  const reported = [...facts.values()].flatMap((fact) => fact.guests ?? [])
+  const existing = reported.filter(({ node, recordedState }) => node !== null && recordedState !== 'making')
+  const edits: GuestRenameOrMove[] = []
+  for (const [host, guest] of Object.entries(guests)) {
     const { isMove = false, names = [] } = started.get(guest.vmid) ?? {}
     const isMoved = isMove || deployed.get(guest.vmid)?.some(({ node }) => node !== guest.node) === true
-    if (!isMoved && !newNames.has(host) && names.length === 0) return []
-    const fact = all.find(
-      ({ vmid, node, recordedState }) => vmid === guest.vmid && node !== null && recordedState !== 'making',
-    )
-    if (fact?.node == null) return []
-    const needs = {
-      needsRename: (newNames.has(host) || names.includes(fact.name ?? '')) && fact.name !== host,
-      needsMove: isMoved && fact.node !== guest.node,
-    }
-    return needs.needsMove || needs.needsRename ? [{ host, guest, node: fact.node, ...needs }] : []
-  })
+    if (!isMoved && !newNames.has(host) && names.length === 0) continue
+    const fact = existing.find(({ vmid }) => vmid === guest.vmid)
+    if (fact?.node == null) continue
+    const needsRename = (newNames.has(host) || names.includes(fact.name ?? '')) && fact.name !== host
+    const needsMove = isMoved && fact.node !== guest.node
+    if (needsMove || needsRename) edits.push({ host, guest, node: fact.node, needsRename, needsMove })
+  }
+  return edits
 }

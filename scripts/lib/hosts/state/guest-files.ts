@@ -7,6 +7,7 @@ import type { Session } from '../session.ts'
 import { nullForFailure } from '../../failure.ts'
 import { readPmxcfsFiles } from '../read-pmxcfs.ts'
 import { createQueryRunner } from '../command-runner.ts'
+import { filterValues, groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { LabFacts } from './facts.ts'
 
 /** The VMIDs of the lab's guests on Proxmox VE, by name. */
@@ -42,18 +43,13 @@ export function summarizeGuestFiles(
   commit: string | null,
   renderers: readonly Renderer[],
 ): GuestFiles {
-  const files = (bundle?.parts ?? []).flatMap(({ service, files: partFiles }) =>
-    partFiles.map(({ path, renderHash }) => [path, { service, hash: renderHash }] as const),
-  )
-  const services = Object.entries(bundle?.services ?? {}).filter(([name]) =>
+  const files: Record<string, GuestFiles['files'][string]> = {}
+  for (const part of bundle?.parts ?? [])
+    for (const { path, renderHash } of part.files) files[path] = { service: part.service, hash: renderHash }
+  const services = filterValues(bundle?.services ?? {}, (_, name) =>
     renderers.some((renderer) => renderer.service === name && renderer.revokedAccess !== undefined),
   )
-  return {
-    commit,
-    files: Object.fromEntries(files),
-    services: Object.fromEntries(services),
-    endpoints: bundle === undefined ? [] : listSshRouteEndpoints(bundle.way),
-  }
+  return { commit, files, services, endpoints: bundle === undefined ? [] : listSshRouteEndpoints(bundle.way) }
 }
 
 /** By name. Omits a guest whose record is missing, damaged or unreadable. Asks no node if none of them has a record. */
@@ -70,8 +66,7 @@ export async function readGuestFiles(
     const header = headers.get(vmids.get(name) ?? 0)
     return header === undefined ? [] : [{ ...header, name, path: `quorate/files/${header.vmid}` }]
   })
-  for (const node of new Set(wanted.map((each) => each.node))) {
-    const onNode = wanted.filter((each) => each.node === node)
+  for (const [node, onNode] of groupByKey(wanted, (each) => each.node)) {
     const paths = onNode.map(({ path }) => path)
     const texts = await readPmxcfsFiles(createQueryRunner(session), node, paths).catch(nullForFailure)
     for (const { name, path, digest } of onNode) {

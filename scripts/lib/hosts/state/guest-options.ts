@@ -6,6 +6,7 @@ import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-pa
 import { isDiskKey, parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
 import { listReplicaNodes } from '../../../../renderers/shared/guests/settings.ts'
 import type { GuestChangeAwaitingRestart } from '../client/generation.ts'
+import { sumBy } from '../../../../renderers/shared/collections.ts'
 
 /** A file as a step writes it, with the names of the entries that the step sets or removes. */
 interface WrittenFile {
@@ -25,11 +26,11 @@ const diskSeconds = 60
  */
 export function estimateGuestReconfigureSeconds(files: readonly WrittenFile[]): number {
   const guests = files.filter(({ path }) => isGuestConfigPath(path))
-  return guests.reduce((sum, { names, text }) => {
+  return sumBy(guests, ({ names, text }) => {
     const disks = new Set(names.filter(isDiskKey)).size
     const jobs = listReplicaNodes(parseGuestLines(text)).length
-    return sum + callSeconds * (1 + jobs) + diskSeconds * disks
-  }, 0)
+    return callSeconds * (1 + jobs) + diskSeconds * disks
+  })
 }
 
 export function describeGuestChangeNeedingRestart({ tool, vmid, keys }: GuestChangeAwaitingRestart): string {

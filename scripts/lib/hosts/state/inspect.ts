@@ -1,4 +1,5 @@
-/** Inspects one host. Each function makes one call, and throws a FailureError if the host does not answer. */
+/** Inspects one host and decodes its facts. An inspection is one call, and throws a FailureError without an answer. */
+import { createPublicKey } from 'node:crypto'
 import {
   queryFileStatus,
   queryHaStatus,
@@ -7,19 +8,24 @@ import {
   type HostStatusQuery,
   type HostStatusReply,
 } from '../client/inspection.ts'
-import { parseGuestFilesHeader } from '../client/proxmox-guests.ts'
+import { parseGuestFilesHeader, type GuestCreationRecord } from '../client/proxmox-guests.ts'
 import { createMalformedHostReplyError } from '../call-errors.ts'
 import type { Session } from '../session.ts'
 import { parseMaintenanceRecord, toGuestRecovery, parseRecordedGuests } from '../open-work/records.ts'
 import { timeoutAdvice } from '../../ssh/too-slow.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
-import type { DeployedCommitRecord, HostFacts, HostConfigGeneration, InspectedPathState } from './facts.ts'
-import { toGuestCreationStatus } from './guest-facts.ts'
-import { parseHostKeyPairRecords } from './key-pairs.ts'
-import { toPveNodeClusterFacts } from './pve-facts.ts'
-import { parseHostManifest, parseHostStateJsonFile } from './state-files.ts'
-import { parseHealthCheck } from './health-findings.ts'
-import { describeHostProblems } from './host-problems.ts'
+import { unique, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
+import { isX25519Key } from '../../bundle/text.ts'
+import type { HostGeneratedKeyPairs } from '../client/host-state.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import type {
+  DeployedCommitRecord,
+  HostFacts,
+  HostConfigGeneration,
+  InspectedPathState,
+  PveNodeClusterFacts,
+  GuestCreationStatus,
+} from './facts.ts'
+import { parseHealthCheck, describeHostProblems } from './host-problems.ts'
 
 export interface HostInspectionQuery extends HostStatusQuery {
   /** The host's own VMID. A manifest with that VMID belongs to it, even under another name. */
@@ -63,10 +69,7 @@ export async function inspectHost(
     fence: status.fence.number,
     lease: status.lease ?? null,
     manifest: manifest === undefined ? null : parseHostManifest(host, manifest.json, query.vmid),
-    deployed:
-      deployed === undefined
-        ? null
-        : (parseHostStateJsonFile(host, 'deployed', deployed.json) as DeployedCommitRecord | null),
+    deployed: deployed ? parseHostStateJsonFile<DeployedCommitRecord>(host, 'deployed', deployed.json) : null,
     generations: toGenerations(status),
     freeKib: status.free.kib,
     debian: status.debian?.version ?? '',
@@ -88,52 +91,42 @@ export async function inspectHost(
 }
 
 function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
-  const { failed, rearm, unavailable, held, guest, 'other-repository': repositoryFiles } = status
-  const { 'upkeep-open': note, 'stopped-guests': stopped } = status
-  const upkeepNoout = status['upkeep-noout']?.osds.match(/osd\.\S*/g)
-  const recordedGuests = {
-    ...(note !== undefined && { update: parseRecordedGuests('update', note.json) }),
-    ...(stopped !== undefined && { 'stopped-guests': parseRecordedGuests('stopped-guests', stopped.json) }),
-  }
-  return {
-    ...((note ?? stopped) !== undefined && { recordedGuests }),
-    ...(failed !== undefined && { failedRunRecord: failed.json }),
-    ...(status.created.length > 0 && { createdFiles: status.created.map(({ path }) => path) }),
-    ...(rearm !== undefined && { rearm }),
-    ...(status['no-systemd'] !== undefined && { withoutSystemd: true }),
-    ...(status['pve-firewall'] !== undefined && { hasPveFirewall: true }),
-    ...(status['major-version'] !== undefined && { pveVersion: status['major-version'].number }),
-    ...(status['ha-groups'] !== undefined && { hasHaGroups: true }),
-    ...(status['newer-repository'] !== undefined && { hasNewerRepository: true }),
-    ...(status.ceph !== undefined && {
-      ceph: {
-        daemons: status['ceph-daemon'].map(({ name }) => name),
-        subnets: status.ceph.networks.match(/[\da-f.:]+\/\d+/gi) ?? [],
-      },
-    }),
-    ...(status['next-boot'].length > 0 && { nextBoot: status['next-boot'].map(({ subject }) => subject).toSorted() }),
-    ...(note !== undefined && { isUpkeepOpen: true }),
-    ...(upkeepNoout != null && { upkeepNoout }),
-    ...(status['shutting-down'] !== undefined && { isShuttingDown: true }),
-    ...(status['half-installed'] !== undefined && { halfInstalled: true }),
-    ...(status['install-failed'] !== undefined && { hasFailedInstallation: true }),
-    ...(repositoryFiles.length > 0 && { repositoryFiles: repositoryFiles.map(({ path }) => path) }),
-    ...(unavailable.length > 0 && { unavailable: unavailable.map(({ name }) => name) }),
-    ...(held.length > 0 && { heldBack: unique(held.map(({ unit }) => unit)) }),
-    ...(status.unit.some(({ state }) => state !== 'starts') && {
-      units: {
-        states: Object.fromEntries(status.unit.map(({ name, state }) => [name, state])),
-        parents: status['unit-parent'],
-      },
-    }),
-    ...(guest.length > 0 && { guests: guest.map(toGuestCreationStatus) }),
-    ...(stopped !== undefined && { hasStoppedGuests: true }),
-    ...(status['guest-files'].length > 0 && { guestFiles: status['guest-files'].map(parseGuestFilesHeader) }),
-    ...(status.recovery.length > 0 && { recoveries: status.recovery.map(toGuestRecovery) }),
-    ...(status.relocation.length > 0 && {
-      relocations: status.relocation.map(({ vmid, kind, names }) => ({ vmid, isMove: kind === 'move', names })),
-    }),
-  }
+  const { ceph, unit: units, 'upkeep-open': note, 'stopped-guests': stopped } = status
+  const flag = (kind: keyof HostStatusReply) => (status[kind] === undefined ? undefined : true)
+  const recordedGuests = omitUndefined({
+    update: note && parseRecordedGuests('update', note.json),
+    'stopped-guests': stopped && parseRecordedGuests('stopped-guests', stopped.json),
+  })
+  const daemons = status['ceph-daemon'].map(({ name }) => name)
+  const states = Object.fromEntries(units.map(({ name, state }) => [name, state]))
+  const relocations = status.relocation.map(({ vmid, kind, names }) => ({ vmid, isMove: kind === 'move', names }))
+  return omitUndefined({
+    recordedGuests: (note ?? stopped) && recordedGuests,
+    failedRunRecord: status.failed?.json,
+    createdFiles: unlessEmpty(status.created.map(({ path }) => path)),
+    rearm: status.rearm,
+    withoutSystemd: flag('no-systemd'),
+    hasPveFirewall: flag('pve-firewall'),
+    pveVersion: status['major-version']?.number,
+    hasHaGroups: flag('ha-groups'),
+    hasNewerRepository: flag('newer-repository'),
+    ceph: ceph && { daemons, subnets: ceph.networks.match(/[\da-f.:]+\/\d+/gi) ?? [] },
+    nextBoot: unlessEmpty(status['next-boot'].map(({ subject }) => subject).toSorted()),
+    isUpkeepOpen: flag('upkeep-open'),
+    upkeepNoout: status['upkeep-noout']?.osds.match(/osd\.\S*/g) ?? undefined,
+    isShuttingDown: flag('shutting-down'),
+    halfInstalled: flag('half-installed'),
+    hasFailedInstallation: flag('install-failed'),
+    repositoryFiles: unlessEmpty(status['other-repository'].map(({ path }) => path)),
+    unavailable: unlessEmpty(status.unavailable.map(({ name }) => name)),
+    heldBack: unlessEmpty(unique(status.held.map(({ unit }) => unit))),
+    units: units.some(({ state }) => state !== 'starts') ? { states, parents: status['unit-parent'] } : undefined,
+    guests: unlessEmpty(status.guest.map(toGuestCreationStatus)),
+    hasStoppedGuests: flag('stopped-guests'),
+    guestFiles: unlessEmpty(status['guest-files'].map(parseGuestFilesHeader)),
+    recoveries: unlessEmpty(status.recovery.map(toGuestRecovery)),
+    relocations: unlessEmpty(relocations),
+  })
 }
 
 function toGenerations(status: HostStatusReply): readonly HostConfigGeneration[] {
@@ -157,4 +150,93 @@ function toPathFact(host: string, { path, content, mode, owner }: FileStatusRepl
   if (mode === null || owner === null)
     throw createMalformedHostReplyError(host, `the mode or owner of ${path} is missing`)
   return { kind: 'file', content, mode, owner }
+}
+
+function toPveNodeClusterFacts(record: NonNullable<HostStatusReply['pve']>): PveNodeClusterFacts {
+  const { mount, guests, formed, move, ...facts } = record
+  const isMounted = mount === 'mounted'
+  return { ...facts, confHashAfterJoin: formed, pvecmStatus: move, isMounted, guests: Object.fromEntries(guests) }
+}
+
+const recordedStates = ['making', 'made', 'stopped'] as const
+
+function toGuestCreationStatus({ note, notedName, creation, ...guest }: GuestCreationRecord): GuestCreationStatus {
+  return {
+    ...guest,
+    recordedState: recordedStates.find((known) => known === note) ?? null,
+    recordedName: notedName,
+    isCreating: creation === 'running',
+    ...(!['none', 'running', '0'].includes(creation) && { hasCreationFailed: true }),
+  }
+}
+
+/** Returns the key pairs that exist on the host. Throws a FailureError if a public key is malformed or too short. */
+export function parseHostKeyPairRecords(host: string, records: HostGeneratedKeyPairs): HostFacts['keys'] {
+  const existing = records.filter(({ hash }) => hash !== 'absent')
+  const keys = existing.map(({ id, hash, publicHalf }) => {
+    if (publicHalf !== null && (isX25519Key(publicHalf) || isRsa(publicHalf))) return [id, { hash, publicHalf }]
+    const what = `its key "${id}" is not an X25519 key or an RSA key of at least 2048 bits`
+    throw createMalformedHostReplyError(host, what)
+  })
+  return Object.fromEntries(keys)
+}
+
+function isRsa(publicHalf: string): boolean {
+  try {
+    const key = createPublicKey({ key: Buffer.from(publicHalf, 'base64'), format: 'der', type: 'pkcs1' })
+    return (key.asymmetricKeyDetails?.modulusLength ?? 0) >= 2048
+  } catch {
+    return false
+  }
+}
+
+/**
+ * Parses a file that the host script wrote. Invalid JSON means that disk damage or a manual edit corrupted both the
+ * file and its backup copy.
+ */
+function parseHostStateJsonFile<T>(host: string, name: string, json: string): T | null {
+  const next = removalHint(host, name)
+  const what = `its /var/lib/quorate/${name} is corrupt`
+  let value: unknown
+  try {
+    value = JSON.parse(json)
+  } catch (error) {
+    throw createMalformedHostReplyError(host, what, error, next)
+  }
+  if (typeof value === 'object') return value as T | null
+  throw createMalformedHostReplyError(host, what, undefined, next)
+}
+
+/** Always removes the manifest, because a deployment records the commit again only if the manifest changes. */
+function removalHint(host: string, name: string): string {
+  const paths = unique(['copy', name, 'manifest.json']).map((each) => `/var/lib/quorate/${each}`)
+  return `as root on ${host}: rm -rf ${paths.join(' ')}; quorate then compares the host's files with the lab from scratch`
+}
+
+/**
+ * Checks that the manifest has the shape of a bundle, because planning relies on it. The contents are not validated,
+ * since they affect only this host.
+ */
+export function parseHostManifest(host: string, json: string, vmid?: number): HostConfigBundle {
+  const value = parseHostStateJsonFile<Partial<HostConfigBundle>>(host, 'manifest.json', json)
+  const isThisHost = value?.host === host || (vmid !== undefined && value?.way?.guest?.vmid === vmid)
+  const isBundle = value?.format === 1 && isThisHost && Array.isArray(value.parts) && Array.isArray(value.groups)
+  if (isBundle && typeof value.services === 'object') return value as HostConfigBundle
+  throw createMalformedHostReplyError(
+    host,
+    'its /var/lib/quorate/manifest.json was deployed under another host name, or has a format that this version of quorate cannot read',
+    undefined,
+    typeof value?.host === 'string' && !isThisHost
+      ? otherHostHint(host, value.host)
+      : removalHint(host, 'manifest.json'),
+  )
+}
+
+/**
+ * With a wrong address, removing the manifest would let this host's files overwrite those of another host. After a
+ * rename, the deployment would also connect under the old name, to remove that host's files.
+ */
+function otherHostHint(host: string, deployedName: string): string {
+  const oldName = /^[\w.-]{1,63}$/.test(deployedName) ? deployedName : 'OLD-NAME'
+  return `check the address of ${host} in the lab, because ${oldName} may be answering there; only if the address is right, run ${removalHint(host, 'manifest.json')}; if you renamed ${oldName} to ${host}, add --without ${oldName}`
 }

@@ -10,7 +10,8 @@ import { nullForFailure } from '../../failure.ts'
 import { maskSecrets } from '../../secrets/mask.ts'
 import type { Session } from '../session.ts'
 import { readLiveAndDeployedFiles } from '../client/inspection.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
+import type { VerbReply } from '../protocol/verbs.ts'
 import {
   mergeEntriesIntoCoManagedFile,
   isCoManagedFile,
@@ -20,7 +21,8 @@ import {
 } from './shared-entries.ts'
 import type { FileDrift } from './assess.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
-import type { HostFacts, LabFacts } from './facts.ts'
+import type { LabFacts } from './facts.ts'
+import type { PathOnHost } from './pmxcfs-sharing.ts'
 
 export interface ManualFileEditDiff {
   readonly host: string
@@ -47,10 +49,16 @@ export type ManuallyEditedFile = Pick<ManualFileEditDiff, 'host' | 'path' | 'kin
   readonly why?: string
 }
 
-/** The live and the last written version of a file, as its host reports them. */
-interface HostContents {
-  readonly live: { readonly mode: string; readonly owner: string; readonly text: string | null } | null
-  readonly writtenText: string | null
+/** The versions of a file. A text is null if it is unavailable. */
+interface FileSides {
+  /** From the host's manifest. */
+  readonly deployed: ManagedFileMetadata | null
+  readonly wanted: ManagedFileMetadata | null
+  readonly hasSecrets: boolean
+  readonly deployedText: string | null
+  /** With placeholders. */
+  readonly wantedText: string | null
+  readonly live?: { readonly mode: string; readonly owner: string; readonly text: string | null } | undefined
 }
 
 /**
@@ -66,149 +74,87 @@ export async function diffManualEdits(
   secrets: SecretValueProvider | null,
 ): Promise<readonly ManualFileEditDiff[]> {
   const secretValues = secretValuesToMask(target, secrets)
-  const hosts = unique(files.map(({ host }) => host))
-  const queries = hosts.map(async (host) => {
-    const hostFiles = files
-      .filter((file) => file.host === host)
-      .map((file) => ({ file, sides: fileSides(facts.get(host), target, file) }))
-    const contents = await readContents(
-      session,
-      host,
-      hostFiles.map(({ file, sides }) => ({ path: file.path, withContent: !hasSecrets(sides) })),
-    )
-    return hostFiles.map(({ file, sides: wholeFile }): ManualFileEditDiff => {
-      const onHost = contents.get(file.path) ?? { live: null, writtenText: null }
-      const { sides, answer } = narrowToManagedEntries(facts, file, wholeFile, onHost)
-      const why = file.why ?? reasonToHideDiff(file, sides, answer, secretValues)
+  const queries = [...groupByKey(files, ({ host }) => host)].map(async ([host, onHost]) => {
+    const edits = onHost.map((file) => ({ file, known: findKnownSides(facts, target, file) }))
+    const query = edits.map(({ file, known }) => ({ path: file.path, withContent: !known.hasSecrets }))
+    const contents = await readLiveAndDeployedFiles(session, host, query)
+    return edits.map(({ file, known }): ManualFileEditDiff => {
+      const sides = narrowToManagedEntries(facts, file, addHostContents(known, file.path, contents))
+      const why = file.why ?? reasonToHideDiff(file, sides, secretValues !== null)
       if (why !== null) return { ...file, from: null, hunks: null, why }
-      return { ...file, ...maskedDiff(sides, answer, secretValues ?? []) }
+      return { ...file, ...maskedDiff(sides, secretValues ?? []) }
     })
   })
   return (await Promise.all(queries)).flat()
 }
 
-/** The deployed version of a file, from its host's manifest, and the desired version. */
-interface FileSides {
-  readonly deployed: ManagedFileMetadata | null
-  readonly wanted: ManagedFileMetadata | null
-  /** The text with placeholders, or null if it is unavailable. */
-  readonly deployedText: string | null
-  readonly wantedText: string | null
-}
-
-function fileSides(
-  fact: HostFacts | undefined,
-  target: LabRendering,
-  { host, path }: Pick<ManualFileEditDiff, 'host' | 'path'>,
-): FileSides {
-  const bundle = target.hosts[host]
-  const wanted = bundle === undefined ? null : findBundleFileByPath(bundle, path)
-  const deployed = fact?.manifest === null || fact === undefined ? null : findBundleFileByPath(fact.manifest, path)
+function findKnownSides(facts: LabFacts, target: LabRendering, { host, path }: PathOnHost): FileSides {
+  const wanted = findBundleFileByPath(target.hosts[host], path)
+  const deployed = findBundleFileByPath(facts.get(host)?.manifest, path)
+  const hasSecrets = [deployed, wanted].some((file) => file !== null && Object.keys(file.secrets).length > 0)
   const content = wanted === null ? undefined : target.contents[wanted.content]
   const wantedText = content === undefined ? null : formatTextWithPlaceholderNames(content)
-  return { deployed, wanted, wantedText, deployedText: deployed?.content === wanted?.content ? wantedText : null }
+  const deployedText = deployed?.content === wanted?.content ? wantedText : null
+  return { deployed, wanted, hasSecrets, deployedText, wantedText }
+}
+
+/** Adds the live and the last written version of the file, as its host reports them. */
+function addHostContents(sides: FileSides, path: string, contents: VerbReply<'show'>): FileSides {
+  const live = contents.live.find((file) => file.path === path)
+  const written = contents.written.find((file) => file.path === path)
+  const deployedText = (written && plainText(written.content)) ?? sides.deployedText
+  return { ...sides, deployedText, live: live && { mode: live.mode, owner: live.owner, text: plainText(live.content) } }
 }
 
 /**
  * For a file that other programs also write, shows only quorate's entries, each with the unmanaged settings that a
  * deployment would keep.
  */
-function narrowToManagedEntries(
-  facts: LabFacts,
-  { host, path, kind }: ManuallyEditedFile,
-  sides: FileSides,
-  answer: HostContents,
-): { readonly sides: FileSides; readonly answer: HostContents } {
+function narrowToManagedEntries(facts: LabFacts, edit: ManuallyEditedFile, sides: FileSides): FileSides {
   const files = [sides.deployed, sides.wanted].filter((file) => file !== null).filter(isCoManagedFile)
   const own = files[0]?.own
-  const onHost = facts.get(host)?.texts[path]
-  if (own === undefined || onHost === undefined) return { sides, answer }
+  const onHost = facts.get(edit.host)?.texts[edit.path]
+  if (own === undefined || onHost === undefined) return sides
   const names = new Set(files.flatMap(managedAndReplacedEntryNames))
-  const managedText = (file: ManagedFileMetadata | null) =>
-    file !== null && isCoManagedFile(file)
-      ? formatRedactedConfigEntries(
-          own,
-          mergeEntriesIntoCoManagedFile(file, currentCoManagedFileOnHost(facts, host, file)).toString('latin1'),
-          names,
-        )
-      : null
-  const live = { mode: '', owner: '', ...answer.live, text: formatRedactedConfigEntries(own, onHost, names) }
-  // An entry that quorate does not own has no deployed version, even if other entries of the same file have one.
-  const writtenText = kind === 'foreign' ? null : managedText(sides.deployed)
-  return {
-    sides: { ...sides, deployedText: null, wantedText: managedText(sides.wanted) },
-    answer: { live, writtenText },
+  const managedText = (file: ManagedFileMetadata | null) => {
+    if (file === null || !isCoManagedFile(file)) return null
+    const merged = mergeEntriesIntoCoManagedFile(file, currentCoManagedFileOnHost(facts, edit.host, file))
+    return formatRedactedConfigEntries(own, merged.toString('latin1'), names)
   }
+  const live = { mode: '', owner: '', ...sides.live, text: formatRedactedConfigEntries(own, onHost, names) }
+  // An entry that quorate does not own has no deployed version, even if other entries of the same file have one.
+  const deployedText = edit.kind === 'foreign' ? null : managedText(sides.deployed)
+  return { ...sides, live, deployedText, wantedText: managedText(sides.wanted) }
 }
 
 /** Returns null if the diff may be shown. */
-function reasonToHideDiff(
-  { kind }: Pick<ManualFileEditDiff, 'kind'>,
-  { deployed, wanted }: FileSides,
-  { live }: HostContents,
-  secretValues: readonly string[] | null,
-): string | null {
+function reasonToHideDiff({ kind }: ManuallyEditedFile, sides: FileSides, canMask: boolean): string | null {
+  const { deployed, wanted, live } = sides
   if (kind === 'missing') return 'it was removed'
-  const sides = [deployed, wanted].filter((file) => file !== null)
-  if (kind === 'mode') return `its content is unchanged, but its mode or owner differs: ${describeMode(live, deployed)}`
-  if (hasSecrets({ deployed, wanted })) {
-    const isComparable = secretValues !== null || kind !== 'foreign'
-    return isComparable
-      ? 'it differs, but is not shown because it contains secrets'
-      : 'it cannot be compared, because the secrets in it are not available'
+  if (kind === 'mode') {
+    const actual = live === undefined ? 'unknown' : `${live.mode} ${live.owner}`
+    const expected = deployed === null ? '' : ` instead of ${deployed.mode} ${deployed.owner}`
+    return `its content is unchanged, but its mode or owner differs: ${actual}${expected}`
   }
-  if (live === null) return 'it differs, but is not a regular file or is too long to show'
-  const modes = sides.some(({ store }) => store === 'pmxcfs') ? [] : [live.mode, ...sides.map(({ mode }) => mode)]
+  if (sides.hasSecrets) {
+    if (canMask || kind !== 'foreign') return 'it differs, but is not shown because it contains secrets'
+    return 'it cannot be compared, because the secrets in it are not available'
+  }
+  if (live === undefined) return 'it differs, but is not a regular file or is too long to show'
+  const files = [deployed, wanted].filter((file) => file !== null)
+  const modes = files.some(({ store }) => store === 'pmxcfs') ? [] : [live.mode, ...files.map(({ mode }) => mode)]
   const isPrivate = modes.some((mode) => (Number.parseInt(mode, 8) & 0o004) === 0)
-  if (isPrivate || sides.some(({ path }) => path.startsWith('/etc/pve/priv/')))
+  if (isPrivate || files.some(({ path }) => path.startsWith('/etc/pve/priv/')))
     return 'it differs, but is not shown because it is not world-readable'
   if (live.text === null) return 'it differs, but is not a text file'
-  return secretValues === null
-    ? 'it differs, but is not shown because the secrets are not available to be masked'
-    : null
+  return canMask ? null : 'it differs, but is not shown because the secrets are not available to be masked'
 }
 
-function hasSecrets({ deployed, wanted }: Pick<FileSides, 'deployed' | 'wanted'>): boolean {
-  return [deployed, wanted].some((file) => file !== null && Object.keys(file.secrets).length > 0)
-}
-
-function describeMode(live: HostContents['live'], deployed: ManagedFileMetadata | null): string {
-  const actual = live === null ? 'unknown' : `${live.mode} ${live.owner}`
-  return deployed === null ? actual : `${actual} instead of ${deployed.mode} ${deployed.owner}`
-}
-
-function maskedDiff(
-  sides: FileSides,
-  { live, writtenText }: HostContents,
-  values: readonly string[],
-): Pick<ManualFileEditDiff, 'from' | 'hunks' | 'why'> {
-  const deployed = writtenText ?? sides.deployedText
-  const base = deployed ?? sides.wantedText
-  const hunks = unifiedDiff(base, live?.text ?? null, 3)
+function maskedDiff(sides: FileSides, values: readonly string[]): Pick<ManualFileEditDiff, 'from' | 'hunks' | 'why'> {
+  const hunks = unifiedDiff(sides.deployedText ?? sides.wantedText, sides.live?.text ?? null, 3)
   if (hunks === null)
     return { from: null, hunks, why: 'the diff is too large to show, or the deployed content is not available' }
-  return { from: deployed === null ? 'wanted' : 'deployed', hunks: maskSecrets(hunks, values), why: null }
-}
-
-async function readContents(
-  session: Session,
-  host: string,
-  files: readonly { readonly path: string; readonly withContent: boolean }[],
-): Promise<ReadonlyMap<string, HostContents>> {
-  const versions = await readLiveAndDeployedFiles(session, host, files)
-  return new Map(
-    files.map(({ path }) => {
-      const live = versions.live.find((file) => file.path === path)
-      const written = versions.written.find((file) => file.path === path)
-      return [
-        path,
-        {
-          live: live === undefined ? null : { mode: live.mode, owner: live.owner, text: plainText(live.content) },
-          writtenText: written === undefined ? null : plainText(written.content),
-        },
-      ]
-    }),
-  )
+  return { from: sides.deployedText === null ? 'wanted' : 'deployed', hunks: maskSecrets(hunks, values), why: null }
 }
 
 /** Returns null if the content is not UTF-8 text. */
@@ -218,12 +164,9 @@ function plainText(content: Buffer): string | null {
 }
 
 /** Returns all of the lab's secret values, or null if any is unavailable. */
-function secretValuesToMask(
-  { contents, secrets: declared }: LabRendering,
-  secrets: SecretValueProvider | null,
-): readonly string[] | null {
-  if (Object.keys(declared).length === 0) return []
-  const placeholders = Object.values(contents)
+function secretValuesToMask(target: LabRendering, secrets: SecretValueProvider | null): readonly string[] | null {
+  if (Object.keys(target.secrets).length === 0) return []
+  const placeholders = Object.values(target.contents)
     .flatMap(listSecretPlaceholders)
     .filter(({ madeOn }) => madeOn === undefined)
   if (secrets === null || placeholders.some(({ secret }) => secrets.has?.(secret) === false)) return null

@@ -1,5 +1,6 @@
 /** Determines which hosts share /etc/pve. The members of a cluster share one, and a standalone node has its own. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
 
 /** Returns the same ID for all hosts that share /etc/pve. */
@@ -9,31 +10,27 @@ export function pmxcfsInstanceId({ host, pve }: HostFacts): string {
 
 /** The result includes the host itself. */
 export function hostsSharingPmxcfs(facts: LabFacts, host: string): readonly HostFacts[] {
-  const hostFacts = facts.get(host)
-  return hostFacts === undefined
-    ? []
-    : [...facts.values()].filter((other) => pmxcfsInstanceId(other) === pmxcfsInstanceId(hostFacts))
+  const own = facts.get(host)
+  if (own === undefined) return []
+  return [...facts.values()].filter((other) => pmxcfsInstanceId(other) === pmxcfsInstanceId(own))
+}
+
+export interface PathOnHost {
+  readonly host: string
+  readonly path: string
+}
+
+export function formatHostPath({ host, path }: PathOnHost): string {
+  return `${host}:${path}`
 }
 
 /** Keeps the first occurrence of each file. A path under /etc/pve is the same file on all nodes that share it. */
-export function dedupeFilesSharedByPmxcfs<T extends { readonly host: string; readonly path: string }>(
-  facts: LabFacts,
-  files: readonly T[],
-): readonly T[] {
-  const seen = new Set<string>()
-  return files.filter((file) => {
-    const id = clusterWideFileIdentity(facts, file)
-    const isNew = !seen.has(id)
-    seen.add(id)
-    return isNew
-  })
+export function dedupeFilesSharedByPmxcfs<T extends PathOnHost>(facts: LabFacts, files: readonly T[]): readonly T[] {
+  return [...groupByKey(files, (file) => clusterWideFileIdentity(facts, file)).values()].map((same) => same[0]!)
 }
 
 /** Returns the same ID for all host and path pairs that refer to the same file. */
-export function clusterWideFileIdentity(
-  facts: LabFacts,
-  { host, path }: { readonly host: string; readonly path: string },
-): string {
+export function clusterWideFileIdentity(facts: LabFacts, { host, path }: PathOnHost): string {
   const fact = facts.get(host)
   return fact !== undefined && path.startsWith('/etc/pve/') ? `${pmxcfsInstanceId(fact)} ${path}` : `${host}:${path}`
 }

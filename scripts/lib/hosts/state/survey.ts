@@ -1,28 +1,28 @@
-/** Inspects all hosts concurrently and decides whether a deployment may start. */
+/** Inspects many hosts, and uses what the nodes have recorded about guests that were stopped in earlier deployments. */
 import pLimit from 'p-limit'
-import type { Id } from '../../../../renderers/shared/model/lab.ts'
-import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { reasonOf, refused, type FailureError } from '../../failure.ts'
-import type { FailureCode } from '../../failure-codes.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { reasonOf } from '../../failure.ts'
 import { HostRespondedButUnusableError } from '../../ssh/reachable-host-error.ts'
-import { excuseIgnoredHaGuests } from '../open-work/list.ts'
-import { HostRefusedCallError } from '../call-errors.ts'
 import type { Session } from '../session.ts'
-import { canLockWithout } from '../lease/majority.ts'
-import { UntrustedSshHostKeyError, pinHostKeysHint } from '../../ssh/connect-errors.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
-import { inflect } from '../../../../renderers/shared/words.ts'
-import { isCoManagedFile, recheckDriftInCoManagedFiles } from './shared-entries.ts'
+import { unique, omitUndefined } from '../../../../renderers/shared/collections.ts'
+import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
+import { hostsToInspect } from '../../bundle/select-hosts.ts'
+import {
+  excuseIgnoredHaGuests,
+  recheckDriftInCoManagedFiles,
+  releaseDepartedGuests,
+  applyRecoveriesToFacts,
+} from './excused-drift.ts'
+import { isCoManagedFile } from './shared-entries.ts'
 import { applyHaGroupConversionToFacts } from './converted-ha-groups.ts'
 import { listVolumeRecordPaths } from './volume-record.ts'
-import { listLabUnits } from './boot-units/lab-units.ts'
-import { releaseDepartedGuests } from './departed-guests.ts'
-import { applyRecoveriesToFacts } from './recovering-guests.ts'
+import { listLabUnits } from './boot-units.ts'
 import { applyGuestRenamesToFacts } from './guest-edits.ts'
 import { emptyHostInspectionQuery, inspectHost, type HostInspectionQuery } from './inspect.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
-import { packagesToInstall, findUnmetHostPrerequisites } from './prerequisites.ts'
 import { findFileSerialNumber, type FileSerialNumber } from './desired-file.ts'
+import { collectGuestFilesHeaders, listGuestsWithRecordedFiles, listGuestVmids, readGuestFiles } from './guest-files.ts'
+import { filesOfBundle } from './bundle-lookup.ts'
 
 export interface HostInspectionResults {
   readonly facts: LabFacts
@@ -39,8 +39,6 @@ export interface HostInspectionResults {
 
 /** Limits both the hosts queried and the connections opened at the same time. */
 export const maxConcurrentHosts = 32
-/** With less free space, a generation (one deployed version of the host's files) might not fit. */
-const minFreeKib = 16 * 1024
 
 export async function inspectHostsConcurrently(
   session: Session,
@@ -52,225 +50,129 @@ export async function inspectHostsConcurrently(
   const facts = new Map<string, HostFacts>()
   const unreachable = new Map<string, string>()
   const reachableErrors = new Map<string, HostRespondedButUnusableError>()
-  await Promise.all(
-    hosts.map((host) =>
-      limit(async () => {
-        try {
-          const inspected = applyHaGroupConversionToFacts(await inspectHost(host, session, buildQuery(host)))
-          const fact = releaseDepartedGuests(inspected, target)
-          facts.set(host, await recheckDriftInCoManagedFiles(session, fact))
-        } catch (error) {
-          unreachable.set(host, reasonOf(error))
-          if (error instanceof HostRespondedButUnusableError) reachableErrors.set(host, error)
-        }
-      }),
-    ),
-  )
+  const inspect = async (host: string) => {
+    try {
+      const inspected = applyHaGroupConversionToFacts(await inspectHost(host, session, buildQuery(host)))
+      const fact = releaseDepartedGuests(inspected, target)
+      facts.set(host, await recheckDriftInCoManagedFiles(session, fact))
+    } catch (error) {
+      unreachable.set(host, reasonOf(error))
+      if (error instanceof HostRespondedButUnusableError) reachableErrors.set(host, error)
+    }
+  }
+  await Promise.all(hosts.map((host) => limit(inspect, host)))
   const inOrder = [...facts]
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .map(([host, fact]) => [host, applyRecoveriesToFacts(excuseIgnoredHaGuests(fact, facts))] as const)
   return { facts: applyGuestRenamesToFacts(new Map(inOrder), target), unreachable, reachableErrors }
 }
 
-/** The files that contain a serial number, which may only increase. */
-export function fileSerialNumbersByPath(target: LabRendering): Readonly<Record<string, FileSerialNumber>> {
-  const files = Object.values(target.hosts).flatMap(bundleFiles)
-  return Object.fromEntries(
-    files.flatMap((file) => {
-      const serial = findFileSerialNumber(target.contents[file.content] ?? [])
-      return serial === null ? [] : [[file.path, serial] as const]
-    }),
-  )
-}
-
-export function buildUnitInspectionQuery(target: LabRendering, host: string): HostInspectionQuery {
-  return {
-    units: [...listLabUnits(target.hosts[host])].flatMap(([unit, intent]) => (intent === 'disabled' ? [] : [unit])),
-  }
-}
-
 function buildInspectionQuery(target: LabRendering, host: string): HostInspectionQuery {
   const bundle = target.hosts[host]
   if (bundle === undefined) return emptyHostInspectionQuery
-  const paths = new Set(bundleFiles(bundle).map(({ path }) => path))
-  const needs = bundle.parts.flatMap(({ needs: item }) => [
-    ...Object.values(item.packages),
-    ...item.directories,
-    ...Object.keys(item.byHand ?? {}),
-  ])
+  const files = filesOfBundle(bundle)
+  const packages = bundle.parts.flatMap(({ needs }) => Object.entries(needs.packages))
+  const packagesByPath = Object.fromEntries(packages.map(([name, path]) => [path, name]))
+  const otherPaths = bundle.parts.flatMap(({ needs }) => [...needs.directories, ...Object.keys(needs.byHand ?? {})])
   const serials = Object.entries(fileSerialNumbersByPath({ ...target, hosts: { [host]: bundle } }))
-  return {
+  const secretIds = unique(files.flatMap((file) => Object.keys(file.secrets)))
+  return omitUndefined({
     ...buildUnitInspectionQuery(target, host),
-    paths: [...paths].toSorted(),
-    texts: bundleFiles(bundle)
-      .filter(isCoManagedFile)
-      .flatMap(({ path }) => [path, ...listVolumeRecordPaths(path)]),
-    requiredPaths: unique(needs).toSorted(),
-    ...(target.packages === 'install' ? { packages: packagesByPath(bundle) } : {}),
+    paths: unique(files.map(({ path }) => path)).toSorted(),
+    texts: files.filter(isCoManagedFile).flatMap(({ path }) => [path, ...listVolumeRecordPaths(path)]),
+    requiredPaths: unique([...Object.keys(packagesByPath), ...otherPaths]).toSorted(),
+    packages: target.packages === 'install' ? packagesByPath : undefined,
     serials: serials.map(([path, { prefix }]) => ({ path, prefix })),
-    keys: hostGeneratedKeyIds(target, bundle),
-    ...(bundle.way.guest === undefined ? {} : { vmid: bundle.way.guest.vmid }),
-    ...(target.repositories?.[host] === undefined ? {} : { repository: target.repositories[host] }),
-    ...(bundle.kind === 'node' && target.guests !== undefined
-      ? { guests: Object.values(target.guests).map(({ vmid }) => vmid) }
-      : {}),
-  }
-}
-
-function packagesByPath({ parts }: HostConfigBundle): Readonly<Record<string, string>> {
-  return Object.fromEntries(
-    parts.flatMap(({ needs }) => Object.entries(needs.packages).map(([name, path]) => [path, name])),
-  )
-}
-
-function hostGeneratedKeyIds({ secrets }: LabRendering, bundle: HostConfigBundle): readonly Id[] {
-  const ids = new Set(bundleFiles(bundle).flatMap((file) => Object.keys(file.secrets)))
-  return [...ids].filter((id) => secrets[id]?.madeOn === bundle.host).toSorted()
-}
-
-function bundleFiles(bundle: HostConfigBundle) {
-  return bundle.parts.flatMap(({ files }) => files)
-}
-
-/** Throws a FailureError if any host is not ready for a deployment. The error covers all affected hosts at once. */
-export function refuseHostsNotReadyToDeploy(
-  inspection: HostInspectionResults,
-  target: LabRendering,
-  without: readonly string[],
-): void {
-  refuseUnreachableHosts(inspection, target, without)
-  for (const check of hostReadinessChecks) check(inspection.facts, target)
-}
-
-/** The checks of hosts that have answered. */
-export const hostReadinessChecks: readonly ((facts: LabFacts, target: LabRendering) => void)[] = [
-  refusePendingNetworkChanges,
-  refuseMissingPrerequisites,
-  refuseFullDisks,
-]
-
-export function refuseUnreachableHosts(
-  { unreachable, reachableErrors, remedies }: HostInspectionResults,
-  target: LabRendering,
-  without: readonly string[],
-  command: 'deploy' | 'restore' | 'rebuild' | 'replace' = 'deploy',
-): void {
-  const failed = [...unreachable].filter(([host]) => !without.includes(host)).toSorted(([a], [b]) => (a < b ? -1 : 1))
-  const unresponsive = failed.filter(([host]) => !reachableErrors.has(host)).map(([host]) => host)
-  const unexplained = unresponsive.filter((host) => remedies?.has(host) !== true)
-  if (failed.length > 0)
-    throw unreadyError(
-      // Prefer the error of a host that did respond, because its cause is more specific.
-      failed.flatMap(([host]) => reachableErrors.get(host) ?? [])[0]?.failure.code ?? 'host-unreachable',
-      failed.map(([host, what]) => ({ host, what })),
-      [
-        ...failed.flatMap(([host]) => remedies?.get(host) ?? []),
-        ...reachableHostRemedies(failed.flatMap(([host]) => reachableErrors.get(host) ?? [])),
-        ...(unexplained.length === 0 ? [] : [unreachableHostRemedy(unexplained, target)]),
-      ],
-      unresponsive.length === 0 || command === 'rebuild' || !canLockWithout(target, [...without, ...unresponsive])
-        ? ''
-        : `; or use --without ${unresponsive.join(' ')} to treat ${inflect(unresponsive, 'it', 'them')} as down and continue if that is safe`,
-      command === 'deploy' ? 'deploy' : 'run',
-    )
-}
-
-function refusePendingNetworkChanges(facts: LabFacts): void {
-  const waiting = [...facts.values()]
-    .filter(({ hasPendingNetworkChange }) => hasPendingNetworkChange)
-    .map(({ host }) => host)
-  if (waiting.length > 0) {
-    throw unreadyError(
-      'network-change-pending',
-      waiting.map((host) => ({
-        host,
-        what: `${host} has a pending network change from the web interface (/etc/network/interfaces.new), which would overwrite quorate's file at the next reboot`,
-      })),
-      [
-        `apply or revert that change in the web interface (Node, System, Network); as root on ${waiting.join(', ')}: "diff /etc/network/interfaces /etc/network/interfaces.new" shows it, and "rm /etc/network/interfaces.new" discards it`,
-      ],
-    )
-  }
-}
-
-function refuseMissingPrerequisites(facts: LabFacts, target: LabRendering): void {
-  // Skip hosts that are about to get packages, because those may provide the other missing paths.
-  const missing = [...facts.values()]
-    .filter((item) => packagesToInstall(item, target).length === 0)
-    .flatMap((item) => findUnmetHostPrerequisites(item, target.hosts[item.host]))
-  if (missing.length > 0)
-    throw unreadyError(
-      'prerequisite-missing',
-      missing,
-      missing.map(({ next }) => next),
-    )
-}
-
-function refuseFullDisks(facts: LabFacts): void {
-  const full = [...facts.values()].filter(({ freeKib }) => freeKib < minFreeKib)
-  if (full.length > 0) {
-    throw unreadyError(
-      'host-disk-full',
-      full.map(({ host, freeKib }) => ({ host, what: `${host} has only ${freeKib} KiB free for /var/lib/quorate` })),
-      [`make sure that at least ${minFreeKib} KiB are free`],
-    )
-  }
-}
-
-/** How to regain access to hosts that responded with an error. */
-function reachableHostRemedies(errors: readonly HostRespondedButUnusableError[]): readonly string[] {
-  const refusingHosts = errors
-    .filter((error) => error instanceof HostRefusedCallError)
-    .map(({ failure }) => failure.where)
-  const unpinned = errors.filter((error) => error instanceof UntrustedSshHostKeyError)
-  const others = errors.filter(
-    (error) => !(error instanceof HostRefusedCallError || error instanceof UntrustedSshHostKeyError),
-  )
-  return [
-    ...(refusingHosts.length === 0
-      ? []
-      : [`fix the ${inflect(refusingHosts, 'problem')} reported by ${joinNames(refusingHosts)}`]),
-    ...(unpinned.length === 0 ? [] : [pinHostKeysHint]),
-    ...others.map(({ failure }) => failure.next),
-  ]
-}
-
-/** No node has reported on these guests, so they may be stopped or may never have been created. */
-function unreachableHostRemedy(hosts: readonly string[], target: LabRendering): string {
-  const guests = hosts.filter((host) => target.hosts[host]?.kind === 'guest')
-  const nodes = hosts.filter((host) => !guests.includes(host))
-  const remedies = [
-    ...(nodes.length === 0
-      ? []
-      : [`check that ${joinNames(nodes)} ${inflect(nodes, 'is', 'are')} powered on and reachable`]),
-    ...(guests.length === 0
-      ? []
-      : [
-          `start ${joinNames(guests)}, or first create ${inflect(guests, 'it', 'the missing guests')} with the address given in the lab, and check the SSH port (management.port)`,
-        ]),
-  ]
-  return remedies.join('; ')
-}
-
-interface HostProblem {
-  readonly host: string
-  readonly what: string
-}
-
-/** `remedies` must be done before the command is run again. `alternative` is another way to proceed. */
-function unreadyError(
-  code: FailureCode,
-  problems: readonly HostProblem[],
-  remedies: readonly string[],
-  alternative = '',
-  verb = 'deploy',
-): FailureError {
-  return refused(code, unique(problems.map(({ host }) => host)).join(', '), {
-    what: problems.map(({ what }) => what).join('; '),
-    next: `${unique(remedies).join('; ')}; then ${verb} again${alternative}`,
+    keys: secretIds.filter((id) => target.secrets[id]?.madeOn === bundle.host).toSorted(),
+    vmid: bundle.way.guest?.vmid,
+    repository: target.repositories?.[host],
+    guests: bundle.kind === 'node' ? Object.values(target.guests ?? {}).map(({ vmid }) => vmid) : undefined,
   })
 }
 
-function joinNames(hosts: readonly string[]): string {
-  return hosts.join(', ')
+export function buildUnitInspectionQuery(target: LabRendering, host: string): HostInspectionQuery {
+  const units = [...listLabUnits(target.hosts[host])].filter(([, intent]) => intent !== 'disabled')
+  return { units: units.map(([unit]) => unit) }
+}
+
+/** The files that contain a serial number, which may only increase. */
+export function fileSerialNumbersByPath(target: LabRendering): Readonly<Record<string, FileSerialNumber>> {
+  const serials: Record<string, FileSerialNumber> = {}
+  for (const { path, content } of Object.values(target.hosts).flatMap(filesOfBundle)) {
+    const serial = findFileSerialNumber(target.contents[content] ?? [])
+    if (serial !== null) serials[path] = serial
+  }
+  return serials
+}
+
+/**
+ * Calls `inspect` for `hosts`. Calls it again for the guests that have lost their last file in the lab but still have
+ * files, if `isIncluded` accepts them, and for those that may still have an earlier SSH port or user.
+ */
+export async function inspectLabHosts(
+  session: Session,
+  target: LabRendering,
+  hosts: readonly string[],
+  inspect: (hosts: readonly string[]) => Promise<HostInspectionResults>,
+  isIncluded: (guest: string) => boolean = () => false,
+): Promise<HostInspectionResults> {
+  let results = await inspect(hosts)
+  const inspectMore = async (guests: readonly string[]) => {
+    if (guests.length > 0) results = mergeResults(results, await inspect(guests), target)
+  }
+  const inspected = new Set(hosts)
+  const withFiles = hostsToInspect(target, listGuestsWithRecordedFiles(results.facts, target))
+  await inspectMore(withFiles.filter((host) => !inspected.has(host) && isIncluded(host)))
+  await inspectMore(await preferRecordedEndpoints(session, target, results))
+  return { ...results, facts: addMissedDeployments(results.facts, target) }
+}
+
+/** Returns the unreachable guests that were last deployed with other endpoints, which the session then tries first. */
+async function preferRecordedEndpoints(
+  session: Session,
+  target: LabRendering,
+  { facts, unreachable }: HostInspectionResults,
+): Promise<readonly string[]> {
+  const records = await readGuestFiles(session, target, facts, [...unreachable.keys()])
+  const guests: string[] = []
+  for (const [guest, { endpoints }] of records) {
+    const current = listSshRouteEndpoints(target.hosts[guest]!.way)
+    // Its node may have given it a new address meanwhile.
+    const logins = endpoints.flatMap((old) => current.map(({ address }) => ({ ...old, address })))
+    const candidates = [...intersectOrSubtractSshEndpoints(logins, 'subtract', endpoints), ...endpoints]
+    const untried = intersectOrSubtractSshEndpoints(candidates, 'subtract', current).filter(
+      ({ port, user }) => !current.some((endpoint) => endpoint.port === port && endpoint.user === user),
+    )
+    if (untried.length === 0) continue
+    session.reconnect(guest, untried)
+    guests.push(guest)
+  }
+  return guests
+}
+
+function mergeResults(
+  first: HostInspectionResults,
+  second: HostInspectionResults,
+  target: LabRendering,
+): HostInspectionResults {
+  const merge = <T>(one: ReadonlyMap<string, T>, other: ReadonlyMap<string, T>) =>
+    new Map([...one, ...other].filter(([host]) => !second.facts.has(host)))
+  const facts = new Map([...first.facts, ...second.facts].toSorted(([a], [b]) => (a < b ? -1 : 1)))
+  return {
+    facts: applyGuestRenamesToFacts(facts, target),
+    unreachable: merge(first.unreachable, second.unreachable),
+    reachableErrors: merge(first.reachableErrors, second.reachableErrors),
+  }
+}
+
+function addMissedDeployments(facts: LabFacts, target: LabRendering): LabFacts {
+  const headers = collectGuestFilesHeaders(facts)
+  const vmids = listGuestVmids(target)
+  const result = new Map(facts)
+  for (const [host, fact] of facts) {
+    const missed = headers.get(vmids.get(host) ?? 0)?.missed
+    // A run that failed later may have updated the guest, but not its record.
+    if (missed !== undefined && missed.at > (fact.deployed?.at ?? '')) result.set(host, { ...fact, missed })
+  }
+  return result
 }

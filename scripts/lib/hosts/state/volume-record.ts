@@ -30,12 +30,9 @@ export function listVolumeRecordPaths(path: string): readonly string[] {
 export function parseVolumeRecord(text: string): VolumeRecord {
   try {
     const { disks, unrelated, boot, identity } = JSON.parse(text) as VolumeRecord
-    const isValid = [...Object.values(disks), ...unrelated, ...(identity ?? []), boot ?? ''].every(
-      (each) => typeof each === 'string',
-    )
-    return isValid
-      ? { disks, unrelated, ...(boot !== undefined && { boot }), ...(identity && { identity }) }
-      : emptyVolumeRecord
+    const values = [...Object.values(disks), ...unrelated, ...(identity ?? []), boot ?? '']
+    if (values.some((each) => typeof each !== 'string')) return emptyVolumeRecord
+    return { disks, unrelated, ...(boot !== undefined && { boot }), ...(identity && { identity }) }
   } catch {
     return emptyVolumeRecord
   }
@@ -48,25 +45,18 @@ export function formatVolumeRecord(record: VolumeRecord): string {
 
 export function listIdentifiers(actual: GuestLines): readonly string[] {
   const values = [...actual].flatMap(([key, value]) => (isProxmoxNicKey(key) || key === 'smbios1' ? [value] : []))
-  return (
-    values
-      .join()
-      .toLowerCase()
-      .match(/(?:[\da-f]{2}:){5}[\da-f]{2}|uuid=[\da-f-]+/g) ?? []
-  )
+  const text = values.join().toLowerCase()
+  return text.match(/(?:[\da-f]{2}:){5}[\da-f]{2}|uuid=[\da-f-]+/g) ?? []
 }
 
 /** Forgets the volumes of an earlier guest with this VMID. A guest that returns to the lab keeps its record. */
-export function omitEarlierGuest({
-  actual,
-  deployed,
-  record,
-}: {
+export function omitEarlierGuest(guest: {
   readonly actual: GuestLines
   readonly deployed: GuestLines
   readonly record: VolumeRecord
 }): VolumeRecord {
-  const [{ identity = [] }, current] = [record, listIdentifiers(actual)]
+  const { identity = [] } = guest.record
+  const current = listIdentifiers(guest.actual)
   const isOther = identity.length > 0 && current.length > 0 && !current.some((each) => identity.includes(each))
-  return isOther && deployed.size === 0 ? { disks: {}, unrelated: [], identity } : record
+  return isOther && guest.deployed.size === 0 ? { disks: {}, unrelated: [], identity } : guest.record
 }

@@ -3,8 +3,7 @@ import type { Lab } from '../../../../renderers/renderer.ts'
 import { decodeDescription } from '../../../../renderers/shared/guests/options.ts'
 import { asMap } from '../../../../renderers/shared/collections.ts'
 import { valueAtPath } from '../../definition/value-at-path.ts'
-import { labKeysByField } from '../../hosts/state/describe-setting.ts'
-import type { SettingDifference } from '../../hosts/state/setting-drift.ts'
+import { labKeysByField, type SettingDifference } from '../../hosts/state/setting-drift.ts'
 import { asList, setValue, updateList, type KeyPath, type LabEdit } from './lab-edit.ts'
 
 /** Null if the change is not for the lab, and "unreadable" if an import has no value for it. */

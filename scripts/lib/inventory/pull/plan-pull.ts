@@ -6,14 +6,16 @@ import { isConfigOfGuest, wildcardNodeInGuestConfigPath } from '../../../../rend
 import { getSchemaValidator } from '../../definition/schema/schema-validator.ts'
 import { describeDiskDrift } from '../../proxmox/guests/disk-problems.ts'
 import { findDriftedFiles } from '../../hosts/state/assess.ts'
-import { describeSettingDifference, describeSubject, labKeysByField } from '../../hosts/state/describe-setting.ts'
-import { dedupeFilesSharedByPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'
 import {
+  describeSettingDifference,
+  describeSubject,
+  labKeysByField,
   areEditsKept,
   indexCoManagedFiles,
   listDriftedSettings,
   listSettingDifferences,
 } from '../../hosts/state/setting-drift.ts'
+import { dedupeFilesSharedByPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { usageError } from '../../failure.ts'
 import type { ScannedHost } from '../scan-host.ts'

@@ -8,8 +8,11 @@ import type { LabSourceFile } from '../../definition/read-sources.ts'
 import { formatYamlWithSchemaHeader } from '../../definition/yaml/format-yaml.ts'
 import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
 import { patchYaml } from '../../definition/yaml/patch-yaml.ts'
-import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
-import { indexCoManagedFiles, listSettingDifferences } from '../../hosts/state/setting-drift.ts'
+import {
+  describeSettingDifference,
+  indexCoManagedFiles,
+  listSettingDifferences,
+} from '../../hosts/state/setting-drift.ts'
 import type { LabEdit } from './lab-edit.ts'
 
 export interface WorkingTree {

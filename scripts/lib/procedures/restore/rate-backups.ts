@@ -1,6 +1,6 @@
 /** Judges a guest's backups once, for every line of `status` that mentions them. Pure. */
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
-import type { LiveGuest } from '../../hosts/state/health-findings.ts'
+import type { LiveGuest } from '../../hosts/state/host-problems.ts'
 import type { StoredBackup, UnlistedStorage } from '../../proxmox/backups.ts'
 
 export interface BackupEvidence {

@@ -3,10 +3,14 @@ import { findLargerDisks } from '../../bundle/guests/keep-guest-disks.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { describeDiskDrift, type DiskDrift } from '../../proxmox/guests/disk-problems.ts'
 import { findDriftedFiles } from '../../hosts/state/assess.ts'
-import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
+import {
+  describeSettingDifference,
+  compareDriftWithLab,
+  indexCoManagedFiles,
+  type SettingDifference,
+} from '../../hosts/state/setting-drift.ts'
 import { listPausedJobs, type PausedJob } from '../../proxmox/cluster/config/backup-coverage.ts'
 import { dedupeFilesSharedByPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'
-import { compareDriftWithLab, indexCoManagedFiles, type SettingDifference } from '../../hosts/state/setting-drift.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 
 /** Each key is absent if its list would be empty. */

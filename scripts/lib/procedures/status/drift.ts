@@ -13,11 +13,7 @@ import { describeHeldHaFiles, holdHaFiles, type HaFileHold } from '../../proxmox
 import { abbreviateHostList } from '../../hosts/host-selection.ts'
 import { describeGuestChangeNeedingRestart } from '../../hosts/state/guest-options.ts'
 import { findDriftedFiles, type FileDrift } from '../../hosts/state/assess.ts'
-import {
-  describeUnitBootProblem,
-  findUnitBootProblems,
-  type UnitDrift,
-} from '../../hosts/state/boot-units/unit-drift.ts'
+import { describeUnitBootProblem, findUnitBootProblems, type UnitDrift } from '../../hosts/state/boot-units.ts'
 import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
@@ -31,20 +27,20 @@ import type { Session } from '../../hosts/session.ts'
 import {
   buildUnitInspectionQuery,
   inspectHostsConcurrently,
+  inspectLabHosts,
   type HostInspectionResults,
 } from '../../hosts/state/survey.ts'
 import { queryPartTasks } from '../../hosts/task-status.ts'
 import { queryOtherGuestStatus, type OtherGuestStatus } from '../../proxmox/guests/other-guest-status.ts'
 import type { RebuildReadiness, SecretsReader } from '../restore/rebuild-readiness.ts'
 import { mergeOldAndNewSshRoutes } from '../../ssh/routes.ts'
-import { findStuckRollbackProblem } from '../../hosts/state/stuck-rollback.ts'
+import { findStuckRollbackProblem, describeKilledRunLeftovers } from '../../hosts/state/unfinished-steps.ts'
 import {
   listPendingChanges,
   toStoppedGuestsKey,
   type StoppedGuestStatus,
 } from '../../proxmox/guests/pending-changes.ts'
 import { findStoppedGuests, type InspectionWithStoppedGuests } from '../../proxmox/guests/stopped-guests.ts'
-import { inspectLabHosts } from '../../hosts/state/inspect-lab.ts'
 import { cacheQueries } from '../../proxmox/pvesh.ts'
 import { queryStorageProblems } from '../../proxmox/storages.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -53,7 +49,7 @@ import {
   reconcileFindings,
   type HealthCheckStatus,
   type LiveGuest,
-} from '../../hosts/state/health-findings.ts'
+} from '../../hosts/state/host-problems.ts'
 import {
   findMaintenance,
   listHostsDownForMaintenance,
@@ -62,7 +58,6 @@ import {
   type OpenWork,
 } from '../../hosts/open-work/list.ts'
 import { hostsToInspect } from '../../bundle/select-hosts.ts'
-import { describeKilledRunLeftovers } from '../../hosts/state/killed-run-leftovers.ts'
 import { withHosts } from '../../hosts/hosts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { describeDrift, type DriftDetails } from './drift-details.ts'

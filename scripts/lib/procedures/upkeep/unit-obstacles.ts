@@ -1,7 +1,7 @@
 /** A host is not rebooted while a unit of the lab would not start again. */
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Session } from '../../hosts/session.ts'
-import { describeUnitBootProblem, findUnitBootProblems } from '../../hosts/state/boot-units/unit-drift.ts'
+import { describeUnitBootProblem, findUnitBootProblems } from '../../hosts/state/boot-units.ts'
 import { inspectHost } from '../../hosts/state/inspect.ts'
 import { buildUnitInspectionQuery } from '../../hosts/state/survey.ts'
 import { queryUpdateAndKernelStatus, type HostUpdateAndKernelStatus } from './host-status.ts'

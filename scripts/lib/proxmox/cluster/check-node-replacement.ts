@@ -1,6 +1,6 @@
 /** Checks whether a new or reinstalled server can replace a node, and that the old server is really dead. */
 import { refused } from '../../failure.ts'
-import type { LabFacts } from '../../hosts/state/facts.ts'
+import type { LabFacts, PveNodeClusterFacts } from '../../hosts/state/facts.ts'
 import { inflect, formatNamesWithHasOrHave } from '../../../../renderers/shared/words.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
@@ -9,7 +9,6 @@ import type { Session } from '../../hosts/session.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Renderer } from '../../../../renderers/renderer.ts'
-import type { PveNodeClusterFacts } from '../../hosts/state/pve-facts.ts'
 import { parsePmxcfsMembersFile, corosyncConfPath } from './quorum.ts'
 
 export interface ReplacedNodeMembership {

@@ -1,6 +1,6 @@
 /** Reports drift on GitHub, in one issue that stays open while there is drift. */
 import type { FileDrift } from '../../hosts/state/assess.ts'
-import type { UnitDrift } from '../../hosts/state/boot-units/unit-drift.ts'
+import type { UnitDrift } from '../../hosts/state/boot-units.ts'
 import { driftKindLabels } from '../text/lab-state-text.ts'
 import { truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'
 import { truncatedMarkdownTable } from '../markdown/outcome-markdown.ts'

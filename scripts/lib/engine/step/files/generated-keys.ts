@@ -13,7 +13,7 @@ import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.t
 import { refused } from '../../../failure.ts'
 import { isHostSelectedByOnlyOption } from '../../../hosts/host-selection.ts'
 import { emptySecretSource } from '../../../hosts/state/assess.ts'
-import { parseHostKeyPairRecords } from '../../../hosts/state/key-pairs.ts'
+import { parseHostKeyPairRecords } from '../../../hosts/state/inspect.ts'
 import type { HostFacts, KeyPairGeneratedOnHost, LabFacts } from '../../../hosts/state/facts.ts'
 import { sshKeyFingerprint } from '../../../ssh/known-hosts.ts'
 import type { DeployRequest } from '../../request.ts'

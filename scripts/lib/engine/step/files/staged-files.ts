@@ -24,7 +24,7 @@ import {
   type CoManagedFileManifest,
 } from '../../../hosts/state/shared-entries.ts'
 import { inspectFilesOnHost, type InspectedHostFiles } from '../../../hosts/state/inspect.ts'
-import { buildMidRolloutHostBundle } from '../../../hosts/state/deployed-rendering.ts'
+import { buildMidRolloutHostBundle } from '../../../hosts/state/mid-rollout.ts'
 import { findDriftedFiles, wouldOverwriteUnmanagedFile } from '../../../hosts/state/assess.ts'
 import { canonicalJson } from '../../../bundle/canonical.ts'
 import { revertSharedConfigFileChange } from '../../../bundle/entries/merge-file.ts'

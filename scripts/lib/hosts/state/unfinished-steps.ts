@@ -1,9 +1,29 @@
-/**
- * Messages for a failed rollback: the host's state, whether it retries automatically, and what an administrator can do.
- */
+/** Describes what a killed run or a failed rollback has left on the hosts, and what an administrator can do. */
 import type { StuckRollback } from '../client/generation.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
-import type { HostFacts } from './facts.ts'
+import type { HostConfigGeneration, HostFacts } from './facts.ts'
+
+/** For the commands that do not finish a killed run. */
+export function describeKilledRunLeftovers(facts: readonly HostFacts[]): readonly string[] {
+  const steps: string[] = []
+  const joins: string[] = []
+  for (const { host, generations, rearm, pve } of facts) {
+    if (rearm !== undefined)
+      steps.push(`${host}: HA is disarmed, and this node will rearm it in ${rearm.leftSeconds} s`)
+    for (const { name, state, rollbackFailure } of generations) {
+      if (state === 'done' || state === 'reverted') continue
+      steps.push(`${host}: generation ${name} is ${state}${formatRollbackProblem(rollbackFailure)}`)
+    }
+    if (pve !== null && pve.pvecmStatus !== 'none')
+      joins.push(`${host}: an earlier run was creating or joining a cluster (${pve.pvecmStatus})`)
+  }
+  return [...steps, ...joins]
+}
+
+function formatRollbackProblem(rollbackFailure: HostConfigGeneration['rollbackFailure']): string {
+  if (rollbackFailure === undefined) return ''
+  return `, but the rollback is stuck: ${rollbackFailure.what}${rollbackFailure.willRetry ? '' : '; it will not be retried automatically'}`
+}
 
 /** For example "pve3 tries again every 10 s". */
 export function describeRollbackRetries(host: string, { failedPart, retrySeconds }: StuckRollback): string {

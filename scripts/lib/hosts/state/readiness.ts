@@ -1,0 +1,151 @@
+/** Decides whether the hosts are ready for a deployment, and which packages it must install first. Pure. */
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { refused, type FailureError, type Failure } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import { HostRespondedButUnusableError } from '../../ssh/reachable-host-error.ts'
+import { HostRefusedCallError } from '../call-errors.ts'
+import { canLockWithout } from '../lease/majority.ts'
+import { UntrustedSshHostKeyError, pinHostKeysHint } from '../../ssh/connect-errors.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
+import type { HostFacts, LabFacts } from './facts.ts'
+import type { HostInspectionResults } from './survey.ts'
+
+/** With less free space, a generation (one deployed version of the host's files) might not fit. */
+const minFreeKib = 16 * 1024
+
+interface HostProblem {
+  readonly host: string
+  readonly what: string
+}
+
+/** Throws a FailureError if any host is not ready for a deployment. The error covers all affected hosts at once. */
+export function refuseHostsNotReadyToDeploy(
+  inspection: HostInspectionResults,
+  target: LabRendering,
+  without: readonly string[],
+): void {
+  refuseUnreachableHosts(inspection, target, without)
+  for (const check of hostReadinessChecks) check(inspection.facts, target)
+}
+
+/** The checks of hosts that have answered. */
+export const hostReadinessChecks: readonly ((facts: LabFacts, target: LabRendering) => void)[] = [
+  refusePendingNetworkChanges,
+  refuseMissingPrerequisites,
+  refuseFullDisks,
+]
+
+export function refuseUnreachableHosts(
+  { unreachable, reachableErrors, remedies }: HostInspectionResults,
+  target: LabRendering,
+  without: readonly string[],
+  command: 'deploy' | 'restore' | 'rebuild' | 'replace' = 'deploy',
+): void {
+  const hosts = [...unreachable.keys()].filter((host) => !without.includes(host)).toSorted()
+  if (hosts.length === 0) return
+  const errors = hosts.flatMap((host) => reachableErrors.get(host) ?? [])
+  const unresponsive = hosts.filter((host) => !reachableErrors.has(host))
+  const unexplained = unresponsive.filter((host) => remedies?.has(host) !== true)
+  const advice = [...hosts.flatMap((host) => remedies?.get(host) ?? []), ...reachableHostRemedies(errors)]
+  if (unexplained.length > 0) advice.push(unreachableHostRemedy(unexplained, target))
+  let retry = command === 'deploy' ? 'deploy again' : 'run again'
+  if (unresponsive.length > 0 && command !== 'rebuild' && canLockWithout(target, [...without, ...unresponsive]))
+    retry += `; or use --without ${unresponsive.join(' ')} to treat ${inflect(unresponsive, 'it', 'them')} as down and continue if that is safe`
+  const problems = hosts.map((host) => ({ host, what: unreachable.get(host)! }))
+  // Prefer the error of a host that did respond, because its cause is more specific.
+  throw unreadyError(errors[0]?.failure.code ?? 'host-unreachable', problems, advice, retry)
+}
+
+/** How to regain access to hosts that responded with an error. */
+function reachableHostRemedies(errors: readonly HostRespondedButUnusableError[]): readonly string[] {
+  const remedies: string[] = []
+  const refusing = errors.filter((error) => error instanceof HostRefusedCallError).map(({ failure }) => failure.where)
+  if (refusing.length > 0) remedies.push(`fix the ${inflect(refusing, 'problem')} reported by ${refusing.join(', ')}`)
+  if (errors.some((error) => error instanceof UntrustedSshHostKeyError)) remedies.push(pinHostKeysHint)
+  const others = errors.filter(
+    (error) => !(error instanceof HostRefusedCallError || error instanceof UntrustedSshHostKeyError),
+  )
+  return [...remedies, ...others.map(({ failure }) => failure.next)]
+}
+
+/** No node has reported on these guests, so they may be stopped or may never have been created. */
+function unreachableHostRemedy(hosts: readonly string[], target: LabRendering): string {
+  const guests = hosts.filter((host) => target.hosts[host]?.kind === 'guest')
+  const nodes = hosts.filter((host) => !guests.includes(host))
+  const forNodes = `check that ${nodes.join(', ')} ${inflect(nodes, 'is', 'are')} powered on and reachable`
+  if (guests.length === 0) return forNodes
+  const forGuests = `start ${guests.join(', ')}, or first create ${inflect(guests, 'it', 'the missing guests')} with the address given in the lab, and check the SSH port (management.port)`
+  return nodes.length === 0 ? forGuests : `${forNodes}; ${forGuests}`
+}
+
+function refusePendingNetworkChanges(facts: LabFacts): void {
+  const waiting = [...facts.values()].filter((fact) => fact.hasPendingNetworkChange).map(({ host }) => host)
+  if (waiting.length === 0) return
+  const problems = waiting.map((host) => ({
+    host,
+    what: `${host} has a pending network change from the web interface (/etc/network/interfaces.new), which would overwrite quorate's file at the next reboot`,
+  }))
+  const remedy = `apply or revert that change in the web interface (Node, System, Network); as root on ${waiting.join(', ')}: "diff /etc/network/interfaces /etc/network/interfaces.new" shows it, and "rm /etc/network/interfaces.new" discards it`
+  throw unreadyError('network-change-pending', problems, [remedy])
+}
+
+function refuseMissingPrerequisites(facts: LabFacts, target: LabRendering): void {
+  const problems: HostProblem[] = []
+  const remedies: string[] = []
+  for (const { host, missing } of facts.values()) {
+    // Skip hosts that are about to get packages, because those may provide the other missing paths.
+    if (packagesToInstall({ host, missing }, target).length > 0) continue
+    for (const path of missing) {
+      const { what, next } = describeMissingPath(host, path, target.hosts[host])
+      problems.push({ host, what })
+      remedies.push(next)
+    }
+  }
+  if (problems.length > 0) throw unreadyError('prerequisite-missing', problems, remedies)
+}
+
+/** Returns sorted package names. Empty if the lab leaves installation to the administrator. */
+export function packagesToInstall(
+  { host, missing }: Pick<HostFacts, 'host' | 'missing'>,
+  { packages, hosts }: Pick<LabRendering, 'packages' | 'hosts'>,
+): readonly string[] {
+  if (packages !== 'install') return []
+  const names = requiredPackages(hosts[host]).flatMap(([name, path]) => (missing.includes(path) ? [name] : []))
+  return unique(names).toSorted()
+}
+
+function describeMissingPath(host: string, path: string, bundle?: HostConfigBundle): Pick<Failure, 'what' | 'next'> {
+  const what = `${host} has no ${path}`
+  const [instruction] = bundle?.parts.flatMap(({ needs }) => needs.byHand?.[path] ?? []) ?? []
+  if (instruction !== undefined) return { what, next: instruction }
+  const name = requiredPackages(bundle).find(([, file]) => file === path)?.[0]
+  if (name === undefined) return { what, next: `on ${host}: mkdir -p ${path}` }
+  return { what: `${what} (package ${name})`, next: `on ${host}: apt-get install ${name}` }
+}
+
+/** Each package's name, and a path that it installs. */
+function requiredPackages(bundle: HostConfigBundle | undefined): readonly (readonly [string, string])[] {
+  return bundle?.parts.flatMap(({ needs }) => Object.entries(needs.packages)) ?? []
+}
+
+function refuseFullDisks(facts: LabFacts): void {
+  const full = [...facts.values()]
+    .filter(({ freeKib }) => freeKib < minFreeKib)
+    .map(({ host, freeKib }) => ({ host, what: `${host} has only ${freeKib} KiB free for /var/lib/quorate` }))
+  if (full.length > 0)
+    throw unreadyError('host-disk-full', full, [`make sure that at least ${minFreeKib} KiB are free`])
+}
+
+/** `remedies` must be done first. `retry` says how to proceed after that. */
+function unreadyError(
+  code: FailureCode,
+  problems: readonly HostProblem[],
+  remedies: readonly string[],
+  retry = 'deploy again',
+): FailureError {
+  return refused(code, unique(problems.map(({ host }) => host)).join(', '), {
+    what: problems.map(({ what }) => what).join('; '),
+    next: `${unique(remedies).join('; ')}; then ${retry}`,
+  })
+}
