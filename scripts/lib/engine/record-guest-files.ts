@@ -8,7 +8,7 @@ import {
   writeGuestFiles,
   type GuestFilesUpdate,
   type VolumeRecordUpdate,
-} from '../hosts/client/proxmox-guests.ts'
+} from '../hosts/client/guest-files.ts'
 import { listGuestHardwareStates } from '../proxmox/guests/hardware-state.ts'
 import { learnVolumes } from '../proxmox/guests/locate-disk.ts'
 import { formatVolumeRecord } from '../hosts/state/volume-record.ts'

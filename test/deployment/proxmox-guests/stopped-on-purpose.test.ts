@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { computeShortDigest } from '../../../scripts/lib/hosts/client/proxmox-guests.ts'
+import { computeShortDigest } from '../../../scripts/lib/hosts/client/guest-files.ts'
 import { listPendingChanges } from '../../../scripts/lib/proxmox/guests/pending-changes.ts'
 import { findStoppedGuests } from '../../../scripts/lib/proxmox/guests/stopped-guests.ts'
 import { refuseLockstepWithoutStoppedGuests } from '../../../scripts/lib/engine/stopped-guests.ts'

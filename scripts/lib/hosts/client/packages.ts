@@ -52,14 +52,9 @@ export async function queryAptJob(
   if (state === 'running') return { log, result: null }
   const exit = state === 'lost' ? 1 : reply.installing.exit
   if (exit === null) throw createMalformedHostReplyError(host, 'exit in the "installing" record is missing')
-  const result = {
-    exit,
-    plan: reply.plan?.text ?? '',
-    running: reply.running.map(({ name }) => name),
-    room: reply.room ?? null,
-    heldBack: unique(reply.held.map(({ unit }) => unit)),
-  }
-  return { log, result }
+  const running = reply.running.map(({ name }) => name)
+  const heldBack = unique(reply.held.map(({ unit }) => unit))
+  return { log, result: { exit, plan: reply.plan?.text ?? '', running, room: reply.room ?? null, heldBack } }
 }
 
 /**

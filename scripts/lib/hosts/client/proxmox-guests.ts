@@ -1,12 +1,9 @@
-/** Creates and stops guests on a Proxmox VE node, and keeps records of them in /etc/pve/quorate. */
+/** Creates and stops guests on a Proxmox VE node, and keeps records of them. */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import type { GuestFileDownload } from '../../../../renderers/shared/model/guest-source-plan.ts'
 import { callHostScriptVerb, scriptUploadLine, encodeBase64 } from '../protocol/call.ts'
 import type { VerbReply } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
-import { canonicalJson, sha256OfCanonicalJson } from '../../bundle/canonical.ts'
-import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 
 export type GuestCreationRecord = VerbReply<'made'>['guest'][number]
 
@@ -96,72 +93,4 @@ export async function removeRelocationRecords(session: Session, node: string, vm
 export async function shutDownNewGuest(session: Session, name: string, plan: GuestCreationPlan): Promise<void> {
   const { node, tool, vmid } = plan
   await callHostScriptVerb(session, node, 'stop', { args: [tool, vmid], input: [['name', name]], timeoutMs: 120_000 })
-}
-
-/** What was last deployed to a guest. The second line of its record. */
-export interface GuestFiles {
-  /** Null if it is unknown, or if the files were not committed. */
-  readonly commit: string | null
-  /** By path. `hash` is the file's renderHash. */
-  readonly files: Readonly<Record<string, { readonly service: string; readonly hash: string }>>
-  /** The settings of the services that control access. */
-  readonly services: HostConfigBundle['services']
-  readonly endpoints: readonly SshEndpoint[]
-}
-
-/** A deployment that passed over the guest because it was stopped. */
-export interface MissedDeployment {
-  readonly commit: string
-  /** The digest of the files that the guest should have got. */
-  readonly digest: string
-  /** ISO 8601. */
-  readonly at: string
-}
-
-/** The first line of a record, which every inspection of a node reports. */
-export interface GuestFilesHeader {
-  readonly vmid: number
-  /** The digest of the second line. */
-  readonly digest: string
-  readonly missed?: MissedDeployment
-}
-
-export interface GuestFilesUpdate {
-  readonly vmid: number
-  /** Null removes the record. */
-  readonly files: GuestFiles | null
-  readonly missed?: MissedDeployment
-}
-
-export interface VolumeRecordUpdate {
-  readonly vmid: number
-  /** See state/volume-record.ts. */
-  readonly volumes: string
-}
-
-/** Short, because the shell reads a header byte by byte. */
-export function computeShortDigest(value: object): string {
-  return sha256OfCanonicalJson(value).slice(0, 16)
-}
-
-/** A damaged header has a digest that matches nothing, so that the next deployment replaces the record. */
-export function parseGuestFilesHeader(record: { readonly vmid: number; readonly header: string }): GuestFilesHeader {
-  const [, digest = '', commit, wanted = '', at = ''] =
-    /^([\da-f]{16})(?: ([\da-f]{40,64}) ([\da-f]{16}) (\S+))?$/.exec(record.header) ?? []
-  return { vmid: record.vmid, digest, ...(commit !== undefined && { missed: { commit, digest: wanted, at } }) }
-}
-
-export async function writeGuestFiles(
-  session: Session,
-  node: string,
-  updates: readonly (GuestFilesUpdate | VolumeRecordUpdate)[],
-): Promise<void> {
-  const input = updates.map((update) => {
-    if ('volumes' in update) return ['volumes', String(update.vmid), update.volumes]
-    const { vmid, files, missed } = update
-    if (files === null) return ['remove', String(vmid)]
-    const header = [computeShortDigest(files), ...(missed ? [missed.commit, missed.digest, missed.at] : [])]
-    return ['write', String(vmid), header.join(' '), canonicalJson(files).replaceAll('\u007f', String.raw`\u007f`)]
-  })
-  await callHostScriptVerb(session, node, 'guestfiles', { input, timeoutMs: 60_000 + 200 * input.length })
 }

@@ -209,11 +209,9 @@ export function describeDisagreement(
 ): string | null {
   const list = reportedValues.map(({ host, value }) => `${host}: ${value === '' ? 'nothing' : value}`).join(', ')
   if (agreement.across === 'one') {
-    return reportedValues.filter(({ value }) => value !== '').length === 1
-      ? null
-      : `expected ${agreement.title} on exactly one host, but found ${list}`
+    if (reportedValues.filter(({ value }) => value !== '').length === 1) return null
+    return `expected ${agreement.title} on exactly one host, but found ${list}`
   }
-  return reportedValues.every(({ value }) => value === reportedValues[0]?.value && value !== '')
-    ? null
-    : `expected ${agreement.title} to be the same on all hosts, but found ${list}`
+  if (reportedValues.every(({ value }) => value === reportedValues[0]?.value && value !== '')) return null
+  return `expected ${agreement.title} to be the same on all hosts, but found ${list}`
 }

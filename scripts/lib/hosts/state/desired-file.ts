@@ -40,10 +40,9 @@ export function buildDesiredFile(
   live: LiveSharedFile,
 ): DesiredFile {
   if (isCoManagedFile(file)) {
-    const entries =
-      Object.keys(file.secrets).length === 0
-        ? undefined
-        : fillEntrySecrets(selectSharedConfigFileFormat(file.own), requireContent(rendering, file), secrets)
+    const hasSecrets = Object.keys(file.secrets).length > 0
+    const format = selectSharedConfigFileFormat(file.own)
+    const entries = hasSecrets ? fillEntrySecrets(format, requireContent(rendering, file), secrets) : undefined
     const merged = mergeEntriesIntoCoManagedFile(file, live, null, entries)
     return { file, source: merged, hash: sha256Hex(merged), serial: null }
   }

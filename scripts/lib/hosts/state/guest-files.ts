@@ -2,7 +2,7 @@
 import type { Renderer } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
-import { computeShortDigest, type GuestFiles, type GuestFilesHeader } from '../client/proxmox-guests.ts'
+import { computeShortDigest, type GuestFiles, type GuestFilesHeader } from '../client/guest-files.ts'
 import type { Session } from '../session.ts'
 import { nullForFailure } from '../../failure.ts'
 import { readPmxcfsFiles } from '../read-pmxcfs.ts'

@@ -8,7 +8,8 @@ import {
   type HostStatusQuery,
   type HostStatusReply,
 } from '../client/inspection.ts'
-import { parseGuestFilesHeader, type GuestCreationRecord } from '../client/proxmox-guests.ts'
+import { parseGuestFilesHeader } from '../client/guest-files.ts'
+import type { GuestCreationRecord } from '../client/proxmox-guests.ts'
 import { createMalformedHostReplyError } from '../call-errors.ts'
 import type { Session } from '../session.ts'
 import { parseMaintenanceRecord, toGuestRecovery, parseRecordedGuests } from '../open-work/records.ts'
@@ -222,14 +223,11 @@ export function parseHostManifest(host: string, json: string, vmid?: number): Ho
   const isThisHost = value?.host === host || (vmid !== undefined && value?.way?.guest?.vmid === vmid)
   const isBundle = value?.format === 1 && isThisHost && Array.isArray(value.parts) && Array.isArray(value.groups)
   if (isBundle && typeof value.services === 'object') return value as HostConfigBundle
-  throw createMalformedHostReplyError(
-    host,
-    'its /var/lib/quorate/manifest.json was deployed under another host name, or has a format that this version of quorate cannot read',
-    undefined,
-    typeof value?.host === 'string' && !isThisHost
-      ? otherHostHint(host, value.host)
-      : removalHint(host, 'manifest.json'),
-  )
+  const what =
+    'its /var/lib/quorate/manifest.json was deployed under another host name, or has a format that this version of quorate cannot read'
+  const otherHost = isThisHost ? undefined : value?.host
+  const next = typeof otherHost === 'string' ? otherHostHint(host, otherHost) : removalHint(host, 'manifest.json')
+  throw createMalformedHostReplyError(host, what, undefined, next)
 }
 
 /**

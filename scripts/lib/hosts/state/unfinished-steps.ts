@@ -41,9 +41,8 @@ export function findStuckRollbackProblem({ generations }: Pick<HostFacts, 'gener
 export function describeHostWithStuckRollback({ failedPart }: StuckRollback): string {
   if (failedPart === 'unfinished') return 'its rollback has not finished yet'
   if (failedPart === 'state') return 'its files and units are restored, but its runtime state is not'
-  return failedPart === 'units'
-    ? 'all its files are restored, and all other units are running with them'
-    : 'not all of its files are restored'
+  if (failedPart === 'units') return 'all its files are restored, and all other units are running with them'
+  return 'not all of its files are restored'
 }
 
 export function stuckRollbackRemedy(host: string, { failedPart, problem }: StuckRollback): string {
@@ -51,7 +50,6 @@ export function stuckRollbackRemedy(host: string, { failedPart, problem }: Stuck
     return `wait until "quorate status" no longer shows the rollback on ${host}, then run again; ${ifOnlyTooSlow}`
   if (failedPart === 'state')
     return `as root on ${host}: fix each listed difference, reboot the host, or accept all differences with "rm -r /run/quorate-state"; then run again`
-  return failedPart === 'units'
-    ? `on ${host}: run that command and fix its errors until it succeeds; then run again`
-    : `find out why these files cannot be written on ${host}${problem.includes('/etc/pve') ? ' (/etc/pve is read-only without quorum)' : ''}, then run again`
+  if (failedPart === 'units') return `on ${host}: run that command and fix its errors until it succeeds; then run again`
+  return `find out why these files cannot be written on ${host}${problem.includes('/etc/pve') ? ' (/etc/pve is read-only without quorum)' : ''}, then run again`
 }

@@ -1,7 +1,7 @@
 /** Lists the changes that wait for stopped guests. */
 import type { PerHost, Renderer } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { GuestFiles } from '../../hosts/client/proxmox-guests.ts'
+import type { GuestFiles } from '../../hosts/client/guest-files.ts'
 import type { Session } from '../../hosts/session.ts'
 import { findNewestDeployedCommit } from '../../hosts/outdated-hosts.ts'
 import { listGuestVmids, readGuestFiles, summarizeGuestFiles } from '../../hosts/state/guest-files.ts'
