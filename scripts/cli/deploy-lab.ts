@@ -3,20 +3,20 @@ import { resolve } from 'node:path'
 import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { refuseUncreatableGuests } from '../lib/bundle/unknown-hosts.ts'
-import { checkAllHostsReachedCommit } from '../lib/deploy/deployment-coverage.ts'
-import { runDeployment as rollOut } from '../lib/deploy/deploy.ts'
-import type { DeployRequest } from '../lib/engine/request.ts'
-import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
-import type { ExitCode } from '../lib/failure.ts'
-import { formatDeploymentCommitRange } from '../lib/review/text/deployed-commit-text.ts'
-import { listJumpHosts } from '../lib/rollout/planner-options.ts'
 import {
+  checkAllHostsReachedCommit,
   describeMissingHistory,
   readDeploymentGitRefs,
   createDeploymentGitRefUpdater,
   createGitHistoryCallbacks,
   isRollbackToEarlierCommit,
 } from '../lib/deploy/git-refs.ts'
+import { runDeployment as rollOut } from '../lib/deploy/deploy.ts'
+import type { DeployRequest } from '../lib/engine/request.ts'
+import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
+import type { ExitCode } from '../lib/failure.ts'
+import { formatDeploymentCommitRange } from '../lib/review/text/deployed-commit-text.ts'
+import { listJumpHosts } from '../lib/rollout/planner-options.ts'
 import { selectHostsToDeploy } from '../lib/deploy/select-hosts.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 import { unique } from '../../renderers/shared/collections.ts'

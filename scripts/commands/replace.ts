@@ -15,7 +15,7 @@ import { createGitAncestryCheck, openGuestNameHistory } from '../cli/git-history
 import { createLockHolderIdentity, sshConnectorAndClock, type HostConnectorAndClock } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { planReplacementOperations } from '../lib/deploy/operation-kinds/node-replacement.ts'
-import { estimateRunDuration } from '../lib/hosts/operations/estimate-duration.ts'
+import { estimateRunDuration } from '../lib/hosts/operations/durations.ts'
 import { addDurations } from '../lib/rollout/typical-times.ts'
 import { deployLab, type DeployCommandOptions } from '../cli/deploy-lab.ts'
 import { printResult } from '../cli/print-result.ts'

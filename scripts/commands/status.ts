@@ -6,7 +6,7 @@ import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { openGitRepository, unshallowAdvice, type GitRepository } from '../lib/bundle/revisions/git.ts'
 import { commitsSinceDeployment, type CommitsSinceDeployment } from '../lib/bundle/revisions/since-deployed.ts'
 import { hasStuckRollback, haveAllHostsAnswered, type LabDriftStatus } from '../lib/procedures/status/drift.ts'
-import { findHostsAheadOfCheckout, describeHostsAheadOfCheckout } from '../lib/deploy/refusals/refuse-stale-checkout.ts'
+import { findHostsAheadOfCheckout, describeHostsAheadOfCheckout } from '../lib/deploy/host-commits.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { formatLabStatus } from '../lib/review/text/lab-state-text.ts'
 import { formatDeployedCommit, formatUnfinishedDeployment } from '../lib/review/text/deployed-commit-text.ts'
@@ -14,7 +14,7 @@ import { findRepoRoot } from '../lib/roots.ts'
 import { sshConnectorAndClock } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
-import { type StatusCommandOptions, queryHostsDeploymentStatus } from '../cli/query-status.ts'
+import { queryHostsDeploymentStatus, type StatusCommandOptions } from '../cli/query-status.ts'
 
 /** Returns 0 if every host responded, is stopped or is down for maintenance, and no rollback is stuck. Otherwise 4. */
 export async function runStatusCommand(

@@ -5,7 +5,7 @@ import { renderers } from '../../renderers/index.ts'
 import { parseGuestLines } from '../../renderers/shared/guests/keys.ts'
 import { isPassThroughOption } from '../../renderers/shared/guests/option-refusals.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
-import { refuseRejectedOptions } from '../../scripts/lib/deploy/refusals/refuse-rejected-options.ts'
+import { refuseRejectedOptions } from '../../scripts/lib/deploy/refusals/guest-hardware.ts'
 import { guestLabFiles } from '../deployment/labs/guest-lab.ts'
 
 function check(type: string, create: string, more = '', defaults?: string): string {

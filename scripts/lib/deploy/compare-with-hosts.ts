@@ -22,11 +22,12 @@ import {
   isWrittenByPvecm,
   type PendingFileChangeAssessment,
 } from '../hosts/state/assess.ts'
-import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
 import { rebuildDeployedStateFromManifests, refreshServicePartRemovalRules } from '../hosts/state/deployed-rendering.ts'
 import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
 import { findCompletedManualServiceChanges } from '../engine/step/manual-transitions.ts'
 import type { DeploymentRun } from '../engine/run.ts'
+import { mapValues } from '../../../renderers/shared/collections.ts'
 
 /** The state that is deployed on the hosts, and the state that this run should bring them to. */
 export interface DeployedAndTargetState {
@@ -39,7 +40,7 @@ export interface DeployedAndTargetState {
   readonly membershipPlan: ClusterMembershipPlan | null
 }
 
-export interface TargetVsHostsComparison extends DeployedAndTargetState {
+export interface HostComparison extends DeployedAndTargetState {
   /** The hosts' facts, as predicted for the time after the joining nodes have become cluster members. */
   readonly facts: LabFacts
   /** All file changes between `before` and `target`, including files that turn out to be up to date on the host. */
@@ -51,10 +52,7 @@ export interface TargetVsHostsComparison extends DeployedAndTargetState {
   readonly serials: Readonly<Record<string, number>>
 }
 
-export function resolveDeployedAndTargetState(
-  run: Pick<DeploymentRun, 'target' | 'renderers' | 'only'>,
-  facts: LabFacts,
-): DeployedAndTargetState {
+export function resolveDeployedAndTargetState(run: DeploymentRun, facts: LabFacts): DeployedAndTargetState {
   const deployed = rebuildDeployedStateFromManifests(run.target.lab, facts.values())
   const target = limitTargetToSelectedHosts(run, deployed, facts.keys())
   const before = refreshServicePartRemovalRules(deployed, target, run.renderers)
@@ -62,17 +60,20 @@ export function resolveDeployedAndTargetState(
 }
 
 export async function compareTargetWithHostFiles(
-  run: Pick<DeploymentRun, 'renderers' | 'secrets' | 'without' | 'override' | 'session'>,
+  run: DeploymentRun,
   inspected: LabFacts,
   scope: DeployedAndTargetState,
-): Promise<TargetVsHostsComparison> {
+): Promise<HostComparison> {
   const { before, target, membershipPlan } = scope
   const facts = predictHostFactsAfterClusterJoin(inspected, membershipPlan)
-  const allChanges = listRenderedFileChanges(before, target, (host, path) =>
-    mayRemoveFile(facts.get(host), path),
-  ).filter(({ host }) => facts.has(host))
-  const serials = readSerials(facts, target)
-  const found = await assessFiles(run, { facts, target, allChanges, serials })
+  const mayRemove = (host: string, path: string) =>
+    facts.get(host)?.createdFiles?.includes(path) === true || isFileMissing(facts.get(host), path)
+  const allChanges = listRenderedFileChanges(before, target, mayRemove).filter(({ host }) => facts.has(host))
+  const serialIds = mapValues(fileSerialNumbersByPath(target), ({ id }) => id)
+  const serials = highestDeployedSerialNumbers(facts, serialIds)
+  const liveSerials = mapValues(serials, (number) => Math.max(1, number))
+  const checked = checkChangesAgainstHostState(facts, target, allChanges, run.secrets, liveSerials, run.override)
+  const found = await keepEquivalentHandWrittenFiles(run.session, facts, target, checked, run.secrets, liveSerials)
   const adopted = findExistingFilesToAdopt(facts, found)
   const completedManualServices = [
     ...(await findCompletedManualServiceChanges(run.session, before, target, run)),
@@ -96,26 +97,6 @@ export async function compareTargetWithHostFiles(
       !isWrittenByPvecm(facts, host, path),
   )
   return { ...scope, facts, allChanges, assessment: { ...found, drifted }, adopted, completedManualServices, serials }
-}
-
-function mayRemoveFile(facts: HostFacts | undefined, path: string): boolean {
-  return facts?.createdFiles?.includes(path) === true || isFileMissing(facts, path)
-}
-
-function readSerials(facts: LabFacts, target: LabRendering): TargetVsHostsComparison['serials'] {
-  return highestDeployedSerialNumbers(
-    facts,
-    Object.fromEntries(Object.entries(fileSerialNumbersByPath(target)).map(([path, { id }]) => [path, id])),
-  )
-}
-
-function assessFiles(
-  { session, secrets, override }: Pick<DeploymentRun, 'secrets' | 'override' | 'session'>,
-  { facts, target, allChanges, serials }: Pick<TargetVsHostsComparison, 'facts' | 'target' | 'allChanges' | 'serials'>,
-): Promise<PendingFileChangeAssessment> {
-  const live = Object.fromEntries(Object.entries(serials).map(([id, number]) => [id, Math.max(1, number)]))
-  const assessment = checkChangesAgainstHostState(facts, target, allChanges, secrets, live, override)
-  return keepEquivalentHandWrittenFiles(session, facts, target, assessment, secrets, live)
 }
 
 /** An edit that quorate asked for as a manual step is not drift. */

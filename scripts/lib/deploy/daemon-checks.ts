@@ -17,7 +17,7 @@ import {
   type Probe,
 } from '../../../renderers/renderer.ts'
 import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
-import type { ManagedFileMetadata, ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
+import type { ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
 import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
@@ -25,11 +25,17 @@ import { describeProbeFailure, hasTimedOut, type CommandResult } from '../hosts/
 import { pregenerateFakeSecrets } from '../secrets/sources.ts'
 import { encodeArgvAsTabSeparatedFields } from '../hosts/encode-command.ts'
 import { nodeBridgeName } from '../../../renderers/shared/network/guest-networks.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
+import { unique, filterValues } from '../../../renderers/shared/collections.ts'
 import script from './as-host.sh'
 
 /** promtool needs about 4 s of processor time for the alert tests, and a busy CI runner gives it only a small share. */
 const checkerTimeoutSeconds = 120
+
+interface DaemonCheck {
+  readonly host: string
+  readonly part: ServicePartManifest
+  readonly probe: Probe
+}
 
 /**
  * Returns findings for files that a checker rejects and for checkers that are not installed. A missing checker is an
@@ -49,9 +55,8 @@ export async function runDaemonConfigCheckersLocally(
   const reason = first === undefined ? null : await namespaceError()
   if (first !== undefined && reason !== null) {
     const message = `the daemons' configuration checks cannot run on this machine: ${reason}`
-    return [
-      createFinding('no-checkers', partLabPath(first.part), message, 'run "quorate check --daemons" as root on Linux'),
-    ]
+    const help = 'run "quorate check --daemons" as root on Linux'
+    return [createFinding('no-checkers', partLabPath(first.part), message, help)]
   }
   const folder = await mkdtemp(join(tmpdir(), 'quorate-checkers-')).catch(rethrowDiskError)
   try {
@@ -63,7 +68,8 @@ export async function runDaemonConfigCheckersLocally(
     const findings = await mapConcurrently(hosts, (host) =>
       slots(async () => {
         const hostChecks = runnable.filter((check) => check.host === host)
-        await writeHostFiles(join(folder, host), lab, rendering, host, secrets)
+        await writeHostFiles(join(folder, host, 'files'), rendering, host, secrets)
+        await writeFile(join(folder, host, 'interfaces'), interfaceList(lab, rendering, host))
         return await runHostChecks(folder, host, hostChecks)
       }),
     )
@@ -75,18 +81,11 @@ export async function runDaemonConfigCheckersLocally(
   }
 }
 
-/**
- * Converts a local file system error to a FailureError, because it is not an error in the lab. Rethrows all other
- * errors unchanged.
- */
+/** A local file system error becomes a FailureError, because it is not an error in the lab. */
 function rethrowDiskError(error: unknown): never {
   if (!(error instanceof Error) || !('syscall' in error)) throw error
-  throw checkFailure(
-    'file-unwritable',
-    `cannot write the hosts' files to a temporary directory: ${error.message}`,
-    `check that ${tmpdir()} has free space`,
-    error,
-  )
+  const what = `cannot write the hosts' files to a temporary directory: ${error.message}`
+  throw checkFailure('file-unwritable', what, `check that ${tmpdir()} has free space`, error)
 }
 
 function checkFailure(code: FailureCode, what: string, next: string, cause?: Error): FailureError {
@@ -97,55 +96,40 @@ function checkFailure(code: FailureCode, what: string, next: string, cause?: Err
 function secretsUsedByHosts(hosts: readonly string[], rendering: LabRendering): LabRendering['secrets'] {
   const files = hosts.flatMap((host) => rendering.hosts[host]?.parts.flatMap((part) => part.files) ?? [])
   const ids = new Set(files.flatMap((file) => Object.keys(file.secrets)))
-  return Object.fromEntries(Object.entries(rendering.secrets).filter(([id]) => ids.has(id)))
-}
-
-interface DaemonCheck {
-  readonly host: string
-  readonly part: ServicePartManifest
-  readonly probe: Probe
+  return filterValues(rendering.secrets, (_, id) => ids.has(id))
 }
 
 /** Checks with the same command, file contents and interfaces run only once, on the first host that has them. */
 function uniqueChecks(lab: Lab, rendering: LabRendering): readonly DaemonCheck[] {
-  const seen = new Set<string>()
-  return Object.entries(rendering.hosts).flatMap(([host, { parts }]) => {
+  const checks = new Map<string, DaemonCheck>()
+  for (const [host, { parts }] of Object.entries(rendering.hosts)) {
     const interfaces = interfaceList(lab, rendering, host)
-    return parts.flatMap((part) =>
-      part.check.flatMap((probe) => {
+    for (const part of parts)
+      for (const probe of part.check) {
         // Such a check needs the host's own files and devices.
-        if (probe.complaints !== undefined) return []
+        if (probe.complaints !== undefined) continue
         const key = JSON.stringify([probe.run, part.files.map(({ path, content }) => [path, content]), interfaces])
-        if (seen.has(key)) return []
-        seen.add(key)
-        return [{ host, part, probe }]
-      }),
-    )
-  })
+        if (!checks.has(key)) checks.set(key, { host, part, probe })
+      }
+  }
+  return [...checks.values()]
 }
 
 async function writeHostFiles(
-  folder: string,
-  lab: Lab,
-  rendering: LabRendering,
+  root: string,
+  { hosts, contents }: LabRendering,
   host: string,
   secrets: SecretValueProvider,
 ): Promise<void> {
-  await mkdir(join(folder, 'files'), { recursive: true })
-  for (const file of rendering.hosts[host]?.parts.flatMap(({ files }) => files) ?? []) {
-    const path = join(folder, 'files', file.path)
-    await mkdir(dirname(path), { recursive: true })
-    await writeFile(path, fileText(file, rendering, secrets), { mode: Number.parseInt(file.mode, 8) })
+  await mkdir(root, { recursive: true })
+  for (const { path, content, mode } of hosts[host]?.parts.flatMap(({ files }) => files) ?? []) {
+    const segments = contents[content] ?? []
+    const serials: Record<Id, number> = {}
+    for (const segment of segments) if (typeof segment === 'object' && 'serial' in segment) serials[segment.serial] = 1
+    await mkdir(dirname(join(root, path)), { recursive: true })
+    const text = fillSecretAndSerialPlaceholders(segments, secrets, serials)
+    await writeFile(join(root, path), text, { mode: Number.parseInt(mode, 8) })
   }
-  await writeFile(join(folder, 'interfaces'), interfaceList(lab, rendering, host))
-}
-
-function fileText({ content }: ManagedFileMetadata, { contents }: LabRendering, secrets: SecretValueProvider): string {
-  const text = contents[content] ?? []
-  const serials = text.flatMap((segment): readonly (readonly [Id, number])[] =>
-    typeof segment === 'object' && 'serial' in segment ? [[segment.serial, 1]] : [],
-  )
-  return fillSecretAndSerialPlaceholders(text, secrets, Object.fromEntries(serials))
 }
 
 /**
@@ -165,10 +149,8 @@ function interfaceList(lab: Lab, rendering: LabRendering, name: string): string 
   })
   const interfaceNames = host?.kind === 'guest' ? findInterfaceNames(rendering.hosts[name]?.services ?? {}) : []
   const existing = new Set(attachments.map((attachment) => attachment.split(' ')[0]))
-  const others = unique(interfaceNames)
-    .filter((nic) => !existing.has(nic))
-    .map((nic) => `${nic} veth`)
-  return [...attachments, ...others].map((line) => `${line}\n`).join('')
+  for (const nic of unique(interfaceNames)) if (!existing.has(nic)) attachments.push(`${nic} veth`)
+  return attachments.map((line) => `${line}\n`).join('')
 }
 
 function findInterfaceNames(value: unknown): readonly string[] {
@@ -178,18 +160,12 @@ function findInterfaceNames(value: unknown): readonly string[] {
   )
 }
 
-async function runHostChecks(
-  folder: string,
-  host: string,
-  checks: readonly DaemonCheck[],
-): Promise<readonly Finding[]> {
+async function runHostChecks(folder: string, host: string, checks: readonly DaemonCheck[]): Promise<Finding[]> {
   const hostFolder = join(folder, host)
   const lines = checks.map(({ probe }) => `${encodeArgvAsTabSeparatedFields(probe.run).join('\t')}\n`)
   await writeFile(join(hostFolder, 'commands'), lines.join(''))
-  const stage = await runInNamespaces(
-    [join(folder, 'as-host.sh'), hostFolder, String(checkerTimeoutSeconds)],
-    (checkerTimeoutSeconds + 2) * (lines.length + 1),
-  )
+  const args = [join(folder, 'as-host.sh'), hostFolder, String(checkerTimeoutSeconds)]
+  const stage = await runInNamespaces(args, (checkerTimeoutSeconds + 2) * (lines.length + 1))
   if (stage.exit !== 0) {
     const what = `cannot simulate ${host} on this machine: ${stage.stderr.trim() || `exit ${stage.exit}`}`
     throw checkFailure('sandbox-unavailable', what, 'run "quorate check --daemons" as root on a Debian machine')
@@ -236,12 +212,11 @@ function firstMissingPackage({ needs }: ServicePartManifest): string | null {
 }
 
 function missingCheckerFindings(all: readonly DaemonCheck[], createFinding: typeof warningFinding): readonly Finding[] {
-  const labPaths = new Map(
-    all.toReversed().flatMap(({ part }) => {
-      const name = firstMissingPackage(part)
-      return name === null ? [] : [[name, partLabPath(part)] as const]
-    }),
-  )
+  const labPaths = new Map<string, Finding['at']>()
+  for (const { part } of all.toReversed()) {
+    const name = firstMissingPackage(part)
+    if (name !== null) labPaths.set(name, partLabPath(part))
+  }
   return [...labPaths].map(([name, at]) => {
     const message = `${name} is not installed on this machine, so its files were not checked`
     return createFinding('checker-missing', at, message, `apt-get install ${name}`)

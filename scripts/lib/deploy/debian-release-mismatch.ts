@@ -1,7 +1,4 @@
-/**
- * Compares each host's Debian release with the one in the lab, because rehearsal hosts are built with the lab's
- * release.
- */
+/** Compares each host's Debian release with the lab's, because rehearsal hosts are built with the lab's release. */
 import { defaultDebianRelease, type DebianRelease } from '../../../renderers/shared/model/lab.ts'
 import type { HostConfigBundle } from '../bundle/rendering.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
@@ -28,20 +25,18 @@ export function describeDebianReleaseMismatches(
   facts: Iterable<HostFacts>,
   hosts: Readonly<Record<string, HostConfigBundle>>,
 ): string | null {
-  const found = [...facts].flatMap((fact) => {
+  const found: string[] = []
+  for (const fact of facts) {
     const mismatch = findDebianReleaseMismatch(fact, hosts[fact.host])
-    return mismatch === null ? [] : [{ host: fact.host, ...mismatch }]
-  })
+    if (mismatch !== null) found.push(`${fact.host} runs Debian ${mismatch.runs} (the lab says ${mismatch.lab})`)
+  }
   if (found.length === 0) return null
-  const list = found.map(({ host, runs, lab }) => `${host} runs Debian ${runs} (the lab says ${lab})`).join(', ')
-  return `${list}. Rehearsals use the release that the lab specifies, so correct "debian:" in lab.yaml or in the host's own file`
+  return `${found.join(', ')}. Rehearsals use the release that the lab specifies, so correct "debian:" in lab.yaml or in the host's own file`
 }
 
 /** Ubuntu's /etc/debian_version has a code name, such as "trixie/sid". A number there means that the guest runs Debian. */
-export function describeUbuntuMismatch(
-  { host, debian, isUncreated }: HostFacts,
-  bundle: HostConfigBundle | undefined,
-): readonly string[] {
+export function describeUbuntuMismatch(fact: HostFacts, bundle: HostConfigBundle | undefined): readonly string[] {
+  const { host, debian, isUncreated } = fact
   if (bundle?.os !== 'ubuntu' || isUncreated === true || !/^\d/.test(debian)) return []
   return [`${host} runs Debian ${Number.parseInt(debian)}, so remove "os: ubuntu" from guests/${host}.yaml`]
 }

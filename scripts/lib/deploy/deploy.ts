@@ -1,5 +1,5 @@
 /** A deployment: plan, check, execute, and derive the outcome from what ran. */
-import { pluralize } from '../../../renderers/shared/words.ts'
+import { pluralize, inflect } from '../../../renderers/shared/words.ts'
 import type { DeployOutcome } from '../engine/outcome.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { recordFailedSteps } from '../engine/after-failure/failed-files.ts'
@@ -9,17 +9,17 @@ import { trackDeploymentTimeByActivity } from '../engine/time-spent.ts'
 import { refused, FailureError } from '../failure.ts'
 import { readStoppedDependants } from '../proxmox/guests/dependants.ts'
 import { inspectAfterKilledRun } from '../engine/after-failure/wait-for-killed-run.ts'
-import type { OperationKind } from '../engine/operation-kind.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import { refuseStartedGuests } from '../engine/stopped-guests.ts'
-import { operationKinds } from './operation-kinds/index.ts'
+import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
+import type { Rollout } from '../rollout/rollout.ts'
+import { reportDeploymentWarningsOnce } from '../engine/report-warnings.ts'
 import { executePlan, prepareRollout, resumeEarlierRuns, toRunFailure } from './execute-run.ts'
-import { buildDeploymentOutcome } from './outcome.ts'
-import { tryPlanWithoutDeployLease } from './plan-without-lease.ts'
+import { buildDeploymentOutcome, estimateRemainingRun } from './outcome.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
-import { reportPlan } from './report-plan.ts'
 import { withLockedRun, listSkippedHosts, inspectHostsBeforeLocking } from './start.ts'
 import { nameCommand } from './holds.ts'
+import { tryPlanWithoutLease } from './plan-run.ts'
 
 const nothingToDo = 'nothing to do, so nothing was written'
 
@@ -42,10 +42,10 @@ export async function runDeployment(request: DeployRequest): Promise<DeployOutco
 
 async function deployRun(requested: DeploymentRun, describeTime: () => string): Promise<DeployOutcome> {
   const { checks } = requested.progress
-  const facts = await checks.require(() => inspectHostsAfterStartingDependants(requested, operationKinds))
+  const facts = await checks.require(() => inspectAfterKilledRun(requested, () => inspectOrStartDependants(requested)))
   const run = { ...requested, without: listSkippedHosts(requested) }
   await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, checks)
-  const plan = await tryPlanWithoutDeployLease(run, facts, operationKinds)
+  const plan = await tryPlanWithoutLease(run, facts)
   if (plan !== null) {
     reportPlan(run, plan.state.rollout)
     if (run.apply) run.report({ kind: 'done', detail: nothingToDo })
@@ -58,43 +58,37 @@ async function deployRun(requested: DeploymentRun, describeTime: () => string): 
 async function deployWithLease(run: LockedDeploymentRun, describeTime: () => string): Promise<DeployOutcome> {
   const { progress, report } = run
   await refuseStartedGuests(run)
-  const facts = await resumeEarlierRuns(run, operationKinds)
+  const facts = await resumeEarlierRuns(run)
   // Check again, because another run may have deployed before this run took the deployment lease.
   await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, progress.checks)
-  const plan = await prepareRollout(run, facts, operationKinds)
+  const plan = await prepareRollout(run, facts)
   reportPlan(run, plan.state.rollout)
-  const { runFailure, hasRolloutFailed } = await executePlan(run, plan, operationKinds)
+  const { runFailure, hasRolloutFailed } = await executePlan(run, plan)
   const outcome = buildDeploymentOutcome(run, runFailure)
-  if (!hasRolloutFailed) {
-    // After a failover, a guest's replica can have an older fencing number, so even an idle run takes the lease.
-    const steps = progress.stepResults.size
-    const isIdle = steps + progress.operations.listRecords().length === 0
-    report({
-      kind: 'done',
-      detail: isIdle ? nothingToDo : `${pluralize(steps, 'step')} confirmed in ${describeTime()}`,
-    })
-    return outcome
+  if (hasRolloutFailed) {
+    report({ kind: 'waiting', detail: `the run took ${describeTime()}` })
+    return await recordFailedSteps(run, outcome)
   }
-  report({ kind: 'waiting', detail: `the run took ${describeTime()}` })
-  return await recordFailedSteps(run, outcome)
+  // After a failover, a guest's replica can have an older fencing number, so even an idle run takes the lease.
+  const steps = progress.stepResults.size
+  const isIdle = steps + progress.operations.listRecords().length === 0
+  report({ kind: 'done', detail: isIdle ? nothingToDo : `${pluralize(steps, 'step')} confirmed in ${describeTime()}` })
+  return outcome
 }
 
 /**
  * Like `inspectHostsBeforeLocking`. A run must log in to the guests that it manages, so if those that an earlier run
  * left shut down do not answer, it first finishes that run under a lease.
  */
-function inspectHostsAfterStartingDependants(run: DeploymentRun, kinds: readonly OperationKind[]): Promise<LabFacts> {
-  return inspectAfterKilledRun(run, () => inspectOrStartDependants(run, kinds))
-}
-
-async function inspectOrStartDependants(run: DeploymentRun, kinds: readonly OperationKind[]): Promise<LabFacts> {
+async function inspectOrStartDependants(run: DeploymentRun): Promise<LabFacts> {
   const { checks } = run.progress
+  let stopped: readonly string[] = []
   try {
     const facts = await inspectHostsBeforeLocking(run, checks)
     if (!run.apply || !mayHaveInterruptedReboot(run, facts)) return facts
   } catch (error) {
-    const isUnreachable = error instanceof FailureError && error.failure.code === 'host-unreachable'
-    const stopped = isUnreachable ? await listStoppedGuests(run) : []
+    if (error instanceof FailureError && error.failure.code === 'host-unreachable')
+      stopped = await listStoppedGuests(run)
     if (stopped.length === 0) throw error
     const names = stopped.join(', ')
     if (!run.apply) {
@@ -102,36 +96,47 @@ async function inspectOrStartDependants(run: DeploymentRun, kinds: readonly Oper
       const next = `"quorate deploy --apply" starts ${names} first; to see the plan now, add --without ${stopped.join(' ')}`
       throw refused('dependant-not-started', names, { what, next })
     }
-    await resumeWithoutGuests({ ...run, without: [...listSkippedHosts(run), ...stopped] }, kinds)
-    return await inspectHostsBeforeLocking(run, checks)
   }
-  await resumeWithoutGuests({ ...run, without: listSkippedHosts(run) }, kinds)
+  await resumeWithoutGuests({ ...run, without: [...listSkippedHosts(run), ...stopped] })
   return await inspectHostsBeforeLocking(run, checks)
 }
 
 /** The rollback of a step starts a guest that the step's reboot has left stopped. */
 function mayHaveInterruptedReboot({ progress }: DeploymentRun, facts: LabFacts): boolean {
+  if ((progress.stoppedGuests?.size ?? 0) === 0) return false
   const states = [...facts.values()].flatMap(({ pve, generations }) => (pve === null ? [] : generations))
-  return (
-    (progress.stoppedGuests?.size ?? 0) > 0 && states.some(({ state }) => state === 'armed' || state === 'reverting')
-  )
+  return states.some(({ state }) => state === 'armed' || state === 'reverting')
 }
 
-async function listStoppedGuests({
-  commands,
-  progress: { facts },
-  without,
-}: DeploymentRun): Promise<readonly string[]> {
+async function listStoppedGuests({ commands, progress: { facts }, without }: DeploymentRun): Promise<string[]> {
   const names: string[] = []
   for (const { host, hasStoppedGuests } of facts.values())
     if (hasStoppedGuests === true) names.push(...(await readStoppedDependants(commands, host)).map(({ name }) => name))
   return names.filter((name) => !facts.has(name) && !without.includes(name))
 }
 
-async function resumeWithoutGuests(run: DeploymentRun, kinds: readonly OperationKind[]): Promise<void> {
+async function resumeWithoutGuests(run: DeploymentRun): Promise<void> {
   const { checks } = run.progress
   const facts = await inspectHostsBeforeLocking(run)
   await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, checks)
   checks.finish()
-  await withLockedRun(run, (locked) => resumeEarlierRuns(locked, kinds))
+  await withLockedRun(run, (locked) => resumeEarlierRuns(locked))
+}
+
+function reportPlan(run: DeploymentRun, rollout: Rollout): void {
+  const estimate = estimateRemainingRun(run.progress, rollout)
+  run.report({ kind: 'planned', rollout, steps: rollout.waves.flat().length, estimate })
+  warnIfRunAffectsItself(run, rollout)
+  // A dry run prints these among the plan's effects.
+  const nextBoot = run.apply ? listNextBootEffects(rollout).map(({ detail }) => detail) : []
+  reportDeploymentWarningsOnce(run, nextBoot)
+}
+
+/** A step can kill the run if it affects the host that the deployer runs on or connects through. */
+function warnIfRunAffectsItself({ deployerHosts = [], report }: DeploymentRun, { waves }: Rollout): void {
+  const affectingSteps = waves.flat().filter(({ affects }) => affects.some((host) => deployerHosts.includes(host)))
+  if (affectingSteps.length === 0) return
+  const steps = `${inflect(affectingSteps, 'step')} ${affectingSteps.map(({ id }) => id).join(', ')}`
+  const detail = `this run is running on or connected through ${deployerHosts.join(', ')}, so ${steps} may kill it. If that happens, the rollback timer rolls the step back, and "quorate deploy" resumes from there`
+  report({ kind: 'waiting', detail })
 }

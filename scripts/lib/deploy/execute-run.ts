@@ -3,21 +3,21 @@ import { asFailure } from '../failure.ts'
 import type { MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
 import type { OperationTiming } from '../hosts/operations/operation.ts'
 import type { RunFailureWithExitCode } from '../engine/outcome.ts'
-import type { RolloutState } from '../engine/step/rollout-state.ts'
 import { rollBackConfirmedSteps } from '../engine/after-failure/roll-back-earlier-steps.ts'
 import { exitInfoForPendingManualSteps } from '../engine/exit-code.ts'
-import type { DeployContext, DeployOperation, OperationKind } from '../engine/operation-kind.ts'
-import { planAndCheckRun, planResumption, type RunPlan } from './plan-run.ts'
-import { refuseStepClosingUsedPorts } from './refusals/refuse-blocked-traffic.ts'
-import { refuseStepWithMissingPaths } from './refusals/refuse-missing-paths.ts'
+import type { DeployOperation } from '../engine/operation-kind.ts'
 import { addStoppedDependantsToFailure, createDependantsWrapper } from '../engine/restart-storage-server.ts'
 import type { LockedDeploymentRun } from '../engine/run.ts'
 import { isStop } from '../hosts/stop.ts'
 import { executeRollout } from '../engine/waves.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
+import { planAndCheckRun, planResumption, type RunPlan } from './plan-run.ts'
+import { refuseStepClosingUsedPorts } from './refusals/blocked-traffic.ts'
+import { refuseStepWithMissingPaths } from './refusals/node-resources.ts'
+import { operationKinds } from './operation-kinds/index.ts'
 
 /** Finishes or rolls back what earlier runs left behind. Returns the hosts' facts after that. */
-export async function resumeEarlierRuns(run: LockedDeploymentRun, kinds: readonly OperationKind[]): Promise<LabFacts> {
+export async function resumeEarlierRuns(run: LockedDeploymentRun, kinds = operationKinds): Promise<LabFacts> {
   const operations = await planResumption({ run, facts: run.facts }, kinds)
   if (operations.length === 0) return run.facts
   run.progress.operations.setPlan(operations)
@@ -29,20 +29,16 @@ export async function resumeEarlierRuns(run: LockedDeploymentRun, kinds: readonl
  * Plans and checks the whole run, and then runs the operations that the rollout's plan depends on. Returns the plan
  * that follows from their results.
  */
-export async function prepareRollout(
-  run: LockedDeploymentRun,
-  facts: LabFacts,
-  kinds: readonly OperationKind[],
-): Promise<RunPlan> {
+export async function prepareRollout(run: LockedDeploymentRun, facts: LabFacts): Promise<RunPlan> {
   const runner = run.progress.operations
-  const { state, operations } = await planAndCheckRun(run, facts, kinds)
+  const { state, operations } = await planAndCheckRun(run, facts)
   const pending = selectOperations(operations, 'before-rollout').filter((operation) => !runner.hasStarted(operation))
   const preparation = pending.slice(0, pending.findLastIndex(({ needsFreshFacts }) => needsFreshFacts === true) + 1)
   if (preparation.length === 0) return { state, operations }
   run.progress.rollout = null
   await runner.run(preparation, { run, state })
   const reviewed = preparation.some(({ supersedesReview }) => supersedesReview === true) ? null : run.reviewed
-  return await prepareRollout({ ...run, reviewed }, await run.inspectHosts(), kinds)
+  return await prepareRollout({ ...run, reviewed }, await run.inspectHosts())
 }
 
 export interface RunEnding {
@@ -52,33 +48,30 @@ export interface RunEnding {
 }
 
 /** Throws the FailureError of an operation that fails before or after the rollout. */
-export async function executePlan(
-  run: LockedDeploymentRun,
-  { state, operations }: RunPlan,
-  kinds: readonly OperationKind[],
-): Promise<RunEnding> {
+export async function executePlan(run: LockedDeploymentRun, { state, operations }: RunPlan): Promise<RunEnding> {
   const runner = run.progress.operations
   const last = selectOperations(operations, 'after-rollout')
   const context = await runner.run(selectOperations(operations, 'before-rollout'), { run, state })
   const wrapStep = createDependantsWrapper(context)
   const beforeStep = async (step: MergedRolloutStep) => {
     await refuseStepClosingUsedPorts(run, state, step)
-    const prepared = await runOperationsBeforeStep(context, selectOperations(operations, 'before-step'), step)
+    const needed = selectOperations(operations, 'before-step').filter(
+      (operation) =>
+        step.ids.some((id) => operation.steps?.includes(id)) ||
+        (operation.blocksAllSteps === true && runner.hasStarted(operation)),
+    )
+    const prepared = await runner.run(needed, context)
     await refuseStepWithMissingPaths(run, state, step)
-    return prepared
+    return prepared.state
   }
   const failed = await executeRollout(run, context.state, beforeStep, wrapStep)
   if (failed !== null) {
     const rollbackBlocker = failed.rollbackBlocker ?? runner.rollbackBlocker()
-    const runFailure = await rollBackConfirmedSteps(
-      run,
-      context.state,
-      { ...failed, ...(rollbackBlocker !== null && { rollbackBlocker }) },
-      wrapStep,
-    )
+    const cause = { ...failed, ...(rollbackBlocker !== null && { rollbackBlocker }) }
+    const runFailure = await rollBackConfirmedSteps(run, context.state, cause, wrapStep)
     // After a stop nothing is undone, so new guests keep running.
     const isNeeded = ({ isRoutine }: DeployOperation) => isRoutine === true || !isStop(runFailure.failure)
-    for (const kind of kinds.toReversed())
+    for (const kind of operationKinds.toReversed())
       await runner.run((kind.planCleanup?.(context) ?? []).filter(isNeeded), context).catch(toRunFailure)
     return { runFailure: await addStoppedDependantsToFailure(context, runFailure), hasRolloutFailed: true }
   }
@@ -87,20 +80,6 @@ export async function executePlan(
   const final = await runner.run(required, { run, state })
   const failure = await runner.run(optional, final).then(() => null, toRunFailure)
   return { runFailure: exitInfoForPendingManualSteps(state.rollout) ?? failure, hasRolloutFailed: false }
-}
-
-async function runOperationsBeforeStep(
-  context: DeployContext,
-  operations: readonly DeployOperation[],
-  { ids }: MergedRolloutStep,
-): Promise<RolloutState> {
-  const runner = context.run.progress.operations
-  const needed = operations.filter(
-    (operation) =>
-      ids.some((id) => operation.steps?.includes(id)) ||
-      (operation.blocksAllSteps === true && runner.hasStarted(operation)),
-  )
-  return (await runner.run(needed, context)).state
 }
 
 function selectOperations(operations: readonly DeployOperation[], timing: OperationTiming): readonly DeployOperation[] {

@@ -3,19 +3,16 @@
  * the hosts. The hosts' records decide which commit may be deployed.
  */
 import type { RenderedRevisionToDeploy } from '../bundle/revisions/deploy-target.ts'
-import {
-  lastDeployedCommitGitRef,
-  unfinishedDeploymentGitRef,
-  unshallowAdvice,
-  type GitRepository,
-} from '../bundle/revisions/git.ts'
+import { lastDeployedCommitGitRef, unfinishedDeploymentGitRef, unshallowAdvice } from '../bundle/revisions/git.ts'
 import { tryRenderLabAtGitRevision } from '../bundle/revisions/render-revision.ts'
 import { commitsSinceDeployment, type CommitsSinceDeployment } from '../bundle/revisions/since-deployed.ts'
 import type { DeployOutcome } from '../engine/outcome.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { hasStartedStep } from '../engine/after-failure/failed-files.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
-import type { AllHostsDeployedStatus } from './deployment-coverage.ts'
+import { abbreviateHostList, isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
+import { skippedForMaintenance } from './host-outcome.ts'
 
 /** The repository as it was when the run began. */
 export interface DeploymentGitRefs {
@@ -26,10 +23,7 @@ export interface DeploymentGitRefs {
   /** A commit whose deployment began and did not reach all hosts. */
   readonly unfinished: string | null
   readonly head: string | null
-  /**
-   * True if the commit was named with --at. Such a commit is never held, and may be older than the commit on the
-   * hosts.
-   */
+  /** Whether --at named the commit. Such a commit is never held, and may be older than the commit on the hosts. */
   readonly isExplicit: boolean
 }
 
@@ -58,15 +52,11 @@ export async function describeMissingHistory({ target: { git }, since }: Deploym
 }
 
 /** Builds the callbacks of a DeployRequest that read the git history. */
-export function createGitHistoryCallbacks({
-  target: { git, commit, rendering, revisionRequest },
-  since,
-  deployed,
-  isExplicit,
-}: DeploymentGitRefs): Pick<
-  DeployRequest,
-  'hold' | 'renderCommit' | 'isInHistory' | 'isOnOtherBranch' | 'isShallowClone'
-> {
+export function createGitHistoryCallbacks(
+  refs: DeploymentGitRefs,
+): Pick<DeployRequest, 'hold' | 'renderCommit' | 'isInHistory' | 'isOnOtherBranch' | 'isShallowClone'> {
+  const { since, deployed, isExplicit } = refs
+  const { git, commit, rendering, revisionRequest } = refs.target
   if (git === null) return {}
   return {
     renderCommit: (revision) => tryRenderLabAtGitRevision({ ...revisionRequest, revision }),
@@ -83,11 +73,50 @@ export function createGitHistoryCallbacks({
   }
 }
 
+/** Whether --at names a commit that precedes the last deployment. A fresh clone has no refs, but the hosts know it too. */
+export async function isRollbackToEarlierCommit(
+  { target: { git, commit }, deployed, unfinished, isExplicit }: DeploymentGitRefs,
+  hostCommits: readonly string[],
+): Promise<boolean> {
+  if (!isExplicit || git === null || commit === null) return false
+  const others = unique([unfinished ?? deployed ?? commit, ...hostCommits]).filter((other) => other !== commit)
+  return (await Promise.all(others.map((other) => git.isInHistory(commit, other)))).includes(true)
+}
+
+/** Whether a deployment has brought every host of the lab to its commit. */
+type Coverage =
+  | { readonly kind: 'complete' }
+  /** `why` says why not every host counts as being at the commit. Null if the run's outcome already explains that. */
+  | { readonly kind: 'partial'; readonly why: string | null }
+
+/**
+ * A host has reached the commit if it was inspected and is up to date. `hosts` are the hosts in the lab definition. So
+ * a failed host that was removed from the lab and skipped by the run is not considered.
+ */
+export function checkAllHostsReachedCommit(
+  outcome: DeployOutcome,
+  request: Pick<DeployRequest, 'apply' | 'only' | 'without'>,
+  hosts: readonly string[],
+): Coverage {
+  // A failed task leaves every file deployed, and must not hold back the commit that fixes it.
+  const areFilesDeployed = outcome.exit === 0 || outcome.failure?.code === 'task-failed'
+  if (!request.apply || !areFilesDeployed) return { kind: 'partial', why: null }
+  const isSkipped = (host: string) =>
+    request.without.includes(host) || outcome.hosts[host]?.detail === skippedForMaintenance
+  const omitted = hosts.filter((host) => isSkipped(host) || !isHostSelectedByOnlyOption(request, host))
+  const isUpToDate = (host: string) => ['applied', 'unchanged'].includes(outcome.hosts[host]?.outcome ?? '')
+  const unknown = hosts.filter((host) => !omitted.includes(host) && !isUpToDate(host))
+  const reasons: string[] = []
+  if (omitted.length > 0) reasons.push(`${abbreviateHostList(omitted)} ${inflect(omitted, 'was', 'were')} skipped`)
+  if (unknown.length > 0) reasons.push(`the state of ${abbreviateHostList(unknown)} is unknown`)
+  return reasons.length === 0 ? { kind: 'complete' } : { kind: 'partial', why: reasons.join('; ') }
+}
+
 export interface DeploymentGitRefUpdater {
   /** Call this before the first write to a host, because a run that is killed cannot do it later. */
   readonly markUnfinished: () => Promise<void>
   /** Moves both refs after the run, and returns the text that says where they are. */
-  finish(outcome: DeployOutcome, arrival: AllHostsDeployedStatus): Promise<string>
+  finish(outcome: DeployOutcome, arrival: Coverage): Promise<string>
 }
 
 export function createDeploymentGitRefUpdater(
@@ -103,55 +132,33 @@ export function createDeploymentGitRefUpdater(
       await git.setUnfinished(commit)
     },
     async finish(outcome, arrival) {
-      const deployedText = await moveDeployedRef(git, outcome, arrival, refs.deployed)
-      if (!apply || git === null || !isMarked) return deployedText
-      return deployedText + (await moveUnfinishedRef(git, outcome, arrival.kind === 'complete', refs.unfinished))
+      const deployedText = await moveDeployedRef(refs, outcome, arrival)
+      if (!apply || !isMarked) return deployedText
+      return deployedText + (await moveUnfinishedRef(refs, outcome, arrival))
     },
   }
 }
 
-/** `from` is where the ref was when the run began. It returns there if the run started no step. */
-async function moveUnfinishedRef(
-  git: GitRepository,
-  outcome: DeployOutcome,
-  isComplete: boolean,
-  from: string | null,
-): Promise<string> {
+/** If the run started no step, the ref returns to where it was when the run began. */
+async function moveUnfinishedRef(refs: DeploymentGitRefs, outcome: DeployOutcome, arrival: Coverage): Promise<string> {
+  if (refs.target.git === null) return ''
   const ref = unfinishedDeploymentGitRef
   const hasFailed = (outcome.exit === 3 || outcome.exit === 4) && outcome.failure?.code !== 'task-failed'
   if (hasFailed && hasStartedStep(outcome))
     return `${ref} is at ${outcome.commit?.slice(0, 7)} (to share this: git push --force origin ${ref})\n`
-  await git.setUnfinished(isComplete ? null : from)
-  return isComplete && from !== null ? `${ref} was deleted (to share this: git push origin :${ref})\n` : ''
+  const isComplete = arrival.kind === 'complete'
+  await refs.target.git.setUnfinished(isComplete ? null : refs.unfinished)
+  return isComplete && refs.unfinished !== null ? `${ref} was deleted (to share this: git push origin :${ref})\n` : ''
 }
 
-/** `from` is where the ref was when the run began. */
-async function moveDeployedRef(
-  git: GitRepository | null,
-  outcome: DeployOutcome,
-  arrival: AllHostsDeployedStatus,
-  from: string | null,
-): Promise<string> {
-  const unchangedText =
-    from === null
-      ? `${lastDeployedCommitGitRef} is not set`
-      : `${lastDeployedCommitGitRef} stays at ${from.slice(0, 7)}`
+async function moveDeployedRef(refs: DeploymentGitRefs, { commit }: DeployOutcome, arrival: Coverage): Promise<string> {
+  const { target, deployed } = refs
+  const ref = lastDeployedCommitGitRef
+  const unchangedText = deployed === null ? `${ref} is not set` : `${ref} stays at ${deployed.slice(0, 7)}`
   if (arrival.kind === 'partial') return arrival.why === null ? '' : `${unchangedText}: ${arrival.why}\n`
-  const { commit } = outcome
-  if (git === null || commit === null) return `${unchangedText}: the hosts have files that are not committed\n`
-  if (commit === from) return ''
-  if (await git.moveDeployed(commit, from)) {
-    return `${lastDeployedCommitGitRef} is now at ${commit.slice(0, 7)} (to share this: git push --force origin ${lastDeployedCommitGitRef})\n`
-  }
-  return `${lastDeployedCommitGitRef} was not updated, because someone else moved it during this run; check "quorate status" and deploy again\n`
-}
-
-/** Whether --at names a commit that precedes the last deployment. A fresh clone has no refs, but the hosts know it too. */
-export async function isRollbackToEarlierCommit(
-  { target: { git, commit }, deployed, unfinished, isExplicit }: DeploymentGitRefs,
-  hostCommits: readonly string[],
-): Promise<boolean> {
-  if (!isExplicit || git === null || commit === null) return false
-  const others = unique([unfinished ?? deployed ?? commit, ...hostCommits]).filter((other) => other !== commit)
-  return (await Promise.all(others.map((other) => git.isInHistory(commit, other)))).includes(true)
+  if (target.git === null || commit === null) return `${unchangedText}: the hosts have files that are not committed\n`
+  if (commit === deployed) return ''
+  if (await target.git.moveDeployed(commit, deployed))
+    return `${ref} is now at ${commit.slice(0, 7)} (to share this: git push --force origin ${ref})\n`
+  return `${ref} was not updated, because someone else moved it during this run; check "quorate status" and deploy again\n`
 }

@@ -15,7 +15,7 @@ import type { DeploymentRun } from '../engine/run.ts'
 import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
 import { refused } from '../failure.ts'
 import { listBackups } from '../proxmox/backups.ts'
-import { cacheQueries, type PveQueryRunner } from '../proxmox/pvesh.ts'
+import { cacheQueries } from '../proxmox/pvesh.ts'
 import { readStorageConfig, isStorageOnRootFileSystem } from '../proxmox/storages.ts'
 import { findBundleFileByPath } from '../hosts/state/bundle-lookup.ts'
 import { applyRecoveriesToFacts } from '../hosts/state/excused-drift.ts'
@@ -25,38 +25,28 @@ import type { Group } from '../../../renderers/renderer.ts'
 import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
 import { abbreviateHostList } from '../hosts/host-selection.ts'
 import { chooseAction, refuseOpenWork, type ChangingCommand } from '../hosts/open-work/rules.ts'
-import type { TargetVsHostsComparison } from './compare-with-hosts.ts'
+import type { ResumeInput } from '../engine/operation-kind.ts'
+import type { HostComparison } from './compare-with-hosts.ts'
 
-export async function applyHolds(
-  unrestricted: DeploymentRun,
-  inspected: LabFacts,
-): Promise<{ readonly run: DeploymentRun; readonly facts: LabFacts }> {
+export async function applyHolds(unrestricted: DeploymentRun, inspected: LabFacts): Promise<ResumeInput> {
   const run = await applyGuestHolds(unrestricted, inspected)
   const absent = Object.keys(run.target.hosts).filter((host) => !inspected.has(host))
   // With the lab's state, HA would start a guest that quorate has shut down.
   const ignored = listIgnoredHaGuests(inspected, findMaintenance(inspected, run.target.hosts))
   const { target, facts, reasons } = holdHaFiles(withholdHaStates(run.target, ignored), inspected, absent)
-  const upgrading = [...facts.values()].filter(({ hasNewerRepository }) => hasNewerRepository === true)
-  reportDeploymentWarningsOnce(run, [
-    ...reasons.values(),
-    ...upgrading.map(
-      ({ host }) =>
-        `the package sources of ${host} are left alone, because a Proxmox source is set to a later Debian release; finish the upgrade (see quorate's docs/major-upgrade.md), or correct that source`,
-    ),
-  ])
+  reportDeploymentWarningsOnce(run, [...reasons.values()])
+  for (const { host, hasNewerRepository } of facts.values()) {
+    const warning = `the package sources of ${host} are left alone, because a Proxmox source is set to a later Debian release; finish the upgrade (see quorate's docs/major-upgrade.md), or correct that source`
+    if (hasNewerRepository === true) reportDeploymentWarningsOnce(run, [warning])
+  }
   return { run: target === run.target ? run : { ...run, target }, facts }
 }
-
-type HoldingRun = Pick<
-  DeploymentRun,
-  'target' | 'createEmpty' | 'unrestoredVmids' | 'acceptLoss' | 'commands' | 'progress' | 'report'
->
 
 /**
  * Keeps guests out of backup jobs, HA and pools while their recovery is unfinished or their backups could do harm, and
  * notes their VMIDs in the run's progress.
  */
-async function applyGuestHolds<Run extends HoldingRun>(run: Run, facts: LabFacts): Promise<Run> {
+async function applyGuestHolds(run: DeploymentRun, facts: LabFacts): Promise<DeploymentRun> {
   const { target, acceptLoss = [] } = run
   // The list is older than the lease, so another run may have restored some of them.
   const restored = [...collectRecoveries(facts).values()].filter(
@@ -64,11 +54,10 @@ async function applyGuestHolds<Run extends HoldingRun>(run: Run, facts: LabFacts
   )
   const unrestoredVmids = (run.unrestoredVmids ?? []).filter((vmid) => !restored.some((each) => each.vmid === vmid))
   const recreated = listRecreatedVmids(run, facts)
-  const unfinished = [...unrestoredVmids, ...listVmidsInState(facts, unfinishedStates)].filter(
-    (vmid) => !recreated.includes(vmid),
-  )
+  const awaited = [...unrestoredVmids, ...listVmidsInState(facts, unfinishedStates)]
+  const unfinished = awaited.filter((vmid) => !recreated.includes(vmid))
   const empty = [...recreated, ...listVmidsInState(facts, ['empty'])]
-  const commands = cacheQueries(run.commands)
+  const cachingRun = { ...run, commands: { ...run.commands, ...cacheQueries(run.commands) } }
   const withoutBackups: number[] = []
   for (const guest of target.guestOrder ?? []) {
     const { name, vmid } = guest
@@ -77,7 +66,7 @@ async function applyGuestHolds<Run extends HoldingRun>(run: Run, facts: LabFacts
         `${name} has no backups, HA or pool until "quorate restore ${name}" has finished`,
       ])
     if (!empty.includes(vmid) || acceptLoss === 'all' || acceptLoss.includes(`backups@${vmid}`)) continue
-    const risk = await findPruningRisk(commands, run, facts, guest)
+    const risk = await findPruningRisk(cachingRun, facts, guest)
     if (risk === null) continue
     withoutBackups.push(vmid)
     reportDeploymentWarningsOnce(run, [
@@ -90,12 +79,9 @@ async function applyGuestHolds<Run extends HoldingRun>(run: Run, facts: LabFacts
 }
 
 /** Returns why the guest's backups could prune those of an earlier guest, or null. */
-async function findPruningRisk(
-  commands: PveQueryRunner,
-  { target }: Pick<HoldingRun, 'target'>,
-  facts: LabFacts,
-  { vmid, node, backup }: OrderedGuest,
-): Promise<string | null> {
+async function findPruningRisk(run: DeploymentRun, facts: LabFacts, guest: OrderedGuest): Promise<string | null> {
+  const { target, commands } = run
+  const { vmid, node, backup } = guest
   if (backup === undefined) return null
   const isOwn = ({ storage }: { readonly storage: string | null }) => storage === backup.storage
   const [deployed, wanted] = [facts.get(node)?.manifest, target.hosts[node]].map(
@@ -113,35 +99,28 @@ async function findPruningRisk(
 }
 
 /** The guests of --create-empty that no node has. */
-function listRecreatedVmids(
-  { target, createEmpty = [] }: Pick<HoldingRun, 'target' | 'createEmpty'>,
-  facts: LabFacts,
-): readonly number[] {
+function listRecreatedVmids({ target, createEmpty = [] }: DeploymentRun, facts: LabFacts): readonly number[] {
   const exists = (vmid: number) =>
     [...facts.values()].some(({ guests }) => guests?.some((each) => each.vmid === vmid && each.node !== null))
   return createEmpty.flatMap((name) => target.guests?.[name]?.vmid ?? []).filter((vmid) => !exists(vmid))
 }
 
 /** Destroying a guest takes it out of its pool and jobs, which is not drift if this run creates it again. */
-export function excuseRecreatedGuests(run: Pick<HoldingRun, 'target' | 'createEmpty'>, facts: LabFacts): LabFacts {
+export function excuseRecreatedGuests(run: DeploymentRun, facts: LabFacts): LabFacts {
   const recreated = listRecreatedVmids(run, facts)
-  return recreated.length === 0
-    ? facts
-    : new Map([...facts].map(([host, fact]) => [host, applyRecoveriesToFacts(fact, recreated)]))
+  if (recreated.length === 0) return facts
+  return new Map([...facts].map(([host, fact]) => [host, applyRecoveriesToFacts(fact, recreated)]))
 }
 
 /** The usual advice for an unreachable guest is to start it. */
-export function refuseUnreachableRestoredGuests(
-  { target }: Pick<HoldingRun, 'target'>,
-  { facts, unreachable }: HostInspectionResults,
-): void {
-  const recoveries = collectRecoveries(facts)
-  const names = (target.guestOrder ?? []).flatMap(({ name, vmid }) => {
+export function refuseUnreachableRestoredGuests({ target }: DeploymentRun, inspection: HostInspectionResults): void {
+  const recoveries = collectRecoveries(inspection.facts)
+  const names: string[] = []
+  for (const { name, vmid } of target.guestOrder ?? []) {
     const recovery = recoveries.get(vmid)
-    return unreachable.has(name) && recovery?.node != null && unfinishedStates.includes(recovery.record.state)
-      ? [name]
-      : []
-  })
+    const isUnfinished = recovery?.node != null && unfinishedStates.includes(recovery.record.state)
+    if (isUnfinished && inspection.unreachable.has(name)) names.push(name)
+  }
   if (names.length === 0) return
   throw refused('guest-incomplete', names.join(', '), {
     what: `the restore of ${names.join(', ')} is not finished`,
@@ -177,29 +156,23 @@ export function skipHostsInMaintenance(run: DeploymentRun, inspection: HostInspe
 export function refuseNewMaintenance({ target, progress }: DeploymentRun, { facts }: HostInspectionResults): void {
   const node = findMaintenance(facts, target.hosts)?.node
   if (node === undefined || node === progress.maintenance?.node || !facts.has(node)) return
-  throw refused('node-in-maintenance', node, {
-    what: `${node} has just gone into maintenance`,
-    next: 'deploy again',
-    exit: 5,
-  })
+  const what = `${node} has just gone into maintenance`
+  throw refused('node-in-maintenance', node, { what, next: 'deploy again', exit: 5 })
 }
 
 /** The node would come back with settings that the others no longer accept, and could not be reached to correct them. */
-export function refuseClusterChangesInMaintenance(
-  { progress: { maintenance }, renderers }: Pick<DeploymentRun, 'progress' | 'renderers'>,
-  { before, target, assessment, membershipPlan }: TargetVsHostsComparison,
-): void {
+export function refuseClusterChangesInMaintenance(run: DeploymentRun, comparison: HostComparison): void {
+  const { before, target, assessment, membershipPlan } = comparison
+  const { maintenance } = run.progress
   if (maintenance === undefined || maintenance.isDeclaredLost) return
   const { node } = maintenance
   const groups = [before, target].flatMap(listRenderedAvailabilityGroups).filter((group) => isVpnOfNode(group, node))
   const services = new Set([
     ...groups.map(({ id }) => id.split('.')[0]),
-    ...renderers.filter((renderer) => renderer.cluster !== undefined).map(({ service }) => service),
+    ...run.renderers.filter((renderer) => renderer.cluster !== undefined).map(({ service }) => service),
   ])
-  const changed = new Set([
-    ...assessment.changes.map(({ service }) => service).filter((service) => services.has(service)),
-    ...(membershipPlan === null ? [] : [membershipPlan.service]),
-  ])
+  const changed = new Set(assessment.changes.map(({ service }) => service).filter((service) => services.has(service)))
+  if (membershipPlan !== null) changed.add(membershipPlan.service)
   if (changed.size === 0) return
   throw refused('node-in-maintenance', node, {
     what: `${[...changed].join(', ')} cannot be changed while ${node} is in maintenance, because ${node} might not be able to rejoin`,

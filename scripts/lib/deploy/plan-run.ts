@@ -1,22 +1,74 @@
 /** Plans a whole run, its rollout and its operations, and runs every check. Changes nothing. */
 import { loadHostKeyPairs } from '../engine/step/files/generated-keys.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
-import { applyHolds } from './holds.ts'
 import type { DeployOperation, OperationKind, ResumeInput, ResumeOperation } from '../engine/operation-kind.ts'
-import { planDeployment } from './plan-deployment.ts'
+import { findStaleHostManifests, isHostManifestUpToDate } from '../engine/record-manifests.ts'
+import type { LabFacts, HostFacts } from '../hosts/state/facts.ts'
+import type { DeploymentRun } from '../engine/run.ts'
+import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
+import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
+import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import { FailureError } from '../failure.ts'
+import { keepServicesAtOldRevision } from '../rollout/steps/withhold-services.ts'
+import { listExistingGuests } from '../proxmox/guests/missing-guests.ts'
+import { addLiveStorageUsers } from '../proxmox/storage-users.ts'
+import { emptySecretSource } from '../hosts/state/assess.ts'
+import {
+  addAssumedServiceParts,
+  markGroupChangesAppliedByHand,
+  markKeptFileSecretsUpToDate,
+  findUnmanagedRunningServiceParts,
+} from '../hosts/state/assumed-state.ts'
+import { readLiveGuestSettings } from '../hosts/state/setting-drift.ts'
+import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
+import { observeHosts, planSafeRolloutOrThrow, type RolloutPlannerInput } from '../engine/plan-or-refuse.ts'
+import type { Hosts } from '../hosts/hosts.ts'
+import { applyHolds } from './holds.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
-import { findStaleHostManifests } from '../engine/record-manifests.ts'
-import type { LabFacts } from '../hosts/state/facts.ts'
+import { findPartsAwaitingPackages, listFailedParts, listUnfinishedGuests } from './retried-work.ts'
+import { compareTargetWithHostFiles, resolveDeployedAndTargetState, type HostComparison } from './compare-with-hosts.ts'
+import { planHostCommits } from './host-commits.ts'
+import { operationKinds } from './operation-kinds/index.ts'
 
 export interface RunPlan {
   readonly state: RolloutState
   readonly operations: readonly DeployOperation[]
 }
 
-export async function planResumption(
-  input: ResumeInput,
-  kinds: readonly OperationKind[],
-): Promise<readonly ResumeOperation[]> {
+/**
+ * No lease is needed for a dry run, for a refused run, and for a run that finds everything up to date. Returns null if
+ * something must be written or another run may be active, because the hosts' facts are then reliable only under the
+ * lease. Throws a FailureError if the run must not continue.
+ */
+export async function tryPlanWithoutLease(run: DeploymentRun, facts: LabFacts): Promise<RunPlan | null> {
+  const unfinished = await planResumption({ run, facts }, operationKinds)
+  if (!run.apply || run.progress.checks.refusals.length > 0) return await planAndCheckRun(run, facts, unfinished)
+  if (unfinished.length > 0 || !isNoOtherRunActive([...facts.values()])) return null
+  if (!(await areManifestsUpToDate(run, facts))) return null
+  const plan = await planAndCheckRun(run, facts)
+  if (plan.state.rollout.waves.length + plan.operations.length === 0) return plan
+  run.progress.rollout = null
+  return null
+}
+
+/**
+ * Whether no other run was active during the inspection. A run raises the fencing number on all hosts before it writes.
+ * So if another run started and ended during the inspection, the hosts report different numbers.
+ */
+function isNoOtherRunActive(facts: readonly HostFacts[]): boolean {
+  const fences = new Set(facts.filter(({ isUncreated }) => isUncreated !== true).map(({ fence }) => fence))
+  return fences.size <= 1 && facts.every(({ lease }) => lease === null)
+}
+
+/** A cheap sign that there may be nothing to do. A refusal of the keys is left to the plan. */
+async function areManifestsUpToDate(run: DeploymentRun, facts: LabFacts): Promise<boolean> {
+  const withKeys = await run.progress.checks.attempt(() => applyHolds(loadHostKeyPairs(run, facts), facts))
+  if (withKeys === undefined) return true
+  return [...facts.values()].every((fact) => isHostManifestUpToDate(fact, withKeys.run.target.hosts[fact.host]))
+}
+
+export async function planResumption(input: ResumeInput, kinds: readonly OperationKind[]): Promise<ResumeOperation[]> {
   const operations: ResumeOperation[] = []
   for (const kind of kinds) operations.push(...((await kind.resume?.(input)) ?? []))
   return operations
@@ -29,7 +81,6 @@ export async function planResumption(
 export async function planAndCheckRun(
   run: ResumeInput['run'],
   facts: LabFacts,
-  kinds: readonly OperationKind[],
   unfinished: readonly ResumeOperation[] = [],
 ): Promise<RunPlan> {
   const { progress } = run
@@ -37,31 +88,23 @@ export async function planAndCheckRun(
   for (const { mayResolve = [], subject } of unfinished)
     checks.postpone(mayResolve, `finishing the earlier run's work on ${subject}`)
   await refuseIfPreflightCheckFails('membership', { run, facts }, checks)
-  const state =
-    (await checks.attempt(async () => {
-      const restricted = await applyHolds(loadHostKeyPairs(run, facts), facts)
-      return await planDeployment(restricted.run, restricted.facts)
-    })) ?? null
+  const state = (await checks.attempt(() => planDeployment(run, facts))) ?? null
   progress.rollout = checks.refusals.length === 0 ? (state?.rollout ?? null) : null
   if (state === null) checks.addUnchecked('everything that depends on the steps, which could not be planned')
   if (state !== null) await refuseIfPreflightCheckFails('access', { run, state }, checks)
-  const operations = await planOperations({ run, facts }, state, kinds)
+  const operations = await planOperations({ run, facts }, state)
   progress.operations.setPlan([...unfinished, ...operations])
   checks.finish()
   if (state === null) throw new Error('the rollout was neither planned nor refused')
   return { state, operations }
 }
 
-async function planOperations(
-  input: ResumeInput,
-  state: RolloutState | null,
-  kinds: readonly OperationKind[],
-): Promise<readonly DeployOperation[]> {
+async function planOperations(input: ResumeInput, state: RolloutState | null): Promise<readonly DeployOperation[]> {
   const { checks } = input.run.progress
-  const writes = state !== null && (await checks.attempt(() => writesFilesOrRecords(state))) === true
+  const writes = state !== null && (await checks.attempt(() => writesFilesOrRecords(state)))
   const earlier: DeployOperation[] = []
-  for (const kind of kinds) {
-    const hasWork = writes || earlier.length > 0
+  for (const kind of operationKinds) {
+    const hasWork = writes === true || earlier.length > 0
     const planned = (await checks.attempt(() => kind.plan?.({ ...input, state, earlier, hasWork, checks }))) ?? []
     for (const operation of planned) await checks.attempt(() => operation.check?.())
     earlier.push(...planned)
@@ -71,4 +114,126 @@ async function planOperations(
 
 function writesFilesOrRecords(state: RolloutState): boolean {
   return state.rollout.waves.length > 0 || findStaleHostManifests(state, state.facts).length > 0
+}
+
+/**
+ * Collects the refusals of the preflight checks in the run's progress, so the result is safe only if there are none.
+ * Throws a FailureError if there is no rollout to check.
+ */
+async function planDeployment(unrestricted: DeploymentRun, inspected: LabFacts): Promise<RolloutState> {
+  const { run, facts } = await applyHolds(loadHostKeyPairs(unrestricted, inspected), inspected)
+  const { checks } = run.progress
+  const scope = resolveDeployedAndTargetState(run, facts)
+  await refuseIfPreflightCheckFails('options', { run, membershipPlan: scope.membershipPlan }, checks)
+
+  const comparison = await compareTargetWithHostFiles(run, facts, scope)
+  run.progress.adopted = comparison.adopted
+  await refuseIfPreflightCheckFails('files', { run, comparison }, checks)
+
+  const running = await findUnmanagedRunningServiceParts(run.session, comparison.facts, run.target)
+  const plannerInput = toPlannerInput(run, comparison, running)
+  const target = await addUsersOfChangingGuests(run, facts, comparison)
+  const { upToDateFiles } = comparison.assessment
+  const { rollout, sequences } = await planRolloutWithLiveGuests(
+    { ...run, deployLast: hostsToDeployLast(run, comparison.facts) },
+    { ...plannerInput, before: markKeptFileSecretsUpToDate(plannerInput.before, upToDateFiles) },
+    target,
+  )
+
+  const manualServices = (rollout.byHand ?? []).map(({ service }) => service)
+  const state: RolloutState = {
+    rollout,
+    membershipPlan: scope.membershipPlan,
+    before: scope.before.hosts,
+    previousRoutes: run.previousRoutes ?? {},
+    target: keepServicesAtOldRevision(scope.before, target, manualServices),
+    secrets: run.secrets ?? emptySecretSource,
+    serials: comparison.serials,
+    serialPaths: fileSerialNumbersByPath(target),
+    facts: comparison.facts,
+    upToDateFiles,
+    lost: new Set(run.without),
+    rollbackSources: null,
+    confirmedParts: new Map(),
+    // While a manual step is still to be done, no host is recorded as being at the commit.
+    commit: manualServices.length > 0 ? null : run.commit,
+    deployedAt: new Date(run.clock.now()).toISOString(),
+    ...(await planHostCommits(run, [...comparison.facts.values()], rollout)),
+    sequences,
+    running,
+    assumed: plannerInput.before.hosts,
+  }
+  return (await refuseIfPreflightCheckFails('rollout', { run, comparison, plannerInput, state }, checks)).state
+}
+
+/** Asks the nodes only if the configuration of an existing guest changes, because no other step restarts a guest. */
+async function addUsersOfChangingGuests(run: Hosts, facts: LabFacts, found: HostComparison): Promise<LabRendering> {
+  const vmids = found.assessment.changes.flatMap(({ path }) => parseGuestConfigPath(path)?.vmid ?? [])
+  if (vmids.length === 0) return found.target
+  const isAvailable = (node: string) => facts.get(node)?.pve?.isMounted === true
+  return await addLiveStorageUsers(run.commands, found.target, isAvailable, vmids)
+}
+
+/** The digest stays that of the lab's own plan, so that a disk that is moved by hand does not void a review. */
+async function planRolloutWithLiveGuests(run: DeploymentRun, input: RolloutPlannerInput, live: LabRendering) {
+  const { liveGuests, guestOrder = [] } = live
+  const describeDependants = (lab: LabRendering) =>
+    guestOrder.map(({ name }) => findStorageDependants(lab, [name]).map((guest) => guest.name)).join(';')
+  if (liveGuests === undefined || describeDependants(live) === describeDependants(input.after))
+    return await planRolloutToCheck(run, input)
+  const planned = await planRolloutToCheck(run, { ...input, after: { ...input.after, liveGuests } })
+  try {
+    return { ...planned, rollout: { ...planned.rollout, digest: planSafeRolloutOrThrow(run, input).rollout.digest } }
+  } catch (error) {
+    // The lab has no plan of its own.
+    if (!(error instanceof FailureError)) throw error
+    return planned
+  }
+}
+
+/** If the planner refuses, the other checks get the rollout that would run with every outage accepted. */
+async function planRolloutToCheck(run: DeploymentRun, input: RolloutPlannerInput) {
+  const safe = await run.progress.checks.attempt(() => planSafeRolloutOrThrow(run, input))
+  if (safe !== undefined) return safe
+  const groups = [input.before, input.after].flatMap((rendering) => listRenderedAvailabilityGroups(rendering))
+  const acceptOutage = [...run.acceptOutage, ...groups.map(({ id }) => id)]
+  try {
+    return planSafeRolloutOrThrow({ ...run, acceptOutage }, input)
+  } catch {
+    // Repeats the refusal that is already collected, instead of adding a shorter one.
+    return planSafeRolloutOrThrow(run, input)
+  }
+}
+
+function toPlannerInput(
+  run: DeploymentRun,
+  comparison: HostComparison,
+  running: RolloutState['running'],
+): RolloutPlannerInput {
+  const { before, target, facts, completedManualServices, assessment } = comparison
+  const withRunningParts = (lab: LabRendering) => addAssumedServiceParts(lab, run.target, running, run.without)
+  const inspected = [...facts.values()].filter(({ isUncreated }) => isUncreated !== true).map(({ host }) => host)
+  return {
+    before: markGroupChangesAppliedByHand(withRunningParts(before), run.target, completedManualServices),
+    after: withRunningParts(target),
+    changes: assessment.changes,
+    observed: {
+      completedManualServices,
+      liveGuestSettings: readLiveGuestSettings(facts, target, assessment.changes),
+      ...observeHosts(run, facts),
+      existingHosts: [...inspected, ...listExistingGuests(facts, target)],
+      failedParts: listFailedParts(run, facts, assessment.changes),
+      unfinishedGuests: listUnfinishedGuests(facts, target),
+      partsAwaitingPackages: findPartsAwaitingPackages(run, facts, assessment.changes),
+    },
+  }
+}
+
+/**
+ * A host whose update was interrupted is not deployed last, because its groups stay unhealthy until the host has the
+ * corrected files.
+ */
+function hostsToDeployLast({ deployLast }: DeploymentRun, facts: LabFacts): readonly string[] {
+  const others = [...facts.values()].filter(({ isUpkeepOpen }) => isUpkeepOpen !== true).map(({ host }) => host)
+  return others.length === facts.size ? deployLast : others
 }

@@ -11,7 +11,6 @@ import {
   type ClusterMembershipPlan,
 } from '../proxmox/cluster/plan-membership.ts'
 import { refuseReinstalledClusterNode } from '../proxmox/cluster/check-node-replacement.ts'
-import type { DeployRequest } from '../engine/request.ts'
 import { refuseDisabledAdoptedUnits } from '../hosts/state/adopted.ts'
 import { rebuildDeployedStateFromManifests } from '../hosts/state/deployed-rendering.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
@@ -25,38 +24,33 @@ import { refuseLockstepWithoutStoppedGuests } from '../engine/stopped-guests.ts'
 import { reportDeploymentWarningsOnce } from '../engine/report-warnings.ts'
 import { listOpenWork } from '../hosts/open-work/list.ts'
 import { refuseOpenWork, type ChangingCommand } from '../hosts/open-work/rules.ts'
-import { attachDiskKind } from './operation-kinds/detached-disks.ts'
-import type { TargetVsHostsComparison } from './compare-with-hosts.ts'
+import { refused } from '../failure.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
+import { unique, filterValues } from '../../../renderers/shared/collections.ts'
+import type { HostComparison } from './compare-with-hosts.ts'
 import { refuseClusterChangesInMaintenance } from './holds.ts'
-import { refusePveAccountConflicts } from './refusals/refuse-account-conflicts.ts'
-import { refuseFirewallBlockingLabTraffic } from './refusals/refuse-blocked-traffic.ts'
-import { refuseDestructivePveConfigChange } from './refusals/refuse-cluster-damage.ts'
-import { refuseOutageOfMovedGuests } from './refusals/refuse-outage-of-moved-guests.ts'
-import { refuseUnsafePassthrough } from './refusals/refuse-unsafe-passthrough.ts'
-import { refuseRepeatedFailure } from './refusals/refuse-repeated-failure.ts'
-import { refuseStaleGitCheckout } from './refusals/refuse-stale-checkout.ts'
-import { refuseDiskProblems } from './refusals/refuse-disk-problems.ts'
-import { refuseGuestHardwareConflict } from './refusals/refuse-hardware-conflict.ts'
-import { refuseGuestStorageMismatch } from './refusals/refuse-storage-mismatch.ts'
-import { refuseUnacceptedOutageRisks } from './refusals/refuse-risks.ts'
+import { refusePveAccountConflicts } from './refusals/account-conflicts.ts'
+import { refuseFirewallBlockingLabTraffic } from './refusals/blocked-traffic.ts'
+import { refuseOutageOfMovedGuests, refuseUnacceptedOutageRisks } from './refusals/outages.ts'
+import { refuseUnsafePassthrough, refuseMissingGuestBridges, checkGuestPaths } from './refusals/node-resources.ts'
+import { refuseRepeatedFailure } from './refusals/repeated-failure.ts'
+import { refuseStaleGitCheckout, type HostOwnershipCheckRequest } from './host-commits.ts'
+import {
+  refuseDiskProblems,
+  refuseGuestHardwareConflict,
+  refuseGuestStorageMismatch,
+} from './refusals/guest-hardware.ts'
 import {
   refuseNeedlessOverrides,
   refuseOverrideOnUnselectedHost,
   refuseOverwritingUnmanagedFiles,
-} from './refusals/refuse-unmanaged-files.ts'
-import { refuseUnreviewedRollout } from './refusals/refuse-unreviewed.ts'
-import { refuseLockoutAtNextBoot } from './refusals/refuse-boot-lockout.ts'
-import { refuseLostRootParameter } from './refusals/refuse-lost-root.ts'
-import { refuseSshKeyLockout } from './refusals/refuse-key-lockout.ts'
-import { refuseHostsWithoutSystemd } from './refusals/refuse-without-systemd.ts'
-import { refuseHostNameMismatch, refuseNodeAddressChange } from './refusals/refuse-wrong-identity.ts'
-import { refuseMissingGuestBridges } from './refusals/refuse-missing-bridges.ts'
-import { checkGuestPaths } from './refusals/refuse-missing-paths.ts'
-
-export type HostOwnershipCheckRequest = Pick<
-  DeployRequest,
-  'target' | 'apply' | 'report' | 'isInHistory' | 'isShallowClone'
->
+} from './refusals/unmanaged-files.ts'
+import { refuseUnreviewedRollout } from './refusals/unreviewed.ts'
+import { refuseLockoutAtNextBoot, refuseSshKeyLockout } from './refusals/lockout.ts'
+import { refuseLostRootParameter } from './refusals/lost-root.ts'
+import { refuseHostNameMismatch, refuseNodeAddressChange } from './refusals/node-identity.ts'
+import { refuseClusterDamage } from './refusals/cluster-damage.ts'
+import { collectWrittenHosts } from './step-writes.ts'
 
 /** What the checks of each stage are given. */
 interface PreflightContexts {
@@ -70,10 +64,10 @@ interface PreflightContexts {
   }
   readonly membership: { readonly run: DeploymentRun; readonly facts: LabFacts }
   readonly options: { readonly run: DeploymentRun; readonly membershipPlan: ClusterMembershipPlan | null }
-  readonly files: { readonly run: DeploymentRun; readonly comparison: TargetVsHostsComparison }
+  readonly files: { readonly run: DeploymentRun; readonly comparison: HostComparison }
   readonly rollout: {
     readonly run: DeploymentRun
-    readonly comparison: TargetVsHostsComparison
+    readonly comparison: HostComparison
     readonly plannerInput: RolloutPlannerInput
     readonly state: RolloutState
   }
@@ -83,152 +77,62 @@ interface PreflightContexts {
 /** Throws a FailureError to refuse. A check that learns something the rollout needs returns an updated context. */
 type PreflightCheck<Context> = (context: Context) => Promise<Context | void> | void
 
-type PreflightChecks = {
-  readonly [Stage in keyof PreflightContexts]: Readonly<Record<string, PreflightCheck<PreflightContexts[Stage]>>>
-}
-
-const preflightChecks: PreflightChecks = {
-  ownership: {
-    hostsBelongToThisLab({ request, facts }) {
-      rebuildDeployedStateFromManifests(request.target.lab, facts.values())
-    },
-    noOpenWorkComesFirst({ request: { target, apply }, facts, command }) {
+const preflightChecks: { [Stage in keyof PreflightContexts]: readonly PreflightCheck<PreflightContexts[Stage]>[] } = {
+  ownership: [
+    // Refuses hosts that belong to another lab.
+    ({ request, facts }) => void rebuildDeployedStateFromManifests(request.target.lab, facts.values()),
+    ({ request: { target, apply }, facts, command }) => {
       if (command !== null) refuseOpenWork(listOpenWork(facts, target), { command, apply })
     },
-    async cloneIsNotBehindHosts({ request, facts, pullAdvice }) {
-      await refuseStaleGitCheckout(facts, request, pullAdvice)
-    },
-  },
-
-  membership: {
-    noMemberWasReinstalled({ run, facts }) {
-      refuseReinstalledClusterNode(facts, run)
-    },
-    async leavingNodesHaveNoCephDaemons({ run, facts }) {
-      const hosts = [...facts.values()]
-      if (hosts.every(({ ceph }) => ceph === undefined)) return
-      const deployed = rebuildDeployedStateFromManifests(run.target.lab, hosts)
-      const leaving = listRemovedClusterMembers(deployed, run.target, run.renderers, facts)
-      await refuseRemovingNodesWithCephDaemons(run.session, hosts, leaving, 'leave the cluster')
-    },
-  },
-
-  options: {
-    onlyIncludesJoiningAndLeavingNodes({ run, membershipPlan }) {
-      refusePartialClusterJoinOrLeave(membershipPlan, run.only)
-    },
-    async joiningNodesHaveTheirHostNames({ run, membershipPlan }) {
-      await refuseHostNameMismatch(run, membershipPlan)
-    },
-    onlyIncludesOverriddenHosts({ run }) {
-      refuseOverrideOnUnselectedHost(run)
-    },
-  },
-
-  files: {
-    nodeInMaintenanceCanRejoin({ run, comparison }) {
-      refuseClusterChangesInMaintenance(run, comparison)
-    },
-    async proxmoxKeepsHandMadeAccounts({ run, comparison }) {
-      await refusePveAccountConflicts(run, comparison)
-    },
-    overriddenFilesAreEdited({ run, comparison }) {
-      // The run is planned again after it has attached a disk, which may have been the only edit.
-      if (
-        run.progress.operations.listRecords().some(({ kind, status }) => kind === attachDiskKind && status === 'done')
-      )
-        return
-      refuseNeedlessOverrides(comparison.assessment, run)
-    },
-    guestsKeepTheirVolumes({ run, comparison }) {
-      refuseDiskProblems(run, comparison)
-    },
-    async noEditedFileIsOverwritten({ run, comparison }) {
-      await refuseOverwritingUnmanagedFiles(run, comparison, 'edited')
-    },
-    async noUnmanagedFileIsOverwritten({ run, comparison }) {
-      await refuseOverwritingUnmanagedFiles(run, comparison, 'foreign')
-    },
-  },
-
-  rollout: {
-    stoppedGuestsCanRejoin({ run, state }) {
-      refuseLockstepWithoutStoppedGuests(run, state.rollout)
-    },
-    async noFailedStepIsRepeated({ run, state }) {
-      await refuseRepeatedFailure(run, state)
-    },
-    hostsCanRunRollbackTimers({ state }) {
-      refuseHostsWithoutSystemd(state.facts, state.rollout)
-    },
-    async loginShellsAllowUploads({ run, state }) {
-      const hosts = new Set(state.rollout.waves.flat().flatMap(({ affects }) => affects))
-      await mapConcurrently([...hosts], async (host) => await run.session.checkLoginShell?.(host))
-    },
-    rolloutWasReviewed({ run, state, plannerInput, comparison }) {
-      refuseUnreviewedRollout(run, state.rollout, plannerInput, comparison)
-    },
-    async adoptedUnitsAreEnabled({ run, state, comparison }) {
-      await refuseDisabledAdoptedUnits(run.session, comparison.target, state.rollout, comparison.adopted)
-    },
-    async deployerKeepsItsSshKey({ run, state, comparison }) {
-      await refuseSshKeyLockout(run.session, comparison.target, state.rollout)
-    },
-    async hostsKeepSshAndNetworkAtBoot({ run, state }) {
-      await refuseLockoutAtNextBoot(run, state)
-    },
-    async kernelsKeepTheirRootDevice({ run, state }) {
-      await refuseLostRootParameter(run, state)
-    },
-    async risksAreRuledOutOrAccepted({ run, comparison }) {
-      await refuseUnacceptedOutageRisks(run, comparison.deployed, comparison.target)
-    },
-    guestsKeepTheirStorage({ run, state }) {
+    ({ request, facts, pullAdvice }) => refuseStaleGitCheckout(facts, request, pullAdvice),
+  ],
+  membership: [
+    ({ run, facts }) => refuseReinstalledClusterNode(facts, run),
+    ({ run, facts }) => refuseLeavingCephNodes(run, facts),
+  ],
+  options: [
+    ({ run, membershipPlan }) => refusePartialClusterJoinOrLeave(membershipPlan, run.only),
+    ({ run, membershipPlan }) => refuseHostNameMismatch(run, membershipPlan),
+    ({ run }) => refuseOverrideOnUnselectedHost(run),
+  ],
+  files: [
+    ({ run, comparison }) => refuseClusterChangesInMaintenance(run, comparison),
+    ({ run, comparison }) => refusePveAccountConflicts(run, comparison),
+    ({ run, comparison }) => refuseNeedlessOverrides(run, comparison),
+    ({ run, comparison }) => refuseDiskProblems(run, comparison),
+    ({ run, comparison }) => refuseOverwritingUnmanagedFiles(run, comparison, 'edited'),
+    ({ run, comparison }) => refuseOverwritingUnmanagedFiles(run, comparison, 'foreign'),
+  ],
+  rollout: [
+    ({ run, state }) => refuseLockstepWithoutStoppedGuests(run, state.rollout),
+    ({ run, state }) => refuseRepeatedFailure(run, state),
+    ({ state }) => refuseHostsWithoutSystemd(state),
+    ({ run, state }) => checkLoginShellsAllowUploads(run, state),
+    ({ run, state, plannerInput, comparison }) => refuseUnreviewedRollout(run, state.rollout, plannerInput, comparison),
+    ({ run, state, comparison }) =>
+      refuseDisabledAdoptedUnits(run.session, comparison.target, state.rollout, comparison.adopted),
+    ({ run, state, comparison }) => refuseSshKeyLockout(run.session, comparison.target, state.rollout),
+    ({ run, state }) => refuseLockoutAtNextBoot(run, state),
+    ({ run, state }) => refuseLostRootParameter(run, state),
+    ({ run, comparison }) => refuseUnacceptedOutageRisks(run, comparison),
+    ({ run, state }) => {
       refuseGuestStorageMismatch(state)
       reportDeploymentWarningsOnce(run, refuseGuestHardwareConflict(state))
     },
-    async guestsHaveTheirBridges({ run, state }) {
-      await refuseMissingGuestBridges(run.session, state)
-    },
-    async containersHaveTheirPaths({ run, state }) {
-      await checkGuestPaths(run, state)
-    },
-    async movedGuestsKeepTheirGroups({ run, state }) {
-      await refuseOutageOfMovedGuests(run, state)
-    },
-    async nodesKeepTheirNicsAndDisks({ run, state }) {
-      await refuseUnsafePassthrough(run, state)
-    },
-    async nodesKeepTheirAddresses({ run, state }) {
-      await refuseNodeAddressChange(run, state)
-    },
-    async proxmoxLosesNoData(context) {
-      return { ...context, state: await refuseDestructivePveConfigChange(context.run, context.state) }
-    },
-    async cephCanSpareTheNodes({ run, state }) {
-      await refuseStepsThatCephCannotSpare(run, state)
-    },
-    async firewallCutsNoConnection({ run, state }) {
-      await refuseFirewallBlockingLabTraffic(run, state)
-    },
-  },
-
-  access: {
-    async newUsersAndPortsGetOpened({ run, state: { rollout, before, target, facts } }) {
-      const deployedRoutes = Object.fromEntries(Object.values(before).map(({ host, way }) => [host, way]))
-      // A guest that is down or was never created has no sshd to ask.
-      const routes = Object.entries({ ...run.previousRoutes, ...deployedRoutes }).filter(
-        ([host]) => facts.get(host)?.isUncreated !== true && !run.without.includes(host),
-      )
-      await refuseLoginsThatSshdWouldReject(run.session, rollout, Object.fromEntries(routes), target.hosts)
-    },
-    async newEndpointsHavePinnedKeys({ run, state }) {
-      await refuseEndpointsWithoutPinnedKeys(run.session, state.rollout)
-    },
-    async newAddressesAnswer({ run, state: { rollout, before, target } }) {
-      await refuseUnreachableNewSshEndpoints(run.session, rollout, before, target.hosts)
-    },
-  },
+    ({ run, state }) => refuseMissingGuestBridges(run, state),
+    ({ run, state }) => checkGuestPaths(run, state),
+    ({ run, state }) => refuseOutageOfMovedGuests(run, state),
+    ({ run, state }) => refuseUnsafePassthrough(run, state),
+    ({ run, state }) => refuseNodeAddressChange(run, state),
+    async (context) => ({ ...context, state: await refuseClusterDamage(context.run, context.state) }),
+    ({ run, state }) => refuseStepsThatCephCannotSpare(run, state),
+    ({ run, state }) => refuseFirewallBlockingLabTraffic(run, state),
+  ],
+  access: [
+    ({ run, state }) => refuseRejectedLogins(run, state),
+    ({ run, state }) => refuseEndpointsWithoutPinnedKeys(run.session, state.rollout),
+    ({ run, state }) => refuseUnreachableNewSshEndpoints(run.session, state.rollout, state.before, state.target.hosts),
+  ],
 }
 
 /** Runs the checks of one stage. Without `checks` to collect the refusals, throws the first FailureError. */
@@ -237,8 +141,40 @@ export async function refuseIfPreflightCheckFails<Stage extends keyof PreflightC
   context: PreflightContexts[Stage],
   checks: Checks = uncollectedChecks,
 ): Promise<PreflightContexts[Stage]> {
-  const all: readonly PreflightCheck<PreflightContexts[Stage]>[] = Object.values(preflightChecks[stage])
   let current = context
-  for (const check of all) current = (await checks.attempt(() => check(current))) ?? current
+  for (const check of preflightChecks[stage]) current = (await checks.attempt(() => check(current))) ?? current
   return current
+}
+
+async function refuseLeavingCephNodes(run: DeploymentRun, facts: LabFacts): Promise<void> {
+  const hosts = [...facts.values()]
+  if (hosts.every(({ ceph }) => ceph === undefined)) return
+  const deployed = rebuildDeployedStateFromManifests(run.target.lab, hosts)
+  const leaving = listRemovedClusterMembers(deployed, run.target, run.renderers, facts)
+  await refuseRemovingNodesWithCephDaemons(run.session, hosts, leaving, 'leave the cluster')
+}
+
+/** Such a host could not roll back a step on its own, because the rollback timer is a systemd timer. */
+function refuseHostsWithoutSystemd({ facts, rollout }: RolloutState): void {
+  const written = collectWrittenHosts(rollout.waves.flat())
+  const hosts = [...written].filter((host) => facts.get(host)?.withoutSystemd === true)
+  if (hosts.length === 0) return
+  const names = hosts.toSorted().join(', ')
+  throw refused('host-unsupported', names, {
+    what: `${names} ${inflect(hosts, 'does', 'do')} not run systemd, which the rollback timer requires`,
+    next: `boot ${inflect(hosts, 'it', 'them')} with systemd as the init system (on Debian: apt-get install systemd-sysv, then reboot) and deploy again`,
+  })
+}
+
+async function checkLoginShellsAllowUploads({ session }: DeploymentRun, { rollout }: RolloutState): Promise<void> {
+  const hosts = unique(rollout.waves.flat().flatMap(({ affects }) => affects))
+  await mapConcurrently(hosts, async (host) => await session.checkLoginShell?.(host))
+}
+
+async function refuseRejectedLogins(run: DeploymentRun, state: RolloutState): Promise<void> {
+  const deployedRoutes = Object.fromEntries(Object.values(state.before).map(({ host, way }) => [host, way]))
+  // A guest that is down or was never created has no sshd to ask.
+  const hasSshd = (host: string) => state.facts.get(host)?.isUncreated !== true && !run.without.includes(host)
+  const routes = filterValues({ ...run.previousRoutes, ...deployedRoutes }, (_, host) => hasSshd(host))
+  await refuseLoginsThatSshdWouldReject(run.session, state.rollout, routes, state.target.hosts)
 }

@@ -1,7 +1,7 @@
 /** Finds the work that a step of this run may have to correct before it can succeed. Pure. */
 import type { FileChange } from '../bundle/file-change.ts'
 import type { LabRendering, ServicePartManifest } from '../bundle/rendering.ts'
-import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { groupByKey, unique, filterValues } from '../../../renderers/shared/collections.ts'
 import { isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
 import { planQuorumDeviceSetup } from '../proxmox/cluster/quorum-device.ts'
 import type { DeployRequest } from '../engine/request.ts'
@@ -10,31 +10,18 @@ import { findRepeatedChanges } from '../engine/after-failure/failed-files.ts'
 import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
 
 /** The parts whose files another commit has failed to deploy. The failed commit itself has no correction to wait for. */
-export function listFailedParts(
-  { commit }: Pick<DeployRequest, 'commit'>,
-  facts: LabFacts,
-  changes: readonly FileChange[],
-): readonly string[] {
+export function listFailedParts({ commit }: DeployRequest, facts: LabFacts, changes: readonly FileChange[]): string[] {
   const record = findLastFailedDeployment([...facts.values()])
   if (record === null || record.commit === commit) return []
-  const parts = findRepeatedChanges(record, changes).flatMap((repeated) => repeated.map(({ part }) => part))
-  return unique(parts)
+  return unique(findRepeatedChanges(record, changes).flatMap((repeated) => repeated.map(({ part }) => part)))
 }
 
 /** The guests that an earlier run tried to create. */
-export function listUnfinishedGuests(
-  facts: LabFacts,
-  { guests = {} }: Pick<LabRendering, 'guests'>,
-): readonly string[] {
-  const statuses = [...facts.values()].flatMap((fact) => fact.guests ?? [])
-  const begun = new Set(
-    statuses.flatMap(({ vmid, recordedState, hasCreationFailed }) =>
-      recordedState === 'making' || recordedState === 'stopped' || hasCreationFailed === true ? [vmid] : [],
-    ),
-  )
-  return Object.entries(guests).flatMap(([host, { vmid }]) =>
-    begun.has(vmid) && facts.get(host)?.isUncreated === true ? [host] : [],
-  )
+export function listUnfinishedGuests(facts: LabFacts, { guests = {} }: LabRendering): readonly string[] {
+  const begun = new Set<number>()
+  for (const { vmid, recordedState, hasCreationFailed } of [...facts.values()].flatMap((fact) => fact.guests ?? []))
+    if (recordedState === 'making' || recordedState === 'stopped' || hasCreationFailed === true) begun.add(vmid)
+  return Object.keys(filterValues(guests, ({ vmid }, host) => begun.has(vmid) && facts.get(host)?.isUncreated === true))
 }
 
 /**
@@ -47,27 +34,26 @@ export function findPartsAwaitingPackages(
   changes: readonly FileChange[],
 ): ReadonlyMap<string, readonly string[]> {
   const { target } = run
-  const aptChanges = groupByKey(
-    changes.filter(({ path }) => path.startsWith('/etc/apt/')),
-    ({ host }) => host,
-  )
+  const aptFiles = changes.filter(({ path }) => path.startsWith('/etc/apt/'))
+  const aptChanges = groupByKey(aptFiles, ({ host }) => host)
   const unfinished = listUnfinishedGuests(facts, target)
   // The quorum device is set up before the first step, and needs the packages of its nodes.
   const urgent = planQuorumDeviceSetup(facts, run)?.device.nodes ?? []
-  const entries = [...facts.values()].flatMap((fact): (readonly [string, readonly string[]])[] => {
-    const { host } = fact
+  const waitingParts = new Map<string, readonly string[]>()
+  for (const [host, fact] of facts) {
     const mayFail = fact.hasFailedInstallation === true || unfinished.includes(host) || aptChanges.has(host)
-    if (!mayFail || urgent.includes(host) || !isHostSelectedByOnlyOption(run, host)) return []
+    if (!mayFail || urgent.includes(host) || !isHostSelectedByOnlyOption(run, host)) continue
     const parts = target.hosts[host]?.parts ?? []
     const lacking = target.packages === 'install' ? parts.filter((part) => lacksPackages(fact, part)) : []
-    if (lacking.length === 0) return fact.repositoryFiles === undefined ? [] : [[host, []]]
+    if (lacking.length === 0 && fact.repositoryFiles === undefined) continue
     const names = lacking.flatMap(listProvidedNames)
     const waiting = parts
       .filter((part) => lacking.includes(part) || mentionsAny(part, names))
       .filter(({ id }) => aptChanges.get(host)?.some(({ part }) => part === id) !== true)
-    return [[host, waiting.map(({ id }) => id)]]
-  })
-  return new Map(entries)
+      .map(({ id }) => id)
+    waitingParts.set(host, waiting)
+  }
+  return waitingParts
 }
 
 function lacksPackages({ missing, isUncreated }: HostFacts, { needs }: ServicePartManifest): boolean {

@@ -1,49 +1,93 @@
+/** Selects the hosts of a deployment: the whole lab, or some of its cells, so that it can run alongside others. */
 import type { LabRendering } from '../bundle/rendering.ts'
 import { loadHostsFromEarlierRevisions } from '../bundle/revisions/previous-hosts.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { listHostsWithManagedFiles, addEmptyBundlesForRemovedNodes } from '../hosts/state/deployed-rendering.ts'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import { listRenderedFileChanges } from '../bundle/compare.ts'
+import { lastDeployedCommitGitRef } from '../bundle/revisions/git.ts'
+import { restrictRenderingToHosts } from '../bundle/select-hosts.ts'
+import { renderLabAtGitRevision, tryRenderLabAtGitRevision } from '../bundle/revisions/render-revision.ts'
+import { partitionHostsForSeparateDeploys } from '../rollout/ordering/partition-hosts.ts'
+import { listJumpHosts } from '../rollout/planner-options.ts'
+import { planRollout } from '../rollout/plan.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
+import { usageError } from '../failure.ts'
 import type { DeploymentGitRefs } from './git-refs.ts'
-import { restrictToIndependentHostCells } from './select-cells.ts'
 
-export interface DeploymentHostSelection extends Required<
+interface SelectedHosts extends Required<
   Pick<DeployRequest, 'target' | 'previousRoutes' | 'hostsWithManagedFiles' | 'deployedCommit' | 'deployedVmids'>
 > {
   /** All hosts of the lab, including those that are not selected. Any host may be needed as a jump host. */
   readonly wholeLab: LabRendering
 }
 
-/**
- * Selects the lab's hosts, and the hosts that were removed from the lab since the last deployment. If `cells` is not
- * empty, only hosts in those cells (independently deployable sets of hosts) are selected.
- */
-export async function selectHostsToDeploy(
-  refs: DeploymentGitRefs,
-  cells: readonly string[],
-): Promise<DeploymentHostSelection> {
+/** Includes the hosts that were removed from the lab since the last deployment. No `cells` means all hosts. */
+export async function selectHostsToDeploy(refs: DeploymentGitRefs, cells: readonly string[]): Promise<SelectedHosts> {
   const { deployed, head } = refs
-  const { rendering, git, commit, uncommitted, renderers, revisionRequest } = refs.target
+  const { rendering, git, commit, uncommitted, revisionRequest } = refs.target
   const unfinished = refs.unfinished === commit ? null : refs.unfinished
   const commits = { commit: uncommitted ? null : commit, head, deployed, unfinished }
-  const { all: previous, deployed: deployedHosts } =
-    git === null
-      ? { all: {}, deployed: {} }
-      : await loadHostsFromEarlierRevisions(revisionRequest, git, commits, rendering.hosts)
+  const earlier = git && (await loadHostsFromEarlierRevisions(revisionRequest, git, commits, rendering.hosts))
+  const previous = earlier?.all ?? {}
   const wholeLab = addEmptyBundlesForRemovedNodes(rendering, previous)
   return {
     wholeLab,
-    target:
-      cells.length === 0
-        ? wholeLab
-        : await restrictToIndependentHostCells(cells, {
-            target: wholeLab,
-            renderers,
-            deployed,
-            unfinished,
-            renderRequest: revisionRequest,
-          }),
+    target: cells.length === 0 ? wholeLab : await selectCells({ ...refs, unfinished }, wholeLab, cells),
     previousRoutes: Object.fromEntries(Object.values(previous).map(({ host, way }) => [host, way])),
     deployedCommit: deployed,
-    deployedVmids: Object.values(deployedHosts).flatMap(({ way }) => way.guest?.vmid ?? []),
+    deployedVmids: Object.values(earlier?.deployed ?? {}).flatMap(({ way }) => way.guest?.vmid ?? []),
     hostsWithManagedFiles: listHostsWithManagedFiles(previous),
   }
+}
+
+/**
+ * Returns the lab with only the hosts of the named cells. A cell shares no host, group or step with the rest, and any of
+ * its hosts names it. Cells are computed from the last fully deployed commit.
+ */
+async function selectCells(
+  refs: DeploymentGitRefs,
+  lab: LabRendering,
+  names: readonly string[],
+): Promise<LabRendering> {
+  const { deployed, unfinished } = refs
+  const { renderers, revisionRequest } = refs.target
+  if (deployed === null) {
+    const what = `the deployed commit is unknown, because ${lastDeployedCommitGitRef} does not exist`
+    throw usageError('deployed-commit-unknown', '--cells', { what, next: 'deploy to all hosts first' })
+  }
+  const { rendering: before } = await renderLabAtGitRevision({ ...revisionRequest, revision: deployed })
+  const cells = listCells(before, lab, renderers)
+  const wanted = names.flatMap((name) => {
+    const cell = cells.find((hosts) => hosts.includes(name))
+    if (cell !== undefined) return cell
+    const next = 'specify a cell by one of its hosts, as shown by "quorate plan --json"'
+    throw usageError('unknown-host', '--cells', { what: `"${name}" is not a host of the lab`, next })
+  })
+  // A guest that was removed from the lab is no longer managed.
+  const isInLab = (host: string) => Object.hasOwn(lab.hosts, host)
+  if (unfinished !== null) {
+    const failedTarget = await tryRenderLabAtGitRevision({ ...revisionRequest, revision: unfinished })
+    const isSplit = (cell: readonly string[]) =>
+      new Set(cell.filter(isInLab).map((host) => wanted.includes(host))).size > 1
+    if (failedTarget === null || listCells(failedTarget, lab, renderers).some(isSplit)) {
+      const what = `the deployment of ${unfinished.slice(0, 7)} is unfinished, and may have connected these cells with other hosts`
+      throw usageError('deployment-held', '--cells', { what, next: 'deploy to all hosts', exit: 4 })
+    }
+  }
+  return restrictRenderingToHosts(lab, unique(wanted).filter(isInLab))
+}
+
+function listCells(before: LabRendering, target: LabRendering, renderers: readonly Renderer[]): (readonly string[])[] {
+  const changes = listRenderedFileChanges(before, target)
+  const result = planRollout(before, target, changes, renderers, { last: listJumpHosts(target) })
+  if (result.kind === 'refused') {
+    const what = `no safe order exists: ${result.refusals[0]?.why}`
+    throw usageError('no-safe-order', '--cells', {
+      what,
+      next: 'check "quorate plan" and deploy to all hosts',
+      exit: 4,
+    })
+  }
+  return Object.values(partitionHostsForSeparateDeploys(before.hosts, target, result.sequences))
 }

@@ -1,7 +1,4 @@
-/**
- * Starts a run by inspecting every host. If there is something to write, it also takes the lease and raises the
- * fencing number.
- */
+/** Starts a run: inspects every host and, if there is something to write, takes the lease and fences the hosts. */
 import { findDriftedFiles } from '../hosts/state/assess.ts'
 import { uncollectedChecks, type Checks } from '../hosts/operations/checks.ts'
 import { assumeQdeviceCertificatesCopied, assumeQuorumDeviceSetUp } from '../proxmox/cluster/quorum-device.ts'
@@ -17,7 +14,7 @@ import { skipStoppedGuests } from '../engine/stopped-guests.ts'
 import { listGuestsWithRecordedFiles } from '../hosts/state/guest-files.ts'
 import { hostsToInspect } from '../bundle/select-hosts.ts'
 import { describeKilledRunLeftovers } from '../hosts/state/unfinished-steps.ts'
-import type { LabFacts } from '../hosts/state/facts.ts'
+import type { LabFacts, HostFacts } from '../hosts/state/facts.ts'
 import { withLease } from '../hosts/lease/with-lease.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
@@ -29,58 +26,45 @@ import {
 } from './holds.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
-export async function inspectHostsBeforeLocking(
-  run: DeploymentRun,
-  checks: Checks = uncollectedChecks,
-): Promise<LabFacts> {
-  const { apply, removedNode, report, target } = run
+export async function inspectHostsBeforeLocking(run: DeploymentRun, checks = uncollectedChecks): Promise<LabFacts> {
   const inspected = await inspectAndCheckHosts(run, 'first', checks)
-  const first = removedNode === undefined ? inspected : predictFactsAfterNodeRemoval(inspected, removedNode)
-  const unfinished = describeKilledRunLeftovers([...first.values()])
+  const facts = run.removedNode === undefined ? inspected : predictFactsAfterNodeRemoval(inspected, run.removedNode)
+  reportHostStates(run, [...facts.values()])
+  return facts
+}
+
+function reportHostStates({ apply, report, target }: DeploymentRun, hosts: readonly HostFacts[]): void {
+  const note = (detail: string) => report({ kind: 'waiting', detail })
+  const unfinished = describeKilledRunLeftovers(hosts)
   if (!apply && unfinished.length > 0)
-    report({
-      kind: 'waiting',
-      detail: `an earlier run left unfinished work (${unfinished.join('; ')}); --apply finishes it or rolls it back first`,
-    })
-  for (const change of [...first.values()].flatMap(({ pendingGuestChanges = [] }) => pendingGuestChanges))
-    report({ kind: 'waiting', detail: describeGuestChangeNeedingRestart(change) })
-  for (const { host, unavailable = [] } of apply ? [] : first.values()) {
+    note(`an earlier run left unfinished work (${unfinished.join('; ')}); --apply finishes it or rolls it back first`)
+  for (const change of hosts.flatMap((fact) => fact.pendingGuestChanges ?? []))
+    note(describeGuestChangeNeedingRestart(change))
+  for (const { host, unavailable = [] } of hosts) {
     const names = unavailable.join(', ')
     const detail = `${host} needs ${names}, which none of its package sources provides; check "apt-get update" and /etc/apt there`
-    if (names !== '') report({ kind: 'waiting', detail })
+    if (!apply && names !== '') note(detail)
   }
-  const releaseWarning = describeDebianReleaseMismatches(first.values(), target.hosts)
-  if (releaseWarning !== null) report({ kind: 'waiting', detail: releaseWarning })
-  for (const detail of [...first.values()].flatMap((fact) => describeUbuntuMismatch(fact, target.hosts[fact.host])))
-    report({ kind: 'waiting', detail })
-  const [activeLease] = [...first.values()].flatMap((facts) => facts.lease ?? [])
-  if (!apply && activeLease !== undefined)
-    report({
-      kind: 'waiting',
-      detail: `${activeLease.owner} is deploying (${activeLease.run}); --apply cannot start until that run finishes, and this plan may change`,
-    })
-  return first
+  const releaseWarning = describeDebianReleaseMismatches(hosts, target.hosts)
+  if (releaseWarning !== null) note(releaseWarning)
+  for (const detail of hosts.flatMap((fact) => describeUbuntuMismatch(fact, target.hosts[fact.host]))) note(detail)
+  const [lease] = hosts.flatMap((fact) => fact.lease ?? [])
+  if (!apply && lease !== undefined)
+    note(
+      `${lease.owner} is deploying (${lease.run}); --apply cannot start until that run finishes, and this plan may change`,
+    )
 }
 
 /** Takes over from a killed run. Throws a FailureError if the facts under the lease show that the run must not start. */
 export function withLockedRun<T>(run: DeploymentRun, work: (run: LockedDeploymentRun) => Promise<T>): Promise<T> {
-  const inspectHosts = () => inspectAndCheckHosts(run, 'again')
+  const inspectHosts = () => inspectAndCheckHosts(run, 'again', uncollectedChecks)
   const inspect = async () => ({ facts: await inspectHosts() })
-  return withLease(
-    run,
-    { known: run.progress.facts, inspect, ifTimerPending: 'wait', fence: listRunHosts(run) },
-    (hosts, { facts }) => work({ ...run, ...hosts, facts, inspectHosts }),
-  )
+  const options = { known: run.progress.facts, inspect, ifTimerPending: 'wait', fence: listRunHosts(run) } as const
+  return withLease(run, options, (hosts, { facts }) => work({ ...run, ...hosts, facts, inspectHosts }))
 }
 
-/**
- * The hosts of --without, those that are down for maintenance, and the stopped guests. The last two are known after the
- * first inspection.
- */
-export function listSkippedHosts({
-  without,
-  progress,
-}: Pick<DeploymentRun, 'without' | 'progress'>): readonly string[] {
+/** The hosts of --without and, after the first inspection, those that are down for maintenance or stopped. */
+export function listSkippedHosts({ without, progress }: DeploymentRun): readonly string[] {
   return unique([...without, ...(progress.maintenance?.skipped ?? []), ...(progress.stoppedGuests?.keys() ?? [])])
 }
 
@@ -90,30 +74,19 @@ function listRunHosts({ target, without, hostsWithManagedFiles = [], progress }:
 }
 
 /** A repeated inspection is reported only if a host is unreachable or the amount of drift has changed. */
-async function inspectAndCheckHosts(
-  run: DeploymentRun,
-  time: 'first' | 'again',
-  checks: Checks = uncollectedChecks,
-): Promise<LabFacts> {
+async function inspectAndCheckHosts(run: DeploymentRun, time: 'first' | 'again', checks: Checks): Promise<LabFacts> {
   const { session, target, previousRoutes = {}, progress, report } = run
   const inspect = (hosts: readonly string[]) => inspectHostsConcurrently(session, target, hosts)
-  const found = await inspectLabHosts(
-    session,
-    target,
-    listRunHosts(run),
-    inspect,
-    (host) => !run.without.includes(host),
-  )
+  const isIncluded = (host: string) => !run.without.includes(host)
+  const found = await inspectLabHosts(session, target, listRunHosts(run), inspect, isIncluded)
   // A guest may have been started since an earlier first inspection.
   if (time === 'first') delete progress.stoppedGuests
   if (time === 'again') refuseNewMaintenance(run, found)
   const all = time === 'first' ? skipHostsInMaintenance(run, found) : found
   const without = listSkippedHosts(run)
   refuseUnreachableRestoredGuests(run, all)
-  const existing = addUncreatedGuestsToHostSurvey(
-    { ...all, facts: excuseRecreatedGuests(run, all.facts) },
-    { ...run, without, previousRoutes },
-  )
+  const excused = { ...all, facts: excuseRecreatedGuests(run, all.facts) }
+  const existing = addUncreatedGuestsToHostSurvey(excused, { ...run, without, previousRoutes })
   const inspection = time === 'first' ? await skipStoppedGuests(run, existing, without) : existing
   const count = (facts: LabFacts) => dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).length
   const driftCount = count(inspection.facts)
@@ -134,6 +107,6 @@ async function inspectAndCheckHosts(
   return facts
 }
 
-function hasUnitDrift(run: Pick<DeploymentRun, 'target' | 'only'>, facts: LabFacts): boolean {
+function hasUnitDrift(run: DeploymentRun, facts: LabFacts): boolean {
   return [...facts.values()].some((fact) => findSelectedUnitBootProblems(run, fact).some(({ isDrift }) => isDrift))
 }

@@ -1,8 +1,8 @@
 /**
  * Releases hosts from management. Removes quorate's state, while the deployed files and services remain as they are.
  */
-import { refuseIfPreflightCheckFails, type HostOwnershipCheckRequest } from '../deploy/preflight.ts'
-import { findHostsAheadOfCheckout } from '../deploy/refusals/refuse-stale-checkout.ts'
+import { refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
+import { findHostsAheadOfCheckout, type HostOwnershipCheckRequest } from '../deploy/host-commits.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { asFailure, refused, type FailureError, type ExitCode, type Failure } from '../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'

@@ -9,8 +9,9 @@ import {
   estimateGuestCreation,
   estimatePackageInstall,
   estimateRelocation,
+  estimateRunDuration,
+  type TimedOperation,
 } from '../hosts/operations/durations.ts'
-import { estimateRunDuration, type TimedOperation } from '../hosts/operations/estimate-duration.ts'
 import { operationId } from '../hosts/operations/operation.ts'
 import { buildPackageInstallQueues } from '../hosts/packages/install-queues.ts'
 import { renderedCluster } from '../proxmox/cluster/plan-membership.ts'

@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises'
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { estimateRunDuration, type TimedOperation } from '../../../scripts/lib/hosts/operations/estimate-duration.ts'
+import { estimateRunDuration, type TimedOperation } from '../../../scripts/lib/hosts/operations/durations.ts'
 import { createOperationRunner } from '../../../scripts/lib/hosts/operations/runner.ts'
 import type { Step } from '../../../scripts/lib/rollout/rollout.ts'
 

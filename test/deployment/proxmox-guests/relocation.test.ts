@@ -6,8 +6,11 @@ import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { PveClusterGuestSummary } from '../../../scripts/lib/proxmox/guests.ts'
 import { migrateOrRenameGuest } from '../../../scripts/lib/deploy/relocation/migrate-and-rename.ts'
-import { planGuestMigrationsAndRenames } from '../../../scripts/lib/deploy/relocation/plan-relocations.ts'
-import { queryMigrationObstacles, refuseObstacles } from '../../../scripts/lib/deploy/relocation/refuse-obstacles.ts'
+import {
+  planGuestMigrationsAndRenames,
+  queryMigrationObstacles,
+  refuseObstacles,
+} from '../../../scripts/lib/deploy/relocation/plan-relocations.ts'
 import type { DeploymentRun } from '../../../scripts/lib/engine/run.ts'
 import { findRenamedOrMovedGuests, applyGuestRenamesToFacts } from '../../../scripts/lib/hosts/state/guest-edits.ts'
 import type { HostFacts, LabFacts } from '../../../scripts/lib/hosts/state/facts.ts'

@@ -1,9 +1,12 @@
 /** Output of ss or ip that cannot be trusted is never taken for a host without connections. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { optionalCommandOutput, requiredCommandOutput } from '../../../scripts/lib/deploy/traffic/command-output.ts'
-import { parseInterfaceAddresses } from '../../../scripts/lib/deploy/traffic/parse-addresses.ts'
-import { parseSsSocketTable } from '../../../scripts/lib/deploy/traffic/parse-sockets.ts'
+import {
+  optionalCommandOutput,
+  requiredCommandOutput,
+  parseInterfaceAddresses,
+  parseSsSocketTable,
+} from '../../../scripts/lib/deploy/traffic/read-network.ts'
 
 const sshd = 'tcp LISTEN 0 128 0.0.0.0:22 0.0.0.0:*\n'
 

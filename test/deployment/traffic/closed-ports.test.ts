@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import type { TabSeparatedFields } from '../../../scripts/lib/hosts/script-call.ts'
 import type { DeployRequest } from '../../../scripts/lib/engine/request.ts'
 import { checkFirewallClosesPortsInUse } from '../../../scripts/lib/deploy/traffic/check-closed-ports.ts'
-import type { FirewallCheckFindings } from '../../../scripts/lib/deploy/traffic/findings.ts'
+import type { FirewallCheckFindings } from '../../../scripts/lib/deploy/traffic/traffic-check.ts'
 import {
   ipAddressRecord,
   trafficCheckArguments,

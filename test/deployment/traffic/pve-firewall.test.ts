@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { TabSeparatedFields } from '../../../scripts/lib/hosts/script-call.ts'
 import type { DeployRequest } from '../../../scripts/lib/engine/request.ts'
-import type { FirewallCheckFindings } from '../../../scripts/lib/deploy/traffic/findings.ts'
+import type { FirewallCheckFindings } from '../../../scripts/lib/deploy/traffic/traffic-check.ts'
 import { checkFlowsPassPveFirewall } from '../../../scripts/lib/deploy/traffic/proxmox-firewall/check-pve-firewall.ts'
 import {
   ipAddressRecord,

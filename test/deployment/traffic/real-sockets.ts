@@ -11,7 +11,7 @@ import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text
 import { fullHostShellScript } from '../../../scripts/lib/host-script/host-script.ts'
 import { formatHostScriptCall, type TabSeparatedFields } from '../../../scripts/lib/hosts/script-call.ts'
 import { checkFirewallClosesPortsInUse } from '../../../scripts/lib/deploy/traffic/check-closed-ports.ts'
-import type { FirewallCheckFindings } from '../../../scripts/lib/deploy/traffic/findings.ts'
+import type { FirewallCheckFindings } from '../../../scripts/lib/deploy/traffic/traffic-check.ts'
 import {
   ipAddressRecord,
   trafficCheckArguments,

@@ -3,7 +3,7 @@ import { canUnitBlockAccess } from '../../../../renderers/shared/boot/essential-
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { repairUnitsOnHost } from '../../hosts/client/packages.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import type { DeployOperation, OperationKind, PlanInput } from '../../engine/operation-kind.ts'
+import type { DeployOperation, OperationKind, DeployContext } from '../../engine/operation-kind.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import {
@@ -14,31 +14,27 @@ import {
   type UnitBootProblem,
 } from '../../hosts/state/boot-units.ts'
 import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
-
-type RepairingRun = Pick<DeploymentRun, 'target' | 'only' | 'session' | 'report' | 'progress'>
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { defineOperation, defineBookkeeping } from './define.ts'
 
 /** The steps may need a VPN that did not start at the last boot. */
 export const bootUnitsBeforeRollout: OperationKind = {
-  plan: ({ run, facts }) =>
-    [...facts.values()].flatMap((fact) => {
-      const problems = findRepairableProblems(run, fact)
-      if (problems.length === 0) return []
-      if (!run.apply) recordRepairedUnits(run, fact.host, problems)
-      return [planRepair(run, fact, problems)]
-    }),
+  plan: ({ run, facts }) => [...facts.values()].flatMap((fact) => planRepair(run, fact) ?? []),
 }
 
-function planRepair(planned: PlanInput['run'], fact: HostFacts, problems: readonly UnitBootProblem[]): DeployOperation {
+function planRepair(planned: DeploymentRun, fact: HostFacts): DeployOperation | null {
+  const problems = findRepairableProblems(planned, fact)
+  if (problems.length === 0) return null
+  const units = problems.map(({ unit }) => unit)
+  if (!planned.apply) recordRepairedUnits(planned, fact.host, units)
   const describe = (problem: UnitBootProblem) => {
     const condition = mustBeRunning(planned, fact.host, problem.unit) ? ', if the unit is running' : ''
     return `${problem.unit} ${describeUnitDrift(problem)}; repair that without a restart${condition}`
   }
-  return {
-    kind: 'enable-units',
-    subject: fact.host,
+  return defineOperation('enable-units', fact.host, {
     title: problems.map(describe).join('; '),
-    done: describeRepair(problems.map(({ unit }) => unit)),
-    notDone: `${problems.map(({ unit }) => unit).join(', ')} not enabled`,
+    done: describeRepair(units),
+    notDone: `${units.join(', ')} not enabled`,
     hosts: [fact.host],
     when: 'before-rollout',
     duration: typicalTime('hostCommands'),
@@ -46,67 +42,66 @@ function planRepair(planned: PlanInput['run'], fact: HostFacts, problems: readon
       const { repaired } = await repairUnits(run, fact)
       return repaired.length === 0 ? 'nothing-to-do' : { done: describeRepair(repaired) }
     },
-  }
+  })
 }
 
 /** A step may deploy a unit that only a disabled unit pulls in. Also warns about what no deployment can repair. */
 export const bootUnitsAfterRollout: OperationKind = {
-  plan({ run: planned, facts, hasWork }) {
-    if (!planned.apply || !hasWork) warnAboutUnrepairableUnits(planned, facts)
+  plan({ run, facts, hasWork }) {
+    if (!run.apply || !hasWork) warnAboutUnrepairableUnits(run, facts)
     if (!hasWork) return []
-    return [
-      {
-        kind: 'enable-deployed-units',
-        subject: 'all hosts',
-        title: 'check that the deployed units start at boot, and enable those that do not',
-        done: 'enabled the deployed units',
-        hosts: [],
-        when: 'after-rollout',
-        isRoutine: true,
-        duration: typicalTime('bookkeeping'),
-        async run({ run, state }) {
-          const results = await mapConcurrently([...state.facts.values()], async (fact) => {
-            // Without steps, the facts are still those from before the first repairs.
-            const done = state.rollout.waves.length === 0 ? run.progress.repairedUnits?.get(fact.host) : []
-            const { repaired, untested } = await repairUnits(run, fact, done)
-            const warnings = untested.map((unit) => describeUntestedUnit(fact.host, unit))
-            reportDeploymentWarningsOnce(run, warnings)
-            return repaired.length === 0 ? [] : [fact.host]
-          })
-          warnAboutUnrepairableUnits(run, state.facts)
-          return results.flat().length === 0 ? 'nothing-to-do' : { hosts: results.flat() }
-        },
-      },
-    ]
+    const enable = defineBookkeeping('enable-deployed-units', 'all hosts', {
+      title: 'check that the deployed units start at boot, and enable those that do not',
+      done: 'enabled the deployed units',
+      when: 'after-rollout',
+      run: enableDeployedUnits,
+    })
+    return [enable]
   },
+}
+
+async function enableDeployedUnits({ run, state }: DeployContext): ReturnType<DeployOperation['run']> {
+  const results = await mapConcurrently([...state.facts.values()], async (fact) => {
+    // Without steps, the facts are still those from before the first repairs.
+    const done = state.rollout.waves.length === 0 ? run.progress.repairedUnits?.get(fact.host) : []
+    const { repaired, untested } = await repairUnits(run, fact, done)
+    for (const unit of untested)
+      reportDeploymentWarningsOnce(run, [
+        `${fact.host}: ${unit} was not enabled, because it is not running and its configuration could lock you out at the next boot; to test it with a rollback timer, add a comment to one of its files in the lab and deploy again`,
+      ])
+    return repaired.length === 0 ? [] : [fact.host]
+  })
+  warnAboutUnrepairableUnits(run, state.facts)
+  return results.flat().length === 0 ? 'nothing-to-do' : { hosts: results.flat() }
 }
 
 function describeRepair(units: readonly string[]): string {
   return `${units.join(', ')} will now start at boot`
 }
 
-function findRepairableProblems(run: RepairingRun, fact: HostFacts): readonly UnitBootProblem[] {
+function findRepairableProblems(run: DeploymentRun, fact: HostFacts): readonly UnitBootProblem[] {
   return findSelectedUnitBootProblems(run, fact).filter(({ repairs }) => repairs.length > 0)
 }
 
-function warnAboutUnrepairableUnits(run: RepairingRun, facts: LabFacts): void {
-  const warnings = [...facts.values()].flatMap((fact) =>
-    findSelectedUnitBootProblems(run, fact)
-      .filter(({ repairs }) => repairs.length === 0)
-      .map((problem) => `${fact.host}: ${describeUnitBootProblem(problem)}`),
-  )
-  reportDeploymentWarningsOnce(run, warnings)
+function warnAboutUnrepairableUnits(run: DeploymentRun, facts: LabFacts): void {
+  for (const [host, fact] of facts)
+    for (const problem of findSelectedUnitBootProblems(run, fact))
+      if (problem.repairs.length === 0)
+        reportDeploymentWarningsOnce(run, [`${host}: ${describeUnitBootProblem(problem)}`])
 }
 
 /** A command that fails is a warning, so that it cannot block the change that would correct it. */
 async function repairUnits(
-  run: RepairingRun,
+  run: DeploymentRun,
   fact: HostFacts,
   done: readonly string[] = [],
 ): Promise<{ readonly repaired: readonly string[]; readonly untested: readonly string[] }> {
   const { host } = fact
   const repairable = findRepairableProblems(run, fact).filter(({ unit }) => !done.includes(unit))
-  const untested = await findUntestedUnits(run, host, repairable)
+  const risky = repairable.filter(({ unit }) => mustBeRunning(run, host, unit))
+  const checks = risky.map(({ unit }) => ({ command: 'check', unit }) as const)
+  const stopped = checks.length === 0 ? [] : (await repairUnitsOnHost(run.session, host, checks)).inactive
+  const untested = stopped.map(({ unit }) => unit)
   const problems = repairable.filter(({ unit }) => !untested.includes(unit))
   if (problems.length === 0) return { repaired: [], untested }
   const repairs = problems.flatMap((problem) => problem.repairs)
@@ -119,15 +114,16 @@ async function repairUnits(
     ...inactive.map(({ unit }) => `${host}: ${unit} is not running; to start it now, run "systemctl start ${unit}"`),
   ])
   if (unrepaired.length > 0) return { repaired: [], untested }
-  recordRepairedUnits(run, host, problems)
-  return { repaired: problems.map(({ unit }) => unit), untested }
+  const units = problems.map(({ unit }) => unit)
+  recordRepairedUnits(run, host, units)
+  return { repaired: units, untested }
 }
 
 /**
  * No rollback covers a repair, so a unit that could lock the host out must have shown that it does not. That includes
  * the units that load a user's essential files.
  */
-function mustBeRunning({ target }: Pick<DeploymentRun, 'target'>, host: string, unit: string): boolean {
+function mustBeRunning({ target }: DeploymentRun, host: string, unit: string): boolean {
   const loadsEssentialFile = (target.hosts[host]?.parts ?? [])
     .flatMap(({ files }) => files.flatMap(({ removal, onChange }) => (removal === 'manual' ? onChange.acts : [])))
     .flatMap(parseUnitCommands)
@@ -135,28 +131,7 @@ function mustBeRunning({ target }: Pick<DeploymentRun, 'target'>, host: string, 
   return canUnitBlockAccess(unit) || loadsEssentialFile
 }
 
-async function findUntestedUnits(
-  run: Pick<DeploymentRun, 'target' | 'session'>,
-  host: string,
-  problems: readonly UnitBootProblem[],
-): Promise<readonly string[]> {
-  const checks = problems.flatMap(({ unit }) =>
-    mustBeRunning(run, host, unit) ? [{ command: 'check', unit } as const] : [],
-  )
-  if (checks.length === 0) return []
-  return (await repairUnitsOnHost(run.session, host, checks)).inactive.map(({ unit }) => unit)
-}
-
-function describeUntestedUnit(host: string, unit: string): string {
-  return `${host}: ${unit} was not enabled, because it is not running and its configuration could lock you out at the next boot; to test it with a rollback timer, add a comment to one of its files in the lab and deploy again`
-}
-
-function recordRepairedUnits(
-  { progress }: Pick<DeploymentRun, 'progress'>,
-  host: string,
-  problems: readonly UnitBootProblem[],
-): void {
-  const units = new Set([...(progress.repairedUnits?.get(host) ?? []), ...problems.map(({ unit }) => unit)])
+function recordRepairedUnits({ progress }: DeploymentRun, host: string, units: readonly string[]): void {
   progress.repairedUnits ??= new Map()
-  progress.repairedUnits.set(host, [...units])
+  progress.repairedUnits.set(host, unique([...(progress.repairedUnits.get(host) ?? []), ...units]))
 }

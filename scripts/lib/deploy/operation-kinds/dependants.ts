@@ -2,22 +2,31 @@
 import { reasonOf } from '../../failure.ts'
 import { mergeSameHostStepsInWave } from '../../rollout/steps/merge-steps.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
-import type { LockedContext, OperationKind, ResumeInput } from '../../engine/operation-kind.ts'
+import type { OperationKind, ResumeInput } from '../../engine/operation-kind.ts'
 import { describeServerRestart, planDependantsStart, planDependantsStop } from '../../engine/restart-storage-server.ts'
 import { refuseUnstoppableDependants, startRecordedDependants } from '../../engine/stopped-dependants.ts'
+import { defineResumption, defineOperation } from './define.ts'
+
+const lateStart = {
+  title: 'start the guests that an earlier run shut down for the restart of their storage server',
+  done: 'started the guests that an earlier run shut down for the restart of their storage server',
+  queue: 'dependants',
+  duration: typicalTime('startGuests'),
+}
 
 export const dependants: OperationKind = {
   resume: ({ facts }) =>
-    listNodesWithRecords(facts).map((node) => ({
-      ...describeLateStart('resume-dependants', node),
-      when: 'first',
-      // This deployment may be the one that repairs the storage server, so a failure must not stop it.
-      run: (context) =>
-        startLeftGuests(context, node, { storageSeconds: 120 }).catch((error: unknown) => {
-          context.run.report({ kind: 'waiting', detail: `${reasonOf(error)}; trying again after the steps` })
-          return 'nothing-to-do' as const
-        }),
-    })),
+    listNodesWithRecords(facts).map((node) =>
+      defineResumption('resume-dependants', node, {
+        ...lateStart,
+        // This deployment may be the one that repairs the storage server, so a failure must not stop it.
+        run: (context) =>
+          startLeftGuests(context, node, { storageSeconds: 120 }).catch((error: unknown) => {
+            context.run.report({ kind: 'waiting', detail: `${reasonOf(error)}; trying again after the steps` })
+            return 'nothing-to-do' as const
+          }),
+      }),
+    ),
   plan({ run, facts, state }) {
     const waves = state?.rollout.waves.filter((wave) => wave.some((step) => step.dependants !== undefined)) ?? []
     const restarts = waves.flatMap(mergeSameHostStepsInWave).flatMap((step) => {
@@ -26,30 +35,19 @@ export const dependants: OperationKind = {
       return [{ ...planDependantsStop(step), check }, planDependantsStart(step)]
     })
     // In a dry run, the first attempt has not run yet.
-    const retries = (run.keepLease === undefined ? [] : listNodesWithRecords(facts)).map((node) => ({
-      ...describeLateStart('start-left-dependants', node),
-      when: 'after-rollout' as const,
-      run: (context: LockedContext) => startLeftGuests(context, node),
-    }))
+    const retries = (run.keepLease === undefined ? [] : listNodesWithRecords(facts)).map((node) =>
+      defineOperation('start-left-dependants', node, {
+        ...lateStart,
+        when: 'after-rollout',
+        run: (context) => startLeftGuests(context, node),
+      }),
+    )
     return [...restarts, ...retries]
   },
 }
 
 function listNodesWithRecords(facts: ResumeInput['facts']): readonly string[] {
   return [...facts.values()].filter(({ hasStoppedGuests }) => hasStoppedGuests === true).map(({ host }) => host)
-}
-
-function describeLateStart(kind: string, node: string) {
-  const guests = 'the guests that an earlier run shut down for the restart of their storage server'
-  return {
-    kind,
-    subject: node,
-    title: `start ${guests}`,
-    done: `started ${guests}`,
-    hosts: [],
-    queue: 'dependants',
-    duration: typicalTime('startGuests'),
-  }
 }
 
 async function startLeftGuests(...args: Parameters<typeof startRecordedDependants>) {

@@ -5,27 +5,23 @@ import { recoverFromKilledDeployment } from '../../engine/after-failure/finish-k
 import type { OperationKind } from '../../engine/operation-kind.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import { describeKilledRunLeftovers } from '../../hosts/state/unfinished-steps.ts'
+import { defineResumption } from './define.ts'
 
 export const killedRun: OperationKind = {
   resume({ facts }) {
     const all = [...facts.values()]
     const hosts = all.filter((fact) => describeKilledRunLeftovers([fact]).length > 0).map(({ host }) => host)
     if (hosts.length === 0) return []
-    return [
-      {
-        kind: 'resume-run',
-        subject: hosts.join(', '),
-        title: 'finish or roll back the work of an earlier run',
-        done: 'finished or rolled back the work of an earlier run',
-        hosts: [],
-        when: 'first',
-        unchecked: 'the plan may change afterwards',
-        duration: variableTime('earlier-run', ...hosts),
-        async run({ run }) {
-          await recoverFromKilledDeployment(run, all, (warning) => reportDeploymentWarningsOnce(run, [warning]))
-          await recoverInterruptedClusterJoins(run, all)
-        },
+    const resumption = defineResumption('resume-run', hosts.join(', '), {
+      title: 'finish or roll back the work of an earlier run',
+      done: 'finished or rolled back the work of an earlier run',
+      unchecked: 'the plan may change afterwards',
+      duration: variableTime('earlier-run', ...hosts),
+      async run({ run }) {
+        await recoverFromKilledDeployment(run, all, (warning) => reportDeploymentWarningsOnce(run, [warning]))
+        await recoverInterruptedClusterJoins(run, all)
       },
-    ]
+    })
+    return [resumption]
   },
 }

@@ -1,9 +1,6 @@
-/**
- * Creates a run's new guests, each just before the first step that writes to it. Guests without a step are created
- * after the rollout.
- */
+/** Creates each new guest just before the first step that writes to it, or after the rollout if it has no step. */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import { FailureError, nothingChangedMessage, refused, reworded } from '../../failure.ts'
+import { FailureError, nothingChangedMessage, refused, reworded, asFailure } from '../../failure.ts'
 import { createLookupOfGuestsNeededByWrites } from '../../rollout/steps/new-guests.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
@@ -11,70 +8,134 @@ import { markCreationAsUnfinished } from '../../hosts/client/proxmox-guests.ts'
 import { estimateGuestCreation } from '../../hosts/operations/durations.ts'
 import { operationId } from '../../hosts/operations/operation.ts'
 import { installMissingPackages } from '../../hosts/packages/install-packages.ts'
-import { checkNewGuests, mayChangeStorages } from '../refusals/check-new-guests.ts'
-import { refuseNewGuestWithMissingPaths } from '../refusals/refuse-missing-paths.ts'
+import { refuseNewGuestWithMissingPaths } from '../refusals/node-resources.ts'
 import { createAndStartGuest, stopUnusedNewGuest, prepareEmptyGuest } from '../../proxmox/guests/create-guest.ts'
-import { findBackupPolicy, type GuestCreationQueries } from '../../proxmox/guests/creation-checks.ts'
+import {
+  findBackupPolicy,
+  listCreationChecks,
+  startCreationQueries,
+  type GuestCreationQueries,
+  type GuestCreationCheck,
+} from '../../proxmox/guests/creation-checks.ts'
 import { formatGuestLabel } from '../../proxmox/guest-kinds.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import { collectRecoveries } from '../../hosts/open-work/list.ts'
-import type { DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
-import { hasConfirmedStepOnHost } from '../outcome.ts'
-import type { LockedDeploymentRun } from '../../engine/run.ts'
+import type { DeployOperation, OperationKind, PlanInput, DeployContext } from '../../engine/operation-kind.ts'
+import { hasConfirmedStepOnHost } from '../host-outcome.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
 import { refuseHostsNotReadyToDeploy } from '../../hosts/state/readiness.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import { awaitFirstAttempt, planPackageRetries } from './package-retries.ts'
+import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
+import { refuseRejectedOptions } from '../refusals/guest-hardware.ts'
+import type { Step } from '../../rollout/rollout.ts'
+import { awaitFirstAttempt, planPackageRetries } from './packages.ts'
+import { defineOperation } from './define.ts'
+
+interface NewGuest {
+  readonly host: string
+  readonly guest: GuestCreationPlan
+  /** Whether an earlier run has begun to create it. */
+  readonly exists: boolean
+}
+
+interface Creation extends NewGuest {
+  /** The steps that wait for the guest. */
+  readonly steps: readonly number[]
+  /** The queries of the plan's checks. Null if they must be repeated. */
+  readonly queries: GuestCreationQueries | null
+  readonly arePackagesRetried: boolean
+}
 
 export const newGuests: OperationKind = {
-  async plan({ run, facts, state, earlier, checks }) {
+  async plan(input) {
+    const { run, state, earlier } = input
     if (state === null) return []
-    const missing = [...state.facts.values()].filter(
-      ({ host, isUncreated }) => isUncreated === true && isHostSelectedByOnlyOption(run, host),
-    )
+    const missing = [...state.facts.values()]
+      .filter(({ host, isUncreated }) => isUncreated === true && isHostSelectedByOnlyOption(run, host))
+      .map(({ host }) => locateGuest(state, host))
     if (missing.length === 0) return []
-    const absent = missing
-      .map(({ host }) => [host, resolveGuestNode(state, host)] as const)
-      .filter(([, guest]) => state.facts.has(guest.node) && findGuestNode(state.facts, guest) === null)
-    const queries = await checkNewGuests(run, state, new Map(absent), checks)
+    const absent = missing.filter(({ guest, exists }) => state.facts.has(guest.node) && !exists)
+    const checked = await checkNewGuests(input, state, absent)
     const findNeededGuests = createLookupOfGuestsNeededByWrites(state.target.guests ?? {})
     const needs = state.rollout.waves.flat().map(({ id, writes }) => ({ id, guests: findNeededGuests(writes) }))
-    const retries = planPackageRetries({ run, facts, state })
+    const retries = planPackageRetries(input)
     const positions = new Map(state.target.guestOrder?.map(({ name }, index) => [name, index]))
-    const position = ({ host }: HostFacts) => positions.get(host) ?? 0
-    return missing
-      .toSorted((a, b) => position(a) - position(b))
-      .map(({ host }) => {
-        const steps = needs.filter(({ guests }) => guests.includes(host)).map(({ id }) => id)
-        const mayBeOutdated =
-          mayChangeStorages(state, listEarlierSteps(state, steps)) ||
-          earlier.some(({ isRoutine }) => isRoutine !== true)
-        const creation = planCreation(state, host, steps, mayBeOutdated ? null : queries, retries.has(host))
-        return run.createEmpty?.includes(host) === true ? protectEarlierBackups(state, creation) : creation
-      })
+    const ordered = missing.toSorted((a, b) => (positions.get(a.host) ?? 0) - (positions.get(b.host) ?? 0))
+    return ordered.map((each) => {
+      const steps = needs.filter(({ guests }) => guests.includes(each.host)).map(({ id }) => id)
+      const mayBeOutdated =
+        mayChangeStorages(state, listEarlierSteps(state, steps)) || earlier.some(({ isRoutine }) => isRoutine !== true)
+      const queries = mayBeOutdated ? null : checked
+      const creation = planCreation(state, { ...each, steps, queries, arePackagesRetried: retries.has(each.host) })
+      return run.createEmpty?.includes(each.host) === true ? protectEarlierBackups(state, each, creation) : creation
+    })
   },
 
   /** Stops the guests that were created for a step but ended up with no files. */
-  planCleanup({ run, state }) {
-    const empty = run.progress.operations
-      .listRecords()
-      .filter(({ kind, status }) => kind === 'create-guest' && status === 'done')
-      .map(({ subject }) => subject)
+  planCleanup: ({ run, state }) =>
+    run.progress.operations.listRecords().flatMap(({ kind, status, subject: host }) => {
+      if (kind !== 'create-guest' || status !== 'done') return []
       // A guest with `os: other` is complete without files, and its installer may be running.
-      .filter((host) => state.target.hosts[host]?.os !== 'other' && !hasConfirmedStepOnHost(run.progress, host))
-    return empty.map((host) => ({
-      kind: 'stop-new-guest',
-      subject: host,
-      title: 'shut down until it has its files',
-      done: 'shut down until it has its files',
-      notDone: 'could not be shut down',
-      hosts: [host],
-      when: 'after-rollback',
-      duration: typicalTime('stopGuests'),
-      run: () => stopUnusedNewGuest(run, host, resolveGuestNode(state, host)),
-    }))
-  },
+      if (state.target.hosts[host]?.os === 'other' || hasConfirmedStepOnHost(run.progress, host)) return []
+      return defineOperation('stop-new-guest', host, {
+        title: 'shut down until it has its files',
+        done: 'shut down until it has its files',
+        notDone: 'could not be shut down',
+        hosts: [host],
+        when: 'after-rollback',
+        duration: typicalTime('stopGuests'),
+        run: () => stopUnusedNewGuest(run, host, locateGuest(state, host).guest),
+      })
+    }),
+}
+
+/** If an earlier run started to create the guest on some node, that node is used. */
+function locateGuest({ target, facts }: RolloutState, host: string): NewGuest {
+  const guest = target.guests?.[host]
+  if (guest === undefined) throw new Error(`there is no creation plan for ${host}`)
+  const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
+  const node = statuses.find((status) => status.vmid === guest.vmid && status.node !== null)?.node
+  return { host, guest: { ...guest, node: node ?? guest.node }, exists: node != null }
+}
+
+/** A problem that the steps may resolve is reported as unchecked. Returns the queries if every check has passed. */
+async function checkNewGuests(
+  { run, checks }: PlanInput,
+  state: RolloutState,
+  guests: readonly NewGuest[],
+): Promise<GuestCreationQueries | null> {
+  const plans = guests.map(({ guest }) => guest)
+  const queries = startCreationQueries(run, plans, state.facts)
+  const mayResolve = mayChangeStorages(state, state.rollout.waves.flat())
+  let havePassed = true
+  for (const { host, guest } of guests) {
+    await run.keepLease?.()
+    const backupPolicy = findBackupPolicy(state.target, run.createEmpty, host)
+    const all = listCreationChecks(queries, host, guest, state.facts, backupPolicy)
+    const options: GuestCreationCheck = {
+      check: () => refuseRejectedOptions(host, guest, parseGuestLines(guest.settings?.join('\n') ?? '')),
+    }
+    for (const { check, needsStorage = false } of [options, ...all])
+      await checks.attempt(async () => {
+        try {
+          await check()
+        } catch (error) {
+          havePassed = false
+          const { code, what } = asFailure(error).failure
+          if (!mayResolve || (!needsStorage && code !== 'command-failed')) throw error
+          checks.addUnchecked(`${what}, but the steps may resolve that`)
+        }
+      })
+  }
+  return havePassed ? queries : null
+}
+
+/** Any action may mount a share, start its server or download an image. */
+function mayChangeStorages({ membershipPlan }: RolloutState, steps: readonly Step[]): boolean {
+  const writes = steps.flatMap((step) => step.writes)
+  const changesConfig = writes.some(({ changes }) => changes.some(({ path }) => path === '/etc/pve/storage.cfg'))
+  return membershipPlan !== null || changesConfig || writes.some(({ acts }) => acts.length > 0)
 }
 
 /** The steps that may start before a guest is created. `steps` are those that wait for it. */
@@ -83,18 +144,9 @@ function listEarlierSteps({ rollout: { waves } }: RolloutState, steps: readonly 
   return (first === -1 ? waves : waves.slice(0, first + 1)).flat().filter(({ id }) => !steps.includes(id))
 }
 
-function planCreation(
-  state: RolloutState,
-  host: string,
-  steps: readonly number[],
-  queries: GuestCreationQueries | null,
-  arePackagesRetried: boolean,
-): DeployOperation {
-  const guest = resolveGuestNode(state, host)
-  const exists = findGuestNode(state.facts, guest) !== null
-  return {
-    kind: 'create-guest',
-    subject: host,
+function planCreation(state: RolloutState, creation: Creation): DeployOperation {
+  const { host, guest, exists, steps } = creation
+  return defineOperation('create-guest', host, {
     title: `${exists ? 'finish creating' : 'create'} on ${guest.node}`,
     done: `created on ${guest.node}`,
     notDone: exists ? 'creation not finished' : 'not created',
@@ -110,21 +162,16 @@ function planCreation(
     check: () => requireNodeInRun(state, host, guest),
     async run({ run }) {
       await refuseNewGuestWithMissingPaths(run, state, host)
-      const fresh = await createAndInspectGuest(run, state, host, guest, queries, arePackagesRetried)
+      const fresh = await createAndInspectGuest({ run, state }, creation)
       if (steps.length === 0) return
-      return {
-        update: (context) => ({
-          ...context,
-          state: { ...context.state, facts: new Map([...context.state.facts, [host, fresh]]) },
-        }),
-      }
+      const addGuest = (latest: RolloutState) => ({ ...latest, facts: new Map([...latest.facts, [host, fresh]]) })
+      return { update: (context) => ({ ...context, state: addGuest(context.state) }) }
     },
-  }
+  })
 }
 
-function protectEarlierBackups(state: RolloutState, creation: DeployOperation): DeployOperation {
-  const host = creation.subject
-  const guest = resolveGuestNode(state, host)
+function protectEarlierBackups(state: RolloutState, newGuest: NewGuest, creation: DeployOperation): DeployOperation {
+  const { host, guest } = newGuest
   return {
     ...creation,
     pointOfNoReturn: `a rollback could put the empty ${host} into a backup job`,
@@ -145,40 +192,12 @@ function requireNodeInRun({ facts }: RolloutState, host: string, { node }: Guest
   throw refused('node-excluded', host, { what, next: `bring ${node} back online, or assign ${host} to another node` })
 }
 
-/** If an earlier run started to create the guest on some node, that node is used. */
-function resolveGuestNode({ target, facts }: RolloutState, host: string): GuestCreationPlan {
-  const guest = target.guests?.[host]
-  if (guest === undefined) throw new Error(`there is no creation plan for ${host}`)
-  return { ...guest, node: findGuestNode(facts, guest) ?? guest.node }
-}
-
-function findGuestNode(facts: RolloutState['facts'], { vmid }: GuestCreationPlan): string | null {
-  const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
-  return statuses.find((status) => status.vmid === vmid && status.node !== null)?.node ?? null
-}
-
-async function createAndInspectGuest(
-  run: Pick<
-    LockedDeploymentRun,
-    'createEmpty' | 'keepLease' | 'raiseFence' | 'progress' | 'clock' | 'report' | 'session'
-  >,
-  state: RolloutState,
-  host: string,
-  guest: GuestCreationPlan,
-  queries: GuestCreationQueries | null,
-  arePackagesRetried: boolean,
-): Promise<HostFacts> {
+async function createAndInspectGuest({ run, state }: DeployContext, creation: Creation): Promise<HostFacts> {
+  const { host, guest, exists, queries, arePackagesRetried } = creation
   let isRunning = false
   try {
-    await createAndStartGuest(
-      run,
-      host,
-      guest,
-      findGuestNode(state.facts, guest) !== null,
-      state.facts,
-      findBackupPolicy(state.target, run.createEmpty, host),
-      queries,
-    )
+    const backupPolicy = findBackupPolicy(state.target, run.createEmpty, host)
+    await createAndStartGuest(run, host, guest, exists, state.facts, backupPolicy, queries)
     isRunning = true
     if (state.target.hosts[host]?.os === 'other') return state.facts.get(host) as HostFacts
     // Prevents older runs from writing to the newly added host.

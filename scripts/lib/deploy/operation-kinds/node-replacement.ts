@@ -58,10 +58,8 @@ export function planReplacementOperations(
   return [copyCertificates, rescueGuests, ...(membership.state === 'taken' ? [removeNode] : [])]
 }
 
-async function requireQuorumWithoutNode(
-  run: Pick<DeploymentRun, 'session' | 'clock'>,
-  { node, onlineNodes }: ReplacedNodeMembership,
-): Promise<void> {
+async function requireQuorumWithoutNode(run: DeploymentRun, membership: ReplacedNodeMembership): Promise<void> {
+  const { node, onlineNodes } = membership
   const reason = await waitForStableQuorum(run.session, run.clock, onlineNodes, 0, quorumTimeoutMs)
   if (reason === null) return
   throw failed('cluster-not-quorate', onlineNodes.join(', '), {

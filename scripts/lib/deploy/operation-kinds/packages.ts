@@ -1,68 +1,103 @@
-/**
- * Installs missing packages before the first step, in rollout order. Hosts that share a group are handled one after
- * another. package-retries.ts has the second attempt.
- */
+/** Gives the hosts their package sources and packages, and holds back new units until they have their files. */
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import { estimatePackageInstall } from '../../hosts/operations/durations.ts'
 import { operationId } from '../../hosts/operations/operation.ts'
 import { adviseOnRemovingPackages } from '../../hosts/packages/install-errors.ts'
 import { finishInterruptedInstallation, installMissingPackages } from '../../hosts/packages/install-packages.ts'
 import { buildPackageInstallQueues } from '../../hosts/packages/install-queues.ts'
-import type { OperationKind, ResumeInput } from '../../engine/operation-kind.ts'
+import type { OperationKind, DeployOperation, DeployContext, PlanInput } from '../../engine/operation-kind.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import type { LockedDeploymentRun } from '../../engine/run.ts'
-import { packagesToInstall } from '../../hosts/state/readiness.ts'
-import { awaitFirstAttempt, planPackageRetries } from './package-retries.ts'
+import type { LockedDeploymentRun, DeploymentRun } from '../../engine/run.ts'
+import { packagesToInstall, refuseHostsNotReadyToDeploy } from '../../hosts/state/readiness.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
+import { setProxmoxRepository, updateUnitsDisabledUntilDeployed } from '../../hosts/client/packages.ts'
+import { FailureError, nullForFailure } from '../../failure.ts'
+import type { Step, Rollout } from '../../rollout/rollout.ts'
+import type { HostFacts } from '../../hosts/state/facts.ts'
+import { findPartsAwaitingPackages } from '../retried-work.ts'
+import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import type { RolloutState } from '../../engine/step/rollout-state.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { listPlannedChanges } from '../step-writes.ts'
+import { findUnstartedUnits } from '../outcome.ts'
+import { defineOperation, defineResumption, defineBookkeeping } from './define.ts'
 
+/** Configures Proxmox's package repositories before any package is installed. */
+export const aptSources: OperationKind = {
+  plan(input) {
+    const retries = planPackageRetries(input)
+    return [...input.facts.values()].flatMap(({ host, repositoryFiles: files }) => {
+      const repository = input.run.target.repositories?.[host]
+      if (files === undefined || repository === undefined || !isHostSelectedByOnlyOption(input.run, host)) return []
+      const done = `switched to the ${repository} repositories`
+      const isRetried = retries.has(host)
+      return defineOperation('apt-sources', host, {
+        title: `switch to the ${repository} repositories (${files.join(', ')})`,
+        done,
+        hosts: [host],
+        when: 'before-rollout',
+        needsFreshFacts: true,
+        supersedesReview: isRetried,
+        duration: typicalTime('hostCommands'),
+        async run({ run }) {
+          const result = await awaitFirstAttempt(run, setProxmoxRepository(run.session, host, repository), isRetried)
+          if (result === undefined) run.report({ kind: 'installing', host, detail: `${done} (${files.join(', ')})` })
+          return result
+        },
+      })
+    })
+  },
+}
+
+/** Installs missing packages before the first step, in rollout order. Hosts that share a group go one after another. */
 export const packages: OperationKind = {
   // The files of an interrupted installation could be mistaken for unmanaged ones.
-  resume: ({ run, facts }) =>
-    buildPackageInstallQueues(findInterruptedHosts({ run, facts }), run.target, { waves: [] }).flatMap((queue) =>
-      queue.map((host) => ({
-        kind: 'resume-packages',
-        subject: host,
+  resume({ run, facts }) {
+    const interrupted = [...facts.keys()].filter((host) => facts.get(host)?.halfInstalled === true)
+    return queueSelectedHosts(run, interrupted).map(({ host, queue }) =>
+      defineResumption('resume-packages', host, {
         title: 'finish an interrupted package installation',
         done: 'finished an interrupted package installation',
         notDone: 'package installation not finished',
         hosts: [host],
-        when: 'first',
-        queue: `packages of ${queue[0]}`,
+        queue,
         mayResolve: ['unmanaged-files'],
         duration: estimatePackageInstall(host),
         run: (context) => finishInstallation(context.run, host),
-      })),
-    ),
+      }),
+    )
+  },
 
-  plan({ run, facts, state, earlier }) {
+  plan(input) {
+    const { run, facts, state, earlier } = input
     const missing = new Map([...facts].map(([host, fact]) => [host, packagesToInstall(fact, run.target).join(', ')]))
-    const retries = planPackageRetries({ run, facts, state })
-    const hosts = [...facts.keys()].filter((host) => missing.get(host) !== '' && isHostSelectedByOnlyOption(run, host))
-    return buildPackageInstallQueues(hosts, run.target, state?.rollout ?? { waves: [] }).flatMap((queue) =>
-      queue.map((host) => ({
-        kind: 'packages',
-        subject: host,
+    const retries = planPackageRetries(input)
+    const hosts = [...facts.keys()].filter((host) => missing.get(host) !== '')
+    return queueSelectedHosts(run, hosts, state?.rollout).map(({ host, queue }) =>
+      defineOperation('packages', host, {
         title: `install ${missing.get(host)}`,
         done: `installed ${missing.get(host)}`,
         notDone: `${missing.get(host)} not installed`,
         hosts: [host],
         when: 'before-rollout',
         needs: earlier.filter(({ kind, subject }) => kind === 'apt-sources' && subject === host).map(operationId),
-        queue: `packages of ${queue[0]}`,
+        queue,
         needsFreshFacts: true,
         // If it succeeds, the steps return to their usual order.
         supersedesReview: retries.has(host),
         unchecked: 'what apt would change, and whether the packages bring files that the lab has too',
         duration: estimatePackageInstall(host),
         run: (context) => awaitFirstAttempt(context.run, install(context.run, host), retries.has(host)),
-      })),
+      }),
     )
   },
 }
 
-function findInterruptedHosts({ run, facts }: ResumeInput): readonly string[] {
-  return [...facts.values()]
-    .filter(({ host, halfInstalled }) => halfInstalled === true && isHostSelectedByOnlyOption(run, host))
-    .map(({ host }) => host)
+function queueSelectedHosts(run: DeploymentRun, hosts: string[], rollout?: Rollout): { host: string; queue: string }[] {
+  const selected = hosts.filter((host) => isHostSelectedByOnlyOption(run, host))
+  const queues = buildPackageInstallQueues(selected, run.target, rollout ?? { waves: [] })
+  return queues.flatMap((queue) => queue.map((host) => ({ host, queue: `packages of ${queue[0]}` })))
 }
 
 async function finishInstallation(run: LockedDeploymentRun, host: string): Promise<'nothing-to-do' | void> {
@@ -75,11 +110,128 @@ async function finishInstallation(run: LockedDeploymentRun, host: string): Promi
   run.progress.installed.push(installed)
 }
 
-async function install(
-  run: Pick<LockedDeploymentRun, 'keepLease' | 'progress' | 'target' | 'clock' | 'report' | 'session'>,
-  host: string,
-): Promise<'nothing-to-do' | void> {
+async function install(run: LockedDeploymentRun, host: string): Promise<'nothing-to-do' | void> {
   const installed = await installMissingPackages(run, run.target, host)
   if (installed === null) return 'nothing-to-do'
   run.progress.installed.push(installed)
+}
+
+/**
+ * The second attempt to switch a host's package sources and install its packages. It follows the steps that may correct
+ * what made the first attempt fail, and precedes the steps that need the packages.
+ */
+export const packageRetries: OperationKind = {
+  plan: (input) =>
+    [...planPackageRetries(input)].map(([host, steps]) =>
+      defineOperation('retry-packages', host, {
+        title: 'install its packages, if the first attempt fails',
+        done: 'installed its packages at the second attempt',
+        ...(steps.length === 0 ? { when: 'after-rollout' } : { when: 'before-step', steps }),
+        queue: 'retried packages',
+        duration: estimatePackageInstall(host),
+        run: (context) => retryInstallation(context, host),
+      }),
+    ),
+}
+
+/** By host, the steps that wait for the second attempt. A host has none unless a step runs between the two attempts. */
+export function planPackageRetries({ run, facts, state }: PlanInput): ReadonlyMap<string, readonly number[]> {
+  const retries = new Map<string, readonly number[]>()
+  const waves = state?.rollout.waves ?? []
+  if (waves.length === 0) return retries
+  for (const [host, parts] of findPartsAwaitingPackages(run, facts, listPlannedChanges({ waves }))) {
+    const writesToHost = ({ writes }: Step) => writes.some((write) => write.host === host)
+    const waits = (step: Step) => writesToHost(step) && parts.includes(step.part)
+    const first = waves.findIndex((wave) => wave.some(waits))
+    const earlier = (first === -1 ? waves : waves.slice(0, first)).flat()
+    // A new guest has its first attempt right before its first step.
+    const isUseful = facts.get(host)?.isUncreated === true ? earlier.some(writesToHost) : earlier.length > 0
+    if (!isUseful) continue
+    const waiting = waves.flatMap((wave) => wave.filter(waits).map(({ id }) => id))
+    retries.set(host, waiting)
+  }
+  return retries
+}
+
+/** Reports the failure of a first attempt instead of throwing it, if a second attempt is planned. */
+export async function awaitFirstAttempt<Result>(
+  { report }: DeploymentRun,
+  attempt: Promise<Result>,
+  isRetried: boolean,
+): Promise<Result | 'nothing-to-do'> {
+  const retryable = ['package-sources-failed', 'package-install-failed', 'package-plan-refused', 'host-refused']
+  try {
+    return await attempt
+  } catch (error) {
+    if (!isRetried || !(error instanceof FailureError) || !retryable.includes(error.failure.code)) throw error
+    report({ kind: 'waiting', detail: `${error.failure.what}; trying again after the steps that may correct this` })
+    return 'nothing-to-do'
+  }
+}
+
+async function retryInstallation({ run, state }: DeployContext, host: string): ReturnType<DeployOperation['run']> {
+  const repository = run.target.repositories?.[host]
+  const mustSwitch = repository !== undefined && state.facts.get(host)?.repositoryFiles !== undefined
+  if (mustSwitch) await setProxmoxRepository(run.session, host, repository)
+  if ((await install(run, host)) === 'nothing-to-do')
+    return mustSwitch ? { done: `switched to the ${repository} repositories`, hosts: [host] } : 'nothing-to-do'
+  const inspection = await inspectHostsConcurrently(run.session, state.target, [host])
+  refuseHostsNotReadyToDeploy(inspection, state.target, [])
+  const { missing, heldBack = [], units } = inspection.facts.get(host) as HostFacts
+  return {
+    hosts: [host],
+    update(context) {
+      // The files keep the state that the plan saw, because the steps detect edits by it.
+      const { units: _, ...planned } = context.state.facts.get(host) as HostFacts
+      const fact = { ...planned, missing, heldBack, ...(units !== undefined && { units }) }
+      return { ...context, state: { ...context.state, facts: new Map([...context.state.facts, [host, fact]]) } }
+    },
+  }
+}
+
+/**
+ * The systemd units of a new package are held back (kept disabled) until their files are deployed. At the end of a run,
+ * this removes the units that a step has started from the host's list of held-back units.
+ */
+export const heldBackUnits: OperationKind = {
+  plan({ state, hasWork }) {
+    if (state === null || !hasWork) return []
+    const record = defineBookkeeping('held-back-units', 'all hosts', {
+      title: 'record which units of new packages have been started',
+      done: 'recorded which units of new packages have been started',
+      when: 'after-rollout',
+      run: ({ run }) => reconcileNewlyInstalledUnits(run, state),
+    })
+    return [record]
+  },
+  planCleanup({ run, state }) {
+    if (listHostsWithHeldBackUnits(run, state).length === 0) return []
+    const holdBack = defineBookkeeping('hold-back-units', 'all hosts', {
+      title: 'disable the units of new packages whose steps were rolled back',
+      done: 'disabled the units of new packages whose steps were rolled back',
+      when: 'after-rollback',
+      run: () => reconcileNewlyInstalledUnits(run, state),
+    })
+    return [holdBack]
+  },
+}
+
+/**
+ * Stops and disables newly installed units again if their steps were rolled back, because a rollback may leave a unit
+ * running. An unreachable host keeps its list of held-back units for the next run.
+ */
+async function reconcileNewlyInstalledUnits(run: DeploymentRun, state: RolloutState): Promise<'nothing-to-do' | void> {
+  const hosts = listHostsWithHeldBackUnits(run, state)
+  if (hosts.length === 0) return 'nothing-to-do'
+  await mapConcurrently(hosts, async (host) => {
+    const units = run.progress.installed.filter((entry) => entry.host === host).flatMap(({ heldBack }) => heldBack)
+    const disable = findUnstartedUnits(run.progress, host, units)
+    await updateUnitsDisabledUntilDeployed(run.session, host, { disable }).catch(nullForFailure)
+  })
+}
+
+/** Includes `progress.installed`, because guests created by this run did not exist at the inspection. */
+function listHostsWithHeldBackUnits({ progress }: DeploymentRun, { facts }: RolloutState): readonly string[] {
+  const all = [...facts.values(), ...progress.installed]
+  return unique(all.flatMap(({ host, heldBack = [] }) => (heldBack.length > 0 ? [host] : [])))
 }

@@ -1,9 +1,8 @@
 /** Pauses the pruning of backup jobs that move to another place, and resumes it once that place has been listed. */
 import { refused } from '../../failure.ts'
-import { typicalTime } from '../../rollout/typical-times.ts'
 import { replaceJobsFile, writeFormerJobs } from '../../hosts/client/proxmox-cluster.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
-import { listPruningJobs } from '../../proxmox/cluster/config/backup-loss.ts'
+import { listPruningJobs, type PruningJob } from '../../proxmox/cluster/config/backup-loss.ts'
 import { adviseOnPveConfigProblems, readPveConfigFiles } from '../../proxmox/cluster/config/config-files.ts'
 import {
   formatFormerJobs,
@@ -18,6 +17,7 @@ import type { DeployOperation, OperationKind, PlanInput } from '../../engine/ope
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import { describePausedPruning } from '../../proxmox/cluster/config/backup-coverage.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
+import { defineBookkeeping } from './define.ts'
 
 export const pruning: OperationKind = {
   plan: (input) =>
@@ -34,51 +34,38 @@ function pauseMovingJobs({ state: planned }: PlanInput, plan: PruningPlan): read
   const movesPausedJob = checks.some(({ newJobs, pausedJobs }) => newJobs.some((id) => pausedJobs.includes(id)))
   if (leaving.length === 0 && !movesPausedJob) return []
   const steps = planned?.rollout.waves.flat().filter(({ writes }) => findStorageWriter(plan, writes) !== undefined)
-  const pause: DeployOperation = {
-    kind: 'pause-pruning',
-    subject: node,
+  const pause = defineBookkeeping('pause-pruning', node, {
     title: 'pause the pruning of the backup jobs that move',
     done: 'paused the pruning of the backup jobs that move',
-    hosts: [],
     when: 'before-step',
     steps: (steps ?? []).map(({ id }) => id),
-    isRoutine: true,
-    duration: typicalTime('bookkeeping'),
     async run({ run: { session }, state }) {
       if (leaving.length > 0) await writeFormerJobs(session, node, formatFormerJobs(formerJobs, leaving))
       const { 'jobs.cfg': jobs } = await readPveConfigFiles(session, node)
       const paused = pauseNewJobs(jobs, plan, state.deployedAt)
       if (paused !== jobs) await replaceJobsFile(session, node, jobs, paused)
-      return {}
     },
-  }
+  })
   return [pause]
 }
 
 /** Waits for the end of the run, because a later step may bring the storage online. */
-function resumePausedJobs(
-  { run: planned, hasWork }: PlanInput,
-  { node, nodes }: PruningPlan,
-  check: PruneCheck,
-): readonly DeployOperation[] {
+function resumePausedJobs(input: PlanInput, { node, nodes }: PruningPlan, check: PruneCheck): DeployOperation[] {
+  const { run: planned, hasWork } = input
   const { newJobs, pausedJobs, needsListing, error } = check
   const jobs = unique([...pausedJobs, ...newJobs])
   const isSelected = nodes.some((host) => isHostSelectedByOnlyOption(planned, host))
   const isDue = jobs.length > 0 && isSelected && (hasWork || !needsListing)
   if (error !== undefined && !(isDue && planned.apply)) warnAboutPause(planned, jobs, check, error)
   if (!isDue) return []
-  const resumption: DeployOperation = {
-    kind: 'resume-pruning',
-    subject: `${check.id} on ${node}`,
+  const resumption = defineBookkeeping('resume-pruning', `${check.id} on ${node}`, {
     title: 'let the backup jobs prune again, if the backups can be listed',
     done: 'let the backup jobs prune again',
-    hosts: [],
     when: 'after-rollout',
     queue: 'backup jobs',
     isRoutine: pausedJobs.length === 0,
     isOptional: true,
     ...(needsListing && { unchecked: 'the backups that the jobs would prune, which cannot be listed yet' }),
-    duration: typicalTime('bookkeeping'),
     async run({ run }) {
       const live = listPruningJobs(await readPveConfigFiles(run.session, node))
       const paused = live.filter(({ id, pausedAt }) => pausedAt !== null && jobs.includes(id)).map(({ id }) => id)
@@ -99,36 +86,24 @@ function resumePausedJobs(
           next: adviseOnPveConfigProblems(losses),
         })
       await resumeJobs(run.session, node, ({ id }) => paused.includes(id))
-      return {}
     },
-  }
+  })
   return [resumption]
 }
 
 function warnAboutPause(run: PlanInput['run'], jobs: readonly string[], { id }: PruneCheck, error: string): void {
   const next = 'bring the storage online or correct it, and deploy again'
-  reportDeploymentWarningsOnce(
-    run,
-    jobs.map((job) => `${describePausedPruning({ job, storage: id })}: ${error}; ${next}`),
-  )
+  const warnings = jobs.map((job) => `${describePausedPruning({ job, storage: id })}: ${error}; ${next}`)
+  reportDeploymentWarningsOnce(run, warnings)
 }
 
 /** A rollback takes a job back to its place, but does not end its pause. */
 function undoPause({ node, leaving }: PruningPlan): DeployOperation {
-  return {
-    kind: 'undo-pause',
-    subject: node,
+  const isBack = (job: PruningJob) => leaving.some(({ id, place }) => id === job.id && place === job.place)
+  return defineBookkeeping('undo-pause', node, {
     title: 'let the backup jobs prune as before',
     done: 'let the backup jobs prune as before',
-    hosts: [],
     when: 'after-rollback',
-    isRoutine: true,
-    duration: typicalTime('bookkeeping'),
-    async run({ run }) {
-      const hasChanged = await resumeJobs(run.session, node, (job) =>
-        leaving.some(({ id, place }) => id === job.id && place === job.place),
-      )
-      return hasChanged ? {} : 'nothing-to-do'
-    },
-  }
+    run: async ({ run }) => ((await resumeJobs(run.session, node, isBack)) ? {} : 'nothing-to-do'),
+  })
 }

@@ -2,7 +2,6 @@
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { controlQdeviceOnNode } from '../../hosts/client/quorum-device.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import type { Operation } from '../../hosts/operations/operation.ts'
 import {
   addQuorumDeviceToCluster,
   refuseIncompleteCluster,
@@ -11,30 +10,30 @@ import {
   planQuorumDeviceSetup,
   type QuorumDeviceSetup,
 } from '../../proxmox/cluster/quorum-device.ts'
-import type { LockedContext, OperationKind, ResumeInput } from '../../engine/operation-kind.ts'
+import type { LockedContext, OperationKind, ResumeInput, DeployOperation } from '../../engine/operation-kind.ts'
 import type { LockedDeploymentRun } from '../../engine/run.ts'
+import { defineResumption, defineOperation } from './define.ts'
 
 export const quorumDevice: OperationKind = {
   // After an interrupted addition, the planner would mistake the edit of corosync.conf for drift.
   async resume({ run, facts }) {
     const setup = planQuorumDeviceSetup(facts, run)
     if (setup === null || (await queryAddition(run, setup)) !== 'interrupted') return []
-    return [{ ...describeSetup(setup), when: 'first' }]
+    return [defineResumption('quorum-device', setup.device.host, describeSetup(setup))]
   },
 
   async plan({ run, facts }) {
     const setup = planQuorumDeviceSetup(facts, run)
     if (setup === null || (await queryAddition(run, setup)) === 'complete') return []
-    return [
-      {
-        ...describeSetup(setup),
-        when: 'before-rollout',
-        needsFreshFacts: true,
-        supersedesReview: setup.isAddition,
-        ...(setup.isAddition && { unchecked: 'whether the device votes, and the corosync steps that follow' }),
-        check: () => checkSetup(run, setup),
-      },
-    ]
+    const operation = defineOperation('quorum-device', setup.device.host, {
+      ...describeSetup(setup),
+      when: 'before-rollout',
+      needsFreshFacts: true,
+      supersedesReview: setup.isAddition,
+      ...(setup.isAddition && { unchecked: 'whether the device votes, and the corosync steps that follow' }),
+      check: () => checkSetup(run, setup),
+    })
+    return [operation]
   },
 }
 
@@ -53,24 +52,16 @@ function needsLogin({ source, device }: QuorumDeviceSetup): boolean {
   return source === null || device.tls === 'off'
 }
 
-function describeSetup(setup: QuorumDeviceSetup): Pick<
-  Operation<LockedContext>,
-  'kind' | 'subject' | 'title' | 'done' | 'hosts' | 'duration'
-> & {
-  run(context: LockedContext): Promise<void>
-} {
-  const { device, uncertified, isAddition } = setup
-  const actions = [
-    ...(needsLogin(setup) ? ['set up corosync-qnetd'] : []),
-    ...(uncertified.length > 0 ? [`give ${uncertified.join(', ')} certificates for the quorum device`] : []),
-    ...(isAddition ? ['add the quorum device to the running cluster, unless it is there already'] : []),
-  ]
+function describeSetup(
+  setup: QuorumDeviceSetup,
+): Pick<DeployOperation, 'title' | 'done' | 'duration'> & { run(context: LockedContext): Promise<void> } {
+  const { uncertified, isAddition } = setup
+  const actions = needsLogin(setup) ? ['set up corosync-qnetd'] : []
+  if (uncertified.length > 0) actions.push(`give ${uncertified.join(', ')} certificates for the quorum device`)
+  if (isAddition) actions.push('add the quorum device to the running cluster, unless it is there already')
   return {
-    kind: 'quorum-device',
-    subject: device.host,
     title: actions.join('; '),
     done: isAddition ? 'added the quorum device to the cluster' : 'set up the quorum device',
-    hosts: [],
     duration: typicalTime('changeClusterMember'),
     run: ({ run }) => setUpQuorumDevice(run, setup),
   }
@@ -84,10 +75,7 @@ async function checkSetup(run: ResumeInput['run'], setup: QuorumDeviceSetup): Pr
   if (setup.isAddition) await refuseIncompleteCluster(run, setup.device)
 }
 
-async function setUpQuorumDevice(
-  run: Pick<LockedDeploymentRun, 'keepLease' | 'target' | 'connect' | 'clock' | 'report' | 'token' | 'session'>,
-  setup: QuorumDeviceSetup,
-): Promise<void> {
+async function setUpQuorumDevice(run: LockedDeploymentRun, setup: QuorumDeviceSetup): Promise<void> {
   const { device, isAddition } = setup
   if (isAddition) await refuseIncompleteCluster(run, device)
   await run.keepLease()

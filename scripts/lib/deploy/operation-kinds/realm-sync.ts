@@ -7,37 +7,36 @@ import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
 import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
+import { listPlannedChanges } from '../step-writes.ts'
+import { defineOperation } from './define.ts'
 
 export const realmSync: OperationKind = {
   plan: ({ state }) =>
-    (state === null ? [] : listDueJobs(state)).map(({ host, job }) => ({
-      kind: 'realm-sync',
-      subject: `${job.get('realm')} on ${host}`,
-      title: 'synchronise the realm',
-      done: 'synchronised the realm',
-      hosts: [],
-      when: 'after-rollout',
-      queue: 'realms',
-      duration: variableTime('realm-sync', job.get('realm') ?? host),
-      async run({ run }) {
-        run.report({ kind: 'waiting', detail: `synchronising the realm "${job.get('realm')}" on ${host}` })
-        const warning = await syncRealm(run.commands, host, job)
-        if (warning === null) return
-        reportDeploymentWarningsOnce(run, [warning])
-        return { done: 'tried to synchronise the realm' }
-      },
-    })),
+    (state === null ? [] : listDueJobs(state)).map(({ host, job }) =>
+      defineOperation('realm-sync', `${job.get('realm')} on ${host}`, {
+        title: 'synchronise the realm',
+        done: 'synchronised the realm',
+        when: 'after-rollout',
+        queue: 'realms',
+        duration: variableTime('realm-sync', job.get('realm') ?? host),
+        async run({ run }) {
+          run.report({ kind: 'waiting', detail: `synchronising the realm "${job.get('realm')}" on ${host}` })
+          const warning = await syncRealm(run.commands, host, job)
+          if (warning === null) return
+          reportDeploymentWarningsOnce(run, [warning])
+          return { done: 'tried to synchronise the realm' }
+        },
+      }),
+    ),
 }
 
 function listDueJobs(state: RolloutState) {
   // A read-back has names only if its file changed and the node has the real API.
   const written = (state.readBacks ?? []).filter(({ names }) => names.length > 0).map(({ file }) => `/etc/pve/${file}`)
-  const changes = state.rollout.waves.flat().flatMap(({ writes }) => writes.flatMap((write) => write.changes))
-  const writers = changes
-    .filter(({ path }) => written.includes(path))
-    .flatMap(({ host }) => state.facts.get(host) ?? [])
+  const changes = listPlannedChanges(state.rollout).filter(({ path }) => written.includes(path))
+  const writers = changes.flatMap(({ host }) => state.facts.get(host) ?? [])
   const entries = (bundle: HostConfigBundle | null | undefined, file: string) =>
-    (bundle === null || bundle === undefined ? null : findBundleFileByPath(bundle, `/etc/pve/${file}`))?.entries ?? {}
+    (bundle && findBundleFileByPath(bundle, `/etc/pve/${file}`))?.entries ?? {}
   const oneWriterPerCluster = new Map(writers.map((fact) => [pmxcfsInstanceId(fact), fact])).values()
   return [...oneWriterPerCluster].flatMap(({ host, manifest }) => {
     const target = state.target.hosts[host]

@@ -10,9 +10,8 @@ import { estimateRelocation } from '../../hosts/operations/durations.ts'
 import type { OperationEffect } from '../../hosts/operations/operation.ts'
 import { findClusterGuestByVmid } from '../../proxmox/guests.ts'
 import { adviseToStart } from '../../proxmox/guests/stopped-guests.ts'
-import { migrateOrRenameGuest, type GuestMigrationOrRename } from '../relocation/migrate-and-rename.ts'
-import { planGuestMigrationsAndRenames } from '../relocation/plan-relocations.ts'
-import { refuseObstacles } from '../relocation/refuse-obstacles.ts'
+import { migrateOrRenameGuest, describeRelocation, type Relocation } from '../relocation/migrate-and-rename.ts'
+import { planGuestMigrationsAndRenames, refuseObstacles } from '../relocation/plan-relocations.ts'
 import { addLiveStorageUsers } from '../../proxmox/storage-users.ts'
 import type { DeployContext, DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
@@ -21,9 +20,12 @@ import {
   collectGuestRenames,
   collectStartedRelocations,
   findRenamedOrMovedGuests,
+  type GuestRenameOrMove,
 } from '../../hosts/state/guest-edits.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
-import { planRelocationRecords } from './relocation-records.ts'
+import { recordStartedRelocation, removeRelocationRecords } from '../../hosts/client/proxmox-guests.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { defineOperation, defineBookkeeping } from './define.ts'
 
 export const relocations: OperationKind = {
   async plan({ run: requested, facts, state, checks }) {
@@ -33,31 +35,17 @@ export const relocations: OperationKind = {
       if (needsRename && guest.tool === 'qm' && guest.unmanaged !== true && !facts.has(host))
         // The rename logs in to keep the VM's host keys.
         await checks.attempt(() => requireLoginForRename(run, host))
-    const changes = planned.flatMap((relocation) => {
-      const { needsMove, needsRename, restarts, guest, waitsFor } = relocation
-      if (waitsFor === undefined)
-        return needsMove || needsRename ? [relocateBeforeRollout(run.target, facts, relocation)] : []
-      // A VM restarts for its name, and a container to migrate.
-      const rename = { ...relocation, needsMove: false, restarts: restarts && guest.tool === 'qm' }
-      const move = { ...relocation, needsRename: false, restarts: restarts && guest.tool === 'pct' }
-      return [
-        ...(needsRename ? [relocateBeforeRollout(run.target, facts, rename)] : []),
-        migrateAfterRollout(run.target, facts, move, waitsFor),
-      ]
-    })
+    const changes = planned.flatMap((relocation) => planRelocation(run.target, facts, relocation))
     for (const { host, node, restarts } of planned)
       if (restarts) await checks.attempt(() => refuseUnstoppableDependants(run, node, host))
-    return [...planRelocationRecords(facts, planned), ...changes.map((change) => addDependants(run.target, change))]
+    return [...planRelocationRecords(facts, planned), ...changes]
   },
 }
 
 /** Asks the nodes only if a guest may have to move or to get a new name. */
 async function addUsersOfRelocatedGuests({ commands, target }: DeploymentRun, facts: LabFacts): Promise<LabRendering> {
-  const count =
-    findRenamedOrMovedGuests(facts, target).length +
-    collectGuestRenames(facts).size +
-    collectStartedRelocations(facts).size
-  if (count === 0) return target
+  const begun = collectGuestRenames(facts).size + collectStartedRelocations(facts).size
+  if (findRenamedOrMovedGuests(facts, target).length + begun === 0) return target
   const isAvailable = (node: string) => facts.get(node)?.pve?.isMounted === true
   return await addLiveStorageUsers(commands, target, isAvailable)
 }
@@ -71,52 +59,47 @@ async function requireLoginForRename({ session, progress }: DeploymentRun, host:
   })
 }
 
-function addDependants(lab: LabRendering, operation: DeployOperation): DeployOperation {
-  const { title, interrupts = [] } = operation
-  const names = findStorageDependants(lab, interrupts).map(({ name }) => name)
-  if (names.length === 0) return operation
-  return {
-    ...operation,
-    title: `${title}; shut down ${names.toReversed().join(', ')} meanwhile`,
-    interrupts: [...interrupts, ...names],
-  }
-}
-
-function relocateBeforeRollout(
-  lab: LabRendering,
-  facts: LabFacts,
-  relocation: GuestMigrationOrRename,
-): DeployOperation {
-  return {
-    ...describeOperation(relocation),
-    kind: 'relocate-guest',
-    when: 'before-rollout',
-    needsFreshFacts: true,
-    duration: estimateRelocation(lab, relocation),
-    run: ({ run }) => migrateOrRenameGuest({ ...run, target: lab }, facts, relocation),
-  }
-}
-
-function migrateAfterRollout(
-  lab: LabRendering,
-  facts: LabFacts,
-  move: GuestMigrationOrRename,
-  waitsFor: readonly string[],
-): DeployOperation {
-  return {
-    ...describeOperation(move),
-    kind: 'migrate-guest',
+function planRelocation(target: LabRendering, facts: LabFacts, relocation: Relocation): readonly DeployOperation[] {
+  const { host, needsMove, needsRename, restarts, guest, waitsFor } = relocation
+  const beforeRollout = (change: Relocation) =>
+    defineOperation('relocate-guest', host, {
+      ...describeOperation(target, change),
+      when: 'before-rollout',
+      needsFreshFacts: true,
+      run: ({ run }) => migrateOrRenameGuest({ ...run, target }, facts, change),
+    })
+  if (waitsFor === undefined) return needsMove || needsRename ? [beforeRollout(relocation)] : []
+  // A VM restarts for its name, and a container to migrate.
+  const rename = { ...relocation, needsMove: false, restarts: restarts && guest.tool === 'qm' }
+  const move = { ...relocation, needsRename: false, restarts: restarts && guest.tool === 'pct' }
+  const migration = defineOperation('migrate-guest', host, {
+    ...describeOperation(target, move),
     when: 'after-rollout',
     unchecked: `whether the steps remove what prevents its migration: ${waitsFor.join('; ')}`,
-    duration: estimateRelocation(lab, move),
-    run: (context) => checkAgainAndMigrate({ ...context, run: { ...context.run, target: lab } }, facts, move),
+    run: ({ run, state }) => checkAgainAndMigrate({ run: { ...run, target }, state }, facts, move),
+  })
+  return needsRename ? [beforeRollout(rename), migration] : [migration]
+}
+
+function describeOperation(lab: LabRendering, relocation: Relocation) {
+  const { host, restarts } = relocation
+  const restarted = restarts ? [host] : []
+  const dependants = findStorageDependants(lab, restarted).map(({ name }) => name)
+  const meanwhile = dependants.length === 0 ? '' : `; shut down ${dependants.toReversed().join(', ')} meanwhile`
+  return {
+    title: describeRelocation(relocation, 'rename', 'migrate') + meanwhile,
+    done: describeRelocation({ ...relocation, restarts: false }, 'renamed', 'migrated'),
+    hosts: [host],
+    interrupts: [...restarted, ...dependants],
+    queue: 'relocations',
+    duration: estimateRelocation(lab, relocation),
   }
 }
 
 async function checkAgainAndMigrate(
   { run, state }: DeployContext,
   facts: LabFacts,
-  planned: GuestMigrationOrRename,
+  planned: Relocation,
 ): Promise<OperationEffect<DeployContext> | void> {
   const live = (await findClusterGuestByVmid(run.commands, planned.node, planned.guest.vmid)) ?? planned.live
   if (live.node === planned.guest.node) return 'nothing-to-do'
@@ -129,18 +112,47 @@ async function checkAgainAndMigrate(
   await migrateOrRenameGuest(run, new Map(deployed), move)
 }
 
-function describeOperation({ host, guest, node, needsMove, needsRename, restarts }: GuestMigrationOrRename) {
-  const describe = (rename: string, migrate: string) =>
-    [
-      ...(needsRename ? [`${rename} in Proxmox VE`] : []),
-      ...(needsMove ? [`${migrate} from ${node} to ${guest.node}`] : []),
-    ].join(' and ')
-  return {
-    subject: host,
-    title: `${describe('rename', 'migrate')}${restarts ? ', with a restart' : ''}`,
-    done: describe('renamed', 'migrated'),
-    hosts: [host],
-    interrupts: restarts ? [host] : [],
-    queue: 'relocations',
-  }
+/**
+ * Records each migration and rename until a deployment is complete. After a failed run, the manifests cannot tell them
+ * from an administrator's changes, so the next run would neither finish them nor undo them for a reverted commit.
+ */
+function planRelocationRecords(facts: LabFacts, edits: readonly GuestRenameOrMove[]): readonly DeployOperation[] {
+  const started = collectStartedRelocations(facts)
+  return edits.flatMap(({ host, guest: { vmid }, node, needsMove, needsRename }) => {
+    if (!needsMove && !needsRename) return []
+    const earlier = started.get(vmid)
+    const isMove = needsMove || earlier?.isMove === true
+    const names = unique([...(earlier?.names ?? []), ...(needsRename ? [host] : [])])
+    return defineBookkeeping('record-relocation', host, {
+      title: 'record that its migration or rename has begun',
+      done: 'recorded that its migration or rename has begun',
+      when: 'before-rollout',
+      queue: 'relocations',
+      run: ({ run }) => recordStartedRelocation(run.session, node, { vmid, isMove, names }),
+    })
+  })
+}
+
+export const finishedRelocations: OperationKind = {
+  plan({ run: planned, facts, state, earlier }) {
+    // The manifests must be up to date before the records go.
+    const isComplete = planned.only.length === 0 && state !== null && (state.rollout.byHand ?? []).length === 0
+    if (!isComplete || planned.relocatesGuests !== true) return []
+    const toVmids = (hosts: readonly string[]) => hosts.flatMap((host) => planned.target.guests?.[host]?.vmid ?? [])
+    const added = toVmids(earlier.flatMap(({ kind, subject }) => (kind === 'record-relocation' ? [subject] : [])))
+    const excluded = toVmids(planned.without)
+    const recorded = unique([...collectStartedRelocations(facts).keys(), ...added])
+    const vmids = recorded.filter((vmid) => !excluded.includes(vmid))
+    if (vmids.length === 0) return []
+    const nodes = [...facts.values()].filter((fact) => (fact.guests ?? fact.relocations) !== undefined)
+    const finish = defineBookkeeping('finish-relocations', 'all nodes', {
+      title: 'record that the migrations and renames are finished',
+      done: 'recorded that the migrations and renames are finished',
+      when: 'after-rollout',
+      async run({ run }) {
+        for (const { host } of nodes) await removeRelocationRecords(run.session, host, vmids)
+      },
+    })
+    return [finish]
+  },
 }

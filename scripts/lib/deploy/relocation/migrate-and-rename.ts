@@ -1,18 +1,16 @@
-/**
- * Renames and migrates guests. These changes run without a rollback timer and are never rolled back.
- */
+/** Renames and migrates guests. These changes run without a rollback timer and are never rolled back. */
 import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
-import { kindOf } from '../../proxmox/guest-kinds.ts'
+import { kindOf, pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
 import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
-import { migrateGuest, formatMigrateCommand } from '../../proxmox/migrate-guest.ts'
+import { migrateGuest } from '../../proxmox/migrate-guest.ts'
 import { disableHostKeyRegeneration } from '../../proxmox/guests/prepare-system.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
-import type { LockedDeploymentRun, DeploymentRun } from '../../engine/run.ts'
+import type { DeploymentRun } from '../../engine/run.ts'
 import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
 import { rebuildDeployedStateFromManifests } from '../../hosts/state/deployed-rendering.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
@@ -21,60 +19,19 @@ import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { createGroupHealthCheck } from '../../engine/step/group-health-check.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
-import { isRunningUnderOldName } from './unfinished-renames.ts'
+import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
+import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 
-export interface GuestMigrationOrRename extends GuestRenameOrMove {
+export interface Relocation extends GuestRenameOrMove {
   readonly live: PveClusterGuestSummary
   readonly restarts: boolean
   /** The obstacles that the rollout removes. The guest migrates after it. */
   readonly waitsFor?: readonly string[]
 }
 
-type RelocatingRun = Pick<
-  DeploymentRun,
-  'target' | 'without' | 'acceptOutage' | 'session' | 'commands' | 'clock' | 'report'
-> &
-  Partial<Pick<LockedDeploymentRun, 'keepLease'>>
-
-export function deployedLab({ target }: Pick<DeploymentRun, 'target'>, facts: LabFacts) {
-  return rebuildDeployedStateFromManifests(target.lab, facts.values())
-}
-
-export function migrateCommand({ guest }: GuestRenameOrMove): readonly string[] {
-  return formatMigrateCommand({ type: kindOf(guest).type, vmid: guest.vmid, isRunning: true }, guest.node)
-}
-
-export function listGroupMargins(
-  run: Pick<DeploymentRun, 'target' | 'without'>,
-  facts: LabFacts,
-  { host, node, restarts }: GuestRenameOrMove & { readonly restarts?: boolean },
-) {
-  // The guests that use its storage do not notice a live migration.
-  const guestOrder = restarts === true ? listStorageUsers(run.target) : []
-  return createHostDowntimeModel(
-    listRenderedAvailabilityGroups({ ...deployedLab(run, facts), guestOrder }),
-    { [host]: node },
-    run.without,
-  )(host).groups
-}
-
-function describeRelocation({ guest, node, needsMove, needsRename, restarts }: GuestMigrationOrRename): string {
-  const actions = [
-    ...(needsRename ? ['gets its new name in Proxmox VE'] : []),
-    ...(needsMove ? [`migrates from ${node} to ${guest.node}`] : []),
-  ]
-  return `${actions.join(' and ')}${restarts ? ', with a restart' : ''}`
-}
-
-/**
- * Call for one guest at a time. Throws a FailureError on failure. After a failed or killed run, the next run does the
- * remaining work.
- */
-export async function migrateOrRenameGuest(
-  run: RelocatingRun,
-  facts: LabFacts,
-  relocation: GuestMigrationOrRename,
-): Promise<void> {
+/** Call for one guest at a time. After a FailureError or a killed run, the next run does the remaining work. */
+export async function migrateOrRenameGuest(run: DeploymentRun, facts: LabFacts, relocation: Relocation): Promise<void> {
   const { host, guest, node, needsMove, needsRename, restarts, live } = relocation
   if (!needsMove && !needsRename) return
   const touched = new Set(listGroupMargins(run, facts, relocation).map(({ group }) => group))
@@ -88,7 +45,7 @@ export async function migrateOrRenameGuest(
       isServing ? await createGroupHealthCheck(run.session, run.clock)(groups, run.without) : null,
     )
   await waitForHealth(`it is not safe to migrate or restart ${host}`, 60)
-  run.report({ kind: 'guest', host, detail: describeRelocation(relocation) })
+  run.report({ kind: 'guest', host, detail: describeRelocation(relocation, 'gets its new name', 'migrates') })
   const relocate = () => renameAndMigrate(run, relocation)
   await (restarts ? withDependantsStopped({ run }, node, host, relocate) : relocate())
   const destination = needsMove ? guest.node : node
@@ -97,10 +54,8 @@ export async function migrateOrRenameGuest(
   await waitForHealth(`the services of ${host} are not healthy on ${destination}`, 180)
 }
 
-async function renameAndMigrate(
-  run: RelocatingRun,
-  { host, guest, node, needsMove, needsRename, restarts, live }: GuestMigrationOrRename,
-): Promise<void> {
+async function renameAndMigrate(run: DeploymentRun, relocation: Relocation): Promise<void> {
+  const { host, guest, node, needsMove, needsRename, restarts, live } = relocation
   const cluster = new Cluster(run, node)
   const renamesVm = needsRename && guest.tool === 'qm'
   if (renamesVm && run.target.hosts[host]?.os !== 'other') await disableHostKeyRegeneration(run.session, host)
@@ -114,14 +69,32 @@ async function renameAndMigrate(
   if (needsMove) await migrateGuest(run, { guest: live, name: host, to: guest.node })
 }
 
-async function requireLogin(run: RelocatingRun, host: string): Promise<void> {
+export function deployedLab({ target }: DeploymentRun, facts: LabFacts) {
+  return rebuildDeployedStateFromManifests(target.lab, facts.values())
+}
+
+export function listGroupMargins(run: DeploymentRun, facts: LabFacts, { host, node, restarts }: Relocation) {
+  // The guests that use its storage do not notice a live migration.
+  const guestOrder = restarts ? listStorageUsers(run.target) : []
+  const groups = listRenderedAvailabilityGroups({ ...deployedLab(run, facts), guestOrder })
+  return createHostDowntimeModel(groups, { [host]: node }, run.without)(host).groups
+}
+
+/** `rename` and `migrate` are the verbs, in the tense that the message needs. */
+export function describeRelocation(relocation: Relocation, rename: string, migrate: string): string {
+  const actions = relocation.needsRename ? [`${rename} in Proxmox VE`] : []
+  if (relocation.needsMove) actions.push(`${migrate} from ${relocation.node} to ${relocation.guest.node}`)
+  return `${actions.join(' and ')}${relocation.restarts ? ', with a restart' : ''}`
+}
+
+async function requireLogin(run: DeploymentRun, host: string): Promise<void> {
   const problem = await waitForLogin(run, host, { seconds: 300 })
   if (problem === null) return
   throw stoppedError('guest-unreachable', host, `${host} is unreachable: ${problem.what}`, problem.next)
 }
 
 async function waitOrFail(
-  run: RelocatingRun,
+  run: DeploymentRun,
   host: string,
   what: string,
   seconds: number,
@@ -134,4 +107,13 @@ async function waitOrFail(
 function stoppedError(code: FailureCode, host: string, what: string, advice: string | null): FailureError {
   const next = advice === null ? `fix the problem and deploy again; ${ifOnlyTooSlow}` : `${advice}; then deploy again`
   return failed(code, host, { what, now: `the run stopped at ${host}`, next })
+}
+
+/**
+ * Proxmox VE keeps the old name of a running VM in the section "special:cloudinit" until its next start (qemu-server
+ * 9.2.6, QemuServer.pm).
+ */
+export async function isRunningUnderOldName(commands: PveQueryRunner, node: string, vmid: number): Promise<boolean> {
+  const path = pmxcfsGuestPath({ node, type: 'qemu', vmid })
+  return parseGuestConfig((await readPmxcfsFiles(commands, node, [path])).get(path) ?? '').bootedWith.has('name')
 }

@@ -7,59 +7,46 @@ import { uncollectedChecks, type Checks } from '../../hosts/operations/checks.ts
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import { findClusterGuestByVmid, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import type { LockedDeploymentRun, DeploymentRun } from '../../engine/run.ts'
-import { findRenamedOrMovedGuests, collectGuestRenames, type GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
+import type { DeploymentRun } from '../../engine/run.ts'
+import {
+  findRenamedOrMovedGuests,
+  collectGuestRenames,
+  collectStartedRelocations,
+  type GuestRenameOrMove,
+} from '../../hosts/state/guest-edits.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
-import type { MigrationObstacleKind } from '../../proxmox/guests/mobility/migration-obstacles.ts'
-import { addUnfinishedRenames } from './unfinished-renames.ts'
-import { deployedLab, listGroupMargins, migrateCommand, type GuestMigrationOrRename } from './migrate-and-rename.ts'
-import { refuseObstacles } from './refuse-obstacles.ts'
-
-/** A read-only run does not hold the lease. */
-type MaybeLockedRun = Pick<
-  DeploymentRun,
-  | 'target'
-  | 'renderers'
-  | 'only'
-  | 'without'
-  | 'acceptOutage'
-  | 'postponeRestarts'
-  | 'relocatesGuests'
-  | 'session'
-  | 'commands'
-  | 'clock'
-  | 'report'
-  | 'progress'
-> &
-  Partial<Pick<LockedDeploymentRun, 'keepLease'>>
+import type { MigrationObstacleKind, MigrationObstacle } from '../../proxmox/guests/mobility/migration-obstacles.ts'
+import { createMigrationCheck } from '../../proxmox/guests/mobility/migration-check.ts'
+import type { ResumeInput } from '../../engine/operation-kind.ts'
+import { formatMigrateCommand } from '../../proxmox/migrate-guest.ts'
+import { listPlannedChanges } from '../step-writes.ts'
+import { deployedLab, listGroupMargins, isRunningUnderOldName, type Relocation } from './migrate-and-rename.ts'
 
 /**
  * Changes nothing. Refuses (exit 4) each migration or rename that is not safe. `rollout` may remove obstacles, such as
  * a missing bridge.
  */
 export async function planGuestMigrationsAndRenames(
-  run: MaybeLockedRun,
+  run: ResumeInput['run'],
   facts: LabFacts,
   rollout: Pick<Rollout, 'waves'> = { waves: [] },
   checks: Checks = uncollectedChecks,
-): Promise<readonly GuestMigrationOrRename[]> {
+): Promise<readonly Relocation[]> {
   const renames = collectGuestRenames(facts)
   const [refusal] =
     renames.size === 0 ? [] : findGuestRenameRefusals(renames, deployedLab(run, facts).hosts, run.renderers)
   if (refusal !== undefined)
     throw refused('guest-rename-refused', refusal.host, { what: refusal.why, next: refusal.waysOut.join('; or ') })
   if (run.relocatesGuests !== true) return []
-  const { commands } = run
-  const edits = await addUnfinishedRenames(commands, facts, run, findRenamedOrMovedGuests(facts, run.target))
-  const relocations: GuestMigrationOrRename[] = []
+  const edits = await listRenamesAndMoves(run, facts)
+  const relocations: Relocation[] = []
   const selected = edits.filter(({ host, node, guest }) =>
     [host, node, guest.node].some((name) => isHostSelectedByOnlyOption(run, name)),
   )
-  const planRelocation = async (edit: GuestRenameOrMove): Promise<GuestMigrationOrRename> => {
+  const planRelocation = async (edit: GuestRenameOrMove): Promise<Relocation> => {
     const { host, guest, node } = edit
-    const live = [node, guest.node].every((name) => facts.has(name))
-      ? await findClusterGuestByVmid(commands, node, edit.guest.vmid)
-      : undefined
+    const hasNodes = facts.has(node) && facts.has(guest.node)
+    const live = hasNodes ? await findClusterGuestByVmid(run.commands, node, guest.vmid) : undefined
     if (live === undefined)
       throw refused('node-excluded', host, {
         what: `${host} cannot be migrated or renamed without ${node} and ${guest.node}`,
@@ -80,24 +67,30 @@ export async function planGuestMigrationsAndRenames(
   return relocations
 }
 
-function listObstaclesThatStepsMayRemove({ waves }: Pick<Rollout, 'waves'>, node: string): MigrationObstacleKind[] {
-  const changes = waves.flat().flatMap(({ writes }) => writes.flatMap((write) => write.changes))
-  return changes.flatMap(({ host, path }): MigrationObstacleKind[] => {
-    if (path === '/etc/pve/datacenter.cfg') return ['bandwidth']
-    if (path === '/etc/pve/storage.cfg') return ['storage']
-    return host === node && path.startsWith('/etc/network/interfaces') ? ['bridge'] : []
-  })
+/** Includes the VMs that an earlier run renamed but did not reboot. Renaming a VM again only reboots it. */
+async function listRenamesAndMoves(run: DeploymentRun, facts: LabFacts): Promise<readonly GuestRenameOrMove[]> {
+  const { commands, target, without } = run
+  const byHost = new Map(findRenamedOrMovedGuests(facts, target).map((edit) => [edit.host, edit]))
+  const reported = [...facts.values()].flatMap((fact) => fact.guests ?? [])
+  const newNames = new Set(collectGuestRenames(facts).values())
+  const started = collectStartedRelocations(facts)
+  for (const [host, guest] of Object.entries(target.guests ?? {})) {
+    const edit = byHost.get(host)
+    const wasRenamed = newNames.has(host) || started.get(guest.vmid)?.names.includes(host) === true
+    if (!wasRenamed || without.includes(host)) continue
+    if (guest.tool !== 'qm' || target.hosts[host]?.os === 'other' || edit?.needsRename === true) continue
+    const node = reported.find((each) => each.vmid === guest.vmid && each.node !== null)?.node
+    if (node == null || !facts.has(node) || !(await isRunningUnderOldName(commands, node, guest.vmid))) continue
+    byHost.set(host, { host, guest, node, needsMove: edit?.needsMove === true, needsRename: true })
+  }
+  return [...byHost.values()]
 }
 
 /**
  * Skips the restart, with a warning, if restarts are postponed or the guest must keep running. A container needs a
  * restart to migrate, and a managed VM needs one to get its new name.
  */
-function applyRestartPolicy(
-  run: Pick<DeploymentRun, 'progress' | 'target' | 'postponeRestarts' | 'report'>,
-  edit: GuestRenameOrMove,
-  live: PveClusterGuestSummary,
-): GuestMigrationOrRename {
+function applyRestartPolicy(run: DeploymentRun, edit: GuestRenameOrMove, live: PveClusterGuestSummary): Relocation {
   const { host, guest, node } = edit
   const takesNewName = edit.needsRename && run.target.hosts[host]?.os !== 'other'
   if (guest.tool === 'qm' && takesNewName && live.hasUnknownStatus === true)
@@ -108,7 +101,8 @@ function applyRestartPolicy(
   const restarts = live.isRunning && (guest.tool === 'pct' ? edit.needsMove : takesNewName)
   const isHeld = restarts && (guest.keepsRunning === true || findRestartBlocker(run.target, host) !== undefined)
   if (!restarts || (run.postponeRestarts !== true && !isHeld)) return { ...edit, live, restarts }
-  const command = guest.tool === 'pct' ? migrateCommand(edit).join(' ') : `qm reboot ${guest.vmid}`
+  const migration = formatMigrateCommand({ type: 'lxc', vmid: guest.vmid, isRunning: true }, guest.node)
+  const command = guest.tool === 'pct' ? migration.join(' ') : `qm reboot ${guest.vmid}`
   const dependants = findStorageDependants(run.target, [host]).map(({ name }) => name)
   const first = dependants.length === 0 ? '' : `shut down ${dependants.toReversed().join(', ')} and `
   const what = guest.tool === 'pct' ? `stays on ${node}` : 'keeps its old host name'
@@ -120,11 +114,7 @@ function applyRestartPolicy(
   return { ...edit, live, restarts: false, needsMove: edit.needsMove && guest.tool === 'qm' }
 }
 
-function refuseOutage(
-  run: Pick<DeploymentRun, 'target' | 'without' | 'acceptOutage'>,
-  facts: LabFacts,
-  relocation: GuestMigrationOrRename,
-): void {
+function refuseOutage(run: DeploymentRun, facts: LabFacts, relocation: Relocation): void {
   const { host, restarts } = relocation
   const margins = restarts ? listGroupMargins(run, facts, relocation) : []
   const belowMin = margins.filter(({ group, during, needs }) => during < needs && !run.acceptOutage.includes(group))
@@ -134,4 +124,61 @@ function refuseOutage(
     what: `restarting ${host} would take ${groups} below its minimum`,
     next: `to accept the outage, add --accept-outage ${groups}`,
   })
+}
+
+function listObstaclesThatStepsMayRemove(rollout: Pick<Rollout, 'waves'>, node: string): MigrationObstacleKind[] {
+  return listPlannedChanges(rollout).flatMap(({ host, path }): MigrationObstacleKind[] => {
+    if (path === '/etc/pve/datacenter.cfg') return ['bandwidth']
+    if (path === '/etc/pve/storage.cfg') return ['storage']
+    return host === node && path.startsWith('/etc/network/interfaces') ? ['bridge'] : []
+  })
+}
+
+/** `ignoredKinds` are the obstacles that the run removes before the migration. Returns those of them that exist. */
+export async function refuseObstacles(
+  run: DeploymentRun,
+  relocation: Relocation,
+  earlier: readonly Relocation[],
+  all: readonly GuestRenameOrMove[],
+  ignoredKinds: readonly MigrationObstacleKind[] = [],
+): Promise<readonly MigrationObstacle[]> {
+  const found = await queryMigrationObstacles(run, relocation, earlier, all)
+  const obstacles = found.filter(({ kind }) => !ignoredKinds.includes(kind))
+  if (obstacles.length === 0) return found
+  const { host, guest } = relocation
+  const what = `${host} cannot migrate to ${guest.node}: ${obstacles.map((each) => each.what).join('; ')}`
+  throw refused('guest-migration-blocked', host, { what, next: adviseNextStep(relocation, obstacles) })
+}
+
+/** `earlier` are the relocations planned so far. Guests that migrate to the same node also need memory there. `all` includes the later ones. */
+export async function queryMigrationObstacles(
+  { target, commands }: DeploymentRun,
+  { guest, node, live }: Relocation,
+  earlier: readonly Relocation[],
+  all: readonly GuestRenameOrMove[],
+): Promise<readonly MigrationObstacle[]> {
+  const check = await createMigrationCheck(commands, node, [live], {
+    antiAffinity: target.antiAffinity,
+    earlier: earlier.flatMap((each) => (each.needsMove ? [{ guest: each.live, to: each.guest.node }] : [])),
+    destinations: new Map(all.flatMap((each) => (each.needsMove ? [[each.guest.vmid, each.guest.node] as const] : []))),
+  })
+  // If the lab has a cluster, the nodes join it before any guest migrates.
+  const files = target.hosts[guest.node]?.parts.flatMap((part) => part.files) ?? []
+  const isLabCluster = files.some(({ path }) => path === '/etc/pve/corosync.conf')
+  const members = check.files.get('corosync.conf')?.match(/(?<=^\s*name: *)\S+/gm) ?? ([] as string[])
+  if (!isLabCluster && !members.includes(guest.node))
+    return [{ kind: 'cluster', what: `${node} and ${guest.node} are not in the same cluster` }]
+  return await check.findObstacles(live, guest.node)
+}
+
+/** The obstacles that are removed on the nodes, or go away by themselves. */
+const outsideTheLab: readonly MigrationObstacleKind[] = ['status', 'lock', 'snapshot', 'space', 'replication']
+
+function adviseNextStep({ host, guest, node }: Relocation, obstacles: readonly MigrationObstacle[]): string {
+  const restore = `restore  node: ${node}  in guests/${host}.yaml`
+  if (obstacles.some(({ kind }) => kind === 'cluster'))
+    return `${restore}, or back the guest up, restore it on ${guest.node} and remove it from ${node}`
+  if (obstacles.every(({ kind }) => outsideTheLab.includes(kind)))
+    return `fix the problem in Proxmox VE and deploy again, or ${restore}`
+  return `${restore}, fix the problem in a separate deployment, then migrate the guest`
 }

@@ -1,8 +1,8 @@
 /** Maps IP addresses to the hosts of the lab. Pure. */
 import type { LabIpAddressAssignment } from '../../bundle/lab-traffic.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { canonicalIpAddressKey } from './address-and-port-ranges.ts'
-import type { HostSocketsAndAddresses } from './read-network.ts'
+import { ipKey } from './ranges.ts'
+import type { HostNetworks } from './read-network.ts'
 
 export interface LabHostMatchedByIp {
   /** Null for a virtual IP of the lab that no host reported as its own. */
@@ -13,7 +13,7 @@ export interface LabHostMatchedByIp {
   readonly sources: readonly string[]
 }
 
-export interface LabIpAddressIndex {
+export interface AddressBook {
   /** Null for a client outside the lab. */
   findPeer(ip: string): LabHostMatchedByIp | null
   /** Returns the lab's entry for an address. */
@@ -24,51 +24,39 @@ export interface LabIpAddressIndex {
   otherNodes(host: string): readonly (readonly string[])[]
 }
 
-/**
- * `networks` is what the hosts reported. It may include addresses that the lab does not list, such as those of a
- * storage network.
- */
-export function buildLabIpAddressIndex(
-  { hosts, traffic }: LabRendering,
-  networks: ReadonlyMap<string, HostSocketsAndAddresses>,
-): LabIpAddressIndex {
-  const listed = new Map(traffic?.addresses.map((address) => [canonicalIpAddressKey(address.ip), address]))
+/** The hosts may report addresses that the lab does not list, such as those of a storage network. */
+export function buildAddressBook({ hosts, traffic }: LabRendering, networks: HostNetworks): AddressBook {
+  const listed = new Map(traffic?.addresses.map((address) => [ipKey(address.ip), address]))
   const reported = new Map<string, string>()
-  for (const [host, { addresses }] of networks)
-    for (const { ip } of addresses) reported.set(canonicalIpAddressKey(ip), host)
+  for (const [host, { addresses }] of networks) for (const { ip } of addresses) reported.set(ipKey(ip), host)
   // A rendering by an older release has only the management addresses.
   if (traffic === undefined) {
-    for (const { host, way } of Object.values(hosts))
-      for (const ip of way.addresses) reported.set(canonicalIpAddressKey(ip), host)
+    for (const { host, way } of Object.values(hosts)) for (const ip of way.addresses) reported.set(ipKey(ip), host)
   }
   const hostAddresses = (host: string): readonly string[] =>
     (traffic?.addresses ?? []).filter((address) => address.host === host).map(({ ip }) => ip)
   // A flow's "from" list cannot name a host that leaves the lab, or a host that has the same name as a network.
   const canName = (host: string): boolean =>
     hosts[host]?.leaves !== true && !Object.hasOwn(traffic?.networks ?? {}, host)
+  const nodes = Object.values(hosts).filter(({ kind, leaves }) => kind === 'node' && leaves !== true)
   return {
     hostAddresses,
-    labAddress: (ip) => listed.get(canonicalIpAddressKey(ip)),
+    labAddress: (ip) => listed.get(ipKey(ip)),
     findPeer(ip) {
-      const entry = listed.get(canonicalIpAddressKey(ip))
-      const host = entry?.host ?? reported.get(canonicalIpAddressKey(ip)) ?? null
-      if (host === null) {
-        return entry === undefined ? null : { host, label: `the virtual IP ${ip}`, sources: [ip] }
-      }
+      const entry = listed.get(ipKey(ip))
+      const host = entry?.host ?? reported.get(ipKey(ip)) ?? null
+      if (host === null) return entry === undefined ? null : { host, label: `the virtual IP ${ip}`, sources: [ip] }
       const labels = entry === undefined ? [ip] : entry.host === null ? [host, ip] : [host]
       return { host, label: `${host} (${ip})`, sources: canName(host) ? labels : [ip] }
     },
     otherNodes: (node) =>
-      Object.values(hosts)
-        .filter(
-          ({ host, kind, platform, leaves }) =>
-            host !== node && kind === 'node' && platform === hosts[node]?.platform && leaves !== true,
-        )
+      nodes
+        .filter(({ host, platform }) => host !== node && platform === hosts[node]?.platform)
         .map(({ host, way }) => {
           const seen = networks.get(host)?.addresses.map(({ ip }) => ip) ?? []
           const inLab = hostAddresses(host)
           const management = way.addresses.filter((ip) => inLab.includes(ip))
-          return [...management, ...inLab, ...seen.filter((ip) => !listed.has(canonicalIpAddressKey(ip)))]
+          return [...management, ...inLab, ...seen.filter((ip) => !listed.has(ipKey(ip)))]
         }),
   }
 }

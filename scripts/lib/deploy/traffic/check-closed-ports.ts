@@ -1,146 +1,198 @@
 /** Finds connections that could not reconnect after a rollout's firewall steps. */
 import pLimit from 'p-limit'
-import type { Renderer } from '../../../../renderers/renderer.ts'
+import type { Renderer, FlowSnippet, SuggestedFlow } from '../../../../renderers/renderer.ts'
 import type { StepChangesOnHost } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { runProbesAndListFailures } from '../../hosts/probe.ts'
-import type { Session } from '../../hosts/session.ts'
-import type { DeployRequest } from '../../engine/request.ts'
 import { maxConcurrentHosts } from '../../hosts/state/survey.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import { buildLabIpAddressIndex } from './address-book.ts'
-import { findConnectionsBlockedByNewFilter, type HostWithStricterPacketFilter } from './closed-connections.ts'
-import { findingsForBlockedConnections, acceptOutageIdForClosedPorts } from './closed-port-findings.ts'
-import { findPacketFilterChanges, type PacketFilterChange } from './filter-changes.ts'
-import { isPacketFilterStricter } from './filter-rules.ts'
-import { emptyFirewallCheckFindings, type BlockingFirewallFinding, type FirewallCheckFindings } from './findings.ts'
-import { readHostSocketsAndAddresses, type HostSocketsAndAddresses } from './read-network.ts'
-import { markClosingUnusedPortsIntended } from './retired-ports.ts'
+import type { ServiceNetworkFlow } from '../../bundle/lab-traffic.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { collectWrittenHosts } from '../step-writes.ts'
+import { buildAddressBook } from './address-book.ts'
+import { findClosedConnections, type ClosingHost, type ClosedConnection } from './closed-connections.ts'
+import { findPacketFilterChanges, isPacketFilterStricter } from './packet-filter.ts'
+import {
+  noTrafficFindings,
+  formatSortedShortList,
+  numbersAndIpsInServiceSettings,
+  renderDeployedFlows,
+  type FirewallCheckFindings,
+  type TrafficRun,
+} from './traffic-check.ts'
+import { readHostNetworks, type HostNetwork, type HostQueryResults } from './read-network.ts'
+import { containsPorts } from './ranges.ts'
+import { cephPorts } from './connections.ts'
 
-type Request = Pick<DeployRequest, 'target' | 'renderers' | 'renderCommit' | 'acceptOutage' | 'deployerHosts'> & {
-  readonly session: Session
-}
-
-export interface FirewallPortClosureCheck {
+export interface PortCheck {
   readonly findings: FirewallCheckFindings
-  /**
-   * Repeats the check just before a step, on the hosts where the step's `writes` close ports. Queries no host if the
-   * step closes none.
-   */
+  /** Repeats the check just before a step. Queries only the hosts on which the step's `writes` close ports. */
   repeat(writes: readonly StepChangesOnHost[]): Promise<FirewallCheckFindings>
 }
 
 /** The rollout layers of VPNs and network interfaces. */
 const networkLayers: readonly number[] = [4, 6, 7]
 
+interface CheckContext {
+  readonly run: TrafficRun
+  readonly state: RolloutState
+  /** That of the service that provides the packet filter. */
+  readonly renderer: Renderer
+}
+
 /** Queries no host unless the rollout changes a packet filter. */
-export async function checkFirewallClosesPortsInUse(
-  request: Request,
-  state: RolloutState,
-): Promise<FirewallPortClosureCheck> {
-  const renderer = request.renderers.find(({ packetFilter }) => packetFilter !== undefined)
-  const closingHosts =
-    renderer === undefined ? [] : await findClosingHosts(request, state, findPacketFilterChanges(state, renderer))
+export async function checkFirewallClosesPortsInUse(run: TrafficRun, state: RolloutState): Promise<PortCheck> {
+  const renderer = run.renderers.find(({ packetFilter }) => packetFilter !== undefined)
+  const closingHosts = renderer === undefined ? [] : await findClosingHosts({ run, state, renderer })
   if (renderer === undefined || closingHosts.length === 0)
-    return { findings: emptyFirewallCheckFindings, repeat: () => Promise.resolve(emptyFirewallCheckFindings) }
+    return { findings: noTrafficFindings, repeat: () => Promise.resolve(noTrafficFindings) }
   const existing = [...state.facts.values()].filter(({ isUncreated }) => isUncreated !== true).map(({ host }) => host)
   // Query all hosts, because the others report their own addresses and their outgoing UDP connections.
-  const initial = await readHostSocketsAndAddresses(request.session, existing)
-  const context = { request, state, renderer }
+  const initial = await readHostNetworks(run.session, existing)
+  const context = { run, state, renderer }
   return {
-    findings: await buildFindings(context, closingHosts, initial.answers, initial.unreadable),
+    findings: await buildFindings(context, closingHosts, initial),
     async repeat(writes) {
-      const due = closingHosts.filter((each) =>
-        writes.some(
-          ({ host, changes }) => host === each.host && changes.some(({ part }) => part === portClosingPart(each)),
-        ),
-      )
-      if (due.length === 0) return emptyFirewallCheckFindings
-      const fresh = await readHostSocketsAndAddresses(
-        request.session,
-        due.map(({ host }) => host),
-      )
-      const previousAnswers = [...initial.answers].filter(([host]) => !fresh.unreadable.has(host))
-      return buildFindings(context, due, new Map([...previousAnswers, ...fresh.answers]), fresh.unreadable)
+      const due = closingHosts.filter((closing) => writes.some((write) => closesPorts(write, closing)))
+      if (due.length === 0) return noTrafficFindings
+      const hosts = due.map(({ host }) => host)
+      const { answers, unreadable } = await readHostNetworks(run.session, hosts)
+      const previous = [...initial.answers].filter(([host]) => !unreadable.has(host))
+      return buildFindings(context, due, { answers: new Map([...previous, ...answers]), unreadable })
     },
   }
 }
 
-async function findClosingHosts(
-  request: Request,
-  state: RolloutState,
-  changes: readonly PacketFilterChange[],
-): Promise<readonly HostWithStricterPacketFilter[]> {
+/** If the packet filter is installed but stopped, its first step closes the ports, because that starts the filter. */
+function closesPorts(write: StepChangesOnHost, { host, before, after, isEnforced, parts }: ClosingHost): boolean {
+  const closingPart = before !== null && !isEnforced ? (parts[0] ?? after.closingPart) : after.closingPart
+  return write.host === host && write.changes.some(({ part }) => part === closingPart)
+}
+
+async function findClosingHosts({ run, state, renderer }: CheckContext): Promise<readonly ClosingHost[]> {
   const limit = pLimit(maxConcurrentHosts)
   const networkSteps = state.rollout.waves.flat().filter(({ layer }) => networkLayers.includes(layer))
-  const readdressedHosts = new Set(networkSteps.flatMap(({ writes }) => writes.map(({ host }) => host)))
+  const readdressed = collectWrittenHosts(networkSteps)
   const isCephDescribed = Object.values(state.target.hosts).some(({ services }) => Object.hasOwn(services, 'ceph'))
-  const all = await mapConcurrently(changes, async (change): Promise<HostWithStricterPacketFilter> => {
+  const all = await mapConcurrently(findPacketFilterChanges(state, renderer), async (change): Promise<ClosingHost> => {
     const { host, before } = change
     const canProbe = before !== null && state.facts.has(host)
     const isEnforced =
-      canProbe && (await limit(runProbesAndListFailures, host, request.session, [before.isEnforced])).length === 0
+      canProbe && (await limit(runProbesAndListFailures, host, run.session, [before.isEnforced])).length === 0
     const routes = [state.before[host]?.way, state.target.hosts[host]?.way].flatMap((route) => route ?? [])
     const sshPorts = routes.flatMap(({ port, otherPorts = [] }) => [port, ...otherPorts])
-    const deployerHosts = [...(request.deployerHosts ?? []), ...routes.flatMap(({ via }) => via)]
-    return {
-      ...change,
-      isEnforced,
-      movesAddresses: readdressedHosts.has(host),
-      sshPorts,
-      deployerHosts,
-      isCephDescribed,
-    }
+    const deployerHosts = [...(run.deployerHosts ?? []), ...routes.flatMap(({ via }) => via)]
+    return { ...change, isEnforced, movesAddresses: readdressed.has(host), sshPorts, deployerHosts, isCephDescribed }
   })
-  return all.filter(
-    ({ isEnforced, before, after }) => !isEnforced || isPacketFilterStricter(before?.rules ?? [], after.rules),
-  )
-}
-
-/**
- * Returns the service part whose step closes ports. If the packet filter is installed but stopped, that is its first
- * step, because the filter then starts dropping packets.
- */
-function portClosingPart({ before, after, isEnforced, parts }: HostWithStricterPacketFilter): string {
-  return before !== null && !isEnforced ? (parts[0] ?? after.closingPart) : after.closingPart
+  return all.filter((each) => !each.isEnforced || isPacketFilterStricter(each.before?.rules ?? [], each.after.rules))
 }
 
 async function buildFindings(
-  {
-    request,
-    state,
-    renderer,
-  }: { readonly request: Request; readonly state: RolloutState; readonly renderer: Renderer },
-  closingHosts: readonly HostWithStricterPacketFilter[],
-  networks: ReadonlyMap<string, HostSocketsAndAddresses>,
-  unreadable: ReadonlyMap<string, string>,
+  context: CheckContext,
+  closingHosts: readonly ClosingHost[],
+  { answers, unreadable }: HostQueryResults<HostNetwork>,
 ): Promise<FirewallCheckFindings> {
-  const { target, acceptOutage } = request
-  const addressIndex = buildLabIpAddressIndex(target, networks)
-  const closed = closingHosts.flatMap((host) => findConnectionsBlockedByNewFilter(host, networks, addressIndex))
-  const listed = (target.traffic?.flows ?? [])
-    .filter(({ service }) => service === renderer.service)
-    .map(({ title }) => title)
-  const found = findingsForBlockedConnections(
-    await markClosingUnusedPortsIntended(request, state, renderer.service, closed),
-    acceptOutage,
-    (flows) => {
-      if (renderer.flowSnippet === undefined)
-        throw new Error(`the renderer "${renderer.service}" has a packet filter, but no flowSnippet`)
-      return renderer.flowSnippet(flows, listed)
-    },
-  )
-  const isBlocking = (host: string): boolean =>
-    closingHosts.some((each) => each.host === host) && !acceptOutage.includes(acceptOutageIdForClosedPorts(host))
-  const unchecked = [...unreadable].map(([host, reason]): BlockingFirewallFinding => ({
-    hosts: [host],
-    what: `the connections of ${host} cannot be checked before ports are closed: ${reason}`,
-    fix: `check that ${host} can be reached, and that "ss -Htuna" and "ip -o addr show" work there (package iproute2)`,
-    ids: isBlocking(host) ? [acceptOutageIdForClosedPorts(host)] : [],
-  }))
-  return {
-    blockers: [...found.blockers, ...unchecked.filter(({ ids }) => ids.length > 0)],
-    warnings: [...found.warnings, ...unchecked.filter(({ ids }) => ids.length === 0).map(({ what }) => what)],
-    snippets: found.snippets,
+  const { target, acceptOutage } = context.run
+  const book = buildAddressBook(target, answers)
+  const closed = closingHosts.flatMap((host) => findClosedConnections(host, answers, book))
+  const found = judgeConnections(context, await excuseRetiredPorts(context, closed))
+  const blockers = [...found.blockers]
+  const warnings = [...found.warnings]
+  for (const [host, reason] of unreadable) {
+    const what = `the connections of ${host} cannot be checked before ports are closed: ${reason}`
+    const fix = `check that ${host} can be reached, and that "ss -Htuna" and "ip -o addr show" work there (package iproute2)`
+    const isBlocking = closingHosts.some((each) => each.host === host) && !acceptOutage.includes(outageId(host))
+    if (isBlocking) blockers.push({ hosts: [host], what, fix, ids: [outageId(host)] })
+    else warnings.push(what)
   }
+  return { blockers, warnings, snippets: found.snippets }
+}
+
+/** A host's first packet filter may close the ports that a service of the lab stops using in this run. */
+async function excuseRetiredPorts(context: CheckContext, closed: ClosedConnection[]): Promise<ClosedConnection[]> {
+  const { run, state, renderer } = context
+  const steps = state.rollout.waves.flat().filter(({ service }) => service !== renderer.service)
+  const changedServices = (host: string): readonly string[] =>
+    steps.filter(({ writes }) => writes.some((write) => write.host === host)).map(({ service }) => service)
+  const mayBeRetired = ({ host, client, isIntended }: ClosedConnection): boolean =>
+    client !== null && !isIntended && changedServices(host).length > 0
+  if (!closed.some(mayBeRetired)) return closed
+  const deployedFlows = await renderDeployedFlows(run, state)
+  const isRetired = (connection: ClosedConnection, service: string): boolean => {
+    if (hasPort(state.target.traffic?.flows ?? [], service, connection)) return false
+    if (deployedFlows !== null) return hasPort(deployedFlows, service, connection)
+    const { host, port } = connection
+    const before = numbersAndIpsInServiceSettings([state.before[host]], service)
+    const after = numbersAndIpsInServiceSettings([state.target.hosts[host]], service)
+    return before?.has(String(port)) === true && after?.has(String(port)) !== true
+  }
+  return closed.map((connection) =>
+    mayBeRetired(connection) && changedServices(connection.host).some((service) => isRetired(connection, service))
+      ? { ...connection, isIntended: true }
+      : connection,
+  )
+}
+
+function hasPort(flows: readonly ServiceNetworkFlow[], service: string, connection: ClosedConnection): boolean {
+  const { host, protocol, port } = connection
+  return flows
+    .filter((flow) => flow.service === service && flow.to.includes(host))
+    .flatMap(({ traffic }) => traffic)
+    .some((each) => 'ports' in each && each.protocol === protocol && containsPorts(each.ports, port))
+}
+
+/** Returns the --accept-outage value that lets a host close ports that are in use. */
+function outageId(host: string): string {
+  return `ports@${host}`
+}
+
+function judgeConnections(context: CheckContext, closed: readonly ClosedConnection[]): FirewallCheckFindings {
+  const inLab = closed.filter(({ client, isIntended }) => client !== null && !isIntended)
+  const isAccepted = ({ host }: ClosedConnection) => context.run.acceptOutage.includes(outageId(host))
+  const blocking = inLab.filter((connection) => !isAccepted(connection))
+  const intended = closed.filter((each) => each.client !== null && each.isIntended && each.isEstablished)
+  const external = closed.filter(({ client }) => client === null)
+  const warnings = describeConnections(inLab.filter(isAccepted)).map(
+    (text) => `${text} (accepted with --accept-outage)`,
+  )
+  for (const text of describeConnections(intended))
+    warnings.push(`${text}: the lab no longer has that flow, so they cannot reconnect`)
+  for (const text of describeConnections(external))
+    warnings.push(`${text}: clients outside the lab cannot reconnect, unless you add a flow for them`)
+  if (blocking.length === 0) return { blockers: [], warnings, snippets: [] }
+  const { snippet, oneLine } = suggestFlows(context, blocking)
+  const hosts = unique(blocking.map(({ host }) => host)).toSorted()
+  const what = `${describeConnections(blocking).join('; ')}; open connections would continue, but the next reconnect would fail`
+  const fix = `${blocking.some(({ isCeph }) => isCeph) ? 'list the nodes and clients of Ceph in services/ceph.yaml, or ' : ''}add to the lab's ${snippet.file}: ${oneLine}`
+  return { blockers: [{ hosts, what, fix, ids: hosts.map(outageId) }], warnings, snippets: [snippet] }
+}
+
+/** Returns one sentence per host and port. All Ceph ports share one sentence. */
+function describeConnections(closed: readonly ClosedConnection[]): readonly string[] {
+  return [...groupByKey(closed, (each) => `${each.host} ${flowName(each)}`).values()].map((group) => {
+    const { host, protocol, isCeph } = group[0]!
+    const ports = `${protocol.toUpperCase()} ${formatSortedShortList(group.map(({ port }) => String(port)))}`
+    const clients = formatSortedShortList(group.map(({ client, peer }) => client?.label ?? peer))
+    const use = group.some(({ isEstablished }) => isEstablished) ? 'in use by' : 'needed by'
+    return `${host} closes ${ports}${isCeph ? ' (Ceph, see /etc/pve/ceph.conf)' : ''}, ${use} ${clients}`
+  })
+}
+
+/** A Ceph flow gets the whole port range, because a daemon may listen on another port after its next start. */
+function suggestFlows({ run, renderer }: CheckContext, closed: readonly ClosedConnection[]): FlowSnippet {
+  if (renderer.flowSnippet === undefined)
+    throw new Error(`the renderer "${renderer.service}" has a packet filter, but no flowSnippet`)
+  const flows = [...groupByKey(closed, flowName)].map(([name, group]): SuggestedFlow => {
+    const { protocol, isCeph, port } = group[0]!
+    const from = unique(group.flatMap(({ client }) => client?.sources ?? [])).toSorted()
+    const to = unique(group.map(({ host }) => host)).toSorted()
+    return { name, from, to, protocol, ports: isCeph ? cephPorts : [port] }
+  })
+  const listed = (run.target.traffic?.flows ?? []).filter(({ service }) => service === renderer.service)
+  const titles = listed.map(({ title }) => title)
+  return renderer.flowSnippet(flows, titles)
+}
+
+function flowName({ isCeph, protocol, port }: ClosedConnection): string {
+  return isCeph ? 'ceph' : `${protocol}-${port}`
 }

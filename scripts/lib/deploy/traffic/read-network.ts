@@ -1,18 +1,19 @@
-/** Queries hosts for their sockets and addresses. */
+/** Queries hosts for their sockets, addresses and routes, and parses the replies of host-script/traffic.sh. */
 import pLimit from 'p-limit'
 import { reasonOf } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { Session } from '../../hosts/session.ts'
 import { maxConcurrentHosts } from '../../hosts/state/survey.ts'
-import { queryHostNetworkSockets, type HostSocketListReply } from '../../hosts/client/inspection.ts'
+import {
+  queryHostNetworkSockets,
+  type HostSocketListReply,
+  type NamedCommandOutputs,
+} from '../../hosts/client/inspection.ts'
 import { HostRefusedCallError } from '../../hosts/call-errors.ts'
-import { optionalCommandOutput, requiredCommandOutput, HostNetworkQueryError } from './command-output.ts'
-import { parseInterfaceAddresses, type LiveInterfaceAddress } from './parse-addresses.ts'
-import { parseSsSocketTable, type HostSocketTable } from './parse-sockets.ts'
-import { parseIpOrSubnetAsRange } from './address-and-port-ranges.ts'
-import { parseHostRoutes, type LiveHostRoute } from './parse-routes.ts'
+import { truncateOutput } from '../../hosts/truncate-output.ts'
+import { parseIpOrSubnet } from './ranges.ts'
 
-export interface HostSocketsAndAddresses extends HostSocketTable {
+export interface HostNetwork extends HostSocketTable {
   readonly addresses: readonly LiveInterfaceAddress[]
   readonly hostRoutes?: readonly LiveHostRoute[]
   /** The source address of this run's SSH connection. Null if the host does not know it. */
@@ -21,16 +22,51 @@ export interface HostSocketsAndAddresses extends HostSocketTable {
   readonly cephNetworks: readonly string[] | null
 }
 
+export type HostNetworks = ReadonlyMap<string, HostNetwork>
+
+export interface HostSocketTable {
+  /** Listening TCP sockets and unconnected UDP sockets. */
+  readonly listeners: readonly SocketTableEntry[]
+  readonly established: readonly SocketTableEntry[]
+}
+
+export interface SocketTableEntry {
+  readonly protocol: 'tcp' | 'udp'
+  readonly local: SocketEndpoint
+  readonly peer: SocketEndpoint
+}
+
+export interface SocketEndpoint {
+  /** Without brackets or zone. An IPv4-mapped address is converted to IPv4. "*" means any address of either family. */
+  readonly ip: string
+  /** 0 for the peer of a listener. */
+  readonly port: number
+}
+
+export interface LiveInterfaceAddress {
+  readonly interface: string
+  readonly ip: string
+  /** The directly connected subnet, as an address with its prefix. */
+  readonly subnet: string
+}
+
+export interface LiveHostRoute {
+  readonly peer: string
+  readonly interface: string
+}
+
 export interface HostQueryResults<T> {
   readonly answers: ReadonlyMap<string, T>
   /** By host, the reason why there is no usable response. */
   readonly unreadable: ReadonlyMap<string, string>
 }
 
-export function readHostSocketsAndAddresses(
-  session: Session,
-  hosts: readonly string[],
-): Promise<HostQueryResults<HostSocketsAndAddresses>> {
+/** A host did not respond to a query about its traffic, or the response cannot be parsed. */
+export class HostNetworkQueryError extends Error {
+  override readonly name = 'HostNetworkQueryError'
+}
+
+export function readHostNetworks(session: Session, hosts: readonly string[]): Promise<HostQueryResults<HostNetwork>> {
   return queryEachHost(hosts, async (host) => parseNetwork(await queryHostNetworkSockets(session, host)))
 }
 
@@ -59,14 +95,91 @@ function sortByHost<T>(map: ReadonlyMap<string, T>): ReadonlyMap<string, T> {
   return new Map([...map].toSorted(([a], [b]) => (a < b ? -1 : 1)))
 }
 
-function parseNetwork({ output: outputs, client: { connection } }: HostSocketListReply): HostSocketsAndAddresses {
+function parseNetwork({ output: outputs, client: { connection } }: HostSocketListReply): HostNetwork {
   const [client = ''] = connection?.split(/[ %]/) ?? []
   const ceph = optionalCommandOutput(outputs, 'ceph', 'reading /etc/pve/ceph.conf')
   return {
     ...parseSsSocketTable(requiredCommandOutput(outputs, 'sockets', '"ss -Htuna"')),
     addresses: parseInterfaceAddresses(outputs),
     hostRoutes: parseHostRoutes(optionalCommandOutput(outputs, 'routes', '"ip route show"') ?? ''),
-    deployer: parseIpOrSubnetAsRange(client) === null ? null : client,
-    cephNetworks: ceph?.split(/[\s,=]+/).filter((word) => parseIpOrSubnetAsRange(word) !== null) ?? null,
+    deployer: parseIpOrSubnet(client) === null ? null : client,
+    cephNetworks: ceph?.split(/[\s,=]+/).filter((word) => parseIpOrSubnet(word) !== null) ?? null,
   }
+}
+
+const transientStates = /^(?:SYN-(?:SENT|RECV)|FIN-WAIT-[12]|TIME-WAIT|CLOSE-WAIT|LAST-ACK|CLOSING|UNCONN|UNKNOWN)$/
+
+/** Parses `ss -Htuna`. Throws for an unknown line, so that a corrupt response never counts as "no connections". */
+export function parseSsSocketTable(output: string): HostSocketTable {
+  const listeners: SocketTableEntry[] = []
+  const established: SocketTableEntry[] = []
+  for (const line of output.split('\n')) {
+    if (line.trim() === '') continue
+    const [netid, state = '', , , localText = '', peerText = ''] = line.trim().split(/\s+/)
+    const protocol = netid === 'mptcp' ? 'tcp' : netid
+    const local = parseEndpoint(localText)
+    const peer = parseEndpoint(peerText)
+    if ((protocol !== 'tcp' && protocol !== 'udp') || local === null || peer === null) throw invalidLineError(line)
+    if (state === (protocol === 'tcp' ? 'LISTEN' : 'UNCONN')) listeners.push({ protocol, local, peer })
+    else if (state === 'ESTAB' && peer.ip !== '*') established.push({ protocol, local, peer })
+    else if (!transientStates.test(state)) throw invalidLineError(line)
+  }
+  if (listeners.some(({ protocol }) => protocol === 'tcp')) return { listeners, established }
+  throw new HostNetworkQueryError('"ss -Htuna" lists no listening TCP socket, not even that of sshd')
+}
+
+/** Accepts forms such as "192.0.2.1:22", "[::ffff:192.0.2.1]:22", "[fe80::1]%eno1:22", "*%lo:53" and "0.0.0.0:*". */
+function parseEndpoint(text: string): SocketEndpoint | null {
+  const [, address, port] = /^(.+):(\d{1,5}|\*)$/.exec(text) ?? []
+  if (address === undefined) return null
+  const ip = address
+    .replace(/%.*/, '')
+    .replaceAll(/^\[|\]$/g, '')
+    .replace(/^::ffff:(?=\d+\.)/i, '')
+  // IPv6 addresses that end in dotted decimal, such as those of NAT64, are valid too.
+  const isValid = ip === '*' || parseIpOrSubnet(ip.replace(/:\d+(?:\.\d+){3}$/, ':0:0')) !== null
+  return isValid ? { ip, port: port === '*' ? 0 : Number(port) } : null
+}
+
+function invalidLineError(line: string): HostNetworkQueryError {
+  const quoted = JSON.stringify(truncateOutput(line, 120))
+  return new HostNetworkQueryError(`"ss -Htuna" printed a line that cannot be parsed: ${quoted}`)
+}
+
+/** Throws a HostNetworkQueryError if the host's response contains no address. */
+export function parseInterfaceAddresses(outputs: NamedCommandOutputs): readonly LiveInterfaceAddress[] {
+  const output = requiredCommandOutput(outputs, 'addresses', '"ip -o addr show"')
+  const lines = output.matchAll(/^\d+: (\S+)\s+inet6? ([\da-f.:]+)(\/\d+)?(?: peer ([\da-f.:/]+))?/gm)
+  const addresses: LiveInterfaceAddress[] = []
+  for (const [, name = '', ip = '', prefix = '', peer] of lines)
+    addresses.push({ interface: name, ip, subnet: peer ?? `${ip}${prefix}` })
+  if (addresses.length === 0) throw new HostNetworkQueryError('"ip -o addr show" lists no address')
+  return addresses
+}
+
+/** Parses `ip -o route show`. A multipath route gives one entry for each next hop. */
+export function parseHostRoutes(output: string): readonly LiveHostRoute[] {
+  return [...output.matchAll(/^([\da-f]*[.:][\da-f.:]+)( .*)/gm)].flatMap(([, peer = '', rest = '']) =>
+    (rest.match(/(?<= dev )\S+/g) ?? []).map((name) => ({ peer, interface: name })),
+  )
+}
+
+/**
+ * Returns the command's output, or null if the host did not run it. Throws a HostNetworkQueryError if the command
+ * failed. `title` names the command in messages.
+ */
+export function optionalCommandOutput(outputs: NamedCommandOutputs, name: string, title: string): string | null {
+  const output = outputs.find((each) => each.name === name)
+  if (output === undefined) return null
+  const { exit, stdout, stderr } = output
+  if (exit === 0) return stdout
+  const reason = truncateOutput(stderr.trim(), 200)
+  throw new HostNetworkQueryError(`${title} failed (exit ${exit})${reason === '' ? '' : `: ${reason}`}`)
+}
+
+/** Like optionalCommandOutput, but also throws if the host did not run the command. */
+export function requiredCommandOutput(outputs: NamedCommandOutputs, name: string, title: string): string {
+  const output = optionalCommandOutput(outputs, name, title)
+  if (output === null) throw new HostNetworkQueryError(`the output of ${title} is missing`)
+  return output
 }

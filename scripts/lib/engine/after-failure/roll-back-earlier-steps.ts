@@ -9,7 +9,7 @@ import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { mergeSameHostStepsInWave } from '../../rollout/steps/merge-steps.ts'
 import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
-import { hasLastingChanges } from '../../hosts/operations/describe-changes.ts'
+import { hasLastingChanges } from '../../hosts/operations/operation.ts'
 import { describeActionFailure } from '../step/roll-back-step.ts'
 import {
   adviseOnFailedActions,

@@ -1,7 +1,6 @@
-/** The durations of the operations that both a deployment and a plan without hosts know about. Pure. */
-import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import type { LabRendering } from '../../bundle/rendering.ts'
-import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
+/** Estimates how long a run and its operations take, for a deployment and for a plan without hosts. Pure. */
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
+import type { Rollout, Step } from '../../rollout/rollout.ts'
 import {
   addDurations,
   transferTime,
@@ -10,6 +9,59 @@ import {
   variableTime,
   type DurationEstimate,
 } from '../../rollout/typical-times.ts'
+import { addRebootToStepSeconds } from '../../rollout/duration.ts'
+import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
+import { operationId, type OperationDescription, type OperationTiming } from './operation.ts'
+
+export type TimedOperation = Pick<
+  OperationDescription,
+  'kind' | 'subject' | 'when' | 'steps' | 'needs' | 'queue' | 'duration'
+>
+
+/** Follows the order of runner.ts and deploy/execute-run.ts. Parallel work counts once. Nothing is assumed to fail. */
+export function estimateRunDuration(
+  operations: readonly TimedOperation[],
+  { waves }: Pick<Rollout, 'waves'> = { waves: [] },
+): DurationEstimate {
+  const run = createTimeline()
+  const select = (timing: OperationTiming) => operations.filter(({ when }) => when === timing)
+  const before = indexByStep(select('before-step'))
+  const after = indexByStep(select('after-step'))
+  const runStep = (step: Step, start: number) =>
+    run(after(step), run(before(step), start) + addRebootToStepSeconds(step))
+  let time = run(select('before-rollout'), run(select('first'), 0))
+  for (const wave of waves) time = wave.reduce((end, step) => Math.max(end, runStep(step, time)), time)
+  return { ...addDurations(operations.map(({ duration }) => duration)), seconds: run(select('after-rollout'), time) }
+}
+
+/** The returned function starts operations at a time, and returns the time at which the last has ended. */
+function createTimeline(): (operations: readonly TimedOperation[], start: number) => number {
+  const ends = new Map<string, number>()
+  const queueEnds = new Map<string | undefined, number>()
+  const runOnce = (operation: TimedOperation, earliest: number): number => {
+    const { queue, needs = [], duration } = operation
+    const known = ends.get(operationId(operation))
+    if (known !== undefined) return known
+    const start = Math.max(earliest, queueEnds.get(queue) ?? 0, ...needs.map((id) => ends.get(id) ?? 0))
+    const end = start + duration.seconds
+    ends.set(operationId(operation), end)
+    if (queue !== undefined) queueEnds.set(queue, end)
+    return end
+  }
+  return (operations, start) =>
+    [...groupByKey(operations, ({ kind }) => kind).values()].reduce(
+      (earliest, batch) => batch.reduce((end, operation) => Math.max(end, runOnce(operation, earliest)), earliest),
+      start,
+    )
+}
+
+function indexByStep(operations: readonly TimedOperation[]): (step: Step) => readonly TimedOperation[] {
+  const pairs = operations.flatMap((operation) => (operation.steps ?? []).map((id) => ({ id, operation })))
+  const index = groupByKey(pairs, ({ id }) => id)
+  return ({ id }) => index.get(id)?.map(({ operation }) => operation) ?? []
+}
 
 export function estimatePackageInstall(host: string): DurationEstimate {
   return addDurations([typicalTime('installPackages'), variableTime('packages', host)])

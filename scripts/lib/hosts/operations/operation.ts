@@ -1,6 +1,9 @@
 /** A change to the hosts that is not a step of the rollout, such as installing packages or creating a guest. */
 import type { FailureCode } from '../../failure-codes.ts'
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
+import { nothingChangedMessage } from '../../failure.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
+import { abbreviateHostList } from '../host-selection.ts'
 
 /**
  * "first" finishes what an earlier run left behind, before anything else is planned. "after-rollback" cleans up after a
@@ -79,4 +82,40 @@ export interface OperationRecord extends OperationDescription {
 
 export function operationId({ kind, subject }: Pick<OperationDescription, 'kind' | 'subject'>): string {
   return `${kind}:${subject}`
+}
+
+/** Whether the hosts differ from before the run, even if every step is rolled back. */
+export function hasLastingChanges(records: readonly OperationRecord[]): boolean {
+  return describeLastingChanges(records) !== '' || records.some(({ leftState }) => leftState !== undefined)
+}
+
+/** For example "installed tinc (pve1, pve2), created on pve1 (wiki)". Empty if only bookkeeping was done. */
+function describeLastingChanges(records: readonly OperationRecord[]): string {
+  const done = records.filter(({ status, isRoutine }) => status === 'done' && isRoutine !== true)
+  return [...groupByKey(done, (record) => record.done)]
+    .map(([words, group]) => `${words} (${abbreviateHostList(group.map(({ subject }) => subject))})`)
+    .join(', ')
+}
+
+/**
+ * The state in which a failed run leaves the hosts. `local` is what the failing code knows. Most checks know only that
+ * they have changed nothing themselves.
+ */
+export function describeStateAfterFailure(
+  local: string,
+  records: readonly OperationRecord[],
+  hasConfirmedSteps: boolean,
+): string {
+  const lasting = describeLastingChanges(records)
+  const parts = [local === nothingChangedMessage ? describeProgress(records, hasConfirmedSteps) : local]
+  for (const { subject, leftState } of records) if (leftState !== undefined) parts.push(`${subject}: ${leftState}`)
+  if (lasting !== '') parts.push(`done by this run and not undone: ${lasting}`)
+  return parts.join('; ')
+}
+
+function describeProgress(records: readonly OperationRecord[], hasConfirmedSteps: boolean): string {
+  const steps = hasConfirmedSteps ? 'the confirmed steps remain applied' : 'no step was started'
+  const failed = records.find(({ status }) => status === 'failed')
+  if (failed !== undefined) return `${steps}, and this did not finish: ${failed.title} (${failed.subject})`
+  return hasConfirmedSteps || records.some(({ status }) => status === 'done') ? steps : nothingChangedMessage
 }

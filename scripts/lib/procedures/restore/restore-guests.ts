@@ -1,7 +1,7 @@
 /** Restores guests one at a time, in the lab's order. A failure stops only the guests that need the failed one. */
 import { refused, FailureError, type Failure } from '../../failure.ts'
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
-import { estimateRunDuration } from '../../hosts/operations/estimate-duration.ts'
+import { estimateRunDuration } from '../../hosts/operations/durations.ts'
 import type { OperationRecord } from '../../hosts/operations/operation.ts'
 import { createOperationRunner } from '../../hosts/operations/runner.ts'
 import { refuseIfStopped } from '../../hosts/stop.ts'

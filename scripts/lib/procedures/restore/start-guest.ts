@@ -19,7 +19,7 @@ import { isLabBackupJob, listJobsCoveringGuest } from '../../proxmox/cluster/con
 import { readPveConfigFiles } from '../../proxmox/cluster/config/config-files.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
-import { refuseUnavailableDevices } from '../../deploy/refusals/refuse-unsafe-passthrough.ts'
+import { refuseUnavailableDevices } from '../../deploy/refusals/node-resources.ts'
 import { queryNodeDevices } from '../../proxmox/guests/passthrough/node-devices.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'

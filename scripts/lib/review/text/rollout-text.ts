@@ -3,7 +3,7 @@ import { formatExternalGroupCounts } from '../external-group-counts.ts'
 import type { Id, LabEdit, LabEffect } from '../../../../renderers/renderer.ts'
 import { findLeftoverCommand } from '../../analysis/leftover-effects.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import { estimateRunDuration } from '../../hosts/operations/estimate-duration.ts'
+import { estimateRunDuration } from '../../hosts/operations/durations.ts'
 import { groupByKey, sumBy, unique } from '../../../../renderers/shared/collections.ts'
 import type { GroupFailureMargin, RolloutPlan, Rollout, Step } from '../../rollout/rollout.ts'
 import {

@@ -1,11 +1,11 @@
 /** Resolves the -source or -dest of a rule, which is a list of addresses, a range, an alias or an IP set. */
-import { parseIpOrSubnetAsRange, containsIpAddressRange, type IpAddressRange } from '../address-and-port-ranges.ts'
+import { parseIpOrSubnet, containsIpRange, type IpAddressRange } from '../ranges.ts'
 import type { PveFirewallFile } from './parse-firewall-file.ts'
 
-export type PveFirewallAddressSet = readonly { readonly range: IpAddressRange; readonly isExcluded: boolean }[]
+export type RuleAddresses = readonly { readonly range: IpAddressRange; readonly isExcluded: boolean }[]
 
 /** The context in which alias and IP set names are resolved. */
-export interface PveFirewallAliasScope {
+export interface AliasScope {
   readonly variant: 'iptables' | 'nftables'
   readonly cluster: PveFirewallFile
   /** The guest's own firewall file. Null for a node. */
@@ -14,20 +14,18 @@ export interface PveFirewallAliasScope {
   readonly localNetwork: string | null
 }
 
-/**
- * The file and line of a rule. They matter because the iptables variant rejects a name that is defined below its use.
- */
-export interface PveFirewallRuleLocation {
+/** The file and line of a rule, because the iptables variant rejects a name that is defined below its use. */
+interface RuleLocation {
   readonly config: PveFirewallFile
   readonly line: number
 }
 
 /** Returns null if the rule is invalid, and "unknown" for an SDN IP set, which the firewall files do not define. */
-export function resolveFirewallRuleAddresses(
-  scope: PveFirewallAliasScope,
+export function resolveAddresses(
+  scope: AliasScope,
   text: string,
-  location: PveFirewallRuleLocation,
-): PveFirewallAddressSet | 'unknown' | null {
+  location: RuleLocation,
+): RuleAddresses | 'unknown' | null {
   if (text.startsWith('+')) return resolveIpset(scope, text.slice(1), location)
   const alias = resolveAlias(scope, text, location)
   if (alias !== null) return [{ range: alias, isExcluded: false }]
@@ -38,91 +36,77 @@ export function resolveFirewallRuleAddresses(
 }
 
 /** Returns a datacenter-level IP set. The set "management" also includes the local network. */
-export function resolveClusterIpset(scope: PveFirewallAliasScope, name: string): PveFirewallAddressSet {
-  const { cluster, localNetwork } = scope
-  const local =
-    name === 'management'
-      ? parseIpOrSubnetAsRange(cluster.aliases.get('local_network')?.address ?? localNetwork ?? '')
-      : null
-  return [...ipsetEntries(scope, cluster, name), ...(local === null ? [] : [{ range: local, isExcluded: false }])]
+export function resolveClusterIpset(scope: AliasScope, name: string): RuleAddresses {
+  const local = name === 'management' ? resolveLocalNetwork(scope) : []
+  return [...ipsetEntries(scope, scope.cluster, name), ...local]
+}
+
+export function resolveLocalNetwork({ cluster, localNetwork }: AliasScope): RuleAddresses {
+  return toAddressSet([cluster.aliases.get('local_network')?.address ?? localNetwork ?? ''])
+}
+
+export function toAddressSet(addresses: readonly string[]): RuleAddresses {
+  return addresses.flatMap((address) => parseIpOrSubnet(address) ?? []).map((range) => ({ range, isExcluded: false }))
 }
 
 /** The most specific matching entry decides whether the address is included or excluded. */
-export function addressSetContainsIp(set: PveFirewallAddressSet, address: IpAddressRange): boolean {
-  const matches = set.filter(({ range }) => containsIpAddressRange(range, address))
+export function addressSetContainsIp(set: RuleAddresses, address: IpAddressRange): boolean {
+  const matches = set.filter(({ range }) => containsIpRange(range, address))
   const [best] = matches.toSorted((a, b) => Number(a.range.last - a.range.first - (b.range.last - b.range.first)))
   return best !== undefined && !best.isExcluded
 }
 
-function resolveIpset(
-  scope: PveFirewallAliasScope,
-  text: string,
-  location: PveFirewallRuleLocation,
-): PveFirewallAddressSet | 'unknown' | null {
+function resolveIpset(scope: AliasScope, text: string, location: RuleLocation): RuleAddresses | 'unknown' | null {
   const name = text.replace(/^(?:dc|guest|sdn)\//, '')
   const key = scope.variant === 'nftables' ? name.toLowerCase() : name
-  const config = configsToSearch(scope, text).find((each) =>
-    isVisible(scope, each, each.ipsets.get(key)?.line, location),
-  )
+  const config = findDefiningFile(scope, text, location, ({ ipsets }) => ipsets.get(key)?.line)
   if (config !== undefined)
     return config === scope.cluster ? resolveClusterIpset(scope, key) : ipsetEntries(scope, config, key)
   if (scope.variant === 'nftables' && key === 'management') return resolveClusterIpset(scope, key)
   return text.startsWith('sdn/') || /^guest-ipam-\d+$|-(?:all|gateway|no-gateway|dhcp)$/.test(text) ? 'unknown' : null
 }
 
-function ipsetEntries(scope: PveFirewallAliasScope, config: PveFirewallFile, name: string): PveFirewallAddressSet {
+function ipsetEntries(scope: AliasScope, config: PveFirewallFile, name: string): RuleAddresses {
   const { line = 0, entries = [] } = config.ipsets.get(name) ?? {}
   const all = entries.flatMap((entry) => {
     const text = entry.replace(/^!\s*/, '')
-    const range =
-      resolveAlias(scope, text, { config, line }) ?? (/\/0+$/.test(text) ? null : parseIpOrSubnetAsRange(text))
+    const range = resolveAlias(scope, text, { config, line }) ?? (/\/0+$/.test(text) ? null : parseIpOrSubnet(text))
     return range === null ? [] : [{ range, isExcluded: text !== entry }]
   })
   if (scope.variant === 'iptables') return all
   // With nftables an exclusion always wins.
-  return all.filter(
-    (entry) =>
-      entry.isExcluded ||
-      !all.some(({ range, isExcluded }) => isExcluded && containsIpAddressRange(range, entry.range)),
-  )
+  const exclusions = all.filter(({ isExcluded }) => isExcluded)
+  return all.filter((entry) => entry.isExcluded || !exclusions.some(({ range }) => containsIpRange(range, entry.range)))
 }
 
-function resolveAlias(
-  scope: PveFirewallAliasScope,
-  text: string,
-  location: PveFirewallRuleLocation,
-): IpAddressRange | null {
+function resolveAlias(scope: AliasScope, text: string, location: RuleLocation): IpAddressRange | null {
   const key = text.replace(/^(?:dc|guest)\//, '').toLowerCase()
-  const config = configsToSearch(scope, text).find((each) =>
-    isVisible(scope, each, each.aliases.get(key)?.line, location),
-  )
-  return parseIpOrSubnetAsRange(config?.aliases.get(key)?.address ?? '')
+  const config = findDefiningFile(scope, text, location, ({ aliases }) => aliases.get(key)?.line)
+  return parseIpOrSubnet(config?.aliases.get(key)?.address ?? '')
 }
 
-function configsToSearch({ cluster, guest }: PveFirewallAliasScope, text: string): readonly PveFirewallFile[] {
-  const guestConfigs = guest === null || /^(?:dc|sdn)\//.test(text) ? [] : [guest]
-  return /^(?:guest|sdn)\//.test(text) ? guestConfigs : [...guestConfigs, cluster]
-}
-
-function isVisible(
-  { variant }: PveFirewallAliasScope,
-  config: PveFirewallFile,
-  line: number | undefined,
-  location: PveFirewallRuleLocation,
-): boolean {
-  return line !== undefined && (variant === 'nftables' || config !== location.config || line < location.line)
+function findDefiningFile(
+  { cluster, guest, variant }: AliasScope,
+  name: string,
+  use: RuleLocation,
+  findLine: (config: PveFirewallFile) => number | undefined,
+): PveFirewallFile | undefined {
+  const configs = guest === null || /^(?:dc|sdn)\//.test(name) ? [] : [guest]
+  if (!/^(?:guest|sdn)\//.test(name)) configs.push(cluster)
+  return configs.find((config) => {
+    const line = findLine(config)
+    return line !== undefined && (variant === 'nftables' || config !== use.config || line < use.line)
+  })
 }
 
 function parseRange(text: string): IpAddressRange | null {
-  const [first, last, ...rest] = text.split('-').map(parseIpOrSubnetAsRange)
+  const [first, last, ...rest] = text.split('-').map(parseIpOrSubnet)
   if (!first || !last || rest.length > 0 || first.family !== last.family || first.first > last.last) return null
   return { ...first, last: last.last }
 }
 
 /** The iptables variant rejects "192.0.2.7/24" in a rule. */
-function parseSubnet({ variant }: PveFirewallAliasScope, text: string): IpAddressRange | null {
-  const range = parseIpOrSubnetAsRange(text)
-  return variant === 'iptables' && parseIpOrSubnetAsRange(text.replace(/\/.*/, ''))?.first !== range?.first
-    ? null
-    : range
+function parseSubnet({ variant }: AliasScope, text: string): IpAddressRange | null {
+  const range = parseIpOrSubnet(text)
+  return variant === 'iptables' && parseIpOrSubnet(text.replace(/\/.*/, ''))?.first !== range?.first ? null : range
 }

@@ -1,4 +1,5 @@
 /** The protocols and ports of the Proxmox VE firewall macros (pve-firewall(8), "Macro Definitions"). */
+import { omitUndefined } from '../../../../../renderers/shared/collections.ts'
 
 export interface FirewallMacroEntry {
   readonly proto: string
@@ -33,6 +34,6 @@ const definitions = new Map(
 export function expandFirewallMacro(name: string): readonly FirewallMacroEntry[] {
   return (definitions.get(name.toLowerCase())?.split('+') ?? []).map((entry) => {
     const [proto = '', dport, sport] = entry.split('/')
-    return { proto, ...(dport === undefined ? {} : { dport }), ...(sport === undefined ? {} : { sport }) }
+    return omitUndefined({ proto, dport, sport })
   })
 }

@@ -1,0 +1,95 @@
+/** Keeps quorate's records on the hosts up to date: which guests exist, what is deployed, and which recoveries ended. */
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { markGuestsAsCreated } from '../../hosts/client/proxmox-guests.ts'
+import type { OperationKind } from '../../engine/operation-kind.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
+import {
+  listVolumeRecordUpdates,
+  listUpdatesOfInspectedGuests,
+  planStoppedGuestRecords,
+  writeGuestRecords,
+} from '../../engine/record-guest-files.ts'
+import { updateHostManifests } from '../../engine/record-manifests.ts'
+import { writeRecoveryRecords } from '../../hosts/client/recovery.ts'
+import { collectRecoveries } from '../../hosts/open-work/list.ts'
+import { defineBookkeeping } from './define.ts'
+
+/**
+ * Records existing guests that no deployment created. If such a guest is lost later, the record stops quorate from
+ * replacing it with an empty one.
+ */
+export const guestRecords: OperationKind = {
+  plan: ({ run, facts }) =>
+    [...findUnrecordedGuests(facts, run.target)].map(([node, guests]) =>
+      defineBookkeeping('record-guests', node, {
+        title: 'record its existing guests',
+        done: 'recorded its existing guests',
+        when: 'before-rollout',
+        run: ({ run: { session } }) => markGuestsAsCreated(session, node, guests),
+      }),
+    ),
+}
+
+/** Returns, by node, the VMID and name of each guest that has no record yet or is recorded under an old name. */
+function findUnrecordedGuests(facts: LabFacts, { guests = {} }: LabRendering): ReadonlyMap<string, [number, string][]> {
+  const byNode = new Map<string, [number, string][]>()
+  const statuses = [...facts.values()].flatMap((fact) => fact.guests ?? [])
+  for (const [name, { vmid }] of Object.entries(guests)) {
+    const reported = statuses.filter((each) => each.vmid === vmid)
+    const node = reported.find((each) => each.node !== null && facts.has(each.node))?.node
+    const records = reported.filter(({ recordedState }) => recordedState !== null)
+    const isRecorded = records.some((each) => each.recordedState !== 'made' || each.recordedName === name)
+    if (node != null && !isRecorded) byNode.set(node, [...(byNode.get(node) ?? []), [vmid, name]])
+  }
+  return byNode
+}
+
+/** Records on each host what is deployed there, even if none of its files changed. */
+export const hostRecords: OperationKind = {
+  async plan({ run: planned, facts: inspected, state: expected, hasWork }) {
+    const stoppedGuests = await planStoppedGuestRecords(planned, inspected)
+    const volumes = expected === null ? [] : listVolumeRecordUpdates(planned, expected)
+    if (!hasWork && stoppedGuests.length + volumes.length === 0) return []
+    // A run that fails or is killed records nothing afterwards.
+    const urgent = volumes.filter(({ isUrgent }) => isUrgent)
+    const recordVolumes = defineBookkeeping('record-volumes', 'all hosts', {
+      title: "record the guests' volumes",
+      done: "recorded the guests' volumes",
+      when: 'before-rollout',
+      run: ({ run }) => writeGuestRecords(run, urgent),
+    })
+    const recordState = defineBookkeeping('record-state', 'all hosts', {
+      title: 'record what is deployed',
+      done: 'recorded what is deployed',
+      when: 'after-rollout',
+      async run({ run, state }) {
+        const facts = await updateHostManifests(run, state)
+        const updated = listVolumeRecordUpdates(run, { ...state, facts })
+        await writeGuestRecords(run, [...stoppedGuests, ...updated, ...listUpdatesOfInspectedGuests(run, facts)])
+        return { update: (context) => ({ ...context, state: { ...context.state, facts } }) }
+      },
+    })
+    return urgent.length === 0 ? [recordState] : [recordVolumes, recordState]
+  },
+}
+
+/** Records that restored and recreated guests are up to date, so that later changes to them count as drift again. */
+export const finishedRecoveries: OperationKind = {
+  plan({ run: { target, only, without, progress }, facts }) {
+    const recoveries = collectRecoveries(facts)
+    if (recoveries.size === 0 || only.length > 0) return []
+    return (target.guestOrder ?? []).flatMap(({ name, vmid, backup }) => {
+      const { node, record } = recoveries.get(vmid) ?? {}
+      const isBackedUp = backup !== undefined && progress.heldVmids?.includes(vmid) !== true
+      const isFinished = record?.state === 'started' || (record?.state === 'empty' && isBackedUp)
+      if (!isFinished || node == null || !facts.has(node) || without.includes(name)) return []
+      return defineBookkeeping('finish-recovery', name, {
+        title: 'record that its recovery is finished',
+        done: 'recorded that its recovery is finished',
+        when: 'after-rollout',
+        queue: 'recoveries',
+        run: ({ run }) => writeRecoveryRecords(run.session, node, [[vmid, { ...record, state: 'done' }]]),
+      })
+    })
+  },
+}

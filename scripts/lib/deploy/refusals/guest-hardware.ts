@@ -1,0 +1,231 @@
+/** Refuses changes to a guest's disks, devices and options that conflict with what it has in Proxmox VE. */
+import { findLargerDisks } from '../../bundle/guests/keep-guest-disks.ts'
+import { listAttachedDisks } from '../../bundle/guests/guest-disks.ts'
+import { refused } from '../../failure.ts'
+import { findDiskProblems } from '../../proxmox/guests/disk-problems.ts'
+import { listGuestHardwareStates, type GuestHardwareState } from '../../proxmox/guests/hardware-state.ts'
+import type { RolloutState } from '../../engine/step/rollout-state.ts'
+import { adviseOnMovingDisk, suspendProtection } from '../../../../renderers/shared/formats/guest-commands.ts'
+import { bindMountKind, nodeDiskKind, usbKind } from '../../../../renderers/shared/guests/devices.ts'
+import {
+  bootDiskSlot,
+  diskKind,
+  firstDiskKind,
+  formatDiskKey,
+  storageKind,
+  tpmKind,
+  tpmSlot,
+} from '../../../../renderers/shared/guests/disks.ts'
+import {
+  describeGuestKeyWithoutArticle,
+  driveKinds,
+  isProxmoxKeyOfKind,
+  parseGuestKey,
+} from '../../../../renderers/shared/guests/keys.ts'
+import type { GuestLines } from '../../../../renderers/shared/guests/kind.ts'
+import { unpinnedMachineKey } from '../../../../renderers/shared/guests/settings.ts'
+import { formatSubOptionKey } from '../../../../renderers/shared/guests/sub-options.ts'
+import { findOtherOwner } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { isConfigOfGuest, wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
+import { describeLentVolume } from '../../proxmox/storage-users.ts'
+import type { HostComparison } from '../compare-with-hosts.ts'
+import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
+import type { DeploymentRun } from '../../engine/run.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import type { PerHost, GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import { findBalloonFault, findOptionFault } from '../../../../renderers/shared/guests/option-faults.ts'
+
+/**
+ * Keeps a run from giving a guest an empty disk in place of its data, and from changing the wrong volume. A problem of a
+ * guest that the run has no reason to change is only a warning.
+ */
+export function refuseDiskProblems(run: DeploymentRun, { facts, target, assessment }: HostComparison): void {
+  const drifted = assessment.drifted.filter(({ host }) => isHostSelectedByOnlyOption(run, host))
+  const changing = new Set([...assessment.changes, ...drifted].map(({ path }) => wildcardNodeInGuestConfigPath(path)))
+  const guests = listGuestHardwareStates(facts, target)
+  const problems = findDiskProblems(guests)
+  const inRun = problems.filter(({ guest }) => changing.has(wildcardNodeInGuestConfigPath(guest.path)))
+  const blocking = inRun.filter(({ isBlocking }) => isBlocking === true)
+  const settled = [...blocking, ...inRun.filter(({ repair }) => repair !== undefined && run.override.length > 0)]
+  const isLeaving = (owner: number) =>
+    assessment.changes.some(({ path }) => isConfigOfGuest(path, owner)) &&
+    target.guestOrder?.some(({ vmid }) => vmid === owner) !== true
+  const warnings = problems.filter((each) => !settled.includes(each)).map(({ what, next }) => `${what}; ${next}`)
+  for (const { name, vmid, actual } of guests)
+    for (const disk of listAttachedDisks(actual)) {
+      const owner = findOtherOwner(disk, vmid)
+      if (owner !== undefined && isLeaving(owner))
+        warnings.push(describeLentVolume(name, disk.source, `guest ${owner}`))
+    }
+  reportDeploymentWarningsOnce(run, warnings)
+  if (blocking.length === 0) return
+  throw refused('hardware-conflict', unique(blocking.map(({ guest }) => guest.name)).join(', '), {
+    what: blocking.map(({ what }) => what).join('; '),
+    next: unique(blocking.map(({ next }) => next)).join('; '),
+  })
+}
+
+/**
+ * Refuses to change a guest's replication if its disk is not on the storage that the lab assumes. Adding a storage can
+ * change the default storage, but does not move existing disks.
+ */
+export function refuseGuestStorageMismatch({ before, target, facts }: RolloutState): void {
+  for (const [host, { node, vmid, storage }] of Object.entries(target.guests ?? {})) {
+    const [old, next] = [before, target.hosts].map((bundles) => findDefinition(bundles, node, vmid))
+    if (old?.entries?.['copies'] === undefined || old.entries['copies'] === next?.entries?.['copies']) continue
+    const keys = Object.keys(old.entries).map(parseGuestKey)
+    const slot = keys.find(({ kind }) => kind === firstDiskKind)?.name || bootDiskSlot({})
+    const actual = new RegExp(`^(?:rootfs|${slot}): ([^:\n]+):`, 'm').exec(facts.get(node)?.texts[old.path] ?? '')?.[1]
+    if (actual === undefined || actual === storage) continue
+    throw refused('storage-mismatch', host, {
+      what: `the replication of ${host} would be changed for the storage ${storage}, but its disk is on ${actual}`,
+      next: `write  storage: ${actual}  under "create" in guests/${host}.yaml`,
+    })
+  }
+}
+
+function findDefinition(bundles: PerHost<HostConfigBundle>, node: string, vmid: number) {
+  return bundles[node]?.parts.find(({ files }) => isConfigOfGuest(files[0]?.path ?? '', vmid))?.files[0]
+}
+
+interface HardwareConflict {
+  readonly what: string
+  readonly next: string
+}
+
+/** Refuses hardware for which a guest's slot or mount point is already in use. Returns warnings. */
+export function refuseGuestHardwareConflict(planned: Pick<RolloutState, 'before' | 'target' | 'facts'>): string[] {
+  const { before, target, facts } = planned
+  const warnings: string[] = []
+  for (const state of listGuestHardwareStates(facts, target, Object.values(before))) {
+    const { name } = state
+    refuseRejectedOptions(name, state, state.wanted, state.actual)
+    const conflict = [...state.wanted.keys()].map((key) => findConflict(key, state)).find((found) => found !== null)
+    warnings.push(...describeLargerDisks(state), ...findIgnoredIoThreads(state))
+    if (state.namedIn !== undefined) warnings.push(...findDisksThatPreventFailover(state))
+    if (conflict === undefined) continue
+    // Such a disk has a refusal of its own, or is attached again before the run is planned once more.
+    if (findDiskProblems([state]).some(({ isBlocking, repair }) => isBlocking === true || repair !== undefined))
+      continue
+    throw refused('hardware-conflict', name, { what: `${name} ${conflict.what}`, next: conflict.next })
+  }
+  return warnings
+}
+
+function describeLargerDisks({ name: host, wanted: lab, actual }: GuestHardwareState): readonly string[] {
+  const print = (lines: GuestLines) => [...lines].map((line) => `${line.join(': ')}\n`).join('')
+  return findLargerDisks(print(lab), print(actual)).map(({ key, wanted, size }) => {
+    const disk = describeGuestKeyWithoutArticle(key)
+    const next = /^\d+[GT]$/.test(size)
+      ? `write that size in guests/${host}.yaml`
+      : 'run "quorate pull", which says how to round it up to whole GiB'
+    return `the ${disk} of ${host} stays at ${size}iB instead of ${wanted}iB, because a disk cannot shrink; ${next}`
+  })
+}
+
+function findDisksThatPreventFailover({ name: host, actual }: GuestHardwareState): readonly string[] {
+  return [...actual].flatMap(([key, path]) => {
+    if (parseGuestKey(key).kind !== nodeDiskKind || actual.get(formatSubOptionKey(key, 'shared')) === '1') return []
+    return `HA cannot start ${host} on another node, because it has the disk ${path}; take it out of HA, or detach the disk`
+  })
+}
+
+/** `check` reports them if the lab names the controller. */
+function findIgnoredIoThreads({ name: host, actual, wanted }: GuestHardwareState): readonly string[] {
+  const hasThread = [...wanted].some(([key, value]) => {
+    const { name, owner } = parseGuestKey(key)
+    return name === 'iothread' && value === '1' && owner?.name.startsWith('scsi') === true
+  })
+  if (!hasThread || wanted.has('scsihw') || actual.get('scsihw') === 'virtio-scsi-single') return []
+  return [`the SCSI controller of ${host} ignores "iothread"; write  scsihw: virtio-scsi-single  under create.options`]
+}
+
+function findConflict(key: string, state: GuestHardwareState): HardwareConflict | null {
+  const { vmid, actual, wanted } = state
+  if (actual.get(key) === wanted.get(key)) return null
+  const { kind, name, owner } = parseGuestKey(key)
+  if (kind === diskKind || kind === tpmKind) return findSlotConflict(name || tpmSlot, state)
+  const isForeign = !actual.has(key) || (kind === nodeDiskKind && !state.deployed.has(key))
+  if (driveKinds.includes(kind) && actual.has(name) && isForeign)
+    return { what: `already has ${actual.get(name)} in ${name}`, next: 'use a free slot' }
+  const isFirstDiskOfVm =
+    kind === firstDiskKind
+      ? name !== '' || actual.has(unpinnedMachineKey)
+      : owner?.kind === diskKind && !wanted.has(owner.key)
+  const slot = (owner?.name ?? name) || bootDiskSlot({})
+  if (isFirstDiskOfVm && !actual.has(kind === firstDiskKind && name !== '' ? key : slot))
+    return { what: `has no disk ${slot}`, next: 'set "bootDisk" to the slot of its first disk' }
+  if (kind === storageKind && actual.has(key)) return describeOtherStorage(key, name, state)
+  if (kind === bindMountKind && !actual.has(key)) return findMountConflict(name, state)
+  const device = isProxmoxKeyOfKind(usbKind, key) ? actual.get(key) : undefined
+  if (device === undefined || /^(?:host=)?spice\b/i.test(device)) return null
+  const free = Array.from({ length: 14 }, (_, index) => `usb${index}`).find((to) => !actual.has(to) && !wanted.has(to))
+  return {
+    what: `has the USB device ${device} in ${key}, which a SPICE port would replace`,
+    next: `move the device: qm set ${vmid} --delete ${key} && qm set ${vmid} --${free ?? 'usbN'} ${device}`,
+  }
+}
+
+/** A disk that the lab did not list before is only adopted at its current size, because growing it cannot be undone. */
+function findSlotConflict(slot: string, { actual, deployed, wanted }: GuestHardwareState): HardwareConflict | null {
+  const key = formatDiskKey(slot)
+  const [size, wantedSize] = [actual, wanted].map((lines) => lines.get(key)?.split(',')[0])
+  if (size === undefined || size === wantedSize) return null
+  const what = `already has ${actual.get(slot)} in ${slot}`
+  if (slot === tpmSlot) return { what, next: 'remove "tpm", because quorate does not replace a TPM' }
+  if (size === 'other') return { what, next: 'use a free slot under "disks"' }
+  if (deployed.has(key)) return null
+  return { what, next: `use a free slot under "disks", or write  disk: ${size}iB  to manage that disk` }
+}
+
+function describeOtherStorage(key: string, place: string, state: GuestHardwareState): HardwareConflict {
+  const storage = state.actual.get(key)
+  const slot = findSlot(place, state.actual) ?? place
+  return {
+    what: `has its disk ${place.startsWith('/') ? 'at ' : ''}${place} on ${storage}, and quorate does not move disks`,
+    next: `write  storage: ${storage}  for that disk, or ${adviseOnMovingDisk(state, slot, state.wanted.get(key) ?? '')}`,
+  }
+}
+
+function findSlot(place: string, actual: GuestLines): string | undefined {
+  return listAttachedDisks(actual).find((disk) => disk.place === place)?.slot
+}
+
+function findMountConflict(folder: string, { vmid, actual, wanted }: GuestHardwareState): HardwareConflict | null {
+  const slot = findSlot(folder, actual)
+  if (slot === undefined) return null
+  // Protection stays off, because it would also keep the deployment from adding the bind mount.
+  const protection = { before: actual.get('protection') === '1', after: false }
+  const detach = suspendProtection({ tool: 'pct', vmid }, `pct set ${vmid} --delete ${slot}`, protection)
+  const followUps = [
+    `if the container is running, then run: pct reboot ${vmid}`,
+    wanted.get('protection') === '1' && 'write  protection: false  under create.options',
+    protection.before && 'turn protection on again after the deployment',
+  ].filter((step) => step !== false)
+  return {
+    what: `has a disk at ${folder}, which the bind mount would hide`,
+    next: `use another mount point, or detach the disk, which keeps its data but ends its backups: ${detach}; ${followUps.join('; ')}`,
+  }
+}
+
+/**
+ * Stops a run before Proxmox VE would reject an option in the middle of it. `actual` is empty for a new guest. A value
+ * that the guest already has is never sent, so it may stay.
+ */
+export function refuseRejectedOptions(
+  name: string,
+  { tool, clone }: Pick<GuestCreationPlan, 'tool' | 'clone'>,
+  wanted: GuestLines,
+  actual: GuestLines = new Map(),
+): void {
+  const type = tool === 'qm' ? 'vm' : 'lxc'
+  const changed = new Map([...wanted].filter(([key, value]) => actual.get(key) !== value))
+  const setsMemory = (actual.size > 0 || clone !== undefined) && (changed.has('memory') || changed.has('balloon'))
+  const faults = [...changed].map(([key, value]) => findOptionFault({ name, type }, key, value))
+  if (setsMemory) faults.push(findBalloonFault(name, new Map([...actual, ...wanted])))
+  const fault = faults.find((each) => each !== null && each.kind !== 'unknown')
+  if (fault == null) return
+  throw refused('hardware-conflict', name, { what: `${name} cannot get an option: ${fault.message}`, next: fault.help })
+}

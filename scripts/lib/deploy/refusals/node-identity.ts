@@ -1,0 +1,57 @@
+/** Guards a node's identity. Proxmox VE takes its name from the host name, and its address from what that resolves to. */
+import { refused } from '../../failure.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import type { ClusterMembershipPlan } from '../../proxmox/cluster/plan-membership.ts'
+import { parsePmxcfsMembersFile, readPmxcfsMembersFile } from '../../proxmox/cluster/quorum.ts'
+import type { RolloutState } from '../../engine/step/rollout-state.ts'
+import type { DeploymentRun } from '../../engine/run.ts'
+import { listPlannedChanges, plannedFileText } from '../step-writes.ts'
+
+/** A server must join the cluster under its name in the lab, and pvecm has no option to set the name. */
+export async function refuseHostNameMismatch(run: DeploymentRun, plan: ClusterMembershipPlan | null): Promise<void> {
+  if (plan === null) return
+  const newMembers = plan.founder === null ? plan.joiningNodes : [plan.founder, ...plan.joiningNodes]
+  const hostNames = await mapConcurrently(newMembers, async ({ host }) => {
+    return { host, name: parsePmxcfsMembersFile(await readPmxcfsMembersFile(run.session, host)).name }
+  })
+  const mismatched = hostNames.filter(({ host, name }) => name !== host)
+  if (mismatched.length === 0) return
+  const problems = mismatched.map(
+    ({ host, name }) => `${host} has the host name ${JSON.stringify(name)} and would join the cluster under that name`,
+  )
+  throw refused('node-identity-mismatch', mismatched.map(({ host }) => host).join(', '), {
+    what: problems.join('; '),
+    next: "rename the node in the lab, or, if the server has no guests, write the lab's name for it in /etc/hostname and /etc/hosts and reboot it",
+  })
+}
+
+/**
+ * Throws a FailureError if /etc/hosts would resolve a member's name to another of its addresses. The cluster would
+ * notice only at the next reboot, after the rollback timer is gone. The change is allowed if the node's old address is
+ * being removed.
+ */
+export async function refuseNodeAddressChange(run: DeploymentRun, state: RolloutState): Promise<void> {
+  const { rollout, facts, target } = state
+  const changes = listPlannedChanges(rollout).filter(({ path, kind }) => path === '/etc/hosts' && kind !== 'removed')
+  const found = await mapConcurrently(changes, async ({ host }) => {
+    if (facts.get(host)?.pve?.nodes.includes(host) !== true || run.acceptOutage.includes(`address@${host}`)) return []
+    const bundle = target.hosts[host]
+    const fileText = (path: string) => plannedFileText(target, host, path) ?? ''
+    const lines = fileText('/etc/hosts')
+      .split('\n')
+      .map((line) => line.split(/\s+/))
+    const wanted = lines.find(([first = '#', ...names]) => !first.startsWith('#') && names.includes(host))?.[0]
+    const address = parsePmxcfsMembersFile(await readPmxcfsMembersFile(run.session, host)).addresses.get(host)
+    if (address === undefined || wanted === undefined || wanted === address) return []
+    const keepsOldAddress =
+      bundle?.way.addresses.includes(address) === true || fileText('/etc/network/interfaces').includes(` ${address}/`)
+    if (!keepsOldAddress) return []
+    return [{ host, what: `/etc/hosts would resolve ${host} to ${wanted}, but the cluster knows it as ${address}` }]
+  })
+  const moved = found.flat()
+  if (moved.length === 0) return
+  throw refused('node-identity-mismatch', moved.map(({ host }) => host).join(', '), {
+    what: `${moved.map(({ what }) => what).join('; ')}; the other nodes would not use the new address until after a reboot`,
+    next: `in services/hosts.yaml, specify the network of the current addresses, or add --accept-outage ${moved.map(({ host }) => `address@${host}`).join(' ')} and then run "systemctl restart pve-cluster" on each node`,
+  })
+}

@@ -1,0 +1,57 @@
+/** Refuses the outages that only the hosts can reveal, unless --accept-outage names them. */
+import { listServicePartRisks } from '../../bundle/risks.ts'
+import { failed, refused } from '../../failure.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
+import { runBatchedHostCommands } from '../../hosts/probe.ts'
+import type { DeploymentRun } from '../../engine/run.ts'
+import { omitNewGuestsFromGroup } from '../../rollout/probed-guest-groups.ts'
+import { findGroupsAtRiskOnAnyNode, isProbedMemberInterrupted } from '../../hosts/groups/moved-members.ts'
+import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import type { RolloutState } from '../../engine/step/rollout-state.ts'
+import type { HostComparison } from '../compare-with-hosts.ts'
+
+/** Refuses a risk that the lab introduces for the first time, if its probe shows that a host is not ready for it. */
+export async function refuseUnacceptedOutageRisks(run: DeploymentRun, comparison: HostComparison): Promise<void> {
+  const { session, acceptOutage, without } = run
+  const { deployed, target } = comparison
+  const accepted = new Set([...acceptOutage, ...listServicePartRisks(deployed).map(({ id }) => id)])
+  const newRisks = listServicePartRisks(target).filter(({ id, host }) => !accepted.has(id) && !without.includes(host))
+  await mapConcurrently(newRisks, async ({ id, host, what, unless }) => {
+    const [answer] = await runBatchedHostCommands(host, session, [unless.run])
+    const why = describeProbeFailure(unless, answer as CommandResult, 'the check')
+    if (why === null) return
+    throw failed('risk-not-accepted', host, {
+      what: `${what}; on ${host}, quorate ${why}`,
+      now: 'no step was started',
+      next: `deploy this once ${unless.title}, or accept the risk with --accept-outage ${id}`,
+    })
+  })
+}
+
+/**
+ * Repeats the planner's minimum check with the nodes that the probed guests are on now. Asks the cluster only if a step
+ * interrupts the network of such a guest.
+ */
+export async function refuseOutageOfMovedGuests(run: DeploymentRun, { rollout, target }: RolloutState): Promise<void> {
+  let live: readonly PveClusterGuestSummary[] | undefined
+  for (const step of rollout.waves.flat()) {
+    for (const group of findGroupsAtRiskOnAnyNode(target, step.interrupts)) {
+      const { id, members, minimum } = omitNewGuestsFromGroup(group, rollout.makes?.map(({ host }) => host) ?? [])
+      const endpoint = members.find((member) => member.endpoint?.vmid !== undefined)?.endpoint
+      const queriedNode = endpoint?.nodes.find((node) => !run.without.includes(node))
+      if (queriedNode === undefined || members.length < minimum || run.acceptOutage.includes(id)) continue
+      const guests = (live ??= await listClusterGuests(run.commands, queriedNode))
+      const down = members.flatMap((member) => {
+        const node = guests.find(({ vmid }) => vmid === member.endpoint?.vmid)?.node ?? member.endpoint?.nodes[0] ?? ''
+        const isLost = run.without.includes(node) || run.without.includes(member.host)
+        return isLost || isProbedMemberInterrupted(member, node, step) ? [`${member.host} on ${node}`] : []
+      })
+      if (members.length - down.length >= minimum) continue
+      throw refused('group-below-minimum', id, {
+        what: `in step ${step.id}, ${id} would drop to ${members.length - down.length}, below its minimum of ${minimum}, without ${down.join(', ')}`,
+        next: `migrate the guests back to their nodes, or add --accept-outage ${id}`,
+      })
+    }
+  }
+}
