@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
-import { queryUpdateAndKernelStatus } from '../../../scripts/lib/procedures/upkeep/host-status.ts'
+import { queryUpdateStatus } from '../../../scripts/lib/procedures/upkeep/host-status.ts'
 import { requireHostCanGoDown } from '../../../scripts/lib/procedures/upkeep/health-gates.ts'
 import { drainNode, listGuestsToDrain } from '../../../scripts/lib/procedures/upkeep/drain-node.ts'
 import type { RollingUpdateRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
@@ -33,10 +33,10 @@ function createFakeHosts(look: string, pending = '', without: readonly string[] 
 }
 
 test('a host that does not report its boot ID and kernel is refused', () =>
-  assertRefused(queryUpdateAndKernelStatus(createFakeHosts('time 0\n'), 'n1'), 'malformed-reply', ['n1']))
+  assertRefused(queryUpdateStatus(createFakeHosts('time 0\n'), 'n1'), 'malformed-reply', ['n1']))
 
 test('a damaged record of an update is not taken for an empty one', () =>
-  assertRefused(queryUpdateAndKernelStatus(createFakeHosts(`${running}note {"turn":`), 'n1'), 'malformed-reply', [
+  assertRefused(queryUpdateStatus(createFakeHosts(`${running}note {"turn":`), 'n1'), 'malformed-reply', [
     '/var/lib/quorate/upkeep/note',
   ]))
 

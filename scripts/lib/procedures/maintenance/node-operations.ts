@@ -3,7 +3,7 @@ import type { DurationEstimate } from '../../rollout/typical-times.ts'
 import { maintenanceRecordPath, type MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { readCephFromMember } from '../upkeep/ceph-waits.ts'
 import type { GuestOperation } from '../upkeep/guest-operations.ts'
-import { runUpdateScriptActionOnHost } from '../upkeep/host-status.ts'
+import { runUpkeepAction } from '../upkeep/host-status.ts'
 import type { HostDowntimeRequest } from '../upkeep/request.ts'
 import script from './maintenance.sh'
 import type { MaintenanceRequest } from './request.ts'
@@ -68,5 +68,5 @@ export async function changeMaintenanceNoout(
   const reading = await readCephFromMember(request, node)
   const report = reading.kind === 'answered' ? reading.report : null
   const own = names.filter((name) => report?.osds.some((osd) => `osd.${osd.id}` === name && osd.node === node) ?? true)
-  await runUpdateScriptActionOnHost(request, report?.queriedNode ?? node, 'change_noout', `${action}-group`, ...own)
+  await runUpkeepAction(request, report?.queriedNode ?? node, 'change_noout', `${action}-group`, ...own)
 }

@@ -10,7 +10,7 @@ import { needsHaMaintenance, type GuestOperation } from '../upkeep/guest-operati
 import { waitForKnownGuestStatus } from '../upkeep/guest-status.ts'
 import { requireHostAndGroupsHealthy, waitUntilHostIsReady } from '../upkeep/health-gates.ts'
 import { planGuestReturn } from '../upkeep/return-guests.ts'
-import { hostRunsProxmox, queryCurrentNodeOfEachGuest } from '../upkeep/survey-updates.ts'
+import { hostRunsProxmox, locateLabGuests } from '../upkeep/survey-updates.ts'
 import { listMaintenanceCopies } from '../../hosts/open-work/list.ts'
 import { listGuestsDownWithHost } from '../upkeep/affected-guests.ts'
 import {
@@ -82,7 +82,7 @@ export async function planMaintenanceEnd(request: MaintenanceRequest, checks: Ch
       ['wait', 'waited', 'until it is healthy'],
       typicalTime('healthCheck'),
       async () => {
-        const down = listGuestsDownWithHost(request.target, await queryCurrentNodeOfEachGuest(request), node)
+        const down = listGuestsDownWithHost(request.target, await locateLabGuests(request), node)
         await requireDeployedServicesHealthy(request, [...down, ...record.down])
         // Guests may need the node's OSDs, but a failed disk must not keep them shut down.
         await waitForCephDaemons(request, node, record.cephDaemons, 120)

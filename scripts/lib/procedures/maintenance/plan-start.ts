@@ -18,11 +18,11 @@ import {
 } from '../upkeep/ceph-waits.ts'
 import { listDependantsToStop, listMigrationDependants, planDependantShutdown } from '../upkeep/drain-dependants.ts'
 import { migrateAway, planHaMaintenance, shutDownGuests } from '../upkeep/drain-node.ts'
-import { needsHaMaintenance, waitUntilNoGuestMatches, type GuestOperation } from '../upkeep/guest-operations.ts'
+import { needsHaMaintenance, waitForNoGuest, type GuestOperation } from '../upkeep/guest-operations.ts'
 import { listRunningVmids } from '../upkeep/guest-status.ts'
-import { adviseToRunAgain, requireHostCanGoDown, rollingUpdateAbortedError } from '../upkeep/health-gates.ts'
+import { adviseToRunAgain, requireHostCanGoDown, upkeepError } from '../upkeep/health-gates.ts'
 import { addDependantsToMigration } from '../upkeep/migrate-drained-guest.ts'
-import { hostRunsProxmox, queryCurrentNodeOfEachGuest } from '../upkeep/survey-updates.ts'
+import { hostRunsProxmox, locateLabGuests } from '../upkeep/survey-updates.ts'
 import { listOpenWork } from '../../hosts/open-work/list.ts'
 import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
@@ -56,7 +56,7 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
   await checks.attempt(() => refuseOpenWork(listOpenWork(facts, request.target), intent))
   await checks.attempt(() => refuseDisarmedHa(node, facts.get(node)?.ha))
   const placed = runsProxmox ? await checks.attempt(() => placeGuests(request, earlier)) : emptyGuestPlacement
-  const guestNodes = await queryCurrentNodeOfEachGuest(request)
+  const guestNodes = await locateLabGuests(request)
   const placement = placed ?? emptyGuestPlacement
   const vmidsToShutDown = new Set(
     placement.running.map(({ vmid }) => vmid).filter((vmid) => !placement.targets.has(vmid)),
@@ -117,17 +117,13 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
       async () => {
         const problem = `guests are still running on ${node}`
         if (runsProxmox)
-          await waitUntilNoGuestMatches(request, node, problem, 60, (guest) => guest.node === node && !isStopped(guest))
+          await waitForNoGuest(request, node, problem, 60, (guest) => guest.node === node && !isStopped(guest))
         await requireHostCanGoDown(request, node)
         await waitUntilCephCanSpareNode(request, node, { isRepair: true })
         // A guest may have been started during these waits.
         const running = runsProxmox ? await listRunningVmids(request, node) : []
         if (running.length > 0)
-          throw rollingUpdateAbortedError(
-            'guests-still-running',
-            `${problem}: ${running.join(', ')}`,
-            adviseToRunAgain(request),
-          )
+          throw upkeepError('guests-still-running', `${problem}: ${running.join(', ')}`, adviseToRunAgain(request))
         await record.save({ state: 'active', down: listDown(record.current.dependants) })
       },
     ),

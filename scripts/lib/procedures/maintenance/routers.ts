@@ -1,7 +1,7 @@
 /** Finds the units that hold virtual IPs on a node, and waits until another host has taken those over. */
 import type { Group, GroupMember } from '../../../../renderers/renderer.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
-import { pollUpdateConditionOrThrow } from '../upkeep/health-gates.ts'
+import { waitOrAbort } from '../upkeep/health-gates.ts'
 import type { MaintenanceRequest } from './request.ts'
 
 /** Leaves out a unit that is not running, which the end of the maintenance must not start. */
@@ -21,7 +21,7 @@ export async function waitForRouterHandover(request: MaintenanceRequest): Promis
     members: group.members.filter(({ host }) => host !== node),
   }))
   const what = `no other host has taken over the virtual IPs of ${node}`
-  await pollUpdateConditionOrThrow(
+  await waitOrAbort(
     request,
     what,
     60,

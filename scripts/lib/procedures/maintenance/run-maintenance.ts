@@ -18,7 +18,7 @@ import { refuseIfStopped } from '../../hosts/stop.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { runGuestOperations } from '../upkeep/guest-operations.ts'
 import { planLeftDependantStart } from '../upkeep/migrate-drained-guest.ts'
-import { queryCurrentNodeOfEachGuest } from '../upkeep/survey-updates.ts'
+import { locateLabGuests } from '../upkeep/survey-updates.ts'
 import { findMaintenance, listOpenWork } from '../../hosts/open-work/list.ts'
 import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
 import { nameGuest } from './place-guests.ts'
@@ -64,7 +64,7 @@ export async function runMaintenance(
   let error: FailureError | undefined
   const unreachable = Object.keys(target.hosts).filter((host) => !facts.has(host))
   const locateGuests = async () =>
-    action === 'start' ? await queryCurrentNodeOfEachGuest({ ...request, without: unreachable }) : {}
+    action === 'start' ? await locateLabGuests({ ...request, without: unreachable }) : {}
   try {
     // A plan would make no sense beside another maintenance.
     const maintenance = listOpenWork(facts, target).filter(({ kind }) => kind === 'maintenance')

@@ -7,7 +7,7 @@ import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { failed } from '../../failure.ts'
 import { formatPingCommand, runInGuest } from '../../proxmox/guests.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
-import type { RestoreTestGuest } from './test-guest.ts'
+import type { TestGuest } from './test-guest.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
@@ -38,7 +38,7 @@ export interface RestoredGuestProbeResults {
 /** Throws a FailureError if the restored guest does not become healthy in time. */
 export async function probeRestoredGuest(
   hosts: HostCommands,
-  testGuest: RestoreTestGuest,
+  testGuest: TestGuest,
   host: Host,
   parts: HostConfigBundle['parts'],
 ): Promise<RestoredGuestProbeResults> {
@@ -96,7 +96,7 @@ const pressEnter =
 /**
  * Whether the VM's serial console shows a login prompt. False if the VM has no serial port or is in an emergency shell.
  */
-async function showsLoginPrompt(commands: HostCommandRunner, { node, vmid }: RestoreTestGuest): Promise<boolean> {
+async function showsLoginPrompt(commands: HostCommandRunner, { node, vmid }: TestGuest): Promise<boolean> {
   const { stdout } = await commands.query(node, ['sh', '-c', pressEnter, 'sh', String(vmid)])
   return /\S login: /.test(stdout)
 }

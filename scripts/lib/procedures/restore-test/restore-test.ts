@@ -7,12 +7,7 @@ import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/gu
 import type { OpenWork } from '../../hosts/open-work/list.ts'
 import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
-import {
-  restoreTestTagPrefix,
-  destroyRestoreTestGuest,
-  restoreBackupAsTestGuest,
-  isolateAndStartTestGuest,
-} from './test-guest.ts'
+import { restoreTestTagPrefix, isolateAndStartTestGuest, destroyTestGuest, restoreTestGuest } from './test-guest.ts'
 import { findRestorableBackup, type RestoreTestSearch } from './find-backup.ts'
 import { probeRestoredGuest } from './probe-test-guest.ts'
 import { requireRestoredGuestKeepsRunning } from './watch-other-guest.ts'
@@ -65,7 +60,7 @@ export async function runRestoreTest(request: RestoreTestRequest, host: Host): P
     while (usedVmids.has(testGuest.vmid)) testGuest.vmid += 1
     reportProgress(host.name, `restoring ${backup.volume} as guest ${testGuest.vmid} on ${testGuest.node}`)
     try {
-      await restoreBackupAsTestGuest(commands, testGuest, backup)
+      await restoreTestGuest(commands, testGuest, backup)
       await isolateAndStartTestGuest(request, testGuest)
       reportProgress(host.name, 'the restored guest is running without a network')
       if (!isManagedHost(host)) {
@@ -77,7 +72,7 @@ export async function runRestoreTest(request: RestoreTestRequest, host: Host): P
         ...(await probeRestoredGuest(request, testGuest, host, target.hosts[host.name]?.parts ?? [])),
       }
     } finally {
-      await destroyRestoreTestGuest(request, testGuest)
+      await destroyTestGuest(request, testGuest)
     }
   } catch (error) {
     if (!(error instanceof FailureError) || error.exit === 5) throw error

@@ -12,10 +12,10 @@ import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { queryPveBwlimitArgs } from '../../proxmox/limits.ts'
 import { runOrFail, queryOrFail, requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
-import { findGuestOptionsBreakingIsolation } from './guest-config.ts'
+import { findUnsafeOptions } from './guest-config.ts'
 import type { RestorableBackup } from './find-backup.ts'
 
-export interface RestoreTestGuest extends Pick<PveClusterGuestSummary, 'node' | 'type' | 'vmid'> {
+export interface TestGuest extends Pick<PveClusterGuestSummary, 'node' | 'type' | 'vmid'> {
   /** A Proxmox VE tag that is unique to this run. */
   readonly tag: string
 }
@@ -23,9 +23,9 @@ export interface RestoreTestGuest extends Pick<PveClusterGuestSummary, 'node' | 
 export const restoreTestTagPrefix = 'quorate-restore-test-'
 
 /** Fails if the VMID has been taken in the meantime. */
-export async function restoreBackupAsTestGuest(
+export async function restoreTestGuest(
   commands: HostCommandRunner,
-  testGuest: RestoreTestGuest,
+  testGuest: TestGuest,
   backup: RestorableBackup,
 ): Promise<void> {
   const { node, vmid } = testGuest
@@ -40,7 +40,7 @@ export async function restoreBackupAsTestGuest(
  * A failed VM restore leaves a configuration file that is empty or contains only "memory: 128" (qemu-server 9.2.6).
  * That file lacks this run's tag and refers to no disk.
  */
-async function removeEmptyConfig(commands: HostCommandRunner, testGuest: RestoreTestGuest): Promise<void> {
+async function removeEmptyConfig(commands: HostCommandRunner, testGuest: TestGuest): Promise<void> {
   const { exit, stdout } = await commands.query(testGuest.node, onConfigFile(testGuest, 'cat "$file"'))
   if (
     exit !== 0 ||
@@ -59,7 +59,7 @@ const deleteLinesScript = String.raw`sed -E -e '/^\[/,$d' -e "/$2/d" "$file" >"$
 /**
  * Starts the guest only after rereading its configuration confirms that it has no access to the node or any network.
  */
-export async function isolateAndStartTestGuest(context: HostCommands, testGuest: RestoreTestGuest): Promise<void> {
+export async function isolateAndStartTestGuest(context: HostCommands, testGuest: TestGuest): Promise<void> {
   const { commands } = context
   const { node, vmid } = testGuest
   const config = await readTaggedConfig(commands, testGuest)
@@ -67,11 +67,11 @@ export async function isolateAndStartTestGuest(context: HostCommands, testGuest:
   // Proxmox VE also frees the volume. Otherwise it would outlast the VM, and the next restore with this VMID would fail.
   const drive = config.find(({ key, value }) => driveKeyPattern.test(key) && value.includes(`vm-${vmid}-cloudinit`))
   if (drive !== undefined) await cluster.configure(testGuest, ['--delete', drive.key])
-  const keys = findGuestOptionsBreakingIsolation(config, vmid)
+  const keys = findUnsafeOptions(config, vmid)
   const pattern = `^[[:space:]]*(${['parent', ...keys].join('|').replaceAll('.', '[.]')})[[:space:]]*[:=]`
   const argv = [...onConfigFile(testGuest, deleteLinesScript), pattern]
   await runOrFail(commands, node, argv, 'isolating the restored guest')
-  const remaining = findGuestOptionsBreakingIsolation(await readTaggedConfig(commands, testGuest), vmid)
+  const remaining = findUnsafeOptions(await readTaggedConfig(commands, testGuest), vmid)
   if (remaining.length > 0)
     throw testGuestError(
       testGuest,
@@ -81,7 +81,7 @@ export async function isolateAndStartTestGuest(context: HostCommands, testGuest:
   await cluster.start(testGuest, 'starting the restored guest')
 }
 
-export async function destroyRestoreTestGuest(context: HostCommands, testGuest: RestoreTestGuest): Promise<void> {
+export async function destroyTestGuest(context: HostCommands, testGuest: TestGuest): Promise<void> {
   const { commands } = context
   // A failed restore leaves nothing to destroy.
   if ((await commands.query(testGuest.node, onConfigFile(testGuest, 'test -e "$file"'))).exit === 1) return
@@ -91,7 +91,7 @@ export async function destroyRestoreTestGuest(context: HostCommands, testGuest: 
 
 async function readTaggedConfig(
   commands: HostCommandRunner,
-  testGuest: RestoreTestGuest,
+  testGuest: TestGuest,
 ): Promise<readonly GuestConfigSetting[]> {
   const argv = onConfigFile(testGuest, 'cat "$file"')
   const text = await queryOrFail(commands, testGuest.node, argv, "reading the restored guest's configuration")
@@ -105,12 +105,12 @@ async function readTaggedConfig(
 }
 
 /** Returns a command that runs the script with the guest's configuration file in $file. */
-function onConfigFile(guest: RestoreTestGuest, script: string): readonly string[] {
+function onConfigFile(guest: TestGuest, script: string): readonly string[] {
   const path = pmxcfsGuestPath(guest)
   return ['sh', '-c', `file=\${QUORATE_ROOT-}/etc/pve/$1; ${script}`, 'sh', path]
 }
 
-function testGuestError(testGuest: RestoreTestGuest, what: string, now: string): FailureError {
+function testGuestError(testGuest: TestGuest, what: string, now: string): FailureError {
   return failed('restore-unsafe', testGuest.node, {
     what,
     now,

@@ -1,7 +1,7 @@
 /** Checks a restored guest with `os: other` from outside. No command is run in it, and its console is left alone. */
 import { failed } from '../../failure.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
-import type { RestoreTestGuest } from './test-guest.ts'
+import type { TestGuest } from './test-guest.ts'
 import { whileWaiting } from '../../waits.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
@@ -13,7 +13,7 @@ const statusSeconds = 60
 /** Throws a FailureError unless the guest is still running some time after its start. */
 export async function requireRestoredGuestKeepsRunning(
   hosts: HostCommands,
-  { node, vmid }: RestoreTestGuest,
+  { node, vmid }: TestGuest,
   name: string,
 ): Promise<void> {
   await whileWaiting('condition', `the restored ${name} to run for ${runSeconds} s`, () =>

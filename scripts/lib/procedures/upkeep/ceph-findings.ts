@@ -3,15 +3,15 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { findCephPackageRisks, findCephReleaseChange, listCephPackageUpdates } from './ceph-releases.ts'
 import { findCephObstaclesToUpdate, isCephMember } from './ceph-waits.ts'
-import type { HostUpdateAndKernelStatus } from './host-status.ts'
+import type { UpdateStatus } from './host-status.ts'
 import type { HostUpdatePlan } from './plan-updates.ts'
 import type { RollingUpdateRequest } from './request.ts'
-import type { HostPendingUpdatesReport } from './survey-updates.ts'
+import type { UpdateSurvey } from './survey-updates.ts'
 
 export function addCephFindingsToSurveys(
   request: RollingUpdateRequest,
-  surveys: readonly HostPendingUpdatesReport[],
-): Promise<readonly HostPendingUpdatesReport[]> {
+  surveys: readonly UpdateSurvey[],
+): Promise<readonly UpdateSurvey[]> {
   return mapConcurrently(surveys, async (survey) => {
     const { ceph, apply } = request
     const { host } = survey
@@ -35,7 +35,7 @@ export function addCephFindingsToSurveys(
 export function addCephNotesToPlan(
   request: RollingUpdateRequest,
   plan: HostUpdatePlan,
-  status: HostUpdateAndKernelStatus,
+  status: UpdateStatus,
 ): HostUpdatePlan {
   const { only, apply } = request
   const { outdatedCephDaemons, nooutOsds, unconfirmedNooutOsds } = status
@@ -68,7 +68,7 @@ export function addCephNotesToPlan(
 function describeCephRestarts(
   { postponeRestarts, apply, only, ceph }: RollingUpdateRequest,
   plan: HostUpdatePlan,
-  { outdatedCephDaemons, cephadmDaemons }: HostUpdateAndKernelStatus,
+  { outdatedCephDaemons, cephadmDaemons }: UpdateStatus,
 ): readonly string[] {
   if (cephadmDaemons.length > 0 && plan.packages.some(({ name }) => name.startsWith('ceph')))
     return [

@@ -5,11 +5,7 @@
 import { asFailure } from '../../failure.ts'
 import type { CephReading } from '../../proxmox/ceph/read-cluster.ts'
 import { isCephMember, readCephFromMember, waitForCephDaemons } from './ceph-waits.ts'
-import {
-  queryUpdateAndKernelStatus,
-  runUpdateScriptActionOnHost,
-  type HostUpdateAndKernelStatus,
-} from './host-status.ts'
+import { queryUpdateStatus, runUpkeepAction, type UpdateStatus } from './host-status.ts'
 import type { RollingUpdateRequest } from './request.ts'
 
 /** A killed run may have restarted the OSDs a moment ago. */
@@ -24,7 +20,7 @@ export async function setNooutOnNode(request: RollingUpdateRequest, host: string
     .filter(({ node, isUp, flags }) => node === host && isUp && !flags.includes('noout'))
     .map(({ id }) => `osd.${id}`)
   if (names.length === 0) return
-  const { nooutOsds } = await queryUpdateAndKernelStatus(request, host)
+  const { nooutOsds } = await queryUpdateStatus(request, host)
   const unchanged = nooutOsds.filter((name) => !names.includes(name))
   request.reportProgress(host, `setting noout on ${names.join(', ')}`)
   await changeNoout(request, 'set', { host, queriedNode, unchanged, names })
@@ -46,22 +42,16 @@ async function changeNoout(
   { host, queriedNode, unchanged, names }: NooutChange,
 ): Promise<void> {
   const [before, changed] = [unchanged.join(' '), names.join(' ')]
-  if (queriedNode === host) return await runUpdateScriptActionOnHost(request, host, `${action}_noout`, before, changed)
-  await runUpdateScriptActionOnHost(request, host, 'begin_noout', before, changed)
-  await runUpdateScriptActionOnHost(request, queriedNode, 'change_noout', `${action}-group`, ...names)
-  await runUpdateScriptActionOnHost(
-    request,
-    host,
-    'confirm_noout',
-    action === 'set' ? `${before} ${changed}` : before,
-    changed,
-  )
+  if (queriedNode === host) return await runUpkeepAction(request, host, `${action}_noout`, before, changed)
+  await runUpkeepAction(request, host, 'begin_noout', before, changed)
+  await runUpkeepAction(request, queriedNode, 'change_noout', `${action}-group`, ...names)
+  await runUpkeepAction(request, host, 'confirm_noout', action === 'set' ? `${before} ${changed}` : before, changed)
 }
 
 /** Removes quorate's flags from the node's OSDs, except from those that are down and still hold data. */
 export async function removeNooutFromNode(request: RollingUpdateRequest, host: string): Promise<void> {
   if (!isCephMember(request, host)) return
-  const { nooutOsds } = await queryUpdateAndKernelStatus(request, host)
+  const { nooutOsds } = await queryUpdateStatus(request, host)
   if (nooutOsds.length === 0) return
   const reading = await readCephFromMember(request, host)
   if (reading.kind !== 'answered')
@@ -81,7 +71,7 @@ export async function removeNooutFromNode(request: RollingUpdateRequest, host: s
 async function forgetClearedNoout(
   request: RollingUpdateRequest,
   host: string,
-  { nooutOsds, unconfirmedNooutOsds }: HostUpdateAndKernelStatus,
+  { nooutOsds, unconfirmedNooutOsds }: UpdateStatus,
 ): Promise<void> {
   if (unconfirmedNooutOsds.length === 0) return
   const reading = await readCephFromMember(request, host)
@@ -90,13 +80,13 @@ async function forgetClearedNoout(
     reading.report.osds.filter(({ flags }) => flags.includes('noout')).map(({ id }) => `osd.${id}`),
   )
   const cleared = unconfirmedNooutOsds.filter((name) => !flagged.has(name))
-  await runUpdateScriptActionOnHost(request, host, 'confirm_noout', nooutOsds.join(' '), cleared.join(' '))
+  await runUpkeepAction(request, host, 'confirm_noout', nooutOsds.join(' '), cleared.join(' '))
 }
 
 /** Removes the flags that a killed or failed run left on any node, including nodes that --only excludes. */
 export async function removeLeftoverNoout(request: RollingUpdateRequest): Promise<void> {
   for (const host of listReachableCephMembers(request)) {
-    const status = await queryUpdateAndKernelStatus(request, host)
+    const status = await queryUpdateStatus(request, host)
     await forgetClearedNoout(request, host, status)
     const { nooutOsds } = status
     if (nooutOsds.length === 0) continue

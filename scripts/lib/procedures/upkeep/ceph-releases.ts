@@ -3,8 +3,8 @@ import { describeCephCommandFailure, runCephOnAnyHost } from '../../proxmox/ceph
 import { isCephOutageAccepted } from '../../proxmox/ceph/may-stop.ts'
 import { listReachableCephMembers } from './ceph-noout.ts'
 import { isCephMember } from './ceph-waits.ts'
-import type { HostUpdateAndKernelStatus } from './host-status.ts'
-import type { PackageUpdate, PendingAptUpdates } from './pending-updates.ts'
+import type { UpdateStatus } from './host-status.ts'
+import type { PackageUpdate, AptUpdates } from './pending-updates.ts'
 import type { RollingUpdateRequest } from './request.ts'
 
 const manualUpgrade = 'which you must do manually: https://pve.proxmox.com/wiki/Category:Ceph_Upgrade'
@@ -16,7 +16,7 @@ function parseMajorVersion(version: string): string | undefined {
   return /^(?:\d+:)?(\d+)/.exec(version)?.[1]
 }
 
-export function listCephPackageUpdates({ packages }: PendingAptUpdates): readonly PackageUpdate[] {
+export function listCephPackageUpdates({ packages }: AptUpdates): readonly PackageUpdate[] {
   return packages.filter(({ name }) => daemonPackage.test(name))
 }
 
@@ -24,7 +24,7 @@ export function listCephPackageUpdates({ packages }: PendingAptUpdates): readonl
 export function findCephPackageRisks(
   request: RollingUpdateRequest,
   host: string,
-  pending: PendingAptUpdates,
+  pending: AptUpdates,
 ): readonly string[] {
   if (!isCephMember(request, host)) return []
   const upgrade = listCephPackageUpdates(pending).find(
@@ -44,7 +44,7 @@ export function findCephPackageRisks(
 export async function findCephReleaseChange(
   request: RollingUpdateRequest,
   host: string,
-  { outdatedCephDaemons, installedCephVersion }: HostUpdateAndKernelStatus,
+  { outdatedCephDaemons, installedCephVersion }: UpdateStatus,
 ): Promise<string | null> {
   const { ceph, acceptOutage } = request
   if (ceph === undefined || !isCephMember(request, host) || outdatedCephDaemons.length === 0) return null

@@ -8,8 +8,8 @@ import {
   requireCephDaemonsUp,
   waitUntilCephCanSpareNode,
 } from './ceph-waits.ts'
-import { rollingUpdateAbortedError } from './health-gates.ts'
-import { queryUpdateAndKernelStatus, type HostUpdateAndKernelStatus } from './host-status.ts'
+import { upkeepError } from './health-gates.ts'
+import { queryUpdateStatus, type UpdateStatus } from './host-status.ts'
 import { describeEndOfRun } from './maintenance-window.ts'
 import type { RollingUpdateRequest } from './request.ts'
 import { runOrFail } from '../../hosts/command-runner.ts'
@@ -18,10 +18,10 @@ import { runOrFail } from '../../hosts/command-runner.ts'
 const beaconGraceMs = 35_000
 
 /** A reboot would start the node's new OSDs before the monitors of other nodes run the new version. */
-export function mustRebootWaitForCephRestarts(
+export function mustRestartCephFirst(
   request: RollingUpdateRequest,
   host: string,
-  { outdatedCephDaemons }: HostUpdateAndKernelStatus,
+  { outdatedCephDaemons }: UpdateStatus,
 ): boolean {
   return isCephMember(request, host) && request.ceph?.hasRestartedDaemons !== true && outdatedCephDaemons.length > 0
 }
@@ -35,9 +35,8 @@ export async function restartOutdatedCephDaemons(
   notUpdated: readonly string[],
 ): Promise<ReadonlySet<string>> {
   const { only, ceph } = request
-  const statuses = new Map<string, HostUpdateAndKernelStatus>()
-  for (const host of listReachableCephMembers(request))
-    statuses.set(host, await queryUpdateAndKernelStatus(request, host))
+  const statuses = new Map<string, UpdateStatus>()
+  for (const host of listReachableCephMembers(request)) statuses.set(host, await queryUpdateStatus(request, host))
   const restarted = new Set<string>()
   for (const { type } of cephDaemonTypes) {
     const isOfType = (name: string) => name.startsWith(`${type}.`)
@@ -60,14 +59,14 @@ export async function restartOutdatedCephDaemons(
 async function restartDaemons(
   request: RollingUpdateRequest,
   host: string,
-  status: HostUpdateAndKernelStatus,
+  status: UpdateStatus,
   type: string,
   names: readonly string[],
 ): Promise<boolean> {
   const reading = await waitUntilCephCanSpareNode(request, host, { type, endsWithRun: true })
   if (describeEndOfRun(request, request.clock.now()) !== null) return false
   const releaseChange = await findCephReleaseChange(request, host, status)
-  if (releaseChange !== null) throw rollingUpdateAbortedError('upkeep-blocked', `on ${host}, ${releaseChange}`)
+  if (releaseChange !== null) throw upkeepError('upkeep-blocked', `on ${host}, ${releaseChange}`)
   if (type === 'osd') await setNooutOnNode(request, host, reading)
   request.reportProgress(host, `restarting ${names.join(', ')} to run the new version`)
   const units = names.map((name) => `ceph-${name.replace('.', '@')}.service`)

@@ -18,7 +18,7 @@ import {
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { lockedByReplication, migrationTimeoutSeconds, watchMigrationTasks } from '../../proxmox/migrate-guest.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
+import { waitOrAbort, upkeepError } from './health-gates.ts'
 import { listMigrationDependants, planDependantShutdown, type DependantsRecord } from './drain-dependants.ts'
 import { refuseStuckVms, waitForKnownGuestStatus } from './guest-status.ts'
 import { migrateDrainedGuest } from './migrate-drained-guest.ts'
@@ -29,7 +29,7 @@ import {
   isSettled,
   needsHaMaintenance,
   runGuestOperations,
-  waitUntilNoGuestMatches,
+  waitForNoGuest,
   type GuestOperation,
 } from './guest-operations.ts'
 
@@ -44,7 +44,7 @@ export async function listGuestsToDrain(
 ): Promise<DrainedGuests> {
   const isBusy = (guest: PveClusterGuestSummary) =>
     !['', 'suspended'].includes(guest.lock) || !(doesHaLetRun(guest) || doesHaKeepStopped(guest))
-  await waitUntilNoGuestMatches(
+  await waitForNoGuest(
     request,
     node,
     `guests on ${node} are locked, migrating or in an error state`,
@@ -64,7 +64,7 @@ export async function listGuestsToDrain(
   if (ids(true).length > 0 && !(await hasHaMigrationLimit(request.commands, node))) {
     const next =
       'deploy  datacenter: { bandwidth: 50 }  in services/proxmox.yaml, using the MB/s that the link can spare, and run again'
-    throw rollingUpdateAbortedError(
+    throw upkeepError(
       'quorum-at-risk',
       `HA would migrate the guests on ${node} at full speed, which can cause a loss of quorum`,
       next,
@@ -101,7 +101,7 @@ async function waitForReplication(
   managed: readonly number[],
 ): Promise<void> {
   if (managed.length === 0) return
-  await pollUpdateConditionOrThrow(request, `the HA guests on ${node} cannot be migrated`, 600, async () => {
+  await waitOrAbort(request, `the HA guests on ${node} cannot be migrated`, 600, async () => {
     const unhealthyJobs = (await listReplicationJobs(request.commands, node)).filter(
       (job) => managed.includes(job.vmid) && !job.isDisabled && !job.isBeingRemoved && !job.hasReplica,
     )
@@ -147,7 +147,7 @@ export function releaseFromHa(node: string, ids: readonly string[]): GuestOperat
       for (const vmid of vmids) await new Cluster(request, node).setHaState(vmid, 'ignored')
     },
     verify: (request) =>
-      waitUntilNoGuestMatches(request, node, 'HA has not released guests that cannot migrate', 120, isStillManaged),
+      waitForNoGuest(request, node, 'HA has not released guests that cannot migrate', 120, isStillManaged),
   }
 }
 
@@ -178,8 +178,7 @@ function evacuateHaGuests(node: string, vmids: readonly number[]): GuestOperatio
       if (vmids.length > 0) request.reportProgress(node, `HA is migrating ${vmids.join(', ')} to other nodes`)
       await new Cluster(request, node).enterHaMaintenance(node)
     },
-    verify: (request) =>
-      waitUntilNoGuestMatches(request, node, problem, migrationTimeoutSeconds, isStillOnNode, findFailure),
+    verify: (request) => waitForNoGuest(request, node, problem, migrationTimeoutSeconds, isStillOnNode, findFailure),
   }
 }
 
@@ -208,7 +207,7 @@ export async function drainNode(
     planDependantShutdown(node, () => [...stayingVmids, ...stopped], { recorded: dependants, save: saveDependants }),
     shutDownGuests(node, stayingVmids),
   ])
-  await waitUntilNoGuestMatches(request, node, `guests are still running on ${node}`, 60, isStillRunningHere)
+  await waitForNoGuest(request, node, `guests are still running on ${node}`, 60, isStillRunningHere)
 }
 
 /**

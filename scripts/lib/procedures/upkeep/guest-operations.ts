@@ -6,7 +6,7 @@ import { isStuck } from '../../proxmox/guest-power.ts'
 import { doesHaLetRun, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { describeFailedGuestTasks } from './guest-status.ts'
-import { adviseToRunAgain, rollingUpdateAbortedError } from './health-gates.ts'
+import { adviseToRunAgain, upkeepError } from './health-gates.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import type { DrainedGuests } from './update-progress-record.ts'
 
@@ -36,7 +36,7 @@ export function isSettled(guest: PveClusterGuestSummary): boolean {
  * Checks the state of the guests, because stopall, startall and ha-manager exit with 0 even if a guest's task fails.
  * Ends at once if `findFailure` says why a blocking guest will not get there.
  */
-export async function waitUntilNoGuestMatches(
+export async function waitForNoGuest(
   request: HostDowntimeRequest,
   node: string,
   what: string,
@@ -56,7 +56,7 @@ export async function waitUntilNoGuestMatches(
   })
   const reason = failures.join(', ') || blocker
   if (reason !== null)
-    throw rollingUpdateAbortedError(
+    throw upkeepError(
       'guests-still-running',
       [`${what}: ${reason}`, ...(await describeFailedGuestTasks(request, found))].join('; '),
       failures.length > 0 ? adviseToRunAgain(request) : `${adviseToRunAgain(request)}; ${ifOnlyTooSlow}`,

@@ -3,14 +3,14 @@ import { nullForFailure } from '../../failure.ts'
 import { adviseOnHaltedVm, isStopped, isStuck, queryGuestPower } from '../../proxmox/guest-power.ts'
 import { listClusterGuests, queryNewestGuestTask, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
-import { pollUpdateConditionOrThrow, rollingUpdateAbortedError } from './health-gates.ts'
+import { waitOrAbort, upkeepError } from './health-gates.ts'
 import type { HostDowntimeRequest } from './request.ts'
 
 const maxDescribedGuests = 3
 
 export function waitForKnownGuestStatus(request: HostDowntimeRequest, node: string): Promise<void> {
   const what = `Proxmox VE does not know whether the guests on ${node} are running (on ${node}: systemctl restart pvestatd)`
-  return pollUpdateConditionOrThrow(
+  return waitOrAbort(
     request,
     what,
     120,
@@ -40,7 +40,7 @@ export async function listRunningVmids({ commands }: HostDowntimeRequest, node: 
 export function refuseStuckVms(guests: readonly PveClusterGuestSummary[]): void {
   const guest = guests.find(isStuck)
   if (guest === undefined) return
-  throw rollingUpdateAbortedError(
+  throw upkeepError(
     'guests-still-running',
     `QEMU has halted VM ${guest.vmid} on ${guest.node} (${guest.runState}), so it can neither migrate nor shut down`,
     `fix the cause; then, ${adviseOnHaltedVm(guest)}; and run again`,

@@ -4,10 +4,10 @@ import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
-import { queryUpdateAndKernelStatus, type HostUpdateAndKernelStatus } from './host-status.ts'
+import { queryUpdateStatus, type UpdateStatus } from './host-status.ts'
 import { describeUnacceptedGroupOutages } from './plan-updates.ts'
 import type { HostDowntimeRequest } from './request.ts'
-import { hostRunsProxmox, queryCurrentNodeOfEachGuest } from './survey-updates.ts'
+import { hostRunsProxmox, locateLabGuests } from './survey-updates.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { listGuestsDownWithHost } from './affected-guests.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
@@ -24,7 +24,7 @@ export function adviseToRunAgain({ command = 'upkeep' }: Pick<HostDowntimeReques
  * Polls until `obstacle` returns null, and throws a FailureError after the timeout. `what` starts the message, for
  * example "pve2 has not come back".
  */
-export async function pollUpdateConditionOrThrow(
+export async function waitOrAbort(
   request: HostDowntimeRequest,
   what: string,
   timeoutSeconds: number,
@@ -37,11 +37,10 @@ export async function pollUpdateConditionOrThrow(
     return obstacle(() => (advice = ''))
   }
   const reason = await waitUntilClear(request, { problem: what }, timeoutSeconds, poll)
-  if (reason !== null)
-    throw rollingUpdateAbortedError(code, `${what}: ${reason}`, `${adviseToRunAgain(request)}${advice}`)
+  if (reason !== null) throw upkeepError(code, `${what}: ${reason}`, `${adviseToRunAgain(request)}${advice}`)
 }
 
-export function rollingUpdateAbortedError(code: FailureCode, what: string, next = adviseToRunAgain()): FailureError {
+export function upkeepError(code: FailureCode, what: string, next = adviseToRunAgain()): FailureError {
   return failed(code, 'upkeep', { what, now: 'the run stopped at this point', next })
 }
 
@@ -49,7 +48,7 @@ export function rollingUpdateAbortedError(code: FailureCode, what: string, next 
 export function listReasonsToWait(
   { acceptOutage, command }: HostDowntimeRequest,
   host: string,
-  { busy, poolProblems }: HostUpdateAndKernelStatus,
+  { busy, poolProblems }: UpdateStatus,
 ): readonly string[] {
   if (poolProblems.length === 0 || acceptOutage.includes(host)) return busy
   // "maintenance end" names the option itself, because there it skips more than the pools.
@@ -64,9 +63,9 @@ export async function waitUntilHostIsReady(request: HostDowntimeRequest, host: s
     '-c',
     'cd "${QUORATE_ROOT-}/etc/pve" && test -e .version && mkdir -p quorate-upkeep && rmdir quorate-upkeep',
   ]
-  await pollUpdateConditionOrThrow(request, what, bootTimeoutSeconds, async () => {
+  await waitOrAbort(request, what, bootTimeoutSeconds, async () => {
     if (hostRunsProxmox(request, host)) await runOrFail(request.commands, host, writeTestCommand, 'writing to /etc/pve')
-    return listReasonsToWait(request, host, await queryUpdateAndKernelStatus(request, host)).join('; ') || null
+    return listReasonsToWait(request, host, await queryUpdateStatus(request, host)).join('; ') || null
   })
 }
 
@@ -83,16 +82,12 @@ export async function requireHostAndGroupsHealthy(
   const { target, without } = request
   const allGroups = listRenderedAvailabilityGroups(target)
   const touched = new Set(
-    createHostDowntimeModel(
-      allGroups,
-      await queryCurrentNodeOfEachGuest(request),
-      without,
-    )(host).groups.map(({ group }) => group),
+    createHostDowntimeModel(allGroups, await locateLabGuests(request), without)(host).groups.map(({ group }) => group),
   )
   const up = (target.hosts[host]?.parts ?? []).flatMap(({ probe }) => probe)
   const members = [{ id: host, host, votes: 1, needs: [], provides: [], up }]
   const hostGroup: Group = { id: host, kind: 'pool', minimum: 0, soakSeconds: 10, members, agree: [] }
-  await pollUpdateConditionOrThrow(
+  await waitOrAbort(
     request,
     what,
     60,
@@ -111,13 +106,12 @@ export async function requireHostAndGroupsHealthy(
  * it, whether or not those are healthy.
  */
 export async function requireHostCanGoDown(request: HostDowntimeRequest, host: string): Promise<void> {
-  const guestNodes = await queryCurrentNodeOfEachGuest(request)
+  const guestNodes = await locateLabGuests(request)
   const violations = describeUnacceptedGroupOutages(
     request,
     createHostDowntimeModel(listRenderedAvailabilityGroups(request.target), guestNodes, request.without)(host),
   )
-  if (violations.length > 0)
-    throw rollingUpdateAbortedError('group-below-minimum', violations.join('; '), adviseToRunAgain(request))
+  if (violations.length > 0) throw upkeepError('group-below-minimum', violations.join('; '), adviseToRunAgain(request))
   const guests = listGuestsDownWithHost(request.target, guestNodes, host)
   await requireHostAndGroupsHealthy(request, host, `it is not safe to take ${host} down`, [host, ...guests])
 }

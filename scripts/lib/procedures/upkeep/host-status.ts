@@ -5,14 +5,14 @@ import { createMalformedHostReplyError } from '../../hosts/call-errors.ts'
 import type { CommandResult } from '../../hosts/probe-failure.ts'
 import { describeAptSourceErrors } from '../../hosts/packages/install-errors.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
-import { parseHostUpdateProgressRecord, type HostUpdateProgressRecord } from './update-progress-record.ts'
-import { parsePendingAptUpdates, type PendingAptUpdates } from './pending-updates.ts'
+import { parseUpdateProgress, type UpdateProgress } from './update-progress-record.ts'
+import { parsePendingAptUpdates, type AptUpdates } from './pending-updates.ts'
 import { updateAndRebootShellScript } from './upkeep-script.ts'
 
-export interface HostUpdateAndKernelStatus {
+export interface UpdateStatus {
   /** The boot ID, which changes with every boot. */
   readonly boot: string
-  readonly progress: HostUpdateProgressRecord
+  readonly progress: UpdateProgress
   readonly runningKernel: string
   readonly isNewestRunning: boolean
   /** An installed kernel that has not been tried yet. Null if there is none. */
@@ -62,10 +62,10 @@ export interface HostUpdateAndKernelStatus {
 const scriptCommand = (...args: readonly string[]) => ['sh', '-c', updateAndRebootShellScript, 'sh', ...args]
 
 /** With `retryKernel`, a kernel that failed to boot counts as untried. */
-export async function queryUpdateAndKernelStatus(
+export async function queryUpdateStatus(
   { commands, clock, retryKernel }: HostCommands & { readonly retryKernel?: boolean },
   host: string,
-): Promise<HostUpdateAndKernelStatus> {
+): Promise<UpdateStatus> {
   const lines = (await queryOrFail(commands, host, scriptCommand('look'), 'inspecting the host')).split('\n')
   const valuesOfKind = (kind: string) =>
     lines.filter((line) => line.startsWith(`${kind} `)).map((line) => line.slice(kind.length + 1))
@@ -78,7 +78,7 @@ export async function queryUpdateAndKernelStatus(
   const [runningKernel = '', newest = '', trialBootMethod] = kernel.split(' ')
   if (boot === undefined || time === undefined || trialBootMethod === undefined)
     throw createMalformedHostReplyError(host, 'the boot ID, kernel or time is missing')
-  const stored = parseHostUpdateProgressRecord(host, noteJson)
+  const stored = parseUpdateProgress(host, noteJson)
   const progress = retryKernel === true ? { ...stored, badKernel: undefined } : stored
   const [owner, method = 'none'] = valuesOfKind('pin')[0]?.split(' ') ?? []
   const newKernel = newest === runningKernel || newest === progress.badKernel ? null : newest
@@ -129,11 +129,11 @@ function refuseSourceError(host: string, { exit, stdout }: CommandResult): void 
  * `source` is 'kept' to use the package lists saved for this rolling update, or 'now' to use the current state of the
  * repositories.
  */
-export async function queryPendingAptUpdates(
+export async function queryAptUpdates(
   { commands }: HostCommands,
   host: string,
   source: 'kept' | 'now',
-): Promise<PendingAptUpdates> {
+): Promise<AptUpdates> {
   const result = await commands.query(host, scriptCommand(`pending_${source}`))
   refuseSourceError(host, result)
   return parsePendingAptUpdates(requireCommandSuccess(host, `reading the package lists on ${host}`, result))
@@ -155,7 +155,7 @@ const actionTitles = {
   note: 'writing /var/lib/quorate/upkeep/note',
 }
 
-export async function runUpdateScriptActionOnHost(
+export async function runUpkeepAction(
   { commands }: HostCommands,
   host: string,
   action: keyof typeof actionTitles,
@@ -166,11 +166,11 @@ export async function runUpdateScriptActionOnHost(
   requireCommandSuccess(host, `${actionTitles[action]} on ${host}`, result)
 }
 
-export async function saveHostUpdateProgress(
+export async function saveProgress(
   context: HostCommands,
   host: string,
-  progress: HostUpdateProgressRecord,
-): Promise<HostUpdateProgressRecord> {
-  await runUpdateScriptActionOnHost(context, host, 'note', JSON.stringify(progress))
+  progress: UpdateProgress,
+): Promise<UpdateProgress> {
+  await runUpkeepAction(context, host, 'note', JSON.stringify(progress))
   return progress
 }

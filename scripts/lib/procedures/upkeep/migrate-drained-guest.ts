@@ -11,7 +11,7 @@ import { migrateGuest } from '../../proxmox/migrate-guest.ts'
 import type { DeployEvent } from '../../hosts/event.ts'
 import { startRecordedDependants, withDependantsStopped } from '../../engine/stopped-dependants.ts'
 import { listMigrationDependants } from './drain-dependants.ts'
-import { isSettled, waitUntilNoGuestMatches, type GuestOperation } from './guest-operations.ts'
+import { isSettled, waitForNoGuest, type GuestOperation } from './guest-operations.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import { hostRunsProxmox } from './survey-updates.ts'
 
@@ -98,7 +98,7 @@ function waitUntilListedAsRunning(
     started.some(({ vmid, node: other }) => other === undefined && vmid === guest.vmid) &&
     !isSettled(guest) &&
     !doesHaKeepStopped(guest)
-  return waitUntilNoGuestMatches(request, node, 'guests are not running again', 120, isLate)
+  return waitForNoGuest(request, node, 'guests are not running again', 120, isLate)
 }
 
 function toContext(request: HostDowntimeRequest): Parameters<typeof withDependantsStopped>[0] {

@@ -14,10 +14,7 @@ function listPorts({ lab }: RollingUpdateRequest, host: string): readonly string
 }
 
 /** Returns warnings about NICs whose names cannot be pinned. Changes nothing. */
-export async function warnAboutUnpinnableNicNames(
-  request: RollingUpdateRequest,
-  host: string,
-): Promise<readonly string[]> {
+export async function checkNicNames(request: RollingUpdateRequest, host: string): Promise<readonly string[]> {
   const ports = listPorts(request, host)
   if (ports.length === 0) return []
   const argv = ['sh', '-c', script.text, 'sh', 'check', ...ports]

@@ -21,7 +21,7 @@ export interface HeldPackageUpdate extends PackageUpdate {
   readonly reason: 'held' | 'kept-back'
 }
 
-export interface PendingAptUpdates {
+export interface AptUpdates {
   /** Security updates come first. */
   readonly packages: readonly PackageUpdate[]
   readonly removed: readonly string[]
@@ -29,10 +29,10 @@ export interface PendingAptUpdates {
   readonly held?: readonly HeldPackageUpdate[]
 }
 
-export const emptyPendingAptUpdates: PendingAptUpdates = { packages: [], removed: [] }
+export const noAptUpdates: AptUpdates = { packages: [], removed: [] }
 
 /** Parses the output of "apt-get -s dist-upgrade". A package with only a "Conf" line was left half installed. */
-export function parsePendingAptUpdates(text: string): PendingAptUpdates {
+export function parsePendingAptUpdates(text: string): AptUpdates {
   const lines = [...text.matchAll(/^(?:Inst|Conf) (\S+) (?:\[(\S+)\] )?\((\S+) ([^)]*)\)/gm)].toReversed()
   const all = new Map(
     lines.map(([, name = '', from = null, to = '', origin = '']) => [
@@ -86,7 +86,7 @@ function parseRelease(version: string): string {
 }
 
 export function findPackageUpgradeRisks(
-  { packages, removed }: PendingAptUpdates,
+  { packages, removed }: AptUpdates,
   { parts }: HostConfigBundle,
 ): readonly string[] {
   const needed = parts.flatMap(({ needs }) => Object.keys({ ...needs.packages, ...needs.installed }))
@@ -111,10 +111,7 @@ export function findPackageUpgradeRisks(
  * packages come first, then the quorum services, then pve-cluster. These packages restart their own daemons, and the
  * upgrade of pve-ha-manager hangs without quorum.
  */
-export function packagesToUpgradeFirst(
-  { packages }: PendingAptUpdates,
-  { parts }: HostConfigBundle,
-): readonly string[] {
+export function packagesToUpgradeFirst({ packages }: AptUpdates, { parts }: HostConfigBundle): readonly string[] {
   const networkAndQuorumParts = parts
     .filter(({ layer }) => [4, 6, 8].includes(layer))
     .toSorted((a, b) => a.layer - b.layer)
@@ -125,11 +122,11 @@ export function packagesToUpgradeFirst(
   return unique(names).filter((name) => packages.some((each) => each.name === name && each.from !== null))
 }
 
-export function includesKernelUpdate({ packages }: PendingAptUpdates): boolean {
+export function includesKernelUpdate({ packages }: AptUpdates): boolean {
   return packages.some(({ name }) => /^(linux-image|proxmox-kernel|pve-kernel)-\d/.test(name))
 }
 
 /** Whether the NICs may get different names at the next boot. */
-export function updatesMayRenameNics(pending: PendingAptUpdates): boolean {
+export function updatesMayRenameNics(pending: AptUpdates): boolean {
   return includesKernelUpdate(pending) || pending.packages.some(({ name }) => /^(?:udev|systemd)(?::|$)/.test(name))
 }

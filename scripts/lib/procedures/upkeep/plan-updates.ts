@@ -13,19 +13,19 @@ import {
 } from '../../rollout/safety/host-downtime.ts'
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
 import { estimateHostUpdate } from './estimate-update.ts'
-import type { HostUpdateAndKernelStatus } from './host-status.ts'
+import type { UpdateStatus } from './host-status.ts'
 import {
   includesKernelUpdate,
   findPackageUpgradeRisks,
   packagesToUpgradeFirst,
-  type PendingAptUpdates,
+  type AptUpdates,
   type PackageUpdate,
 } from './pending-updates.ts'
 import type { RollingUpdateRequest } from './request.ts'
-import type { HostPendingUpdatesReport } from './survey-updates.ts'
+import type { UpdateSurvey } from './survey-updates.ts'
 import { describeEndOfRun } from './maintenance-window.ts'
 
-export interface HostUpdatePlan extends PendingAptUpdates, HostDowntimeImpact, DurationEstimate {
+export interface HostUpdatePlan extends AptUpdates, HostDowntimeImpact, DurationEstimate {
   readonly host: string
   /**
    * unknown: the host was not queried. unfinished: its update was started but not completed. For waiting and refused,
@@ -69,7 +69,7 @@ export function orderHostsForUpdate(
  */
 export function planRollingUpdate(
   request: RollingUpdateRequest,
-  initialSurveys: readonly HostPendingUpdatesReport[],
+  initialSurveys: readonly UpdateSurvey[],
   guestNodes: PerHost<string>,
   now: number,
 ): readonly HostUpdatePlan[] {
@@ -89,8 +89,8 @@ export function planRollingUpdate(
 
 export function planHostUpdate(
   request: RollingUpdateRequest,
-  hostSurvey: HostPendingUpdatesReport,
-  surveys: readonly HostPendingUpdatesReport[],
+  hostSurvey: UpdateSurvey,
+  surveys: readonly UpdateSurvey[],
   guestNodes: PerHost<string>,
   now: number,
 ): HostUpdatePlan {
@@ -224,7 +224,7 @@ const noTrialBootWarning = 'a power cycle would not restore the old kernel'
 export function rebootPostponedReason(
   request: RollingUpdateRequest,
   host: string,
-  { obstacles, newKernel, trialBootMethod, skewSeconds, outdatedCephDaemons }: HostUpdateAndKernelStatus,
+  { obstacles, newKernel, trialBootMethod, skewSeconds, outdatedCephDaemons }: UpdateStatus,
 ): string | null {
   const { lab, unattended, deployerHosts } = request
   const postponed = (text: string) => `reboot postponed: ${text}`
@@ -254,8 +254,8 @@ export function rebootPostponedReason(
 
 function waitReason(
   request: RollingUpdateRequest,
-  hostSurvey: HostPendingUpdatesReport,
-  surveys: readonly HostPendingUpdatesReport[],
+  hostSurvey: UpdateSurvey,
+  surveys: readonly UpdateSurvey[],
   now: number,
 ): string | null {
   const { lab, only, unattended, programs } = request
@@ -287,17 +287,17 @@ function waitReason(
 
 function similarHosts(
   { lab }: RollingUpdateRequest,
-  hostSurvey: HostPendingUpdatesReport,
-  surveys: readonly HostPendingUpdatesReport[],
-): readonly HostPendingUpdatesReport[] {
-  const similarityKey = ({ host }: HostPendingUpdatesReport) =>
+  hostSurvey: UpdateSurvey,
+  surveys: readonly UpdateSurvey[],
+): readonly UpdateSurvey[] {
+  const similarityKey = ({ host }: UpdateSurvey) =>
     `${lab.hosts[host]?.kind} ${lab.hosts[host]?.guest?.os ?? lab.hosts[host]?.debian}`
   return surveys.filter((each) => each.host !== hostSurvey.host && similarityKey(each) === similarityKey(hostSurvey))
 }
 
 function findFailedKernelRefusals(
-  { packages, newKernel }: HostPendingUpdatesReport,
-  surveys: readonly HostPendingUpdatesReport[],
+  { packages, newKernel }: UpdateSurvey,
+  surveys: readonly UpdateSurvey[],
 ): readonly string[] {
   const willBeBooted = (kernel: string) =>
     includesKernelUpdate({ packages, removed: [] })
@@ -320,8 +320,8 @@ function findFailedKernelRefusals(
  */
 function findVersionMismatches(
   request: RollingUpdateRequest,
-  hostSurvey: HostPendingUpdatesReport,
-  surveys: readonly HostPendingUpdatesReport[],
+  hostSurvey: UpdateSurvey,
+  surveys: readonly UpdateSurvey[],
 ): readonly string[] {
   const packageKey = ({ name, origin }: PackageUpdate) => `${name} ${origin.split(' ').at(-1)}`
   const plannedVersions = new Map(hostSurvey.packages.map((update) => [packageKey(update), update.to]))
@@ -335,10 +335,7 @@ function findVersionMismatches(
   return []
 }
 
-function programUpdates(
-  { programs }: RollingUpdateRequest,
-  { versions }: HostPendingUpdatesReport,
-): readonly PackageUpdate[] {
+function programUpdates({ programs }: RollingUpdateRequest, { versions }: UpdateSurvey): readonly PackageUpdate[] {
   return programs.flatMap(({ name, version: to }) => {
     const from = versions[name] ?? to
     return from === to ? [] : [{ name, from, to, origin: 'the lab', security: false }]

@@ -19,13 +19,13 @@ import {
   isSettled,
   needsHaMaintenance,
   runGuestOperations,
-  waitUntilNoGuestMatches,
+  waitForNoGuest,
   type GuestOperation,
 } from './guest-operations.ts'
 import { planDependantStart } from './drain-dependants.ts'
 import { releaseFromHa } from './drain-node.ts'
 import { waitForKnownGuestStatus } from './guest-status.ts'
-import { pollUpdateConditionOrThrow } from './health-gates.ts'
+import { waitOrAbort } from './health-gates.ts'
 import { addDependantsToMigration, migrateDrainedGuest } from './migrate-drained-guest.ts'
 import { canReturnToNode, isAvailableNode } from './migration-targets.ts'
 import type { HostDowntimeRequest } from './request.ts'
@@ -155,7 +155,7 @@ function returnHaGuest(node: string, guest: PveClusterGuestSummary): GuestOperat
       })
       const isBusy = (each: PveClusterGuestSummary) =>
         each.vmid === vmid && !doesHaKeepStopped(each) && !isSettled(each)
-      await waitUntilNoGuestMatches(
+      await waitForNoGuest(
         request,
         node,
         `guests of ${node} are not running again`,
@@ -196,7 +196,7 @@ async function waitUntilGuestsAreBack(
     doesHaKeepStopped(guest) || leftStopped.includes(guest.vmid) || (isStuck(guest) && isCleared !== true)
   const isNotRunningYet = (guest: PveClusterGuestSummary) =>
     [...guests, ...managed].includes(guest.vmid) && !isExcused(guest) && !isSettled(guest)
-  await waitUntilNoGuestMatches(
+  await waitForNoGuest(
     request,
     node,
     `guests of ${node} are not running again`,
@@ -205,7 +205,7 @@ async function waitUntilGuestsAreBack(
     describeHaError,
   )
   const scheduled = new Set<string>()
-  await pollUpdateConditionOrThrow(request, 'replication has not caught up', 2400, async () => {
+  await waitOrAbort(request, 'replication has not caught up', 2400, async () => {
     for (const source of Object.keys(request.lab.hosts).filter((host) => isAvailableNode(request, host))) {
       const jobs = await listReplicationJobs(request.commands, source)
       const failing = jobs.filter(({ target, isFailing, isDisabled }) => target === node && isFailing && !isDisabled)

@@ -6,19 +6,14 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 import { addCephFindingsToSurveys, addCephNotesToPlan } from './ceph-findings.ts'
 import { removeLeftoverNoout, removeNooutAfterFailure, removeNooutFromNode } from './ceph-noout.ts'
 import { listCephPackageUpdates } from './ceph-releases.ts'
-import { mustRebootWaitForCephRestarts, restartOutdatedCephDaemons } from './ceph-restarts.ts'
+import { mustRestartCephFirst, restartOutdatedCephDaemons } from './ceph-restarts.ts'
 import { isCephMember, listRunningCephDaemons, waitUntilCephCanSpareNode } from './ceph-waits.ts'
-import {
-  queryUpdateAndKernelStatus,
-  runUpdateScriptActionOnHost,
-  saveHostUpdateProgress,
-  type HostUpdateAndKernelStatus,
-} from './host-status.ts'
+import { queryUpdateStatus, runUpkeepAction, saveProgress, type UpdateStatus } from './host-status.ts'
 import { refreshStorageUsers } from './drain-dependants.ts'
 import { runGuestOperations } from './guest-operations.ts'
 import { requireHostCanGoDown } from './health-gates.ts'
 import { planLeftDependantStart } from './migrate-drained-guest.ts'
-import { emptyPendingAptUpdates } from './pending-updates.ts'
+import { noAptUpdates } from './pending-updates.ts'
 import {
   orderHostsForUpdate,
   planRollingUpdate,
@@ -30,10 +25,10 @@ import type { RollingUpdateRequest } from './request.ts'
 import { queryStatusWithUnitObstacles } from './unit-obstacles.ts'
 import {
   lacksImportantUpdates,
-  queryCurrentNodeOfEachGuest,
-  collectPendingUpdatesFromHosts,
-  queryUnpackagedProgramVersions,
-  type HostPendingUpdatesReport,
+  locateLabGuests,
+  surveyUpdates,
+  queryProgramVersions,
+  type UpdateSurvey,
 } from './survey-updates.ts'
 import { KernelBootFailedError, completeHostUpdate, beginHostUpdate, recordNewGuests } from './update-and-trial-boot.ts'
 
@@ -58,7 +53,7 @@ export async function runRollingHostUpdate(request: RollingUpdateRequest): Promi
     request,
     hostsToInspect(target).filter((host) => !without.includes(host)),
   )
-  const emptyPlan = { ...emptyPendingAptUpdates, restart: [], notes: [], interrupts: [], groups: [], seconds: 0 }
+  const emptyPlan = { ...noAptUpdates, restart: [], notes: [], interrupts: [], groups: [], seconds: 0 }
   const plans: HostPlans = new Map(hosts.map((host) => [host, { ...emptyPlan, host, state: 'unknown' }]))
   const outcome = (failure: Failure | null, exit: ExitCode): RollingUpdateOutcome => ({
     format: 1,
@@ -101,7 +96,7 @@ async function addCephNotesAfterFailure(request: RollingUpdateRequest, plans: Ho
   for (const [host, plan] of plans) {
     if (!isCephMember(request, host)) continue
     try {
-      plans.set(host, addCephNotesToPlan(request, plan, await queryUpdateAndKernelStatus(request, host)))
+      plans.set(host, addCephNotesToPlan(request, plan, await queryUpdateStatus(request, host)))
     } catch (error) {
       if (!(error instanceof FailureError)) throw error
     }
@@ -114,14 +109,14 @@ async function resumeUnfinishedUpdates(request: RollingUpdateRequest, plans: Hos
   const servers = (request.target.guestOrder ?? []).flatMap(({ name, serves }) => (serves === undefined ? [] : [name]))
   for (const host of new Set([...nodes, ...servers.filter((name) => plans.has(name)), ...plans.keys()])) {
     const plan = plans.get(host)!
-    const { progress } = await queryUpdateAndKernelStatus(request, host)
+    const { progress } = await queryUpdateStatus(request, host)
     if (progress.turn === undefined) continue
     plans.set(host, { ...plan, state: 'unfinished' })
     if (!request.apply) continue
     request.reportProgress(host, 'resuming the update that an earlier run started')
     if (request.fresh) {
-      await runUpdateScriptActionOnHost(request, host, 'fetch')
-      await saveHostUpdateProgress(request, host, { ...progress, kept: request.clock.now() })
+      await runUpkeepAction(request, host, 'fetch')
+      await saveProgress(request, host, { ...progress, kept: request.clock.now() })
     }
     const current = await refreshStorageUsers(request)
     await runGuestOperations(current, await planLeftDependantStart(current, host))
@@ -133,11 +128,11 @@ async function resumeUnfinishedUpdates(request: RollingUpdateRequest, plans: Hos
 
 async function updateHosts(requested: RollingUpdateRequest, plans: HostPlans): Promise<void> {
   const { clock } = requested
-  const collected = await collectPendingUpdatesFromHosts(requested, [...plans.keys()])
+  const collected = await surveyUpdates(requested, [...plans.keys()])
   const surveys = [...(await addCephFindingsToSurveys(requested, collected))]
   const mayReboot = surveys.some(({ packages, restart }) => packages.length + restart.length > 0)
   const request = mayReboot ? await refreshStorageUsers(requested) : requested
-  const planned = planRollingUpdate(request, surveys, await queryCurrentNodeOfEachGuest(request), clock.now())
+  const planned = planRollingUpdate(request, surveys, await locateLabGuests(request), clock.now())
   for (const [index, plan] of planned.entries())
     if (plan.state !== 'up-to-date' || plans.get(plan.host)?.state !== 'updated')
       plans.set(plan.host, request.apply ? plan : addCephNotesToPlan(request, plan, surveys[index]!))
@@ -148,7 +143,7 @@ async function updateHosts(requested: RollingUpdateRequest, plans: HostPlans): P
     const { host, progress } = hostSurvey
     // The host was updated by hand. Mark it as done, or the rolling update would wait for it forever.
     if (hostSurvey.packages.length === 0 && progress.kept !== undefined)
-      await saveHostUpdateProgress(request, host, {
+      await saveProgress(request, host, {
         ...progress,
         kept: undefined,
         ...(lacksImportantUpdates(hostSurvey, hostSurvey.held) ? {} : { current: progress.kept }),
@@ -162,22 +157,22 @@ async function updateHosts(requested: RollingUpdateRequest, plans: HostPlans): P
   await restartCephAndRebootNodes(request, plans, surveys)
 }
 
-function areCephRestartsDue(request: RollingUpdateRequest, surveys: readonly HostPendingUpdatesReport[]): boolean {
-  return surveys.some((survey) => mustRebootWaitForCephRestarts(request, survey.host, survey))
+function areCephRestartsDue(request: RollingUpdateRequest, surveys: readonly UpdateSurvey[]): boolean {
+  return surveys.some((survey) => mustRestartCephFirst(request, survey.host, survey))
 }
 
 /** Replaces the host's entry in `surveys` with its state after the update. */
 async function updateHostIfDue(
   request: RollingUpdateRequest,
   plans: HostPlans,
-  surveys: HostPendingUpdatesReport[],
+  surveys: UpdateSurvey[],
   index: number,
 ): Promise<void> {
   const hostSurvey = surveys[index]!
   const { host } = hostSurvey
   // Plan again, because guests have migrated and time has passed since the last plan.
   const planAgain = async () => {
-    const guestNodes = await queryCurrentNodeOfEachGuest(request)
+    const guestNodes = await locateLabGuests(request)
     const plan = planHostUpdate(request, hostSurvey, surveys, guestNodes, request.clock.now())
     plans.set(host, plan)
     throwIfRefused([plan])
@@ -193,7 +188,7 @@ async function updateHostIfDue(
   surveys[index] = {
     ...hostSurvey,
     ...(await completeAndRecordUpdate(current, plans, plan)),
-    versions: await queryUnpackagedProgramVersions(request, host),
+    versions: await queryProgramVersions(request, host),
   }
 }
 
@@ -201,10 +196,10 @@ async function updateHostIfDue(
 async function restartCephAndRebootNodes(
   request: RollingUpdateRequest,
   plans: HostPlans,
-  surveys: HostPendingUpdatesReport[],
+  surveys: UpdateSurvey[],
 ): Promise<void> {
   if (request.ceph === undefined) return
-  const hasInstalled = ({ host, packages }: HostPendingUpdatesReport) =>
+  const hasInstalled = ({ host, packages }: UpdateSurvey) =>
     packages.length === 0 || plans.get(host)?.state === 'updated'
   const notUpdated = surveys
     .filter((survey) => !hasInstalled(survey) && listCephPackageUpdates(survey).length > 0)
@@ -218,10 +213,9 @@ async function restartCephAndRebootNodes(
     await removeNooutFromNode(request, host)
     surveys[index] = { ...survey, ...(await queryStatusWithUnitObstacles(request, host)) }
     const before = plans.get(host)!
-    const hasWaited =
-      survey.packages.length === 0 ? wereRestartsDue : mustRebootWaitForCephRestarts(request, host, survey)
+    const hasWaited = survey.packages.length === 0 ? wereRestartsDue : mustRestartCephFirst(request, host, survey)
     if (hasInstalled(survey) && hasWaited) {
-      surveys[index] = { ...surveys[index], ...emptyPendingAptUpdates }
+      surveys[index] = { ...surveys[index], ...noAptUpdates }
       await updateHostIfDue(rebootRequest, plans, surveys, index).finally(() =>
         plans.set(host, mergePlans(before, plans.get(host)!, restarted.has(host))),
       )
@@ -241,17 +235,17 @@ function mergePlans(update: HostUpdatePlan, reboot: HostUpdatePlan, hasRestarted
 /** Updates the boot loader's kernel pin if a kernel was installed or booted outside quorate. */
 async function adjustKernelPin(
   request: RollingUpdateRequest,
-  { host, newKernel, isNewestRunning, pinOwner, canPin }: HostPendingUpdatesReport,
+  { host, newKernel, isNewestRunning, pinOwner, canPin }: UpdateSurvey,
 ): Promise<void> {
-  if (newKernel !== null && pinOwner === 'nobody' && canPin) await runUpdateScriptActionOnHost(request, host, 'pin')
-  else if (isNewestRunning && pinOwner === 'quorate') await runUpdateScriptActionOnHost(request, host, 'keep_kernel')
+  if (newKernel !== null && pinOwner === 'nobody' && canPin) await runUpkeepAction(request, host, 'pin')
+  else if (isNewestRunning && pinOwner === 'quorate') await runUpkeepAction(request, host, 'keep_kernel')
 }
 
 async function completeAndRecordUpdate(
   request: RollingUpdateRequest,
   plans: HostPlans,
   plan: HostUpdatePlan,
-): Promise<HostUpdateAndKernelStatus> {
+): Promise<UpdateStatus> {
   const { host } = plan
   plans.set(host, { ...plan, state: 'unfinished' })
   const after = await completeHostUpdate(request, host).catch((error: unknown) => {
@@ -271,7 +265,7 @@ async function completeAndRecordUpdate(
  * A rolling update does not start while a host cannot read its APT sources, because that host would never get the same
  * package versions as the others.
  */
-function refuseSourceErrors(surveys: readonly HostPendingUpdatesReport[]): void {
+function refuseSourceErrors(surveys: readonly UpdateSurvey[]): void {
   const failures = surveys.flatMap(({ sourceError }) => sourceError ?? [])
   if (failures[0] === undefined) return
   const hostsWith = (what: string) => failures.filter((each) => each.what === what).map(({ where }) => where)

@@ -1,5 +1,5 @@
 import type { StoppedGuest } from '../../proxmox/guests/stopped-guests.ts'
-import { queryUpdateAndKernelStatus } from './host-status.ts'
+import { queryUpdateStatus } from './host-status.ts'
 import type { RollingUpdateRequest } from './request.ts'
 import { runRollingHostUpdate, type RollingUpdateOutcome } from './rolling-update.ts'
 
@@ -14,7 +14,7 @@ export async function updateWithoutStoppedGuests(
 ): Promise<RollingUpdateOutcome> {
   const drained: number[] = []
   for (const host of stopped.size === 0 ? [] : hostsBeingUpdated) {
-    const { turn } = (await queryUpdateAndKernelStatus(request, host)).progress
+    const { turn } = (await queryUpdateStatus(request, host)).progress
     if (turn !== undefined)
       drained.push(...turn.guests, ...turn.managed, ...(turn.dependants ?? []).map(({ vmid }) => vmid))
   }

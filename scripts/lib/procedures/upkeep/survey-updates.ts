@@ -4,20 +4,14 @@ import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
 import type { Failure } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
-import {
-  runUpdateScriptActionOnHost,
-  queryPendingAptUpdates,
-  AptSourceError,
-  saveHostUpdateProgress,
-  type HostUpdateAndKernelStatus,
-} from './host-status.ts'
-import { warnAboutUnpinnableNicNames } from './nic-names.ts'
-import { updatesMayRenameNics, emptyPendingAptUpdates, type PendingAptUpdates } from './pending-updates.ts'
+import { runUpkeepAction, queryAptUpdates, AptSourceError, saveProgress, type UpdateStatus } from './host-status.ts'
+import { checkNicNames } from './nic-names.ts'
+import { updatesMayRenameNics, noAptUpdates, type AptUpdates } from './pending-updates.ts'
 import type { HostDowntimeRequest, RollingUpdateRequest } from './request.ts'
 import { queryStatusWithUnitObstacles } from './unit-obstacles.ts'
 import { queryOrFail } from '../../hosts/command-runner.ts'
 
-export interface HostPendingUpdatesReport extends HostUpdateAndKernelStatus, PendingAptUpdates {
+export interface UpdateSurvey extends UpdateStatus, AptUpdates {
   readonly host: string
   /** By name, the installed versions of programs that are not installed from a package. */
   readonly versions: Readonly<Record<string, string>>
@@ -34,10 +28,10 @@ const maxConcurrentHosts = 4
  * If a rolling update is already under way, it continues with the packages that the remaining hosts have downloaded.
  * Otherwise a new one starts, and with `apply` all hosts download their packages.
  */
-export async function collectPendingUpdatesFromHosts(
+export async function surveyUpdates(
   request: RollingUpdateRequest,
   hosts: readonly string[],
-): Promise<readonly HostPendingUpdatesReport[]> {
+): Promise<readonly UpdateSurvey[]> {
   const limit = pLimit(maxConcurrentHosts)
   const statuses = await mapConcurrently(hosts, (host) =>
     limit(async () => ({ host, ...(await queryStatusWithUnitObstacles(request, host)) })),
@@ -49,23 +43,20 @@ export async function collectPendingUpdatesFromHosts(
     ? []
     : statuses.filter(({ progress }) => progress.kept !== undefined && startTimes.has(progress.kept))
   const startedAt = request.clock.now()
-  const loadPending = async (
-    status: (typeof statuses)[number],
-  ): Promise<PendingAptUpdates & Partial<HostPendingUpdatesReport>> => {
+  const loadPending = async (status: (typeof statuses)[number]): Promise<AptUpdates & Partial<UpdateSurvey>> => {
     const { host, progress } = status
-    if (waiting.includes(status)) return await queryPendingAptUpdates(request, host, 'kept')
-    if (waiting.length > 0)
-      return { ...emptyPendingAptUpdates, ...(progress.held === undefined ? {} : { held: progress.held }) }
-    if (!request.apply) return await queryPendingAptUpdates(request, host, 'now')
+    if (waiting.includes(status)) return await queryAptUpdates(request, host, 'kept')
+    if (waiting.length > 0) return { ...noAptUpdates, ...(progress.held === undefined ? {} : { held: progress.held }) }
+    if (!request.apply) return await queryAptUpdates(request, host, 'now')
     // Forget the previous download first, so that a partial new download is not mistaken for the complete old one.
-    if (progress.kept !== undefined) await saveHostUpdateProgress(request, host, { ...progress, kept: undefined })
-    await runUpdateScriptActionOnHost(request, host, 'fetch')
-    const pending = await queryPendingAptUpdates(request, host, 'kept')
+    if (progress.kept !== undefined) await saveProgress(request, host, { ...progress, kept: undefined })
+    await runUpkeepAction(request, host, 'fetch')
+    const pending = await queryAptUpdates(request, host, 'kept')
     const isCurrent = pending.packages.length === 0
-    if (isCurrent) await runUpdateScriptActionOnHost(request, host, 'forget')
+    if (isCurrent) await runUpkeepAction(request, host, 'forget')
     return {
       ...pending,
-      progress: await saveHostUpdateProgress(request, host, {
+      progress: await saveProgress(request, host, {
         ...progress,
         held: pending.held?.slice(0, 50),
         kept: isCurrent ? undefined : startedAt,
@@ -73,32 +64,27 @@ export async function collectPendingUpdatesFromHosts(
       }),
     }
   }
-  const surveyOne = async (status: (typeof statuses)[number]): Promise<HostPendingUpdatesReport> => {
+  const surveyOne = async (status: (typeof statuses)[number]): Promise<UpdateSurvey> => {
     const pending = await loadPending(status).catch((error: unknown) => {
-      if (error instanceof AptSourceError) return { ...emptyPendingAptUpdates, sourceError: error.failure }
+      if (error instanceof AptSourceError) return { ...noAptUpdates, sourceError: error.failure }
       throw error
     })
     const warnings =
-      updatesMayRenameNics(pending) || status.newKernel !== null
-        ? await warnAboutUnpinnableNicNames(request, status.host)
-        : []
-    return { ...status, ...pending, warnings, versions: await queryUnpackagedProgramVersions(request, status.host) }
+      updatesMayRenameNics(pending) || status.newKernel !== null ? await checkNicNames(request, status.host) : []
+    return { ...status, ...pending, warnings, versions: await queryProgramVersions(request, status.host) }
   }
   return await mapConcurrently(statuses, (status) => limit(surveyOne, status))
 }
 
 /** Whether a host still lacks important updates when apt has nothing more to install. */
-export function lacksImportantUpdates(
-  { caveats }: HostUpdateAndKernelStatus,
-  held: PendingAptUpdates['held'] = [],
-): boolean {
+export function lacksImportantUpdates({ caveats }: UpdateStatus, held: AptUpdates['held'] = []): boolean {
   return caveats.length > 0 || held.some(({ security }) => security)
 }
 
-export async function queryUnpackagedProgramVersions(
+export async function queryProgramVersions(
   { commands, programs }: RollingUpdateRequest,
   host: string,
-): Promise<HostPendingUpdatesReport['versions']> {
+): Promise<UpdateSurvey['versions']> {
   const hostPrograms = programs.filter(({ hosts }) => hosts.includes(host))
   const versions = await mapConcurrently(
     hostPrograms,
@@ -113,7 +99,7 @@ export function hostRunsProxmox({ lab }: HostDowntimeRequest, host: string): boo
 }
 
 /** Returns the node of each guest as the cluster reports it, falling back to the node in the lab. */
-export async function queryCurrentNodeOfEachGuest(request: HostDowntimeRequest): Promise<PerHost<string>> {
+export async function locateLabGuests(request: HostDowntimeRequest): Promise<PerHost<string>> {
   const { lab, commands, without } = request
   const queriedNode = Object.keys(lab.hosts).find((host) => hostRunsProxmox(request, host) && !without.includes(host))
   const live = new Map(

@@ -4,7 +4,7 @@ import type { Session } from '../../hosts/session.ts'
 import { describeUnitBootProblem, findUnitBootProblems } from '../../hosts/state/boot-units.ts'
 import { inspectHost } from '../../hosts/state/inspect.ts'
 import { buildUnitInspectionQuery } from '../../hosts/state/survey.ts'
-import { queryUpdateAndKernelStatus, type HostUpdateAndKernelStatus } from './host-status.ts'
+import { queryUpdateStatus, type UpdateStatus } from './host-status.ts'
 import type { RollingUpdateRequest } from './request.ts'
 
 export function createUnitObstacleCheck(
@@ -20,10 +20,7 @@ export function createUnitObstacleCheck(
 }
 
 /** For every decision about a reboot. It asks the host each time, because an update may disable a unit. */
-export async function queryStatusWithUnitObstacles(
-  request: RollingUpdateRequest,
-  host: string,
-): Promise<HostUpdateAndKernelStatus> {
-  const status = await queryUpdateAndKernelStatus(request, host)
+export async function queryStatusWithUnitObstacles(request: RollingUpdateRequest, host: string): Promise<UpdateStatus> {
+  const status = await queryUpdateStatus(request, host)
   return { ...status, obstacles: [...status.obstacles, ...(await request.findUnitObstacles(host))] }
 }

@@ -13,22 +13,16 @@ import { runOrFail } from '../../hosts/command-runner.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { removeNooutFromNode, setNooutOnNode } from './ceph-noout.ts'
 import { findCephPackageRisks } from './ceph-releases.ts'
-import { mustRebootWaitForCephRestarts } from './ceph-restarts.ts'
+import { mustRestartCephFirst } from './ceph-restarts.ts'
 import { requireCephDaemonsUp, waitForCephDaemons, waitUntilCephCanSpareNode } from './ceph-waits.ts'
-import {
-  queryUpdateAndKernelStatus,
-  runUpdateScriptActionOnHost,
-  queryPendingAptUpdates,
-  saveHostUpdateProgress,
-  type HostUpdateAndKernelStatus,
-} from './host-status.ts'
+import { queryUpdateStatus, runUpkeepAction, queryAptUpdates, saveProgress, type UpdateStatus } from './host-status.ts'
 import {
   bootTimeoutSeconds,
   listReasonsToWait,
-  pollUpdateConditionOrThrow,
+  waitOrAbort,
   requireHostAndGroupsHealthy,
   requireHostCanGoDown,
-  rollingUpdateAbortedError,
+  upkeepError,
   waitUntilHostIsReady,
 } from './health-gates.ts'
 import {
@@ -42,7 +36,7 @@ import { needsHaMaintenance, runGuestOperations } from './guest-operations.ts'
 import { listRunningVmids } from './guest-status.ts'
 import { returnGuestsToNode } from './return-guests.ts'
 import { pinNicNames } from './nic-names.ts'
-import type { DrainedGuests, HostUpdateProgressRecord, UnfinishedHostUpdate } from './update-progress-record.ts'
+import type { DrainedGuests, UpdateProgress, UnfinishedUpdate } from './update-progress-record.ts'
 import {
   includesKernelUpdate,
   updatesMayRenameNics,
@@ -52,12 +46,7 @@ import {
 import { rebootPostponedReason } from './plan-updates.ts'
 import type { RollingUpdateRequest } from './request.ts'
 import { queryStatusWithUnitObstacles } from './unit-obstacles.ts'
-import {
-  hostRunsProxmox,
-  lacksImportantUpdates,
-  queryCurrentNodeOfEachGuest,
-  queryUnpackagedProgramVersions,
-} from './survey-updates.ts'
+import { hostRunsProxmox, lacksImportantUpdates, locateLabGuests, queryProgramVersions } from './survey-updates.ts'
 import { isInMaintenanceWindow } from './maintenance-window.ts'
 import { listGuestsDownWithHost } from './affected-guests.ts'
 
@@ -77,21 +66,21 @@ export async function beginHostUpdate(
   if (request.backupFirst && definition?.guest != null && findBackupInterval(request.lab, definition) !== undefined) {
     const { guest } = definition
     request.reportProgress(host, 'backing up')
-    await backUpGuest(request.commands, (await queryCurrentNodeOfEachGuest(request))[host] ?? guest.node, guest.vmid)
+    await backUpGuest(request.commands, (await locateLabGuests(request))[host] ?? guest.node, guest.vmid)
   }
   const guests = hostRunsProxmox(request, host)
     ? await listGuestsToDrain(request, host, reboots)
     : { guests: [], managed: [] }
   await requireHostAndGroupsHealthy(request, host, `it is not safe to start updating ${host}`)
-  const status = await queryUpdateAndKernelStatus(request, host)
+  const status = await queryUpdateStatus(request, host)
   const { progress, boot, failed } = status
   const busy = listReasonsToWait(request, host, status)
   if (busy.length > 0)
-    throw rollingUpdateAbortedError('upkeep-blocked', `it is not safe to start updating ${host}: ${busy.join('; ')}`)
+    throw upkeepError('upkeep-blocked', `it is not safe to start updating ${host}: ${busy.join('; ')}`)
   // Check the disk space before guests are migrated, and while a deployment can still free some.
-  if (progress.kept !== undefined) await runUpdateScriptActionOnHost(request, host, 'check_room')
+  if (progress.kept !== undefined) await runUpkeepAction(request, host, 'check_room')
   const programs = Object.fromEntries(request.programs.map(({ name, version }) => [name, version]))
-  await saveHostUpdateProgress(request, host, {
+  await saveProgress(request, host, {
     ...progress,
     turn: { boot, failed, programs, ...guests, ...(cephDaemons.length === 0 ? {} : { cephDaemons }) },
   })
@@ -100,13 +89,13 @@ export async function beginHostUpdate(
 /** Adds the guests that were started on the node, or migrated to it, since the run that began its update. */
 export async function recordNewGuests(request: RollingUpdateRequest, host: string): Promise<void> {
   if (!hostRunsProxmox(request, host)) return
-  const { progress, boot } = await queryUpdateAndKernelStatus(request, host)
+  const { progress, boot } = await queryUpdateStatus(request, host)
   if (progress.turn === undefined || hasRebootedForUpdate(progress.turn, boot)) return
   const turn = addGuestsToUpdate(progress.turn, await listGuestsToDrain(request, host, false))
-  if (!isDeepStrictEqual(turn, progress.turn)) await saveHostUpdateProgress(request, host, { ...progress, turn })
+  if (!isDeepStrictEqual(turn, progress.turn)) await saveProgress(request, host, { ...progress, turn })
 }
 
-function hasRebootedForUpdate(turn: UnfinishedHostUpdate, boot: string): boolean {
+function hasRebootedForUpdate(turn: UnfinishedUpdate, boot: string): boolean {
   return turn.kernel !== undefined && boot !== turn.boot
 }
 
@@ -114,13 +103,10 @@ function hasRebootedForUpdate(turn: UnfinishedHostUpdate, boot: string): boolean
  * Returns the host's status after the update. Throws a FailureError if the host is not healthy; the update then stays
  * marked as unfinished.
  */
-export async function completeHostUpdate(
-  request: RollingUpdateRequest,
-  host: string,
-): Promise<HostUpdateAndKernelStatus> {
-  const { progress, boot } = await queryUpdateAndKernelStatus(request, host)
+export async function completeHostUpdate(request: RollingUpdateRequest, host: string): Promise<UpdateStatus> {
+  const { progress, boot } = await queryUpdateStatus(request, host)
   if (progress.turn === undefined)
-    throw rollingUpdateAbortedError('upkeep-state-lost', `/var/lib/quorate/upkeep/note is missing on ${host}`)
+    throw upkeepError('upkeep-state-lost', `/var/lib/quorate/upkeep/note is missing on ${host}`)
   // Any reboot since the update began has stopped the host's guests.
   const turn = boot === progress.turn.boot ? progress.turn : { ...progress.turn, isCleared: true }
   const hasRestarted = hasRebootedForUpdate(turn, boot)
@@ -144,30 +130,30 @@ export async function completeHostUpdate(
 async function installUpdates(
   request: RollingUpdateRequest,
   host: string,
-  { kept }: HostUpdateProgressRecord,
-  turn: UnfinishedHostUpdate,
+  { kept }: UpdateProgress,
+  turn: UnfinishedUpdate,
 ): Promise<void> {
   const bundle = request.target.hosts[host]!
   if (kept !== undefined) {
-    const pending = await queryPendingAptUpdates(request, host, 'kept')
+    const pending = await queryAptUpdates(request, host, 'kept')
     const objections = [...findPackageUpgradeRisks(pending, bundle), ...findCephPackageRisks(request, host, pending)]
-    if (objections.length > 0) throw rollingUpdateAbortedError('package-plan-refused', objections.join('; '))
+    if (objections.length > 0) throw upkeepError('package-plan-refused', objections.join('; '))
     // Pin NIC names and the kernel before installing, because the host could be rebooted at any time afterwards.
     if (updatesMayRenameNics(pending)) await pinNicNames(request, host)
-    if (includesKernelUpdate(pending)) await runUpdateScriptActionOnHost(request, host, 'pin')
+    if (includesKernelUpdate(pending)) await runUpkeepAction(request, host, 'pin')
     // Check again, because HA may have needed an hour to migrate the guests.
     if (turn.managed.length > 0) await requireHostCanGoDown(request, host)
     if (pending.packages.length > 0)
       await setNooutOnNode(request, host, await waitUntilCephCanSpareNode(request, host, { isRepair: true }))
     for (const name of packagesToUpgradeFirst(pending, bundle)) {
       request.reportProgress(host, `updating ${name}`)
-      await runUpdateScriptActionOnHost(request, host, 'install', name)
+      await runUpkeepAction(request, host, 'install', name)
       await requireHealthyAfterChange(request, host, turn, `after the update of ${name}`)
     }
     request.reportProgress(host, 'updating packages')
-    await runUpdateScriptActionOnHost(request, host, 'install')
+    await runUpkeepAction(request, host, 'install')
   }
-  const versions = await queryUnpackagedProgramVersions(request, host)
+  const versions = await queryProgramVersions(request, host)
   for (const { name, version, install } of request.programs) {
     if ((versions[name] ?? version) === version || turn.programs?.[name] !== version) continue
     request.reportProgress(host, `updating ${name} to ${version}`)
@@ -180,13 +166,13 @@ async function installUpdates(
 async function rebootWithTrialKernel(
   request: RollingUpdateRequest,
   host: string,
-  before: UnfinishedHostUpdate,
-): Promise<UnfinishedHostUpdate | undefined> {
+  before: UnfinishedUpdate,
+): Promise<UnfinishedUpdate | undefined> {
   const { lab, clock, unattended } = request
   const status = await queryStatusWithUnitObstacles(request, host)
   const isLate = unattended && !isInMaintenanceWindow(lab.upkeep?.window, clock.now())
   if (status.restart.length === 0 || isLate || rebootPostponedReason(request, host, status) !== null) return undefined
-  if (before.isCleared !== true && mustRebootWaitForCephRestarts(request, host, status)) {
+  if (before.isCleared !== true && mustRestartCephFirst(request, host, status)) {
     request.reportProgress(host, "the reboot follows after Ceph's daemons have been restarted in order")
     return undefined
   }
@@ -194,7 +180,7 @@ async function rebootWithTrialKernel(
   if (status.newKernel !== null) await pinNicNames(request, host)
   const turn = await clearHostForReboot(request, host, status, before)
   request.reportProgress(host, `rebooting: ${status.restart.join('; ')}`)
-  await runUpdateScriptActionOnHost(request, host, 'restart', turn.kernel)
+  await runUpkeepAction(request, host, 'restart', turn.kernel)
   request.reportProgress(
     host,
     `waiting up to ${(bootTimeoutSeconds * timeoutFactor(request.target)) / 60} min for the host to come back online`,
@@ -203,11 +189,8 @@ async function rebootWithTrialKernel(
     status.newKernel !== null && status.trialBootMethod !== null
       ? `a power cycle boots ${status.runningKernel} again`
       : 'check its console'
-  await pollUpdateConditionOrThrow(
-    request,
-    `${host} has not come back online (${help})`,
-    bootTimeoutSeconds,
-    async () => ((await queryUpdateAndKernelStatus(request, host)).boot === status.boot ? 'it has not rebooted' : null),
+  await waitOrAbort(request, `${host} has not come back online (${help})`, bootTimeoutSeconds, async () =>
+    (await queryUpdateStatus(request, host)).boot === status.boot ? 'it has not rebooted' : null,
   )
   await requireHealthyAfterChange(request, host, turn, 'after its reboot')
   return turn
@@ -220,12 +203,12 @@ async function rebootWithTrialKernel(
 async function clearHostForReboot(
   request: RollingUpdateRequest,
   host: string,
-  { progress, boot, newKernel, runningKernel }: HostUpdateAndKernelStatus,
-  before: UnfinishedHostUpdate,
-): Promise<UnfinishedHostUpdate & { readonly kernel: string }> {
+  { progress, boot, newKernel, runningKernel }: UpdateStatus,
+  before: UnfinishedUpdate,
+): Promise<UnfinishedUpdate & { readonly kernel: string }> {
   const isProxmoxNode = hostRunsProxmox(request, host)
-  let cleared: UnfinishedHostUpdate = { ...before, isCleared: true }
-  const save = (turn: UnfinishedHostUpdate) => saveHostUpdateProgress(request, host, { ...progress, turn })
+  let cleared: UnfinishedUpdate = { ...before, isCleared: true }
+  const save = (turn: UnfinishedUpdate) => saveProgress(request, host, { ...progress, turn })
   const saveDependants: DependantsRecord['save'] = (dependants) => save((cleared = { ...cleared, dependants }))
   for (let attempt = 1; ; attempt += 1) {
     if (isProxmoxNode) {
@@ -252,7 +235,7 @@ async function clearHostForReboot(
       continue
     }
     if (running.length > 0)
-      throw rollingUpdateAbortedError(
+      throw upkeepError(
         'guests-still-running',
         `${host} was not rebooted, because guests keep starting: ${running.join(', ')}`,
         'find out what starts them, stop that, and run "quorate upkeep --apply" again',
@@ -276,7 +259,7 @@ async function listGuestsHarmedByReboot(
   return unique([...dependants.map(({ vmid }) => vmid), ...(await listRunningVmids(request, host))])
 }
 
-function addGuestsToUpdate(turn: UnfinishedHostUpdate, found: DrainedGuests): UnfinishedHostUpdate {
+function addGuestsToUpdate(turn: UnfinishedUpdate, found: DrainedGuests): UnfinishedUpdate {
   const { unmovable, ...lists } = mergeDrainedGuests(turn, found)
   const merged = { ...turn, ...lists, ...(unmovable.length > 0 && { unmovable }) }
   // The node must leave HA's maintenance mode even if its last HA guest has left HA.
@@ -290,33 +273,29 @@ function addGuestsToUpdate(turn: UnfinishedHostUpdate, found: DrainedGuests): Un
 async function requireHealthyAfterChange(
   request: RollingUpdateRequest,
   host: string,
-  turn: UnfinishedHostUpdate,
+  turn: UnfinishedUpdate,
   when: string,
 ): Promise<void> {
   const what = `${host} is not healthy ${when}`
   await waitUntilHostIsReady(request, host, what)
   const down =
-    turn.isCleared === true
-      ? listGuestsDownWithHost(request.target, await queryCurrentNodeOfEachGuest(request), host)
-      : []
+    turn.isCleared === true ? listGuestsDownWithHost(request.target, await locateLabGuests(request), host) : []
   await requireHostAndGroupsHealthy(request, host, what, down)
-  await pollUpdateConditionOrThrow(request, what, 30, async () => {
-    const failed = (await queryUpdateAndKernelStatus(request, host)).failed.filter(
-      (unit) => !turn.failed.includes(unit),
-    )
+  await waitOrAbort(request, what, 30, async () => {
+    const failed = (await queryUpdateStatus(request, host)).failed.filter((unit) => !turn.failed.includes(unit))
     return failed.length === 0 ? null : `${failed.join(', ')} failed`
   })
 }
 
-async function recordUpdateResult(request: RollingUpdateRequest, host: string): Promise<HostUpdateAndKernelStatus> {
+async function recordUpdateResult(request: RollingUpdateRequest, host: string): Promise<UpdateStatus> {
   const status = await queryStatusWithUnitObstacles(request, host)
   const { turn, kept, ...rest } = status.progress
   const at = request.clock.now()
   const trialKernel = turn?.boot === status.boot ? undefined : turn?.kernel
   const hasKernelFailed = trialKernel !== undefined && trialKernel !== status.runningKernel
-  if (hasKernelFailed) await runUpdateScriptActionOnHost(request, host, 'pin')
-  else if (status.isNewestRunning) await runUpdateScriptActionOnHost(request, host, 'keep_kernel')
-  const progress = await saveHostUpdateProgress(request, host, {
+  if (hasKernelFailed) await runUpkeepAction(request, host, 'pin')
+  else if (status.isNewestRunning) await runUpkeepAction(request, host, 'keep_kernel')
+  const progress = await saveProgress(request, host, {
     ...rest,
     ...(kept === undefined ? {} : { round: kept, updated: at }),
     ...(kept === undefined || lacksImportantUpdates(status, rest.held) ? {} : { current: kept }),
@@ -326,7 +305,7 @@ async function recordUpdateResult(request: RollingUpdateRequest, host: string): 
       : { badKernel: hasKernelFailed ? trialKernel : undefined }),
     restartDue: status.restart.length > 0 && !hasKernelFailed ? status.boot : undefined,
   })
-  await runUpdateScriptActionOnHost(request, host, 'forget')
+  await runUpkeepAction(request, host, 'forget')
   if (!hasKernelFailed) return { ...status, progress }
   throw new KernelBootFailedError(
     {

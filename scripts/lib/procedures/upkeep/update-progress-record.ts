@@ -7,7 +7,7 @@ import type { Dependant } from '../../proxmox/guests/dependants.ts'
 import type { HeldPackageUpdate } from './pending-updates.ts'
 
 /** Times are in milliseconds since 1970. A round (one rolling update of the lab) is identified by its start time. */
-export interface HostUpdateProgressRecord {
+export interface UpdateProgress {
   /** The start time of the rolling update whose packages have been downloaded to this host and await installation. */
   readonly kept?: number | undefined
   /** The start time of the last rolling update that this host completed. */
@@ -26,10 +26,10 @@ export interface HostUpdateProgressRecord {
   /** The package updates that the last rolling update held back. */
   readonly held?: readonly HeldPackageUpdate[] | undefined
   /** Written before the host's update changes anything, and removed once everything is healthy again. */
-  readonly turn?: UnfinishedHostUpdate | undefined
+  readonly turn?: UnfinishedUpdate | undefined
 }
 
-export interface UnfinishedHostUpdate {
+export interface UnfinishedUpdate {
   /** The host's boot ID before the update. */
   readonly boot: string
   /** The units that had already failed before the update. */
@@ -58,16 +58,16 @@ export interface UnfinishedHostUpdate {
 
 /** The guests that a drain moves or stops. */
 export interface DrainedGuests extends Pick<
-  UnfinishedHostUpdate,
+  UnfinishedUpdate,
   'guests' | 'managed' | 'unmovable' | 'usesHaMaintenance' | 'dependants' | 'isCleared'
 > {
   /** The VMIDs of the guests that an administrator has shut down on another node. They return, but are not started. */
   readonly leftStopped?: readonly number[]
 }
 
-export function parseHostUpdateProgressRecord(host: string, text: string): HostUpdateProgressRecord {
+export function parseUpdateProgress(host: string, text: string): UpdateProgress {
   try {
-    const note = JSON.parse(text) as HostUpdateProgressRecord
+    const note = JSON.parse(text) as UpdateProgress
     const { kept = 0, round = 0, updated = 0, restarted = 0, turn } = note
     const numbers = [
       kept,
