@@ -12,14 +12,14 @@ import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
 import {
   runMaintenance,
+  waitUntilNodeAnswers,
   type MaintenanceAction,
   type MaintenanceOutcome,
 } from '../lib/procedures/maintenance/run-maintenance.ts'
-import { waitUntilNodeAnswers } from '../lib/procedures/maintenance/wait-for-node.ts'
-import { detectCephForUpdate } from '../lib/procedures/upkeep/ceph-access.ts'
+import { detectCephForUpdate } from '../lib/procedures/upkeep/ceph-waits.ts'
 import { addLiveStorageUsers } from '../lib/proxmox/storage-users.ts'
 import { inspectHaState } from '../lib/hosts/state/inspect.ts'
-import { listDebianReleases } from '../lib/procedures/upkeep/node-releases.ts'
+import { listDebianReleases } from '../lib/procedures/upkeep/migration-targets.ts'
 import { asFailure, FailureError, usageError, type ExitCode } from '../lib/failure.ts'
 import { formatMaintenanceReport, type MaintenanceReport } from '../lib/review/text/maintenance-text.ts'
 import { createGroupHealthCheck } from '../lib/engine/step/group-health-check.ts'

@@ -1,6 +1,6 @@
 /** Runs `maintenance` and `upkeep` on a cluster in memory: the demo lab, alone or with an NFS server among more guests. */
 import type { HostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
-import type { MaintenanceRequest } from '../../../scripts/lib/procedures/maintenance/request.ts'
+import type { MaintenanceRequest } from '../../../scripts/lib/procedures/maintenance/plan.ts'
 import { runMaintenance, type MaintenanceAction } from '../../../scripts/lib/procedures/maintenance/run-maintenance.ts'
 import { addLiveStorageUsers } from '../../../scripts/lib/proxmox/storage-users.ts'
 import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'

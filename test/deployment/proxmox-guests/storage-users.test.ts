@@ -9,7 +9,7 @@ import { findStorageDependants } from '../../../scripts/lib/bundle/guests/storag
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { listRunningDependants, stopDependants } from '../../../scripts/lib/proxmox/guests/dependants.ts'
 import { addLiveStorageUsers } from '../../../scripts/lib/proxmox/storage-users.ts'
-import { listGuestsDownWithHost } from '../../../scripts/lib/procedures/upkeep/affected-guests.ts'
+import { listGuestsDownWithHost } from '../../../scripts/lib/procedures/upkeep/health-gates.ts'
 import {
   listDependantsToStop,
   listMigrationDependants,

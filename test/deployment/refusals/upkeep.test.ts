@@ -6,7 +6,7 @@ import { queryUpdateStatus } from '../../../scripts/lib/procedures/upkeep/host-s
 import { requireHostCanGoDown } from '../../../scripts/lib/procedures/upkeep/health-gates.ts'
 import { drainNode, listGuestsToDrain } from '../../../scripts/lib/procedures/upkeep/drain-node.ts'
 import type { RollingUpdateRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
-import { completeHostUpdate, beginHostUpdate } from '../../../scripts/lib/procedures/upkeep/update-and-trial-boot.ts'
+import { completeHostUpdate, beginHostUpdate } from '../../../scripts/lib/procedures/upkeep/update-host.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
 import { buildSmallLab, renderSmallLab } from '../labs/small-lab.ts'
 

@@ -1,20 +1,21 @@
 /** Decides what happens to each running guest of the node. Changes nothing. */
-import { listClusterGuests, formatHaResourceId, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { listClusterGuests, formatHaResourceId } from '../../proxmox/guests.ts'
 import { cacheQueries } from '../../proxmox/pvesh.ts'
 import { querySpareMemoryBytes, rankNodesBySpareMemory } from '../../proxmox/spare-memory.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { listGuestsToDrain, listMigrationCandidates, mergeDrainedGuests } from '../upkeep/drain-node.ts'
-import { findMigrationTarget, listHaTargetsByGuest } from '../upkeep/migration-targets.ts'
+import { findMigrationTarget, startTargetSearch, listHaTargets, type PlannedMove } from '../upkeep/migration-targets.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+import type { GuestList } from '../upkeep/guest-operations.ts'
 import { refuseLackOfMemory } from './refusals.ts'
-import type { MaintenanceRequest } from './request.ts'
+import { nameGuest, type MaintenanceRequest } from './plan.ts'
 
 export interface GuestPlacement extends Pick<
   MaintenanceRecord,
   'managed' | 'guests' | 'unmovable' | 'usesHaMaintenance'
 > {
   /** The guests that are running on the node now. */
-  readonly running: readonly PveClusterGuestSummary[]
+  readonly running: GuestList
   /** By VMID, the node for each guest that can migrate, in the order of the migrations. HA may choose another one. */
   readonly targets: ReadonlyMap<number, string>
 }
@@ -28,8 +29,6 @@ export const emptyGuestPlacement: GuestPlacement = {
   targets: new Map(),
 }
 
-type PlannedMove = { readonly guest: PveClusterGuestSummary; readonly to: string }
-
 /** The lists include those of `earlier`, because a killed run may have moved or stopped those guests already. */
 export async function placeGuests(request: MaintenanceRequest, earlier?: MaintenanceRecord): Promise<GuestPlacement> {
   const { commands, node } = request
@@ -39,7 +38,7 @@ export async function placeGuests(request: MaintenanceRequest, earlier?: Mainten
   const unmovable = new Set([...(earlier?.unmovable ?? []), ...(found.unmovable ?? [])])
   const isMovable = (vmid: number) => ![...unmovable].some((id) => id.endsWith(`:${vmid}`))
   const haGuests = running.filter(({ vmid }) => found.managed.includes(vmid) && isMovable(vmid))
-  const moves = [...(await placeHaGuests(request, haGuests))]
+  const moves = await placeHaGuests(request, haGuests)
   for (const each of haGuests) if (!moves.some(({ guest }) => guest === each)) unmovable.add(formatHaResourceId(each))
   const others = running.filter(({ vmid }) => found.guests.includes(vmid))
   for (const guest of listMigrationCandidates(request, others, [...unmovable])) {
@@ -55,31 +54,23 @@ export async function placeGuests(request: MaintenanceRequest, earlier?: Mainten
   }
 }
 
-/** The lab's name for the guest, or else its VMID. */
-export function nameGuest({ lab }: Pick<MaintenanceRequest, 'lab'>, vmid: number): string {
-  return Object.values(lab.hosts).find(({ guest }) => guest?.vmid === vmid)?.name ?? String(vmid)
-}
-
 /** HA does not consider memory. Gives the largest guest to the node with the most to spare, and so on. */
-async function placeHaGuests(
-  request: MaintenanceRequest,
-  guests: readonly PveClusterGuestSummary[],
-): Promise<readonly PlannedMove[]> {
+async function placeHaGuests(request: MaintenanceRequest, guests: GuestList): Promise<PlannedMove[]> {
   if (guests.length === 0) return []
-  const targets = await listHaTargetsByGuest(request, request.node, guests)
+  const search = await startTargetSearch(request, request.node, guests)
+  const targets = new Map<number, readonly string[]>()
+  for (const guest of guests) targets.set(guest.vmid, await listHaTargets(search, guest))
   const cached = cacheQueries(request.commands)
   const moves: PlannedMove[] = []
   const tooLarge: string[] = []
   for (const guest of guests.toSorted((a, b) => b.memoryBytes - a.memoryBytes)) {
+    const name = nameGuest(request, guest.vmid)
     const [to] = await rankNodesBySpareMemory(cached, targets.get(guest.vmid) ?? [], moves)
     if (to !== undefined && guest.memoryBytes <= (await querySpareMemoryBytes(cached, to, moves)))
       moves.push({ guest, to })
-    else tooLarge.push(nameGuest(request, guest.vmid))
+    else if (!request.acceptOutage.includes(`guest@${name}`)) tooLarge.push(name)
   }
-  refuseLackOfMemory(
-    request,
-    tooLarge.filter((name) => !request.acceptOutage.includes(`guest@${name}`)),
-  )
+  refuseLackOfMemory(request, tooLarge)
   return moves
 }
 

@@ -1,10 +1,14 @@
 /** The reasons why a maintenance must not start or end. Each function throws a FailureError. */
 import { refused } from '../../failure.ts'
 import { isStopped } from '../../proxmox/guest-power.ts'
-import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
-import { describeOlderTarget } from '../upkeep/node-releases.ts'
-import type { MaintenanceRequest } from './request.ts'
+import { adviseOnCephObstacles } from '../../proxmox/ceph/may-stop.ts'
+import type { CephReading } from '../../proxmox/ceph/read-cluster.ts'
+import { findCephObstaclesToUpdate } from '../upkeep/ceph-waits.ts'
+import { isCephMember } from '../upkeep/request.ts'
+import { toVmids, type GuestList } from '../upkeep/guest-operations.ts'
+import { isOlderTarget } from '../upkeep/migration-targets.ts'
+import type { MaintenanceRequest } from './plan.ts'
 
 /** A disarmed HA ignores the request for maintenance mode, and moves no guest (pve-ha-manager 5.2.0, Manager.pm). */
 export function refuseDisarmedHa(node: string, state: HostFacts['ha'] | undefined): void {
@@ -21,11 +25,8 @@ export function refuseDisarmedHa(node: string, state: HostFacts['ha'] | undefine
 }
 
 /** `interrupted` are the hosts that migrate or are shut down, and `down` the latter. */
-export function refuseOwnInterruption(
-  { deployerHosts, target, acceptOutage }: MaintenanceRequest,
-  interrupted: readonly string[],
-  down: readonly string[],
-): void {
+export function refuseOwnInterruption(request: MaintenanceRequest, interrupted: string[], down: string[]): void {
+  const { deployerHosts, target, acceptOutage } = request
   const host = interrupted.find((name) => deployerHosts.includes(name))
   if (host !== undefined)
     throw refused('maintenance-blocked', host, {
@@ -42,6 +43,15 @@ export function refuseOwnInterruption(
     })
 }
 
+export async function refuseCephOutage(request: MaintenanceRequest, reading: CephReading): Promise<void> {
+  const { node, command = '' } = request
+  if (!isCephMember(request, node)) return
+  const obstacles = await findCephObstaclesToUpdate(request, reading, node, { isRepair: true })
+  if (obstacles.length === 0) return
+  const what = `it is not safe to interrupt Ceph on ${node}: ${obstacles.map(({ why }) => why).join('; ')}`
+  throw refused('ceph-not-ready', node, { what, next: adviseOnCephObstacles(obstacles, command) })
+}
+
 /** `names` are the HA guests for which no node has the memory. */
 export function refuseLackOfMemory({ node }: MaintenanceRequest, names: readonly string[]): void {
   if (names.length === 0) return
@@ -52,16 +62,11 @@ export function refuseLackOfMemory({ node }: MaintenanceRequest, names: readonly
 }
 
 /** HA moves its guests back as soon as the maintenance mode ends. */
-export function refuseReturnToOlderVersion(
-  request: MaintenanceRequest,
-  haGuests: readonly PveClusterGuestSummary[],
-): void {
+export function refuseReturnToOlderVersion(request: MaintenanceRequest, haGuests: GuestList): void {
   const { node } = request
-  const guests = haGuests.filter(
-    (guest) => !isStopped(guest) && describeOlderTarget(request, guest.node, node) !== null,
-  )
+  const guests = haGuests.filter((guest) => !isStopped(guest) && isOlderTarget(request, guest.node, node))
   if (guests.length === 0) return
-  const vmids = guests.map(({ vmid }) => vmid).join(', ')
+  const vmids = toVmids(guests).join(', ')
   throw refused('maintenance-blocked', node, {
     what: `HA would migrate ${vmids} back to ${node}, which runs an older major version of Proxmox VE`,
     next: `upgrade ${node} first; or shut down ${vmids}, and run again`,

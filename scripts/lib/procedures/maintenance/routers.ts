@@ -2,7 +2,7 @@
 import type { Group, GroupMember } from '../../../../renderers/renderer.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import { waitOrAbort } from '../upkeep/health-gates.ts'
-import type { MaintenanceRequest } from './request.ts'
+import { runMaintenanceAction, type MaintenanceRequest } from './plan.ts'
 
 /** Leaves out a unit that is not running, which the end of the maintenance must not start. */
 export async function listRouterUnits(request: MaintenanceRequest): Promise<readonly string[]> {
@@ -14,20 +14,15 @@ export async function listRouterUnits(request: MaintenanceRequest): Promise<read
   return running
 }
 
-export async function waitForRouterHandover(request: MaintenanceRequest): Promise<void> {
+export async function handOverRouter(request: MaintenanceRequest, units: readonly string[]): Promise<void> {
   const { node, without } = request
+  for (const unit of units) await runMaintenanceAction(request, node, 'hold_unit', unit)
   const groups = listRouterGroups(request).map((group) => ({
     ...group,
     members: group.members.filter(({ host }) => host !== node),
   }))
-  const what = `no other host has taken over the virtual IPs of ${node}`
-  await waitOrAbort(
-    request,
-    what,
-    60,
-    (onFinalFailure) => request.checkGroupHealth(groups, without, onFinalFailure),
-    'group-unhealthy',
-  )
+  const check = (onFinalFailure: () => void) => request.checkGroupHealth(groups, without, onFinalFailure)
+  await waitOrAbort(request, `no other host has taken over the virtual IPs of ${node}`, 60, check, 'group-unhealthy')
 }
 
 /** The groups in which one member has an address, and another host could take it from the node. */

@@ -8,7 +8,7 @@ import {
   type ExitCode,
   type Failure,
 } from '../../failure.ts'
-import { addDurations, type DurationEstimate } from '../../rollout/typical-times.ts'
+import { addDurations, type DurationEstimate, type VariableWork } from '../../rollout/typical-times.ts'
 import { collectChecks } from '../../hosts/operations/checks.ts'
 import type { OperationRecord } from '../../hosts/operations/operation.ts'
 import { createOperationRunner, type OperationRunner } from '../../hosts/operations/runner.ts'
@@ -17,15 +17,18 @@ import { toOperationOutcome } from '../../deploy/outcome.ts'
 import { refuseIfStopped } from '../../hosts/stop.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { runGuestOperations } from '../upkeep/guest-operations.ts'
-import { planLeftDependantStart } from '../upkeep/migrate-drained-guest.ts'
-import { locateLabGuests } from '../upkeep/survey-updates.ts'
+import { planLeftDependantStart } from '../upkeep/drain-dependants.ts'
+import { locateLabGuests, bootTimeoutSeconds } from '../upkeep/health-gates.ts'
 import { findMaintenance, listOpenWork } from '../../hosts/open-work/list.ts'
 import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
-import { nameGuest } from './place-guests.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { inspectHaState } from '../../hosts/state/inspect.ts'
+import type { InspectedHosts } from '../inspected-hosts.ts'
+import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
+import { omitUndefined } from '../../../../renderers/shared/collections.ts'
+import { nameGuest, type MaintenancePlan, type MaintenanceRequest } from './plan.ts'
 import { planMaintenanceEnd } from './plan-end.ts'
 import { planMaintenanceStart } from './plan-start.ts'
-import type { MaintenancePlan } from './plan.ts'
-import type { MaintenanceRequest } from './request.ts'
 
 export type MaintenanceAction = 'start' | 'end'
 
@@ -45,6 +48,17 @@ export interface MaintenanceOutcome {
   readonly refusals: readonly Failure[]
   readonly failure: Failure | null
   readonly exit: ExitCode
+}
+
+const finishedStates = { start: 'active', end: null } as const
+const unfinishedStates = { start: 'starting', end: 'ending' } as const
+
+/** Gives a node in maintenance the time to boot. Does not fail, because the run that follows refuses with the reason. */
+export async function waitUntilNodeAnswers(hosts: InspectedHosts, target: LabRendering, node: string): Promise<void> {
+  const { session, facts } = hosts
+  if ((facts.get(node)?.ha ?? 'unknown') !== 'unknown' || findMaintenance(facts, target.hosts)?.node !== node) return
+  const findBlocker = async () => ((await inspectHaState(node, session)).ha === 'unknown' ? 'HA does not answer' : null)
+  await waitUntilClear(hosts, `${node} to boot`, bootTimeoutSeconds, findBlocker)
 }
 
 /** Failures on hosts are returned in the outcome, not thrown. Changes nothing without `apply`. */
@@ -90,11 +104,7 @@ export async function runMaintenance(
   }
   const operations = runner.listRecords().map(toOperationOutcome)
   const hasBegun = operations.some(({ outcome }) => outcome !== 'not-started')
-  const resultingState = {
-    start: error === undefined ? 'active' : 'starting',
-    end: error === undefined ? null : 'ending',
-  } as const
-  const state = hasBegun ? resultingState[action] : (before?.state ?? null)
+  const states = error === undefined ? finishedStates : unfinishedStates
   const withState = (failure: Failure) => ({
     ...failure,
     where: failure.where === 'upkeep' ? node : failure.where,
@@ -104,17 +114,16 @@ export async function runMaintenance(
   return {
     operations,
     ...(!apply && error === undefined && { estimate: estimateMaintenance(request, runner.listRecords()) }),
-    state,
+    state: hasBegun ? states[action] : (before?.state ?? null),
     down: plan?.listDown() ?? [],
     guestNodes,
     alertsHeldUntil: heldUntil === undefined ? null : new Date(heldUntil).toISOString(),
     refusals: checks.refusals.map(({ failure }) => withState(failure)),
     failure: error === undefined ? null : withState(error.failure),
     // Exit code 3 would claim a rollback.
-    exit: error === undefined ? 0 : error.exit === 3 ? 4 : error.exit,
+    exit: error?.exit === 3 ? 4 : (error?.exit ?? 0),
   }
 }
-
 const shutdownKinds = new Set(['stop-dependants', 'shut-down-guests'])
 const startKinds = new Set(['start-dependants', 'start-guests', 'leave-ha-maintenance'])
 
@@ -129,19 +138,18 @@ function wouldStrandGuests(records: readonly OperationRecord[]): boolean {
 /** The operations run one at a time. Those that `upkeep` shares know a guest only by its VMID. */
 function estimateMaintenance(request: MaintenanceRequest, operations: readonly OperationRecord[]): DurationEstimate {
   const { seconds, plus } = addDurations(operations.map(({ duration }) => duration))
-  const namedWork = plus?.map(({ kind, subject }) => ({
-    kind,
-    subject: kind === 'migration' ? nameGuest(request, Number(subject)) : subject,
-  }))
-  return { seconds, ...(namedWork !== undefined && { plus: namedWork }) }
+  const nameWork = (work: VariableWork) =>
+    work.kind === 'migration' ? { ...work, subject: nameGuest(request, Number(work.subject)) } : work
+  return omitUndefined({ seconds, plus: plus?.map(nameWork) })
 }
 
 /** A node that is off needs nothing more for its maintenance to start. */
 function refuseUnreachableNode(
-  { facts, node, holdAlertsHours }: MaintenanceRequest,
+  request: MaintenanceRequest,
   action: MaintenanceAction,
-  record: MaintenanceRecord | undefined,
+  record?: MaintenanceRecord,
 ): void {
+  const { facts, node, holdAlertsHours } = request
   if (facts.has(node) || (action === 'start' && record?.state === 'active' && holdAlertsHours === undefined)) return
   const next = `power on ${node}, wait until "quorate status --host ${node}" reaches it, and run again`
   throw refused('host-unreachable', node, { what: `${node} does not answer`, next })

@@ -4,26 +4,33 @@
  */
 import { asFailure } from '../../failure.ts'
 import type { CephReading } from '../../proxmox/ceph/read-cluster.ts'
-import { isCephMember, readCephFromMember, waitForCephDaemons } from './ceph-waits.ts'
+import type { CephDaemon } from '../../proxmox/ceph/report.ts'
+import { isCephMember, listReachableCephMembers, type RollingUpdateRequest } from './request.ts'
+import { readCephFromMember, waitForCephDaemons } from './ceph-waits.ts'
 import { queryUpdateStatus, runUpkeepAction, type UpdateStatus } from './host-status.ts'
-import type { RollingUpdateRequest } from './request.ts'
 
 /** A killed run may have restarted the OSDs a moment ago. */
 const leftoverWaitSeconds = 120
 
-/** `reading` must be fresh. Skips the OSDs that are down, because Ceph should still replace those. */
+/** Ceph should still replace an OSD that is down, and a flag that is already set is not quorate's to remove. */
+export function chooseOsdsForNoout(reading: CephReading, host: string): readonly string[] {
+  const osds = reading.kind === 'answered' ? reading.report.osds : []
+  return osds.filter(({ node, isUp, flags }) => node === host && isUp && !flags.includes('noout')).map(nameOsd)
+}
+
+export function nameOsd({ id }: CephDaemon): string {
+  return `osd.${id}`
+}
+
+/** `reading` must be fresh. */
 export async function setNooutOnNode(request: RollingUpdateRequest, host: string, reading: CephReading): Promise<void> {
   if (reading.kind === 'no-answer') request.reportProgress(host, `continuing without noout: ${reading.why}`)
-  if (reading.kind !== 'answered') return
-  const { osds, queriedNode } = reading.report
-  const names = osds
-    .filter(({ node, isUp, flags }) => node === host && isUp && !flags.includes('noout'))
-    .map(({ id }) => `osd.${id}`)
-  if (names.length === 0) return
+  const names = chooseOsdsForNoout(reading, host)
+  if (reading.kind !== 'answered' || names.length === 0) return
   const { nooutOsds } = await queryUpdateStatus(request, host)
   const unchanged = nooutOsds.filter((name) => !names.includes(name))
   request.reportProgress(host, `setting noout on ${names.join(', ')}`)
-  await changeNoout(request, 'set', { host, queriedNode, unchanged, names })
+  await changeNoout(request, 'set', { host, queriedNode: reading.report.queriedNode, unchanged, names })
 }
 
 interface NooutChange {
@@ -36,12 +43,10 @@ interface NooutChange {
 }
 
 /** Uses a single command if possible, because that finishes even if the run is killed. */
-async function changeNoout(
-  request: RollingUpdateRequest,
-  action: 'set' | 'unset',
-  { host, queriedNode, unchanged, names }: NooutChange,
-): Promise<void> {
-  const [before, changed] = [unchanged.join(' '), names.join(' ')]
+async function changeNoout(request: RollingUpdateRequest, action: 'set' | 'unset', change: NooutChange): Promise<void> {
+  const { host, queriedNode, unchanged, names } = change
+  const before = unchanged.join(' ')
+  const changed = names.join(' ')
   if (queriedNode === host) return await runUpkeepAction(request, host, `${action}_noout`, before, changed)
   await runUpkeepAction(request, host, 'begin_noout', before, changed)
   await runUpkeepAction(request, queriedNode, 'change_noout', `${action}-group`, ...names)
@@ -58,9 +63,9 @@ export async function removeNooutFromNode(request: RollingUpdateRequest, host: s
     return request.reportProgress(host, `noout stays on ${nooutOsds.join(', ')}, because Ceph does not answer`)
   const { osds, queriedNode } = reading.report
   // A removed OSD's ID may have been given to a disk of another node.
-  const flaggedByQuorate = osds.filter(({ id, node }) => node === host && nooutOsds.includes(`osd.${id}`))
-  const down = flaggedByQuorate.filter(({ isUp, isIn }) => !isUp && isIn).map(({ id }) => `osd.${id}`)
-  const upAgain = flaggedByQuorate.map(({ id }) => `osd.${id}`).filter((name) => !down.includes(name))
+  const flaggedByQuorate = osds.filter((osd) => osd.node === host && nooutOsds.includes(nameOsd(osd)))
+  const down = flaggedByQuorate.filter(({ isUp, isIn }) => !isUp && isIn).map(nameOsd)
+  const upAgain = flaggedByQuorate.map(nameOsd).filter((name) => !down.includes(name))
   if (down.length > 0) request.reportProgress(host, `noout stays on ${down.join(', ')} while down`)
   if (down.length === nooutOsds.length) return
   if (upAgain.length > 0) request.reportProgress(host, `removing noout from ${upAgain.join(', ')}`)
@@ -68,19 +73,13 @@ export async function removeNooutFromNode(request: RollingUpdateRequest, host: s
 }
 
 /** An interrupted change needs no further attention once the OSD has no flag. */
-async function forgetClearedNoout(
-  request: RollingUpdateRequest,
-  host: string,
-  { nooutOsds, unconfirmedNooutOsds }: UpdateStatus,
-): Promise<void> {
-  if (unconfirmedNooutOsds.length === 0) return
+async function forgetClearedNoout(request: RollingUpdateRequest, host: string, status: UpdateStatus): Promise<void> {
+  if (status.unconfirmedNooutOsds.length === 0) return
   const reading = await readCephFromMember(request, host)
   if (reading.kind !== 'answered') return
-  const flagged = new Set(
-    reading.report.osds.filter(({ flags }) => flags.includes('noout')).map(({ id }) => `osd.${id}`),
-  )
-  const cleared = unconfirmedNooutOsds.filter((name) => !flagged.has(name))
-  await runUpkeepAction(request, host, 'confirm_noout', nooutOsds.join(' '), cleared.join(' '))
+  const flagged = new Set(reading.report.osds.filter(({ flags }) => flags.includes('noout')).map(nameOsd))
+  const cleared = status.unconfirmedNooutOsds.filter((name) => !flagged.has(name))
+  await runUpkeepAction(request, host, 'confirm_noout', status.nooutOsds.join(' '), cleared.join(' '))
 }
 
 /** Removes the flags that a killed or failed run left on any node, including nodes that --only excludes. */
@@ -88,9 +87,8 @@ export async function removeLeftoverNoout(request: RollingUpdateRequest): Promis
   for (const host of listReachableCephMembers(request)) {
     const status = await queryUpdateStatus(request, host)
     await forgetClearedNoout(request, host, status)
-    const { nooutOsds } = status
-    if (nooutOsds.length === 0) continue
-    await waitForCephDaemons(request, host, nooutOsds, leftoverWaitSeconds)
+    if (status.nooutOsds.length === 0) continue
+    await waitForCephDaemons(request, host, status.nooutOsds, leftoverWaitSeconds)
     await removeNooutFromNode(request, host)
   }
 }
@@ -102,8 +100,4 @@ export async function removeNooutAfterFailure(request: RollingUpdateRequest): Pr
       const { what } = asFailure(error).failure
       request.reportProgress(host, `noout may still be set, and the next run removes it or says how to: ${what}`)
     })
-}
-
-export function listReachableCephMembers({ ceph, without }: RollingUpdateRequest): readonly string[] {
-  return ceph?.members.filter((host) => !without.includes(host)) ?? []
 }

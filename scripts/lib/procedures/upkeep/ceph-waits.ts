@@ -6,13 +6,23 @@ import {
   isCephOutageAccepted,
   type CephObstacle,
 } from '../../proxmox/ceph/may-stop.ts'
-import { readCephCluster, type CephReading } from '../../proxmox/ceph/read-cluster.ts'
-import type { CephDaemon, CephReport } from '../../proxmox/ceph/report.ts'
-import { describeEndOfRun } from './maintenance-window.ts'
-import type { HostDowntimeRequest } from './request.ts'
+import {
+  readCephCluster,
+  listHostsWithCeph,
+  listHostsWithCephDaemons,
+  type CephReading,
+} from '../../proxmox/ceph/read-cluster.ts'
+import { listCephMemberNodes, type CephDaemon, type CephReport } from '../../proxmox/ceph/report.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../hosts/poll-until.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { findDeclaredCephCluster, listCephCandidates } from '../../proxmox/ceph/lab-file.ts'
+import type { Session } from '../../hosts/session.ts'
+import type { HostFacts } from '../../hosts/state/facts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { describeEndOfRun } from './maintenance-window.ts'
+import { isCephMember, type HostDowntimeRequest, type CephUpdateAccess } from './request.ts'
 
 /** In the order in which Ceph's upgrade guides restart them. */
 export const cephDaemonTypes = [
@@ -45,14 +55,25 @@ interface CephGateOptions {
   readonly endsWithRun?: boolean
 }
 
-export function isCephMember({ ceph }: HostDowntimeRequest, host: string): boolean {
-  return ceph?.members.includes(host) === true
+/** Returns an empty object if no node is a member. Makes no call in a lab without Ceph. */
+export async function detectCephForUpdate(
+  session: Session,
+  target: LabRendering,
+  facts: ReadonlyMap<string, Pick<HostFacts, 'ceph'>>,
+  accepted: readonly string[] = [],
+): Promise<{ readonly ceph?: CephUpdateAccess }> {
+  const nodes = listCephCandidates(target, facts)
+  const firstReading = await readCephCluster(session, nodes)
+  if (firstReading.kind === 'none') return {}
+  const reported = firstReading.kind === 'answered' ? listCephMemberNodes(firstReading.report) : []
+  const known = unique([...reported, ...listHostsWithCephDaemons(nodes)])
+  const members = known.length > 0 ? known : listHostsWithCeph(nodes)
+  const acceptedChecks = [...accepted, ...(findDeclaredCephCluster(target)?.acceptedChecks ?? [])]
+  return { ceph: { session, nodes, members, firstReading, acceptedChecks } }
 }
 
-export function readCephFromMember({ ceph }: HostDowntimeRequest, host: string): Promise<CephReading> {
-  return ceph?.members.includes(host) === true
-    ? readCephCluster(ceph.session, ceph.nodes, host)
-    : Promise.resolve({ kind: 'none' })
+export async function readCephFromMember({ ceph }: HostDowntimeRequest, host: string): Promise<CephReading> {
+  return ceph?.members.includes(host) ? await readCephCluster(ceph.session, ceph.nodes, host) : { kind: 'none' }
 }
 
 /** Returns names such as "osd.3". */
@@ -73,11 +94,8 @@ export async function findCephObstaclesToUpdate(
   const stopped = reading.kind === 'answered' ? listStoppedDaemons(reading.report) : []
   const isOnlyHostDown = isRepair && stopped.length > 0 && stopped.every(({ node }) => node === host)
   const acceptedChecks = [...ceph.acceptedChecks, ...(isOnlyHostDown ? checksOfStoppedNode : [])]
-  const relevantReading =
-    reading.kind === 'answered' && type !== undefined
-      ? { ...reading, report: detachOtherDaemonTypes(reading.report, type) }
-      : reading
-  return await findObstaclesToStoppingCephNodes(ceph.session, relevantReading, [host], { acceptOutage, acceptedChecks })
+  const relevant = type === undefined ? reading : detachOtherDaemonTypes(reading, type)
+  return await findObstaclesToStoppingCephNodes(ceph.session, relevant, [host], { acceptOutage, acceptedChecks })
 }
 
 /** Returns the last reading. Throws a FailureError if Ceph keeps refusing, or if its recovery stands still. */
@@ -204,9 +222,10 @@ function isRecovering(reading: CephReading, obstacles: readonly CephObstacle[]):
 }
 
 /** Daemons without a node are not asked about. */
-function detachOtherDaemonTypes(report: CephReport, keptType: string): CephReport {
-  const detached = cephDaemonTypes
-    .filter(({ type }) => type !== keptType)
-    .map(({ key }) => [key, report[key].map((daemon) => ({ ...daemon, node: null }))] as const)
-  return { ...report, ...Object.fromEntries(detached) }
+function detachOtherDaemonTypes(reading: CephReading, keptType: string): CephReading {
+  if (reading.kind !== 'answered') return reading
+  let { report } = reading
+  for (const { type, key } of cephDaemonTypes)
+    if (type !== keptType) report = { ...report, [key]: report[key].map((daemon) => ({ ...daemon, node: null })) }
+  return { ...reading, report }
 }

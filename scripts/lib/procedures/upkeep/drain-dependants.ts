@@ -1,18 +1,23 @@
-/** Stops the guests that lose a storage when a host goes down, and starts them again. */
+/** Stops the guests that lose a storage when a host goes down or a container migrates, and starts them again. */
 import { findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { runsProxmox } from '../../../../renderers/renderer.ts'
-import { typicalTime } from '../../rollout/typical-times.ts'
+import { typicalTime, addDurations } from '../../rollout/typical-times.ts'
 import {
   listRunningDependants,
   mergeDependants,
   startDependants,
   stopDependants,
+  readStoppedDependants,
   type Dependant,
 } from '../../proxmox/guests/dependants.ts'
-import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { listGuestsOnNode, doesHaKeepStopped, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { addLiveStorageUsers } from '../../proxmox/storage-users.ts'
-import type { GuestOperation } from './guest-operations.ts'
-import type { HostDowntimeRequest } from './request.ts'
+import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
+import { migrateGuest } from '../../proxmox/migrate-guest.ts'
+import type { DeployEvent } from '../../hosts/event.ts'
+import { startRecordedDependants, withDependantsStopped } from '../../engine/stopped-dependants.ts'
+import { isSettled, waitForNoGuest, toVmids, type GuestOperation } from './guest-operations.ts'
+import { hostRunsProxmox, isAvailableNode, listAvailableNodes, type HostDowntimeRequest } from './request.ts'
 
 /** Returns the request with the users of each storage as the nodes have them now. */
 export async function refreshStorageUsers<Request extends HostDowntimeRequest>(request: Request): Promise<Request> {
@@ -53,10 +58,10 @@ export async function listDependantsToStop(
   return mergeDependants(target, recorded, running)
 }
 
-/** `listStayingVmids` is called when the operation runs, after the migrations. */
+/** `listVmids` returns the guests that stay on the node. It is called when the operation runs, after the migrations. */
 export function planDependantShutdown(
   node: string,
-  listStayingVmids: () => readonly number[],
+  listVmids: () => number[],
   record: DependantsRecord,
 ): GuestOperation {
   return {
@@ -68,12 +73,8 @@ export function planDependantShutdown(
     duration: typicalTime('stopGuests'),
     async run(request) {
       // Installing packages and migrating guests may have taken hours.
-      const dependants = await listDependantsToStop(
-        await refreshStorageUsers(request),
-        node,
-        listStayingVmids(),
-        record.recorded,
-      )
+      const current = await refreshStorageUsers(request)
+      const dependants = await listDependantsToStop(current, node, listVmids(), record.recorded)
       if (dependants.length === 0) return 'nothing-to-do'
       await record.save(dependants)
       await stopDependants(request, findClusterNode(request, node), dependants)
@@ -95,12 +96,95 @@ export function planDependantStart(node: string, dependants: readonly Dependant[
 }
 
 /** The server may be a guest, or a node without Proxmox VE. */
-function findClusterNode({ lab, without }: HostDowntimeRequest, host: string): string {
-  return (
-    [host, ...Object.keys(lab.hosts)].find((name) => runsProxmox(lab.hosts[name]) && !without.includes(name)) ?? host
-  )
+function findClusterNode(request: HostDowntimeRequest, host: string): string {
+  return isAvailableNode(request, host) ? host : (listAvailableNodes(request)[0] ?? host)
 }
 
 function joinNames(dependants: readonly Dependant[]): string {
   return dependants.map(({ name }) => name).join(', ')
+}
+
+/**
+ * Migrates a guest off the drained `node` or back to it. A container restarts to migrate, so the guests that use its
+ * storage are shut down meanwhile. The drained node records those, as it does for a deployment.
+ */
+export async function migrateDrainedGuest(
+  request: HostDowntimeRequest,
+  node: string,
+  guest: PveClusterGuestSummary,
+  to: string,
+): Promise<void> {
+  const migrate = () => {
+    request.reportProgress(guest.node, `migrating ${guest.vmid} to ${to}`)
+    return migrateGuest(request, { guest, name: `guest ${guest.vmid}`, to })
+  }
+  const server = listStorageUsers(request.target).find(({ vmid }) => vmid === guest.vmid)
+  if (server === undefined || listMigrationDependants(request, guest).length === 0) return await migrate()
+  const started = await withDependantsStopped(toContext(request), node, server.name, migrate)
+  await waitUntilListed(request, node, started)
+}
+
+/** Returns `migration` with the guests that it shuts down in its description. */
+export function addDependantsToMigration(
+  request: HostDowntimeRequest,
+  guest: PveClusterGuestSummary,
+  migration: GuestOperation,
+): GuestOperation {
+  const names = listMigrationDependants(request, guest)
+  if (names.length === 0) return migration
+  const title = `${migration.title}; the guests on its storage are shut down meanwhile: ${names.join(', ')}`
+  const duration = addDurations([migration.duration, typicalTime('stopGuests'), typicalTime('startGuests')])
+  return { ...migration, title, interrupts: names, duration }
+}
+
+/** Run this before anything else, because those guests would count as unhealthy, or as stopped on purpose. */
+export async function planLeftDependantStart(request: HostDowntimeRequest, node: string): Promise<GuestOperation[]> {
+  const hasClients = listStorageUsers(request.target).some(({ uses }) => uses !== undefined)
+  if (!hasClients || !hostRunsProxmox(request, node)) return []
+  const leftStopped = await readStoppedDependants(request.commands, node)
+  if (leftStopped.length === 0 || (await hasStoppedServer(request, node, leftStopped))) return []
+  const guests = `${joinNames(leftStopped)}, which an earlier run shut down for a migration`
+  const operation: GuestOperation = {
+    kind: 'start-left-dependants',
+    subject: node,
+    title: `start ${guests}`,
+    done: `started ${guests}`,
+    when: 'before-rollout',
+    duration: typicalTime('startGuests'),
+    run: async () => waitUntilListed(request, node, await startRecordedDependants(toContext(request), node)),
+  }
+  return [operation]
+}
+
+/**
+ * If a deployment has left the dependants, the drain may have shut down their server since. Only the rest of this run
+ * starts that server, so they stay recorded for the next deployment.
+ */
+async function hasStoppedServer(
+  request: HostDowntimeRequest,
+  node: string,
+  left: readonly Dependant[],
+): Promise<boolean> {
+  const needed = new Set(left.flatMap(({ storages }) => storages))
+  const servers = listStorageUsers(request.target).filter(({ serves = [] }) => serves.some((id) => needed.has(id)))
+  const vmids = toVmids(servers).filter((vmid) => left.every((each) => each.vmid !== vmid))
+  for (const guest of await listGuestsOnNode(request.commands, node))
+    if (vmids.includes(guest.vmid) && isStopped(await queryGuestPower(request.commands, guest))) return true
+  return false
+}
+
+/** The following operations read the cluster's list, which can be ten seconds old. */
+function waitUntilListed(request: HostDowntimeRequest, node: string, started: readonly Dependant[]): Promise<void> {
+  const vmids = toVmids(started.filter((dependant) => dependant.node === undefined))
+  const isLate = (guest: PveClusterGuestSummary) =>
+    vmids.includes(guest.vmid) && !isSettled(guest) && !doesHaKeepStopped(guest)
+  return waitForNoGuest(request, node, 'guests are not running again', 120, isLate)
+}
+
+function toContext(request: HostDowntimeRequest): Parameters<typeof withDependantsStopped>[0] {
+  const report = (event: DeployEvent) => {
+    if (event.kind === 'guest') request.reportProgress(event.host, event.detail)
+  }
+  const { commands, target, without, clock } = request
+  return { run: { target, without, commands, clock, report } }
 }

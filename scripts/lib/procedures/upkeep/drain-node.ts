@@ -4,7 +4,7 @@ import { addDurations, transferTime, typicalTime } from '../../rollout/typical-t
 import { estimateMigration } from '../../hosts/operations/durations.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { hasHaMigrationLimit } from '../../proxmox/limits.ts'
-import { isStopped } from '../../proxmox/guest-power.ts'
+import { isStopped, isStuck, adviseOnHaltedVm } from '../../proxmox/guest-power.ts'
 import {
   listClusterGuests,
   listGuestsOnNode,
@@ -19,19 +19,25 @@ import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { lockedByReplication, migrationTimeoutSeconds, watchMigrationTasks } from '../../proxmox/migrate-guest.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { waitOrAbort, upkeepError } from './health-gates.ts'
-import { listMigrationDependants, planDependantShutdown, type DependantsRecord } from './drain-dependants.ts'
-import { refuseStuckVms, waitForKnownGuestStatus } from './guest-status.ts'
-import { migrateDrainedGuest } from './migrate-drained-guest.ts'
-import { findMigrationTarget, findUnmovableHaGuests } from './migration-targets.ts'
-import type { DrainedGuests } from './update-progress-record.ts'
-import type { HostDowntimeRequest } from './request.ts'
 import {
+  listMigrationDependants,
+  planDependantShutdown,
+  migrateDrainedGuest,
+  type DependantsRecord,
+} from './drain-dependants.ts'
+import {
+  waitForKnownGuestStatus,
   isSettled,
   needsHaMaintenance,
   runGuestOperations,
   waitForNoGuest,
+  toVmids,
   type GuestOperation,
+  type GuestList,
 } from './guest-operations.ts'
+import { findMigrationTarget, findUnmovableHaGuests } from './migration-targets.ts'
+import type { DrainedGuests } from './update-progress-record.ts'
+import type { HostDowntimeRequest } from './request.ts'
 
 /**
  * Waits until no guest on the node is being backed up or migrated, and returns the running guests. Without `goesDown`,
@@ -44,13 +50,8 @@ export async function listGuestsToDrain(
 ): Promise<DrainedGuests> {
   const isBusy = (guest: PveClusterGuestSummary) =>
     !['', 'suspended'].includes(guest.lock) || !(doesHaLetRun(guest) || doesHaKeepStopped(guest))
-  await waitForNoGuest(
-    request,
-    node,
-    `guests on ${node} are locked, migrating or in an error state`,
-    600,
-    (guest) => guest.node === node && isBusy(guest),
-  )
+  const problem = `guests on ${node} are locked, migrating or in an error state`
+  await waitForNoGuest(request, node, problem, 600, (guest) => guest.node === node && isBusy(guest))
   await waitForKnownGuestStatus(request, node)
   const running = (await listGuestsOnNode(request.commands, node)).filter(({ isRunning }) => isRunning)
   if (goesDown) refuseStuckVms(running)
@@ -59,20 +60,38 @@ export async function listGuestsToDrain(
   const servers = haGuests.filter((guest) => doesHaLetRun(guest) && listMigrationDependants(request, guest).length > 0)
   const others = haGuests.filter((guest) => !servers.includes(guest))
   const unmovable = [...(await findUnmovableHaGuests(request, node, others)), ...servers]
-  const ids = (isManaged: boolean) =>
-    running.filter((guest) => (guest.ha !== '' && !unmovable.includes(guest)) === isManaged).map(({ vmid }) => vmid)
-  if (ids(true).length > 0 && !(await hasHaMigrationLimit(request.commands, node))) {
-    const next =
-      'deploy  datacenter: { bandwidth: 50 }  in services/proxmox.yaml, using the MB/s that the link can spare, and run again'
+  const managed = toVmids(haGuests.filter((guest) => !unmovable.includes(guest)))
+  if (managed.length > 0 && !(await hasHaMigrationLimit(request.commands, node)))
     throw upkeepError(
       'quorum-at-risk',
       `HA would migrate the guests on ${node} at full speed, which can cause a loss of quorum`,
-      next,
+      'deploy  datacenter: { bandwidth: 50 }  in services/proxmox.yaml, using the MB/s that the link can spare, and run again',
     )
-  }
-  await waitForReplication(request, node, [...ids(true), ...servers.map(({ vmid }) => vmid)])
-  const resources = unmovable.map(formatHaResourceId)
-  return { managed: ids(true), guests: ids(false), ...(resources.length === 0 ? {} : { unmovable: resources }) }
+  await waitForReplication(request, node, [...managed, ...toVmids(servers)])
+  const guests = toVmids(running).filter((vmid) => !managed.includes(vmid))
+  return { managed, guests, ...(unmovable.length > 0 && { unmovable: unmovable.map(formatHaResourceId) }) }
+}
+
+/** The node would stop such a VM by force, and what it has not yet written would be lost. */
+function refuseStuckVms(guests: GuestList): void {
+  const vm = guests.find(isStuck)
+  if (vm === undefined) return
+  const what = `QEMU has halted VM ${vm.vmid} on ${vm.node} (${vm.runState}), so it can neither migrate nor shut down`
+  throw upkeepError('guests-still-running', what, `fix the cause; then, ${adviseOnHaltedVm(vm)}; and run again`)
+}
+
+/**
+ * HA migrates a guest regardless of the state of its replicas. Without a healthy replica, the migration copies all
+ * disks or fails.
+ */
+async function waitForReplication(request: HostDowntimeRequest, node: string, vmids: readonly number[]): Promise<void> {
+  if (vmids.length === 0) return
+  await waitOrAbort(request, `the HA guests on ${node} cannot be migrated`, 600, async () => {
+    const jobs = (await listReplicationJobs(request.commands, node)).filter(({ vmid }) => vmids.includes(vmid))
+    const ids = jobs.filter((job) => !job.isDisabled && !job.isBeingRemoved && !job.hasReplica).map(({ id }) => id)
+    if (ids.length === 0) return null
+    return `replication has failed or never run; see ${ids.join(', ')} in "pvesr status" on ${node}`
+  })
 }
 
 /**
@@ -92,50 +111,18 @@ export function mergeDrainedGuests(
 }
 
 /**
- * HA migrates a guest regardless of the state of its replicas. Without a healthy replica, the migration copies all
- * disks or fails.
- */
-async function waitForReplication(
-  request: HostDowntimeRequest,
-  node: string,
-  managed: readonly number[],
-): Promise<void> {
-  if (managed.length === 0) return
-  await waitOrAbort(request, `the HA guests on ${node} cannot be migrated`, 600, async () => {
-    const unhealthyJobs = (await listReplicationJobs(request.commands, node)).filter(
-      (job) => managed.includes(job.vmid) && !job.isDisabled && !job.isBeingRemoved && !job.hasReplica,
-    )
-    const ids = unhealthyJobs.map(({ id }) => id).join(', ')
-    return unhealthyJobs.length === 0
-      ? null
-      : `replication has failed or never run; see ${ids} in "pvesr status" on ${node}`
-  })
-}
-
-/**
  * Must run before the packages are updated, because a node with HA guests is fenced if its VPN or corosync does not
  * come back.
  */
-export async function enterHaMaintenance(
-  request: HostDowntimeRequest,
-  node: string,
-  drained: DrainedGuests,
-): Promise<void> {
-  await runGuestOperations(request, planHaMaintenance(node, drained))
-}
-
 export function planHaMaintenance(node: string, drained: DrainedGuests): readonly GuestOperation[] {
-  const { managed, unmovable = [] } = drained
-  return [
-    ...(unmovable.length === 0 ? [] : [releaseFromHa(node, unmovable)]),
-    ...(needsHaMaintenance(drained) ? [evacuateHaGuests(node, managed)] : []),
-  ]
+  if (!needsHaMaintenance(drained)) return []
+  const evacuation = evacuateHaGuests(node, drained.managed)
+  return drained.unmovable?.length ? [releaseFromHa(node, drained.unmovable), evacuation] : [evacuation]
 }
 
 export function releaseFromHa(node: string, ids: readonly string[]): GuestOperation {
   const vmids = ids.map(parseHaResourceVmid)
-  const isStillManaged = (guest: PveClusterGuestSummary) =>
-    vmids.includes(guest.vmid) && guest.ha !== '' && !doesHaKeepStopped(guest)
+  const isStillManaged = (guest: PveClusterGuestSummary) => vmids.includes(guest.vmid) && isManagedByHa(guest)
   return {
     kind: 'release-from-ha',
     subject: node,
@@ -151,14 +138,15 @@ export function releaseFromHa(node: string, ids: readonly string[]): GuestOperat
   }
 }
 
+function isManagedByHa(guest: PveClusterGuestSummary): boolean {
+  return guest.ha !== '' && !doesHaKeepStopped(guest)
+}
+
 function evacuateHaGuests(node: string, vmids: readonly number[]): GuestOperation {
   const problem = `HA has not migrated all guests off ${node} (run "ha-manager set ID --state stopped" for a guest that cannot run on another node)`
   // HA does not move a guest that has left it, or that it ignores because an earlier run has stopped it.
   const isStillOnNode = (guest: PveClusterGuestSummary) =>
-    vmids.includes(guest.vmid) &&
-    guest.ha !== '' &&
-    !doesHaKeepStopped(guest) &&
-    (guest.node === node || !isSettled(guest))
+    vmids.includes(guest.vmid) && isManagedByHa(guest) && (guest.node === node || !isSettled(guest))
   const taskWatchers = new Map<number, () => Promise<string | null>>()
   const findFailure = async (guest: PveClusterGuestSummary) => {
     const error = guest.node === node ? await taskWatchers.get(guest.vmid)?.() : null
@@ -198,15 +186,11 @@ export async function drainNode(
   const here = await listGuestsOnNode(request.commands, node)
   const running = here.filter(isStillRunningHere)
   // A storage server that has stopped meanwhile may have left its dependants running.
-  const stopped = here.filter((guest) => isStopped(guest) && guests.includes(guest.vmid)).map(({ vmid }) => vmid)
+  const stopped = toVmids(here.filter((guest) => isStopped(guest) && guests.includes(guest.vmid)))
   refuseStuckVms(running)
-  const stayingVmids = new Set(running.map(({ vmid }) => vmid))
-  const movable = listMigrationCandidates(request, running, unmovable)
-  await runGuestOperations(request, [
-    ...movable.map((guest) => migrateAway(guest, (hasMoved) => hasMoved && stayingVmids.delete(guest.vmid))),
-    planDependantShutdown(node, () => [...stayingVmids, ...stopped], { recorded: dependants, save: saveDependants }),
-    shutDownGuests(node, stayingVmids),
-  ])
+  const migrating = listMigrationCandidates(request, running, unmovable)
+  const drain = { migrating, staying: new Set(toVmids(running)), stopped, recorded: dependants, save: saveDependants }
+  await runGuestOperations(request, planDrain(node, drain))
   await waitForNoGuest(request, node, `guests are still running on ${node}`, 60, isStillRunningHere)
 }
 
@@ -216,22 +200,36 @@ export async function drainNode(
  */
 export function listMigrationCandidates(
   request: HostDowntimeRequest,
-  guests: readonly PveClusterGuestSummary[],
+  guests: GuestList,
   released: readonly string[],
-): readonly PveClusterGuestSummary[] {
-  const servers = listStorageUsers(request.target).filter(({ serves }) => serves !== undefined)
-  const position = (guest: PveClusterGuestSummary) => {
-    const index = servers.findIndex(({ vmid }) => vmid === guest.vmid)
-    return index < 0 ? servers.length : index
-  }
-  return guests
-    .filter(
-      (guest) => !released.includes(formatHaResourceId(guest)) || listMigrationDependants(request, guest).length > 0,
-    )
-    .toSorted((a, b) => position(a) - position(b))
+): GuestList {
+  const servers = toVmids(listStorageUsers(request.target).filter(({ serves }) => serves !== undefined))
+  const position = (vmid: number) => (servers.includes(vmid) ? servers.indexOf(vmid) : servers.length)
+  const mayMigrate = (guest: PveClusterGuestSummary) =>
+    !released.includes(formatHaResourceId(guest)) || listMigrationDependants(request, guest).length > 0
+  return guests.filter(mayMigrate).toSorted((a, b) => position(a.vmid) - position(b.vmid))
 }
 
-export function migrateAway(guest: PveClusterGuestSummary, onEnded: (hasMoved: boolean) => unknown): GuestOperation {
+/** What becomes of the guests that HA does not move. */
+export interface Drain extends DependantsRecord {
+  /** In the order of their migrations. */
+  readonly migrating: GuestList
+  /** The VMIDs of the guests to shut down. Each migration removes its guest, or adds it if no node takes it. */
+  readonly staying: Set<number>
+  /** The VMIDs of the guests that are already stopped, but whose dependants may not be. */
+  readonly stopped?: readonly number[]
+}
+
+export function planDrain(node: string, drain: Drain): readonly GuestOperation[] {
+  const { migrating, staying, stopped = [] } = drain
+  return [
+    ...migrating.map((guest) => migrateAway(guest, staying)),
+    planDependantShutdown(node, () => [...staying, ...stopped], drain),
+    shutDownGuests(node, staying),
+  ]
+}
+
+function migrateAway(guest: PveClusterGuestSummary, staying: Set<number>): GuestOperation {
   return {
     kind: 'drain-guest',
     subject: String(guest.vmid),
@@ -244,14 +242,15 @@ export function migrateAway(guest: PveClusterGuestSummary, onEnded: (hasMoved: b
       const now = (await listGuestsOnNode(request.commands, guest.node)).find(({ vmid }) => vmid === guest.vmid)
       const to = now === undefined || isStopped(now) ? null : await findMigrationTarget(request, guest)
       if (to !== null) await migrateDrainedGuest(request, guest.node, guest, to)
-      onEnded(now === undefined || to !== null)
+      if (now === undefined || to !== null) staying.delete(guest.vmid)
+      else staying.add(guest.vmid)
       return to === null ? 'nothing-to-do' : { done: `migrated to ${to}` }
     },
   }
 }
 
 /** `vmids` is read when the operation runs, after the migrations. */
-export function shutDownGuests(node: string, vmids: ReadonlySet<number>): GuestOperation {
+function shutDownGuests(node: string, vmids: ReadonlySet<number>): GuestOperation {
   return {
     kind: 'shut-down-guests',
     subject: node,
@@ -265,7 +264,7 @@ export function shutDownGuests(node: string, vmids: ReadonlySet<number>): GuestO
       // If a guest has joined HA meanwhile, a shutdown would tell HA to keep it stopped.
       const guests = [...vmids].flatMap((vmid) => found.filter((guest) => guest.vmid === vmid && guest.ha === ''))
       if (guests.length === 0) return 'nothing-to-do'
-      request.reportProgress(node, `shutting down ${guests.map(({ vmid }) => vmid).join(', ')}`)
+      request.reportProgress(node, `shutting down ${toVmids(guests).join(', ')}`)
       return await new Cluster(request, node).shutDown(node, guests)
     },
   }

@@ -2,15 +2,24 @@
 import type { Operation } from '../../hosts/operations/operation.ts'
 import { createOperationRunner } from '../../hosts/operations/runner.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
-import { isStuck } from '../../proxmox/guest-power.ts'
-import { doesHaLetRun, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { isStuck, isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
+import {
+  doesHaLetRun,
+  listClusterGuests,
+  queryNewestGuestTask,
+  type PveClusterGuestSummary,
+} from '../../proxmox/guests.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
-import { describeFailedGuestTasks } from './guest-status.ts'
-import { adviseToRunAgain, upkeepError } from './health-gates.ts'
+import { nullForFailure } from '../../failure.ts'
+import { truncateOutput } from '../../hosts/truncate-output.ts'
+import { adviseToRunAgain, upkeepError, waitOrAbort } from './health-gates.ts'
 import type { HostDowntimeRequest } from './request.ts'
 import type { DrainedGuests } from './update-progress-record.ts'
 
+export type GuestList = readonly PveClusterGuestSummary[]
 export type GuestOperation = Omit<Operation<HostDowntimeRequest>, 'hosts' | 'queue'>
+
+const maxDescribedGuests = 3
 
 /** Runs them one at a time, because each migration changes the memory that the other nodes have to spare. */
 export async function runGuestOperations(
@@ -18,10 +27,12 @@ export async function runGuestOperations(
   operations: readonly GuestOperation[],
   runner = createOperationRunner(),
 ): Promise<void> {
-  await runner.run(
-    operations.map((operation) => ({ ...operation, hosts: [], queue: 'guests' })),
-    request,
-  )
+  const queued = operations.map((operation) => ({ ...operation, hosts: [], queue: 'guests' }))
+  await runner.run(queued, request)
+}
+
+export function toVmids(guests: readonly { readonly vmid: number }[]): number[] {
+  return guests.map(({ vmid }) => vmid)
 }
 
 export function needsHaMaintenance({ managed, unmovable = [], usesHaMaintenance = false }: DrainedGuests): boolean {
@@ -44,7 +55,7 @@ export async function waitForNoGuest(
   isBlocking: (guest: PveClusterGuestSummary) => boolean,
   findFailure: (guest: PveClusterGuestSummary) => Promise<string | null> | string | null = () => null,
 ): Promise<void> {
-  let found: readonly PveClusterGuestSummary[] = []
+  let found: GuestList = []
   const failures: string[] = []
   const blocker = await new Cluster(request, node).waitFor({ problem: what }, seconds, async (guests) => {
     found = guests.filter(isBlocking)
@@ -52,13 +63,47 @@ export async function waitForNoGuest(
       const failure = await findFailure(guest)
       if (failure !== null) failures.push(`${guest.vmid} (${failure})`)
     }
-    return failures.length > 0 ? null : found.map(({ vmid }) => vmid).join(', ') || null
+    return failures.length > 0 ? null : toVmids(found).join(', ') || null
   })
   const reason = failures.join(', ') || blocker
-  if (reason !== null)
-    throw upkeepError(
-      'guests-still-running',
-      [`${what}: ${reason}`, ...(await describeFailedGuestTasks(request, found))].join('; '),
-      failures.length > 0 ? adviseToRunAgain(request) : `${adviseToRunAgain(request)}; ${ifOnlyTooSlow}`,
-    )
+  if (reason === null) return
+  const problems = [`${what}: ${reason}`, ...(await describeFailedTasks(request, found))]
+  const next = failures.length > 0 ? adviseToRunAgain(request) : `${adviseToRunAgain(request)}; ${ifOnlyTooSlow}`
+  throw upkeepError('guests-still-running', problems.join('; '), next)
+}
+
+/**
+ * Returns Proxmox VE's error for each of the first few guests whose last task failed. Skips a guest whose tasks cannot
+ * be read.
+ */
+async function describeFailedTasks({ commands }: HostDowntimeRequest, guests: GuestList): Promise<readonly string[]> {
+  const errors: string[] = []
+  for (const guest of guests.slice(0, maxDescribedGuests)) {
+    const task = await queryNewestGuestTask(commands, guest).catch(nullForFailure)
+    if (task?.error != null)
+      errors.push(`the task ${task.type} of ${guest.vmid} failed: ${truncateOutput(task.error, 200)}`)
+  }
+  return errors
+}
+
+export function waitForKnownGuestStatus(request: HostDowntimeRequest, node: string): Promise<void> {
+  const what = `Proxmox VE does not know whether the guests on ${node} are running (on ${node}: systemctl restart pvestatd)`
+  const findUnknown = async () => {
+    const guests = await listClusterGuests(request.commands, node)
+    return toVmids(guests.filter((guest) => guest.node === node && guest.hasUnknownStatus === true)).join(', ') || null
+  }
+  return waitOrAbort(request, what, 120, findUnknown, 'guest-status-unknown')
+}
+
+/**
+ * Returns the VMIDs of the guests that are not stopped. Asks the node about each one, because the cluster's list can be
+ * ten seconds old. That takes a second per guest, so it reads the list again afterwards.
+ */
+export async function queryRunningVmids({ commands }: HostDowntimeRequest, node: string): Promise<readonly number[]> {
+  const running = new Set<number>()
+  for (const guest of await listClusterGuests(commands, node))
+    if (guest.node === node && !isStopped(await queryGuestPower(commands, guest))) running.add(guest.vmid)
+  for (const guest of await listClusterGuests(commands, node))
+    if (guest.node === node && !isStopped(guest)) running.add(guest.vmid)
+  return [...running]
 }

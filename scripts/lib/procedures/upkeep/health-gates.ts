@@ -1,23 +1,118 @@
-/** The health checks that must pass before the update of a host may continue. */
-import type { Group } from '../../../../renderers/renderer.ts'
+/** What a host's downtime affects, and the health checks that must pass before its update may continue. */
+import type { Group, PerHost } from '../../../../renderers/renderer.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
-import { queryUpdateStatus, type UpdateStatus } from './host-status.ts'
-import { describeUnacceptedGroupOutages } from './plan-updates.ts'
-import type { HostDowntimeRequest } from './request.ts'
-import { hostRunsProxmox, locateLabGuests } from './survey-updates.ts'
+import { createHostDowntimeModel, type HostDowntimeImpact } from '../../rollout/safety/host-downtime.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
-import { listGuestsDownWithHost } from './affected-guests.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
 import { runOrFail } from '../../hosts/command-runner.ts'
+import { findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { listClusterGuests } from '../../proxmox/guests.ts'
+import { isGroupOutageAccepted } from '../../rollout/external-groups.ts'
+import { queryUpdateStatus, type UpdateStatus } from './host-status.ts'
+import { hostRunsProxmox, listAvailableNodes, type HostDowntimeRequest } from './request.ts'
 
 /** Rented servers test their memory and controllers before they boot. */
 export const bootTimeoutSeconds = 900
 
-export function adviseToRunAgain({ command = 'upkeep' }: Pick<HostDowntimeRequest, 'command'> = {}): string {
-  return `fix the problem and run "quorate ${command} --apply" again`
+/**
+ * Requires that all availability groups would keep working right now without the host and the guests that go down with
+ * it, whether or not those are healthy.
+ */
+export async function requireHostCanGoDown(request: HostDowntimeRequest, host: string): Promise<void> {
+  const guestNodes = await locateLabGuests(request)
+  const findImpact = createHostDowntimeModel(
+    listRenderedAvailabilityGroups(request.target),
+    guestNodes,
+    request.without,
+  )
+  const violations = describeUnacceptedGroupOutages(request, findImpact(host))
+  if (violations.length > 0) throw upkeepError('group-below-minimum', violations.join('; '), adviseToRunAgain(request))
+  const guests = listGuestsDownWithHost(request.target, guestNodes, host)
+  await requireHostAndGroupsHealthy(request, host, `it is not safe to take ${host} down`, [host, ...guests])
+}
+
+/** Returns the node of each guest as the cluster reports it, falling back to the node in the lab. */
+export async function locateLabGuests(request: HostDowntimeRequest): Promise<PerHost<string>> {
+  const [queriedNode] = listAvailableNodes(request)
+  const listed = queriedNode === undefined ? [] : await listClusterGuests(request.commands, queriedNode)
+  const live = new Map(listed.map(({ vmid, node }) => [vmid, node]))
+  const nodes: Record<string, string> = {}
+  for (const { name, guest } of Object.values(request.lab.hosts))
+    if (guest !== null) nodes[name] = live.get(guest.vmid) ?? guest.node
+  return nodes
+}
+
+/** The lab's guests on the host, and those that use a storage which the host or one of its guests serves. */
+export function listGuestsDownWithHost(target: LabRendering, guestNodes: PerHost<string>, host: string): string[] {
+  const guestsOnHost = Object.keys(guestNodes).filter((guest) => guestNodes[guest] === host)
+  const outsideLab = listStorageUsers(target).filter(
+    ({ name, node }) => node === host && !Object.hasOwn(target.hosts, name),
+  )
+  const dependants = findStorageDependants(target, [host, ...guestsOnHost, ...outsideLab.map(({ name }) => name)])
+  return unique([...guestsOnHost, ...dependants.map(({ name }) => name)])
+}
+
+export function describeUnacceptedGroupOutages(
+  { acceptOutage }: Pick<HostDowntimeRequest, 'acceptOutage'>,
+  { groups }: HostDowntimeImpact,
+): readonly string[] {
+  const outages: string[] = []
+  for (const { group, during, needs, external } of groups)
+    if (during < needs && !isGroupOutageAccepted(acceptOutage, group, external))
+      outages.push(
+        `${group} would drop to ${during}, below its minimum of ${needs}; use --accept-outage ${group} to allow this`,
+      )
+  return outages
+}
+
+/**
+ * Requires that the host's own services and all groups that depend on the host are healthy. The hosts in `absent` may
+ * be down.
+ */
+export async function requireHostAndGroupsHealthy(
+  request: HostDowntimeRequest,
+  host: string,
+  what: string,
+  absent: readonly string[] = [],
+): Promise<void> {
+  const { target, without } = request
+  const allGroups = listRenderedAvailabilityGroups(target)
+  const impact = createHostDowntimeModel(allGroups, await locateLabGuests(request), without)(host)
+  const touched = new Set(impact.groups.map(({ group }) => group))
+  const up = (target.hosts[host]?.parts ?? []).flatMap(({ probe }) => probe)
+  const members = [{ id: host, host, votes: 1, needs: [], provides: [], up }]
+  const hostGroup: Group = { id: host, kind: 'pool', minimum: 0, soakSeconds: 10, members, agree: [] }
+  const groups = [hostGroup, ...allGroups.filter(({ id }) => touched.has(id))]
+  const check = (onFinalFailure: () => void) =>
+    request.checkGroupHealth(groups, [...without, ...absent], onFinalFailure)
+  await waitOrAbort(request, what, 60, check, 'group-unhealthy')
+}
+
+/** Waits until the host has booted, its pools are healthy and /etc/pve is writable. */
+export async function waitUntilHostIsReady(request: HostDowntimeRequest, host: string, what: string): Promise<void> {
+  const writeTest =
+    'cd "${QUORATE_ROOT-}/etc/pve" && test -e .version && mkdir -p quorate-upkeep && rmdir quorate-upkeep'
+  await waitOrAbort(request, what, bootTimeoutSeconds, async () => {
+    if (hostRunsProxmox(request, host))
+      await runOrFail(request.commands, host, ['sh', '-c', writeTest], 'writing to /etc/pve')
+    return listReasonsToWait(request, await queryUpdateStatus(request, host)).join('; ') || null
+  })
+}
+
+/** Some pools cannot be repaired soon, or only with an update, so --accept-outage HOST skips them. */
+export function listReasonsToWait(
+  { acceptOutage, command }: HostDowntimeRequest,
+  status: UpdateStatus,
+): readonly string[] {
+  const { host, busy, poolProblems } = status
+  if (poolProblems.length === 0 || acceptOutage.includes(host)) return busy
+  // "maintenance end" names the option itself, because there it skips more than the pools.
+  const option = command === undefined ? [`to continue anyway, add --accept-outage ${host}`] : []
+  return [...busy, ...poolProblems, ...option]
 }
 
 /**
@@ -44,74 +139,6 @@ export function upkeepError(code: FailureCode, what: string, next = adviseToRunA
   return failed(code, 'upkeep', { what, now: 'the run stopped at this point', next })
 }
 
-/** Some pools cannot be repaired soon, or only with an update, so --accept-outage HOST skips them. */
-export function listReasonsToWait(
-  { acceptOutage, command }: HostDowntimeRequest,
-  host: string,
-  { busy, poolProblems }: UpdateStatus,
-): readonly string[] {
-  if (poolProblems.length === 0 || acceptOutage.includes(host)) return busy
-  // "maintenance end" names the option itself, because there it skips more than the pools.
-  const option = command === undefined ? [`to continue anyway, add --accept-outage ${host}`] : []
-  return [...busy, ...poolProblems, ...option]
-}
-
-/** Waits until the host has booted, its pools are healthy and /etc/pve is writable. */
-export async function waitUntilHostIsReady(request: HostDowntimeRequest, host: string, what: string): Promise<void> {
-  const writeTestCommand = [
-    'sh',
-    '-c',
-    'cd "${QUORATE_ROOT-}/etc/pve" && test -e .version && mkdir -p quorate-upkeep && rmdir quorate-upkeep',
-  ]
-  await waitOrAbort(request, what, bootTimeoutSeconds, async () => {
-    if (hostRunsProxmox(request, host)) await runOrFail(request.commands, host, writeTestCommand, 'writing to /etc/pve')
-    return listReasonsToWait(request, host, await queryUpdateStatus(request, host)).join('; ') || null
-  })
-}
-
-/**
- * Requires that the host's own services and all groups that depend on the host are healthy. The hosts in `absent` may
- * be down.
- */
-export async function requireHostAndGroupsHealthy(
-  request: HostDowntimeRequest,
-  host: string,
-  what: string,
-  absent: readonly string[] = [],
-): Promise<void> {
-  const { target, without } = request
-  const allGroups = listRenderedAvailabilityGroups(target)
-  const touched = new Set(
-    createHostDowntimeModel(allGroups, await locateLabGuests(request), without)(host).groups.map(({ group }) => group),
-  )
-  const up = (target.hosts[host]?.parts ?? []).flatMap(({ probe }) => probe)
-  const members = [{ id: host, host, votes: 1, needs: [], provides: [], up }]
-  const hostGroup: Group = { id: host, kind: 'pool', minimum: 0, soakSeconds: 10, members, agree: [] }
-  await waitOrAbort(
-    request,
-    what,
-    60,
-    (onFinalFailure) =>
-      request.checkGroupHealth(
-        [hostGroup, ...allGroups.filter(({ id }) => touched.has(id))],
-        [...without, ...absent],
-        onFinalFailure,
-      ),
-    'group-unhealthy',
-  )
-}
-
-/**
- * Requires that all availability groups would keep working right now without the host and the guests that go down with
- * it, whether or not those are healthy.
- */
-export async function requireHostCanGoDown(request: HostDowntimeRequest, host: string): Promise<void> {
-  const guestNodes = await locateLabGuests(request)
-  const violations = describeUnacceptedGroupOutages(
-    request,
-    createHostDowntimeModel(listRenderedAvailabilityGroups(request.target), guestNodes, request.without)(host),
-  )
-  if (violations.length > 0) throw upkeepError('group-below-minimum', violations.join('; '), adviseToRunAgain(request))
-  const guests = listGuestsDownWithHost(request.target, guestNodes, host)
-  await requireHostAndGroupsHealthy(request, host, `it is not safe to take ${host} down`, [host, ...guests])
+export function adviseToRunAgain({ command = 'upkeep' }: Pick<HostDowntimeRequest, 'command'> = {}): string {
+  return `fix the problem and run "quorate ${command} --apply" again`
 }

@@ -5,11 +5,22 @@ import { createMalformedHostReplyError } from '../../hosts/call-errors.ts'
 import type { CommandResult } from '../../hosts/probe-failure.ts'
 import { describeAptSourceErrors } from '../../hosts/packages/install-errors.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
+import storageHealth from '../../../../renderers/shared/health/storage-health.py'
+import { quoteShellWord } from '../../quote-shell-word.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import type { Session } from '../../hosts/session.ts'
+import { describeUnitBootProblem, findUnitBootProblems } from '../../hosts/state/boot-units.ts'
+import { inspectHost } from '../../hosts/state/inspect.ts'
+import { buildUnitInspectionQuery } from '../../hosts/state/survey.ts'
 import { parseUpdateProgress, type UpdateProgress } from './update-progress-record.ts'
 import { parsePendingAptUpdates, type AptUpdates } from './pending-updates.ts'
-import { updateAndRebootShellScript } from './upkeep-script.ts'
+import cephDaemons from './ceph-daemons.sh'
+import kernelTrialBoot from './kernel-trial-boot.sh'
+import upkeep from './upkeep.sh'
+import type { RollingUpdateRequest } from './request.ts'
 
 export interface UpdateStatus {
+  readonly host: string
   /** The boot ID, which changes with every boot. */
   readonly boot: string
   readonly progress: UpdateProgress
@@ -59,6 +70,9 @@ export interface UpdateStatus {
   readonly skewSeconds: number
 }
 
+/** The shell script for updates and reboots. upkeep.sh comes last, because it runs the requested action. */
+export const updateAndRebootShellScript = `${kernelTrialBoot.text}${cephDaemons.text}storage_health=${quoteShellWord(storageHealth.text)}\n${upkeep.text}`
+
 const scriptCommand = (...args: readonly string[]) => ['sh', '-c', updateAndRebootShellScript, 'sh', ...args]
 
 /** With `retryKernel`, a kernel that failed to boot counts as untried. */
@@ -69,20 +83,20 @@ export async function queryUpdateStatus(
   const lines = (await queryOrFail(commands, host, scriptCommand('look'), 'inspecting the host')).split('\n')
   const valuesOfKind = (kind: string) =>
     lines.filter((line) => line.startsWith(`${kind} `)).map((line) => line.slice(kind.length + 1))
-  const [[boot], [kernel = ''], [time], [noteJson = '{}']] = [
-    valuesOfKind('boot'),
-    valuesOfKind('kernel'),
-    valuesOfKind('time'),
-    valuesOfKind('note'),
-  ]
-  const [runningKernel = '', newest = '', trialBootMethod] = kernel.split(' ')
+  const [boot] = valuesOfKind('boot')
+  const [time] = valuesOfKind('time')
+  const [runningKernel = '', newest = '', trialBootMethod] = valuesOfKind('kernel')[0]?.split(' ') ?? []
   if (boot === undefined || time === undefined || trialBootMethod === undefined)
     throw createMalformedHostReplyError(host, 'the boot ID, kernel or time is missing')
-  const stored = parseUpdateProgress(host, noteJson)
+  const stored = parseUpdateProgress(host, valuesOfKind('note')[0] ?? '{}')
   const progress = retryKernel === true ? { ...stored, badKernel: undefined } : stored
   const [owner, method = 'none'] = valuesOfKind('pin')[0]?.split(' ') ?? []
   const newKernel = newest === runningKernel || newest === progress.badKernel ? null : newest
+  const obstacles = valuesOfKind('obstacle')
+  if (trialBootMethod === 'none' && owner !== 'quorate' && newest === progress.badKernel && newest !== runningKernel)
+    obstacles.push(`the kernel ${newest} failed to boot before; remove it`)
   return {
+    host,
     boot,
     progress,
     runningKernel,
@@ -94,12 +108,7 @@ export async function queryUpdateStatus(
     keptConfigs: valuesOfKind('conffile'),
     caveats: valuesOfKind('caveat'),
     restart: [...(newKernel === null ? [] : [`the kernel ${newKernel} is installed`]), ...valuesOfKind('restart')],
-    obstacles: [
-      ...valuesOfKind('obstacle'),
-      ...(trialBootMethod === 'none' && owner !== 'quorate' && newest === progress.badKernel && newest !== runningKernel
-        ? [`the kernel ${newest} failed to boot before; remove it`]
-        : []),
-    ],
+    obstacles,
     refusals: valuesOfKind('refusal'),
     busy: valuesOfKind('busy').filter((reason) => !reason.startsWith('storage: ')),
     poolProblems: valuesOfKind('busy storage:'),
@@ -113,28 +122,38 @@ export async function queryUpdateStatus(
   }
 }
 
+/** For every decision about a reboot. It asks the host each time, because an update may disable a unit. */
+export async function queryStatusWithUnitObstacles(request: RollingUpdateRequest, host: string): Promise<UpdateStatus> {
+  const status = await queryUpdateStatus(request, host)
+  return { ...status, obstacles: [...status.obstacles, ...(await request.findUnitObstacles(host))] }
+}
+
+export function createUnitObstacleCheck(
+  session: Session,
+  target: LabRendering,
+): RollingUpdateRequest['findUnitObstacles'] {
+  return async (host) => {
+    const facts = await inspectHost(host, session, buildUnitInspectionQuery(target, host))
+    const problems = findUnitBootProblems(facts, target.hosts[host])
+    return problems.filter(({ isDrift }) => isDrift).map(describeUnitBootProblem)
+  }
+}
+
 /** A host cannot read one of its package sources. */
 export class AptSourceError extends FailureError {}
 
 function refuseSourceError(host: string, { exit, stdout }: CommandResult): void {
   const found = exit === 0 ? null : describeAptSourceErrors(stdout)
-  if (found !== null)
-    throw new AptSourceError(
-      { code: 'package-sources-failed', ...found, where: host, now: 'nothing was installed on any host' },
-      4,
-    )
+  const now = 'nothing was installed on any host'
+  if (found !== null) throw new AptSourceError({ code: 'package-sources-failed', ...found, where: host, now }, 4)
 }
 
 /**
  * `source` is 'kept' to use the package lists saved for this rolling update, or 'now' to use the current state of the
  * repositories.
  */
-export async function queryAptUpdates(
-  { commands }: HostCommands,
-  host: string,
-  source: 'kept' | 'now',
-): Promise<AptUpdates> {
-  const result = await commands.query(host, scriptCommand(`pending_${source}`))
+export async function queryAptUpdates(hosts: HostCommands, host: string, source: 'kept' | 'now'): Promise<AptUpdates> {
+  const result = await hosts.commands.query(host, scriptCommand(`pending_${source}`))
   refuseSourceError(host, result)
   return parsePendingAptUpdates(requireCommandSuccess(host, `reading the package lists on ${host}`, result))
 }
@@ -166,11 +185,6 @@ export async function runUpkeepAction(
   requireCommandSuccess(host, `${actionTitles[action]} on ${host}`, result)
 }
 
-export async function saveProgress(
-  context: HostCommands,
-  host: string,
-  progress: UpdateProgress,
-): Promise<UpdateProgress> {
-  await runUpkeepAction(context, host, 'note', JSON.stringify(progress))
-  return progress
+export function saveProgress(hosts: HostCommands, host: string, progress: UpdateProgress): Promise<void> {
+  return runUpkeepAction(hosts, host, 'note', JSON.stringify(progress))
 }

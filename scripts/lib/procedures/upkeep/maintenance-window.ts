@@ -35,10 +35,7 @@ export function isInMaintenanceWindow(window: string | undefined, now: number): 
 }
 
 /** Why no further host may be updated, or null. */
-export function describeEndOfRun(
-  request: Pick<HostDowntimeRequest, 'lab' | 'unattended' | 'stopAt' | 'interruption'>,
-  now: number,
-): string | null {
+export function describeEndOfRun(request: HostDowntimeRequest, now: number): string | null {
   const { lab, unattended } = request
   if (unattended && !isInMaintenanceWindow(lab.upkeep?.window, now)) return 'the maintenance window has ended'
   return findStopReason({ ...request, clock: { now: () => now } })?.what ?? null

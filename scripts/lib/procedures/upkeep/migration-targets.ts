@@ -15,22 +15,29 @@ import {
 } from '../../proxmox/guests/mobility/ha-rules.ts'
 import { createMigrationCheck, type GuestMigrationCheck } from '../../proxmox/guests/mobility/migration-check.ts'
 import type { MigrationObstacleKind } from '../../proxmox/guests/mobility/migration-obstacles.ts'
+import type { PerHost } from '../../../../renderers/renderer.ts'
+import type { HostFacts } from '../../hosts/state/facts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { listMigrationDependants } from './drain-dependants.ts'
-import type { HostDowntimeRequest } from './request.ts'
-import { describeOlderTarget } from './node-releases.ts'
-import { hostRunsProxmox } from './survey-updates.ts'
+import { isAvailableNode, listAvailableNodes, type HostDowntimeRequest } from './request.ts'
+import type { GuestList } from './guest-operations.ts'
+
+export type PlannedMove = Pick<GuestMigration, 'guest' | 'to'>
+
+type Kinds = readonly MigrationObstacleKind[]
+
+interface TargetSearch {
+  readonly request: HostDowntimeRequest
+  readonly check: GuestMigrationCheck
+}
 
 /**
  * These do not keep a guest from migrating during an update. A drain waits for locks and replicas, checks the bandwidth
  * limit for the whole node, and copies no disks. HA's preferences do not count for a node in maintenance mode.
  */
-const handledByDrain: readonly MigrationObstacleKind[] = ['lock', 'replication', 'bandwidth', 'space', 'ha-rule']
+const handledByDrain: Kinds = ['lock', 'replication', 'bandwidth', 'space', 'ha-rule']
 /** HA does not consider memory, and a guest that returns has already fitted on its node. */
-const withoutMemory: readonly MigrationObstacleKind[] = [...handledByDrain, 'memory']
-
-export function isAvailableNode(request: HostDowntimeRequest, node: string): boolean {
-  return hostRunsProxmox(request, node) && !request.without.includes(node)
-}
+const withoutMemory: Kinds = [...handledByDrain, 'memory']
 
 /**
  * Returns a node that has the guest's replica, or else the one with its shared storage and the most free memory. `earlier`
@@ -39,49 +46,43 @@ export function isAvailableNode(request: HostDowntimeRequest, node: string): boo
 export async function findMigrationTarget(
   request: HostDowntimeRequest,
   guest: PveClusterGuestSummary,
-  earlier: readonly Move[] = [],
+  earlier: readonly PlannedMove[] = [],
 ): Promise<string | null> {
   const replicaNodes = (await listReplicationJobs(request.commands, guest.node))
     .filter((job) => job.vmid === guest.vmid && job.hasReplica && !job.isDisabled && !job.isBeingRemoved)
     .map(({ target }) => target)
     .filter((node) => isAvailableNode(request, node))
-  const isServer = listMigrationDependants(request, guest).length > 0
-  const check = await createCheck(request, guest.node, [guest], earlier)
-  const needsNoCopy = hasOnlySharedDisks(check, guest) && !(await willLoseStorage(request, guest, earlier))
-  const sharingNodes = needsNoCopy
-    ? await rankNodesBySpareMemory(request.commands, listOtherNodes(request, guest.node), earlier)
-    : []
-  const isHaServer = isServer && parsePveSectionsById(check.files.get('ha/resources.cfg') ?? '').has(String(guest.vmid))
-  for (const to of isHaServer
-    ? await listBestHaTargets(request, check, guest)
-    : new Set([...replicaNodes, ...sharingNodes]))
-    if (await canMigrate(request, check, { guest, to }, handledByDrain)) return to
+  const search = await startTargetSearch(request, guest.node, [guest], earlier)
+  const needsNoCopy = hasOnlySharedDisks(search.check, guest) && !(await willLoseStorage(request, guest, earlier))
+  const otherNodes = listAvailableNodes(request).filter((node) => node !== guest.node)
+  const sharingNodes = needsNoCopy ? await rankNodesBySpareMemory(request.commands, otherNodes, earlier) : []
+  const isHaServer =
+    listMigrationDependants(request, guest).length > 0 &&
+    parsePveSectionsById(search.check.files.get('ha/resources.cfg') ?? '').has(String(guest.vmid))
+  const candidates = isHaServer ? await listBestHaTargets(search, guest) : unique([...replicaNodes, ...sharingNodes])
+  for (const to of candidates) if (await canMigrate(search, { guest, to }, handledByDrain)) return to
   return null
 }
 
 /** An HA guest does not return to a node from which its rules would take it away again. */
-export async function canReturnToNode(
-  request: HostDowntimeRequest,
-  guest: PveClusterGuestSummary,
-  to: string,
-): Promise<boolean> {
-  const ignoredKinds = withoutMemory.filter((kind) => kind !== 'ha-rule')
-  return await canMigrate(request, await createCheck(request, guest.node, [guest]), { guest, to }, ignoredKinds)
+export async function canReturnToNode(request: HostDowntimeRequest, move: PlannedMove): Promise<boolean> {
+  const ignored = withoutMemory.filter((kind) => kind !== 'ha-rule')
+  return await canMigrate(await startTargetSearch(request, move.guest.node, [move.guest]), move, ignored)
 }
 
 /** HA chooses the target itself, so a guest is left to HA only if every possible target is safe. */
 export async function findUnmovableHaGuests(
   request: HostDowntimeRequest,
   node: string,
-  guests: readonly PveClusterGuestSummary[],
-): Promise<readonly PveClusterGuestSummary[]> {
+  guests: GuestList,
+): Promise<GuestList> {
   if (guests.length === 0) return []
-  const check = await createCheck(request, node, guests)
+  const search = await startTargetSearch(request, node, guests)
   const unmovable: PveClusterGuestSummary[] = []
   for (const guest of guests.filter(({ ha }) => ha === 'started')) {
-    const targets = await listHaTargets(request, check, guest)
+    const targets = await listHaTargets(search, guest)
     let obstacle = targets.length === 0 ? 'the HA rules allow no other node' : null
-    for (const to of targets) obstacle ??= await findObstacle(request, check, { guest, to }, withoutMemory)
+    for (const to of targets) obstacle ??= await findObstacle(search, { guest, to }, withoutMemory)
     if (obstacle === null) continue
     request.reportProgress(node, `${guest.vmid} stays on ${node}, and HA ignores it meanwhile: ${obstacle}`)
     unmovable.push(guest)
@@ -89,56 +90,37 @@ export async function findUnmovableHaGuests(
   return unmovable
 }
 
-/** Returns the nodes that HA may choose for each of the node's guests, by VMID. */
-export async function listHaTargetsByGuest(
+export async function startTargetSearch(
   request: HostDowntimeRequest,
   node: string,
-  guests: readonly PveClusterGuestSummary[],
-): Promise<ReadonlyMap<number, readonly string[]>> {
-  const check = await createCheck(request, node, guests)
-  const targets = new Map<number, readonly string[]>()
-  for (const guest of guests) targets.set(guest.vmid, await listHaTargets(request, check, guest))
-  return targets
-}
-
-type Move = Pick<GuestMigration, 'guest' | 'to'>
-
-function createCheck(
-  { commands, target }: HostDowntimeRequest,
-  node: string,
-  guests: readonly PveClusterGuestSummary[],
-  earlier: readonly Move[] = [],
-) {
+  guests: GuestList,
+  earlier: readonly PlannedMove[] = [],
+): Promise<TargetSearch> {
   const destinations = new Map(earlier.map(({ guest, to }) => [guest.vmid, to]))
-  return createMigrationCheck(commands, node, guests, { antiAffinity: target.antiAffinity, earlier, destinations })
+  const options = { antiAffinity: request.target.antiAffinity, earlier, destinations }
+  return { request, check: await createMigrationCheck(request.commands, node, guests, options) }
 }
 
-async function findObstacle(
-  request: HostDowntimeRequest,
-  check: GuestMigrationCheck,
-  { guest, to }: Move,
-  ignoredKinds: readonly MigrationObstacleKind[],
-): Promise<string | null> {
-  const olderTarget = guest.isRunning ? describeOlderTarget(request, guest.node, to) : null
-  return (
-    olderTarget ?? (await check.findObstacles(guest, to)).find(({ kind }) => !ignoredKinds.includes(kind))?.what ?? null
-  )
-}
-
-async function canMigrate(
-  request: HostDowntimeRequest,
-  check: GuestMigrationCheck,
-  move: Move,
-  ignoredKinds: readonly MigrationObstacleKind[],
-): Promise<boolean> {
-  const obstacle = await findObstacle(request, check, move, ignoredKinds)
-  if (obstacle !== null)
-    request.reportProgress(move.guest.node, `${move.guest.vmid} cannot migrate to ${move.to}: ${obstacle}`)
+async function canMigrate(search: TargetSearch, { guest, to }: PlannedMove, ignored: Kinds): Promise<boolean> {
+  const obstacle = await findObstacle(search, { guest, to }, ignored)
+  if (obstacle !== null) search.request.reportProgress(guest.node, `${guest.vmid} cannot migrate to ${to}: ${obstacle}`)
   return obstacle === null
 }
 
-function listOtherNodes(request: HostDowntimeRequest, node: string): readonly string[] {
-  return Object.keys(request.lab.hosts).filter((host) => host !== node && isAvailableNode(request, host))
+async function findObstacle(search: TargetSearch, { guest, to }: PlannedMove, ignored: Kinds): Promise<string | null> {
+  if (guest.isRunning && isOlderTarget(search.request, guest.node, to))
+    return `${to} runs an older major version of Proxmox VE than ${guest.node}`
+  return (await search.check.findObstacles(guest, to)).find(({ kind }) => !ignored.includes(kind))?.what ?? null
+}
+
+/** Whether `to` is known to run an older major version than `from`. Proxmox does not support such a migration. */
+export function isOlderTarget({ releases = {} }: HostDowntimeRequest, from: string, to: string): boolean {
+  return (releases[to] ?? Infinity) < (releases[from] ?? 0)
+}
+
+export function listDebianReleases(facts: ReadonlyMap<string, Pick<HostFacts, 'debian'>>): PerHost<number> {
+  const releases = [...facts].map(([host, { debian }]) => [host, Number.parseInt(debian, 10)] as const)
+  return Object.fromEntries(releases.filter(([, release]) => Number.isInteger(release)))
 }
 
 function hasOnlySharedDisks({ files }: GuestMigrationCheck, guest: PveClusterGuestSummary): boolean {
@@ -154,7 +136,7 @@ function hasOnlySharedDisks({ files }: GuestMigrationCheck, guest: PveClusterGue
 async function willLoseStorage(
   { commands, target }: HostDowntimeRequest,
   { node, vmid }: PveClusterGuestSummary,
-  earlier: readonly Move[],
+  earlier: readonly PlannedMove[],
 ): Promise<boolean> {
   const users = listStorageUsers(target)
   if (users.every((each) => each.vmid !== vmid || each.uses === undefined)) return false
@@ -166,30 +148,27 @@ async function willLoseStorage(
 }
 
 /** HA would move the guest on from a node with a lower priority. */
-async function listBestHaTargets(
-  request: HostDowntimeRequest,
-  check: GuestMigrationCheck,
-  guest: PveClusterGuestSummary,
-): Promise<readonly string[]> {
-  const targets = await listHaTargets(request, check, guest)
-  const entries = listHaRulesOfGuest(check.files, guest.vmid).flatMap(({ list }) => list('nodes'))
+async function listBestHaTargets(search: TargetSearch, guest: PveClusterGuestSummary): Promise<readonly string[]> {
+  const targets = await listHaTargets(search, guest)
+  const entries = listHaRulesOfGuest(search.check.files, guest.vmid).flatMap(({ list }) => list('nodes'))
   const priority = (node: string) => Number(entries.find((entry) => entry.startsWith(`${node}:`))?.split(':')[1] ?? 0)
   return targets.filter((node) => priority(node) === Math.max(...targets.map(priority)))
 }
 
 /** Returns the other nodes that HA may choose for the guest. */
-async function listHaTargets(
-  request: HostDowntimeRequest,
-  { files }: GuestMigrationCheck,
-  { node, vmid }: PveClusterGuestSummary,
-): Promise<readonly string[]> {
+export async function listHaTargets(
+  { request, check }: TargetSearch,
+  guest: PveClusterGuestSummary,
+): Promise<string[]> {
+  const { node, vmid } = guest
+  const { files } = check
   const placement = listHaRulesOfGuest(files, vmid).find(({ type }) => type === 'node-affinity' || type === 'group')
   const isRestricted = placement?.isSet('strict') === true || placement?.isSet('restricted') === true
   const listed = placement?.list('nodes').map((entry) => entry.split(':')[0]) ?? []
   const rules = parseAntiAffinityRules(files.get('ha/rules.cfg') ?? '')
   const guests = Object.values(rules).flat().includes(vmid) ? await listClusterGuests(request.commands, node) : []
-  const allowed = listOtherNodes(request, node).filter(
-    (to) => findViolatedAntiAffinityRules(rules, guests, vmid, to).length === 0,
+  const allowed = listAvailableNodes(request).filter(
+    (to) => to !== node && findViolatedAntiAffinityRules(rules, guests, vmid, to).length === 0,
   )
   const preferred = allowed.filter((to) => listed.includes(to))
   // HA uses a node that the rule does not list only if no listed one is left.

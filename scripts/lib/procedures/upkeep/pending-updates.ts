@@ -2,6 +2,7 @@
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { parseAptSimulation } from '../../hosts/packages/apt-simulation.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
 
 export interface PackageUpdate {
   readonly name: string
@@ -34,12 +35,9 @@ export const noAptUpdates: AptUpdates = { packages: [], removed: [] }
 /** Parses the output of "apt-get -s dist-upgrade". A package with only a "Conf" line was left half installed. */
 export function parsePendingAptUpdates(text: string): AptUpdates {
   const lines = [...text.matchAll(/^(?:Inst|Conf) (\S+) (?:\[(\S+)\] )?\((\S+) ([^)]*)\)/gm)].toReversed()
-  const all = new Map(
-    lines.map(([, name = '', from = null, to = '', origin = '']) => [
-      name,
-      { name, from, to, origin, security: /security/i.test(origin) },
-    ]),
-  )
+  const all = new Map<string, PackageUpdate>()
+  for (const [, name = '', from = null, to = '', origin = ''] of lines)
+    all.set(name, { name, from, to, origin, security: /security/i.test(origin) })
   const held = parseHeldUpdates(text).filter(({ name }) => !all.has(name))
   const pending = { packages: sortSecurityFirst([...all.values()]), removed: parseAptSimulation(text).removed }
   return held.length === 0 ? pending : { ...pending, held: sortSecurityFirst(held) }
@@ -51,9 +49,8 @@ export function parsePendingAptUpdates(text: string): AptUpdates {
  */
 function parseHeldUpdates(text: string): readonly HeldPackageUpdate[] {
   const holds = new Set(text.match(/(?<=^Hold )[^\s:]+/gm))
-  const origins = new Map(
-    [...text.matchAll(/^Unheld (\S+) \S+ \(\S+ ([^)]*)\)/gm)].map(([, name, origin]) => [name, origin]),
-  )
+  const unheld = text.matchAll(/^Unheld (\S+) \S+ \(\S+ ([^)]*)\)/gm)
+  const origins = new Map([...unheld].map(([, name, origin]) => [name, origin]))
   const lines = text.matchAll(/^Upgradable ([^/\s]+)\/(\S*) (\S+) \S+ \[upgradable from: (\S+)\]/gm)
   return [...lines].map(([, name = '', suites = '', to = '', from = '']) => {
     const origin = origins.get(name) ?? suites
@@ -85,25 +82,20 @@ function parseRelease(version: string): string {
   return /^[\d.]+ubuntu\d+|^\d*/.exec(version)?.[0] ?? ''
 }
 
-export function findPackageUpgradeRisks(
-  { packages, removed }: AptUpdates,
-  { parts }: HostConfigBundle,
-): readonly string[] {
-  const needed = parts.flatMap(({ needs }) => Object.keys({ ...needs.packages, ...needs.installed }))
-  return [
-    ...packages
-      .filter(
-        ({ name, from, to }) =>
-          releaseUpgradeGuides.has(name) && from !== null && parseRelease(from) !== parseRelease(to),
-      )
-      .map(
-        ({ name, from, to }) =>
-          `${name} ${from} → ${to} is a release upgrade, which you must do manually: ${to.includes('ubuntu') ? 'do-release-upgrade' : releaseUpgradeGuides.get(name)}`,
-      ),
-    ...removed
-      .filter((name) => essentialPackages.test(name) || needed.includes(name))
-      .map((name) => `apt would remove ${name}; check the package sources in /etc/apt`),
-  ]
+export function findPackageUpgradeRisks(pending: AptUpdates, { parts }: HostConfigBundle): readonly string[] {
+  const risks: string[] = []
+  for (const { name, from, to } of pending.packages) {
+    if (!releaseUpgradeGuides.has(name) || from === null || parseRelease(from) === parseRelease(to)) continue
+    const guide = to.includes('ubuntu') ? 'do-release-upgrade' : releaseUpgradeGuides.get(name)
+    risks.push(`${name} ${from} → ${to} is a release upgrade, which you must do manually: ${guide}`)
+  }
+  const needed = listNeededPackages(parts)
+  const removed = pending.removed.filter((name) => essentialPackages.test(name) || needed.includes(name))
+  return [...risks, ...removed.map(describeAptRemoval)]
+}
+
+export function describeAptRemoval(name: string): string {
+  return `apt would remove ${name}; check the package sources in /etc/apt`
 }
 
 /**
@@ -112,14 +104,14 @@ export function findPackageUpgradeRisks(
  * upgrade of pve-ha-manager hangs without quorum.
  */
 export function packagesToUpgradeFirst({ packages }: AptUpdates, { parts }: HostConfigBundle): readonly string[] {
-  const networkAndQuorumParts = parts
-    .filter(({ layer }) => [4, 6, 8].includes(layer))
-    .toSorted((a, b) => a.layer - b.layer)
-  const names = [
-    ...networkAndQuorumParts.flatMap(({ needs }) => Object.keys({ ...needs.packages, ...needs.installed })),
-    'pve-cluster',
-  ]
-  return unique(names).filter((name) => packages.some((each) => each.name === name && each.from !== null))
+  const firstLayers = [layers.vpn, layers.quorumVpn, layers.clusterMembership]
+  const firstParts = firstLayers.flatMap((layer) => parts.filter((part) => part.layer === layer))
+  const names = unique([...listNeededPackages(firstParts), 'pve-cluster'])
+  return names.filter((name) => packages.some((each) => each.name === name && each.from !== null))
+}
+
+function listNeededPackages(parts: HostConfigBundle['parts']): readonly string[] {
+  return parts.flatMap(({ needs }) => Object.keys({ ...needs.packages, ...needs.installed }))
 }
 
 export function includesKernelUpdate({ packages }: AptUpdates): boolean {

@@ -1,10 +1,12 @@
-/** The options and dependencies of an upkeep run. */
-import type { Id, Lab, PerHost, UpgradableProgram } from '../../../../renderers/renderer.ts'
+/** The options and dependencies of an upkeep run, and what they say about each host. */
+import { runsProxmox, type Id, type Lab, type PerHost, type UpgradableProgram } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { StopConditions } from '../../hosts/stop.ts'
-import type { CephUpdateAccess } from './ceph-access.ts'
 import type { GroupHealthCheck } from '../../engine/step/group-health-check.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
+import type { CephCandidate } from '../../proxmox/ceph/report.ts'
+import type { CephReading } from '../../proxmox/ceph/read-cluster.ts'
+import type { Session } from '../../hosts/session.ts'
 
 /** What it takes to drain a host and to bring it back, for an update or for maintenance. */
 export interface HostDowntimeRequest extends HostCommands, StopConditions {
@@ -41,4 +43,39 @@ export interface RollingUpdateRequest extends HostDowntimeRequest {
   readonly retryKernel?: boolean
   /** Returns a sentence for each unit of the lab that would not start if the host rebooted now. */
   findUnitObstacles(host: string): Promise<readonly string[]>
+}
+
+export interface CephUpdateAccess {
+  readonly session: Session
+  readonly nodes: readonly CephCandidate[]
+  /** The nodes that run a daemon. Clients are not members. */
+  readonly members: readonly string[]
+  readonly firstReading: CephReading
+  readonly acceptedChecks: readonly string[]
+  /** True once the run has restarted all the daemons that it may. A node that still has outdated ones must not reboot. */
+  readonly hasRestartedDaemons?: true
+}
+
+export function hostRunsProxmox({ lab }: HostDowntimeRequest, host: string): boolean {
+  return runsProxmox(lab.hosts[host])
+}
+
+export function isAvailableNode(request: HostDowntimeRequest, node: string): boolean {
+  return hostRunsProxmox(request, node) && !request.without.includes(node)
+}
+
+export function listAvailableNodes(request: HostDowntimeRequest): readonly string[] {
+  return Object.keys(request.lab.hosts).filter((host) => isAvailableNode(request, host))
+}
+
+export function isSelectedForUpdate({ only }: RollingUpdateRequest, host: string): boolean {
+  return only.length === 0 || only.includes(host)
+}
+
+export function isCephMember({ ceph }: HostDowntimeRequest, host: string): boolean {
+  return ceph?.members.includes(host) === true
+}
+
+export function listReachableCephMembers({ ceph, without }: RollingUpdateRequest): readonly string[] {
+  return ceph?.members.filter((host) => !without.includes(host)) ?? []
 }

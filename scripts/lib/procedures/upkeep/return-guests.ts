@@ -15,20 +15,22 @@ import {
 } from '../../proxmox/guests.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { migrationTimeoutSeconds } from '../../proxmox/migrate-guest.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import {
   isSettled,
   needsHaMaintenance,
   runGuestOperations,
   waitForNoGuest,
+  waitForKnownGuestStatus,
+  toVmids,
   type GuestOperation,
+  type GuestList,
 } from './guest-operations.ts'
-import { planDependantStart } from './drain-dependants.ts'
+import { planDependantStart, addDependantsToMigration, migrateDrainedGuest } from './drain-dependants.ts'
 import { releaseFromHa } from './drain-node.ts'
-import { waitForKnownGuestStatus } from './guest-status.ts'
 import { waitOrAbort } from './health-gates.ts'
-import { addDependantsToMigration, migrateDrainedGuest } from './migrate-drained-guest.ts'
-import { canReturnToNode, isAvailableNode } from './migration-targets.ts'
-import type { HostDowntimeRequest } from './request.ts'
+import { canReturnToNode } from './migration-targets.ts'
+import { isAvailableNode, listAvailableNodes, type HostDowntimeRequest } from './request.ts'
 import type { DrainedGuests } from './update-progress-record.ts'
 
 export async function returnGuestsToNode(
@@ -37,9 +39,8 @@ export async function returnGuestsToNode(
   drained: DrainedGuests,
 ): Promise<void> {
   // HA forgets where a guest came from while it ignores that guest, as it does while the guest's storage is down.
-  const forgotten = drained.managed.filter((vmid) =>
-    listStorageUsers(request.target).some((guest) => guest.vmid === vmid && guest.uses !== undefined),
-  )
+  const clients = toVmids(listStorageUsers(request.target).filter(({ uses }) => uses !== undefined))
+  const forgotten = drained.managed.filter((vmid) => clients.includes(vmid))
   const all = await listClusterGuests(request.commands, node)
   await runGuestOperations(request, planGuestReturn(request, node, drained, all, forgotten))
 }
@@ -49,7 +50,7 @@ export function planGuestReturn(
   request: HostDowntimeRequest,
   node: string,
   drained: DrainedGuests,
-  all: readonly PveClusterGuestSummary[],
+  all: GuestList,
   returning: readonly number[],
 ): readonly GuestOperation[] {
   const { guests, managed, unmovable = [], dependants = [], leftStopped = [] } = drained
@@ -69,38 +70,29 @@ export function planGuestReturn(
       (guest.node === node ? !guest.isRunning : isOnOtherNode(guest) && isStopped(guest) && guest.ha === '') &&
       !(isDependant(guest) || doesHaKeepStopped(guest) || leftStopped.includes(guest.vmid)),
   )
-  const haGuests = all.filter(
-    (guest) => [...returning, ...guests].includes(guest.vmid) && belongsToHa(guest) && isOnOtherNode(guest),
-  )
+
   const onOtherNodes = recordedGuests.filter((guest) => isOnOtherNode(guest) && !belongsToHa(guest))
   const servers = onOtherNodes.filter(({ ha }) => ha !== '').map(formatHaResourceId)
-  return [
-    ...stopped.filter(isOnOtherNode).map((guest) => migrateBack(node, guest)),
-    ...(stopped.length === 0
-      ? []
-      : [
-          startGuests(
-            node,
-            stopped.map(({ vmid }) => vmid),
-          ),
-        ]),
-    ...(dependants.length === 0 ? [] : [planDependantStart(node, dependants)]),
-    ...(servers.length === 0 ? [] : [releaseFromHa(node, servers)]),
-    ...onOtherNodes
-      .filter((guest) => !stopped.includes(guest))
-      .map((guest) => addDependantsToMigration(request, guest, migrateBack(node, guest))),
-    ...(needsHaMaintenance(drained) ? [leaveHaMaintenance(node, unmovable)] : []),
-    ...haGuests.map((guest) => addDependantsToMigration(request, guest, returnHaGuest(node, guest))),
-    {
-      kind: 'wait-for-guests',
-      subject: node,
-      title: 'wait until its guests run and replication has caught up',
-      done: 'waited for its guests and their replication',
-      when: 'after-rollout',
-      duration: addDurations([typicalTime('hostCommands'), variableTime('replication', node)]),
-      run: () => waitUntilGuestsAreBack(request, node, drained),
-    },
-  ]
+  const operations = stopped.filter(isOnOtherNode).map((guest) => migrateBack(node, guest))
+  if (stopped.length > 0) operations.push(startGuests(node, toVmids(stopped)))
+  if (dependants.length > 0) operations.push(planDependantStart(node, dependants))
+  if (servers.length > 0) operations.push(releaseFromHa(node, servers))
+  for (const guest of onOtherNodes)
+    if (!stopped.includes(guest)) operations.push(addDependantsToMigration(request, guest, migrateBack(node, guest)))
+  if (needsHaMaintenance(drained)) operations.push(leaveHaMaintenance(node, unmovable))
+  for (const guest of all)
+    if ([...returning, ...guests].includes(guest.vmid) && belongsToHa(guest) && isOnOtherNode(guest))
+      operations.push(addDependantsToMigration(request, guest, returnHaGuest(node, guest)))
+  operations.push({
+    kind: 'wait-for-guests',
+    subject: node,
+    title: 'wait until its guests run and replication has caught up',
+    done: 'waited for its guests and their replication',
+    when: 'after-rollout',
+    duration: addDurations([typicalTime('hostCommands'), variableTime('replication', node)]),
+    run: () => waitUntilGuestsAreBack(request, node, drained),
+  })
+  return operations
 }
 
 /** At boot, Proxmox VE starts only the guests with "onboot". A guest that could not return starts where it is. */
@@ -113,13 +105,10 @@ function startGuests(node: string, vmids: readonly number[]): GuestOperation {
     when: 'after-rollout',
     duration: typicalTime('startGuests'),
     async run(request) {
-      const guests = (await listClusterGuests(request.commands, node)).filter(
-        (guest) => vmids.includes(guest.vmid) && !doesHaKeepStopped(guest),
-      )
-      for (const host of new Set(guests.map((guest) => guest.node))) {
-        const list = guests.flatMap((guest) => (guest.node === host ? guest.vmid : []))
-        await new Cluster(request, node).startInOrder(host, list)
-      }
+      const all = await listClusterGuests(request.commands, node)
+      const guests = all.filter((guest) => vmids.includes(guest.vmid) && !doesHaKeepStopped(guest))
+      for (const [host, guestsOnHost] of groupByKey(guests, (guest) => guest.node))
+        await new Cluster(request, node).startInOrder(host, toVmids(guestsOnHost))
     },
   }
 }
@@ -135,7 +124,7 @@ function migrateBack(node: string, { vmid, type, node: from }: PveClusterGuestSu
     async run(request) {
       await waitForKnownGuestStatus(request, from)
       const guest = await findClusterGuestByVmid(request.commands, node, vmid)
-      if (guest?.node !== from || !(await canReturnToNode(request, guest, node))) return 'nothing-to-do'
+      if (guest?.node !== from || !(await canReturnToNode(request, { guest, to: node }))) return 'nothing-to-do'
       return await migrateDrainedGuest(request, node, guest, node)
     },
   }
@@ -155,14 +144,8 @@ function returnHaGuest(node: string, guest: PveClusterGuestSummary): GuestOperat
       })
       const isBusy = (each: PveClusterGuestSummary) =>
         each.vmid === vmid && !doesHaKeepStopped(each) && !isSettled(each)
-      await waitForNoGuest(
-        request,
-        node,
-        `guests of ${node} are not running again`,
-        migrationTimeoutSeconds,
-        isBusy,
-        describeHaError,
-      )
+      const problem = `guests of ${node} are not running again`
+      await waitForNoGuest(request, node, problem, migrationTimeoutSeconds, isBusy, describeHaError)
       const now = await findClusterGuestByVmid(request.commands, node, vmid)
       return now?.node === node ? undefined : await migration.run(request, passPointOfNoReturn)
     },
@@ -189,24 +172,20 @@ function leaveHaMaintenance(node: string, unmovable: readonly string[]): GuestOp
 async function waitUntilGuestsAreBack(
   request: HostDowntimeRequest,
   node: string,
-  { guests, managed, isCleared, leftStopped = [] }: DrainedGuests,
+  drained: DrainedGuests,
 ): Promise<void> {
+  const { guests, managed, isCleared, leftStopped = [] } = drained
   // Only after a reboot can the update be the reason why QEMU has halted a VM.
   const isExcused = (guest: PveClusterGuestSummary) =>
     doesHaKeepStopped(guest) || leftStopped.includes(guest.vmid) || (isStuck(guest) && isCleared !== true)
   const isNotRunningYet = (guest: PveClusterGuestSummary) =>
     [...guests, ...managed].includes(guest.vmid) && !isExcused(guest) && !isSettled(guest)
-  await waitForNoGuest(
-    request,
-    node,
-    `guests of ${node} are not running again`,
-    managed.length > 0 ? migrationTimeoutSeconds : 300,
-    isNotRunningYet,
-    describeHaError,
-  )
+  const problem = `guests of ${node} are not running again`
+  const seconds = managed.length > 0 ? migrationTimeoutSeconds : 300
+  await waitForNoGuest(request, node, problem, seconds, isNotRunningYet, describeHaError)
   const scheduled = new Set<string>()
   await waitOrAbort(request, 'replication has not caught up', 2400, async () => {
-    for (const source of Object.keys(request.lab.hosts).filter((host) => isAvailableNode(request, host))) {
+    for (const source of listAvailableNodes(request)) {
       const jobs = await listReplicationJobs(request.commands, source)
       const failing = jobs.filter(({ target, isFailing, isDisabled }) => target === node && isFailing && !isDisabled)
       for (const { id } of failing.filter((job) => !job.isRunning && !scheduled.has(job.id))) {

@@ -1,36 +1,42 @@
 /** Updates and reboots the hosts one at a time. The run stops at the first host that fails. */
-import { failed, FailureError, type ExitCode, type Failure } from '../../failure.ts'
+import { failed, FailureError, asFailure, nullForFailure, type ExitCode, type Failure } from '../../failure.ts'
 import { refuseIfStopped } from '../../hosts/stop.ts'
 import { hostsToInspect } from '../../bundle/select-hosts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import { addCephFindingsToSurveys, addCephNotesToPlan } from './ceph-findings.ts'
+import type { StoppedGuest } from '../../proxmox/guests/stopped-guests.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import {
+  addCephNotesToPlan,
+  listCephPackageUpdates,
+  mustRestartCephFirst,
+  addCephFindings,
+  restartCephDaemons,
+} from './ceph-updates.ts'
 import { removeLeftoverNoout, removeNooutAfterFailure, removeNooutFromNode } from './ceph-noout.ts'
-import { listCephPackageUpdates } from './ceph-releases.ts'
-import { mustRestartCephFirst, restartOutdatedCephDaemons } from './ceph-restarts.ts'
-import { isCephMember, listRunningCephDaemons, waitUntilCephCanSpareNode } from './ceph-waits.ts'
-import { queryUpdateStatus, runUpkeepAction, saveProgress, type UpdateStatus } from './host-status.ts'
-import { refreshStorageUsers } from './drain-dependants.ts'
+import { isCephMember, isSelectedForUpdate, type RollingUpdateRequest } from './request.ts'
+import { listRunningCephDaemons, waitUntilCephCanSpareNode } from './ceph-waits.ts'
+import {
+  queryUpdateStatus,
+  runUpkeepAction,
+  saveProgress,
+  queryStatusWithUnitObstacles,
+  type UpdateStatus,
+} from './host-status.ts'
+import { refreshStorageUsers, planLeftDependantStart } from './drain-dependants.ts'
 import { runGuestOperations } from './guest-operations.ts'
-import { requireHostCanGoDown } from './health-gates.ts'
-import { planLeftDependantStart } from './migrate-drained-guest.ts'
+import { requireHostCanGoDown, locateLabGuests } from './health-gates.ts'
 import { noAptUpdates } from './pending-updates.ts'
 import {
   orderHostsForUpdate,
   planRollingUpdate,
   planHostUpdate,
-  rebootPostponedReason,
+  willReboot,
+  describePostponedReboot,
   type HostUpdatePlan,
 } from './plan-updates.ts'
-import type { RollingUpdateRequest } from './request.ts'
-import { queryStatusWithUnitObstacles } from './unit-obstacles.ts'
-import {
-  lacksImportantUpdates,
-  locateLabGuests,
-  surveyUpdates,
-  queryProgramVersions,
-  type UpdateSurvey,
-} from './survey-updates.ts'
-import { KernelBootFailedError, completeHostUpdate, beginHostUpdate, recordNewGuests } from './update-and-trial-boot.ts'
+import { lacksImportantUpdates, surveyUpdates, queryProgramVersions, type UpdateSurvey } from './survey-updates.ts'
+import { KernelBootFailedError, completeHostUpdate, beginHostUpdate, recordNewGuests } from './update-host.ts'
+import { listDrainedVmids } from './update-progress-record.ts'
 
 /** The document that --json prints. */
 export interface RollingUpdateOutcome {
@@ -44,183 +50,182 @@ export interface RollingUpdateOutcome {
   readonly exit: ExitCode
 }
 
-type HostPlans = Map<string, HostUpdatePlan>
+/** The request, with what the run knows about each host so far, in update order. */
+interface UpkeepRun extends RollingUpdateRequest {
+  readonly plans: Map<string, HostUpdatePlan>
+  readonly surveys: Map<string, UpdateSurvey>
+}
+
+/**
+ * Runs a rolling update in which the stopped guests count as down. That excludes the guests that an unfinished update of
+ * one of `hostsBeingUpdated` has shut down, because this run starts and checks them.
+ */
+export async function updateWithoutStoppedGuests(
+  request: RollingUpdateRequest,
+  stopped: ReadonlyMap<string, StoppedGuest>,
+  hostsBeingUpdated: readonly string[],
+): Promise<RollingUpdateOutcome> {
+  const drained: number[] = []
+  for (const host of stopped.size === 0 ? [] : hostsBeingUpdated) {
+    const { turn } = (await queryUpdateStatus(request, host)).progress
+    if (turn !== undefined) drained.push(...listDrainedVmids(turn))
+  }
+  const skipped = [...stopped].filter(([, { vmid }]) => !drained.includes(vmid))
+  const without = [...request.without, ...skipped.map(([name]) => name)]
+  const outcome = await runRollingHostUpdate({ ...request, without })
+  if (skipped.length === 0) return outcome
+  return { ...outcome, stoppedGuests: Object.fromEntries(skipped.map(([name, { node }]) => [name, { node }])) }
+}
 
 /** Failures on hosts are returned in the outcome, not thrown. Changes nothing without `apply`. */
 export async function runRollingHostUpdate(request: RollingUpdateRequest): Promise<RollingUpdateOutcome> {
-  const { target, without } = request
-  const hosts = orderHostsForUpdate(
-    request,
-    hostsToInspect(target).filter((host) => !without.includes(host)),
-  )
+  const { target, without, apply } = request
+  const run: UpkeepRun = { ...request, plans: new Map(), surveys: new Map() }
+  const hosts = hostsToInspect(target).filter((host) => !without.includes(host))
   const emptyPlan = { ...noAptUpdates, restart: [], notes: [], interrupts: [], groups: [], seconds: 0 }
-  const plans: HostPlans = new Map(hosts.map((host) => [host, { ...emptyPlan, host, state: 'unknown' }]))
-  const outcome = (failure: Failure | null, exit: ExitCode): RollingUpdateOutcome => ({
-    format: 1,
-    lab: target.lab,
-    hosts: [...plans.values()],
-    failure,
-    exit,
-  })
+  for (const host of orderHostsForUpdate(run, hosts)) run.plans.set(host, { ...emptyPlan, host, state: 'unknown' })
+  let error: FailureError | undefined
   try {
-    await resumeUnfinishedUpdates(request, plans)
-    if (request.apply) await removeLeftoverNoout(request)
-    await updateHosts(request, plans)
-    refuseIfInterrupted(request, plans)
-    return outcome(null, 0)
-  } catch (error) {
-    if (!(error instanceof FailureError)) throw error
-    if (request.apply && error.exit !== 5) {
-      await removeNooutAfterFailure(request)
-      await addCephNotesAfterFailure(request, plans)
-    }
-    const unfinishedHost = [...plans.values()].find(({ state }) => state === 'unfinished')?.host
-    const now = `the update of ${unfinishedHost} is unfinished, and its guests may be on other nodes or shut down; no other host is updated until it finishes`
-    const next = `${error.failure.next}; if a new version rejects a managed file, correct the lab and run "quorate deploy --apply --only ${unfinishedHost}" first`
-    return outcome(
-      unfinishedHost === undefined ? error.failure : { ...error.failure, where: unfinishedHost, now, next },
-      error.exit,
-    )
+    await resumeUnfinishedUpdates(run)
+    if (apply) await removeLeftoverNoout(run)
+    await updateHosts(run)
+    refuseIfInterrupted(run)
+  } catch (thrown) {
+    error = asFailure(thrown)
+    if (apply && error.exit !== 5) await cleanUpCephAfterFailure(run)
   }
-}
-
-/** The time limit is no error here, because a scheduled run is meant to continue in the next window. */
-function refuseIfInterrupted({ clock, interruption }: RollingUpdateRequest, plans: HostPlans): void {
-  const left = [...plans.values()].filter(({ state, notes }) => state === 'waiting' || notes.length > 0)
-  const now = 'no update is in progress, and the list of hosts shows what is left'
-  if (left.length > 0) refuseIfStopped({ clock, interruption }, left.map(({ host }) => host).join(', '), now)
-}
-
-/** Skips a node that does not answer, so that the failure that ended the run is the one reported. */
-async function addCephNotesAfterFailure(request: RollingUpdateRequest, plans: HostPlans): Promise<void> {
-  for (const [host, plan] of plans) {
-    if (!isCephMember(request, host)) continue
-    try {
-      plans.set(host, addCephNotesToPlan(request, plan, await queryUpdateStatus(request, host)))
-    } catch (error) {
-      if (!(error instanceof FailureError)) throw error
-    }
-  }
+  const failure = error === undefined ? null : addUnfinishedUpdate(run, error.failure)
+  return { format: 1, lab: target.lab, hosts: [...run.plans.values()], failure, exit: error?.exit ?? 0 }
 }
 
 /** Resumes nodes first, and then storage servers, because the guests that need them may be shut down. */
-async function resumeUnfinishedUpdates(request: RollingUpdateRequest, plans: HostPlans): Promise<void> {
-  const nodes = [...plans.keys()].filter((host) => request.lab.hosts[host]?.kind === 'node')
-  const servers = (request.target.guestOrder ?? []).flatMap(({ name, serves }) => (serves === undefined ? [] : [name]))
-  for (const host of new Set([...nodes, ...servers.filter((name) => plans.has(name)), ...plans.keys()])) {
+async function resumeUnfinishedUpdates(run: UpkeepRun): Promise<void> {
+  const { lab, target, plans } = run
+  const nodes = [...plans.keys()].filter((host) => lab.hosts[host]?.kind === 'node')
+  const servers = (target.guestOrder ?? []).filter(({ name, serves }) => serves !== undefined && plans.has(name))
+  for (const host of new Set([...nodes, ...servers.map(({ name }) => name), ...plans.keys()])) {
     const plan = plans.get(host)!
-    const { progress } = await queryUpdateStatus(request, host)
+    const { progress } = await queryUpdateStatus(run, host)
     if (progress.turn === undefined) continue
     plans.set(host, { ...plan, state: 'unfinished' })
-    if (!request.apply) continue
-    request.reportProgress(host, 'resuming the update that an earlier run started')
-    if (request.fresh) {
-      await runUpkeepAction(request, host, 'fetch')
-      await saveProgress(request, host, { ...progress, kept: request.clock.now() })
+    if (!run.apply) continue
+    run.reportProgress(host, 'resuming the update that an earlier run started')
+    if (run.fresh) {
+      await runUpkeepAction(run, host, 'fetch')
+      await saveProgress(run, host, { ...progress, kept: run.clock.now() })
     }
-    const current = await refreshStorageUsers(request)
+    const current = await refreshStorageUsers(run)
     await runGuestOperations(current, await planLeftDependantStart(current, host))
     await recordNewGuests(current, host)
     await requireHostCanGoDown(current, host)
-    await completeAndRecordUpdate(current, plans, plan)
+    await completeAndRecordUpdate(current, plan)
   }
 }
 
-async function updateHosts(requested: RollingUpdateRequest, plans: HostPlans): Promise<void> {
-  const { clock } = requested
-  const collected = await surveyUpdates(requested, [...plans.keys()])
-  const surveys = [...(await addCephFindingsToSurveys(requested, collected))]
+async function updateHosts(initial: UpkeepRun): Promise<void> {
+  const { plans, clock, apply } = initial
+  const collected = await surveyUpdates(initial, [...plans.keys()])
+  const surveys = await mapConcurrently(collected, (survey) => addCephFindings(initial, survey))
+  for (const survey of surveys) initial.surveys.set(survey.host, survey)
   const mayReboot = surveys.some(({ packages, restart }) => packages.length + restart.length > 0)
-  const request = mayReboot ? await refreshStorageUsers(requested) : requested
-  const planned = planRollingUpdate(request, surveys, await locateLabGuests(request), clock.now())
-  for (const [index, plan] of planned.entries())
+  const run = mayReboot ? await refreshStorageUsers(initial) : initial
+  const planned = planRollingUpdate({ ...run, surveys, guestNodes: await locateLabGuests(run), now: clock.now() })
+  for (const plan of planned)
     if (plan.state !== 'up-to-date' || plans.get(plan.host)?.state !== 'updated')
-      plans.set(plan.host, request.apply ? plan : addCephNotesToPlan(request, plan, surveys[index]!))
+      plans.set(plan.host, apply ? plan : addCephNotesToPlan(run, plan, run.surveys.get(plan.host)!))
   refuseSourceErrors(surveys)
   throwIfRefused(planned)
-  if (!request.apply) return
-  for (const [index, hostSurvey] of surveys.entries()) {
-    const { host, progress } = hostSurvey
-    // The host was updated by hand. Mark it as done, or the rolling update would wait for it forever.
-    if (hostSurvey.packages.length === 0 && progress.kept !== undefined)
-      await saveProgress(request, host, {
-        ...progress,
-        kept: undefined,
-        ...(lacksImportantUpdates(hostSurvey, hostSurvey.held) ? {} : { current: progress.kept }),
-      })
-    if (request.only.length === 0 || request.only.includes(host)) await adjustKernelPin(request, hostSurvey)
-    if (planned[index]?.state === 'up-to-date') continue
-    const needsOnlyReboot = planned[index]?.packages.length === 0
-    if (!needsOnlyReboot || !isCephMember(request, host) || !areCephRestartsDue(request, surveys))
-      await updateHostIfDue(request, plans, surveys, index)
+  if (!apply) return
+  for (const { host, state, packages } of planned) {
+    const survey = run.surveys.get(host)!
+    await adoptManualChanges(run, survey)
+    const waitsForCeph = packages.length === 0 && isCephMember(run, host) && areCephRestartsDue(run)
+    if (state !== 'up-to-date' && !waitsForCeph) await updateHostIfDue(run, survey)
   }
-  await restartCephAndRebootNodes(request, plans, surveys)
+  await restartCephAndRebootNodes(run)
 }
 
-function areCephRestartsDue(request: RollingUpdateRequest, surveys: readonly UpdateSurvey[]): boolean {
-  return surveys.some((survey) => mustRestartCephFirst(request, survey.host, survey))
+async function adoptManualChanges(run: UpkeepRun, survey: UpdateSurvey): Promise<void> {
+  const { host, packages, progress, newKernel, isNewestRunning, pinOwner, canPin } = survey
+  // The host was updated by hand. Mark it as done, or the rolling update would wait for it forever.
+  if (packages.length === 0 && progress.kept !== undefined) {
+    const isCurrent = !lacksImportantUpdates(survey, survey.held)
+    await saveProgress(run, host, { ...progress, kept: undefined, ...(isCurrent && { current: progress.kept }) })
+  }
+  if (!isSelectedForUpdate(run, host)) return
+  // A kernel may have been installed or booted outside quorate.
+  if (newKernel !== null && pinOwner === 'nobody' && canPin) await runUpkeepAction(run, host, 'pin')
+  else if (isNewestRunning && pinOwner === 'quorate') await runUpkeepAction(run, host, 'keep_kernel')
 }
 
 /** Replaces the host's entry in `surveys` with its state after the update. */
-async function updateHostIfDue(
-  request: RollingUpdateRequest,
-  plans: HostPlans,
-  surveys: UpdateSurvey[],
-  index: number,
-): Promise<void> {
-  const hostSurvey = surveys[index]!
-  const { host } = hostSurvey
+async function updateHostIfDue(run: UpkeepRun, survey: UpdateSurvey): Promise<void> {
+  const { host } = survey
   // Plan again, because guests have migrated and time has passed since the last plan.
   const planAgain = async () => {
-    const guestNodes = await locateLabGuests(request)
-    const plan = planHostUpdate(request, hostSurvey, surveys, guestNodes, request.clock.now())
-    plans.set(host, plan)
+    const guestNodes = await locateLabGuests(run)
+    const plan = planHostUpdate(
+      { ...run, surveys: [...run.surveys.values()], guestNodes, now: run.clock.now() },
+      survey,
+    )
+    run.plans.set(host, plan)
     throwIfRefused([plan])
     return plan
   }
   const plan = await planAgain()
   if (plan.state !== 'pending') return
-  const reading = await waitUntilCephCanSpareNode(request, host, { endsWithRun: true })
-  if (isCephMember(request, host) && (await planAgain()).state !== 'pending') return
-  const reboots = plan.restart.length > 0 && rebootPostponedReason(request, host, hostSurvey) === null
-  const current = await refreshStorageUsers(request)
+  const reading = await waitUntilCephCanSpareNode(run, host, { endsWithRun: true })
+  if (isCephMember(run, host) && (await planAgain()).state !== 'pending') return
+  const reboots = willReboot(run, { ...survey, restart: plan.restart })
+  const current = await refreshStorageUsers(run)
   await beginHostUpdate(current, host, listRunningCephDaemons(reading, host), reboots)
-  surveys[index] = {
-    ...hostSurvey,
-    ...(await completeAndRecordUpdate(current, plans, plan)),
-    versions: await queryProgramVersions(request, host),
-  }
+  const status = await completeAndRecordUpdate(current, plan)
+  run.surveys.set(host, { ...survey, ...status, versions: await queryProgramVersions(run, host) })
+}
+
+async function completeAndRecordUpdate(run: UpkeepRun, plan: HostUpdatePlan): Promise<UpdateStatus> {
+  const { host } = plan
+  run.plans.set(host, { ...plan, state: 'unfinished' })
+  const after = await completeHostUpdate(run, host).catch((error: unknown) => {
+    if (error instanceof KernelBootFailedError)
+      run.plans.set(host, { ...plan, state: 'updated', restart: [], notes: [], failedKernel: error.kernel })
+    throw error
+  })
+  const { restart, keptConfigs, caveats } = after
+  const notes = [describePostponedReboot(run, after), ...caveats].filter((note) => note !== null)
+  run.plans.set(host, { ...plan, state: 'updated', restart, notes, ...(keptConfigs.length > 0 && { keptConfigs }) })
+  run.reportProgress(host, 'updated and healthy')
+  return after
+}
+
+function areCephRestartsDue(run: UpkeepRun): boolean {
+  return [...run.surveys.values()].some((survey) => mustRestartCephFirst(run, survey))
 }
 
 /** Runs after all nodes have their packages. A node whose daemons were outdated has not been rebooted yet. */
-async function restartCephAndRebootNodes(
-  request: RollingUpdateRequest,
-  plans: HostPlans,
-  surveys: UpdateSurvey[],
-): Promise<void> {
-  if (request.ceph === undefined) return
+async function restartCephAndRebootNodes(run: UpkeepRun): Promise<void> {
+  const { ceph, plans, surveys } = run
+  if (ceph === undefined) return
   const hasInstalled = ({ host, packages }: UpdateSurvey) =>
     packages.length === 0 || plans.get(host)?.state === 'updated'
-  const notUpdated = surveys
+  const notUpdated = [...surveys.values()]
     .filter((survey) => !hasInstalled(survey) && listCephPackageUpdates(survey).length > 0)
     .map(({ host }) => host)
-  const wereRestartsDue = areCephRestartsDue(request, surveys)
-  const restarted = await restartOutdatedCephDaemons(request, notUpdated)
-  const rebootRequest = { ...request, ceph: { ...request.ceph, hasRestartedDaemons: true } } as const
-  for (const [index, survey] of surveys.entries()) {
-    const { host } = survey
-    if (!isCephMember(request, host)) continue
-    await removeNooutFromNode(request, host)
-    surveys[index] = { ...survey, ...(await queryStatusWithUnitObstacles(request, host)) }
+  const wereRestartsDue = areCephRestartsDue(run)
+  const restarted = await restartCephDaemons(run, notUpdated)
+  for (const [host, survey] of surveys) {
+    if (!isCephMember(run, host)) continue
+    await removeNooutFromNode(run, host)
     const before = plans.get(host)!
-    const hasWaited = survey.packages.length === 0 ? wereRestartsDue : mustRestartCephFirst(request, host, survey)
-    if (hasInstalled(survey) && hasWaited) {
-      surveys[index] = { ...surveys[index], ...noAptUpdates }
-      await updateHostIfDue(rebootRequest, plans, surveys, index).finally(() =>
+    const hasWaited = survey.packages.length === 0 ? wereRestartsDue : mustRestartCephFirst(run, survey)
+    const mayReboot = hasInstalled(survey) && hasWaited
+    const current = { ...survey, ...(await queryStatusWithUnitObstacles(run, host)), ...(mayReboot && noAptUpdates) }
+    surveys.set(host, current)
+    if (mayReboot)
+      await updateHostIfDue({ ...run, ceph: { ...ceph, hasRestartedDaemons: true } }, current).finally(() =>
         plans.set(host, mergePlans(before, plans.get(host)!, restarted.has(host))),
       )
-    }
-    plans.set(host, addCephNotesToPlan(request, plans.get(host)!, surveys[index]))
+    plans.set(host, addCephNotesToPlan(run, plans.get(host)!, surveys.get(host)!))
   }
 }
 
@@ -230,35 +235,6 @@ function mergePlans(update: HostUpdatePlan, reboot: HostUpdatePlan, hasRestarted
     (update.state === 'updated' || hasRestartedDaemons) && ['up-to-date', 'waiting'].includes(reboot.state)
   const { packages, removed } = update
   return { ...update, ...reboot, packages, removed, ...(isUpdated && { state: 'updated' }) }
-}
-
-/** Updates the boot loader's kernel pin if a kernel was installed or booted outside quorate. */
-async function adjustKernelPin(
-  request: RollingUpdateRequest,
-  { host, newKernel, isNewestRunning, pinOwner, canPin }: UpdateSurvey,
-): Promise<void> {
-  if (newKernel !== null && pinOwner === 'nobody' && canPin) await runUpkeepAction(request, host, 'pin')
-  else if (isNewestRunning && pinOwner === 'quorate') await runUpkeepAction(request, host, 'keep_kernel')
-}
-
-async function completeAndRecordUpdate(
-  request: RollingUpdateRequest,
-  plans: HostPlans,
-  plan: HostUpdatePlan,
-): Promise<UpdateStatus> {
-  const { host } = plan
-  plans.set(host, { ...plan, state: 'unfinished' })
-  const after = await completeHostUpdate(request, host).catch((error: unknown) => {
-    if (error instanceof KernelBootFailedError)
-      plans.set(host, { ...plan, state: 'updated', restart: [], notes: [], failedKernel: error.kernel })
-    throw error
-  })
-  const postponed = after.restart.length === 0 ? null : rebootPostponedReason(request, host, after)
-  const { restart, keptConfigs, caveats } = after
-  const notes = [...(postponed === null ? [] : [postponed]), ...caveats]
-  plans.set(host, { ...plan, state: 'updated', restart, notes, ...(keptConfigs.length === 0 ? {} : { keptConfigs }) })
-  request.reportProgress(host, 'updated and healthy')
-  return after
 }
 
 /**
@@ -280,9 +256,30 @@ function throwIfRefused(plans: readonly HostUpdatePlan[]): void {
   if (first === undefined) return
   const what = `${first.host} cannot be updated: ${first.notes.join('; ')}`
   const where = [first, ...more].map(({ host }) => host).join(', ')
-  throw failed('upkeep-blocked', where, {
-    what,
-    now: 'nothing was installed on these hosts',
-    next: 'fix the problem, or select the other hosts with --only',
-  })
+  const next = 'fix the problem, or select the other hosts with --only'
+  throw failed('upkeep-blocked', where, { what, now: 'nothing was installed on these hosts', next })
+}
+
+/** The time limit is no error here, because a scheduled run is meant to continue in the next window. */
+function refuseIfInterrupted({ clock, interruption, plans }: UpkeepRun): void {
+  const left = [...plans.values()].filter(({ state, notes }) => state === 'waiting' || notes.length > 0)
+  const now = 'no update is in progress, and the list of hosts shows what is left'
+  if (left.length > 0) refuseIfStopped({ clock, interruption }, left.map(({ host }) => host).join(', '), now)
+}
+
+/** Skips a node that does not answer, so that the failure that ended the run is the one reported. */
+async function cleanUpCephAfterFailure(run: UpkeepRun): Promise<void> {
+  await removeNooutAfterFailure(run)
+  for (const [host, plan] of run.plans) {
+    const status = isCephMember(run, host) ? await queryUpdateStatus(run, host).catch(nullForFailure) : null
+    if (status !== null) run.plans.set(host, addCephNotesToPlan(run, plan, status))
+  }
+}
+
+function addUnfinishedUpdate({ plans }: UpkeepRun, failure: Failure): Failure {
+  const host = [...plans.values()].find(({ state }) => state === 'unfinished')?.host
+  if (host === undefined) return failure
+  const now = `the update of ${host} is unfinished, and its guests may be on other nodes or shut down; no other host is updated until it finishes`
+  const next = `${failure.next}; if a new version rejects a managed file, correct the lab and run "quorate deploy --apply --only ${host}" first`
+  return { ...failure, where: host, now, next }
 }

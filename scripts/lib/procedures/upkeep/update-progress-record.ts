@@ -29,11 +29,21 @@ export interface UpdateProgress {
   readonly turn?: UnfinishedUpdate | undefined
 }
 
-export interface UnfinishedUpdate {
+export interface UnfinishedUpdate extends Omit<DrainedGuests, 'leftStopped'> {
   /** The host's boot ID before the update. */
   readonly boot: string
   /** The units that had already failed before the update. */
   readonly failed: readonly string[]
+  /** By name, the planned versions of programs that are not installed from a package. */
+  readonly programs?: Readonly<Record<string, string>>
+  /** The Ceph daemons that were up before the update, such as "osd.3". Absent if there were none. */
+  readonly cephDaemons?: readonly string[]
+  /** The kernel that the host was asked to reboot into. */
+  readonly kernel?: string
+}
+
+/** The guests that a drain moves or stops. */
+export interface DrainedGuests {
   /** The VMIDs of the guests that were running on the node. `managed` lists the HA guests, and `guests` the others. */
   readonly managed: readonly number[]
   readonly guests: readonly number[]
@@ -46,44 +56,23 @@ export interface UnfinishedUpdate {
   readonly usesHaMaintenance?: boolean
   /** The guests that are stopped because they would lose a storage. Absent if there are none. */
   readonly dependants?: readonly Dependant[]
-  /** By name, the planned versions of programs that are not installed from a package. */
-  readonly programs?: Readonly<Record<string, string>>
-  /** The Ceph daemons that were up before the update, such as "osd.3". Absent if there were none. */
-  readonly cephDaemons?: readonly string[]
   /** True if the node's guests may have been shut down. */
   readonly isCleared?: boolean
-  /** The kernel that the host was asked to reboot into. */
-  readonly kernel?: string
-}
-
-/** The guests that a drain moves or stops. */
-export interface DrainedGuests extends Pick<
-  UnfinishedUpdate,
-  'guests' | 'managed' | 'unmovable' | 'usesHaMaintenance' | 'dependants' | 'isCleared'
-> {
   /** The VMIDs of the guests that an administrator has shut down on another node. They return, but are not started. */
   readonly leftStopped?: readonly number[]
+}
+
+export function listDrainedVmids({ guests, managed, dependants }: DrainedGuests): readonly number[] {
+  return [...guests, ...managed, ...(dependants ?? []).map(({ vmid }) => vmid)]
 }
 
 export function parseUpdateProgress(host: string, text: string): UpdateProgress {
   try {
     const note = JSON.parse(text) as UpdateProgress
     const { kept = 0, round = 0, updated = 0, restarted = 0, turn } = note
-    const numbers = [
-      kept,
-      round,
-      updated,
-      restarted,
-      ...(turn === undefined
-        ? []
-        : [
-            ...turn.guests,
-            ...turn.managed,
-            ...(turn.dependants ?? []).map(({ vmid }) => vmid),
-            turn.failed.length,
-            turn.cephDaemons?.map(String).length ?? 0,
-          ]),
-    ]
+    const numbers = [kept, round, updated, restarted]
+    if (turn !== undefined)
+      numbers.push(...listDrainedVmids(turn), turn.failed.length, turn.cephDaemons?.map(String).length ?? 0)
     if (!numbers.every(Number.isFinite) || turn?.unmovable?.some((id) => !/^(?:vm|ct):\d+$/.test(id)) === true)
       throw new Error('not a number')
     return note

@@ -12,10 +12,16 @@ import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { runOrFail } from '../../hosts/command-runner.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { removeNooutFromNode, setNooutOnNode } from './ceph-noout.ts'
-import { findCephPackageRisks } from './ceph-releases.ts'
-import { mustRestartCephFirst } from './ceph-restarts.ts'
+import { findCephPackageRisks, mustRestartCephFirst } from './ceph-updates.ts'
 import { requireCephDaemonsUp, waitForCephDaemons, waitUntilCephCanSpareNode } from './ceph-waits.ts'
-import { queryUpdateStatus, runUpkeepAction, queryAptUpdates, saveProgress, type UpdateStatus } from './host-status.ts'
+import {
+  queryUpdateStatus,
+  runUpkeepAction,
+  queryAptUpdates,
+  saveProgress,
+  queryStatusWithUnitObstacles,
+  type UpdateStatus,
+} from './host-status.ts'
 import {
   bootTimeoutSeconds,
   listReasonsToWait,
@@ -24,6 +30,8 @@ import {
   requireHostCanGoDown,
   upkeepError,
   waitUntilHostIsReady,
+  locateLabGuests,
+  listGuestsDownWithHost,
 } from './health-gates.ts'
 import {
   listDependantsToStop,
@@ -31,24 +39,28 @@ import {
   planDependantStart,
   type DependantsRecord,
 } from './drain-dependants.ts'
-import { drainNode, enterHaMaintenance, listGuestsToDrain, mergeDrainedGuests } from './drain-node.ts'
-import { needsHaMaintenance, runGuestOperations } from './guest-operations.ts'
-import { listRunningVmids } from './guest-status.ts'
+import { drainNode, listGuestsToDrain, mergeDrainedGuests, planHaMaintenance } from './drain-node.ts'
+import { needsHaMaintenance, runGuestOperations, toVmids, queryRunningVmids } from './guest-operations.ts'
 import { returnGuestsToNode } from './return-guests.ts'
 import { pinNicNames } from './nic-names.ts'
-import type { DrainedGuests, UpdateProgress, UnfinishedUpdate } from './update-progress-record.ts'
+import { listDrainedVmids, type DrainedGuests, type UnfinishedUpdate } from './update-progress-record.ts'
 import {
   includesKernelUpdate,
   updatesMayRenameNics,
   findPackageUpgradeRisks,
   packagesToUpgradeFirst,
 } from './pending-updates.ts'
-import { rebootPostponedReason } from './plan-updates.ts'
-import type { RollingUpdateRequest } from './request.ts'
-import { queryStatusWithUnitObstacles } from './unit-obstacles.ts'
-import { hostRunsProxmox, lacksImportantUpdates, locateLabGuests, queryProgramVersions } from './survey-updates.ts'
+import { hostRunsProxmox, type RollingUpdateRequest } from './request.ts'
+import { lacksImportantUpdates, queryProgramVersions } from './survey-updates.ts'
 import { isInMaintenanceWindow } from './maintenance-window.ts'
-import { listGuestsDownWithHost } from './affected-guests.ts'
+import { willReboot } from './plan-updates.ts'
+
+/** The update of one host. `turn` gains the guests that a reboot stops. */
+interface HostUpdate {
+  readonly request: RollingUpdateRequest
+  readonly host: string
+  turn: UnfinishedUpdate
+}
 
 const maxDrainAttempts = 3
 
@@ -68,22 +80,19 @@ export async function beginHostUpdate(
     request.reportProgress(host, 'backing up')
     await backUpGuest(request.commands, (await locateLabGuests(request))[host] ?? guest.node, guest.vmid)
   }
-  const guests = hostRunsProxmox(request, host)
-    ? await listGuestsToDrain(request, host, reboots)
-    : { guests: [], managed: [] }
-  await requireHostAndGroupsHealthy(request, host, `it is not safe to start updating ${host}`)
+  const isProxmoxNode = hostRunsProxmox(request, host)
+  const guests = isProxmoxNode ? await listGuestsToDrain(request, host, reboots) : { guests: [], managed: [] }
+  const unsafe = `it is not safe to start updating ${host}`
+  await requireHostAndGroupsHealthy(request, host, unsafe)
   const status = await queryUpdateStatus(request, host)
   const { progress, boot, failed } = status
-  const busy = listReasonsToWait(request, host, status)
-  if (busy.length > 0)
-    throw upkeepError('upkeep-blocked', `it is not safe to start updating ${host}: ${busy.join('; ')}`)
+  const busy = listReasonsToWait(request, status)
+  if (busy.length > 0) throw upkeepError('upkeep-blocked', `${unsafe}: ${busy.join('; ')}`)
   // Check the disk space before guests are migrated, and while a deployment can still free some.
   if (progress.kept !== undefined) await runUpkeepAction(request, host, 'check_room')
   const programs = Object.fromEntries(request.programs.map(({ name, version }) => [name, version]))
-  await saveProgress(request, host, {
-    ...progress,
-    turn: { boot, failed, programs, ...guests, ...(cephDaemons.length === 0 ? {} : { cephDaemons }) },
-  })
+  const turn = { boot, failed, programs, ...guests, ...(cephDaemons.length > 0 && { cephDaemons }) }
+  await saveProgress(request, host, { ...progress, turn })
 }
 
 /** Adds the guests that were started on the node, or migrated to it, since the run that began its update. */
@@ -110,15 +119,18 @@ export async function completeHostUpdate(request: RollingUpdateRequest, host: st
   // Any reboot since the update began has stopped the host's guests.
   const turn = boot === progress.turn.boot ? progress.turn : { ...progress.turn, isCleared: true }
   const hasRestarted = hasRebootedForUpdate(turn, boot)
-  if (!hasRestarted) await enterHaMaintenance(request, host, turn)
-  await installUpdates(request, host, progress, turn)
-  const drained = (hasRestarted ? undefined : await rebootWithTrialKernel(request, host, turn)) ?? turn
+  const update = { request, host, turn }
+  if (!hasRestarted) await runGuestOperations(request, planHaMaintenance(host, turn))
+  if (progress.kept !== undefined) await installUpdates(update)
+  await updatePrograms(update)
+  await requireHealthyAfterChange(update, 'after its update')
+  if (!hasRestarted) await rebootIfDue(update)
   // Guests may need the node's OSDs, but a failed disk must not keep them shut down.
   const lateDaemons = await waitForCephDaemons(request, host, turn.cephDaemons ?? [], 120)
   await removeNooutFromNode(request, host)
-  if (hostRunsProxmox(request, host)) await returnGuestsToNode(request, host, drained)
-  else if (drained.dependants !== undefined)
-    await runGuestOperations(request, [planDependantStart(host, drained.dependants)])
+  if (hostRunsProxmox(request, host)) await returnGuestsToNode(request, host, update.turn)
+  else if (update.turn.dependants !== undefined)
+    await runGuestOperations(request, [planDependantStart(host, update.turn.dependants)])
   if (lateDaemons.length > 0) {
     await requireCephDaemonsUp(request, host, lateDaemons)
     await removeNooutFromNode(request, host)
@@ -127,136 +139,105 @@ export async function completeHostUpdate(request: RollingUpdateRequest, host: st
   return await recordUpdateResult(request, host)
 }
 
-async function installUpdates(
-  request: RollingUpdateRequest,
-  host: string,
-  { kept }: UpdateProgress,
-  turn: UnfinishedUpdate,
-): Promise<void> {
+async function installUpdates(update: HostUpdate): Promise<void> {
+  const { request, host, turn } = update
   const bundle = request.target.hosts[host]!
-  if (kept !== undefined) {
-    const pending = await queryAptUpdates(request, host, 'kept')
-    const objections = [...findPackageUpgradeRisks(pending, bundle), ...findCephPackageRisks(request, host, pending)]
-    if (objections.length > 0) throw upkeepError('package-plan-refused', objections.join('; '))
-    // Pin NIC names and the kernel before installing, because the host could be rebooted at any time afterwards.
-    if (updatesMayRenameNics(pending)) await pinNicNames(request, host)
-    if (includesKernelUpdate(pending)) await runUpkeepAction(request, host, 'pin')
-    // Check again, because HA may have needed an hour to migrate the guests.
-    if (turn.managed.length > 0) await requireHostCanGoDown(request, host)
-    if (pending.packages.length > 0)
-      await setNooutOnNode(request, host, await waitUntilCephCanSpareNode(request, host, { isRepair: true }))
-    for (const name of packagesToUpgradeFirst(pending, bundle)) {
-      request.reportProgress(host, `updating ${name}`)
-      await runUpkeepAction(request, host, 'install', name)
-      await requireHealthyAfterChange(request, host, turn, `after the update of ${name}`)
-    }
-    request.reportProgress(host, 'updating packages')
-    await runUpkeepAction(request, host, 'install')
+  const pending = await queryAptUpdates(request, host, 'kept')
+  const objections = [...findPackageUpgradeRisks(pending, bundle), ...findCephPackageRisks(request, host, pending)]
+  if (objections.length > 0) throw upkeepError('package-plan-refused', objections.join('; '))
+  // Pin NIC names and the kernel before installing, because the host could be rebooted at any time afterwards.
+  if (updatesMayRenameNics(pending)) await pinNicNames(request, host)
+  if (includesKernelUpdate(pending)) await runUpkeepAction(request, host, 'pin')
+  // Check again, because HA may have needed an hour to migrate the guests.
+  if (turn.managed.length > 0) await requireHostCanGoDown(request, host)
+  if (pending.packages.length > 0)
+    await setNooutOnNode(request, host, await waitUntilCephCanSpareNode(request, host, { isRepair: true }))
+  for (const name of packagesToUpgradeFirst(pending, bundle)) {
+    request.reportProgress(host, `updating ${name}`)
+    await runUpkeepAction(request, host, 'install', name)
+    await requireHealthyAfterChange(update, `after the update of ${name}`)
   }
+  request.reportProgress(host, 'updating packages')
+  await runUpkeepAction(request, host, 'install')
+}
+
+async function updatePrograms({ request, host, turn }: HostUpdate): Promise<void> {
   const versions = await queryProgramVersions(request, host)
   for (const { name, version, install } of request.programs) {
     if ((versions[name] ?? version) === version || turn.programs?.[name] !== version) continue
     request.reportProgress(host, `updating ${name} to ${version}`)
     await runOrFail(request.commands, host, install(host), `the update of ${name} on ${host}`)
   }
-  await requireHealthyAfterChange(request, host, turn, 'after its update')
 }
 
-/** Returns the record with the guests that the reboot has stopped, or undefined if the host was not rebooted. */
-async function rebootWithTrialKernel(
-  request: RollingUpdateRequest,
-  host: string,
-  before: UnfinishedUpdate,
-): Promise<UnfinishedUpdate | undefined> {
-  const { lab, clock, unattended } = request
+async function rebootIfDue(update: HostUpdate): Promise<void> {
+  const { request, host } = update
   const status = await queryStatusWithUnitObstacles(request, host)
-  const isLate = unattended && !isInMaintenanceWindow(lab.upkeep?.window, clock.now())
-  if (status.restart.length === 0 || isLate || rebootPostponedReason(request, host, status) !== null) return undefined
-  if (before.isCleared !== true && mustRestartCephFirst(request, host, status)) {
-    request.reportProgress(host, "the reboot follows after Ceph's daemons have been restarted in order")
-    return undefined
-  }
+  const { boot, newKernel, runningKernel } = status
+  const isLate = request.unattended && !isInMaintenanceWindow(request.lab.upkeep?.window, request.clock.now())
+  if (isLate || !willReboot(request, status)) return
+  if (update.turn.isCleared !== true && mustRestartCephFirst(request, status))
+    return request.reportProgress(host, "the reboot follows after Ceph's daemons have been restarted in order")
   await waitUntilCephCanSpareNode(request, host, { isRepair: true })
-  if (status.newKernel !== null) await pinNicNames(request, host)
-  const turn = await clearHostForReboot(request, host, status, before)
+  if (newKernel !== null) await pinNicNames(request, host)
+  const kernel = newKernel ?? runningKernel
+  await clearHostForReboot(update, status, kernel)
   request.reportProgress(host, `rebooting: ${status.restart.join('; ')}`)
-  await runUpkeepAction(request, host, 'restart', turn.kernel)
-  request.reportProgress(
-    host,
-    `waiting up to ${(bootTimeoutSeconds * timeoutFactor(request.target)) / 60} min for the host to come back online`,
-  )
-  const help =
-    status.newKernel !== null && status.trialBootMethod !== null
-      ? `a power cycle boots ${status.runningKernel} again`
-      : 'check its console'
+  await runUpkeepAction(request, host, 'restart', kernel)
+  const minutes = (bootTimeoutSeconds * timeoutFactor(request.target)) / 60
+  request.reportProgress(host, `waiting up to ${minutes} min for the host to come back online`)
+  const isTrial = newKernel !== null && status.trialBootMethod !== null
+  const help = isTrial ? `a power cycle boots ${runningKernel} again` : 'check its console'
   await waitOrAbort(request, `${host} has not come back online (${help})`, bootTimeoutSeconds, async () =>
-    (await queryUpdateStatus(request, host)).boot === status.boot ? 'it has not rebooted' : null,
+    (await queryUpdateStatus(request, host)).boot === boot ? 'it has not rebooted' : null,
   )
-  await requireHealthyAfterChange(request, host, turn, 'after its reboot')
-  return turn
+  await requireHealthyAfterChange(update, 'after its reboot')
 }
 
 /**
  * Moves or stops every guest that the reboot would harm, and records the reboot. Guests may start or arrive during any
  * of the waits, so it begins again until its last look finds none.
  */
-async function clearHostForReboot(
-  request: RollingUpdateRequest,
-  host: string,
-  { progress, boot, newKernel, runningKernel }: UpdateStatus,
-  before: UnfinishedUpdate,
-): Promise<UnfinishedUpdate & { readonly kernel: string }> {
-  const isProxmoxNode = hostRunsProxmox(request, host)
-  let cleared: UnfinishedUpdate = { ...before, isCleared: true }
+async function clearHostForReboot(update: HostUpdate, { progress, boot }: UpdateStatus, kernel: string): Promise<void> {
+  const { request, host } = update
+  update.turn = { ...update.turn, isCleared: true }
   const save = (turn: UnfinishedUpdate) => saveProgress(request, host, { ...progress, turn })
-  const saveDependants: DependantsRecord['save'] = (dependants) => save((cleared = { ...cleared, dependants }))
+  const saveDependants: DependantsRecord['save'] = (dependants) => save((update.turn = { ...update.turn, dependants }))
   for (let attempt = 1; ; attempt += 1) {
-    if (isProxmoxNode) {
+    if (hostRunsProxmox(request, host)) {
       const found = await listGuestsToDrain(request, host)
-      const known = [...cleared.guests, ...cleared.managed]
-      if ([...found.guests, ...found.managed].some((vmid) => !known.includes(vmid)))
-        await requireHostCanGoDown(request, host)
-      await save((cleared = addGuestsToUpdate(cleared, found)))
-      if (needsHaMaintenance(found)) await enterHaMaintenance(request, host, cleared)
-      await drainNode(request, host, cleared, saveDependants)
+      const known = [...update.turn.guests, ...update.turn.managed]
+      if (listDrainedVmids(found).some((vmid) => !known.includes(vmid))) await requireHostCanGoDown(request, host)
+      await save((update.turn = addGuestsToUpdate(update.turn, found)))
+      if (needsHaMaintenance(found)) await runGuestOperations(request, planHaMaintenance(host, update.turn))
+      await drainNode(request, host, update.turn, saveDependants)
     } else {
-      const record = { recorded: cleared.dependants ?? [], save: saveDependants }
+      const record = { recorded: update.turn.dependants ?? [], save: saveDependants }
       await runGuestOperations(request, [planDependantShutdown(host, () => [], record)])
     }
     await requireHostCanGoDown(request, host)
     await setNooutOnNode(request, host, await waitUntilCephCanSpareNode(request, host, { isRepair: true }))
-    const turn = { ...cleared, boot, kernel: newKernel ?? runningKernel }
-    await save(turn)
-    const running = await listGuestsHarmedByReboot(request, host, cleared)
-    if (running.length > 0 && attempt < maxDrainAttempts) {
-      request.reportProgress(host, `started meanwhile: ${running.join(', ')}`)
+    await save({ ...update.turn, boot, kernel })
+    const running = (await listGuestsHarmedByReboot(update)).join(', ')
+    if (running !== '' && attempt < maxDrainAttempts) {
+      request.reportProgress(host, `started meanwhile: ${running}`)
       // The cluster's list needs ten seconds to show them.
       await request.clock.sleep(15_000)
       continue
     }
-    if (running.length > 0)
-      throw upkeepError(
-        'guests-still-running',
-        `${host} was not rebooted, because guests keep starting: ${running.join(', ')}`,
-        'find out what starts them, stop that, and run "quorate upkeep --apply" again',
-      )
-    return turn
+    const what = `${host} was not rebooted, because guests keep starting: ${running}`
+    const next = 'find out what starts them, stop that, and run "quorate upkeep --apply" again'
+    if (running !== '') throw upkeepError('guests-still-running', what, next)
+    return
   }
 }
 
 /** The VMIDs of the running guests that are on the host, or would lose a storage with it. */
-async function listGuestsHarmedByReboot(
-  request: RollingUpdateRequest,
-  host: string,
-  { guests }: DrainedGuests,
-): Promise<readonly number[]> {
-  if (!hostRunsProxmox(request, host))
-    return (await listDependantsToStop(request, host, [], [])).map(({ vmid }) => vmid)
-  const staying = (await listGuestsOnNode(request.commands, host))
-    .map(({ vmid }) => vmid)
-    .filter((vmid) => guests.includes(vmid))
+async function listGuestsHarmedByReboot({ request, host, turn }: HostUpdate): Promise<readonly number[]> {
+  if (!hostRunsProxmox(request, host)) return toVmids(await listDependantsToStop(request, host, [], []))
+  const staying = toVmids(await listGuestsOnNode(request.commands, host)).filter((vmid) => turn.guests.includes(vmid))
   const dependants = await listDependantsToStop(request, host, staying, [])
-  return unique([...dependants.map(({ vmid }) => vmid), ...(await listRunningVmids(request, host))])
+  return unique([...toVmids(dependants), ...(await queryRunningVmids(request, host))])
 }
 
 function addGuestsToUpdate(turn: UnfinishedUpdate, found: DrainedGuests): UnfinishedUpdate {
@@ -270,12 +251,7 @@ function addGuestsToUpdate(turn: UnfinishedUpdate, found: DrainedGuests): Unfini
  * Requires that no further unit has failed, that /etc/pve is writable, and that all groups are healthy except for
  * guests that were shut down.
  */
-async function requireHealthyAfterChange(
-  request: RollingUpdateRequest,
-  host: string,
-  turn: UnfinishedUpdate,
-  when: string,
-): Promise<void> {
+async function requireHealthyAfterChange({ request, host, turn }: HostUpdate, when: string): Promise<void> {
   const what = `${host} is not healthy ${when}`
   await waitUntilHostIsReady(request, host, what)
   const down =
@@ -295,28 +271,23 @@ async function recordUpdateResult(request: RollingUpdateRequest, host: string): 
   const hasKernelFailed = trialKernel !== undefined && trialKernel !== status.runningKernel
   if (hasKernelFailed) await runUpkeepAction(request, host, 'pin')
   else if (status.isNewestRunning) await runUpkeepAction(request, host, 'keep_kernel')
-  const progress = await saveProgress(request, host, {
+  const progress = {
     ...rest,
-    ...(kept === undefined ? {} : { round: kept, updated: at }),
-    ...(kept === undefined || lacksImportantUpdates(status, rest.held) ? {} : { current: kept }),
-    ...(trialKernel === undefined ? {} : { restarted: at }),
-    ...(trialKernel === undefined || !(hasKernelFailed || status.isNewestRunning)
-      ? {}
-      : { badKernel: hasKernelFailed ? trialKernel : undefined }),
+    ...(kept !== undefined && { round: kept, updated: at }),
+    ...(kept !== undefined && !lacksImportantUpdates(status, rest.held) && { current: kept }),
+    ...(trialKernel !== undefined && { restarted: at }),
+    ...(trialKernel !== undefined && status.isNewestRunning && { badKernel: undefined }),
+    ...(hasKernelFailed && { badKernel: trialKernel }),
     restartDue: status.restart.length > 0 && !hasKernelFailed ? status.boot : undefined,
-  })
+  }
+  await saveProgress(request, host, progress)
   await runUpkeepAction(request, host, 'forget')
   if (!hasKernelFailed) return { ...status, progress }
-  throw new KernelBootFailedError(
-    {
-      code: 'kernel-boot-failed',
-      what: `${host} booted the kernel ${status.runningKernel} instead of ${trialKernel}`,
-      where: host,
-      now: 'the host is healthy, and no other host will get the failed kernel',
-      next: 'when a newer kernel is available, run "quorate upkeep --apply --fresh"; to try this one again, add --retry-kernel',
-    },
-    trialKernel,
-  )
+  const what = `${host} booted the kernel ${status.runningKernel} instead of ${trialKernel}`
+  const now = 'the host is healthy, and no other host will get the failed kernel'
+  const next =
+    'when a newer kernel is available, run "quorate upkeep --apply --fresh"; to try this one again, add --retry-kernel'
+  throw new KernelBootFailedError({ code: 'kernel-boot-failed', what, where: host, now, next }, trialKernel)
 }
 
 /** The host came back with a different kernel than the one on trial. Its update is complete, but the run must stop. */
