@@ -2,18 +2,17 @@
 import { findSwitchOnText } from '../../renderers/shared/model/power-program.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
 import { createOperationRunner } from '../lib/hosts/operations/runner.ts'
-import { followNodes, type FollowedNode } from '../lib/procedures/power/follow-nodes.ts'
+import { followNodes, type FollowedNode, type PowerResult } from '../lib/procedures/power/follow-nodes.ts'
 import type { PowerPlan } from '../lib/procedures/power/plan-power.ts'
-import type { PowerResult } from '../lib/procedures/power/power-outcome.ts'
-import { surveyNodePower, type PowerSurvey } from '../lib/procedures/power/survey-nodes.ts'
+import { surveyNodePower, type PowerSurvey } from '../lib/procedures/power/node-program.ts'
 import { FailureError, reworded, type ExitCode } from '../lib/failure.ts'
 import { formatDurationEstimate } from '../lib/review/text/duration-text.ts'
 import { formatPowerResults } from '../lib/review/text/power-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
+import { formatFurtherRefusals } from '../lib/review/text/error-text.ts'
 import type { ProcedureOptions, openLab } from './open-lab.ts'
 import type { TerminalOutput } from './terminal.ts'
 import { printJson } from './print-result.ts'
-import { formatFurtherRefusals } from '../lib/review/text/error-text.ts'
 
 export type PowerCommandOptions = ProcedureOptions & { readonly without: readonly string[] }
 

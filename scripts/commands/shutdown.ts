@@ -3,9 +3,8 @@ import { findHostsThisProcessDependsOn, sshConnectorAndClock } from '../cli/host
 import { openLab } from '../cli/open-lab.ts'
 import { runPowerCommand, type PowerCommand, type PowerCommandOptions } from '../cli/power-command.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
-import { estimateShutdown } from '../lib/procedures/power/estimate-power.ts'
-import { planShutdown } from '../lib/procedures/power/plan-power.ts'
-import { judgeShutdown } from '../lib/procedures/power/power-outcome.ts'
+import { estimateShutdown, planShutdown } from '../lib/procedures/power/plan-power.ts'
+import { judgeShutdown } from '../lib/procedures/power/follow-nodes.ts'
 import { refused, usageError, type ExitCode } from '../lib/failure.ts'
 import { formatShutdownPlan } from '../lib/review/text/power-text.ts'
 

@@ -6,7 +6,12 @@ import { refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
 import type { HostOwnershipCheckRequest } from '../deploy/host-commits.ts'
 import type { Hosts } from '../hosts/hosts.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
-import { withLease, unfinishedDeploymentError, type LeaseRequest } from '../hosts/lease/with-lease.ts'
+import {
+  withLease,
+  unfinishedDeploymentError,
+  type LeaseRequest,
+  type LeaseOptions,
+} from '../hosts/lease/with-lease.ts'
 import { listOpenWork, type OpenWork } from '../hosts/open-work/list.ts'
 import { listUninspectedGroupMembers, findStoppedGuests, type StoppedGuest } from '../proxmox/guests/stopped-guests.ts'
 
@@ -52,15 +57,12 @@ export async function withInspectedHosts<T>(
   // This also keeps the lease off another lab's hosts.
   const first = await inspect()
   if (!request.apply) return await start(hosts, first)
-  return await withLease(
-    { ...request, ...hosts },
-    {
-      known: first.facts,
-      inspect,
-      ifTimerPending: unfinishedDeploymentError,
-      fence: 'on-first-use',
-      toleratesNoMajority: true,
-    },
-    start,
-  )
+  const options: LeaseOptions<HostInspectionResults> = {
+    known: first.facts,
+    inspect,
+    ifTimerPending: unfinishedDeploymentError,
+    fence: 'on-first-use',
+    toleratesNoMajority: true,
+  }
+  return await withLease({ ...request, ...hosts }, options, start)
 }

@@ -20,7 +20,7 @@ import { refuseOpenWork } from '../hosts/open-work/rules.ts'
 import { withHosts, type HostAccess, type Hosts } from '../hosts/hosts.ts'
 import { withLease, type LeaseOptions, type LeaseRequest } from '../hosts/lease/with-lease.ts'
 import { majorityCount } from '../hosts/lease/majority.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
+import { unique, filterValues } from '../../../renderers/shared/collections.ts'
 
 export interface UnmanageHostsRequest
   extends Pick<HostOwnershipCheckRequest, 'isInHistory'>, Omit<LeaseRequest, 'target'>, Omit<HostAccess, 'token'> {
@@ -86,20 +86,20 @@ async function planRelease(
   unleased?: ReleasePlan,
 ): Promise<ReleasePlan> {
   const { rendering } = request
-  const nodes = nodeNames(rendering)
+  const nodes = Object.keys(filterValues(rendering.hosts, ({ kind }) => kind === 'node'))
   const hosts = unique(request.hosts).toSorted((a, b) => Number(nodes.includes(a)) - Number(nodes.includes(b)))
   const found = await inspectHostsConcurrently(session, { ...rendering, hosts: {} }, unique([...hosts, ...nodes]))
-  const { facts, ...down } = await findStoppedGuests(session, rendering, found)
-  refuseUnreachable(hosts, down)
+  const inspection = await findStoppedGuests(session, rendering, found)
+  const { facts } = inspection
+  refuseUnreachable(hosts, inspection)
   refuseUnfinished([...facts.values()].map((fact) => (unleased === undefined ? fact : { ...fact, lease: null })))
   const released = [...facts.values()].filter(({ host }) => hosts.includes(host))
   // A host at a commit of this repository does not count as belonging to another lab. That allows a renamed lab to
   // release its hosts and adopt them again.
   const commits = released.map((fact) => ({ host: fact.host, commit: fact.deployed?.commit ?? null, fact }))
   const notInHistory = await findHostsAheadOfCheckout(commits, request.isInHistory ?? (() => Promise.resolve(true)))
-  const ownership = { ...request, target: rendering, report: () => {} }
   await refuseIfPreflightCheckFails('ownership', {
-    request: ownership,
+    request: { ...request, target: rendering, report: () => {} },
     command: null,
     facts: new Map(notInHistory.map(({ host, fact }) => [host, fact])),
     pullAdvice: 'run "git pull" and try again',
@@ -107,10 +107,13 @@ async function planRelease(
   refuseOpenWork(listOpenWork(facts, rendering), { command: 'release', apply: request.apply, hosts })
   for (const fact of released) refuseUnfinishedCreation(fact, rendering)
   const statelessNodes = nodes.filter((node) => facts.get(node)?.fence === 0)
-  const preview = async (host: string) => {
+  const preview = async (host: string): Promise<[string, UnmanagedHostResult]> => {
     // This run's own lease does not count as state.
     const earlier = statelessNodes.includes(host) ? unleased?.previews.get(host) : undefined
-    return [host, earlier ?? (await previewHostRelease(session, host, facts))] as const
+    if (earlier !== undefined) return [host, earlier]
+    const { hasState, kept } = await previewHostStateRemoval(session, host)
+    const files = (facts.get(host)?.managed ?? []).map(({ path }) => path)
+    return [host, { outcome: hasState ? 'held' : 'nothing', files, kept }]
   }
   const previews = new Map(await mapConcurrently(hosts, preview))
   refuseFenceLoss(nodes, statelessNodes, hosts)
@@ -161,44 +164,23 @@ async function releaseUnderLease(
   }
 }
 
-async function previewHostRelease(session: Session, host: string, facts: LabFacts): Promise<UnmanagedHostResult> {
-  const { hasState, kept } = await previewHostStateRemoval(session, host)
-  const files = (facts.get(host)?.managed ?? []).map(({ path }) => path)
-  return { outcome: hasState ? 'held' : 'nothing', files, kept }
-}
-
-function nodeNames({ hosts }: LabRendering): readonly string[] {
-  return Object.values(hosts)
-    .filter(({ kind }) => kind === 'node')
-    .map(({ host }) => host)
-}
-
 /** quorate's state cannot be removed from a stopped guest either. */
-function refuseUnreachable(
-  hosts: readonly string[],
-  { unreachable, stopped }: Pick<InspectionWithStoppedGuests, 'unreachable' | 'stopped'>,
-): void {
+function refuseUnreachable(hosts: readonly string[], { unreachable, stopped }: InspectionWithStoppedGuests): void {
   const reasons = hosts.flatMap((host) => (stopped.has(host) ? `${host} is stopped` : (unreachable.get(host) ?? [])))
   if (reasons.length === 0) return
   const lost = hosts.filter((host) => unreachable.has(host))
   const lostAdvice = `bring the host back online; if it is permanently lost, remove it from the lab without releasing it, and deploy with --without ${lost.join(' ')}`
-  const next = [
-    ...[...stopped].map(
-      ([name, guest]) => `${adviseToStart(name, guest)}, or remove it from the lab without releasing it`,
-    ),
-    ...(lost.length === 0 ? [] : [lostAdvice]),
-  ].join('; ')
-  throw refused('host-unreachable', 'inspect', { what: reasons.join('; '), next })
+  const starts = [...stopped].map(([name, guest]) => adviseToStart(name, guest))
+  const advice = starts.map((start) => `${start}, or remove it from the lab without releasing it`)
+  if (lost.length > 0) advice.push(lostAdvice)
+  throw refused('host-unreachable', 'inspect', { what: reasons.join('; '), next: advice.join('; ') })
 }
 
 function refuseUnfinished(facts: readonly HostFacts[]): void {
-  const withPendingSteps = facts.filter((fact) => describeKilledRunLeftovers([fact]).length > 0)
-  if (withPendingSteps.length > 0)
-    throw unfinishedStepError(
-      describeKilledRunLeftovers(withPendingSteps).join('; '),
-      withPendingSteps.map(({ host }) => host).join(', '),
-      withPendingSteps.some((fact) => findStuckRollbackProblem(fact) !== null),
-    )
+  const pending = facts.filter((fact) => describeKilledRunLeftovers([fact]).length > 0)
+  const where = pending.map(({ host }) => host).join(', ')
+  const isStuck = pending.some((fact) => findStuckRollbackProblem(fact) !== null)
+  if (pending.length > 0) throw unfinishedStepError(describeKilledRunLeftovers(pending).join('; '), where, isStuck)
   const leased = facts.find(({ lease }) => lease !== null)
   if (leased?.lease === undefined || leased.lease === null) return
   const { owner, run, leftSeconds } = leased.lease
@@ -207,9 +189,8 @@ function refuseUnfinished(facts: readonly HostFacts[]): void {
 }
 
 function refuseUnfinishedCreation({ host, guests = [] }: HostFacts, { guestOrder }: LabRendering): void {
-  const guest = guestOrder?.find(({ vmid }) =>
-    guests.some((each) => each.vmid === vmid && each.node === host && each.recordedState === 'making'),
-  )
+  const unfinished = guests.filter(({ node, recordedState }) => node === host && recordedState === 'making')
+  const guest = guestOrder?.find(({ vmid }) => unfinished.some((each) => each.vmid === vmid))
   if (guest === undefined) return
   const what = `${host} has the only record of the unfinished creation of ${guest.name}`
   throw refused('step-pending', host, { what, next: 'run "quorate deploy --apply" first' })
@@ -229,12 +210,8 @@ function unfinishedStepError(what: string, where: string, isStuck = false): Fail
  */
 function refuseFenceLoss(nodes: readonly string[], statelessNodes: readonly string[], hosts: readonly string[]): void {
   const releasedNodes = nodes.filter((node) => hosts.includes(node) || statelessNodes.includes(node))
-  if (
-    releasedNodes.length < majorityCount(nodes.length) ||
-    releasedNodes.length === nodes.length ||
-    !hosts.some((host) => nodes.includes(host))
-  )
-    return
+  if (!hosts.some((host) => nodes.includes(host))) return
+  if (releasedNodes.length < majorityCount(nodes.length) || releasedNodes.length === nodes.length) return
   const remaining = nodes.filter((node) => !releasedNodes.includes(node))
   throw refused('lease-no-majority', hosts.join(', '), {
     what: `without ${releasedNodes.join(', ')}, only ${remaining.length} of ${nodes.length} nodes would know which run was the latest, and a new run could start without contacting ${remaining.join(' or ')}`,

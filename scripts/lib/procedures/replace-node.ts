@@ -8,7 +8,7 @@ import type { Session } from '../hosts/session.ts'
 import { findChangedKeyPairs } from '../engine/step/files/generated-keys.ts'
 import { withLockedRun, inspectHostsBeforeLocking } from '../deploy/start.ts'
 import { inspectHostsConcurrently } from '../hosts/state/survey.ts'
-import type { LabFacts } from '../hosts/state/facts.ts'
+import type { LabFacts, HostFacts } from '../hosts/state/facts.ts'
 import { readPmxcfsMembersFile } from '../proxmox/cluster/quorum.ts'
 import type { GuestNameHistory } from '../bundle/revisions/earlier-guest-names.ts'
 import { planDeadNodeGuestRescue, type DeadNodeGuestRescuePlan } from '../proxmox/cluster/rescue-guests.ts'
@@ -62,7 +62,7 @@ export async function planNodeReplacement(request: NodeReplacementRequest): Prom
     await refuseUnreachable(session, node)
     const without = unique([...request.without, ...(await findUnreachableGuests(session, request))])
     const facts = await inspectHostsBeforeLocking({ ...run, without })
-    const found = await inspectReplacement(session, node, facts, request)
+    const found = await inspectReplacement(session, facts, request)
     const labGuests = new Map(request.target.guestOrder?.map(({ vmid, name }) => [String(vmid), name]))
     const stoppedGuests = [...(run.progress.stoppedGuests?.keys() ?? [])]
     return { ...found, facts, without, stoppedGuests, labGuests, replacedKeyIds: findChangedKeyPairs(node, run, facts) }
@@ -75,17 +75,17 @@ export async function planNodeReplacement(request: NodeReplacementRequest): Prom
  */
 export async function prepareNodeReplacement(
   request: NodeReplacementRequest,
-  { membership: found, facts: known, without, stoppedGuests = [] }: NodeReplacementPlan,
+  plan: NodeReplacementPlan,
 ): Promise<void> {
-  if (found.state === 'joined') return
+  if (plan.membership.state === 'joined') return
   const prepare = async (run: LockedDeploymentRun) => {
     const facts = await resumeEarlierRuns(run, [killedRun])
     // Inspect again, because another run may have made changes before the lease was taken.
-    const { membership, guests } = await inspectReplacement(run.session, request.node, facts, request)
+    const { membership, guests } = await inspectReplacement(run.session, facts, request)
     await run.progress.operations.run(planReplacementOperations(membership, guests), { run })
   }
-  await withDeploymentRun(toDeployRequest(request, [...without, ...stoppedGuests]), async (run) => {
-    run.progress.facts = known
+  await withDeploymentRun(toDeployRequest(request, [...plan.without, ...(plan.stoppedGuests ?? [])]), async (run) => {
+    run.progress.facts = plan.facts
     try {
       await withLockedRun(run, prepare)
     } catch (thrown) {
@@ -97,41 +97,27 @@ export async function prepareNodeReplacement(
 }
 
 function toDeployRequest(request: NodeReplacementRequest, without: readonly string[]): DeployRequest {
-  return {
-    ...defaultDeployOptions,
-    ...request,
-    without,
-    secrets: null,
-    commit: null,
-    deployLast: [],
-    replacementNode: request.node,
-  }
+  const replacement = { without, secrets: null, commit: null, deployLast: [], replacementNode: request.node }
+  return { ...defaultDeployOptions, ...request, ...replacement }
 }
 
-async function inspectReplacement(session: Session, node: string, facts: LabFacts, request: NodeReplacementRequest) {
-  const { target, apply, isOldServerOff } = request
-  await refuseIfPreflightCheckFails('ownership', {
-    request,
-    facts,
-    command: 'replace',
-    pullAdvice: 'run "git pull" and try again',
-  })
-  const nodes = [...facts.values()].filter(({ pve }) => pve !== null).map(({ host }) => host)
-  const texts = await Promise.all(
-    nodes.map(async (host) => [host, await readPmxcfsMembersFile(session, host)] as const),
-  )
-  const peer = [...facts.values()].find(({ host, pve }) => host !== node && (pve?.cluster ?? null) !== null)
-  const replacedEntries = peer === undefined ? [] : await listReplacedEntries(session, peer.host)
-  const membership = checkNodeCanBeReplaced(node, {
-    facts,
-    members: new Map(texts),
-    isReplacementRecorded: replacedEntries.includes(node),
-  })
+async function inspectReplacement(session: Session, facts: LabFacts, request: NodeReplacementRequest) {
+  const { node, target, apply, isOldServerOff } = request
+  const pullAdvice = 'run "git pull" and try again'
+  await refuseIfPreflightCheckFails('ownership', { request, facts, command: 'replace', pullAdvice })
+  const nodes = [...facts.values()].filter(({ pve }) => pve !== null)
+  const readMembers = async ({ host }: HostFacts) => [host, await readPmxcfsMembersFile(session, host)] as const
+  const members = new Map(await Promise.all(nodes.map(readMembers)))
+  const peer = nodes.find(({ host, pve }) => host !== node && pve?.cluster != null)
+  // The entries of /etc/pve/replaced.
+  const replaced = peer === undefined ? [] : (await queryHostStatus(session, peer.host, {})).replaced
+  const entries = replaced.map(({ path }) => path)
+  const membership = checkNodeCanBeReplaced(node, { facts, members, isReplacementRecorded: entries.includes(node) })
   if (membership.state === 'taken')
     await refuseIfReplacedNodeStillRuns(session, membership, target.hosts[node]?.way.addresses ?? [])
   if (membership.state !== 'joined')
     await refuseRemovingNodesWithCephDaemons(session, [...facts.values()], [node], 'be replaced')
-  const rescue = await planDeadNodeGuestRescue(session, membership, replacedEntries, request)
+  const rescue = await planDeadNodeGuestRescue(session, membership, entries, request)
   if (apply && membership.state === 'taken' && !isOldServerOff)
     throw refused('replace-unconfirmed', node, {
       what: `you have not confirmed that the old ${node} is permanently off; if it ever booted from its old disks again, it could break the cluster`,
@@ -140,29 +126,18 @@ async function inspectReplacement(session: Session, node: string, facts: LabFact
   return { membership, ...rescue }
 }
 
-/** Lists /etc/pve/replaced. */
-async function listReplacedEntries(session: Session, host: string): Promise<readonly string[]> {
-  const { replaced } = await queryHostStatus(session, host, {})
-  return replaced.map(({ path }) => path)
-}
-
 /** The guests that were lost with the node or do not respond on it, wherever the lab puts them. */
-async function findUnreachableGuests(
-  session: Session,
-  { node, target, without }: NodeReplacementRequest,
-): Promise<readonly string[]> {
+async function findUnreachableGuests(session: Session, request: NodeReplacementRequest): Promise<readonly string[]> {
+  const { node, target, without } = request
   const bundles = Object.values(target.hosts)
-  const peers = bundles.filter(({ host, kind }) => kind === 'node' && host !== node && !without.includes(host))
-  const { facts } = await inspectHostsConcurrently(
-    session,
-    target,
-    peers.map(({ host }) => host),
-  )
+  const nodes = bundles.filter(({ kind }) => kind === 'node').map(({ host }) => host)
+  const peers = nodes.filter((host) => host !== node && !without.includes(host))
+  const { facts } = await inspectHostsConcurrently(session, target, peers)
   const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
-  const isStranded = (vmid: number | undefined) =>
-    statuses.some(
-      (each) => each.vmid === vmid && (each.node === node || (each.node === null && each.recordedState === 'made')),
-    )
+  const stranded = statuses.filter(
+    (each) => each.node === node || (each.node === null && each.recordedState === 'made'),
+  )
+  const isStranded = (vmid: number | undefined) => stranded.some((each) => each.vmid === vmid)
   const affected = bundles.filter(
     ({ kind, way }) => kind === 'guest' && (way.via[0] === node || isStranded(way.guest?.vmid)),
   )

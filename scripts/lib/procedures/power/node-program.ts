@@ -2,9 +2,11 @@
 import { powerFolder } from '../../../../renderers/shared/model/power-program.ts'
 import { asFailure } from '../../failure.ts'
 import { runReadOnlyHostCommand } from '../../hosts/client/commands.ts'
-import { runOrFail, type HostCommandRunner } from '../../hosts/command-runner.ts'
 import type { Session } from '../../hosts/session.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
+import type { Lab } from '../../../../renderers/renderer.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import type { OpenWork } from '../../hosts/open-work/list.ts'
 
 export interface NodePowerProgress {
   /** Null unless a shutdown or a startup is unfinished. record.py lists the phases. */
@@ -48,50 +50,46 @@ export interface NodeWithoutReport {
   readonly why: string
 }
 
-const program = ['python3', '-B', `${powerFolder}/main.py`]
+export interface PowerSurvey {
+  readonly lab: Lab
+  /** The nodes that the user has named as off. */
+  readonly without: readonly string[]
+  readonly openWork: readonly OpenWork[]
+  readonly plans: ReadonlyMap<string, NodePowerPlan>
+  readonly nodesWithoutReport: ReadonlyMap<string, NodeWithoutReport>
+}
 
-export function queryPowerPlan(
+export const powerProgram = ['python3', '-B', `${powerFolder}/main.py`]
+
+export async function surveyNodePower(
   session: Session,
-  node: string,
-  nodes: readonly string[],
-): Promise<NodePowerPlan | NodeWithoutReport> {
-  return queryReport(session, node, ['plan', ...nodes])
+  lab: Lab,
+  without: readonly string[],
+  openWork: readonly OpenWork[],
+): Promise<PowerSurvey> {
+  const hosts = Object.values(lab.hosts)
+  const nodes = hosts.filter(({ name, kind }) => kind === 'node' && !without.includes(name)).map(({ name }) => name)
+  const queryPlan = (node: string) => queryReport<NodePowerPlan>(session, node, ['plan', ...nodes])
+  const reports = await mapConcurrently(nodes, async (node) => [node, await queryPlan(node)] as const)
+  const plans = new Map<string, NodePowerPlan>()
+  const nodesWithoutReport = new Map<string, NodeWithoutReport>()
+  for (const [node, report] of reports)
+    if ('cause' in report) nodesWithoutReport.set(node, report)
+    else plans.set(node, report)
+  return { lab, without, openWork, plans, nodesWithoutReport }
 }
 
 export function queryPowerProgress(session: Session, node: string): Promise<NodePowerProgress | NodeWithoutReport> {
   return queryReport(session, node, ['progress'])
 }
 
-/** `nodes` take part in a shutdown, or are not waited for in a startup. Returns once the node's unit has begun. */
-export async function requestOnNode(
-  commands: HostCommandRunner,
-  node: string,
-  action: 'shutdown' | 'startup',
-  nodes: readonly string[],
-): Promise<void> {
-  await runOrFail(commands, node, [...program, `request-${action}`, ...nodes], `starting the ${action}`)
-}
-
-export function isStartingUp({ phase }: NodePowerProgress): boolean {
-  return phase === 'starting' || phase === 'guests-started'
-}
-
-export function isShuttingDown(progress: NodePowerProgress): boolean {
-  return progress.isRunning && progress.phase !== null && !isStartingUp(progress)
-}
-
-async function queryReport<Report>(
-  session: Session,
-  node: string,
-  words: readonly string[],
-): Promise<Report | NodeWithoutReport> {
+async function queryReport<T>(session: Session, node: string, words: string[]): Promise<T | NodeWithoutReport> {
   try {
-    const { exit, stdout, stderr } = await runReadOnlyHostCommand(session, node, [...program, ...words], 45, {
-      retry: false,
-    })
+    const argv = [...powerProgram, ...words]
+    const { exit, stdout, stderr } = await runReadOnlyHostCommand(session, node, argv, 45, { retry: false })
     const report = exit === 0 ? parseReport(stdout) : null
     const lastLine = truncateOutput(stderr.trim().split('\n').at(-1) || `exit ${exit}`, 200)
-    return (report as Report | null) ?? { cause: 'not-deployed', why: lastLine }
+    return (report as T | null) ?? { cause: 'not-deployed', why: lastLine }
   } catch (error) {
     const why = asFailure(error).failure.what
     session.reconnect(node)
@@ -106,4 +104,16 @@ function parseReport(text: string): object | null {
   } catch {
     return null
   }
+}
+
+export function isStartingUp({ phase }: NodePowerProgress): boolean {
+  return phase === 'starting' || phase === 'guests-started'
+}
+
+export function isShuttingDown(progress: NodePowerProgress): boolean {
+  return progress.isRunning && progress.phase !== null && !isStartingUp(progress)
+}
+
+export function listNodesWhere({ plans }: PowerSurvey, matches: (plan: NodePowerPlan) => boolean): readonly string[] {
+  return [...plans].filter(([, plan]) => matches(plan)).map(([node]) => node)
 }

@@ -1,9 +1,8 @@
 /** The plans and results of `quorate shutdown` and `quorate startup`, for terminals. */
 import { findSwitchOnText } from '../../../../renderers/shared/model/power-program.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { PowerCycledGuest } from '../../procedures/power/node-program.ts'
-import type { NodePowerResult } from '../../procedures/power/power-outcome.ts'
-import type { PowerSurvey } from '../../procedures/power/survey-nodes.ts'
+import type { PowerCycledGuest, PowerSurvey } from '../../procedures/power/node-program.ts'
+import type { NodePowerResult } from '../../procedures/power/follow-nodes.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { formatRoundedSeconds } from '../step-numbers.ts'
 
