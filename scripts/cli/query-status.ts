@@ -6,7 +6,7 @@ import { queryLabDriftStatus, type LabDriftStatus } from '../lib/procedures/stat
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
-import type { SecretsReader } from '../lib/procedures/restore/rebuild-readiness.ts'
+import type { SecretsReader } from '../lib/procedures/status/rebuild-readiness.ts'
 import { nullForFailure } from '../lib/failure.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import { openGitHistory } from './git-history.ts'

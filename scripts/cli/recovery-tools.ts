@@ -5,10 +5,13 @@ import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
-import { estimateRecovery } from '../lib/procedures/restore/estimate-recovery.ts'
-import { toRecoveryExitCode, type RecoveryOutcome, type RecoveryTools } from '../lib/procedures/restore/recovery.ts'
-import type { RestoreChoices } from '../lib/procedures/restore/restore-context.ts'
-import { surveyGuests } from '../lib/procedures/restore/survey-guests.ts'
+import {
+  estimateRecovery,
+  toRecoveryExitCode,
+  type RecoveryOutcome,
+  type RecoveryTools,
+} from '../lib/procedures/restore/recovery.ts'
+import { surveyGuests, type RestoreChoices } from '../lib/procedures/restore/survey-guests.ts'
 import { usageError, FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatRecoveryOutcome } from '../lib/review/text/recovery-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'

@@ -1,7 +1,7 @@
 /** The exact files and notes of `pull`, without hosts. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { describeDrift } from '../../scripts/lib/procedures/status/drift-details.ts'
+import { describeDrift } from '../../scripts/lib/procedures/status/drift.ts'
 import { formatRedactedConfigEntries } from '../../scripts/lib/hosts/state/shared-entries.ts'
 import { formatDriftReport } from '../../scripts/lib/review/text/lab-state-text.ts'
 import { guestConfigPath, importNodeWithGuests } from './guest-configs.ts'

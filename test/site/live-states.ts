@@ -1,5 +1,5 @@
 /** Sample states, as hosts would report them. */
-import type { HostDriftStatus } from '../../scripts/lib/procedures/status/drift.ts'
+import type { HostDriftStatus } from '../../scripts/lib/procedures/status/host-drift.ts'
 import type { LiveLabState } from '../../scripts/lib/site/live-state.ts'
 
 export const healthyHostState: HostDriftStatus = {

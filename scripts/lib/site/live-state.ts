@@ -3,7 +3,8 @@
  * lab definition.
  */
 import type { Host } from '../../../renderers/renderer.ts'
-import type { HostDriftStatus, LabDriftStatus } from '../procedures/status/drift.ts'
+import type { HostDriftStatus } from '../procedures/status/host-drift.ts'
+import type { LabDriftStatus } from '../procedures/status/drift.ts'
 import { describeUnitDrift } from '../hosts/state/boot-units.ts'
 import { driftKindLabels, formatOtherGuestStatus, formatTroubles } from '../review/text/lab-state-text.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'

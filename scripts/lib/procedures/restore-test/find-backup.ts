@@ -4,7 +4,7 @@
  */
 import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
-import { failed } from '../../failure.ts'
+import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { kindOf } from '../../proxmox/guest-kinds.ts'
 import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
@@ -55,23 +55,17 @@ export async function findRestorableBackup(
   const withVmid = await markBackupsWithoutKey(commands, guest.node, selectBackupsByVmid(owner, catalog.backups))
   const [newest] = await findGuestBackups(commands, owner, withVmid, search)
   const { id: volume = '', node = guest.node } = newest ?? {}
-  const refusal = (code: FailureCode, what: string, next: string) =>
-    failed(code, node, { what, now: 'nothing was restored', next })
+
   if (newest?.lacksKey === true) throw createMissingKeyError(newest, node)
   const unlisted = volume === '' ? await findUnlistedStorages(commands, catalog, nodes) : []
-  if (unlisted.length > 0)
-    throw refusal(
-      'backup-not-found',
-      `the backups of guest ${vmid} are unknown: ${unlisted.map(({ why }) => why).join('; ')}`,
-      `check "pvesm status" on ${node}`,
-    )
+  if (unlisted.length > 0) {
+    const what = `the backups of guest ${vmid} are unknown: ${unlisted.map(({ why }) => why).join('; ')}`
+    throw notRestoredError('backup-not-found', node, what, `check "pvesm status" on ${node}`)
+  }
   const others = withVmid[0] === undefined ? '' : ` with the name ${name}; ${withVmid[0].id} is of another guest`
-  if (volume === '')
-    throw refusal(
-      'backup-not-found',
-      `guest ${vmid} has no backup${others}`,
-      `create one: vzdump ${vmid} --storage STORAGE`,
-    )
+  const advice = `create one: vzdump ${vmid} --storage STORAGE`
+  if (volume === '') throw notRestoredError('backup-not-found', node, `guest ${vmid} has no backup${others}`, advice)
+
   const config = await readBackupConfig(commands, node, volume)
   const { neededBytes, storage } = findRestoreTestNeed(config)
   const diskBytes = neededBytes || Number.NaN
@@ -79,7 +73,7 @@ export async function findRestorableBackup(
     ? ['does not record the size of its disks', 'give each disk a size']
     : ['has no disk', 'include the boot disk in backups']
   if (Number.isNaN(diskBytes))
-    throw refusal('backup-unusable', `${volume} ${problem}`, `${fix} and create a new backup`)
+    throw notRestoredError('backup-unusable', node, `${volume} ${problem}`, `${fix} and create a new backup`)
   const memoryBytes = Number(/\d+/.exec(config.find(({ key }) => key === 'memory')?.value ?? '512')?.[0]) * 2 ** 20
   const storages = await listNodeStorages(commands, node)
   const { freeBytes = Number.NaN, totalBytes = 0 } = storages.find(({ id }) => id === storage) ?? {}
@@ -89,15 +83,14 @@ export async function findRestorableBackup(
   ] as const
   for (const [what, needed, spare] of resources) {
     if (needed <= spare) continue
-    const [neededText, spareText] = [needed, Math.max(0, spare || 0)].map(
-      (bytes) => `${(bytes / gibibyte).toFixed(1)} GiB`,
-    )
-    throw refusal(
-      'restore-no-capacity',
-      `the restored guest needs ${neededText} ${what}, but ${node} can spare only ${spareText}`,
-      'free up memory or disk space on the node and run again',
-    )
+    const format = (bytes: number) => `${(bytes / gibibyte).toFixed(1)} GiB`
+    const lack = `the restored guest needs ${format(needed)} ${what}, but ${node} can spare only ${format(Math.max(0, spare || 0))}`
+    throw notRestoredError('restore-no-capacity', node, lack, 'free up memory or disk space on the node and run again')
   }
   const offline = unique(catalog.unreadable.map((each) => each.storage ?? each.node))
   return { volume, node, config, storage, diskGiB: Math.ceil(diskBytes / gibibyte), offline }
+}
+
+export function notRestoredError(code: FailureCode, where: string, what: string, next: string): FailureError {
+  return failed(code, where, { what, now: 'nothing was restored', next })
 }

@@ -1,16 +1,31 @@
 /** Tests that the newest backup of a guest can be restored, that it boots, and that its services work. */
-import { isManagedHost, type Host } from '../../../../renderers/renderer.ts'
+import { isManagedHost, type Host, type Probe } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { failed, FailureError, type Failure } from '../../failure.ts'
 import { kindOf } from '../../proxmox/guest-kinds.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import {
+  listClusterGuests,
+  formatPingCommand,
+  runInGuest,
+  findClusterGuestByVmid,
+  type PveClusterGuestSummary,
+} from '../../proxmox/guests.ts'
 import type { OpenWork } from '../../hosts/open-work/list.ts'
 import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
-import { restoreTestTagPrefix, isolateAndStartTestGuest, destroyTestGuest, restoreTestGuest } from './test-guest.ts'
-import { findRestorableBackup, type RestoreTestSearch } from './find-backup.ts'
-import { probeRestoredGuest } from './probe-test-guest.ts'
-import { requireRestoredGuestKeepsRunning } from './watch-other-guest.ts'
+import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
+import type { HostCommandRunner } from '../../hosts/command-runner.ts'
+import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+import { whileWaiting } from '../../waits.ts'
+import {
+  restoreTestTagPrefix,
+  isolateAndStartTestGuest,
+  destroyTestGuest,
+  restoreTestGuest,
+  type TestGuest,
+} from './test-guest.ts'
+import { findRestorableBackup, notRestoredError, type RestoreTestSearch } from './find-backup.ts'
 
 export interface RestoreTestRequest extends HostCommands, RestoreTestSearch {
   readonly target: LabRendering
@@ -51,26 +66,17 @@ export async function runRestoreTest(request: RestoreTestRequest, host: Host): P
       reportProgress(host.name, `${backup.offline.join(', ')} is offline and may have a newer backup`)
     if (!request.apply) return result
     const usedVmids = new Set(clusterGuests.map(({ vmid }) => vmid))
-    const testGuest = {
-      ...guest,
-      node: backup.node,
-      vmid: firstTestVmid,
-      tag: `${restoreTestTagPrefix}${request.token}`,
-    }
+    const tag = `${restoreTestTagPrefix}${request.token}`
+    const testGuest = { ...guest, node: backup.node, vmid: firstTestVmid, tag }
     while (usedVmids.has(testGuest.vmid)) testGuest.vmid += 1
     reportProgress(host.name, `restoring ${backup.volume} as guest ${testGuest.vmid} on ${testGuest.node}`)
     try {
-      await restoreTestGuest(commands, testGuest, backup)
+      await restoreTestGuest(request, testGuest, backup)
       await isolateAndStartTestGuest(request, testGuest)
       reportProgress(host.name, 'the restored guest is running without a network')
-      if (!isManagedHost(host)) {
-        await requireRestoredGuestKeepsRunning(request, testGuest, host.name)
-        return { ...result, passed: ['it starts and keeps running'], otherSystem: true }
-      }
-      return {
-        ...result,
-        ...(await probeRestoredGuest(request, testGuest, host, target.hosts[host.name]?.parts ?? [])),
-      }
+      if (isManagedHost(host)) return { ...result, ...(await probeRestoredGuest(request, testGuest, host)) }
+      await requireRestoredGuestKeepsRunning(request, testGuest, host.name)
+      return { ...result, passed: ['it starts and keeps running'], otherSystem: true }
     } finally {
       await destroyTestGuest(request, testGuest)
     }
@@ -85,22 +91,112 @@ function findOriginalGuest(
   clusterGuests: readonly PveClusterGuestSummary[],
   { hosts }: LabRendering,
 ): PveClusterGuestSummary {
-  const now = 'nothing was restored'
   const leftover = clusterGuests.find(({ tags }) => tags.some((tag) => tag.startsWith(restoreTestTagPrefix)))
   if (leftover !== undefined) {
     const { tool } = kindOf(leftover)
     const next = `if you no longer need it: ${tool} stop ${leftover.vmid}; ${tool} destroy ${leftover.vmid}`
-    throw failed('restore-unsafe', leftover.node, {
-      what: `guest ${leftover.vmid} is left over from an earlier restore test`,
-      now,
-      next,
-    })
+    const what = `guest ${leftover.vmid} is left over from an earlier restore test`
+    throw notRestoredError('restore-unsafe', leftover.node, what, next)
   }
   const guest = clusterGuests.find(({ vmid, node }) => vmid === host.guest?.vmid && hosts[node]?.kind === 'node')
   if (guest !== undefined) return guest
-  throw failed('guest-missing', host.name, {
-    what: `${host.name} does not exist on any node of the lab`,
-    now,
-    next: 'run "quorate status"',
+  const problem = `${host.name} does not exist on any node of the lab`
+  throw notRestoredError('guest-missing', host.name, problem, 'run "quorate status"')
+}
+
+const bootTimeoutSeconds = 300
+/** A guest agent may start after the login prompt has appeared. */
+const agentTimeoutSeconds = 20
+
+/**
+ * Adds a local route for each of the guest's addresses, so that daemons can bind to them although no interface has
+ * them. Then restarts failed units.
+ */
+const localRoutesScript = [
+  'ip link set lo up',
+  'for address; do ip route replace local "$address" dev lo; done',
+  'echo 1 >/proc/sys/net/ipv6/ip_nonlocal_bind',
+  'systemctl list-units --failed --plain --no-legend | while read -r unit _; do systemctl reset-failed "$unit"; systemctl restart --no-block "$unit"; done',
+].join('; ')
+
+type ProbeTitles = Pick<RestoreTestResult, 'passed' | 'skipped'>
+
+/**
+ * Throws a FailureError if the restored guest does not become healthy in time. The probes run through its node, because
+ * the guest has no network.
+ */
+async function probeRestoredGuest(request: RestoreTestRequest, testGuest: TestGuest, host: Host): Promise<ProbeTitles> {
+  const { node, type } = testGuest
+  const { commands, target } = request
+  const subject = `the guest restored from the backup of ${host.name}`
+  const hosts = [node, host.name]
+  const waitForProbe = (probe: Probe, seconds: number, runProbe: () => Promise<CommandResult>) =>
+    waitUntilClear(request, subject, seconds, async () => describeProbeFailure(probe, await runProbe()), hosts)
+  const requireProbe = async (probe: Probe, advice: string, runProbe: () => Promise<CommandResult>) => {
+    const what = await waitForProbe(probe, bootTimeoutSeconds, runProbe)
+    const next = `${advice}; ${ifOnlyTooSlow}`
+    if (what !== null) throw failed('restore-unhealthy', subject, { what, now: 'the restored guest was removed', next })
+  }
+  const run = formatPingCommand(testGuest)
+  const bootProbe = { title: 'it boots', run, exit: [0], withinSeconds: bootTimeoutSeconds }
+  const vmHint = 'a VM needs qemu-guest-agent and  agent: 1, or a login prompt on  serial0: socket'
+  let hasAgent = true
+  await requireProbe(bootProbe, `check that the original guest can boot; ${vmHint}`, async () => {
+    const result = await commands.query(node, run)
+    if (result.exit === 0 || type === 'lxc' || !(await showsLoginPrompt(commands, testGuest))) return result
+    hasAgent = (await waitForProbe(bootProbe, agentTimeoutSeconds, () => commands.query(node, run))) === null
+    return { exit: 0, stdout: '', stderr: '' }
   })
+  const addresses = Object.values(host.addresses).flatMap((each) => each.addresses.map(({ ip }) => ip))
+  const parts = target.hosts[host.name]?.parts ?? []
+  const probes = parts.flatMap(({ probe }) => probe).filter(({ peers = [] }) => peers.length === 0)
+  if (!hasAgent) return { passed: ['it boots to a login prompt'], skipped: probes.map(({ title }) => title) }
+  const serviceHint =
+    'check that the backup includes all disks that the service needs, and that the service starts without a network'
+  for (const probe of probes)
+    await requireProbe(probe, serviceHint, async () => {
+      await runInGuest(commands, testGuest, ['sh', '-c', localRoutesScript, 'sh', ...addresses])
+      return await runInGuest(commands, testGuest, probe.run)
+    })
+  return { passed: [bootProbe, ...probes].map(({ title }) => title) }
+}
+
+/**
+ * $1 is the VMID. Sends an empty line, which makes a login program print its prompt again. socat exits when its input
+ * ends.
+ */
+const pressEnter =
+  '{ echo; sleep 3; } | timeout 20 socat - "UNIX-CONNECT:/var/run/qemu-server/$1.serial0" | tail -c 4096'
+
+/**
+ * Whether the VM's serial console shows a login prompt. False if the VM has no serial port or is in an emergency shell.
+ */
+async function showsLoginPrompt(commands: HostCommandRunner, { node, vmid }: TestGuest): Promise<boolean> {
+  const { stdout } = await commands.query(node, ['sh', '-c', pressEnter, 'sh', String(vmid)])
+  return /\S login: /.test(stdout)
+}
+
+const runSeconds = 30
+/** The cluster's status of a guest lags, especially on a busy node. */
+const statusSeconds = 60
+
+/** Checks a guest with `os: other` from outside. No command is run in it, and its console is left alone. */
+async function requireRestoredGuestKeepsRunning(
+  hosts: HostCommands,
+  testGuest: TestGuest,
+  name: string,
+): Promise<void> {
+  const { node, vmid } = testGuest
+  const awaited = `the restored ${name} to run for ${runSeconds} s`
+  await whileWaiting('condition', awaited, () => hosts.clock.sleep(runSeconds * 1000))
+  const findProblem = async () => {
+    const guest = await findClusterGuestByVmid(hosts.commands, node, vmid)
+    if (guest?.runState !== undefined) return `QEMU halted guest ${vmid} after its start (${guest.runState})`
+    return guest?.isRunning === true ? null : `guest ${vmid} stopped after its start`
+  }
+  const what = await waitUntilClear(hosts, 'a check to pass', statusSeconds, findProblem, [node])
+  if (what === null) return
+  const where = `the guest restored from the backup of ${name}`
+  const next = 'check that the original guest can boot, and that the backup includes its first disk'
+  throw failed('restore-unhealthy', where, { what, now: 'the restored guest was removed', next })
 }

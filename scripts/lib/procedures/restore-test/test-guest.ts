@@ -2,7 +2,13 @@
  * Restores, isolates and destroys the temporary guest of a restore test. This is the only kind of guest that quorate
  * ever destroys.
  */
-import { parseGuestConfig, type GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import {
+  parseGuestConfig,
+  findVolumeOwner,
+  isGuestVolumeKey,
+  parseGuestVolume,
+  type GuestConfigSetting,
+} from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { driveKeyPattern } from '../../../../renderers/shared/guests/disks.ts'
 import { failed, type FailureError } from '../../failure.ts'
 import { formatTestRestoreCommand } from '../../proxmox/restore-command.ts'
@@ -12,7 +18,7 @@ import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { queryPveBwlimitArgs } from '../../proxmox/limits.ts'
 import { runOrFail, queryOrFail, requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
-import { findUnsafeOptions } from './guest-config.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { RestorableBackup } from './find-backup.ts'
 
 export interface TestGuest extends Pick<PveClusterGuestSummary, 'node' | 'type' | 'vmid'> {
@@ -23,16 +29,12 @@ export interface TestGuest extends Pick<PveClusterGuestSummary, 'node' | 'type' 
 export const restoreTestTagPrefix = 'quorate-restore-test-'
 
 /** Fails if the VMID has been taken in the meantime. */
-export async function restoreTestGuest(
-  commands: HostCommandRunner,
-  testGuest: TestGuest,
-  backup: RestorableBackup,
-): Promise<void> {
-  const { node, vmid } = testGuest
-  const args = [...formatTestRestoreCommand(testGuest, backup), ...(await queryPveBwlimitArgs(commands, node))]
+export async function restoreTestGuest(hosts: HostCommands, guest: TestGuest, backup: RestorableBackup): Promise<void> {
+  const { commands } = hosts
+  const { node, vmid } = guest
+  const args = [...formatTestRestoreCommand(guest, backup), ...(await queryPveBwlimitArgs(commands, node))]
   const result = await commands.run(node, args)
-  if (result.exit !== 0 && !result.stdout.includes(`${vmid} already exists`))
-    await removeEmptyConfig(commands, testGuest)
+  if (result.exit !== 0 && !result.stdout.includes(`${vmid} already exists`)) await removeEmptyConfig(commands, guest)
   requireCommandSuccess(node, `restoring ${backup.volume}`, result)
 }
 
@@ -42,11 +44,8 @@ export async function restoreTestGuest(
  */
 async function removeEmptyConfig(commands: HostCommandRunner, testGuest: TestGuest): Promise<void> {
   const { exit, stdout } = await commands.query(testGuest.node, onConfigFile(testGuest, 'cat "$file"'))
-  if (
-    exit !== 0 ||
-    parseGuestConfig(stdout).current.some(({ key, value }) => key !== 'lock' && `${key}: ${value}` !== 'memory: 128')
-  )
-    return
+  const isStubLine = ({ key, value }: GuestConfigSetting) => key === 'lock' || `${key}: ${value}` === 'memory: 128'
+  if (exit !== 0 || !parseGuestConfig(stdout).current.every(isStubLine)) return
   await commands.run(testGuest.node, onConfigFile(testGuest, 'rm -f "$file"'))
 }
 
@@ -72,13 +71,32 @@ export async function isolateAndStartTestGuest(context: HostCommands, testGuest:
   const argv = [...onConfigFile(testGuest, deleteLinesScript), pattern]
   await runOrFail(commands, node, argv, 'isolating the restored guest')
   const remaining = findUnsafeOptions(await readTaggedConfig(commands, testGuest), vmid)
-  if (remaining.length > 0)
-    throw testGuestError(
-      testGuest,
-      `the restored guest is not isolated, because it still has ${remaining.join(', ')}`,
-      'the restored guest was not started',
-    )
+  const what = `the restored guest is not isolated, because it still has ${remaining.join(', ')}`
+  if (remaining.length > 0) throw testGuestError(testGuest, what, 'the restored guest was not started')
   await cluster.start(testGuest, 'starting the restored guest')
+}
+
+/**
+ * The options that give no access to anything outside the guest (pct.conf(5), qm.conf(5)). Options added by later
+ * versions are not trusted.
+ */
+const isolatedOptions = new Set(
+  `acpi agent arch balloon bios boot bootdisk cmode console cores cpu cpulimit cpuunits entrypoint env features hostname keyboard kvm localtime
+  lxc.idmap machine memory meta name numa onboot ostype protection scsihw smbios1 sockets swap tablet tags timezone tty unprivileged vcpus vga vmgenid`.split(
+    /\s+/,
+  ),
+)
+
+/**
+ * Returns the keys that could give access outside the guest: NICs, bind mounts, raw LXC options, hook scripts, devices,
+ * `args`, disks of other guests, and all unknown options. `vmid` is the VMID of the restored guest.
+ */
+export function findUnsafeOptions(config: readonly GuestConfigSetting[], vmid: number): readonly string[] {
+  const isIsolated = ({ key, value }: GuestConfigSetting) =>
+    isGuestVolumeKey(key)
+      ? findVolumeOwner(parseGuestVolume(value)) === vmid
+      : isolatedOptions.has(key) || (/^serial\d$/.test(key) && value === 'socket')
+  return unique(config.filter((line) => !isIsolated(line)).map(({ key }) => key))
 }
 
 export async function destroyTestGuest(context: HostCommands, testGuest: TestGuest): Promise<void> {
@@ -89,19 +107,12 @@ export async function destroyTestGuest(context: HostCommands, testGuest: TestGue
   await new Cluster(context, testGuest.node).destroy(testGuest)
 }
 
-async function readTaggedConfig(
-  commands: HostCommandRunner,
-  testGuest: TestGuest,
-): Promise<readonly GuestConfigSetting[]> {
-  const argv = onConfigFile(testGuest, 'cat "$file"')
-  const text = await queryOrFail(commands, testGuest.node, argv, "reading the restored guest's configuration")
+async function readTaggedConfig(commands: HostCommandRunner, guest: TestGuest): Promise<readonly GuestConfigSetting[]> {
+  const argv = onConfigFile(guest, 'cat "$file"')
+  const text = await queryOrFail(commands, guest.node, argv, "reading the restored guest's configuration")
   const { current } = parseGuestConfig(text)
-  if (current.some(({ key, value }) => key === 'tags' && value === testGuest.tag)) return current
-  throw testGuestError(
-    testGuest,
-    `guest ${testGuest.vmid} does not have this run's tag`,
-    'the guest was left unchanged',
-  )
+  if (current.some(({ key, value }) => key === 'tags' && value === guest.tag)) return current
+  throw testGuestError(guest, `guest ${guest.vmid} does not have this run's tag`, 'the guest was left unchanged')
 }
 
 /** Returns a command that runs the script with the guest's configuration file in $file. */
@@ -110,10 +121,7 @@ function onConfigFile(guest: TestGuest, script: string): readonly string[] {
   return ['sh', '-c', `file=\${QUORATE_ROOT-}/etc/pve/$1; ${script}`, 'sh', path]
 }
 
-function testGuestError(testGuest: TestGuest, what: string, now: string): FailureError {
-  return failed('restore-unsafe', testGuest.node, {
-    what,
-    now,
-    next: `check whether someone else is working on guest ${testGuest.vmid}, then run again`,
-  })
+function testGuestError({ node, vmid }: TestGuest, what: string, now: string): FailureError {
+  const next = `check whether someone else is working on guest ${vmid}, then run again`
+  return failed('restore-unsafe', node, { what, now, next })
 }

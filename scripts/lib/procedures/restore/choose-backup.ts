@@ -14,7 +14,7 @@ import {
   type StoredBackup,
 } from '../../proxmox/backups.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import type { RestoreContext } from './restore-context.ts'
+import type { RestoreContext } from './survey-guests.ts'
 
 export interface ChosenBackup extends StoredBackup {
   readonly config: readonly GuestConfigSetting[]
@@ -31,8 +31,7 @@ export async function chooseBackup(
   const { commands, nodes, backup: wanted, beforeMs = Infinity } = search
   const asked = unique([guest.node, ...nodes])
   const catalog = await listBackups(commands, asked, [guest.vmid])
-  const withVmid = selectBackupsByVmid(guest, catalog.backups)
-  const matching = withVmid.filter(({ createdAt }) => createdAt * 1000 < beforeMs)
+  const matching = selectBackupsByVmid(guest, catalog.backups).filter(({ createdAt }) => createdAt * 1000 < beforeMs)
   const candidates = await markBackupsWithoutKey(commands, matching[0]?.node ?? guest.node, matching)
   const requested = candidates.find(({ id }) => id === wanted)
   if (requested !== undefined) {
@@ -47,42 +46,31 @@ export async function chooseBackup(
     refuseShrunkenBackup(guest, backup, older)
     return { ...backup, config }
   }
-  throw backupNotFoundError(
-    search,
-    guest,
-    withVmid,
-    catalog.storages.some(({ isBackupServer }) => isBackupServer),
-    (await findUnlistedStorages(commands, catalog, asked)).map(({ why }) => why),
-  )
+  const unlisted = (await findUnlistedStorages(commands, catalog, asked)).map(({ why }) => why).join('; ')
+  const doubt = unlisted === '' ? '' : `, as far as backups can be listed: ${unlisted}`
+  const what = describeMissingBackup(search, guest) + doubt
+  throw refused('backup-not-found', guest.name, { what, next: adviseOnMissingBackup(search, guest, catalog) })
 }
 
-function refuseUnreadableStorage(
-  { backups, storages, unreadable }: BackupCatalog,
-  { name, node, backup }: OrderedGuest,
-  ignored: readonly string[],
-): void {
-  const isDefined = backup === undefined || storages.some(({ storage }) => storage === backup.storage)
-  const problems = [
-    ...unreadable.filter(({ storage }) => !ignored.includes(storage ?? '')).map((each) => `${each.node}: ${each.why}`),
-    ...(isDefined ? [] : [`no node has the storage "${backup.storage}"`]),
-  ]
+function refuseUnreadableStorage(catalog: BackupCatalog, guest: OrderedGuest, ignored: readonly string[]): void {
+  const { name, node, backup } = guest
+  const unreadable = catalog.unreadable.filter(({ storage }) => !ignored.includes(storage ?? ''))
+  const problems = unreadable.map((each) => `${each.node}: ${each.why}`)
+  const isDefined = backup === undefined || catalog.storages.some(({ storage }) => storage === backup.storage)
+  if (!isDefined) problems.push(`no node has the storage "${backup.storage}"`)
   if (problems.length === 0) return
   const fix = isDefined
     ? `mount the share or start its server, check "pvesm status" on ${node}, and run again`
     : `if the nodes were reinstalled, run "quorate rebuild", with --from if the lab does not define that storage; otherwise add or enable the storage and run again`
-  const other = backups[0] === undefined ? '' : `; or ${adviseOnOtherBackup(name, backups[0])}`
-  throw refused('backup-storage-unreadable', name, {
-    what: `not all backups of ${name} can be listed: ${problems.join('; ')}`,
-    next: fix + other,
-  })
+  const what = `not all backups of ${name} can be listed: ${problems.join('; ')}`
+  throw refused('backup-storage-unreadable', name, { what, next: fix + offerAlternative(name, catalog.backups[0]) })
 }
 
 type MarkedBackup = StoredBackup & { readonly lacksKey: boolean }
 
 function refuseMissingKey({ name }: OrderedGuest, backup: MarkedBackup, all: readonly MarkedBackup[]): void {
   const readable = all.find(({ lacksKey }) => !lacksKey)
-  const alternative = readable === undefined ? '' : `; or ${adviseOnOtherBackup(name, readable)}`
-  if (backup.lacksKey) throw createMissingKeyError(backup, name, alternative)
+  if (backup.lacksKey) throw createMissingKeyError(backup, name, offerAlternative(name, readable))
 }
 
 async function readConfigIfIntact(
@@ -113,34 +101,29 @@ function refuseShrunkenBackup({ name }: OrderedGuest, backup: StoredBackup, olde
   })
 }
 
-function backupNotFoundError(
-  { target, backup, beforeMs }: BackupSearch,
-  { name, vmid }: OrderedGuest,
-  [other]: readonly StoredBackup[],
-  hasBackupServer: boolean,
-  unlisted: readonly string[],
-): FailureError {
+function describeMissingBackup({ backup, beforeMs }: BackupSearch, { name, vmid }: OrderedGuest): string {
+  if (backup !== undefined) return `${backup} is not a backup of VMID ${vmid}`
   const time = beforeMs === undefined ? '' : ` from before ${new Date(beforeMs).toISOString()}`
-  const what =
-    backup === undefined
-      ? `no backup${time} has the VMID, type and name of ${name}`
-      : `${backup} is not a backup of VMID ${vmid}`
-  const doubt = unlisted.length === 0 ? '' : `, as far as backups can be listed: ${unlisted.join('; ')}`
+  return `no backup${time} has the VMID, type and name of ${name}`
+}
+
+function adviseOnMissingBackup({ target }: BackupSearch, guest: OrderedGuest, catalog: BackupCatalog): string {
+  const { name } = guest
   const plan = target.guests?.[name]
-  const remedies = [
-    other === undefined
-      ? 'make sure that the storage with its backups is defined, enabled and mounted, and run again'
-      : `to use the newest backup with its VMID, ${adviseOnOtherBackup(name, other)}`,
-    ...(other === undefined && hasBackupServer
-      ? [
-          "on the backup server, check that the storage's account is the owner of the backups, because it may not see others",
-        ]
-      : []),
+  const giveUp =
     plan === undefined || plan.existing === true
       ? `to give it up, create it again by hand or delete guests/${name}.yaml`
-      : `to start again without the data, add --create-empty ${name} to "quorate rebuild" or "quorate deploy"`,
-  ]
-  return refused('backup-not-found', name, { what: what + doubt, next: remedies.join('; ') })
+      : `to start again without the data, add --create-empty ${name} to "quorate rebuild" or "quorate deploy"`
+  const [other] = selectBackupsByVmid(guest, catalog.backups)
+  if (other !== undefined)
+    return `to use the newest backup with its VMID, ${adviseOnOtherBackup(name, other)}; ${giveUp}`
+  const mount = 'make sure that the storage with its backups is defined, enabled and mounted, and run again'
+  if (!catalog.storages.some(({ isBackupServer }) => isBackupServer)) return `${mount}; ${giveUp}`
+  return `${mount}; on the backup server, check that the storage's account is the owner of the backups, because it may not see others; ${giveUp}`
+}
+
+function offerAlternative(name: string, backup: StoredBackup | undefined): string {
+  return backup === undefined ? '' : `; or ${adviseOnOtherBackup(name, backup)}`
 }
 
 function adviseOnOtherBackup(name: string, { id }: StoredBackup): string {

@@ -7,7 +7,7 @@ import { addMissingNodeFiles, type ArchivedFile } from '../../hosts/client/recov
 import type { Operation } from '../../hosts/operations/operation.ts'
 import { fingerprintBackupKey } from '../../proxmox/backup-keys.ts'
 import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
-import type { RestoreContext } from './restore-context.ts'
+import type { RestoreContext } from './survey-guests.ts'
 
 export interface NodeArchive {
   readonly node: string
@@ -15,6 +15,8 @@ export interface NodeArchive {
   readonly name: string
   readonly files: readonly ArchivedFile[]
 }
+
+type NodeFileOperation = Operation<Pick<RestoreContext, 'session'>>
 
 /** Jobs, HA and replication are left out, because they would act on guests that are not back yet. */
 const neededPaths = [
@@ -26,16 +28,12 @@ const neededPaths = [
 ]
 
 /** `archives` are sorted newest first, so the newest version of a cluster-wide file wins. */
-export function planNodeFiles(
-  target: LabRendering,
-  archives: readonly NodeArchive[],
-): readonly Operation<Pick<RestoreContext, 'session'>>[] {
+export function planNodeFiles(target: LabRendering, archives: readonly NodeArchive[]): readonly NodeFileOperation[] {
   return archives.map(({ node, name, files: all }) => {
     const bundle = target.hosts[node]
     const findManaged = (path: string) => (bundle === undefined ? null : findBundleFileByPath(bundle, path))
-    const sections = parsePveSections(
-      all.find(({ path }) => path === '/etc/pve/storage.cfg')?.content.toString('latin1') ?? '',
-    )
+    const storageConfig = all.find(({ path }) => path === '/etc/pve/storage.cfg')
+    const sections = parsePveSections(storageConfig?.content.toString('latin1') ?? '')
     const storages = sections.filter(({ id }) => findManaged('/etc/pve/storage.cfg')?.entries?.[id] === undefined)
     // The keys of the nodes' own Ceph cluster do not fit a new one.
     const isExternalCephKey = (path: string) =>
@@ -45,13 +43,9 @@ export function planNodeFiles(
       parseBackupKeyPath(file.path) === undefined || findManaged(file.path) === null
         ? file
         : { ...file, path: replacedBackupKeyPath(fingerprintBackupKey(file.content.toString())) }
-    const files = all
-      .map(renameReplacedKey)
-      .filter(
-        ({ path }) =>
-          (neededPaths.some((pattern) => pattern.test(path)) || isExternalCephKey(path)) && findManaged(path) === null,
-      )
-      .map(disableFirewall)
+    const isNeeded = ({ path }: ArchivedFile) =>
+      (neededPaths.some((pattern) => pattern.test(path)) || isExternalCephKey(path)) && findManaged(path) === null
+    const files = all.map(renameReplacedKey).filter(isNeeded).map(disableFirewall)
     const items = [...storages.map(({ id }) => `the storage ${id}`), ...files.map(({ path }) => path)].join(', ')
     return {
       kind: 'restore-node-files',

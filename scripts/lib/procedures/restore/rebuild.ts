@@ -6,12 +6,11 @@ import type { Operation } from '../../hosts/operations/operation.ts'
 import { createOperationRunner } from '../../hosts/operations/runner.ts'
 import { listBackups } from '../../proxmox/backups.ts'
 import { refuseIfStopped } from '../../hosts/stop.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { planNodeFiles, type NodeArchive } from './node-files.ts'
-import type { GuestWhereabouts } from './plan-restore.ts'
+import { needsRestore, type GuestWhereabouts, type RestoreContext, type GuestSurvey } from './survey-guests.ts'
 import { listUnrestored, type RecoveryOutcome, type RecoveryTools } from './recovery.ts'
-import type { RestoreContext } from './restore-context.ts'
 import { createGuestOutcome, restoreGuests, type GuestRestoreOutcome } from './restore-guests.ts'
-import { needsRestore, refuseForeignGuests, type GuestSurvey } from './survey-guests.ts'
 
 export interface RebuildRequest {
   readonly apply: boolean
@@ -25,25 +24,26 @@ export interface RebuildRequest {
 export async function rebuildLab(tools: RecoveryTools, request: RebuildRequest): Promise<RecoveryOutcome> {
   const first = await tools.survey()
   refuseForeignGuests(first)
-  if (request.apply && !request.offForGood) {
-    const what =
-      "you have not confirmed that the old servers are permanently off; two copies of the lab would share addresses and prune each other's backups"
+  if (request.apply && !request.offForGood)
     throw refused('replace-unconfirmed', 'quorate rebuild', {
-      what,
+      what: "you have not confirmed that the old servers are permanently off; two copies of the lab would share addresses and prune each other's backups",
       next: 'make sure that they stay off, and run again with --off-for-good; to test the backups, use "quorate restore-test"',
     })
-  }
   const deployment = await tools.deploy(listUnrestored(first), [])
   // Once the cluster is up, a problem in one restored guest must not keep the others down.
   if (deployment === 5 || (deployment !== 0 && !hasBegun(first))) return { guests: [], deployment }
   const nodeFiles = await tools.onNodes((context, survey) => prepareNodes(context, survey, request))
   const result = await restoreInRounds(tools, request, first, deployment !== 0)
-  return {
-    ...result,
-    deployment: result.deployment ?? deployment,
-    nodeFiles,
-    otherBackups: await tools.onNodes(listBackupsOfOtherGuests, { apply: false }),
-  }
+  const otherBackups = await tools.onNodes(listBackupsOfOtherGuests, { apply: false })
+  return { ...result, deployment: result.deployment ?? deployment, nodeFiles, otherBackups }
+}
+
+export function refuseForeignGuests({ foreign }: GuestSurvey): void {
+  if (foreign.length === 0) return
+  throw refused('node-has-guests', unique(foreign.map(({ node }) => node)).join(', '), {
+    what: `a rebuild needs freshly installed nodes, but these have guests: ${foreign.map(({ vmid, node }) => `${vmid} on ${node}`).join(', ')}`,
+    next: 'for single guests run "quorate restore GUEST", for a dead node "quorate replace NODE", and to test the backups "quorate restore-test"',
+  })
 }
 
 function hasBegun({ guests }: GuestSurvey): boolean {
@@ -51,23 +51,15 @@ function hasBegun({ guests }: GuestSurvey): boolean {
 }
 
 /** Returns what was restored from the nodes' backups, or would be. */
-async function prepareNodes(
-  context: RestoreContext,
-  survey: GuestSurvey,
-  { archives }: RebuildRequest,
-): Promise<readonly string[]> {
+async function prepareNodes(context: RestoreContext, survey: GuestSurvey, request: RebuildRequest): Promise<string[]> {
   // A guest that has appeared since the first survey would be recorded as lost.
   refuseForeignGuests(survey)
   const runner = createOperationRunner(({ title, subject }) => refuseIfStopped(context, `${title} (${subject})`))
-  const operations = [
-    ...survey.guests.filter(({ record }) => record === undefined).map(recordAsLost),
-    ...planNodeFiles(context.target, archives),
-  ]
+  const unrecorded = survey.guests.filter(({ record }) => record === undefined)
+  const operations = [...unrecorded.map(recordAsLost), ...planNodeFiles(context.target, request.archives)]
   runner.setPlan(operations)
   if (context.apply) await runner.run(operations, context)
-  const notable = runner
-    .listRecords()
-    .filter(({ isRoutine, status }) => isRoutine !== true && status !== 'nothing-to-do')
+  const notable = runner.listRecords().filter(({ isRoutine, status }) => !isRoutine && status !== 'nothing-to-do')
   return notable.map(({ subject, title, done, status }) => `${subject}: ${status === 'done' ? done : title}`)
 }
 
@@ -114,9 +106,7 @@ async function restoreInRounds(
     if (!apply) return finish(null)
     const unrestored = listUnrestored(await tools.survey())
     const isToRestore = (name: string) => !createEmpty.includes(name) && unrestored.some((guest) => guest.name === name)
-    const creatable = unrestored.filter(
-      ({ name, after = [] }) => createEmpty.includes(name) && !after.some(isToRestore),
-    )
+    const creatable = unrestored.filter(({ name, after }) => createEmpty.includes(name) && !after?.some(isToRestore))
     const hasRestored = results.some(({ outcome }) => outcome === 'restored')
     // Only a deployment can create an empty guest, and the failed step may have needed that guest.
     if (creatable.length === 0 && (wouldRepeatFailure || !hasRestored)) return finish(null)
@@ -129,11 +119,8 @@ async function restoreInRounds(
 }
 
 /** The newest backup of each VMID that the lab does not have. */
-async function listBackupsOfOtherGuests(
-  { commands, nodes }: RestoreContext,
-  { guests }: GuestSurvey,
-): Promise<readonly string[]> {
-  const { backups } = await listBackups(commands, nodes)
+async function listBackupsOfOtherGuests(context: RestoreContext, { guests }: GuestSurvey): Promise<readonly string[]> {
+  const { backups } = await listBackups(context.commands, context.nodes)
   const others = backups.filter(({ vmid }) => vmid !== null && !guests.some(({ guest }) => guest.vmid === vmid))
   return [...new Map(others.toReversed().map(({ vmid, id }) => [vmid, id])).values()].toSorted()
 }

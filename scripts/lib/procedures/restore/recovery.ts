@@ -1,10 +1,15 @@
 /** Restores lost guests and then deploys, so that they get their files, pools, HA and backups. */
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import type { ExitCode } from '../../failure.ts'
-import type { DurationEstimate } from '../../rollout/typical-times.ts'
-import type { RestoreContext } from './restore-context.ts'
+import {
+  addDurations,
+  transferTime,
+  typicalTime,
+  variableTime,
+  type DurationEstimate,
+} from '../../rollout/typical-times.ts'
+import { needsRestore, type RestoreContext, type GuestSurvey } from './survey-guests.ts'
 import { restoreGuests, type GuestRestoreOutcome } from './restore-guests.ts'
-import { needsRestore, type GuestSurvey } from './survey-guests.ts'
 
 export interface RecoveryTools {
   /** Takes no lease. */
@@ -46,4 +51,21 @@ export function listUnrestored({ guests }: GuestSurvey): readonly OrderedGuest[]
 export function toRecoveryExitCode({ guests, deployment }: RecoveryOutcome): ExitCode {
   if (guests.some(({ failure }) => failure !== null)) return 4
   return deployment === 3 && guests.length > 0 ? 4 : (deployment ?? 0)
+}
+
+/** For a dry run. `deployments` are the estimates of those that come before the guests. */
+export function estimateRecovery(
+  lab: string,
+  guests: readonly GuestRestoreOutcome[],
+  deployments: readonly DurationEstimate[],
+): DurationEstimate {
+  // The operations of an unchecked guest can be planned only once its storages are online.
+  const restores = guests.map(({ guest, outcome, estimate }) =>
+    outcome === 'unchecked' ? estimateRestoreAndStart(guest) : estimate,
+  )
+  return addDurations([...deployments, ...restores, guests.length > 0 && variableTime('deployment', lab)])
+}
+
+export function estimateRestoreAndStart(guest: string): DurationEstimate {
+  return addDurations([transferTime('restore', guest), typicalTime('startGuests')])
 }

@@ -5,18 +5,30 @@ import { formatGibibytes } from '../../format-bytes.ts'
 import { transferTime, typicalTime } from '../../rollout/typical-times.ts'
 import { recordStartedRelocation } from '../../hosts/client/proxmox-guests.ts'
 import { writeRecoveryRecords, type RecoveryRecord } from '../../hosts/client/recovery.ts'
-import { requireCommandSuccess } from '../../hosts/command-runner.ts'
+import { requireCommandSuccess, runOrFail } from '../../hosts/command-runner.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
 import type { Operation } from '../../hosts/operations/operation.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { formatProtectCommand, formatRestoreCommand } from '../../proxmox/restore-command.ts'
 import { queryPveBwlimitArgs } from '../../proxmox/limits.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
+import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
+import { indexCoManagedFiles } from '../../hosts/state/setting-drift.ts'
+import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { ChosenBackup } from './choose-backup.ts'
-import type { RestoreContext } from './restore-context.ts'
-import { removePartialRestore, type RestoreSpace } from './restore-volumes.ts'
+import type { RestoreContext } from './survey-guests.ts'
+import { removePartialRestore, type RestoreSpace, type LeftoverVolume } from './restore-volumes.ts'
 
 export type RestoreOperation = Omit<Operation<RestoreContext>, 'subject' | 'hosts' | 'when'>
+
+export interface GuestRestore {
+  readonly guest: OrderedGuest
+  /** That of its backup. */
+  readonly config: readonly GuestConfigSetting[]
+  readonly record: RecoveryRecord
+}
 
 const progressIntervalMs = 20_000
 
@@ -47,13 +59,49 @@ export function discardEarlierAttempt(guest: OrderedGuest, record: RecoveryRecor
   }
 }
 
-/** `record` has the state "restoring", and is written before the first volume. */
-export function restoreBackup(
+/**
+ * The replicas of a lost guest share no snapshot with the restored disks, so replication would fail, and a failover
+ * would start the guest with their data.
+ */
+export async function planRenamingReplicas(
+  { commands, clock, target }: Pick<RestoreContext, 'commands' | 'clock' | 'target'>,
   guest: OrderedGuest,
-  backup: ChosenBackup,
-  space: readonly RestoreSpace[],
-  record: RecoveryRecord,
-): RestoreOperation {
+  leftovers: readonly LeftoverVolume[],
+): Promise<readonly RestoreOperation[]> {
+  const replicas = leftovers.filter(({ node }) => node !== guest.node)
+  if (replicas.length === 0) return []
+  const files = await readPmxcfsFiles(commands, guest.node, ['storage.cfg', 'replication.cfg'])
+  const isReplicated =
+    files.get('replication.cfg')?.includes(`local: ${guest.vmid}-`) === true ||
+    [...indexCoManagedFiles(Object.values(target.hosts))].some(
+      ([path, { entries }]) => isConfigOfGuest(path, guest.vmid) && entries?.['copies'] !== undefined,
+    )
+  const storages = parsePveSectionsById(files.get('storage.cfg') ?? '')
+  const renames: { node: string; from: string; to: string }[] = []
+  for (const { node, id } of replicas) {
+    const storage = storages.get(id.split(':')[0] ?? '')
+    if (!isReplicated || storage?.type !== 'zfspool') continue
+    const name = id.split(/[:/]/).at(-1)
+    const to = `${storage.get('pool')}/quorate-rescued-${Math.floor(clock.now() / 1000)}-${name}`
+    renames.push({ node, from: `${storage.get('pool')}/${name}`, to })
+  }
+  if (renames.length === 0) return []
+  const names = renames.map(({ node, to }) => `${to} on ${node}`).join(', ')
+  const run = async () => {
+    for (const { node, from, to } of renames) {
+      await runOrFail(commands, node, ['zfs', 'rename', from, to], `renaming ${from}`)
+      if (!/\/(vm|base)-[^/]+$/.test(from)) continue
+      // A thick zvol would keep the space reserved that its new replica needs.
+      await runOrFail(commands, node, ['zfs', 'set', 'refreservation=none', to], `removing the reservation of ${to}`)
+    }
+  }
+  const titles = { title: `keep its old replicas as ${names}`, done: `kept its old replicas as ${names}` }
+  return [{ kind: 'rename-replicas', ...titles, duration: typicalTime('hostCommands'), run }]
+}
+
+/** `record` has the state "restoring", and is written before the first volume. */
+export function restoreBackup(restore: GuestRestore, backup: ChosenBackup, space: RestoreSpace[]): RestoreOperation {
+  const { guest, record } = restore
   const { name, node, vmid } = guest
   return {
     kind: 'restore-guest',
@@ -99,11 +147,8 @@ function createProgressReporter(
     })
     for (const { storage, freeBytes, neededBytes } of space) {
       const written = freeBytes - (storages.find(({ id }) => id === storage)?.freeBytes ?? Number.NaN)
-      if (written >= 0)
-        reportProgress(
-          name,
-          `${formatGibibytes(written)} of at most ${formatGibibytes(neededBytes)} written to ${storage}`,
-        )
+      const detail = `${formatGibibytes(written)} of at most ${formatGibibytes(neededBytes)} written to ${storage}`
+      if (written >= 0) reportProgress(name, detail)
     }
   }
 }

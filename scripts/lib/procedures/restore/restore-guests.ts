@@ -5,10 +5,30 @@ import { estimateRunDuration } from '../../hosts/operations/durations.ts'
 import type { OperationRecord } from '../../hosts/operations/operation.ts'
 import { createOperationRunner } from '../../hosts/operations/runner.ts'
 import { refuseIfStopped } from '../../hosts/stop.ts'
-import { planGuestRestore, type GuestRestorePlan, type GuestWhereabouts } from './plan-restore.ts'
-import type { RestoreContext } from './restore-context.ts'
-import type { RestoreSpace } from './restore-volumes.ts'
-import { needsRestore } from './survey-guests.ts'
+import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import type { RecoveryRecord } from '../../hosts/client/recovery.ts'
+import { readBackupConfig } from '../../proxmox/backups.ts'
+import { Cluster } from '../../proxmox/cluster.ts'
+import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
+import { needsRestore, type GuestWhereabouts, type RestoreContext } from './survey-guests.ts'
+import {
+  checkRestoreStorages,
+  isPartialConfig,
+  isPartialVolume,
+  listLeftoverVolumes,
+  readGuestConfig,
+  refuseSurvivingVolumes,
+  type RestoreSpace,
+} from './restore-volumes.ts'
+import { chooseBackup, type ChosenBackup } from './choose-backup.ts'
+import {
+  discardEarlierAttempt,
+  protectBackup,
+  restoreBackup,
+  planRenamingReplicas,
+  type RestoreOperation,
+} from './restore-backup.ts'
+import { completeConfig, listGaps, startGuest } from './start-guest.ts'
 
 export interface GuestRestoreOutcome {
   readonly guest: string
@@ -58,7 +78,8 @@ export async function restoreGuests(
       queue.splice(awaited + 1, 0, found)
       continue
     }
-    const outcome: GuestRestoreOutcome = awaitsServer ? markAsUnchecked(result) : result
+    const outcome: GuestRestoreOutcome =
+      awaitsServer && isStorageOffline(result) ? { ...result, outcome: 'unchecked', failure: null } : result
     if (outcome.failure === null) missing.delete(outcome.guest)
     awaitsServer ||= outcome.outcome === 'planned' && found.guest.serves !== undefined
     outcomes.push(outcome)
@@ -70,24 +91,12 @@ function isStorageOffline({ failure }: GuestRestoreOutcome): boolean {
   return failure?.code === 'storage-unavailable' || failure?.code === 'backup-storage-unreadable'
 }
 
-function markAsUnchecked(result: GuestRestoreOutcome): GuestRestoreOutcome {
-  return isStorageOffline(result) ? { ...result, outcome: 'unchecked', failure: null } : result
-}
-
 export function createGuestOutcome(
   { guest }: GuestWhereabouts,
   outcome: GuestRestoreOutcome['outcome'],
 ): GuestRestoreOutcome {
-  return {
-    guest: guest.name,
-    vmid: guest.vmid,
-    outcome,
-    backup: null,
-    space: [],
-    lacks: [],
-    operations: [],
-    failure: null,
-  }
+  const { name, vmid } = guest
+  return { guest: name, vmid, outcome, backup: null, space: [], lacks: [], operations: [], failure: null }
 }
 
 async function restoreGuest(
@@ -103,22 +112,13 @@ async function restoreGuest(
   const checkForStop = () => refuseIfStopped(context, name)
   try {
     checkForStop()
-    refuseMissingDependencies(
-      name,
-      after.filter((each) => missing.has(each)),
-    )
-    const plan = await planGuestRestore(
-      context,
-      found,
-      [...missing.values()].flatMap(({ serves = [] }) => serves),
-    )
-    outcome = { ...outcome, ...describePlan(plan) }
-    const operations = plan.operations.map((each) => ({
-      ...each,
-      subject: name,
-      hosts: [name],
-      when: 'before-rollout' as const,
-    }))
+    const needed = after.filter((each) => missing.has(each))
+    refuseMissingDependencies(name, needed)
+    const offline = [...missing.values()].flatMap(({ serves = [] }) => serves)
+    const plan = await planGuestRestore(context, found, offline)
+    outcome = { ...outcome, backup: plan.backup && describeBackup(plan.backup), space: plan.space, lacks: plan.gaps }
+    const scope = { subject: name, hosts: [name], when: 'before-rollout' } as const
+    const operations = plan.operations.map((each) => ({ ...each, ...scope }))
     checkForStop()
     runner.setPlan(operations)
     if (context.apply) await runner.run(operations, context)
@@ -128,15 +128,15 @@ async function restoreGuest(
     const failure = { ...error.failure, now: describeState(name, runner.listRecords()) }
     outcome = { ...outcome, outcome: failure.code === 'guest-incomplete' ? 'incomplete' : 'failed', failure }
   }
-  const notable = runner.listRecords().filter(({ isRoutine }) => isRoutine !== true)
-  return {
-    ...outcome,
-    operations: notable.map(({ kind, title, done, status }) => ({
-      kind,
-      title: status === 'done' ? done : title,
-      outcome: status,
-    })),
-  }
+  const notable = runner
+    .listRecords()
+    .filter(({ isRoutine }) => isRoutine !== true)
+    .map(({ kind, title, done, status }) => ({ kind, title: status === 'done' ? done : title, outcome: status }))
+  return { ...outcome, operations: notable }
+}
+
+function describeBackup({ id, createdAt, sizeBytes }: ChosenBackup): GuestRestoreOutcome['backup'] {
+  return { volume: id, createdAt: new Date(createdAt * 1000).toISOString(), sizeBytes }
 }
 
 /** Lets the same command run again after some of its guests have failed. */
@@ -152,26 +152,89 @@ function refuseMissingDependencies(name: string, needed: readonly string[]): voi
   throw refused('guest-dependency-missing', name, { what: `${name} needs ${needed.join(', ')}`, next })
 }
 
-function describePlan({
-  backup,
-  space,
-  gaps,
-}: GuestRestorePlan): Pick<GuestRestoreOutcome, 'backup' | 'space' | 'lacks'> {
-  return {
-    backup: backup && {
-      volume: backup.id,
-      createdAt: new Date(backup.createdAt * 1000).toISOString(),
-      sizeBytes: backup.sizeBytes,
-    },
-    space,
-    lacks: gaps,
-  }
-}
-
 function describeState(name: string, records: readonly OperationRecord[]): string {
   if (records.length === 0) return `nothing was changed for ${name}`
   const hasDisks = records.every(({ kind, status }) => kind !== 'restore-guest' || status === 'done')
   return hasDisks
     ? `the backup of ${name} has been restored, and the next run continues from there`
     : `${name} is not restored yet, and its backups are intact`
+}
+
+export interface GuestRestorePlan {
+  /** Null if an earlier run has restored it. */
+  readonly backup: ChosenBackup | null
+  readonly space: readonly RestoreSpace[]
+  readonly gaps: readonly string[]
+  readonly operations: readonly RestoreOperation[]
+}
+
+/** Plans what is left to do, or throws a FailureError. Changes nothing. `offline` is as for `chooseBackup`. */
+export async function planGuestRestore(
+  context: RestoreContext,
+  found: GuestWhereabouts,
+  offline: readonly string[],
+): Promise<GuestRestorePlan> {
+  const { record } = found
+  const guest = { ...found.guest, node: found.node ?? found.guest.node }
+  refuseUnreachableNode(context, found, guest.node)
+  if (found.node === null) return await planFromBackup(context, found, offline)
+  const current = await readGuestConfig(context.commands, guest)
+  if (current === null || (record?.state !== 'restoring' && record?.state !== 'stopped')) {
+    const next = `to look into a backup, restore it under another VMID in the web interface; to check it, run "quorate restore-test ${guest.name}"`
+    const what = `${guest.node} has a guest with VMID ${guest.vmid}, and a restore never overwrites one`
+    throw refused('guest-exists', guest.name, { what, next })
+  }
+  const isRestoring = record.state === 'restoring'
+  if (isRestoring && isPartialConfig(current)) return await planFromBackup(context, found, offline)
+  refuseOpenWork(context.openWork, { ...context, hosts: [guest.node], guest: guest.name })
+  const config =
+    record.backup === undefined ? current : await readBackupConfig(context.commands, guest.node, record.backup)
+  const restore = { guest, config, record }
+  const operations = isRestoring ? [completeConfig(restore), startGuest(restore)] : [startGuest(restore)]
+  return { backup: null, space: [], gaps: await listGaps(context, restore), operations }
+}
+
+function refuseUnreachableNode({ nodes }: RestoreContext, found: GuestWhereabouts, node: string): void {
+  if (nodes.includes(node)) return
+  const { name } = found.guest
+  const isLost = found.node === null
+  const what = `${name} ${isLost ? 'belongs' : 'is not missing, but'} on ${node}, which does not answer`
+  const other = isLost ? `change "node" in guests/${name}.yaml` : `run "quorate replace ${node}" if it is lost for good`
+  throw refused('host-unreachable', name, { what, next: `bring ${node} back online, or ${other}` })
+}
+
+async function planFromBackup(
+  context: RestoreContext,
+  { guest: lost, record: earlier }: GuestWhereabouts,
+  offline: readonly string[],
+): Promise<GuestRestorePlan> {
+  const listLeftovers = async (candidate: OrderedGuest) =>
+    (await listLeftoverVolumes(context, candidate)).filter((volume) => !isPartialVolume(earlier, volume))
+  const backup = await chooseBackup(context, lost, offline).catch(async (error: unknown) => {
+    if (error instanceof FailureError && error.failure.code === 'backup-not-found')
+      refuseSurvivingVolumes(lost, null, await listLeftovers(lost))
+    throw error
+  })
+  // Only the backup's node may be able to read it. The deployment then migrates the guest.
+  const guest = { ...lost, node: backup.node }
+  refuseOpenWork(context.openWork, { ...context, hosts: [guest.node], guest: guest.name })
+  // The storages must be online before the survivors are listed, or those would later count as partial volumes.
+  const space = await checkRestoreStorages(context, guest, backup)
+  const leftovers = await listLeftovers(guest)
+  if (!context.beside.includes(guest.name)) refuseSurvivingVolumes(guest, backup, leftovers)
+  const others = leftovers.filter(({ node }) => node === guest.node).map(({ id }) => id)
+  const resource = await new Cluster(context, guest.node).readHaResource(guest.vmid)
+  const record: RecoveryRecord = {
+    state: 'restoring',
+    isRebuild: earlier?.isRebuild === true && earlier.state !== 'done',
+    backup: backup.id,
+    pausesHa: (resource?.ha ?? 'ignored') !== 'ignored' || earlier?.pausesHa === true,
+    target: { node: guest.node, storages: space.map(({ storage }) => storage), others },
+  }
+  const restore = { guest, config: backup.config, record }
+  const operations = backup.isProtected ? [] : [protectBackup(guest, backup)]
+  if (earlier?.state === 'restoring') operations.push(discardEarlierAttempt(guest, earlier))
+  operations.push(...(await planRenamingReplicas(context, guest, leftovers)))
+  operations.push(restoreBackup(restore, backup, space), completeConfig(restore), startGuest(restore))
+  return { backup, space, gaps: await listGaps(context, restore), operations }
 }

@@ -18,7 +18,7 @@ import { listNodeStorages, listStorageVolumes } from '../../proxmox/storages.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import { runOrFail } from '../../hosts/command-runner.ts'
 import type { ChosenBackup } from './choose-backup.ts'
-import type { RestoreContext } from './restore-context.ts'
+import type { RestoreContext } from './survey-guests.ts'
 
 export interface RestoreSpace extends StorageNeed {
   readonly freeBytes: number
@@ -33,7 +33,7 @@ export async function checkRestoreStorages(
   { commands, storage: chosen }: Pick<RestoreContext, 'commands' | 'storage'>,
   { name, node, tool, vmid }: OrderedGuest,
   backup: ChosenBackup,
-): Promise<readonly RestoreSpace[]> {
+): Promise<RestoreSpace[]> {
   const storages = await listNodeStorages(commands, node)
   const otherStorageAdvice = `or choose another storage: quorate restore ${name} --storage STORAGE --apply`
   const needs = listRestoreNeeds(backup.config, vmid, chosen)
@@ -41,10 +41,8 @@ export async function checkRestoreStorages(
     const found = storages.find(({ id, content }) => id === storage && content.includes(kindOf({ tool }).content))
     if (found?.isActive === true) return { storage, neededBytes, freeBytes: found.freeBytes || 0 }
     const what = `${name} needs the storage "${storage}", which is ${found === undefined ? 'not defined for its disks' : 'offline'} on ${node}`
-    throw refused('storage-unavailable', name, {
-      what,
-      next: `${adviseOnStorage(found?.type)}, and run again; ${otherStorageAdvice}`,
-    })
+    const next = `${adviseOnStorage(found?.type)}, and run again; ${otherStorageAdvice}`
+    throw refused('storage-unavailable', name, { what, next })
   })
   const freeBytes = space.reduce((sum, each, index) => sum + (needs[index]!.getsData ? each.freeBytes : 0), 0)
   // Proxmox Backup Server reports the full size of a VM's disks, and not that of its data.
@@ -60,19 +58,17 @@ function adviseOnStorage(type: string | undefined): string {
 }
 
 /** Lists the disks with the guest's VMID on all online storages. A shared storage is read on the guest's node. */
-export async function listLeftoverVolumes(
-  { commands, nodes }: Pick<RestoreContext, 'commands' | 'nodes'>,
-  guest: OrderedGuest,
-): Promise<readonly LeftoverVolume[]> {
+export async function listLeftoverVolumes(context: RestoreContext, guest: OrderedGuest): Promise<LeftoverVolume[]> {
+  const { commands, nodes } = context
+  const { vmid } = guest
   const found = await mapConcurrently(nodes, async (node) => {
     const storages = (await listNodeStorages(commands, node)).filter(
       ({ isActive, isShared, content }) =>
         isActive && (!isShared || node === guest.node) && (content.includes('images') || content.includes('rootdir')),
     )
-    const lists = await mapConcurrently(storages, ({ id }) =>
-      listStorageVolumes(commands, node, id, { vmid: guest.vmid }),
-    )
-    return lists.flat().flatMap(({ id, vmid }) => (vmid === guest.vmid && !isBackupVolume(id) ? [{ node, id }] : []))
+    const lists = await mapConcurrently(storages, ({ id }) => listStorageVolumes(commands, node, id, { vmid }))
+    const disks = lists.flat().filter((volume) => volume.vmid === vmid && !isBackupVolume(volume.id))
+    return disks.map(({ id }) => ({ node, id }))
   })
   return found.flat()
 }
@@ -88,7 +84,8 @@ export async function listSurvivingSharedDisks(
   { isRebuild }: RecoveryRecord,
 ): Promise<readonly GuestDisk[]> {
   const found = await mapConcurrently(isRebuild === true ? [] : listDisks(config), async (disk) => {
-    const [owner, { storage = '' }] = [findOtherOwner(disk, vmid), disk]
+    const { storage = '' } = disk
+    const owner = findOtherOwner(disk, vmid)
     if (owner === undefined || (await readPmxcfsFiles(commands, node, [`quorate/recovery/${owner}`])).size > 0)
       return []
     if (!(await listNodeStorages(commands, node)).some(({ id, isActive }) => id === storage && isActive)) return []
@@ -113,17 +110,13 @@ export function refuseSurvivingVolumes(
   const { name, tool, vmid } = guest
   const node = leftovers.some((each) => each.node === guest.node) ? guest.node : first.node
   const path = `/etc/pve/${pmxcfsGuestPath({ ...guest, node })}`
-  const remedies =
+  const what = `volumes of ${name} have survived, and may be newer than its backups, or stale replicas: ${leftovers.map((each) => `${each.id} on ${each.node}`).join(', ')}`
+  const beside = `to restore the backup beside them, add --beside ${name}; replicas on other nodes are kept under another name`
+  const next =
     backup === null
-      ? [`to use them, write the guest's configuration to ${path}, for example from a node backup, and run again`]
-      : [
-          `to use them, run on ${node}: pvesm extractconfig ${backup.id} >${path} && ${tool} start ${vmid}`,
-          `to restore the backup beside them, add --beside ${name}; replicas on other nodes are kept under another name`,
-        ]
-  throw refused('guest-conflict', name, {
-    what: `volumes of ${name} have survived, and may be newer than its backups, or stale replicas: ${leftovers.map((each) => `${each.id} on ${each.node}`).join(', ')}`,
-    next: remedies.join('; '),
-  })
+      ? `to use them, write the guest's configuration to ${path}, for example from a node backup, and run again`
+      : `to use them, run on ${node}: pvesm extractconfig ${backup.id} >${path} && ${tool} start ${vmid}; ${beside}`
+  throw refused('guest-conflict', name, { what, next })
 }
 
 /** Null if the guest's node does not have it. */
@@ -143,16 +136,17 @@ export function isPartialConfig(config: readonly GuestConfigSetting[]): boolean 
 
 /** Removes nothing, and returns false, if the VMID belongs to a complete guest by now. */
 export async function removePartialRestore(
-  { commands, clock }: Pick<RestoreContext, 'commands' | 'clock'>,
+  context: RestoreContext,
   lost: OrderedGuest,
   record: RecoveryRecord,
 ): Promise<boolean> {
+  const { commands } = context
   const guest = { ...lost, node: record.target?.node ?? lost.node }
   const { node } = guest
   const config = await readGuestConfig(commands, guest)
   if (config !== null && !isPartialConfig(config)) return false
-  for (const volume of await listLeftoverVolumes({ commands, nodes: [node] }, guest))
-    if (isPartialVolume(record, volume)) await new Cluster({ commands, clock }, node).freeVolume(node, volume.id)
+  for (const volume of await listLeftoverVolumes({ ...context, nodes: [node] }, guest))
+    if (isPartialVolume(record, volume)) await new Cluster(context, node).freeVolume(node, volume.id)
   // Destroying the guest would also take it out of its pool, and remove its permissions.
   const args = ['sh', '-c', 'rm "${QUORATE_ROOT-}/etc/pve/$1"', 'sh', pmxcfsGuestPath(guest)]
   if (config !== null) await runOrFail(commands, node, args)

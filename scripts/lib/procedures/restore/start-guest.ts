@@ -9,7 +9,7 @@ import { listLabDiskKeys } from '../../bundle/guests/guest-disks.ts'
 import { refused } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { markGuestsAsCreated, writeVendorFiles } from '../../hosts/client/proxmox-guests.ts'
-import { configureRestoredGuest, writeRecoveryRecords, type RecoveryRecord } from '../../hosts/client/recovery.ts'
+import { configureRestoredGuest, writeRecoveryRecords } from '../../hosts/client/recovery.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
 import { describeMissingDisks, listBindMounts } from '../../proxmox/restore-command.ts'
 import { kindOf, isNamedAs } from '../../proxmox/guest-kinds.ts'
@@ -23,40 +23,31 @@ import { refuseUnavailableDevices } from '../../deploy/refusals/node-resources.t
 import { queryNodeDevices } from '../../proxmox/guests/passthrough/node-devices.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
-import type { RestoreOperation } from './restore-backup.ts'
-import type { RestoreContext } from './restore-context.ts'
+import type { RestoreOperation, GuestRestore } from './restore-backup.ts'
+import type { RestoreContext } from './survey-guests.ts'
 import { listSurvivingSharedDisks } from './restore-volumes.ts'
-
-type Config = readonly GuestConfigSetting[]
 
 const bootSeconds = 300
 const hasDataScript = 'path=${QUORATE_ROOT-}$1; [ -e "$path" ] && [ -n "$(ls -A "$path" | head -n 1)" ]'
 
-/** Says what the guest would miss if it started now. `config` is that of its backup. */
-export async function listGaps(
-  { commands, target }: Pick<RestoreContext, 'commands' | 'target'>,
-  guest: OrderedGuest,
-  config: Config,
-  record: RecoveryRecord,
-): Promise<readonly string[]> {
+/** Says what the guest would miss if it started now. */
+export async function listGaps({ commands, target }: RestoreContext, restore: GuestRestore): Promise<string[]> {
+  const { guest, config, record } = restore
   const { name, node, tool, vmid } = guest
-  const { isRebuild = false } = record
-  const reattached = [
-    ...Object.values(target.passthrough?.[name]?.disks ?? {}),
-    ...(await listSurvivingSharedDisks(commands, guest, config, record)).map(({ source }) => source),
-  ]
+  const shared = await listSurvivingSharedDisks(commands, guest, config, record)
+  const reattached = [...Object.values(target.passthrough?.[name]?.disks ?? {}), ...shared.map(({ source }) => source)]
   const labDisks = listLabDiskKeys(parseGuestLines(Object.values(findLabEntries(target, vmid)).join('')), tool)
   const gaps = [...describeMissingDisks(config, vmid, reattached, [...labDisks.keys()])]
   for (const { source } of listBindMounts(config))
     if ((await commands.query(node, ['sh', '-c', hasDataScript, 'sh', source])).exit !== 0)
       gaps.push(`the bind-mounted ${source} is not in the backup, and is missing or empty on ${node}`)
-  if (!isRebuild || !config.some(({ key, value }) => key.startsWith('net') && /\bfirewall=1/.test(value))) return gaps
+  const usesFirewall = config.some(({ key, value }) => key.startsWith('net') && /\bfirewall=1/.test(value))
+  if (!record.isRebuild || !usesFirewall) return gaps
   const paths = [`firewall/${vmid}.fw`, 'firewall/cluster.fw']
   const files = await readPmxcfsFiles(commands, node, paths)
   const [own, cluster] = paths.map((path) => /^\s*enable:\s*[1-9]/im.test(files.get(path) ?? ''))
-  return own && !cluster
-    ? [...gaps, "its firewall rules have no effect until you enable the datacenter's firewall"]
-    : gaps
+  if (own && !cluster) gaps.push("its firewall rules have no effect until you enable the datacenter's firewall")
+  return gaps
 }
 
 function findLabEntries({ hosts }: RestoreContext['target'], vmid: number): Readonly<Record<string, string>> {
@@ -65,7 +56,7 @@ function findLabEntries({ hosts }: RestoreContext['target'], vmid: number): Read
 }
 
 /** Adds what the restore command has left out or copied, except "onboot" and "protection". */
-export function completeConfig(guest: OrderedGuest, config: Config, record: RecoveryRecord): RestoreOperation {
+export function completeConfig({ guest, config, record }: GuestRestore): RestoreOperation {
   const { name, node, vmid } = guest
   const { nameKey } = kindOf(guest)
   const hasOldName = !isNamedAs(config.find(({ key }) => key === nameKey)?.value, vmid, name)
@@ -78,17 +69,17 @@ export function completeConfig(guest: OrderedGuest, config: Config, record: Reco
     async run(context) {
       const shared = await listSurvivingSharedDisks(context.commands, guest, config, record)
       const mounts = [...listBindMounts(config), ...shared].map(({ key }) => key)
-      await setOptions(context, guest, [
-        ...config.filter(({ key }) => mounts.includes(key)),
-        ...(hasOldName ? [{ key: nameKey, value: name }] : []),
-      ])
+      const options = formatOptions(config, mounts)
+      if (hasOldName) options.push(`--${nameKey}`, name)
+      await new Cluster(context, node).configure(guest, options, `configuring ${name}`)
       if (context.target.guests?.[name] !== undefined) await markGuestsAsCreated(context.session, node, [[vmid, name]])
       await writeRecoveryRecords(context.session, node, [[vmid, { ...record, state: 'stopped' }]])
     },
   }
 }
 
-export function startGuest(guest: OrderedGuest, config: Config, record: RecoveryRecord): RestoreOperation {
+export function startGuest(restore: GuestRestore): RestoreOperation {
+  const { guest, config, record } = restore
   const { name, node, vmid } = guest
   return {
     kind: 'start-restored-guest',
@@ -98,13 +89,12 @@ export function startGuest(guest: OrderedGuest, config: Config, record: Recovery
     async run(context) {
       const { commands, session } = context
       const { isRunning } = await queryGuestPower(commands, guest)
-      if (!context.acceptIncomplete.includes(name))
-        await refuseGaps(context, guest, await listGaps(context, guest, config, record))
+      if (!context.acceptIncomplete.includes(name)) await refuseGaps(context, guest, await listGaps(context, restore))
       if (!isRunning && record.isRebuild === true) await refuseAddressInUse(context, guest)
       // On a new server, the same address or disk may be the node's own.
       if (context.target.passthrough?.[name] !== undefined)
         refuseUnavailableDevices(context.target, name, node, await queryNodeDevices(commands, node), true)
-      await applyLabSettings(context, guest, config)
+      await applyLabSettings(context, restore)
       const isTemplate = config.some(({ key, value }) => key === 'template' && value === '1')
       context.reportProgress(name, `starting on ${node}`)
       if (!isRunning && !isTemplate) await new Cluster(context, node).start(guest, `starting ${name}`)
@@ -115,12 +105,9 @@ export function startGuest(guest: OrderedGuest, config: Config, record: Recovery
   }
 }
 
-async function refuseGaps(
-  { session, target }: RestoreContext,
-  { name, node, vmid }: OrderedGuest,
-  gaps: readonly string[],
-): Promise<void> {
+async function refuseGaps({ session, target }: RestoreContext, guest: OrderedGuest, gaps: string[]): Promise<void> {
   if (gaps.length === 0) return
+  const { name, node, vmid } = guest
   const otherJobs = listJobsCoveringGuest(await readPveConfigFiles(session, node), String(vmid), node)
     .filter((job) => !isLabBackupJob(target, job))
     .map(({ id }) => `; until then, keep ${vmid} out of the backup job ${id}, which is not part of the lab`)
@@ -129,18 +116,15 @@ async function refuseGaps(
   throw refused('guest-incomplete', name, { what, next })
 }
 
-async function refuseAddressInUse(
-  { commands }: RestoreContext,
-  { name, node, addresses }: OrderedGuest,
-): Promise<void> {
+async function refuseAddressInUse(context: RestoreContext, { name, node, addresses }: OrderedGuest): Promise<void> {
   for (const address of addresses) {
-    if ((await commands.query(node, ['ping', '-c', '1', '-W', '2', address])).exit !== 0) continue
+    if ((await context.commands.query(node, ['ping', '-c', '1', '-W', '2', address])).exit !== 0) continue
     const next = `switch off the machine that has this address, which may be the old ${name}, and run again`
     throw refused('address-in-use', name, { what: `${name} was not started, because ${address} already answers`, next })
   }
 }
 
-async function applyLabSettings(context: RestoreContext, guest: OrderedGuest, config: Config): Promise<void> {
+async function applyLabSettings(context: RestoreContext, { guest, config }: GuestRestore): Promise<void> {
   const { session, target } = context
   const { name, node, vmid } = guest
   const entries = findLabEntries(target, vmid)
@@ -149,28 +133,20 @@ async function applyLabSettings(context: RestoreContext, guest: OrderedGuest, co
   if (lines.length > 0) await configureRestoredGuest(session, guest, lines, listMovedNics(view, Object.keys(entries)))
   const absentKeys = ['onboot', 'protection'].filter((key) => entries[key] === undefined)
   const unset = absentKeys.filter((key) => config.every((each) => each.key !== key))
-  await setOptions(context, guest, [
-    ...config.filter(({ key }) => absentKeys.includes(key)),
-    ...(unset.length === 0 ? [] : [{ key: 'delete', value: unset.join(',') }]),
-  ])
+  const options = formatOptions(config, absentKeys)
+  if (unset.length > 0) options.push('--delete', unset.join(','))
+  await new Cluster(context, node).configure(guest, options, `configuring ${name}`)
   const vendorData = target.guests?.[name]?.vendorData
   if (vendorData !== undefined) await writeVendorFiles(session, node, 'known', [{ vmid, ...vendorData }])
 }
 
-async function setOptions(
-  context: RestoreContext,
-  guest: OrderedGuest,
-  options: readonly Pick<GuestConfigSetting, 'key' | 'value'>[],
-): Promise<void> {
-  const args = options.flatMap(({ key, value }) => [`--${key}`, value])
-  await new Cluster(context, guest.node).configure(guest, args, `configuring ${guest.name}`)
+function formatOptions(config: readonly GuestConfigSetting[], keys: readonly string[]): string[] {
+  return config.filter(({ key }) => keys.includes(key)).flatMap(({ key, value }) => [`--${key}`, value])
 }
 
 /** Logs in only if the lab has files for the guest. A storage that stays offline stops only the guests that use it. */
-async function waitUntilUsable(
-  { session, commands, clock, target }: RestoreContext,
-  { name, node, serves = [] }: OrderedGuest,
-): Promise<void> {
+async function waitUntilUsable(context: RestoreContext, { name, node, serves = [] }: OrderedGuest): Promise<void> {
+  const { session, commands, clock, target } = context
   const hasFiles = target.hosts[name]?.parts.length !== 0
   const problem = hasFiles ? await waitForLogin({ session, clock }, name, { seconds: bootSeconds }) : null
   if (problem !== null) {

@@ -1,15 +1,47 @@
-/** Finds out which guests the nodes have, and how far the recovery of the others has got. Changes nothing. */
+/** What a restore starts from: its options, the guests that the nodes have, and how far the others have got. */
 import { runsProxmox } from '../../../../renderers/renderer.ts'
-import { refused } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
-import { collectRecoveries, unfinishedStates } from '../../hosts/open-work/list.ts'
+import { collectRecoveries, unfinishedStates, type OpenWork } from '../../hosts/open-work/list.ts'
 import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
 import { refuseUnreachableHosts } from '../../hosts/state/readiness.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
-import type { GuestWhereabouts } from './plan-restore.ts'
-import type { RestoreContext } from './restore-context.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
+import type { StopConditions } from '../../hosts/stop.ts'
+import type { Hosts } from '../../hosts/hosts.ts'
+import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import type { RecoveryRecord } from '../../hosts/client/recovery.ts'
+
+export interface RestoreChoices {
+  /** Use the newest backup before this time, in milliseconds. */
+  readonly beforeMs?: number
+  /** Use the backup with this volume ID. */
+  readonly backup?: string
+  /** Put all volumes on this storage. */
+  readonly storage?: string
+  /** The guests to restore although volumes with their VMID exist. */
+  readonly beside: readonly string[]
+  /** The guests to start although they lack something. */
+  readonly acceptIncomplete: readonly string[]
+}
+
+export interface RestoreContext extends Hosts, RestoreChoices, Required<GuestNameHistory>, StopConditions {
+  readonly target: LabRendering
+  readonly apply: boolean
+  /** The nodes that have answered. */
+  readonly nodes: readonly string[]
+  readonly command: 'restore' | 'rebuild'
+  readonly openWork: readonly OpenWork[]
+  readonly reportProgress: (host: string, detail: string) => void
+}
+
+export interface GuestWhereabouts {
+  readonly guest: OrderedGuest
+  /** The node that has a guest with its VMID, or null. */
+  readonly node: string | null
+  readonly record: RecoveryRecord | undefined
+}
 
 export interface GuestSurvey {
   /** The nodes that have answered. */
@@ -30,29 +62,17 @@ export async function surveyGuests(
   const inspection = await inspectHostsConcurrently(session, { ...target, hosts: {} }, nodes)
   refuseUnreachableHosts(inspection, target, without, command)
   const oneNodePerCluster = new Map([...inspection.facts.values()].map((fact) => [pmxcfsInstanceId(fact), fact.host]))
-  const existing = (
-    await mapConcurrently([...oneNodePerCluster.values()], (node) => listClusterGuests(commands, node))
-  ).flat()
+  const clusters = await mapConcurrently([...oneNodePerCluster.values()], (node) => listClusterGuests(commands, node))
+  const existing = clusters.flat()
   const recoveries = collectRecoveries(inspection.facts)
   const guests = (target.guestOrder ?? []).map((guest) => {
     const recovery = recoveries.get(guest.vmid)
-    return {
-      guest,
-      node: existing.find(({ vmid }) => vmid === guest.vmid)?.node ?? recovery?.node ?? null,
-      record: recovery?.record,
-    }
+    const node = existing.find(({ vmid }) => vmid === guest.vmid)?.node ?? recovery?.node ?? null
+    return { guest, node, record: recovery?.record }
   })
   return { nodes, guests, foreign: existing.filter(({ vmid }) => recoveries.get(vmid)?.record.isRebuild !== true) }
 }
 
 export function needsRestore({ node, record }: GuestWhereabouts): boolean {
   return node === null || (record !== undefined && unfinishedStates.includes(record.state))
-}
-
-export function refuseForeignGuests({ foreign }: GuestSurvey): void {
-  if (foreign.length === 0) return
-  throw refused('node-has-guests', unique(foreign.map(({ node }) => node)).join(', '), {
-    what: `a rebuild needs freshly installed nodes, but these have guests: ${foreign.map(({ vmid, node }) => `${vmid} on ${node}`).join(', ')}`,
-    next: 'for single guests run "quorate restore GUEST", for a dead node "quorate replace NODE", and to test the backups "quorate restore-test"',
-  })
 }

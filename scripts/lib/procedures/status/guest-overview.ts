@@ -5,13 +5,6 @@ import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-gu
 import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import { rateBackups, type BackupRating, type BackupState } from '../restore/rate-backups.ts'
-import {
-  assessRebuildReadiness,
-  queryRebuildEvidence,
-  type RebuildReadiness,
-  type SecretsReader,
-} from '../restore/rebuild-readiness.ts'
 import { kindOf, pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
 import { queryGuestPower } from '../../proxmox/guest-power.ts'
 import { listClusterGuests, describeHaError } from '../../proxmox/guests.ts'
@@ -24,6 +17,15 @@ import { toGuestState, type GuestState, type OtherGuestStatus } from '../../prox
 import type { InspectionWithStoppedGuests } from '../../proxmox/guests/stopped-guests.ts'
 import { nullForFailure } from '../../failure.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+import {
+  rateBackups,
+  assessRebuildReadiness,
+  queryBackupEvidence,
+  type BackupRating,
+  type BackupState,
+  type RebuildReadiness,
+  type SecretsReader,
+} from './rebuild-readiness.ts'
 
 export interface GuestOverview extends GuestState {
   readonly vmid: number
@@ -67,7 +69,7 @@ export async function queryGuestsAndBackups(
   const found = await findGuests(commands, target, inspection, nodes)
   if (found.length === 0) return { guests: [], rebuild: null, live: [] }
   const absentNodes = [...inspection.unreachable.keys()].filter((host) => runsProxmox(target.hosts[host]))
-  const evidence = await queryRebuildEvidence(commands, target, nodes, absentNodes, readSecrets)
+  const evidence = await queryBackupEvidence({ commands, target, facts: nodes, absentNodes, readSecrets })
   const rated = await mapConcurrently(found, async (guest) => {
     const owner = { ...guest, name: guest.row.isInLab ? guest.row.name : null }
     // A node that stops answering now must not end the whole report.
