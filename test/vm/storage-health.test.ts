@@ -4,7 +4,7 @@
  */
 import * as assert from 'uvu/assert'
 import { notify } from '../../renderers/notify/index.ts'
-import { updateAndRebootShellScript } from '../../scripts/lib/procedures/upkeep/host-status.ts'
+import { updateAndRebootShellScript } from '../../scripts/lib/procedures/upkeep/upkeep-script.ts'
 import { sequentialSuite } from '../proxmox/harness/sequential-suite.ts'
 import { buildAlertLab, withTargets } from '../renderers/notify/lab.ts'
 import { requireValidLabState } from '../settings/state.ts'

@@ -4,7 +4,7 @@
  */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { updateAndRebootShellScript } from '../../../scripts/lib/procedures/upkeep/host-status.ts'
+import { updateAndRebootShellScript } from '../../../scripts/lib/procedures/upkeep/upkeep-script.ts'
 import { testWithFakeCluster, type FakeProxmoxCluster } from '../labs/fake-cluster.ts'
 
 function hostWith({ write, on }: FakeProxmoxCluster, ...programs: readonly string[]) {

@@ -8,7 +8,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderHealthCheckPart } from '../../../renderers/shared/health/health-check.ts'
 import { serviceLabPath } from '../../../renderers/renderer.ts'
-import { updateAndRebootShellScript } from '../../../scripts/lib/procedures/upkeep/host-status.ts'
+import { updateAndRebootShellScript } from '../../../scripts/lib/procedures/upkeep/upkeep-script.ts'
 import { testWithFakeCluster, type FakeProxmoxCluster } from '../../deployment/labs/fake-cluster.ts'
 
 const zpoolStatus = ({ scan = 'none requested', disks = '', errors = 'No known data errors' }) => `  pool: ssd

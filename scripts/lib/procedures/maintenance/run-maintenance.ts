@@ -129,10 +129,8 @@ const startKinds = new Set(['start-dependants', 'start-guests', 'leave-ha-mainte
 
 /** Whether a stop would leave guests shut down that this run has stopped, or has begun to bring back. */
 function wouldStrandGuests(records: readonly OperationRecord[]): boolean {
-  return (
-    records.some(({ status }) => status !== 'not-started') &&
-    records.some(({ kind, status }) => (status === 'not-started' ? startKinds : shutdownKinds).has(kind))
-  )
+  if (records.every(({ status }) => status === 'not-started')) return false
+  return records.some(({ kind, status }) => (status === 'not-started' ? startKinds : shutdownKinds).has(kind))
 }
 
 /** The operations run one at a time. Those that `upkeep` shares know a guest only by its VMID. */

@@ -181,18 +181,14 @@ const runSeconds = 30
 const statusSeconds = 60
 
 /** Checks a guest with `os: other` from outside. No command is run in it, and its console is left alone. */
-async function requireRestoredGuestKeepsRunning(
-  hosts: HostCommands,
-  testGuest: TestGuest,
-  name: string,
-): Promise<void> {
-  const { node, vmid } = testGuest
+async function requireRestoredGuestKeepsRunning(hosts: HostCommands, guest: TestGuest, name: string): Promise<void> {
+  const { node, vmid } = guest
   const awaited = `the restored ${name} to run for ${runSeconds} s`
   await whileWaiting('condition', awaited, () => hosts.clock.sleep(runSeconds * 1000))
   const findProblem = async () => {
-    const guest = await findClusterGuestByVmid(hosts.commands, node, vmid)
-    if (guest?.runState !== undefined) return `QEMU halted guest ${vmid} after its start (${guest.runState})`
-    return guest?.isRunning === true ? null : `guest ${vmid} stopped after its start`
+    const listed = await findClusterGuestByVmid(hosts.commands, node, vmid)
+    if (listed?.runState !== undefined) return `QEMU halted guest ${vmid} after its start (${listed.runState})`
+    return listed?.isRunning === true ? null : `guest ${vmid} stopped after its start`
   }
   const what = await waitUntilClear(hosts, 'a check to pass', statusSeconds, findProblem, [node])
   if (what === null) return

@@ -102,7 +102,7 @@ export function createGuestOutcome(
 async function restoreGuest(
   context: RestoreContext,
   found: GuestWhereabouts,
-  missing: ReadonlyMap<string, GuestWhereabouts['guest']>,
+  missing: ReadonlyMap<string, OrderedGuest>,
 ): Promise<GuestRestoreOutcome> {
   const { name, after = [] } = found.guest
   if (isAlreadyRestored(context, found)) return createGuestOutcome(found, 'already-restored')

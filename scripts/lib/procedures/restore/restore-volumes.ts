@@ -62,10 +62,9 @@ export async function listLeftoverVolumes(context: RestoreContext, guest: Ordere
   const { commands, nodes } = context
   const { vmid } = guest
   const found = await mapConcurrently(nodes, async (node) => {
-    const storages = (await listNodeStorages(commands, node)).filter(
-      ({ isActive, isShared, content }) =>
-        isActive && (!isShared || node === guest.node) && (content.includes('images') || content.includes('rootdir')),
-    )
+    const storages = (await listNodeStorages(commands, node))
+      .filter(({ isActive, isShared }) => isActive && (!isShared || node === guest.node))
+      .filter(({ content }) => content.includes('images') || content.includes('rootdir'))
     const lists = await mapConcurrently(storages, ({ id }) => listStorageVolumes(commands, node, id, { vmid }))
     const disks = lists.flat().filter((volume) => volume.vmid === vmid && !isBackupVolume(volume.id))
     return disks.map(({ id }) => ({ node, id }))

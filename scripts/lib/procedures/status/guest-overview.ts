@@ -51,6 +51,11 @@ export interface GuestsAndBackups {
 type GuestRow = Omit<GuestOverview, 'lastBackup' | 'backupState'>
 type Inspection = Pick<InspectionWithStoppedGuests, 'facts' | 'unreachable' | 'stopped'>
 
+interface GuestSearch extends Inspection {
+  readonly commands: PveQueryRunner
+  readonly guestOrder: readonly OrderedGuest[]
+}
+
 interface FoundGuest extends Pick<OrderedGuest, 'vmid' | 'tool' | 'backup' | 'serves'> {
   readonly row: GuestRow
   readonly isListed: boolean
@@ -66,7 +71,7 @@ export async function queryGuestsAndBackups(
   readSecrets?: SecretsReader,
   history?: GuestNameHistory,
 ): Promise<GuestsAndBackups> {
-  const found = await findGuests(commands, target, inspection, nodes)
+  const found = await findGuests({ ...inspection, commands, guestOrder: target.guestOrder ?? [] }, nodes)
   if (found.length === 0) return { guests: [], rebuild: null, live: [] }
   const absentNodes = [...inspection.unreachable.keys()].filter((host) => runsProxmox(target.hosts[host]))
   const evidence = await queryBackupEvidence({ commands, target, facts: nodes, absentNodes, readSecrets })
@@ -99,18 +104,11 @@ function addBackups(row: GuestRow, { own: [newest], state }: BackupRating): Gues
   }
 }
 
-async function findGuests(
-  commands: PveQueryRunner,
-  { guestOrder = [] }: LabRendering,
-  inspection: Inspection,
-  nodes: readonly HostFacts[],
-): Promise<readonly FoundGuest[]> {
+async function findGuests(search: GuestSearch, nodes: readonly HostFacts[]): Promise<readonly FoundGuest[]> {
   const oneNodePerCluster = [...new Map(nodes.map((fact) => [pmxcfsInstanceId(fact), fact.host])).values()]
-  const clusters = await mapConcurrently(oneNodePerCluster, (node) =>
-    listGuests(commands, node, guestOrder, inspection).catch(nullForFailure),
-  )
+  const clusters = await mapConcurrently(oneNodePerCluster, (node) => listGuests(search, node).catch(nullForFailure))
   const listed = clusters.flatMap((guests) => guests ?? [])
-  const labGuests = guestOrder
+  const labGuests = search.guestOrder
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .map((guest) => {
       const { name, vmid, node } = guest
@@ -126,18 +124,14 @@ async function findGuests(
   return [...labGuests, ...others.toSorted((a, b) => a.vmid - b.vmid)]
 }
 
-async function listGuests(
-  commands: PveQueryRunner,
-  node: string,
-  labGuests: readonly OrderedGuest[],
-  { facts, unreachable, stopped }: Inspection,
-): Promise<readonly FoundGuest[]> {
+async function listGuests(search: GuestSearch, node: string): Promise<readonly FoundGuest[]> {
+  const { commands, guestOrder, facts, unreachable, stopped } = search
   const guests = await listClusterGuests(commands, node)
   if (guests.length === 0) return []
   const texts = await readPmxcfsFiles(commands, node, guests.map(pmxcfsGuestPath))
   // The cluster's list lags by ten seconds, and keeps a dead node's guests running for five minutes (pmxcfs 9.1.6).
   const queryState = async (guest: (typeof guests)[number]): Promise<Omit<OtherGuestStatus, 'node'>> => {
-    const name = labGuests.find(({ vmid }) => vmid === guest.vmid)?.name ?? ''
+    const name = guestOrder.find(({ vmid }) => vmid === guest.vmid)?.name ?? ''
     if (stopped.get(name)?.node === guest.node) return { state: 'stopped' }
     if (unreachable.has(guest.node)) return { state: facts.has(name) ? 'running' : 'unknown' }
     if (guest.isRunning || !facts.has(name) || !facts.has(guest.node)) return toGuestState(guest)

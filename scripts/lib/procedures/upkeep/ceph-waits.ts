@@ -202,10 +202,8 @@ function isAwaited(reading: CephReading, host: string, name: string): boolean {
   if (reading.kind !== 'answered') return reading.kind === 'no-answer'
   if (!/^(?:osd|mon)\./.test(name)) return !listRunningCephDaemons(reading, host).includes(name)
   const { osds, monitors } = reading.report
-  return (
-    osds.some(({ id, isUp, isIn }) => name === `osd.${id}` && !isUp && isIn) ||
-    monitors.some(({ id, isUp }) => name === `mon.${id}` && !isUp)
-  )
+  const isOsdDown = osds.some(({ id, isUp, isIn }) => name === `osd.${id}` && !isUp && isIn)
+  return isOsdDown || monitors.some(({ id, isUp }) => name === `mon.${id}` && !isUp)
 }
 
 function listStoppedDaemons({ monitors, osds }: CephReport): readonly CephDaemon[] {
@@ -214,10 +212,9 @@ function listStoppedDaemons({ monitors, osds }: CephReport): readonly CephDaemon
 
 /** Ceph also refuses to stop OSDs while placement groups are peering, which no health check shows at first. */
 function isRecovering(reading: CephReading, obstacles: readonly CephObstacle[]): boolean {
-  return (
-    reading.kind === 'answered' &&
-    listStoppedDaemons(reading.report).length === 0 &&
-    obstacles.some(({ outage, check }) => (check === undefined ? outage === 'ceph.data' : recoveryChecks.has(check)))
+  if (reading.kind !== 'answered' || listStoppedDaemons(reading.report).length > 0) return false
+  return obstacles.some(({ outage, check }) =>
+    check === undefined ? outage === 'ceph.data' : recoveryChecks.has(check),
   )
 }
 

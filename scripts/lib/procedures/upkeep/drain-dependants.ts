@@ -58,12 +58,8 @@ export async function listDependantsToStop(
   return mergeDependants(target, recorded, running)
 }
 
-/** `listVmids` returns the guests that stay on the node. It is called when the operation runs, after the migrations. */
-export function planDependantShutdown(
-  node: string,
-  listVmids: () => number[],
-  record: DependantsRecord,
-): GuestOperation {
+/** `staying` lists the VMIDs of the guests left on the node. It is called when the operation runs, after the migrations. */
+export function planDependantShutdown(node: string, staying: () => number[], record: DependantsRecord): GuestOperation {
   return {
     kind: 'stop-dependants',
     subject: node,
@@ -74,7 +70,7 @@ export function planDependantShutdown(
     async run(request) {
       // Installing packages and migrating guests may have taken hours.
       const current = await refreshStorageUsers(request)
-      const dependants = await listDependantsToStop(current, node, listVmids(), record.recorded)
+      const dependants = await listDependantsToStop(current, node, staying(), record.recorded)
       if (dependants.length === 0) return 'nothing-to-do'
       await record.save(dependants)
       await stopDependants(request, findClusterNode(request, node), dependants)

@@ -24,12 +24,9 @@ export const bootTimeoutSeconds = 900
  */
 export async function requireHostCanGoDown(request: HostDowntimeRequest, host: string): Promise<void> {
   const guestNodes = await locateLabGuests(request)
-  const findImpact = createHostDowntimeModel(
-    listRenderedAvailabilityGroups(request.target),
-    guestNodes,
-    request.without,
-  )
-  const violations = describeUnacceptedGroupOutages(request, findImpact(host))
+  const groups = listRenderedAvailabilityGroups(request.target)
+  const impact = createHostDowntimeModel(groups, guestNodes, request.without)(host)
+  const violations = describeUnacceptedGroupOutages(request, impact)
   if (violations.length > 0) throw upkeepError('group-below-minimum', violations.join('; '), adviseToRunAgain(request))
   const guests = listGuestsDownWithHost(request.target, guestNodes, host)
   await requireHostAndGroupsHealthy(request, host, `it is not safe to take ${host} down`, [host, ...guests])
@@ -49,10 +46,9 @@ export async function locateLabGuests(request: HostDowntimeRequest): Promise<Per
 /** The lab's guests on the host, and those that use a storage which the host or one of its guests serves. */
 export function listGuestsDownWithHost(target: LabRendering, guestNodes: PerHost<string>, host: string): string[] {
   const guestsOnHost = Object.keys(guestNodes).filter((guest) => guestNodes[guest] === host)
-  const outsideLab = listStorageUsers(target).filter(
-    ({ name, node }) => node === host && !Object.hasOwn(target.hosts, name),
-  )
-  const dependants = findStorageDependants(target, [host, ...guestsOnHost, ...outsideLab.map(({ name }) => name)])
+  const users = listStorageUsers(target).filter(({ node }) => node === host)
+  const outsideLab = users.map(({ name }) => name).filter((name) => !Object.hasOwn(target.hosts, name))
+  const dependants = findStorageDependants(target, [host, ...guestsOnHost, ...outsideLab])
   return unique([...guestsOnHost, ...dependants.map(({ name }) => name)])
 }
 

@@ -5,8 +5,6 @@ import { createMalformedHostReplyError } from '../../hosts/call-errors.ts'
 import type { CommandResult } from '../../hosts/probe-failure.ts'
 import { describeAptSourceErrors } from '../../hosts/packages/install-errors.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
-import storageHealth from '../../../../renderers/shared/health/storage-health.py'
-import { quoteShellWord } from '../../quote-shell-word.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Session } from '../../hosts/session.ts'
 import { describeUnitBootProblem, findUnitBootProblems } from '../../hosts/state/boot-units.ts'
@@ -14,10 +12,8 @@ import { inspectHost } from '../../hosts/state/inspect.ts'
 import { buildUnitInspectionQuery } from '../../hosts/state/survey.ts'
 import { parseUpdateProgress, type UpdateProgress } from './update-progress-record.ts'
 import { parsePendingAptUpdates, type AptUpdates } from './pending-updates.ts'
-import cephDaemons from './ceph-daemons.sh'
-import kernelTrialBoot from './kernel-trial-boot.sh'
-import upkeep from './upkeep.sh'
 import type { RollingUpdateRequest } from './request.ts'
+import { updateAndRebootShellScript } from './upkeep-script.ts'
 
 export interface UpdateStatus {
   readonly host: string
@@ -69,9 +65,6 @@ export interface UpdateStatus {
   /** The absolute difference between the host's clock and the local clock. */
   readonly skewSeconds: number
 }
-
-/** The shell script for updates and reboots. upkeep.sh comes last, because it runs the requested action. */
-export const updateAndRebootShellScript = `${kernelTrialBoot.text}${cephDaemons.text}storage_health=${quoteShellWord(storageHealth.text)}\n${upkeep.text}`
 
 const scriptCommand = (...args: readonly string[]) => ['sh', '-c', updateAndRebootShellScript, 'sh', ...args]
 

@@ -140,9 +140,9 @@ async function willLoseStorage(
 ): Promise<boolean> {
   const users = listStorageUsers(target)
   if (users.every((each) => each.vmid !== vmid || each.uses === undefined)) return false
-  const staying = (await listClusterGuests(commands, node)).filter(
-    (each) => each.node === node && !earlier.some(({ guest }) => guest.vmid === each.vmid),
-  )
+  const leaving = earlier.map(({ guest }) => guest.vmid)
+  const guests = await listClusterGuests(commands, node)
+  const staying = guests.filter((each) => each.node === node && !leaving.includes(each.vmid))
   const names = users.filter((user) => staying.some((each) => each.vmid === user.vmid)).map(({ name }) => name)
   return findStorageDependants(target, [node, ...names]).some((each) => each.vmid === vmid)
 }
@@ -156,20 +156,16 @@ async function listBestHaTargets(search: TargetSearch, guest: PveClusterGuestSum
 }
 
 /** Returns the other nodes that HA may choose for the guest. */
-export async function listHaTargets(
-  { request, check }: TargetSearch,
-  guest: PveClusterGuestSummary,
-): Promise<string[]> {
-  const { node, vmid } = guest
-  const { files } = check
+export async function listHaTargets(search: TargetSearch, { node, vmid }: PveClusterGuestSummary): Promise<string[]> {
+  const { request } = search
+  const { files } = search.check
   const placement = listHaRulesOfGuest(files, vmid).find(({ type }) => type === 'node-affinity' || type === 'group')
   const isRestricted = placement?.isSet('strict') === true || placement?.isSet('restricted') === true
   const listed = placement?.list('nodes').map((entry) => entry.split(':')[0]) ?? []
   const rules = parseAntiAffinityRules(files.get('ha/rules.cfg') ?? '')
   const guests = Object.values(rules).flat().includes(vmid) ? await listClusterGuests(request.commands, node) : []
-  const allowed = listAvailableNodes(request).filter(
-    (to) => to !== node && findViolatedAntiAffinityRules(rules, guests, vmid, to).length === 0,
-  )
+  const others = listAvailableNodes(request).filter((to) => to !== node)
+  const allowed = others.filter((to) => findViolatedAntiAffinityRules(rules, guests, vmid, to).length === 0)
   const preferred = allowed.filter((to) => listed.includes(to))
   // HA uses a node that the rule does not list only if no listed one is left.
   return isRestricted || preferred.length > 0 ? preferred : allowed

@@ -164,10 +164,8 @@ async function updateHostIfDue(run: UpkeepRun, survey: UpdateSurvey): Promise<vo
   // Plan again, because guests have migrated and time has passed since the last plan.
   const planAgain = async () => {
     const guestNodes = await locateLabGuests(run)
-    const plan = planHostUpdate(
-      { ...run, surveys: [...run.surveys.values()], guestNodes, now: run.clock.now() },
-      survey,
-    )
+    const surveys = [...run.surveys.values()]
+    const plan = planHostUpdate({ ...run, surveys, guestNodes, now: run.clock.now() }, survey)
     run.plans.set(host, plan)
     throwIfRefused([plan])
     return plan
