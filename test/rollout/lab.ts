@@ -3,7 +3,7 @@ import type { PerHost, Renderer, RolloutTransition } from '../../renderers/rende
 import type { FileChange } from '../../scripts/lib/bundle/file-change.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
-import type { RolloutPlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
+import type { PlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
 import { planRollout, type RolloutPlannerResult } from '../../scripts/lib/rollout/plan.ts'
 import type { RolloutPlanRefusal, Rollout } from '../../scripts/lib/rollout/rollout.ts'
 import { type GroupSketch, type PartSketch, sketchRendering } from './sketch.ts'
@@ -17,7 +17,7 @@ export function transitionOnlyRenderer(service: string, transition: RolloutTrans
 export function planChange(
   before: LabRendering,
   after: LabRendering,
-  order: Partial<RolloutPlannerOptions> = {},
+  order: Partial<PlannerOptions> = {},
   renderers: readonly Renderer[] = [],
   changes: readonly FileChange[] = listRenderedFileChanges(before, after),
 ): RolloutPlannerResult {

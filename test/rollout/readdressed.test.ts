@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
-import type { RolloutPlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
+import type { PlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import type { Step } from '../../scripts/lib/rollout/rollout.ts'
 import { assertContract } from '../contracts/contract.ts'
@@ -13,10 +13,10 @@ import { renderGuestLab } from '../deployment/labs/guest-lab.ts'
 const container = (vmid: number, end: number) =>
   `type: lxc\nvmid: ${vmid}\nnode: pve1\naddresses: { public: 192.0.2.${end} }\ncreate: {}\n`
 
-const planOf = (before: LabRendering, after: LabRendering, order: Partial<RolloutPlannerOptions> = {}) =>
+const planOf = (before: LabRendering, after: LabRendering, order: Partial<PlannerOptions> = {}) =>
   planRollout(before, after, listRenderedFileChanges(before, after), renderers, { last: [], ...order })
 
-function wavesOf(before: LabRendering, after: LabRendering, order: Partial<RolloutPlannerOptions> = {}) {
+function wavesOf(before: LabRendering, after: LabRendering, order: Partial<PlannerOptions> = {}) {
   const result = planOf(before, after, order)
   if (result.kind === 'refused') throw new Error(result.refusals.map(({ why }) => why).join('; '))
   assertContract('rollout', { format: 1, kind: 'rollout', rollout: result.rollout })
@@ -70,7 +70,7 @@ inner: { carrier: physical, subnets: [10.0.3.0/24], bridge: vmbr1 }
 test('a VM is restarted for another address or gateway and for an added or removed NIC, but not for another MTU', () => {
   const one = vm('public: 192.0.2.110')
   const two = vm('public: 192.0.2.110, inner: 10.0.3.110')
-  const restarts = (before: LabRendering, after: LabRendering, order: Partial<RolloutPlannerOptions> = {}) =>
+  const restarts = (before: LabRendering, after: LabRendering, order: Partial<PlannerOptions> = {}) =>
     wavesOf(before, after, order).flatMap((wave) => wave.flatMap((step) => step.restarts ?? []))
   assert.equal(restarts(one, vm('public: 192.0.2.120')), ['wiki'])
   assert.equal(restarts(one, vm('public: { address: 192.0.2.110, gateway: 192.0.2.1 }')), ['wiki'])

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
-import type { RolloutPlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
+import type { PlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
 import { renderGuestLab, guestLabYaml } from '../deployment/labs/guest-lab.ts'
@@ -23,7 +23,7 @@ const lab = (more: string, files: Readonly<Record<string, string | null>> = {}) 
   })
 const old = lab('cores: 1')
 
-function planned(before: LabRendering, after: LabRendering, order: Partial<RolloutPlannerOptions> = {}) {
+function planned(before: LabRendering, after: LabRendering, order: Partial<PlannerOptions> = {}) {
   const result = planRollout(before, after, listRenderedFileChanges(before, after), renderers, { last: [], ...order })
   if (result.kind === 'refused') throw new Error(result.refusals.map(({ why }) => why).join('; '))
   return result.rollout

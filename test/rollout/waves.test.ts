@@ -1,27 +1,22 @@
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { exclusiveStepLockMode, type StepResourceLocks } from '../../scripts/lib/rollout/safety/claims.ts'
+import { exclusiveMode, type StepLocks } from '../../scripts/lib/rollout/safety/claims.ts'
 import type { Step } from '../../scripts/lib/rollout/rollout.ts'
 import { splitIntoIndependentStepSequences } from '../../scripts/lib/rollout/ordering/step-sequences.ts'
 import { packStepsIntoParallelWaves } from '../../scripts/lib/rollout/ordering/pack-into-waves.ts'
 
 /** The pairwise definition of a conflict. The planner instead tracks the latest wave for each lock. */
-function clash(a: StepResourceLocks, b: StepResourceLocks): boolean {
+function clash(a: StepLocks, b: StepLocks): boolean {
   return [...a].some(([key, company]) => {
     const other = b.get(key)
-    return (
-      other !== undefined && (company === exclusiveStepLockMode || other === exclusiveStepLockMode || company !== other)
-    )
+    return other !== undefined && (company === exclusiveMode || other === exclusiveMode || company !== other)
   })
 }
 
 const claims = fc
-  .dictionary(
-    fc.constantFrom('host', 'group', 'cell', 'member'),
-    fc.constantFrom(exclusiveStepLockMode, 'layer 1', 'layer 2'),
-  )
-  .map((each): StepResourceLocks => new Map(Object.entries(each)))
+  .dictionary(fc.constantFrom('host', 'group', 'cell', 'member'), fc.constantFrom(exclusiveMode, 'layer 1', 'layer 2'))
+  .map((each): StepLocks => new Map(Object.entries(each)))
 
 test('each step is in the first wave after all earlier steps that it conflicts with', () => {
   fc.assert(
@@ -74,10 +69,7 @@ test('steps in different strands share no conflicting lock and no gate, and no s
 
 test('steps without a common lock share a wave', () => {
   assert.equal(
-    packStepsIntoParallelWaves([
-      new Map([['host a', exclusiveStepLockMode]]),
-      new Map([['host b', exclusiveStepLockMode]]),
-    ]),
+    packStepsIntoParallelWaves([new Map([['host a', exclusiveMode]]), new Map([['host b', exclusiveMode]])]),
     [0, 0],
   )
 })

@@ -3,7 +3,7 @@ import type { MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
 import { describeUnhealthyGroup, probeAvailabilityGroupHealth } from '../hosts/groups/group-health.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
-import { buildMidRolloutGroupSpecs } from './step/job.ts'
+import { buildGroupSpecs } from './step/job.ts'
 import type { RolloutState } from './step/rollout-state.ts'
 import type { LockedDeploymentRun } from './run.ts'
 
@@ -16,7 +16,7 @@ export async function areBatchGroupsHealthy(
   const groups = unique(wave.flatMap(({ batchGroups = [] }) => batchGroups))
   if (groups.length === 0) return true
   const problems = await mapConcurrently(
-    buildMidRolloutGroupSpecs(state, groups, () => []),
+    buildGroupSpecs(state, groups, () => []),
     async (spec) =>
       describeUnhealthyGroup(spec, await probeAvailabilityGroupHealth(spec, session, state.lost), state.lost),
   )

@@ -107,17 +107,11 @@ export function exitInfoForPendingManualSteps({ byHand = [] }: Rollout): RunFail
 }
 
 /** Appends `status` to the failure's description of the current state, and keeps the exit code. */
-export function appendStatusToFailureMessage(
-  { failure, exit }: RunFailureWithExitCode,
-  status: string,
-): RunFailureWithExitCode {
+export function appendStatus({ failure, exit }: RunFailureWithExitCode, status: string): RunFailureWithExitCode {
   return { failure: { ...failure, now: `${failure.now}; ${status}` }, exit }
 }
 
 /** Appends `status` and sets exit code 4, because changes remain that an administrator must check. */
-export function markFailureAsNeedingAdminCheck(
-  { failure }: RunFailureWithExitCode,
-  status: string,
-): RunFailureWithExitCode {
+export function requireAdminCheck({ failure }: RunFailureWithExitCode, status: string): RunFailureWithExitCode {
   return { failure: { ...failure, now: `${failure.now}; ${status}` }, exit: 4 }
 }

@@ -3,7 +3,7 @@ import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { refused } from '../failure.ts'
 import { planRollout, type RolloutPlannerResult } from '../rollout/plan.ts'
-import type { RolloutPlannerOptions } from '../rollout/planner-options.ts'
+import type { PlannerOptions } from '../rollout/planner-options.ts'
 import { acceptAllOutagesHint } from '../rollout/refusals.ts'
 import type { RolloutPlanRefusal } from '../rollout/rollout.ts'
 import { adviseToStart } from '../proxmox/guests/stopped-guests.ts'
@@ -18,9 +18,9 @@ export interface RolloutPlannerInput {
   readonly after: LabRendering
   readonly changes: readonly FileChange[]
   /** What the planner can only learn from the hosts. */
-  readonly observed: Required<Pick<RolloutPlannerOptions, 'pmxcfsByHost' | 'stoppedGuests'>> &
+  readonly observed: Required<Pick<PlannerOptions, 'pmxcfsByHost' | 'stoppedGuests'>> &
     Pick<
-      RolloutPlannerOptions,
+      PlannerOptions,
       | 'completedManualServices'
       | 'existingHosts'
       | 'liveGuestSettings'

@@ -6,7 +6,7 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import { isCoManagedFile, currentCoManagedFileOnHost } from '../hosts/state/shared-entries.ts'
 import { isFileUpToDate, highestDeployedSerialNumbers } from '../hosts/state/assess.ts'
 import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
-import { formatConfigGenerationName } from './step/generation-name.ts'
+import { formatGenerationName } from './step/generation-name.ts'
 import type { DeploymentRun } from './run.ts'
 import type { Session } from '../hosts/session.ts'
 import { uploadAndStageHostFiles } from '../hosts/client/stage.ts'
@@ -33,7 +33,7 @@ export async function updateHostManifests(
   const { facts } = isUnchanged ? state : await inspectHostsConcurrently(session, state.target, toInspect)
   const staleByHost = new Map(findStaleHostManifests(state, facts).map((entry) => [entry.host, entry]))
   const recordHost = async (host: string, fact: HostFacts): Promise<void> => {
-    const generation = formatConfigGenerationName(session.fence, 0, false)
+    const generation = formatGenerationName(session.fence, 0, false)
     const stale = staleByHost.get(host)
     if (stale !== undefined) {
       const deployed = buildDeployedRecord(state, host, true)
@@ -127,7 +127,7 @@ function findUnrecordedFiles(
  */
 async function pruneOldGenerations(session: Session, host: string, { generations }: HostFacts): Promise<void> {
   const names = generations.map(({ name }) => name)
-  const current = formatConfigGenerationName(session.fence, 0, false)
+  const current = formatGenerationName(session.fence, 0, false)
   const last = names.findLast((name) => fencePrefix(name) !== fencePrefix(current))
   const keep = names.filter(
     (name) =>

@@ -14,11 +14,11 @@ import { readStoppedDependants } from '../proxmox/guests/dependants.ts'
 import { refuseIfStopped } from '../hosts/stop.ts'
 import type { RunFailureWithExitCode } from './outcome.ts'
 import { groupMembersOnReaddressedGuests } from './step/changed-guests.ts'
-import { buildMidRolloutGroupSpecs } from './step/job.ts'
+import { buildGroupSpecs } from './step/job.ts'
 import { markRolloutStepConfirmed, type RolloutState } from './step/rollout-state.ts'
 import { waitUntilGroupsStayHealthy } from './step/soak.ts'
 import type { RolloutStepResult } from './step/step-result.ts'
-import { markFailureAsNeedingAdminCheck } from './exit-code.ts'
+import { requireAdminCheck } from './exit-code.ts'
 import type { DeployContext, DeployOperation } from './operation-kind.ts'
 import { listLoginChecks, recordAndStopDependants, startRecordedDependants } from './stopped-dependants.ts'
 
@@ -53,7 +53,7 @@ export function planDependantsStop(step: MergedRolloutStep): DeployOperation {
       const { run, state } = context
       // The step's own gate comes too late for the groups of the dependants.
       const expectedDown = [...probedMembersOnGuests(state.target, [server]), ...groupMembersOnReaddressedGuests(step)]
-      const gate = buildMidRolloutGroupSpecs(state, step.gate, () => [...step.missing, ...expectedDown])
+      const gate = buildGroupSpecs(state, step.gate, () => [...step.missing, ...expectedDown])
       await requireHealthy(context, gate, server, `it is not safe to shut down the guests that need ${server}`)
       refuseIfStopped(run, `step ${step.id}`)
       const stopped = await recordAndStopDependants(context, node, server)
@@ -81,7 +81,7 @@ export function planDependantsStart(step: MergedRolloutStep): DeployOperation {
         started.filter(({ name }) => facts.has(name)),
       )
       const groups = listDependantGroups(context.state, step).filter((id) => step.whole.includes(id))
-      const specs = buildMidRolloutGroupSpecs(context.state, groups, () => step.missing)
+      const specs = buildGroupSpecs(context.state, groups, () => step.missing)
       await requireHealthy(context, [...logins, ...specs], server, `the guests that need ${server} have not recovered`)
       return started.length === 0 ? 'nothing-to-do' : { done: `started ${listNames(started)} again` }
     },
@@ -135,7 +135,7 @@ export async function addStoppedDependantsToFailure(
   }
   if (names.size === 0) return runFailure
   const status = `${[...names].join(', ')} may still be shut down and ignored by HA, until the next deployment starts ${names.size === 1 ? 'it' : 'them'}`
-  return { ...markFailureAsNeedingAdminCheck(runFailure, status), ...(runFailure.exit === 5 && { exit: 5 }) }
+  return { ...requireAdminCheck(runFailure, status), ...(runFailure.exit === 5 && { exit: 5 }) }
 }
 
 /** The step as it runs while its dependants are down. The two operations check their groups instead. */
@@ -150,7 +150,7 @@ function omitDependants(state: RolloutState, step: MergedRolloutStep): MergedRol
 function listDependantGroups(state: RolloutState, step: MergedRolloutStep): readonly string[] {
   const { server } = describeServerRestart(step)
   const lost = new Set(step.interrupts.filter((id) => extractHostFromMemberId(id) !== server))
-  return buildMidRolloutGroupSpecs(state, step.whole, () => [])
+  return buildGroupSpecs(state, step.whole, () => [])
     .filter(({ group }) => group.members.some(({ id, host }) => lost.has(id) || step.dependants?.includes(host)))
     .map(({ group }) => group.id)
 }

@@ -10,7 +10,7 @@ import type { HostFacts } from '../hosts/state/facts.ts'
 import type { RolloutState } from './step/rollout-state.ts'
 import { prepareRolloutStep, type PreparedRolloutStep } from './step/job.ts'
 import { validateStepFilesOnAllHosts, discardStagedFiles, stageStepFiles } from './step/files/stage-step.ts'
-import type { StagedFileValidationResult } from './step/files/validate.ts'
+import type { ValidationResult } from './step/files/validate.ts'
 import type { LockedDeploymentRun } from './run.ts'
 
 export interface NextStepFileUploader {
@@ -30,7 +30,7 @@ export interface NextStepFileUploader {
 /** A step that was staged in advance. `validation` is null if staging or validation failed. */
 interface PrestagedStep {
   readonly job: PreparedRolloutStep
-  readonly validation: StagedFileValidationResult | null
+  readonly validation: ValidationResult | null
 }
 
 /** The number of steps that are prestaged at the same time. */

@@ -8,7 +8,7 @@ import { type MergedRolloutStep, mergeSameHostStepsInWave } from '../rollout/ste
 import { mapConcurrently } from '../map-concurrently.ts'
 import { retryOnConcurrentWrite } from './step/files/concurrent-writes.ts'
 import { createNextStepFileUploader, type NextStepFileUploader } from './stage-ahead.ts'
-import type { IndependentStepSequence } from '../rollout/ordering/step-sequences.ts'
+import type { StepSequence } from '../rollout/ordering/step-sequences.ts'
 import type { CephStepGuard } from '../proxmox/ceph/step-guard.ts'
 import { areBatchGroupsHealthy } from './batch-health.ts'
 import { createCephStepScheduler } from './ceph-gate.ts'
@@ -101,7 +101,7 @@ export async function executeRollout(
       if (isConfirmed) for (const part of step.parts) confirmedParts.add(part)
       return isConfirmed
     })
-  const runSequence = async (waves: IndependentStepSequence): Promise<void> => {
+  const runSequence = async (waves: StepSequence): Promise<void> => {
     let current = state
     for (const [index, wave] of waves.entries()) {
       const before = current

@@ -3,7 +3,7 @@ import type { Group, FileContent } from '../../../renderers/renderer.ts'
 import type { LabRendering, Sha256 } from '../bundle/rendering.ts'
 
 /** The addresses that move between the group's members, or that only one of them has. */
-export function virtualIpsOfAvailabilityGroup({ offers = [] }: Group): readonly string[] {
+export function groupAddresses({ offers = [] }: Group): readonly string[] {
   return offers.flatMap((offer) => (offer.kind === 'address' ? [offer.address] : []))
 }
 

@@ -2,7 +2,7 @@
 import type { Group, Id } from '../../../renderers/renderer.ts'
 import { compareStringsByCodeUnit } from '../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import { virtualIpsOfAvailabilityGroup, findContentsMentioningIps } from './address-references.ts'
+import { groupAddresses, findContentsMentioningIps } from './address-references.ts'
 
 export interface RemovedButReferencedIps {
   /** Such as "10.0.1.1". Sorted. */
@@ -15,9 +15,9 @@ type Groups = ReadonlyMap<Id, Group>
 
 /** For each group, the addresses that it had before the rollout and that no group has afterwards. */
 export function findIpsDroppedByRollout(before: Groups, after: Groups): ReadonlyMap<Id, readonly string[]> {
-  const kept = new Set([...after.values()].flatMap(virtualIpsOfAvailabilityGroup))
+  const kept = new Set([...after.values()].flatMap(groupAddresses))
   const dropped = [...before.values()].map(
-    (group) => [group.id, virtualIpsOfAvailabilityGroup(group).filter((address) => !kept.has(address))] as const,
+    (group) => [group.id, groupAddresses(group).filter((address) => !kept.has(address))] as const,
   )
   return new Map(dropped.filter(([, addresses]) => addresses.length > 0))
 }

@@ -1,9 +1,9 @@
 /** Estimates how long a rollout takes. Most of that time is spent watching that changed services stay healthy. */
 import type { Id } from '../../../renderers/renderer.ts'
 import { sumBy } from '../../../renderers/shared/collections.ts'
-import type { DraftRolloutStep } from './steps/draft.ts'
+import type { DraftStep } from './steps/draft.ts'
 import type { Rollout, Step } from './rollout.ts'
-import { findRenderedHostBundle, type RolloutPlannerModel } from './planner-model.ts'
+import { findRenderedHostBundle, type PlannerModel } from './planner-model.ts'
 import { typicalSeconds } from './typical-times.ts'
 
 /**
@@ -21,8 +21,8 @@ const stepOverheadSeconds = 3
  * not watched, and neither is a daemon that proves its reload.
  */
 export function estimateRolloutStepSeconds(
-  model: RolloutPlannerModel,
-  { writes }: DraftRolloutStep,
+  model: PlannerModel,
+  { writes }: DraftStep,
   soakedGroups: readonly Id[],
   hasReloadCheck: boolean,
 ): number {

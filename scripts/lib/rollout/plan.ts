@@ -4,19 +4,19 @@ import { sha256OfCanonicalJson } from '../bundle/canonical.ts'
 import { compareStringsByCodeUnit, groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { FileChange } from '../bundle/file-change.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import { findNewVirtualIpRolloutSteps, newVirtualIpOrderingLocks } from './ordering/new-virtual-ips.ts'
+import { findNewVirtualIpSteps, newVirtualIpOrderingLocks } from './ordering/new-virtual-ips.ts'
 import { batchGuestSteps } from './ordering/batches.ts'
 import { canaryOrderingLocks, jumpHostOrderingLocks } from './ordering/canary.ts'
 import { computeIndependentHostCells } from './ordering/cells.ts'
 import { relatedGuestOrderingLocks } from './ordering/related-guests.ts'
-import { computeStepResourceLocks, relaxLocksForBatch, type StepResourceLocks } from './safety/claims.ts'
+import { computeStepResourceLocks, relaxLocksForBatch, type StepLocks } from './safety/claims.ts'
 import { rolloutStepMergeKey } from './steps/merge-key.ts'
 import { findSafeStepOrder } from './ordering/find-safe-order.ts'
-import { draftRolloutStepsForService, type DraftRolloutStep } from './steps/draft.ts'
+import { draftRolloutStepsForService, type DraftStep } from './steps/draft.ts'
 import { findSshAccessChanges } from './safety/ssh-access.ts'
 import { createNewGuestPrerequisiteLookup, isNewGuestConfig, findNewGuests } from './steps/new-guests.ts'
 import { newQuorumOrderingLocks } from './ordering/new-groups.ts'
-import type { RolloutPlannerOptions } from './planner-options.ts'
+import type { PlannerOptions } from './planner-options.ts'
 import { findNetworkCarrierChangeRefusals } from './steps/carrier-change.ts'
 import { buildStepOrderingRules } from './ordering/precedence.ts'
 import { guestIpChangeOrderingLocks, findGuestIpChangeSteps } from './ordering/guest-address-changes.ts'
@@ -29,22 +29,18 @@ import { findReloadChecks } from './steps/reload-checks.ts'
 import { addRollbackScopesToSteps } from './steps/rollback.ts'
 import { refusePostponingVitalGuestRestart } from './steps/guest-restarts.ts'
 import { findMultiHostSecretChangeRefusal } from './steps/shared-secret.ts'
-import { splitIntoIndependentStepSequences, type IndependentStepSequence } from './ordering/step-sequences.ts'
-import {
-  assumeGuestsWithoutCloudInit,
-  resolveServiceRolloutStrategy,
-  type PlannedServiceRolloutStrategy,
-} from './steps/transition.ts'
+import { splitIntoIndependentStepSequences, type StepSequence } from './ordering/step-sequences.ts'
+import { assumeGuestsWithoutCloudInit, resolveTransition, type PlannedTransition } from './steps/transition.ts'
 import { packStepsIntoParallelWaves } from './ordering/pack-into-waves.ts'
 import { keepServicesAtOldRevision } from './steps/withhold-services.ts'
-import { findRenderedHostBundle, buildRolloutPlannerModel, type RolloutPlannerModel } from './planner-model.ts'
+import { findRenderedHostBundle, buildRolloutPlannerModel, type PlannerModel } from './planner-model.ts'
 import { omitFilesOfOtherGuests } from './steps/other-guests.ts'
-import { buildUnsafeServiceChangeRefusal } from './unsafe-change-refusal.ts'
+import { unsafeChangeRefusal } from './unsafe-change-refusal.ts'
 
 export type RolloutPlannerResult =
   | Extract<RolloutPlan, { readonly kind: 'refused' }>
   /** `sequences` has the same steps, grouped into sequences that are independent of each other. */
-  | (Extract<RolloutPlan, { readonly kind: 'rollout' }> & { readonly sequences: readonly IndependentStepSequence[] })
+  | (Extract<RolloutPlan, { readonly kind: 'rollout' }> & { readonly sequences: readonly StepSequence[] })
 
 /**
  * Orders the steps from one rendering to the other so that no working group falls below its minimum. `changes` is the
@@ -55,7 +51,7 @@ export function planRollout(
   after: LabRendering,
   allChanges: readonly FileChange[],
   renderers: readonly Renderer[],
-  options: RolloutPlannerOptions,
+  options: PlannerOptions,
 ): RolloutPlannerResult {
   const { before, changes } = omitFilesOfOtherGuests(deployed, after, allChanges)
   const carriers = renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service)
@@ -102,13 +98,13 @@ function serviceTransitions(
   after: LabRendering,
   changes: readonly FileChange[],
   renderers: readonly Renderer[],
-  { lost = [], undoneSteps, liveGuestSettings }: RolloutPlannerOptions,
-): ReadonlyMap<string, PlannedServiceRolloutStrategy> {
+  { lost = [], undoneSteps, liveGuestSettings }: PlannerOptions,
+): ReadonlyMap<string, PlannedTransition> {
   const services = unique(changes.map(({ service }) => service)).toSorted(compareStringsByCodeUnit)
   const live = liveGuestSettings ?? (undoneSteps === undefined ? assumeGuestsWithoutCloudInit(before, after) : {})
   return new Map(
     services.map((service) => {
-      const transition = resolveServiceRolloutStrategy(before, after, service, renderers, lost, live)
+      const transition = resolveTransition(before, after, service, renderers, lost, live)
       const replacement = undoneSteps !== undefined && transition.kind === 'refuse' ? transition.inRollback : undefined
       return [service, replacement ?? transition]
     }),
@@ -117,8 +113,8 @@ function serviceTransitions(
 
 /** Returns the manual tasks that block some services. All other services are deployed in the meantime. */
 function pendingManualTasks(
-  transitions: ReadonlyMap<string, PlannedServiceRolloutStrategy>,
-  { completedManualServices = [] }: RolloutPlannerOptions,
+  transitions: ReadonlyMap<string, PlannedTransition>,
+  { completedManualServices = [] }: PlannerOptions,
 ): readonly RolloutManualTask[] {
   return [...transitions].flatMap(([service, transition]) => {
     if (transition.kind !== 'by-hand' || transition.rest === 'waits' || completedManualServices.includes(service))
@@ -130,12 +126,12 @@ function pendingManualTasks(
 
 /** Packs ordered steps into waves and numbers them. `claims` in the result is in wave order. */
 function buildWaves(
-  model: RolloutPlannerModel,
-  safeOrder: readonly DraftRolloutStep[],
-  retryPhases: ReadonlyMap<DraftRolloutStep, number>,
+  model: PlannerModel,
+  safeOrder: readonly DraftStep[],
+  retryPhases: ReadonlyMap<DraftStep, number>,
   renderers: readonly Renderer[],
-  options: RolloutPlannerOptions,
-): FinalizedRolloutWaves & { readonly claims: readonly StepResourceLocks[] } {
+  options: PlannerOptions,
+): FinalizedRolloutWaves & { readonly claims: readonly StepLocks[] } {
   const cellMap = computeIndependentHostCells(model)
   const relatedGuestLocks = relatedGuestOrderingLocks(model)
   const { ordered, batchByStep } = batchGuestSteps({ model, cells: cellMap, relatedGuestLocks }, safeOrder, options)
@@ -145,7 +141,7 @@ function buildWaves(
     [model.before, model.after].flatMap(({ rendering }) => findRenderedHostBundle(rendering, host)?.way.via ?? [])
   const joinClaims = newQuorumOrderingLocks(model, ordered)
   const prerequisites = createNewGuestPrerequisiteLookup(model)
-  const newVips = findNewVirtualIpRolloutSteps(model, ordered)
+  const newVips = findNewVirtualIpSteps(model, ordered)
   const readdressed = findGuestIpChangeSteps(model, ordered)
   const claims = new Map(
     ordered.map((draft) => {
@@ -184,17 +180,17 @@ function buildWaves(
 
 /** Returns the draft steps, and a refusal for each service that has no safe transition. */
 function draftAllSteps(
-  model: RolloutPlannerModel,
+  model: PlannerModel,
   changes: readonly FileChange[],
-  transitions: ReadonlyMap<string, PlannedServiceRolloutStrategy>,
+  transitions: ReadonlyMap<string, PlannedTransition>,
   renderers: readonly Renderer[],
-  options: RolloutPlannerOptions,
+  options: PlannerOptions,
 ) {
   const sorted = changes.toSorted(
     (a, b) => compareStringsByCodeUnit(a.host, b.host) || compareStringsByCodeUnit(a.path, b.path),
   )
   const refusals: RolloutPlanRefusal[] = []
-  const steps: DraftRolloutStep[] = []
+  const steps: DraftStep[] = []
   const byService = groupByKey(sorted, (change) => change.service)
   for (const [service, transition] of transitions) {
     const serviceChanges = byService.get(service)
@@ -204,7 +200,7 @@ function draftAllSteps(
       transition.kind === 'refuse' ||
       (transition.kind === 'by-hand' && options.completedManualServices?.includes(service) !== true)
     ) {
-      refusals.push(buildUnsafeServiceChangeRefusal(service, part, host, transition.why, transition.manual))
+      refusals.push(unsafeChangeRefusal(service, part, host, transition.why, transition.manual))
       continue
     }
     const moves = transition.kind === 'lockstep' ? transition.moves : []
@@ -242,14 +238,14 @@ function draftAllSteps(
  * Whether the step changes a cluster-wide part whose old settings cannot be interpreted. Such a change is safe only one
  * host at a time, but cluster-wide files change on all hosts at once.
  */
-function hasUnknownTransition(draft: DraftRolloutStep): boolean {
+function hasUnknownTransition(draft: DraftStep): boolean {
   return draft.unknownTransition !== null && draft.reach === 'cluster' && draft.kind === 'changed'
 }
 
-function unknownTransitionRefusal(draft: DraftRolloutStep): RolloutPlanRefusal {
+function unknownTransitionRefusal(draft: DraftStep): RolloutPlanRefusal {
   const host = draft.writes[0]?.host ?? ''
   const why = `${draft.unknownTransition}, and the files of ${draft.part} change on all hosts at once`
-  return buildUnsafeServiceChangeRefusal(
+  return unsafeChangeRefusal(
     draft.service,
     draft.part,
     host,
@@ -262,7 +258,7 @@ function unknownTransitionRefusal(draft: DraftRolloutStep): RolloutPlanRefusal {
 function guestsToCreate(
   before: LabRendering,
   after: LabRendering,
-  { existingHosts = [], lost = [] }: RolloutPlannerOptions,
+  { existingHosts = [], lost = [] }: PlannerOptions,
 ): PerHost<GuestCreationPlan> {
   const known = new Set([...existingHosts, ...lost])
   return Object.fromEntries(Object.entries(findNewGuests(before, after)).filter(([host]) => !known.has(host)))

@@ -12,7 +12,7 @@ import {
   indexIdsLostWithEachHost,
   createOutagePropagationModel,
   excludeAlreadyDownFromOutages,
-  type OutagePropagationModel,
+  type OutageModel,
 } from './safety/interruption.ts'
 import {
   findIpsDroppedByRollout,
@@ -21,18 +21,18 @@ import {
 } from './dangling-addresses.ts'
 import { indexGroupMembersById, type GroupMemberLookupIndex } from './safety/member-index.ts'
 
-export interface RolloutPlannerModel {
-  readonly before: PlannerRevisionSnapshot
-  readonly after: PlannerRevisionSnapshot
+export interface PlannerModel {
+  readonly before: PlannerRevision
+  readonly after: PlannerRevision
   /**
    * The group members as defined before and after the change. During the rollout, the dependencies of both definitions
    * apply.
    */
   readonly members: readonly GroupMember[]
-  /** Member ids by the host and part that define them. Read this map with `groupMemberIdsOfServicePart`. */
+  /** Member ids by the host and part that define them. Read this map with `partMemberIds`. */
   readonly membersByPart: ReadonlyMap<string, ReadonlySet<Id>>
   readonly index: GroupMemberLookupIndex
-  readonly interruption: OutagePropagationModel
+  readonly interruption: OutageModel
   /** For each group, the addresses that no host has after the rollout. */
   readonly abandonedAddresses: ReadonlyMap<Id, readonly string[]>
   /** Removed groups whose addresses disappear although files of the lab still refer to them. */
@@ -41,7 +41,7 @@ export interface RolloutPlannerModel {
   readonly lostIds: ReadonlySet<Id>
 }
 
-export interface PlannerRevisionSnapshot {
+export interface PlannerRevision {
   readonly rendering: LabRendering
   /** Keyed and sorted by id. */
   readonly groups: ReadonlyMap<Id, Group>
@@ -55,7 +55,7 @@ export function buildRolloutPlannerModel(
   after: LabRendering,
   lost: readonly string[] = [],
   newGuests: readonly string[] = [],
-): RolloutPlannerModel {
+): PlannerModel {
   const memberParts = indexMemberParts(before, after)
   const [old, next] = [buildSide(before), buildSide(after)]
   const pair = [{ ...old, groups: applyGroupsWithoutFiles(old.groups, next.groups, newGuests) }, next] as const
@@ -63,10 +63,7 @@ export function buildRolloutPlannerModel(
   const members = uniqueMembers(groups)
   const isIncomplete = (member: GroupMember) => isUnfinished(before, after, member, memberParts)
   const definedByParts = new Set(members.filter((member) => memberParts.isDefinedByParts(member)).map(({ id }) => id))
-  const deployedIds = (
-    side: Omit<PlannerRevisionSnapshot, 'deployed'>,
-    isDeployed: (member: GroupMember) => boolean,
-  ) => {
+  const deployedIds = (side: Omit<PlannerRevision, 'deployed'>, isDeployed: (member: GroupMember) => boolean) => {
     const sideMembers = [...side.groups.values()].flatMap((group) => group.members)
     return new Set(
       sideMembers.filter((member) => !definedByParts.has(member.id) || isDeployed(member)).map(({ id }) => id),
@@ -121,7 +118,7 @@ function indexMemberParts(before: LabRendering, after: LabRendering): MemberPart
   }
 }
 
-function buildSide(rendering: LabRendering): Omit<PlannerRevisionSnapshot, 'deployed'> {
+function buildSide(rendering: LabRendering): Omit<PlannerRevision, 'deployed'> {
   return { rendering, groups: collectAvailabilityGroups(rendering) }
 }
 
@@ -185,7 +182,7 @@ function memberName(id: Id): string {
 }
 
 /** The group members that a host's part defines before or after the change. Sorted. */
-export function groupMemberIdsOfServicePart(model: RolloutPlannerModel, host: string, part: string): readonly Id[] {
+export function partMemberIds(model: PlannerModel, host: string, part: string): readonly Id[] {
   return [...(model.membersByPart.get(partKey(host, part)) ?? [])].toSorted(compareStringsByCodeUnit)
 }
 
@@ -195,7 +192,7 @@ export function findRenderedHostBundle(rendering: LabRendering, host: string) {
 }
 
 /** A guest without files has a bundle in its commit, but no manifest. Both must give the same plan. */
-export function hasDeployedFiles({ before }: RolloutPlannerModel, host: string): boolean {
+export function hasDeployedFiles({ before }: PlannerModel, host: string): boolean {
   return (findRenderedHostBundle(before.rendering, host)?.parts.length ?? 0) > 0
 }
 
@@ -208,15 +205,15 @@ export function findServicePartOnHost(
 }
 
 /** Whether none of the group's members was deployed before, so that nothing relies on the group yet. */
-export function isNewAvailabilityGroup({ before }: RolloutPlannerModel, group: Id): boolean {
+export function isNewAvailabilityGroup({ before }: PlannerModel, group: Id): boolean {
   return before.groups.get(group)?.members.some(({ id }) => before.deployed.has(id)) !== true
 }
 
 /** The ids of the groups that exist before or after the change, sorted. */
-export function allAvailabilityGroupIds(model: RolloutPlannerModel): readonly Id[] {
+export function allAvailabilityGroupIds(model: PlannerModel): readonly Id[] {
   return unique(sides(model).flatMap((side) => [...side.groups.keys()])).toSorted(compareStringsByCodeUnit)
 }
 
-function sides(model: RolloutPlannerModel): readonly PlannerRevisionSnapshot[] {
+function sides(model: PlannerModel): readonly PlannerRevision[] {
   return [model.before, model.after]
 }

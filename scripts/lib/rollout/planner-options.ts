@@ -4,7 +4,7 @@ import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import type { Step } from './rollout.ts'
 
-export interface RolloutPlannerOptions {
+export interface PlannerOptions {
   /**
    * Hosts that are changed last among steps of the same risk layer: the jump host and the host that quorate runs on.
    */

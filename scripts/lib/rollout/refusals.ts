@@ -2,7 +2,7 @@
 import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
 import type { Id } from '../../../renderers/renderer.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
-import type { DraftRolloutStep } from './steps/draft.ts'
+import type { DraftStep } from './steps/draft.ts'
 import type { RemovedButReferencedIps } from './dangling-addresses.ts'
 import type { GroupFailureMargin, RolloutPlanRefusal } from './rollout.ts'
 
@@ -12,7 +12,7 @@ import type { GroupFailureMargin, RolloutPlanRefusal } from './rollout.ts'
  * their VPN.
  */
 export function buildGroupOutageRefusal(
-  draft: DraftRolloutStep,
+  draft: DraftStep,
   margin: GroupFailureMargin,
   total: number,
   { waysOut, isCarried }: { readonly waysOut: readonly string[]; readonly isCarried: boolean },
@@ -42,7 +42,7 @@ export function buildGroupOutageRefusal(
 
 /** For a step that removes a group's last member while files of the lab still refer to the group's addresses. */
 export function buildIpStillReferencedRefusal(
-  draft: DraftRolloutStep,
+  draft: DraftStep,
   group: Id,
   { addresses, referencedBy }: RemovedButReferencedIps,
 ): RolloutPlanRefusal {
@@ -80,7 +80,7 @@ export function acceptAllOutagesHint(refusals: readonly RolloutPlanRefusal[]): s
     : `accept all these outages together with  deploy --accept-outage ${all.join(' ')}`
 }
 
-function describeHosts({ lockstep, writes }: DraftRolloutStep): string {
+function describeHosts({ lockstep, writes }: DraftStep): string {
   const hosts = writes.map(({ host }) => host)
   return lockstep === null ? (hosts[0] ?? '') : `${hosts.join(', ')} together (${lockstep.why})`
 }

@@ -2,7 +2,7 @@ import type { PerHost, Renderer } from '../../../renderers/renderer.ts'
 import type { GuestRenames } from '../bundle/guests/guest-renames.ts'
 import type { HostConfigBundle } from '../bundle/rendering.ts'
 import type { RolloutPlanRefusal } from './rollout.ts'
-import { buildUnsafeServiceChangeRefusal } from './unsafe-change-refusal.ts'
+import { unsafeChangeRefusal } from './unsafe-change-refusal.ts'
 
 /**
  * Refuses to rename guests that run a service which identifies its members by name. `deployed` is keyed by the new
@@ -21,7 +21,7 @@ export function findGuestRenameRefusals(
       .map(({ service }) => {
         const why = `${old} cannot be renamed to ${name}, because ${service} identifies its members by name`
         const manual = `keep guests/${old}.yaml; or add a guest with another VMID, deploy, and then remove ${old}`
-        return buildUnsafeServiceChangeRefusal(service, service, name, why, manual)
+        return unsafeChangeRefusal(service, service, name, why, manual)
       }),
   )
 }

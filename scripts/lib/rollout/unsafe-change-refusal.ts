@@ -2,7 +2,7 @@
 import type { RolloutPlanRefusal } from './rollout.ts'
 
 /** For a change that its service cannot make safely. */
-export function buildUnsafeServiceChangeRefusal(
+export function unsafeChangeRefusal(
   service: string,
   part: string,
   host: string,

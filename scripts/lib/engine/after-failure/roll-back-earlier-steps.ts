@@ -11,12 +11,7 @@ import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
 import { hasLastingChanges } from '../../hosts/operations/operation.ts'
 import { describeActionFailure } from '../step/roll-back-step.ts'
-import {
-  adviseOnFailedActions,
-  appendStatusToFailureMessage,
-  markFailureAsNeedingAdminCheck,
-  type RolloutFailure,
-} from '../exit-code.ts'
+import { adviseOnFailedActions, appendStatus, requireAdminCheck, type RolloutFailure } from '../exit-code.ts'
 import { observeHosts, planRolloutOnHosts } from '../plan-or-refuse.ts'
 import type { StepWrapper } from '../restart-storage-server.ts'
 import { findStopReason, isStop } from '../../hosts/stop.ts'
@@ -24,7 +19,7 @@ import { executeRollout } from '../waves.ts'
 import { buildMidRolloutHostBundle } from '../../hosts/state/mid-rollout.ts'
 import type { LockedDeploymentRun, DeploymentRunProgress, DeploymentRun } from '../run.ts'
 import { overwrittenUnmanagedFiles } from '../../hosts/state/adopted.ts'
-import { buildMidRolloutGroupSpecs } from '../step/job.ts'
+import { buildGroupSpecs } from '../step/job.ts'
 import { addAssumedServiceParts } from '../../hosts/state/assumed-state.ts'
 import { waitUntilGroupsStayHealthy, type GroupHealthCheckFailure } from '../step/soak.ts'
 import type { ConfigGenerationState } from '../../hosts/state/facts.ts'
@@ -50,27 +45,24 @@ export async function rollBackConfirmedSteps(
   const hasOtherChanges = hasLastingChanges(progress.operations.listRecords())
   if (confirmed.length === 0)
     return failed.rollbackBlocker === undefined
-      ? appendStatusToFailureMessage(
-          runFailure,
-          hasOtherChanges ? 'no step remains applied' : 'nothing else was changed',
-        )
-      : markFailureAsNeedingAdminCheck(runFailure, failed.rollbackBlocker)
+      ? appendStatus(runFailure, hasOtherChanges ? 'no step remains applied' : 'nothing else was changed')
+      : requireAdminCheck(runFailure, failed.rollbackBlocker)
   const isSingle = confirmed.length === 1
   const steps = `${isSingle ? 'step' : 'steps'} ${confirmed.map(({ id }) => id).join(', ')}`
   const remainApplied = `${steps} ${isSingle ? 'remains' : 'remain'} applied`
   if (failed.rollbackBlocker !== undefined)
-    return markFailureAsNeedingAdminCheck(runFailure, `${remainApplied}: ${failed.rollbackBlocker}`)
+    return requireAdminCheck(runFailure, `${remainApplied}: ${failed.rollbackBlocker}`)
   const stop = findStopReason(run)
   if (stop !== null) {
     const cause = stop.code === 'time-limit-reached' ? '--time-limit' : 'interrupted'
     const undo =
       isStop(runFailure.failure) && run.outerCommand === undefined ? '; to undo, revert the commit and deploy' : ''
     const failure = { ...runFailure.failure, next: `${runFailure.failure.next}${undo}` }
-    return markFailureAsNeedingAdminCheck({ ...runFailure, failure }, `${remainApplied} (${cause})`)
+    return requireAdminCheck({ ...runFailure, failure }, `${remainApplied} (${cause})`)
   }
-  if (run.keep) return markFailureAsNeedingAdminCheck(runFailure, `${remainApplied} (--keep)`)
+  if (run.keep) return requireAdminCheck(runFailure, `${remainApplied} (--keep)`)
   if ([...progress.stepResults.values()].some((result) => mayStillBeApplied(result, confirmed))) {
-    return markFailureAsNeedingAdminCheck(
+    return requireAdminCheck(
       runFailure,
       `${remainApplied}: nothing else is changed until the failed step is known to be rolled back`,
     )
@@ -80,14 +72,14 @@ export async function rollBackConfirmedSteps(
   const unmanaged = overwrittenUnmanagedFiles(state.facts, state.target.hosts, confirmed)
   if (unmanaged.length > 0) {
     const reason = `unmanaged files were replaced (${unmanaged.join(', ')}); the originals are saved in /var/lib/quorate/adopted on each host`
-    return markFailureAsNeedingAdminCheck(runFailure, `${remainApplied}: ${reason}`)
+    return requireAdminCheck(runFailure, `${remainApplied}: ${reason}`)
   }
   const healthProblem = await waitForHealthyGroups(run, state, confirmed)
   if (healthProblem !== null)
-    return markFailureAsNeedingAdminCheck(runFailure, `${remainApplied}: a rollback is not safe (${healthProblem.why})`)
+    return requireAdminCheck(runFailure, `${remainApplied}: a rollback is not safe (${healthProblem.why})`)
   run.report({ kind: 'waiting', detail: `all groups are healthy; rolling back ${steps}` })
   const rollback = await planRollback(run, state, confirmed)
-  if (typeof rollback === 'string') return markFailureAsNeedingAdminCheck(runFailure, `${remainApplied}: ${rollback}`)
+  if (typeof rollback === 'string') return requireAdminCheck(runFailure, `${remainApplied}: ${rollback}`)
   const ends: DeploymentRunProgress['stepResults'] = new Map()
   const rollbackProgress = { ...progress, stepResults: ends }
   const rollbackFailure = await executeRollout({ ...run, progress: rollbackProgress }, rollback, undefined, wrapStep)
@@ -102,22 +94,22 @@ export async function rollBackConfirmedSteps(
     const except = irreversible.length === 0 ? '' : `, except for ${irreversible.join('; ')}`
     const last = await retryStuckGuestRollbacks(run, state, confirmed, failed)
     if ([...progress.stepResults.values()].some((result) => mayStillBeApplied(result)))
-      return markFailureAsNeedingAdminCheck(last.runFailure, `${steps} ${isSingle ? 'was' : 'were'} rolled back`)
+      return requireAdminCheck(last.runFailure, `${steps} ${isSingle ? 'was' : 'were'} rolled back`)
     const ended = addRollbackActionFailures(last.runFailure, ends)
-    return appendStatusToFailureMessage(
+    return appendStatus(
       ended,
       `${steps} ${isSingle ? 'was' : 'were'} rolled back, so all ${hasOtherChanges || needsCheck([...progress.stepResults.values(), ...ends.values()]) ? 'files' : 'hosts'} are in their previous state${except}`,
     )
   }
   if (rollbackFailure === null)
-    return markFailureAsNeedingAdminCheck(
+    return requireAdminCheck(
       runFailure,
       `of ${steps}, ${stuck.map(({ id }) => id).join(', ')} could not be rolled back completely`,
     )
   const { what, now, next } = rollbackFailure.runFailure.failure
   const reason = `the rollback ${isStop(rollbackFailure.runFailure.failure) ? 'is incomplete' : 'failed'}: ${what} (${now})`
   const combined = { ...runFailure, failure: { ...runFailure.failure, next: `${next}; ${runFailure.failure.next}` } }
-  return markFailureAsNeedingAdminCheck(rollbackFailure.rollbackBlocker === undefined ? runFailure : combined, reason)
+  return requireAdminCheck(rollbackFailure.rollbackBlocker === undefined ? runFailure : combined, reason)
 }
 
 /** Adds the commands that failed while the confirmed steps were rolled back. One that used to work causes exit code 4. */
@@ -163,7 +155,7 @@ function waitForHealthyGroups(
 ): Promise<GroupHealthCheckFailure | null> {
   const ids = unique(state.rollout.waves.flat().flatMap(({ gate }) => gate))
   const missing = confirmed.flatMap((step) => step.missing)
-  const groups = buildMidRolloutGroupSpecs(stateAfterSteps(state, confirmed), ids, () => missing)
+  const groups = buildGroupSpecs(stateAfterSteps(state, confirmed), ids, () => missing)
   return waitUntilGroupsStayHealthy(run, {
     groups,
     lost: state.lost,

@@ -17,7 +17,7 @@ import type { RolloutStepContext } from './context.ts'
 import { currentRolloutPosition, type RolloutState } from './rollout-state.ts'
 import type { CoManagedFileWrite } from './files/co-managed-write.ts'
 
-export interface RestartedOrReaddressedGuest {
+export interface ChangedGuest {
   readonly host: string
   readonly vmid: number
   /**
@@ -29,10 +29,10 @@ export interface RestartedOrReaddressedGuest {
   readonly units: readonly string[]
 }
 
-export function findRestartedOrReaddressedGuests(
+export function findChangedGuests(
   { target, facts }: RolloutState,
   { restarts = [], readdresses = [] }: MergedRolloutStep,
-): readonly RestartedOrReaddressedGuest[] {
+): readonly ChangedGuest[] {
   return unique([...restarts, ...readdresses.map(({ guest }) => guest)]).flatMap((host) => {
     const route = target.hosts[host]?.way
     if (route?.guest === undefined) return []
@@ -63,7 +63,7 @@ const restartFailedScript =
  */
 export async function restartFailedGuestUnits(
   session: Session,
-  { host, newEndpoints, units }: RestartedOrReaddressedGuest,
+  { host, newEndpoints, units }: ChangedGuest,
 ): Promise<void> {
   if (newEndpoints.length === 0 || units.length === 0) return
   await runChangingHostCommand(session, host, ['sh', '-c', restartFailedScript, 'sh', ...units]).catch(nullForFailure)
@@ -80,10 +80,7 @@ export function groupMembersOnReaddressedGuests({ readdresses = [], interrupts }
 }
 
 /** The names of the guests that the node did not restart because they are stopped. */
-export function stoppedGuestNames(
-  guests: readonly RestartedOrReaddressedGuest[],
-  vmids: readonly number[],
-): readonly string[] {
+export function stoppedGuestNames(guests: readonly ChangedGuest[], vmids: readonly number[]): readonly string[] {
   return guests.flatMap(({ host, vmid }) => (vmids.includes(vmid) ? [host] : []))
 }
 

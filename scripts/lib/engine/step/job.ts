@@ -22,19 +22,19 @@ import type { FileStagingRequest, StagedFile } from '../../hosts/client/stage.ts
 import { findBundleServicePartById } from '../../hosts/state/bundle-lookup.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import {
-  findRestartedOrReaddressedGuests,
   groupMembersOnReaddressedGuests,
   findVmsWithChangedNics,
   omitProbesOfReaddressedGuests,
-  type RestartedOrReaddressedGuest,
+  findChangedGuests,
   type VmWithChangedNics,
+  type ChangedGuest,
 } from './changed-guests.ts'
 import { stageLocalCopiesOfPmxcfsFiles } from './files/local-copies.ts'
 import { listBootChecks } from './boot-checks/boot-checks.ts'
-import { formatConfigGenerationName } from './generation-name.ts'
+import { formatGenerationName } from './generation-name.ts'
 import { findRemovedGroupMembers, isAvailabilityGroupDissolved } from './removed-members.ts'
 import { omitAbsentGroupMembers } from './omit-absent-members.ts'
-import type { StagedFileValidationResult } from './files/validate.ts'
+import type { ValidationResult } from './files/validate.ts'
 import {
   markRolloutStepConfirmed,
   changedServicePartsByHost,
@@ -56,7 +56,7 @@ export interface PreparedRolloutStep {
   /** One staging request for each host that the step writes to. Hosts with unit actions come last. */
   readonly stages: readonly FileStagingRequest[]
   /** Set if the files are already staged and validated on their hosts. */
-  readonly validation?: StagedFileValidationResult
+  readonly validation?: ValidationResult
   /** The validation commands for each host written to. */
   readonly checks: Readonly<Record<string, readonly Probe[]>>
   /** The nodes that must still accept root's login from their peers. */
@@ -76,7 +76,7 @@ export interface PreparedRolloutStep {
   readonly pruneChecks?: readonly PruneCheck[]
   /** The nodes that receive what the step writes to /etc/pve. */
   readonly nodes: readonly string[]
-  readonly guests: readonly RestartedOrReaddressedGuest[]
+  readonly guests: readonly ChangedGuest[]
   /** The guests that lose an address in this rollout. Their units may not start before the NIC is rolled back too. */
   readonly readdressedGuests?: readonly string[]
   /** The VMs whose SSH host keys must be preserved because their NICs change. */
@@ -90,12 +90,7 @@ export async function prepareRolloutStep(
   step: MergedRolloutStep,
   previousAttempts = 0,
 ): Promise<PreparedRolloutStep> {
-  const generation = formatConfigGenerationName(
-    session.fence,
-    step.id,
-    state.rollbackSources !== null,
-    previousAttempts,
-  )
+  const generation = formatGenerationName(session.fence, step.id, state.rollbackSources !== null, previousAttempts)
   const actionRank = (write: StepChangesOnHost) => (write.acts.length === 0 ? 0 : 1)
   const writes = step.writes
     .filter(({ changes }) => changes.length > 0)
@@ -151,14 +146,14 @@ export async function prepareRolloutStep(
           ),
         ),
     ],
-    gateHealthChecks: buildMidRolloutGroupSpecs(state, [...step.gate, ...unplanned], (id) => [
+    gateHealthChecks: buildGroupSpecs(state, [...step.gate, ...unplanned], (id) => [
       ...unprobed,
       // The restart may be what repairs a probed guest.
       ...probedMembersOnGuests(state.target, step.restarts ?? []),
       ...groupMembersOnReaddressedGuests(step),
       ...membersUnderRepair(state, hosts, id),
     ]),
-    verifyHealthChecks: buildMidRolloutGroupSpecs(
+    verifyHealthChecks: buildGroupSpecs(
       markRolloutStepConfirmed(state, step),
       unique([...step.whole, ...unplanned]),
       (id) => (step.completes.includes(id) ? [] : unprobed),
@@ -173,7 +168,7 @@ export async function prepareRolloutStep(
         .map((readBack) => ({ ...readBack, host })),
     ),
     pruneChecks: state.rollbackSources === null ? listPruneChecks(state, writes) : [],
-    guests: findRestartedOrReaddressedGuests(state, step),
+    guests: findChangedGuests(state, step),
     readdressedGuests: state.rollout.waves
       .flat()
       .flatMap(({ readdresses = [] }) => readdresses.flatMap(({ guest, loses }) => (loses.length > 0 ? [guest] : []))),
@@ -227,7 +222,7 @@ function listChecks(
  * Builds the health checks of the groups at the current point of the rollout, without removed members and without the `missing`
  * ones.
  */
-export function buildMidRolloutGroupSpecs(
+export function buildGroupSpecs(
   state: RolloutState,
   ids: readonly Id[],
   missing: (group: Id) => readonly Id[],
@@ -308,7 +303,7 @@ function isFreshHost({ before, assumed }: RolloutState, host: string, parts: rea
 }
 
 /** The step's ids and the total number of steps, as reported in events. */
-export function stepNumbersForProgressEvents({ step: { ids }, steps }: Pick<PreparedRolloutStep, 'step' | 'steps'>) {
+export function stepNumbers({ step: { ids }, steps }: Pick<PreparedRolloutStep, 'step' | 'steps'>) {
   const [step = 0, ...mergedSteps] = ids
   return { step, ...(mergedSteps.length === 0 ? {} : { mergedSteps }), steps }
 }

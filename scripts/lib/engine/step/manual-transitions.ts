@@ -1,6 +1,6 @@
 /** Checks on the hosts whether an administrator has completed the manual work that quorate asked for. */
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { resolveServiceRolloutStrategy } from '../../rollout/steps/transition.ts'
+import { resolveTransition } from '../../rollout/steps/transition.ts'
 import { runProbesAndListFailures } from '../../hosts/probe.ts'
 import type { DeployRequest } from '../request.ts'
 import type { Session } from '../../hosts/session.ts'
@@ -23,7 +23,7 @@ export async function findCompletedManualServiceChanges(
       (host) => hasService(before, host) && hasService(after, host) && !without.includes(host),
     )
     if (hosts.length === 0) return []
-    const transition = resolveServiceRolloutStrategy(before, after, service, renderers, without)
+    const transition = resolveTransition(before, after, service, renderers, without)
     if (transition.kind !== 'by-hand') return []
     const faults = await Promise.all(hosts.map((host) => runProbesAndListFailures(host, session, [transition.done])))
     return faults.every((hostFailures) => hostFailures.length === 0) ? [service] : []

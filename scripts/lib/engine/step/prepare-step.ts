@@ -13,7 +13,7 @@ import { assertStepSafeToStart, UnhealthyAvailabilityGroupError } from './quorum
 import { validateStepFilesOnAllHosts, discardStagedFiles, stageStepFiles } from './files/stage-step.ts'
 import { sshEndpointsRequiredAfterStep, type RequiredSshEndpoints } from './verify-ssh-access.ts'
 import type { RolloutStepContext } from './context.ts'
-import { type PreparedRolloutStep, stepNumbersForProgressEvents } from './job.ts'
+import { type PreparedRolloutStep, stepNumbers } from './job.ts'
 import type { RolloutStepResult } from './step-result.ts'
 import { describeGateHealth, formatFileCount, formatGroupNames, reportPhase } from './report-phase.ts'
 
@@ -63,7 +63,7 @@ export async function abortBeforeActivation(
   const why = error instanceof FailureError ? error.failure.what : `quorate failed: ${String(error)}`
   context.report({
     kind: 'failed',
-    ...stepNumbersForProgressEvents(job),
+    ...stepNumbers(job),
     hosts: job.stages.map(({ host }) => host),
     why,
   })

@@ -3,7 +3,7 @@ import type { RolloutStepPhase } from '../../hosts/event.ts'
 import type { GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
 import { sumBy, unique } from '../../../../renderers/shared/collections.ts'
 import type { RolloutStepContext } from './context.ts'
-import { stepNumbersForProgressEvents, type PreparedRolloutStep } from './job.ts'
+import { stepNumbers, type PreparedRolloutStep } from './job.ts'
 
 export function reportPhase(
   context: RolloutStepContext,
@@ -14,7 +14,7 @@ export function reportPhase(
   const hosts = job.stages.map(({ host }) => host)
   context.report({
     kind: 'phase',
-    ...stepNumbersForProgressEvents(job),
+    ...stepNumbers(job),
     hosts,
     phase,
     detail,

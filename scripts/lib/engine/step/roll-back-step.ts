@@ -19,7 +19,7 @@ import {
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { whileWaiting } from '../../waits.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
-import { stepNumbersForProgressEvents, type PreparedRolloutStep } from './job.ts'
+import { stepNumbers, type PreparedRolloutStep } from './job.ts'
 import type { RolloutStepContext } from './context.ts'
 import type { HostRollbackOutcome } from './step-result.ts'
 
@@ -43,7 +43,7 @@ export async function rollBackStepOnAllHosts(
   const outcomes = await mapConcurrently(job.stages, async (stage) => {
     const { host } = stage
     const outcome = await rollBackStepOnHost(context, stage, until, job.readdressedGuests?.includes(host) !== true)
-    context.report({ kind: 'reverted', ...stepNumbersForProgressEvents(job), host, detail: outcome.detail })
+    context.report({ kind: 'reverted', ...stepNumbers(job), host, detail: outcome.detail })
     return [host, outcome] as const
   })
   return Object.fromEntries(

@@ -1,7 +1,7 @@
 /** The state of one pass through a rollout, either forward or as a rollback. */
 import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
-import type { IndependentStepSequence } from '../../rollout/ordering/step-sequences.ts'
+import type { StepSequence } from '../../rollout/ordering/step-sequences.ts'
 import type { PruningPlan } from '../../proxmox/cluster/config/prune-check.ts'
 import type { PveConfigReadBackCheck } from '../../proxmox/cluster/config/api-read-back.ts'
 import type { ClusterMembershipPlan } from '../../proxmox/cluster/plan-membership.ts'
@@ -21,7 +21,7 @@ export interface RolloutState {
    * The rollout's steps, split into independent ordered sequences. A slow step in one sequence does not delay
    * the others.
    */
-  readonly sequences: readonly IndependentStepSequence[]
+  readonly sequences: readonly StepSequence[]
   /**
    * The Proxmox VE cluster that nodes must join before shared files are written, or null if they are already members.
    */

@@ -23,7 +23,7 @@ import { armStepRollbackTimers } from './rollback-timers.ts'
 import { rollBackStepOnAllHosts } from './roll-back-step.ts'
 import { rollBackLockstepChange } from './roll-back-lockstep.ts'
 import type { RolloutStepContext } from './context.ts'
-import { stepNumbersForProgressEvents, type PreparedRolloutStep } from './job.ts'
+import { stepNumbers, type PreparedRolloutStep } from './job.ts'
 import type { HostActionFailure, RolloutStepResult } from './step-result.ts'
 import { adviseOnSlowStep } from './slow-step.ts'
 import { describeActions, formatGroupNames, reportPhase } from './report-phase.ts'
@@ -74,7 +74,7 @@ async function runPhases(
       isFinal,
       isAtHaLimit: ready.isAtHaLimit === true,
     })
-    context.report({ kind: 'failed', ...stepNumbersForProgressEvents(job), hosts, why })
+    context.report({ kind: 'failed', ...stepNumbers(job), hosts, why })
     const timed = { ...context, timer: { seconds, actionSeconds: job.step.maxSeconds } }
     const rollback =
       lockstep === undefined

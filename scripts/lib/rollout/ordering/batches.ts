@@ -5,53 +5,53 @@
 import type { Id } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
-import { findRenderedHostBundle, hasDeployedFiles, type RolloutPlannerModel } from '../planner-model.ts'
-import type { RolloutPlannerOptions } from '../planner-options.ts'
+import { findRenderedHostBundle, hasDeployedFiles, type PlannerModel } from '../planner-model.ts'
+import type { PlannerOptions } from '../planner-options.ts'
 import { createBatchGroupRules, type BatchGroupRules } from '../safety/batch-groups.ts'
-import { groupsAffectedByStep, stepAffectedHosts, type StepResourceLocks } from '../safety/claims.ts'
+import { groupsAffectedByStep, stepAffectedHosts, type StepLocks } from '../safety/claims.ts'
 import { isLowRiskStep } from '../safety/step-risk.ts'
 import { computeChangeSignature } from '../steps/change-signature.ts'
-import type { DraftRolloutStep } from '../steps/draft.ts'
-import type { IndependentHostCells } from './cells.ts'
+import type { DraftStep } from '../steps/draft.ts'
+import type { HostCells } from './cells.ts'
 
 /** A step's place in a batch of two or more. */
 export interface BatchMembership {
   /** The lock mode that the batch's steps have in common. */
   readonly mode: string
-  readonly canary: DraftRolloutStep
+  readonly canary: DraftStep
   /** The step's groups that other steps of the batch put at risk too, with all those steps. */
-  readonly sharedGroups: ReadonlyMap<Id, readonly DraftRolloutStep[]>
+  readonly sharedGroups: ReadonlyMap<Id, readonly DraftStep[]>
 }
 
 export interface BatchedSteps {
   /** All steps, with those of a batch next to each other. Steps with a group in common keep their order. */
-  readonly ordered: readonly DraftRolloutStep[]
-  readonly batchByStep: ReadonlyMap<DraftRolloutStep, BatchMembership>
+  readonly ordered: readonly DraftStep[]
+  readonly batchByStep: ReadonlyMap<DraftStep, BatchMembership>
 }
 
 interface BatchingContext {
-  readonly model: RolloutPlannerModel
-  readonly cells: IndependentHostCells
+  readonly model: PlannerModel
+  readonly cells: HostCells
   /** The locks that keep related guests apart. */
-  readonly relatedGuestLocks: (draft: DraftRolloutStep) => StepResourceLocks
+  readonly relatedGuestLocks: (draft: DraftStep) => StepLocks
 }
 
 interface Batch {
   readonly position: number
   /** Null if the batch is a single step that nobody may join. */
-  readonly canary: DraftRolloutStep | null
-  readonly drafts: DraftRolloutStep[]
-  readonly draftsByGroup: Map<Id, readonly DraftRolloutStep[]>
+  readonly canary: DraftStep | null
+  readonly drafts: DraftStep[]
+  readonly draftsByGroup: Map<Id, readonly DraftStep[]>
   readonly relatedGuestLocks: Map<string, string>
 }
 
 /** `ordered` has all steps, in a safe order. */
 export function batchGuestSteps(
   context: BatchingContext,
-  ordered: readonly DraftRolloutStep[],
-  { last, lost = [] }: RolloutPlannerOptions,
+  ordered: readonly DraftStep[],
+  { last, lost = [] }: PlannerOptions,
 ): BatchedSteps {
-  const batchByStep = new Map<DraftRolloutStep, BatchMembership>()
+  const batchByStep = new Map<DraftStep, BatchMembership>()
   // While addresses change, which members are up depends on the exact order.
   if (ordered.some(({ readdresses }) => readdresses.length > 0)) return { ordered, batchByStep }
   let rules: BatchGroupRules | undefined
@@ -76,10 +76,7 @@ export function batchGuestSteps(
 }
 
 /** Only a step that affects nothing but one existing guest qualifies, and only if no SSH route or storage needs that guest. */
-function createBatchableTest(
-  model: RolloutPlannerModel,
-  last: readonly string[],
-): (draft: DraftRolloutStep) => boolean {
+function createBatchableTest(model: PlannerModel, last: readonly string[]): (draft: DraftStep) => boolean {
   const { before, after } = model
   const excluded = new Set([
     ...last,
@@ -108,11 +105,11 @@ function createBatchableTest(
 
 /** A run is a sequence of batchable steps of one part, or any other step by itself. */
 function splitIntoRuns(
-  ordered: readonly DraftRolloutStep[],
-  isBatchable: (draft: DraftRolloutStep) => boolean,
-): readonly (readonly DraftRolloutStep[])[] {
-  const runs: DraftRolloutStep[][] = []
-  let open: DraftRolloutStep[] = []
+  ordered: readonly DraftStep[],
+  isBatchable: (draft: DraftStep) => boolean,
+): readonly (readonly DraftStep[])[] {
+  const runs: DraftStep[][] = []
+  let open: DraftStep[] = []
   for (const draft of ordered) {
     const mayJoin = isBatchable(draft)
     if (mayJoin && open[0]?.part === draft.part) open.push(draft)
@@ -126,7 +123,7 @@ function splitIntoRuns(
 }
 
 /** Whether the step's locks keep it apart from the same change on other guests, so that a batch can save time. */
-function runsAlone({ model, cells }: BatchingContext, draft: DraftRolloutStep): boolean {
+function runsAlone({ model, cells }: BatchingContext, draft: DraftStep): boolean {
   if (groupsAffectedByStep(model, draft, true).length > 0) return true
   return draft.layer >= 4 && draft.writes.some(({ host }) => cells.criticalHosts.has(host))
 }
@@ -135,7 +132,7 @@ function runsAlone({ model, cells }: BatchingContext, draft: DraftRolloutStep): 
  * Steps with the same key can share a canary. Their batches wait for it by the lock of their cell, or by the locks of
  * their groups for a change whose cell is not locked.
  */
-function canaryKey({ model, cells }: BatchingContext, draft: DraftRolloutStep): string {
+function canaryKey({ model, cells }: BatchingContext, draft: DraftStep): string {
   const scope =
     isLowRiskStep(draft) || draft.layer === 0
       ? groupsAffectedByStep(model, draft, true)
@@ -144,15 +141,11 @@ function canaryKey({ model, cells }: BatchingContext, draft: DraftRolloutStep): 
 }
 
 /** Puts each step into the first batch that can take it, but never before an earlier step of one of its groups. */
-function fillBatches(
-  context: BatchingContext,
-  run: readonly DraftRolloutStep[],
-  rules: BatchGroupRules,
-): readonly Batch[] {
+function fillBatches(context: BatchingContext, run: readonly DraftStep[], rules: BatchGroupRules): readonly Batch[] {
   const keys = new Map(run.map((draft) => [draft, canaryKey(context, draft)]))
   const usefulKeys = new Set(run.flatMap((draft) => (runsAlone(context, draft) ? [keys.get(draft)] : [])))
   const all: Batch[] = []
-  const followers = new Map<string, { readonly canary: DraftRolloutStep; readonly batches: Batch[] }>()
+  const followers = new Map<string, { readonly canary: DraftStep; readonly batches: Batch[] }>()
   const latestByGroup = new Map<Id, number>()
   for (const [draft, key] of keys) {
     const groups = rules.groupsAtRisk(draft)

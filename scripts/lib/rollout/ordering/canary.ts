@@ -1,8 +1,8 @@
 /** A change that could lock quorate out of several hosts is applied to one of them first, the canary. */
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
-import { findRenderedHostBundle, type RolloutPlannerModel } from '../planner-model.ts'
-import { exclusiveStepLockMode, type StepResourceLocks } from '../safety/claims.ts'
-import type { DraftRolloutStep } from '../steps/draft.ts'
+import { findRenderedHostBundle, type PlannerModel } from '../planner-model.ts'
+import { exclusiveMode, type StepLocks } from '../safety/claims.ts'
+import type { DraftStep } from '../steps/draft.ts'
 import type { SshAccessChange } from '../rollout.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import type { BatchMembership } from './batches.ts'
@@ -12,18 +12,16 @@ import type { BatchMembership } from './batches.ts'
  * A change that works on a guest proves nothing for a node, and the reverse. `ordered` has all steps.
  */
 export function findCanarySteps(
-  model: RolloutPlannerModel,
-  ordered: readonly DraftRolloutStep[],
-  accessChanges: ReadonlyMap<DraftRolloutStep, readonly SshAccessChange[]>,
-): ReadonlyMap<DraftRolloutStep, DraftRolloutStep> {
+  model: PlannerModel,
+  ordered: readonly DraftStep[],
+  accessChanges: ReadonlyMap<DraftStep, readonly SshAccessChange[]>,
+): ReadonlyMap<DraftStep, DraftStep> {
   const accessSteps = ordered.filter((draft) => (accessChanges.get(draft)?.length ?? 0) > 0)
   const parts = [...groupByKey(accessSteps, (draft) => canaryLockName(model, draft)).values()]
-  return new Map(
-    parts.flatMap(([first, ...others]) => others.map((other) => [other, first as DraftRolloutStep] as const)),
-  )
+  return new Map(parts.flatMap(([first, ...others]) => others.map((other) => [other, first as DraftStep] as const)))
 }
 
-function canaryLockName({ before, after }: RolloutPlannerModel, { part, writes }: DraftRolloutStep): string {
+function canaryLockName({ before, after }: PlannerModel, { part, writes }: DraftStep): string {
   const host = writes[0]?.host ?? ''
   const bundle = findRenderedHostBundle(after.rendering, host) ?? findRenderedHostBundle(before.rendering, host)
   return `canary of ${part}, ${bundle?.kind}`
@@ -34,16 +32,16 @@ function canaryLockName({ before, after }: RolloutPlannerModel, { part, writes }
  * waits for the first, so that a change that works nowhere reaches only one host.
  */
 export function canaryOrderingLocks(
-  model: RolloutPlannerModel,
-  ordered: readonly DraftRolloutStep[],
-  accessChanges: ReadonlyMap<DraftRolloutStep, readonly SshAccessChange[]>,
-): (draft: DraftRolloutStep) => StepResourceLocks {
+  model: PlannerModel,
+  ordered: readonly DraftStep[],
+  accessChanges: ReadonlyMap<DraftStep, readonly SshAccessChange[]>,
+): (draft: DraftStep) => StepLocks {
   const accessSteps = ordered.filter((draft) => (accessChanges.get(draft)?.length ?? 0) > 0)
   const locks = new Map(accessSteps.map((draft) => [draft, new Map<string, string>()]))
-  for (const lockName of [({ part }: DraftRolloutStep) => `canary of ${part}`, canaryLockName.bind(null, model)])
+  for (const lockName of [({ part }: DraftStep) => `canary of ${part}`, canaryLockName.bind(null, model)])
     for (const [name, drafts] of groupByKey(accessSteps, lockName))
       for (const [index, draft] of drafts.entries())
-        locks.get(draft)?.set(name, index === 0 ? exclusiveStepLockMode : 'after the canary')
+        locks.get(draft)?.set(name, index === 0 ? exclusiveMode : 'after the canary')
   return (draft) => locks.get(draft) ?? new Map()
 }
 
@@ -54,22 +52,21 @@ export function canaryOrderingLocks(
 export function jumpHostOrderingLocks(
   accessChanges: readonly SshAccessChange[],
   jumpHostsFor: (host: string) => readonly string[],
-): StepResourceLocks {
+): StepLocks {
   const routed = accessChanges.flatMap(({ host }) =>
     jumpHostsFor(host).map((node) => [`jump host ${node}`, 'behind it'] as const),
   )
-  return new Map([...routed, ...accessChanges.map(({ host }) => [`jump host ${host}`, exclusiveStepLockMode] as const)])
+  return new Map([...routed, ...accessChanges.map(({ host }) => [`jump host ${host}`, exclusiveMode] as const)])
 }
 
 /** The human-readable reason that is shown with each canary. `batchByStep` has the steps that follow in batches. */
 export function explainCanarySteps(
-  canaryByStep: ReadonlyMap<DraftRolloutStep, DraftRolloutStep>,
-  batchByStep: ReadonlyMap<DraftRolloutStep, BatchMembership>,
-): ReadonlyMap<DraftRolloutStep, string> {
-  const hosts = (drafts: readonly DraftRolloutStep[]) => drafts.flatMap(({ writes }) => writes.map(({ host }) => host))
-  const describeCanary = (draft: DraftRolloutStep) =>
-    `the ${draft.part} change goes to ${hosts([draft]).join(', ')} first`
-  const reasons = new Map<DraftRolloutStep, string>()
+  canaryByStep: ReadonlyMap<DraftStep, DraftStep>,
+  batchByStep: ReadonlyMap<DraftStep, BatchMembership>,
+): ReadonlyMap<DraftStep, string> {
+  const hosts = (drafts: readonly DraftStep[]) => drafts.flatMap(({ writes }) => writes.map(({ host }) => host))
+  const describeCanary = (draft: DraftStep) => `the ${draft.part} change goes to ${hosts([draft]).join(', ')} first`
+  const reasons = new Map<DraftStep, string>()
   for (const { canary } of batchByStep.values())
     reasons.set(
       canary,

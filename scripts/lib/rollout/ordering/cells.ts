@@ -2,9 +2,9 @@
 import { compareStringsByCodeUnit, unique } from '../../../../renderers/shared/collections.ts'
 import { findConnectedComponents } from '../connected-components.ts'
 import { extractHostFromMemberId } from '../safety/interruption.ts'
-import { isNewAvailabilityGroup, type RolloutPlannerModel } from '../planner-model.ts'
+import { isNewAvailabilityGroup, type PlannerModel } from '../planner-model.ts'
 
-export interface IndependentHostCells {
+export interface HostCells {
   /** The name of the host's cell, which is that of the cell's first host. An unconnected host is its own cell. */
   findCell(host: string): string
   /** Hosts that run a member of an existing group with a minimum. Groups that this rollout creates do not count. */
@@ -16,9 +16,9 @@ export interface IndependentHostCells {
  * connects further hosts.
  */
 export function computeIndependentHostCells(
-  model: RolloutPlannerModel,
+  model: PlannerModel,
   extraLinks: readonly (readonly string[])[] = [],
-): IndependentHostCells {
+): HostCells {
   const providers = new Map(model.members.flatMap((member) => member.provides.map((id) => [id, member.host] as const)))
   const groups = [model.before, model.after].flatMap((side) => [...side.groups.values()])
   const withMinimum = groups.filter((group) => group.minimum > 0)

@@ -2,15 +2,11 @@
 import { isGroupOutageAccepted } from '../external-groups.ts'
 import type { Group, Id } from '../../../../renderers/renderer.ts'
 import { groupsAffectedByStep } from '../safety/claims.ts'
-import type { DraftRolloutStep } from '../steps/draft.ts'
-import type { RolloutPlannerOptions } from '../planner-options.ts'
-import {
-  wasGroupWorkingBeforeRollout,
-  computeGroupStateMidRollout,
-  type GroupCapacityAndMinimum,
-} from '../safety/progress.ts'
+import type { DraftStep } from '../steps/draft.ts'
+import type { PlannerOptions } from '../planner-options.ts'
+import { wasGroupWorkingBeforeRollout, computeGroupStateMidRollout, type GroupDemand } from '../safety/progress.ts'
 import { guestsLosingIpInStep, guestsWithChangedIpAddress } from '../safety/stale-members.ts'
-import { allAvailabilityGroupIds, type RolloutPlannerModel } from '../planner-model.ts'
+import { allAvailabilityGroupIds, type PlannerModel } from '../planner-model.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
 import type { StepOrderingRules } from './precedence.ts'
 
@@ -21,7 +17,7 @@ import type { StepOrderingRules } from './precedence.ts'
 const maxSearchStates = 1000
 
 /** Whether `draft` may run next. `pending` includes `draft` itself. */
-type MayBeNext = (draft: DraftRolloutStep, pending: ReadonlySet<DraftRolloutStep>) => boolean
+type MayBeNext = (draft: DraftStep, pending: ReadonlySet<DraftStep>) => boolean
 
 /**
  * Returns the given order if it is safe, otherwise the closest safe order, or null if none is found. A step never runs
@@ -31,11 +27,11 @@ type MayBeNext = (draft: DraftRolloutStep, pending: ReadonlySet<DraftRolloutStep
  * 3. orders that put a riskier layer before a safer one
  */
 export function findSafeStepOrder(
-  model: RolloutPlannerModel,
-  drafts: readonly DraftRolloutStep[],
+  model: PlannerModel,
+  drafts: readonly DraftStep[],
   precedence: StepOrderingRules,
-  options: RolloutPlannerOptions,
-): readonly DraftRolloutStep[] | null {
+  options: PlannerOptions,
+): readonly DraftStep[] | null {
   const safety = createSafetyCheck(model, drafts, options)
   if (drafts.every((draft, index) => safety.isSafe(draft, drafts.slice(0, index)))) return drafts
   const { physical: byDependency, strictFirst } = orderingRules(precedence)
@@ -50,7 +46,7 @@ export function findSafeStepOrder(
 }
 
 function orderingRules({ batches, waitsFor, dependsOn, compare }: StepOrderingRules) {
-  const hasPending = (drafts: readonly DraftRolloutStep[], pending: ReadonlySet<DraftRolloutStep>) =>
+  const hasPending = (drafts: readonly DraftStep[], pending: ReadonlySet<DraftStep>) =>
     drafts.some((draft) => pending.has(draft))
   const batchByStep = new Map(batches.flatMap((batch) => batch.drafts.map((draft) => [draft, batch] as const)))
   const predecessors = new Map(batches.map((batch) => [batch, batches.filter((other) => waitsFor(batch, other))]))
@@ -80,14 +76,14 @@ function orderingRules({ batches, waitsFor, dependsOn, compare }: StepOrderingRu
  * abandoned if a step would stay unsafe whatever else runs.
  */
 function searchOrder(
-  drafts: readonly DraftRolloutStep[],
+  drafts: readonly DraftStep[],
   mayBeNext: MayBeNext,
   safety: SafetyCheck,
-): readonly DraftRolloutStep[] | null {
+): readonly DraftStep[] | null {
   const ids = new Map(drafts.map((draft, index) => [draft, index]))
   const visited = new Set<string>()
   let remainingTries = maxSearchStates
-  const continueFrom = (done: readonly DraftRolloutStep[]): readonly DraftRolloutStep[] | null => {
+  const continueFrom = (done: readonly DraftStep[]): readonly DraftStep[] | null => {
     const set = new Set(done)
     const pending = new Set(drafts.filter((draft) => !set.has(draft)))
     const key = [...pending].map((draft) => ids.get(draft)).join()
@@ -110,19 +106,19 @@ function searchOrder(
 }
 
 interface SafetyCheck {
-  isSafe(draft: DraftRolloutStep, done: readonly DraftRolloutStep[]): boolean
+  isSafe(draft: DraftStep, done: readonly DraftStep[]): boolean
   /** The groups that a step would take below their minimum if it ran after `done`. */
-  brokenGroupsAfter(done: ReadonlySet<DraftRolloutStep>): (draft: DraftRolloutStep) => readonly Id[]
+  brokenGroupsAfter(done: ReadonlySet<DraftStep>): (draft: DraftStep) => readonly Id[]
   /** The groups whose members or demands the step changes. */
-  changedGroups(draft: DraftRolloutStep): readonly Id[]
+  changedGroups(draft: DraftStep): readonly Id[]
   /** Whether a broken group stays broken because no other pending step changes it. */
-  staysUnsafe(draft: DraftRolloutStep, broken: readonly Id[], pending: ReadonlySet<DraftRolloutStep>): boolean
+  staysUnsafe(draft: DraftStep, broken: readonly Id[], pending: ReadonlySet<DraftStep>): boolean
 }
 
 function createSafetyCheck(
-  model: RolloutPlannerModel,
-  drafts: readonly DraftRolloutStep[],
-  { acceptOutage = [] }: RolloutPlannerOptions,
+  model: PlannerModel,
+  drafts: readonly DraftStep[],
+  { acceptOutage = [] }: PlannerOptions,
 ): SafetyCheck {
   const protectedGroups = allAvailabilityGroupIds(model).filter(
     (group) =>
@@ -136,23 +132,22 @@ function createSafetyCheck(
     ]),
   )
   const changingByGroup = new Map(protectedGroups.map((group) => [group, changingMembers(model, group)]))
-  const isMoved = (group: Id, { ownMembers }: DraftRolloutStep) =>
-    ownMembers.some((id) => changingByGroup.get(group)?.has(id))
+  const isMoved = (group: Id, { ownMembers }: DraftStep) => ownMembers.some((id) => changingByGroup.get(group)?.has(id))
   const changing = protectedGroups.filter((group) => changingByGroup.get(group)?.size !== 0)
   const moved = new Map(drafts.map((draft) => [draft, changing.filter((group) => isMoved(group, draft))]))
   // A guest's members go down when it loses its old address, and come back when its files are updated.
   const guests = guestsWithChangedIpAddress(model, drafts)
-  const readdressed = (draft: DraftRolloutStep) => {
+  const readdressed = (draft: DraftStep) => {
     const hosts = [...guestsLosingIpInStep(draft), ...draft.writes.map(({ host }) => host)].filter((host) =>
       guests.has(host),
     )
     const hasMember = (group: Id) => model.before.groups.get(group)?.members.some(({ host }) => hosts.includes(host))
     return hosts.length === 0 ? [] : protectedGroups.filter(hasMember)
   }
-  const changedGroups = (draft: DraftRolloutStep) => [...(moved.get(draft) ?? []), ...readdressed(draft)]
-  const brokenGroupsAfter = (done: ReadonlySet<DraftRolloutStep>) => {
+  const changedGroups = (draft: DraftStep) => [...(moved.get(draft) ?? []), ...readdressed(draft)]
+  const brokenGroupsAfter = (done: ReadonlySet<DraftStep>) => {
     const now = computeGroupStateMidRollout(model, drafts, done)
-    return (draft: DraftRolloutStep) =>
+    return (draft: DraftStep) =>
       (touched.get(draft) ?? []).filter((group) =>
         now.demands(group, draft).some((demand) => fallsBelowMinimum(demand, draft)),
       )
@@ -166,7 +161,7 @@ function createSafetyCheck(
   }
 }
 
-function fallsBelowMinimum({ available, needs }: GroupCapacityAndMinimum, draft: DraftRolloutStep): boolean {
+function fallsBelowMinimum({ available, needs }: GroupDemand, draft: DraftStep): boolean {
   const remaining = [...available].filter(([id]) => !draft.down.has(id))
   return sumBy(remaining, ([, weight]) => weight) < needs
 }
@@ -175,7 +170,7 @@ function fallsBelowMinimum({ available, needs }: GroupCapacityAndMinimum, draft:
  * Returns the members whose steps change a group's size or minimum. These are the added and removed members, or all
  * members if the group's definition changes.
  */
-function changingMembers({ before, after }: RolloutPlannerModel, group: Id): ReadonlySet<Id> {
+function changingMembers({ before, after }: PlannerModel, group: Id): ReadonlySet<Id> {
   const [old, next] = [before.groups.get(group), after.groups.get(group)]
   const votes = (side: Group | undefined) => side?.members.map((member) => [member.id, member.votes])
   const isSame = old?.minimum === next?.minimum && JSON.stringify(votes(old)) === JSON.stringify(votes(next))

@@ -3,29 +3,29 @@
  * the address.
  */
 import { findContentsMentioningIpOrSocket } from '../address-references.ts'
-import type { StepResourceLocks } from '../safety/claims.ts'
-import type { DraftRolloutStep } from '../steps/draft.ts'
-import type { RolloutPlannerModel } from '../planner-model.ts'
+import type { StepLocks } from '../safety/claims.ts'
+import type { DraftStep } from '../steps/draft.ts'
+import type { PlannerModel } from '../planner-model.ts'
 
 /** The steps involved in changing one guest's addresses. */
 export interface GuestIpChangeSteps {
   readonly guest: string
-  readonly nic: DraftRolloutStep
+  readonly nic: DraftStep
   /** Steps that write to the guest. */
-  readonly guestSteps: ReadonlySet<DraftRolloutStep>
+  readonly guestSteps: ReadonlySet<DraftStep>
   /** Steps that write a file, on any host, that refers to a new address. */
-  readonly referringSteps: ReadonlySet<DraftRolloutStep>
+  readonly referringSteps: ReadonlySet<DraftStep>
 }
 
 export function findGuestIpChangeSteps(
-  { after }: RolloutPlannerModel,
-  drafts: readonly DraftRolloutStep[],
+  { after }: PlannerModel,
+  drafts: readonly DraftStep[],
 ): readonly GuestIpChangeSteps[] {
   return drafts.flatMap((nic) =>
     nic.readdresses.flatMap(({ guest, gains }) => {
       if (gains.length === 0) return []
       const contents = findContentsMentioningIpOrSocket(after.rendering, gains)
-      const isReferring = ({ writes }: DraftRolloutStep) =>
+      const isReferring = ({ writes }: DraftStep) =>
         writes.some(({ changes }) => changes.some(({ contentAfter }) => contents.has(contentAfter ?? '')))
       const guestSteps = new Set(drafts.filter(({ writes }) => writes.some(({ host }) => host === guest)))
       return {
@@ -44,8 +44,8 @@ export function findGuestIpChangeSteps(
  */
 export function mustWaitForGuestNicChange(
   all: readonly GuestIpChangeSteps[],
-  steps: readonly DraftRolloutStep[],
-  others: readonly DraftRolloutStep[],
+  steps: readonly DraftStep[],
+  others: readonly DraftStep[],
 ): boolean {
   return all.some(({ nic, guestSteps }) => others.includes(nic) && steps.some((step) => guestSteps.has(step)))
 }
@@ -53,8 +53,8 @@ export function mustWaitForGuestNicChange(
 /** Whether `steps` point other hosts at an address that `others` bring up, on the NIC or in a service of the guest. */
 export function mustWaitForReferencedGuestIp(
   all: readonly GuestIpChangeSteps[],
-  steps: readonly DraftRolloutStep[],
-  others: readonly DraftRolloutStep[],
+  steps: readonly DraftStep[],
+  others: readonly DraftStep[],
 ): boolean {
   return all.some(({ nic, guestSteps, referringSteps }) => {
     if (!steps.some((step) => referringSteps.has(step)) || steps.some((step) => guestSteps.has(step))) return false
@@ -65,10 +65,7 @@ export function mustWaitForReferencedGuestIp(
 /**
  * Puts the steps for the NIC, for the guest's own files and for files that refer to the new address in separate waves.
  */
-export function guestIpChangeOrderingLocks(
-  draft: DraftRolloutStep,
-  all: readonly GuestIpChangeSteps[],
-): StepResourceLocks {
+export function guestIpChangeOrderingLocks(draft: DraftStep, all: readonly GuestIpChangeSteps[]): StepLocks {
   return new Map(
     all.flatMap(({ guest, nic, guestSteps, referringSteps }) => {
       const mode =

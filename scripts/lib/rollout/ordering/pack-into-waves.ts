@@ -1,11 +1,11 @@
 /** Packs ordered steps into waves. Each step goes into the first wave after all steps that it conflicts with. */
-import { exclusiveStepLockMode, type StepResourceLocks } from '../safety/claims.ts'
+import { exclusiveMode, type StepLocks } from '../safety/claims.ts'
 
 /**
  * Returns each step's wave, counted from 0, in input order. Every step is as early as possible, so no two adjacent
  * waves could be merged.
  */
-export function packStepsIntoParallelWaves(steps: readonly StepResourceLocks[]): readonly number[] {
+export function packStepsIntoParallelWaves(steps: readonly StepLocks[]): readonly number[] {
   const latest = new Map<string, Map<string, number>>()
   return steps.map((claims) => {
     const after = [...claims].flatMap(([key, mode]) => conflictingWaves(latest.get(key), mode))
@@ -23,6 +23,6 @@ export function packStepsIntoParallelWaves(steps: readonly StepResourceLocks[]):
 function conflictingWaves(waveByMode: ReadonlyMap<string, number> | undefined, mode: string): readonly number[] {
   if (waveByMode === undefined) return []
   return [...waveByMode]
-    .filter(([other]) => mode === exclusiveStepLockMode || other === exclusiveStepLockMode || other !== mode)
+    .filter(([other]) => mode === exclusiveMode || other === exclusiveMode || other !== mode)
     .map(([, wave]) => wave)
 }

@@ -6,9 +6,9 @@ import type { Id, PerHost } from '../../../../renderers/renderer.ts'
 import { compareStringsByCodeUnit, groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import type { Step } from '../rollout.ts'
-import { buildRolloutPlannerModel, type RolloutPlannerModel } from '../planner-model.ts'
+import { buildRolloutPlannerModel, type PlannerModel } from '../planner-model.ts'
 import { computeIndependentHostCells } from './cells.ts'
-import type { IndependentStepSequence } from './step-sequences.ts'
+import type { StepSequence } from './step-sequences.ts'
 
 /**
  * Returns the old and new hosts by cell (a set of hosts that can be deployed on its own), sorted. A cell is named after
@@ -18,7 +18,7 @@ import type { IndependentStepSequence } from './step-sequences.ts'
 export function partitionHostsForSeparateDeploys(
   before: PerHost<HostConfigBundle>,
   after: LabRendering,
-  sequences: readonly IndependentStepSequence[],
+  sequences: readonly StepSequence[],
 ): Readonly<Record<string, readonly string[]>> {
   const model = buildRolloutPlannerModel({ ...after, hosts: before }, after)
   const bundles = [...Object.values(before), ...Object.values(after.hosts)]
@@ -32,7 +32,7 @@ export function partitionHostsForSeparateDeploys(
   return Object.fromEntries([...byCell].toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)))
 }
 
-function groupHostLookup({ before, after }: RolloutPlannerModel): (group: Id) => readonly string[] {
+function groupHostLookup({ before, after }: PlannerModel): (group: Id) => readonly string[] {
   const sides = [before, after]
   return (group) => sides.flatMap(({ groups }) => groups.get(group)?.members.map(({ host }) => host) ?? [])
 }

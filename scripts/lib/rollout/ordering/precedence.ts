@@ -2,13 +2,13 @@
 import type { Id } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { stepRiskRank } from '../safety/step-risk.ts'
-import type { DraftRolloutStep } from '../steps/draft.ts'
+import type { DraftStep } from '../steps/draft.ts'
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { findFailoverGroupMasters } from '../safety/pool-masters.ts'
 import { createNewGuestPrerequisiteLookup } from '../steps/new-guests.ts'
 import { restartedGuestNames } from '../steps/guest-restarts.ts'
-import type { RolloutPlannerModel } from '../planner-model.ts'
-import { findNewVirtualIpRolloutSteps } from './new-virtual-ips.ts'
+import type { PlannerModel } from '../planner-model.ts'
+import { findNewVirtualIpSteps } from './new-virtual-ips.ts'
 import {
   mustWaitForGuestNicChange,
   findGuestIpChangeSteps,
@@ -16,8 +16,8 @@ import {
 } from './guest-address-changes.ts'
 
 /** The steps of one service part: either all steps that add or change the part, or all steps that remove it. */
-export interface ServicePartStepBatch {
-  readonly drafts: readonly DraftRolloutStep[]
+export interface PartBatch {
+  readonly drafts: readonly DraftStep[]
   readonly name: string
   /** The highest risk layer among the steps. */
   readonly layer: number
@@ -25,44 +25,44 @@ export interface ServicePartStepBatch {
 }
 
 export interface StepOrderingRules {
-  readonly batches: readonly ServicePartStepBatch[]
+  readonly batches: readonly PartBatch[]
   /**
    * Whether `batch` has to wait for `other`. A new part comes before its users, and a removed part after them. A
    * departing member is stopped before its peers drop it from their configuration, and is dropped before its network is
    * cut.
    */
-  waitsFor(batch: ServicePartStepBatch, other: ServicePartStepBatch): boolean
+  waitsFor(batch: PartBatch, other: PartBatch): boolean
   /** Whether the step `draft` has to wait for the step `other`, by the rules of `waitsFor`. */
-  dependsOn(draft: DraftRolloutStep, other: DraftRolloutStep): boolean
+  dependsOn(draft: DraftStep, other: DraftStep): boolean
   /** Compares two steps of one batch; 0 if their order does not matter. */
-  compare(a: DraftRolloutStep, b: DraftRolloutStep): number
+  compare(a: DraftStep, b: DraftStep): number
 }
 
 /** `last` lists the hosts that come last within each part. */
 export function buildStepOrderingRules(
-  model: RolloutPlannerModel,
-  drafts: readonly DraftRolloutStep[],
+  model: PlannerModel,
+  drafts: readonly DraftStep[],
   last: readonly string[],
 ): StepOrderingRules {
   const findPrerequisites = createNewGuestPrerequisiteLookup(model)
   const prerequisitesByStep = new Map(drafts.map((draft) => [draft, findPrerequisites(draft)]))
-  const prerequisites = (draft: DraftRolloutStep) => prerequisitesByStep.get(draft) ?? new Set<Id>()
+  const prerequisites = (draft: DraftStep) => prerequisitesByStep.get(draft) ?? new Set<Id>()
   const byPart = groupByKey(drafts, (draft) =>
     canonicalJson([draft.service, draft.part, draft.kind === 'removed', prerequisites(draft).size > 0]),
   )
   const batches = [...byPart.values()].map((ownMembers) => createBatch(model, ownMembers))
   const readdressed = findGuestIpChangeSteps(model, drafts)
   const needsRestart = restartDependency(drafts)
-  const needsGuestChange = (steps: readonly DraftRolloutStep[], others: readonly DraftRolloutStep[]) =>
+  const needsGuestChange = (steps: readonly DraftStep[], others: readonly DraftStep[]) =>
     needsRestart(steps, others) || mustWaitForGuestNicChange(readdressed, steps, others)
   const newDependents = newDependentsLookup(model)
   const carried = new Map(
     drafts.map((draft) => [draft, draft.kind === 'changed' ? newDependents(draft) : dependentMembers(model, draft)]),
   )
-  const isPrerequisite = (draft: DraftRolloutStep, other: DraftRolloutStep) =>
+  const isPrerequisite = (draft: DraftStep, other: DraftStep) =>
     prerequisites(other).size > 0 &&
     [...prerequisites(other)].some((id) => draft.ownMembers.includes(id) || carried.get(draft)?.has(id) === true)
-  const dependsOn = (draft: DraftRolloutStep, other: DraftRolloutStep) => {
+  const dependsOn = (draft: DraftStep, other: DraftStep) => {
     if (isPrerequisite(other, draft)) return true
     if (
       draft === other ||
@@ -79,8 +79,8 @@ export function buildStepOrderingRules(
     batches.map((batch) => [batch, new Set(batch.drafts.flatMap((draft) => [...(carried.get(draft) ?? [])]))]),
   )
   const cutsOffMember = removalDependency(model, batches)
-  const newVips = findNewVirtualIpRolloutSteps(model, drafts)
-  const refersToNewVip = (batch: ServicePartStepBatch, other: ServicePartStepBatch) =>
+  const newVips = findNewVirtualIpSteps(model, drafts)
+  const refersToNewVip = (batch: PartBatch, other: PartBatch) =>
     newVips.some(
       ({ referringSteps, providingSteps }) =>
         batch.drafts.some((draft) => referringSteps.has(draft)) &&
@@ -92,11 +92,11 @@ export function buildStepOrderingRules(
   const batchMembers = new Map(
     batches.map((batch) => [batch, new Set(batch.drafts.flatMap(({ ownMembers }) => ownMembers))]),
   )
-  const hasPrerequisite = (batch: ServicePartStepBatch, other: ServicePartStepBatch) =>
+  const hasPrerequisite = (batch: PartBatch, other: PartBatch) =>
     [...(batchPrerequisites.get(other) ?? [])].some(
       (id) => batchMembers.get(batch)?.has(id) === true || batchDependents.get(batch)?.has(id) === true,
     )
-  const waitsFor = (batch: ServicePartStepBatch, other: ServicePartStepBatch) => {
+  const waitsFor = (batch: PartBatch, other: PartBatch) => {
     if (hasPrerequisite(other, batch)) return true
     if (batch === other || isForcedEarlier(batch, other) || hasPrerequisite(batch, other)) return false
     if (needsGuestChange(other.drafts, batch.drafts)) return false
@@ -115,7 +115,7 @@ export function buildStepOrderingRules(
     )
   }
   const keys = sortKeys(model, drafts, last)
-  const compare = (a: DraftRolloutStep, b: DraftRolloutStep) => compareKeys(keys.get(a) ?? [], keys.get(b) ?? [])
+  const compare = (a: DraftStep, b: DraftStep) => compareKeys(keys.get(a) ?? [], keys.get(b) ?? [])
   return { batches, waitsFor, dependsOn, compare }
 }
 
@@ -124,8 +124,8 @@ export function buildStepOrderingRules(
  * applies, such as more memory or a feature.
  */
 function restartDependency(
-  drafts: readonly DraftRolloutStep[],
-): (steps: readonly DraftRolloutStep[], others: readonly DraftRolloutStep[]) => boolean {
+  drafts: readonly DraftStep[],
+): (steps: readonly DraftStep[], others: readonly DraftStep[]) => boolean {
   const restartedByStep = new Map(
     drafts.map((draft) => [draft, restartedGuestNames(draft.restarts)] as const).filter(([, { length }]) => length > 0),
   )
@@ -140,7 +140,7 @@ function restartDependency(
  * Layer 0, which only opens access, precedes everything, and layer 9, which restricts access, follows everything,
  * regardless of dependencies.
  */
-function isForcedEarlier(a: Pick<ServicePartStepBatch, 'layer'>, b: Pick<ServicePartStepBatch, 'layer'>): boolean {
+function isForcedEarlier(a: Pick<PartBatch, 'layer'>, b: Pick<PartBatch, 'layer'>): boolean {
   return a.layer !== b.layer && (a.layer === 0 || b.layer === 9)
 }
 
@@ -150,17 +150,15 @@ function isForcedEarlier(a: Pick<ServicePartStepBatch, 'layer'>, b: Pick<Service
  * it waits only for the batch that removes the member from its host.
  */
 function removalDependency(
-  model: RolloutPlannerModel,
-  batches: readonly ServicePartStepBatch[],
-): (batch: ServicePartStepBatch, other: ServicePartStepBatch) => boolean {
+  model: PlannerModel,
+  batches: readonly PartBatch[],
+): (batch: PartBatch, other: PartBatch) => boolean {
   const kept = new Set([...model.after.groups.values()].flatMap(({ members }) => members.map(({ id }) => id)))
   const removedMembers = model.members.filter(({ id }) => !kept.has(id))
   // A member does not count as cut off by another host if its own host changes in the same lockstep step.
-  const isCutOff = (
-    { down, writes, lockstep }: DraftRolloutStep,
-    { id, host }: RolloutPlannerModel['members'][number],
-  ) => down.has(id) && writes.some((write) => write.host !== host) && lockstep?.effects[host] === undefined
-  const membersCutOff = (draft: DraftRolloutStep) =>
+  const isCutOff = ({ down, writes, lockstep }: DraftStep, { id, host }: PlannerModel['members'][number]) =>
+    down.has(id) && writes.some((write) => write.host !== host) && lockstep?.effects[host] === undefined
+  const membersCutOff = (draft: DraftStep) =>
     removedMembers.filter((member) => isCutOff(draft, member)).map(({ id }) => id)
   const batchMembers = new Map(
     batches.map((batch) => [batch, new Set(batch.drafts.flatMap(({ ownMembers }) => ownMembers))]),
@@ -175,7 +173,7 @@ function removalDependency(
     )
 }
 
-function createBatch(model: RolloutPlannerModel, drafts: readonly DraftRolloutStep[]): ServicePartStepBatch {
+function createBatch(model: PlannerModel, drafts: readonly DraftStep[]): PartBatch {
   const [first] = drafts
   const layer = Math.max(...drafts.map((draft) => stepRiskRank(model, draft)))
   return { drafts, name: `${first?.service} ${first?.part}`, layer, isRemoval: first?.kind === 'removed' }
@@ -185,10 +183,9 @@ function createBatch(model: RolloutPlannerModel, drafts: readonly DraftRolloutSt
  * Returns a lookup for the members that will depend on something that a step newly provides. An example is a new or
  * existing VPN that will run over a new bridge.
  */
-function newDependentsLookup(model: RolloutPlannerModel): (draft: DraftRolloutStep) => ReadonlySet<Id> {
-  const sideMembers = ({ groups }: RolloutPlannerModel['before']) =>
-    [...groups.values()].flatMap(({ members }) => members)
-  const providedIds = (side: RolloutPlannerModel['before']) =>
+function newDependentsLookup(model: PlannerModel): (draft: DraftStep) => ReadonlySet<Id> {
+  const sideMembers = ({ groups }: PlannerModel['before']) => [...groups.values()].flatMap(({ members }) => members)
+  const providedIds = (side: PlannerModel['before']) =>
     new Map(sideMembers(side).map(({ id, provides }) => [id, provides] as const))
   const [before, after] = [providedIds(model.before), providedIds(model.after)]
   return ({ ownMembers }) => {
@@ -208,22 +205,22 @@ function newDependentsLookup(model: RolloutPlannerModel): (draft: DraftRolloutSt
 }
 
 /** Returns the members that depend on a member which the step adds or removes. The step's own members are excluded. */
-function dependentMembers(model: RolloutPlannerModel, draft: DraftRolloutStep): ReadonlySet<Id> {
+function dependentMembers(model: PlannerModel, draft: DraftStep): ReadonlySet<Id> {
   const ownMembers = new Set(draft.ownMembers)
   return new Set([...model.interruption(draft.ownMembers, 'degraded')].filter((id) => !ownMembers.has(id)))
 }
 
-function uses(user: DraftRolloutStep, carried: ReadonlySet<Id> | undefined): boolean {
+function uses(user: DraftStep, carried: ReadonlySet<Id> | undefined): boolean {
   return user.ownMembers.some((id) => carried?.has(id))
 }
 
 type SortKey = readonly number[]
 
 function sortKeys(
-  model: RolloutPlannerModel,
-  drafts: readonly DraftRolloutStep[],
+  model: PlannerModel,
+  drafts: readonly DraftStep[],
   last: readonly string[],
-): ReadonlyMap<DraftRolloutStep, SortKey> {
+): ReadonlyMap<DraftStep, SortKey> {
   const groups = [model.before, model.after].flatMap((side) => [...side.groups.values()])
   const ranks = new Map(groups.flatMap((group) => group.members.map((member, index) => [member.id, index] as const)))
   const masters = [...findFailoverGroupMasters(model).keys()]

@@ -1,18 +1,18 @@
 /** Explains to the user why a step has its position in the rollout. */
 import type { Group, LockstepMove } from '../../../../renderers/renderer.ts'
 import { compareStringsByCodeUnit } from '../../../../renderers/shared/collections.ts'
-import type { DraftRolloutStep } from '../steps/draft.ts'
+import type { DraftStep } from '../steps/draft.ts'
 import { findFailoverGroupMasters } from '../safety/pool-masters.ts'
 import { explainGuestRestart } from '../steps/guest-restarts.ts'
 import { requireServicePartManifest } from '../steps/host-changes.ts'
-import { findServicePartOnHost, type RolloutPlannerModel } from '../planner-model.ts'
+import { findServicePartOnHost, type PlannerModel } from '../planner-model.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 
 /** `steps` has all steps of the rollout, in order. */
 export function explainStepOrder(
-  model: RolloutPlannerModel,
-  draft: DraftRolloutStep,
-  steps: readonly DraftRolloutStep[],
+  model: PlannerModel,
+  draft: DraftStep,
+  steps: readonly DraftStep[],
   last: readonly string[],
 ): readonly string[] {
   const hosts = draft.writes.map((write) => write.host)
@@ -51,7 +51,7 @@ export function explainStepOrder(
 }
 
 /** Notes for hosts from which a part is removed. The text is the same for every host. */
-function removalNotes(model: RolloutPlannerModel, { kind, part, writes }: DraftRolloutStep): readonly string[] {
+function removalNotes(model: PlannerModel, { kind, part, writes }: DraftStep): readonly string[] {
   const changes = writes.flatMap((write) => write.changes)
   const { afterwards } = kind === 'removed' ? requireServicePartManifest(model, writes[0]?.host ?? '', part) : {}
   return [
@@ -69,13 +69,13 @@ function removalNotes(model: RolloutPlannerModel, { kind, part, writes }: DraftR
  * it by DHCP.
  */
 function abandonedAddressNotes(
-  { abandonedAddresses, before, after }: RolloutPlannerModel,
-  draft: DraftRolloutStep,
-  later: readonly DraftRolloutStep[],
+  { abandonedAddresses, before, after }: PlannerModel,
+  draft: DraftStep,
+  later: readonly DraftStep[],
 ): readonly string[] {
   return [...abandonedAddresses].flatMap(([group, addresses]) => {
     const members = new Set(before.groups.get(group)?.members.map(({ id }) => id))
-    const touchesGroup = ({ ownMembers }: DraftRolloutStep) => ownMembers.some((id) => members.has(id))
+    const touchesGroup = ({ ownMembers }: DraftStep) => ownMembers.some((id) => members.has(id))
     if (!touchesGroup(draft) || later.some(touchesGroup)) return []
     const it = inflect(addresses, 'it', 'them')
     const leaseHint = after.groups.has(group)
@@ -88,7 +88,7 @@ function abandonedAddressNotes(
 }
 
 /** A step that interrupts the master waits for the other members' steps. */
-function masterLastReasons(model: RolloutPlannerModel, draft: DraftRolloutStep): readonly string[] {
+function masterLastReasons(model: PlannerModel, draft: DraftStep): readonly string[] {
   const hosts = draft.writes.map((write) => write.host).toSorted(compareStringsByCodeUnit)
   const [be, it, keep] = hosts.length === 1 ? ['is', 'it', 'keeps'] : ['are', 'one of them', 'keep']
   return [...findFailoverGroupMasters(model)]
@@ -109,7 +109,7 @@ function hasSingleMaster({ agree }: Group): boolean {
 
 /** Explains why several hosts must change in one step, and which one keeps running. */
 function lockstepReasons(
-  { part, writes }: DraftRolloutStep,
+  { part, writes }: DraftStep,
   { inCharge: master, why, isLast = false }: LockstepMove,
 ): readonly string[] {
   const others = writes.map(({ host }) => host).filter((host) => host !== master)
@@ -127,7 +127,7 @@ function lockstepReasons(
   ]
 }
 
-function isLayerRaised(model: RolloutPlannerModel, draft: DraftRolloutStep): boolean {
+function isLayerRaised(model: PlannerModel, draft: DraftStep): boolean {
   const host = draft.writes[0]?.host ?? ''
   const part =
     findServicePartOnHost(model.after.rendering, host, draft.part) ??

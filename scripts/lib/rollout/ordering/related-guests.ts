@@ -1,12 +1,12 @@
 /** Guests that are redundant (anti-affinity) or depend on each other (`after`) never get a change together. */
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
-import { hasDeployedFiles, type RolloutPlannerModel } from '../planner-model.ts'
-import type { StepResourceLocks } from '../safety/claims.ts'
+import { hasDeployedFiles, type PlannerModel } from '../planner-model.ts'
+import type { StepLocks } from '../safety/claims.ts'
 import { isLowRiskStep } from '../safety/step-risk.ts'
-import type { DraftRolloutStep } from '../steps/draft.ts'
+import type { DraftStep } from '../steps/draft.ts'
 
 /** New guests get no locks, because nothing relies on them yet. Neither does a low-risk step that only writes files. */
-export function relatedGuestOrderingLocks(model: RolloutPlannerModel): (draft: DraftRolloutStep) => StepResourceLocks {
+export function relatedGuestOrderingLocks(model: PlannerModel): (draft: DraftStep) => StepLocks {
   const { guestOrder = [], antiAffinity = {} } = model.after.rendering
   const guests = guestOrder.filter(({ name }) => hasDeployedFiles(model, name))
   const names = new Map(guests.map(({ vmid, name }) => [vmid, name]))

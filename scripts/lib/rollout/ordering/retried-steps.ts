@@ -2,9 +2,9 @@
  * Steps that have failed before, or wait for work that has, run last, because any other step may be the correction: a
  * gateway, a DNS server, a firewall rule or a package source.
  */
-import type { RolloutPlannerModel } from '../planner-model.ts'
-import type { RolloutPlannerOptions } from '../planner-options.ts'
-import type { DraftRolloutStep } from '../steps/draft.ts'
+import type { PlannerModel } from '../planner-model.ts'
+import type { PlannerOptions } from '../planner-options.ts'
+import type { DraftStep } from '../steps/draft.ts'
 import { createLookupOfGuestsNeededByWrites } from '../steps/new-guests.ts'
 import type { StepOrderingRules } from './precedence.ts'
 
@@ -13,18 +13,18 @@ const phases = { ordinary: 0, needsGuest: 1, needsPackages: 2, hasFailed: 3 }
 
 /** Returns the phase of each step, or an empty map if nothing is retried. `ordered` has all steps, in the default order. */
 export function assignRetryPhases(
-  { after }: RolloutPlannerModel,
-  ordered: readonly DraftRolloutStep[],
+  { after }: PlannerModel,
+  ordered: readonly DraftStep[],
   rules: StepOrderingRules,
-  { failedParts = [], unfinishedGuests = [], partsAwaitingPackages = new Map() }: RolloutPlannerOptions,
-): ReadonlyMap<DraftRolloutStep, number> {
-  const phaseByStep = new Map<DraftRolloutStep, number>()
+  { failedParts = [], unfinishedGuests = [], partsAwaitingPackages = new Map() }: PlannerOptions,
+): ReadonlyMap<DraftStep, number> {
+  const phaseByStep = new Map<DraftStep, number>()
   if (failedParts.length + unfinishedGuests.length + partsAwaitingPackages.size === 0) return phaseByStep
   const findNeededGuests = createLookupOfGuestsNeededByWrites(after.rendering.guests ?? {})
   // Steps that may be merged with a failed one, such as those of a node's guests, stay with it.
-  const mergeKey = ({ service, layer, writes }: DraftRolloutStep) => `${service} ${layer} ${writes[0]?.host}`
+  const mergeKey = ({ service, layer, writes }: DraftStep) => `${service} ${layer} ${writes[0]?.host}`
   const failed = new Set(ordered.filter(({ part }) => failedParts.includes(part)).map(mergeKey))
-  const findOwnPhase = (draft: DraftRolloutStep) => {
+  const findOwnPhase = (draft: DraftStep) => {
     const { part, writes } = draft
     if (failed.has(mergeKey(draft))) return phases.hasFailed
     if (writes.some(({ host }) => partsAwaitingPackages.get(host)?.includes(part))) return phases.needsPackages
@@ -46,7 +46,7 @@ export function assignRetryPhases(
 }
 
 /** Every layer relies on the new firewall openings, the cluster on its networks, and revoking access on all new access. */
-function reliesOnLayer({ layer }: DraftRolloutStep, earlier: DraftRolloutStep): boolean {
+function reliesOnLayer({ layer }: DraftStep, earlier: DraftStep): boolean {
   return earlier.layer === 0 || (layer === 8 && earlier.layer >= 6) || layer === 9
 }
 
@@ -55,7 +55,7 @@ function createPrecedenceTest({
   batches,
   waitsFor,
   dependsOn,
-}: StepOrderingRules): (draft: DraftRolloutStep, earlier: DraftRolloutStep) => boolean {
+}: StepOrderingRules): (draft: DraftStep, earlier: DraftStep) => boolean {
   const batchByStep = new Map(batches.flatMap((batch) => batch.drafts.map((draft) => [draft, batch] as const)))
   return (draft, earlier) => {
     const [batch, other] = [batchByStep.get(draft)!, batchByStep.get(earlier)!]

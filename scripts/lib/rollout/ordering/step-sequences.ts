@@ -2,13 +2,13 @@
  * Splits a rollout into sequences of steps that must keep their order. Steps of different sequences are independent,
  * whichever waves they are in.
  */
-import { exclusiveStepLockMode, joinNewGroupLockMode, type StepResourceLocks } from '../safety/claims.ts'
+import { exclusiveMode, joinNewGroupLockMode, type StepLocks } from '../safety/claims.ts'
 import { findConnectedComponents } from '../connected-components.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import type { Rollout, Step } from '../rollout.ts'
 
 /** The waves of a chain of steps that depend on each other, in order. */
-export type IndependentStepSequence = Rollout['waves']
+export type StepSequence = Rollout['waves']
 
 /**
  * Steps belong to one sequence if they conflict, write to the same host or probe the same group, directly or through
@@ -16,8 +16,8 @@ export type IndependentStepSequence = Rollout['waves']
  */
 export function splitIntoIndependentStepSequences(
   waves: Rollout['waves'],
-  claims: readonly StepResourceLocks[],
-): readonly IndependentStepSequence[] {
+  claims: readonly StepLocks[],
+): readonly StepSequence[] {
   const steps = waves.flat()
   const first = findConnectedComponents(steps, [
     ...conflictingSteps(steps, claims),
@@ -37,12 +37,12 @@ export function splitIntoIndependentStepSequences(
  * Lists the steps that claim each resource. A resource is included only if two of its steps conflict or join the same
  * new group.
  */
-function conflictingSteps(steps: readonly Step[], claims: readonly StepResourceLocks[]): readonly (readonly Step[])[] {
+function conflictingSteps(steps: readonly Step[], claims: readonly StepLocks[]): readonly (readonly Step[])[] {
   const all = steps.flatMap((step, index) => [...(claims[index] ?? [])].map(([key, mode]) => ({ step, key, mode })))
   const byKey = [...groupByKey(all, ({ key }) => key).values()]
   const isConflict = (entries: Readonly<typeof all>) =>
     new Set(entries.map(({ mode }) => mode)).size > 1 ||
-    entries[0]?.mode === exclusiveStepLockMode ||
+    entries[0]?.mode === exclusiveMode ||
     entries[0]?.mode === joinNewGroupLockMode
   return byKey.filter(isConflict).map((entries) => entries.map(({ step }) => step))
 }

@@ -2,8 +2,8 @@
 import type { Group, Id } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
-import type { RolloutPlannerModel } from '../planner-model.ts'
-import type { DraftRolloutStep } from '../steps/draft.ts'
+import type { PlannerModel } from '../planner-model.ts'
+import type { DraftStep } from '../steps/draft.ts'
 import { groupsAffectedByStep } from './claims.ts'
 import { indexIdsLostWithEachHost } from './interruption.ts'
 import { isLowRiskStep } from './step-risk.ts'
@@ -13,9 +13,9 @@ const maxStepsPerGroup = 16
 
 export interface BatchGroupRules {
   /** The groups that the step checks, or that it would weaken if the change were bad. */
-  groupsAtRisk(draft: DraftRolloutStep): readonly Id[]
+  groupsAtRisk(draft: DraftStep): readonly Id[]
   /** Whether the group keeps its minimum and its spare even if all these steps fail. */
-  canShareGroup(group: Id, drafts: readonly DraftRolloutStep[]): boolean
+  canShareGroup(group: Id, drafts: readonly DraftStep[]): boolean
 }
 
 /** What goes down with a host. `possiblyDown` includes whatever loses one of several paths, because a step may cut the other. */
@@ -32,10 +32,10 @@ interface PlainPool {
   readonly wideFailures: readonly HostFailure[]
 }
 
-export function createBatchGroupRules(model: RolloutPlannerModel, lost: readonly string[]): BatchGroupRules {
+export function createBatchGroupRules(model: PlannerModel, lost: readonly string[]): BatchGroupRules {
   const losses = indexIdsLostWithEachHost(model.members)
   // A bad low-risk change takes down its own service. Any other may cut off the whole guest.
-  const worstCase = (draft: DraftRolloutStep) => [
+  const worstCase = (draft: DraftStep) => [
     ...draft.ownMembers,
     ...draft.down,
     ...(isLowRiskStep(draft) ? [] : draft.writes.flatMap(({ host }) => [...(losses.get(host) ?? [])])),
@@ -56,7 +56,7 @@ export function createBatchGroupRules(model: RolloutPlannerModel, lost: readonly
       const pool = pools.get(group) ?? null
       if (pool === null || drafts.length > maxStepsPerGroup) return false
       if (pool.minimum === 0) return true
-      const takenBy = (steps: readonly DraftRolloutStep[]) =>
+      const takenBy = (steps: readonly DraftStep[]) =>
         [...model.interruption(steps.flatMap(worstCase))].filter((id) => pool.members.has(id))
       const survives = (taken: readonly Id[], failed: ReadonlySet<Id>) =>
         pool.members.size - failed.size - taken.filter((id) => !failed.has(id)).length >= pool.minimum
@@ -64,7 +64,7 @@ export function createBatchGroupRules(model: RolloutPlannerModel, lost: readonly
       // One more member may always fail.
       if (pool.members.size - taken.length <= pool.minimum) return false
       if (pool.wideFailures.every(({ possiblyDown }) => survives(taken, possiblyDown))) return true
-      const hasSpare = (draft: DraftRolloutStep) => {
+      const hasSpare = (draft: DraftStep) => {
         const own = takenBy([draft])
         return pool.wideFailures.every(({ certainlyDown }) => survives(own, certainlyDown))
       }
@@ -75,7 +75,7 @@ export function createBatchGroupRules(model: RolloutPlannerModel, lost: readonly
 
 /** A node takes its guests with it, even if their members declare no dependency on it. */
 function listHostFailures(
-  { after: { rendering }, interruption }: RolloutPlannerModel,
+  { after: { rendering }, interruption }: PlannerModel,
   losses: ReadonlyMap<string, ReadonlySet<Id>>,
   lost: readonly string[],
 ): readonly HostFailure[] {
@@ -97,7 +97,7 @@ function listHostFailures(
  * other or must agree would blame a step for what another one did.
  */
 function describePlainPool(
-  { before, after, lostIds }: RolloutPlannerModel,
+  { before, after, lostIds }: PlannerModel,
   id: Id,
   listFailures: () => readonly HostFailure[],
 ): PlainPool | null {

@@ -1,20 +1,20 @@
 /** A claim is a lock that a step holds on a resource. Steps with conflicting claims are never in the same wave. */
 import type { Id } from '../../../../renderers/renderer.ts'
 import { compareStringsByCodeUnit, unique } from '../../../../renderers/shared/collections.ts'
-import type { IndependentHostCells } from '../ordering/cells.ts'
-import type { DraftRolloutStep } from '../steps/draft.ts'
+import type { HostCells } from '../ordering/cells.ts'
+import type { DraftStep } from '../steps/draft.ts'
 import { stoppedDependantNames } from '../steps/guest-restarts.ts'
-import { isNewAvailabilityGroup, type RolloutPlannerModel } from '../planner-model.ts'
+import { isNewAvailabilityGroup, type PlannerModel } from '../planner-model.ts'
 import { stepRiskRank, memberKindAddedToNewGroups } from './step-risk.ts'
 import { hasLostMemberDependency } from './interruption.ts'
 
 /**
  * Maps each resource that a step claims to a lock mode. Two steps conflict if they claim the same resource in different
- * modes, or if either mode is `exclusiveStepLockMode`.
+ * modes, or if either mode is `exclusiveMode`.
  */
-export type StepResourceLocks = ReadonlyMap<string, string>
+export type StepLocks = ReadonlyMap<string, string>
 
-export const exclusiveStepLockMode = ''
+export const exclusiveMode = ''
 /** Steps with this mode run in parallel but are verified together: the last one to finish checks the whole group. */
 export const joinNewGroupLockMode = 'joins'
 
@@ -30,12 +30,12 @@ export const joinNewGroupLockMode = 'joins'
  * `mode` is the step's merge key. `prerequisites` must be deployed before the step's guest is created.
  */
 export function computeStepResourceLocks(
-  model: RolloutPlannerModel,
-  cellMap: IndependentHostCells,
-  draft: DraftRolloutStep,
+  model: PlannerModel,
+  cellMap: HostCells,
+  draft: DraftStep,
   mode: string,
   prerequisites: ReadonlySet<Id>,
-): StepResourceLocks {
+): StepLocks {
   const hosts = stepAffectedHosts(model, draft, draft.down)
   const claims = new Map([...prerequisites].map((member) => [`member ${member}`, 'a guest is made']))
   for (const member of model.interruption(draft.ownMembers, 'degraded')) claims.set(`member ${member}`, 'carried')
@@ -49,12 +49,12 @@ export function computeStepResourceLocks(
   const risky = draft.layer >= 4 && hosts.some((host) => cellMap.criticalHosts.has(host))
   for (const host of hosts) {
     const cell = cellMap.findCell(host)
-    claims.set(`cell ${cell}`, risky ? exclusiveStepLockMode : cost < 1 ? 'interrupts nothing' : `layer ${cost}`)
+    claims.set(`cell ${cell}`, risky ? exclusiveMode : cost < 1 ? 'interrupts nothing' : `layer ${cost}`)
     if (addedMemberKind !== null) claims.set(`newcomers of ${cell}`, addedMemberKind)
   }
   const accessMode = [0, 9].includes(draft.layer) ? String(draft.layer) : 'stays'
-  claims.set('who comes in', stoppedDependantNames(draft.restarts).length > 0 ? exclusiveStepLockMode : accessMode)
-  if (draft.unknownTransition !== null) claims.set(`service ${draft.service}`, exclusiveStepLockMode)
+  claims.set('who comes in', stoppedDependantNames(draft.restarts).length > 0 ? exclusiveMode : accessMode)
+  if (draft.unknownTransition !== null) claims.set(`service ${draft.service}`, exclusiveMode)
   return claims
 }
 
@@ -63,10 +63,10 @@ export function computeStepResourceLocks(
  * also hold their cell in that mode, so that nothing else runs there meanwhile.
  */
 export function relaxLocksForBatch(
-  claims: StepResourceLocks,
-  { layer }: DraftRolloutStep,
+  claims: StepLocks,
+  { layer }: DraftStep,
   batch: { readonly mode: string; readonly sharedGroups: ReadonlyMap<Id, unknown> } | undefined,
-): StepResourceLocks {
+): StepLocks {
   if (batch === undefined) return claims
   const groups = new Set([...batch.sharedGroups.keys()].map((group) => `group ${group}`))
   const isShared = (key: string) => groups.has(key) || (layer >= 4 && key.startsWith('cell '))
@@ -74,11 +74,7 @@ export function relaxLocksForBatch(
 }
 
 /** The hosts that the step writes to, and those of the members in `down`. Sorted. */
-export function stepAffectedHosts(
-  model: RolloutPlannerModel,
-  draft: DraftRolloutStep,
-  down: ReadonlySet<Id>,
-): readonly string[] {
+export function stepAffectedHosts(model: PlannerModel, draft: DraftStep, down: ReadonlySet<Id>): readonly string[] {
   const members = [...model.index.members(down)].filter((member) => down.has(member.id))
   const hosts = [...draft.writes.map((write) => write.host), ...members.map((member) => member.host)]
   return unique(hosts)
@@ -91,11 +87,7 @@ export function stepAffectedHosts(
  * that provide the remaining paths. Sorted. `onlyWithMinimum` omits groups with a minimum of 0 that are affected only
  * indirectly.
  */
-export function groupsAffectedByStep(
-  model: RolloutPlannerModel,
-  draft: DraftRolloutStep,
-  onlyWithMinimum: boolean,
-): readonly Id[] {
+export function groupsAffectedByStep(model: PlannerModel, draft: DraftStep, onlyWithMinimum: boolean): readonly Id[] {
   if (draft.ownMembers.length === 0 && draft.down.size === 0) return []
   const ownMembers = new Set(draft.ownMembers)
   const fallbacks = fallbackProviders(model, draft)
@@ -109,7 +101,7 @@ export function groupsAffectedByStep(
 }
 
 /** If the step cuts one of a member's redundant paths, returns the members that provide the remaining paths. */
-function fallbackProviders(model: RolloutPlannerModel, draft: DraftRolloutStep): ReadonlySet<Id> {
+function fallbackProviders(model: PlannerModel, draft: DraftStep): ReadonlySet<Id> {
   const touched = [...model.index.members(draft.down)].filter((member) => isAffected(member, draft))
   const weakened = touched.filter((member) => !draft.down.has(member.id))
   const partlyCut = weakened.flatMap(({ needs }) =>
@@ -123,7 +115,7 @@ function fallbackProviders(model: RolloutPlannerModel, draft: DraftRolloutStep):
 }
 
 /** Returns early, because most steps interrupt nothing and this runs for each of up to two thousand members. */
-function isAffected(member: RolloutPlannerModel['members'][number], draft: DraftRolloutStep): boolean {
+function isAffected(member: PlannerModel['members'][number], draft: DraftStep): boolean {
   if (draft.down.size === 0) return false
   return draft.down.has(member.id) || hasLostMemberDependency(member, draft.down, 'degraded')
 }

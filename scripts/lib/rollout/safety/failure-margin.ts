@@ -1,6 +1,6 @@
 /** Computes how many more hosts could fail during a step without taking a group down. */
 import type { Id } from '../../../../renderers/renderer.ts'
-import type { RolloutPlannerModel } from '../planner-model.ts'
+import type { PlannerModel } from '../planner-model.ts'
 import { unique, sumBy } from '../../../../renderers/shared/collections.ts'
 import { indexIdsLostWithEachHost, extractHostFromMemberId } from './interruption.ts'
 
@@ -22,7 +22,7 @@ export type FailureMarginCalculator = (
  * runs or depends on it. A margin of −1 means that the step alone takes the group below its minimum.
  */
 export function createFailureMarginCalculator(
-  model: RolloutPlannerModel,
+  model: PlannerModel,
   lost: readonly string[],
 ): (down: ReadonlySet<Id>) => FailureMarginCalculator {
   const names = model.members.flatMap((member) => [member.host, ...member.needs.flat().map(extractHostFromMemberId)])

@@ -6,10 +6,10 @@ import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
  * Selects what counts as down. "lost" counts only what is certainly down. "degraded" also counts whatever has lost one
  * of several paths to a dependency.
  */
-export type OutagePropagationMode = 'lost' | 'degraded'
+export type OutageMode = 'lost' | 'degraded'
 
 /** Returns everything that is down if `start` is down, including `start`. */
-export type OutagePropagationModel = (start: Iterable<Id>, mode?: OutagePropagationMode) => ReadonlySet<Id>
+export type OutageModel = (start: Iterable<Id>, mode?: OutageMode) => ReadonlySet<Id>
 
 /**
  * Propagates outages by these rules:
@@ -19,7 +19,7 @@ export type OutagePropagationModel = (start: Iterable<Id>, mode?: OutagePropagat
  * - Members that depend on each other stay up until something else takes one down (least fixed point).
  * - Conditional dependencies (`needsWhile`) are evaluated last, once it is known which members are up.
  */
-export function createOutagePropagationModel(members: readonly GroupMember[]): OutagePropagationModel {
+export function createOutagePropagationModel(members: readonly GroupMember[]): OutageModel {
   const definitions = groupByKey(members, (member) => member.id)
   const uses = members.flatMap((member) => unique(member.needs.flat()).map((id) => ({ id, member })))
   const dependents = groupByKey(uses, (use) => use.id)
@@ -36,7 +36,7 @@ export function createOutagePropagationModel(members: readonly GroupMember[]): O
     return down
   }
 
-  function propagate(queue: Id[], down: Set<Id>, mode: OutagePropagationMode): void {
+  function propagate(queue: Id[], down: Set<Id>, mode: OutageMode): void {
     for (let id = queue.pop(); id !== undefined; id = queue.pop()) {
       if (down.has(id)) continue
       down.add(id)
@@ -54,7 +54,7 @@ export function createOutagePropagationModel(members: readonly GroupMember[]): O
 function lacksConditionalDependency(
   { needsWhile = {} }: GroupMember,
   down: ReadonlySet<Id>,
-  mode: OutagePropagationMode,
+  mode: OutageMode,
 ): boolean {
   return Object.entries(needsWhile).some(([other, alternatives]) => {
     if (mode === 'degraded') return alternatives.some((id) => down.has(id))
@@ -66,10 +66,7 @@ function lacksConditionalDependency(
  * Wraps a model for the case that `lostIds` are permanently down. They contribute to what else goes down, but are not
  * reported as interrupted.
  */
-export function excludeAlreadyDownFromOutages(
-  interruption: OutagePropagationModel,
-  lostIds: ReadonlySet<Id>,
-): OutagePropagationModel {
+export function excludeAlreadyDownFromOutages(interruption: OutageModel, lostIds: ReadonlySet<Id>): OutageModel {
   if (lostIds.size === 0) return interruption
   return (start, mode = 'lost') => {
     const down = interruption(mode === 'lost' ? [...lostIds, ...start] : start, mode)
@@ -81,11 +78,7 @@ export function excludeAlreadyDownFromOutages(
  * Whether one of the member's dependencies has lost all its alternatives (lost) or at least one (doubtful). The
  * doubtful mode includes conditional dependencies.
  */
-export function hasLostMemberDependency(
-  member: GroupMember,
-  down: ReadonlySet<Id>,
-  mode: OutagePropagationMode,
-): boolean {
+export function hasLostMemberDependency(member: GroupMember, down: ReadonlySet<Id>, mode: OutageMode): boolean {
   if (mode === 'degraded' && lacksConditionalDependency(member, down, mode)) return true
   return member.needs.some((alternatives) => {
     if (mode === 'degraded') return alternatives.some((id) => down.has(id))

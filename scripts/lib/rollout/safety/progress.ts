@@ -1,7 +1,7 @@
 /** The state at one point of a rollout: which members are deployed, and what each group requires. */
 import type { Group, Id } from '../../../../renderers/renderer.ts'
-import type { DraftRolloutStep } from '../steps/draft.ts'
-import type { RolloutPlannerModel } from '../planner-model.ts'
+import type { DraftStep } from '../steps/draft.ts'
+import type { PlannerModel } from '../planner-model.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { guestsWithChangedIpAddress, findMembersConfiguredForOldIp } from './stale-members.ts'
 
@@ -15,15 +15,15 @@ export interface GroupStateMidRollout {
    * The group's old members that are unavailable: on a lost host, not yet deployed, or configured for an old address
    * before or after `draft`.
    */
-  missingMembers(group: Id, draft: DraftRolloutStep): readonly Id[]
+  missingMembers(group: Id, draft: DraftStep): readonly Id[]
   /**
    * What the group has and needs while `draft` runs. Every returned demand must be met. New members do not count before
    * the group's last step, because they cannot be up until their peers know them.
    */
-  demands(group: Id, draft: DraftRolloutStep): readonly GroupCapacityAndMinimum[]
+  demands(group: Id, draft: DraftStep): readonly GroupDemand[]
 }
 
-export interface GroupCapacityAndMinimum {
+export interface GroupDemand {
   /** The votes of each member that is deployed before the step. In a pool, each member counts as 1. */
   readonly available: ReadonlyMap<Id, number>
   readonly needs: number
@@ -33,9 +33,9 @@ export interface GroupCapacityAndMinimum {
 
 /** `done` has the steps of earlier waves, and `all` has every step. */
 export function computeGroupStateMidRollout(
-  model: RolloutPlannerModel,
-  all: readonly DraftRolloutStep[],
-  done: ReadonlySet<DraftRolloutStep>,
+  model: PlannerModel,
+  all: readonly DraftStep[],
+  done: ReadonlySet<DraftStep>,
 ): GroupStateMidRollout {
   const started = new Set([...done].flatMap((draft) => draft.ownMembers))
   const pending = new Set(all.flatMap((draft) => (done.has(draft) ? [] : draft.ownMembers)))
@@ -84,14 +84,14 @@ export function computeGroupStateMidRollout(
 /**
  * Whether the group worked before the rollout and before any hosts were lost. Only such a group can suffer an outage.
  */
-export function wasGroupWorkingBeforeRollout(model: RolloutPlannerModel, group: Id): boolean {
+export function wasGroupWorkingBeforeRollout(model: PlannerModel, group: Id): boolean {
   const before = model.before.groups.get(group)
   if (before === undefined) return false
   const { available, needs } = groupDemand(before, (id) => model.before.deployed.has(id))
   return available.size > 0 && sum(available) >= needs
 }
 
-function groupDemand(group: Group | undefined, isDeployed: (id: Id) => boolean): GroupCapacityAndMinimum {
+function groupDemand(group: Group | undefined, isDeployed: (id: Id) => boolean): GroupDemand {
   const weights = (group?.members ?? []).map(({ id, votes }) => [id, group?.kind === 'quorum' ? votes : 1] as const)
   const available = new Map(weights.filter(([id]) => isDeployed(id)))
   return { available, needs: group?.minimum ?? 0, total: sum(new Map(weights)) }
@@ -104,9 +104,9 @@ function groupDemand(group: Group | undefined, isDeployed: (id: Id) => boolean):
  * - for a removed pool whose addresses are still referred to
  */
 function transitionalPoolDemand(
-  [old, next]: readonly [GroupCapacityAndMinimum, GroupCapacityAndMinimum],
+  [old, next]: readonly [GroupDemand, GroupDemand],
   keepsOldMinimum: boolean,
-): GroupCapacityAndMinimum {
+): GroupDemand {
   const available = new Map([...next.available, ...old.available])
   return {
     available,

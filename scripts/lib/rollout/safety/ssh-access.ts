@@ -9,10 +9,10 @@ import {
   formatSshEndpoints,
   type SshEndpoint,
 } from '../../bundle/ssh-endpoint.ts'
-import type { DraftRolloutStep } from '../steps/draft.ts'
-import type { RolloutPlannerOptions } from '../planner-options.ts'
+import type { DraftStep } from '../steps/draft.ts'
+import type { PlannerOptions } from '../planner-options.ts'
 import type { RolloutPlanRefusal, SshAccessChange } from '../rollout.ts'
-import { findRenderedHostBundle, type RolloutPlannerModel } from '../planner-model.ts'
+import { findRenderedHostBundle, type PlannerModel } from '../planner-model.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 
 /** The layers that control SSH access: sshd, firewall, keys and network interfaces. */
@@ -20,9 +20,9 @@ const accessLayers: readonly number[] = [5, 7, 9]
 
 /** For each step, its effect on SSH access to the hosts that it writes to, sorted by host. `ordered` has all steps. */
 export function findSshAccessChanges(
-  model: RolloutPlannerModel,
-  ordered: readonly DraftRolloutStep[],
-): ReadonlyMap<DraftRolloutStep, readonly SshAccessChange[]> {
+  model: PlannerModel,
+  ordered: readonly DraftStep[],
+): ReadonlyMap<DraftStep, readonly SshAccessChange[]> {
   const hostsAtRisk = ordered.map((draft) => [draft, hostsWithAccessRisk(model, draft)] as const)
   const final = new Map(hostsAtRisk.flatMap(([draft, hosts]) => hosts.map((host) => [host, draft] as const)))
   return new Map(
@@ -43,8 +43,8 @@ export function sshAccessOutageId(host: string): Id {
  * throughout the change.
  */
 export function findSshLockoutRefusals(
-  accessChanges: ReadonlyMap<DraftRolloutStep, readonly SshAccessChange[]>,
-  { acceptOutage = [] }: Pick<RolloutPlannerOptions, 'acceptOutage'>,
+  accessChanges: ReadonlyMap<DraftStep, readonly SshAccessChange[]>,
+  { acceptOutage = [] }: Pick<PlannerOptions, 'acceptOutage'>,
 ): readonly RolloutPlanRefusal[] {
   return [...accessChanges].flatMap(([draft, touched]) =>
     touched
@@ -56,7 +56,7 @@ export function findSshLockoutRefusals(
   )
 }
 
-function hostsWithAccessRisk(model: RolloutPlannerModel, draft: DraftRolloutStep): readonly string[] {
+function hostsWithAccessRisk(model: PlannerModel, draft: DraftStep): readonly string[] {
   const hosts = draft.writes.filter(({ changes }) => changes.length > 0).map(({ host }) => host)
   return unique(hosts)
     .toSorted()
@@ -69,13 +69,13 @@ function hostsWithAccessRisk(model: RolloutPlannerModel, draft: DraftRolloutStep
 }
 
 /** A new host is reached by its new route from the start, and a removed host by its old route. */
-function oldAndNewRoutes(model: RolloutPlannerModel, host: string) {
+function oldAndNewRoutes(model: PlannerModel, host: string) {
   const before = findRenderedHostBundle(model.before.rendering, host)?.way
   const after = findRenderedHostBundle(model.after.rendering, host)?.way
   return [before ?? after, after ?? before].filter((route) => route !== undefined)
 }
 
-function describeAccessChange(model: RolloutPlannerModel, host: string, isFinal: boolean): SshAccessChange {
+function describeAccessChange(model: PlannerModel, host: string, isFinal: boolean): SshAccessChange {
   const [before, after] = oldAndNewRoutes(model, host)
   const [old, next] = [before, after].map((route) => (route === undefined ? [] : listSshRouteEndpoints(route))) as [
     SshEndpoint[],
@@ -90,7 +90,7 @@ function describeAccessChange(model: RolloutPlannerModel, host: string, isFinal:
   }
 }
 
-function lockoutRefusal({ service, part }: DraftRolloutStep, change: SshAccessChange): RolloutPlanRefusal {
+function lockoutRefusal({ service, part }: DraftStep, change: SshAccessChange): RolloutPlanRefusal {
   const { host, opens, closes } = change
   return {
     group: sshAccessOutageId(host),

@@ -1,10 +1,10 @@
 /** Ranks steps by the worst damage that they can cause. */
 import type { GroupMember } from '../../../../renderers/renderer.ts'
-import type { DraftRolloutStep } from '../steps/draft.ts'
-import { isNewAvailabilityGroup, type RolloutPlannerModel } from '../planner-model.ts'
+import type { DraftStep } from '../steps/draft.ts'
+import { isNewAvailabilityGroup, type PlannerModel } from '../planner-model.ts'
 
 /** Whether the step cannot break SSH access, a network or a quorum. */
-export function isLowRiskStep({ layer }: Pick<DraftRolloutStep, 'layer'>): boolean {
+export function isLowRiskStep({ layer }: Pick<DraftStep, 'layer'>): boolean {
   return layer >= 1 && layer <= 3
 }
 
@@ -14,15 +14,15 @@ export function isLowRiskStep({ layer }: Pick<DraftRolloutStep, 'layer'>): boole
  * - When new groups get their members, voters come first, because a service may store data in the quorum without
  * declaring that dependency.
  */
-export function stepRiskRank(model: RolloutPlannerModel, draft: DraftRolloutStep): number {
+export function stepRiskRank(model: PlannerModel, draft: DraftStep): number {
   if (!isLowRiskStep(draft) || !isNonDisruptiveStep(model, draft)) return draft.layer
   return memberKindAddedToNewGroups(model, draft) === 'others' ? 0.75 : 0.5
 }
 
 /** The kind of members that a step adds to new groups; null if it adds none. */
 export function memberKindAddedToNewGroups(
-  model: RolloutPlannerModel,
-  { ownMembers }: Pick<DraftRolloutStep, 'ownMembers'>,
+  model: PlannerModel,
+  { ownMembers }: Pick<DraftStep, 'ownMembers'>,
 ): 'voters' | 'others' | null {
   if (ownMembers.length === 0) return null
   const isOwn = ({ id }: GroupMember) => ownMembers.includes(id)
@@ -35,10 +35,7 @@ export function memberKindAddedToNewGroups(
 }
 
 /** Whether the step interrupts nothing except members that it adds itself. */
-export function isNonDisruptiveStep(
-  { before, index }: RolloutPlannerModel,
-  { ownMembers, down }: DraftRolloutStep,
-): boolean {
+export function isNonDisruptiveStep({ before, index }: PlannerModel, { ownMembers, down }: DraftStep): boolean {
   if (down.size === 0) return true
   const members = [...index.members(down)].filter(({ id }) => down.has(id))
   const known = new Set(members.flatMap(({ id, provides }) => [id, ...provides]))

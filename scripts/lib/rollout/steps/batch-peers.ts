@@ -1,10 +1,10 @@
 /** Describes what the other steps of its batch mean for a step. */
 import type { Id } from '../../../../renderers/renderer.ts'
 import type { BatchMembership } from '../ordering/batches.ts'
-import type { RolloutPlannerModel } from '../planner-model.ts'
+import type { PlannerModel } from '../planner-model.ts'
 import type { Step } from '../rollout.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import type { DraftRolloutStep } from './draft.ts'
+import type { DraftStep } from './draft.ts'
 
 export interface BatchPeers {
   /** Everything that the step and the peers in its groups interrupt. */
@@ -15,12 +15,12 @@ export interface BatchPeers {
 
 /** Other locks can split a batch, so only the steps in the same `wave` count. */
 export function findBatchPeers(
-  { before, interruption }: RolloutPlannerModel,
-  draft: DraftRolloutStep,
+  { before, interruption }: PlannerModel,
+  draft: DraftStep,
   batch: BatchMembership | undefined,
-  wave: ReadonlySet<DraftRolloutStep>,
+  wave: ReadonlySet<DraftStep>,
 ): BatchPeers {
-  const isPeer = (other: DraftRolloutStep) => other !== draft && wave.has(other)
+  const isPeer = (other: DraftStep) => other !== draft && wave.has(other)
   const shared = [...(batch?.sharedGroups ?? [])].filter(([, steps]) => steps.some(isPeer))
   if (shared.length === 0) return { down: draft.down, fields: () => ({}) }
   const peers = shared.flatMap(([, steps]) => steps.filter(isPeer))

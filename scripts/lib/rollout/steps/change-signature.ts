@@ -1,18 +1,15 @@
 /** Tells which steps make the same change on different hosts, so that one of them can be the canary for the others. */
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { sortedEntries, isRecord } from '../../../../renderers/shared/collections.ts'
-import { findRenderedHostBundle, type RolloutPlannerModel } from '../planner-model.ts'
-import type { DraftRolloutStep } from './draft.ts'
+import { findRenderedHostBundle, type PlannerModel } from '../planner-model.ts'
+import type { DraftStep } from './draft.ts'
 import { requireChangedFileManifest } from './host-changes.ts'
 
 /**
  * Two steps have the same signature if their hosts are of one kind, and the same settings and files change, apart from
  * each host's own name and addresses. It uses settings, because hosts report only the hashes of their old files.
  */
-export function computeChangeSignature(
-  model: RolloutPlannerModel,
-  { service, part, writes }: DraftRolloutStep,
-): string {
+export function computeChangeSignature(model: PlannerModel, { service, part, writes }: DraftStep): string {
   const host = writes[0]?.host ?? ''
   const bundles = [model.before, model.after].map(({ rendering }) => findRenderedHostBundle(rendering, host))
   const [before, after] = bundles.map((bundle) => bundle?.services[service]?.settings)

@@ -11,9 +11,9 @@ import { compareStringsByCodeUnit, groupByKey, unique, sumBy } from '../../../..
 import { canonicalJson } from '../../bundle/canonical.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
 import type { ServicePartManifest } from '../../bundle/rendering.ts'
-import type { RolloutPlannerOptions } from '../planner-options.ts'
+import type { PlannerOptions } from '../planner-options.ts'
 import type { Step, StepChangesOnHost } from '../rollout.ts'
-import { groupMemberIdsOfServicePart, type RolloutPlannerModel } from '../planner-model.ts'
+import { partMemberIds, type PlannerModel } from '../planner-model.ts'
 import { mergeSystemdUnitActions } from './merge-unit-actions.ts'
 import {
   restartedGuestNames,
@@ -27,18 +27,18 @@ import {
   removalLeavesAllFilesOnHost,
   requireServicePartManifest,
   splitFileChangesByHost,
-  type ServicePartChangeOnHost,
-  type ServiceReloadEffectOverrides,
+  type PartChange,
+  type EffectOverrides,
 } from './host-changes.ts'
 import { matchEffectsToUndoneSteps } from './undo-effects.ts'
 
-export interface DraftRolloutStep {
+export interface DraftStep {
   readonly service: string
   readonly part: string
   readonly layer: RolloutLayer
   readonly reach: ServicePartManifest['reach']
   /** Whether the part is added to, changed on or removed from its hosts. */
-  readonly kind: ServicePartChangeOnHost['kind']
+  readonly kind: PartChange['kind']
   readonly writes: readonly StepChangesOnHost[]
   /** The group members that the written parts define, before or after the change. */
   readonly ownMembers: readonly Id[]
@@ -65,10 +65,10 @@ export interface DraftRolloutStep {
  * lockstep change.
  */
 export function draftRolloutStepsForService(
-  model: RolloutPlannerModel,
+  model: PlannerModel,
   changes: readonly FileChange[],
   last: readonly string[],
-  overrides: ServiceReloadEffectOverrides,
+  overrides: EffectOverrides,
   unknownTransition: string | null,
   {
     moves = [],
@@ -82,7 +82,7 @@ export function draftRolloutStepsForService(
   > & {
     readonly moves?: readonly LockstepMove[]
   } = {},
-): readonly DraftRolloutStep[] {
+): readonly DraftStep[] {
   const parts = groupByKey(changes, (change) => {
     const reach = requireServicePartManifest(model, change.host, change.part).reach
     const hosts = reach === 'cluster' ? '' : (findLockstepMove(moves, change)?.inCharge ?? change.host)
@@ -110,7 +110,7 @@ function findLockstepMove(moves: readonly LockstepMove[], { host, part }: FileCh
   return moves.find((move) => move.part === part && Object.hasOwn(move.effects, host)) ?? null
 }
 
-function lockstepEffects({ part, effects }: LockstepMove): ServiceReloadEffectOverrides {
+function lockstepEffects({ part, effects }: LockstepMove): EffectOverrides {
   return Object.fromEntries(Object.entries(effects).map(([host, effect]) => [host, { [part]: effect }]))
 }
 
@@ -128,14 +128,14 @@ interface ServiceStepOptions {
   readonly undoneSteps: readonly Step[]
 }
 
-/** Identifies each host's /etc/pve (see RolloutPlannerOptions). */
-type PmxcfsByHost = NonNullable<RolloutPlannerOptions['pmxcfsByHost']>
+/** Identifies each host's /etc/pve (see PlannerOptions). */
+type PmxcfsByHost = NonNullable<PlannerOptions['pmxcfsByHost']>
 
 function buildDraft(
-  model: RolloutPlannerModel,
+  model: PlannerModel,
   changes: readonly FileChange[],
   last: readonly string[],
-  overrides: ServiceReloadEffectOverrides,
+  overrides: EffectOverrides,
   {
     unknownTransition,
     carriers,
@@ -146,7 +146,7 @@ function buildDraft(
     stoppedGuests,
     undoneSteps,
   }: ServiceStepOptions,
-): DraftRolloutStep {
+): DraftStep {
   const { service, part, host } = changes[0] as FileChange
   const all = splitFileChangesByHost(model, changes, last, overrides).map((hostChange) =>
     applyGuestRestartPolicy(
@@ -164,12 +164,12 @@ function buildDraft(
     ...stoppedDependantNames(restarts),
     ...readdresses.flatMap(({ guest, loses }) => (loses.length > 0 ? [guest] : [])),
   ]
-  const ownMembers = unique(
-    hostChanges.flatMap((hostChange) => groupMemberIdsOfServicePart(model, hostChange.host, part)),
-  ).toSorted(compareStringsByCodeUnit)
+  const ownMembers = unique(hostChanges.flatMap((hostChange) => partMemberIds(model, hostChange.host, part))).toSorted(
+    compareStringsByCodeUnit,
+  )
   const removedMembers = hostChanges.flatMap((hostChange) =>
     hostChange.kind === 'removed' && !removalLeavesAllFilesOnHost(hostChange.changes)
-      ? groupMemberIdsOfServicePart(model, hostChange.host, part)
+      ? partMemberIds(model, hostChange.host, part)
       : [],
   )
   const interrupts = hostChanges.flatMap((hostChange) => hostChange.effects.flatMap((effect) => effect.interrupts))
@@ -180,7 +180,7 @@ function buildDraft(
     part,
     layer: manifest.layer === 4 && carriers.has(part) ? 6 : manifest.layer,
     reach: manifest.reach,
-    kind: kinds.size === 1 ? (hostChanges[0] as ServicePartChangeOnHost).kind : 'changed',
+    kind: kinds.size === 1 ? (hostChanges[0] as PartChange).kind : 'changed',
     writes:
       manifest.reach === 'cluster' ? clusterWrites(model, hostChanges, pmxcfsByHost) : hostChanges.map(toHostWrite),
     ownMembers,
@@ -194,15 +194,12 @@ function buildDraft(
   }
 }
 
-function masterFirst(
-  hostChanges: readonly ServicePartChangeOnHost[],
-  move: LockstepMove | null,
-): readonly ServicePartChangeOnHost[] {
-  const isMaster = ({ host }: ServicePartChangeOnHost) => host === move?.inCharge
+function masterFirst(hostChanges: readonly PartChange[], move: LockstepMove | null): readonly PartChange[] {
+  const isMaster = ({ host }: PartChange) => host === move?.inCharge
   return [...hostChanges.filter(isMaster), ...hostChanges.filter((hostChange) => !isMaster(hostChange))]
 }
 
-function toHostWrite(hostChange: ServicePartChangeOnHost): StepChangesOnHost {
+function toHostWrite(hostChange: PartChange): StepChangesOnHost {
   return {
     host: hostChange.host,
     changes: hostChange.changes,
@@ -215,8 +212,8 @@ function toHostWrite(hostChange: ServicePartChangeOnHost): StepChangesOnHost {
  * preferred to a new one, on which nothing runs yet. The other hosts write only their local files.
  */
 function clusterWrites(
-  model: RolloutPlannerModel,
-  hostChanges: readonly ServicePartChangeOnHost[],
+  model: PlannerModel,
+  hostChanges: readonly PartChange[],
   pmxcfsByHost: PmxcfsByHost,
 ): readonly StepChangesOnHost[] {
   const first =
@@ -224,23 +221,21 @@ function clusterWrites(
     hostChanges.find(({ kind }) => kind === 'new') ??
     hostChanges[0]
   const taken = new Set<string>()
-  return [first as ServicePartChangeOnHost, ...hostChanges.filter((hostChange) => hostChange !== first)].map(
-    (hostChange) => {
-      const changes = hostChange.changes.filter((change) => {
-        if (requireChangedFileManifest(model, change).store === 'disk') return true
-        const file = `${pmxcfsByHost[hostChange.host] ?? ''} ${change.path}`
-        if (taken.has(file) || (change.kind === 'removed' && isShared(model, change, pmxcfsByHost))) return false
-        taken.add(file)
-        return true
-      })
-      const effects = hostChange === first || hostChange.isHostSpecific ? hostChange.effects : []
-      return toHostWrite({ ...hostChange, changes, effects })
-    },
-  )
+  return [first as PartChange, ...hostChanges.filter((hostChange) => hostChange !== first)].map((hostChange) => {
+    const changes = hostChange.changes.filter((change) => {
+      if (requireChangedFileManifest(model, change).store === 'disk') return true
+      const file = `${pmxcfsByHost[hostChange.host] ?? ''} ${change.path}`
+      if (taken.has(file) || (change.kind === 'removed' && isShared(model, change, pmxcfsByHost))) return false
+      taken.add(file)
+      return true
+    })
+    const effects = hostChange === first || hostChange.isHostSpecific ? hostChange.effects : []
+    return toHostWrite({ ...hostChange, changes, effects })
+  })
 }
 
 /** Whether another host still needs the shared file, in which case a departing host must not delete it. */
-function isShared(model: RolloutPlannerModel, { host, path }: FileChange, pmxcfsByHost: PmxcfsByHost): boolean {
+function isShared(model: PlannerModel, { host, path }: FileChange, pmxcfsByHost: PmxcfsByHost): boolean {
   const bundles = Object.values(model.after.rendering.hosts).filter(
     (bundle) => pmxcfsByHost[bundle.host] === pmxcfsByHost[host],
   )
@@ -258,9 +253,9 @@ function totalInterruptionSeconds(effects: readonly HostEffect[]): number {
 }
 
 /** Whether a quorum depends on members that the part defines. */
-function carriesQuorum(model: RolloutPlannerModel, part: string): boolean {
+function carriesQuorum(model: PlannerModel, part: string): boolean {
   const hosts = new Set(model.members.map((member) => member.host))
-  const reached = model.interruption([...hosts].flatMap((host) => groupMemberIdsOfServicePart(model, host, part)))
+  const reached = model.interruption([...hosts].flatMap((host) => partMemberIds(model, host, part)))
   return [model.before, model.after].some((side) =>
     [...side.groups.values()].some(
       (group) => group.kind === 'quorum' && group.members.some((member) => reached.has(member.id)),

@@ -11,7 +11,7 @@ import { isGroupOutageAccepted, labelExternalGroup } from '../external-groups.ts
 import { estimateRolloutStepSeconds } from '../duration.ts'
 import { findSshLockoutRefusals, findSshAccessChanges } from '../safety/ssh-access.ts'
 import { createFailureMarginCalculator, type FailureMarginCalculator } from '../safety/failure-margin.ts'
-import type { RolloutPlannerOptions } from '../planner-options.ts'
+import type { PlannerOptions } from '../planner-options.ts'
 import {
   wasGroupWorkingBeforeRollout,
   computeGroupStateMidRollout,
@@ -20,9 +20,9 @@ import {
 import { explainStepOrder } from '../ordering/reasons.ts'
 import { buildIpStillReferencedRefusal, buildGroupOutageRefusal } from '../refusals.ts'
 import type { GroupFailureMargin, LockstepSwitchoverPlan, ReloadedUnit, RolloutPlanRefusal, Step } from '../rollout.ts'
-import { allAvailabilityGroupIds, type RolloutPlannerModel } from '../planner-model.ts'
+import { allAvailabilityGroupIds, type PlannerModel } from '../planner-model.ts'
 import { findBatchPeers } from './batch-peers.ts'
-import type { DraftRolloutStep } from './draft.ts'
+import type { DraftStep } from './draft.ts'
 import { restartedGuestNames, stoppedDependantNames } from './guest-restarts.ts'
 
 export interface FinalizedRolloutWaves {
@@ -31,14 +31,14 @@ export interface FinalizedRolloutWaves {
 }
 
 interface StepShortcuts {
-  readonly batchByStep: ReadonlyMap<DraftRolloutStep, BatchMembership>
-  readonly reloadChecks: ReadonlyMap<DraftRolloutStep, ReloadedUnit>
+  readonly batchByStep: ReadonlyMap<DraftStep, BatchMembership>
+  readonly reloadChecks: ReadonlyMap<DraftStep, ReloadedUnit>
 }
 
 export function finalizeDraftRolloutSteps(
-  model: RolloutPlannerModel,
-  waves: readonly (readonly DraftRolloutStep[])[],
-  options: RolloutPlannerOptions,
+  model: PlannerModel,
+  waves: readonly (readonly DraftStep[])[],
+  options: PlannerOptions,
   { batchByStep, reloadChecks }: StepShortcuts,
 ): FinalizedRolloutWaves {
   const all = waves.flat()
@@ -48,7 +48,7 @@ export function finalizeDraftRolloutSteps(
   const accessChanges = findSshAccessChanges(model, all)
   const canaryReasons = explainCanarySteps(findCanarySteps(model, all, accessChanges), batchByStep)
   const refusals: RolloutPlanRefusal[] = [...findSshLockoutRefusals(accessChanges, options)]
-  const done = new Set<DraftRolloutStep>()
+  const done = new Set<DraftStep>()
   const steps = waves.map((wave) => {
     const state = computeGroupStateMidRollout(model, all, done)
     const inWave = new Set(wave)
@@ -102,7 +102,7 @@ export function finalizeDraftRolloutSteps(
 /** A host with nothing to write is not stopped. */
 function buildLockstep(
   { inCharge, isLast, stop, apartSeconds }: LockstepMove,
-  { writes }: DraftRolloutStep,
+  { writes }: DraftStep,
 ): LockstepSwitchoverPlan {
   const stopped = Object.entries(stop).filter(([host]) => writes.some((write) => write.host === host))
   return { inCharge, ...(isLast === undefined ? {} : { isLast }), stop: Object.fromEntries(stopped), apartSeconds }
@@ -115,10 +115,10 @@ interface MarginWithTotal {
 }
 
 function groupMargins(
-  model: RolloutPlannerModel,
+  model: PlannerModel,
   state: GroupStateMidRollout,
   margin: FailureMarginCalculator,
-  draft: DraftRolloutStep,
+  draft: DraftStep,
 ): readonly MarginWithTotal[] {
   const touched = groupsAffectedByStep(model, draft, false).filter((group) =>
     wasGroupWorkingBeforeRollout(model, group),
@@ -142,10 +142,10 @@ function spareCapacity({ during, needs }: GroupFailureMargin): number {
 }
 
 function outageRefusals(
-  model: RolloutPlannerModel,
-  draft: DraftRolloutStep,
+  model: PlannerModel,
+  draft: DraftStep,
   results: readonly MarginWithTotal[],
-  { acceptOutage = [] }: RolloutPlannerOptions,
+  { acceptOutage = [] }: PlannerOptions,
 ): readonly RolloutPlanRefusal[] {
   return results
     .filter(
@@ -163,9 +163,9 @@ function outageRefusals(
 
 /** Counts only already deployed members as interrupted, and not members that a later step adds. */
 function interruptionScope(
-  model: RolloutPlannerModel,
+  model: PlannerModel,
   state: GroupStateMidRollout,
-  draft: DraftRolloutStep,
+  draft: DraftStep,
 ): Pick<Step, 'affects' | 'interrupts'> {
   const related = [...model.index.members(draft.down)]
   const touched = related.filter(({ id, provides }) => [id, ...provides].some((value) => draft.down.has(value)))
@@ -177,7 +177,7 @@ function interruptionScope(
 }
 
 /** Steps on the same host start together, because they are merged (see merge-steps.ts). */
-function sortByStartOrder(wave: readonly DraftRolloutStep[]): readonly DraftRolloutStep[] {
+function sortByStartOrder(wave: readonly DraftStep[]): readonly DraftStep[] {
   return [...groupByKey(wave, ({ writes }) => writes[0]?.host).values()].flat()
 }
 
@@ -185,11 +185,8 @@ function sortByStartOrder(wave: readonly DraftRolloutStep[]): readonly DraftRoll
  * Maps each step to the groups that it completes, meaning that no later step changes a member of their new definition.
  * `all` is in start order.
  */
-function completedGroupsByStep(
-  model: RolloutPlannerModel,
-  all: readonly DraftRolloutStep[],
-): ReadonlyMap<DraftRolloutStep, readonly Id[]> {
-  const completed = new Map<DraftRolloutStep, Id[]>()
+function completedGroupsByStep(model: PlannerModel, all: readonly DraftStep[]): ReadonlyMap<DraftStep, readonly Id[]> {
+  const completed = new Map<DraftStep, Id[]>()
   const lastAt = new Map(all.flatMap(({ ownMembers }, index) => ownMembers.map((id) => [id, index] as const)))
   for (const id of allAvailabilityGroupIds(model)) {
     const after = model.after.groups.get(id)

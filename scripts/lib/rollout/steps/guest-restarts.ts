@@ -4,21 +4,21 @@ import type { HostEffect, Id, GuestRestart } from '../../../../renderers/rendere
 import { findRestartBlocker, findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { RolloutPlanRefusal } from '../rollout.ts'
-import type { RolloutPlannerModel } from '../planner-model.ts'
-import { buildUnsafeServiceChangeRefusal } from '../unsafe-change-refusal.ts'
+import type { PlannerModel } from '../planner-model.ts'
+import { unsafeChangeRefusal } from '../unsafe-change-refusal.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import type { ServicePartChangeOnHost } from './host-changes.ts'
+import type { PartChange } from './host-changes.ts'
 
 /**
  * Adds the dependants to each restart, and removes the actions and interruptions of restarts that are manual.
  * `postponeRestarts` makes all restarts manual. Stopped guests are not restarted at all.
  */
 export function applyGuestRestartPolicy(
-  hostChange: ServicePartChangeOnHost,
+  hostChange: PartChange,
   postponeRestarts: boolean,
   lab: Pick<LabRendering, 'guestOrder' | 'liveGuests' | 'guests'>,
   stoppedGuests: readonly string[],
-): ServicePartChangeOnHost {
+): PartChange {
   const applyPolicy = (effect: HostEffect): HostEffect => {
     if (effect.restarts === undefined) return effect
     if (stoppedGuests.includes(effect.restarts.guest)) return { acts: [], interrupts: [], maxSeconds: 0 }
@@ -37,7 +37,7 @@ export function applyGuestRestartPolicy(
     : hostChange
 }
 
-export function collectGuestRestarts(hostChanges: readonly ServicePartChangeOnHost[]): readonly GuestRestart[] {
+export function collectGuestRestarts(hostChanges: readonly PartChange[]): readonly GuestRestart[] {
   return hostChanges.flatMap(({ effects }) => effects.flatMap(({ restarts }) => restarts ?? []))
 }
 
@@ -62,13 +62,13 @@ export function refusePostponingVitalGuestRestart(step: {
     .map(({ guest, heldBy = guest }) => {
       const why = `${guest} moves to another network, and would be unreachable until its next reboot`
       const manual = `deploy without --postpone-restarts, and without "restart: false" in guests/${heldBy}.yaml`
-      return buildUnsafeServiceChangeRefusal(step.service, step.part, guest, why, manual)
+      return unsafeChangeRefusal(step.service, step.part, guest, why, manual)
     })
 }
 
 /** Returns the ids of the group members on `guests`, and of everything that those members provide. */
 export function groupMemberIdsOnGuests(
-  { members }: Pick<RolloutPlannerModel, 'members'>,
+  { members }: Pick<PlannerModel, 'members'>,
   guests: readonly string[],
 ): readonly Id[] {
   if (guests.length === 0) return []

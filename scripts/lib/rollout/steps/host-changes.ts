@@ -4,17 +4,17 @@ import { compareStringsByCodeUnit, groupByKey } from '../../../../renderers/shar
 import type { FileChange } from '../../bundle/file-change.ts'
 import { findFileInHostBundle } from '../../bundle/file-index.ts'
 import type { ManagedFileMetadata, ServicePartManifest } from '../../bundle/rendering.ts'
-import { findServicePartOnHost, type RolloutPlannerModel } from '../planner-model.ts'
+import { findServicePartOnHost, type PlannerModel } from '../planner-model.ts'
 import { addSshdReload } from './sshd-reload.ts'
 
 /**
  * By host and part, the effects (actions and interruptions) that a service specifies for this change. They replace the
  * effects that the changed files declare.
  */
-export type ServiceReloadEffectOverrides = PerHost<Readonly<Record<string, HostEffect>>>
+export type EffectOverrides = PerHost<Readonly<Record<string, HostEffect>>>
 
 /** The changes to one part on one host, before steps are ordered. */
-export interface ServicePartChangeOnHost {
+export interface PartChange {
   readonly host: string
   readonly changes: readonly FileChange[]
   /** Whether the part is added, changed or removed. */
@@ -26,11 +26,11 @@ export interface ServicePartChangeOnHost {
 
 /** Sorted by host name, with the hosts in `last` at the end. */
 export function splitFileChangesByHost(
-  model: RolloutPlannerModel,
+  model: PlannerModel,
   changes: readonly FileChange[],
   last: readonly string[],
-  overrides: ServiceReloadEffectOverrides,
-): readonly ServicePartChangeOnHost[] {
+  overrides: EffectOverrides,
+): readonly PartChange[] {
   const hosts = [...groupByKey(changes, (change) => change.host)].toSorted(
     ([a], [b]) => Number(last.includes(a)) - Number(last.includes(b)) || compareStringsByCodeUnit(a, b),
   )
@@ -38,11 +38,11 @@ export function splitFileChangesByHost(
 }
 
 function buildHostChange(
-  model: RolloutPlannerModel,
+  model: PlannerModel,
   host: string,
   changes: readonly FileChange[],
-  overrides: ServiceReloadEffectOverrides,
-): ServicePartChangeOnHost {
+  overrides: EffectOverrides,
+): PartChange {
   const part = (changes[0] as FileChange).part
   const old = findServicePartOnHost(model.before.rendering, host, part)
   const next = findServicePartOnHost(model.after.rendering, host, part)
@@ -67,11 +67,7 @@ export function removalLeavesAllFilesOnHost(changes: readonly FileChange[]): boo
 }
 
 /** The part's new manifest, or its old one if the part is removed. Throws if neither revision has the part. */
-export function requireServicePartManifest(
-  model: RolloutPlannerModel,
-  host: string,
-  part: string,
-): ServicePartManifest {
+export function requireServicePartManifest(model: PlannerModel, host: string, part: string): ServicePartManifest {
   const manifest =
     findServicePartOnHost(model.after.rendering, host, part) ??
     findServicePartOnHost(model.before.rendering, host, part)
@@ -80,7 +76,7 @@ export function requireServicePartManifest(
 }
 
 /** The file's new manifest, or its old one if the file is removed. Throws if the file is not in the rendering. */
-export function requireChangedFileManifest(model: RolloutPlannerModel, change: FileChange): ManagedFileMetadata {
+export function requireChangedFileManifest(model: PlannerModel, change: FileChange): ManagedFileMetadata {
   const side = change.kind === 'removed' ? model.before : model.after
   const file = findFileInHostBundle(side.rendering.hosts[change.host], change.path)?.file
   if (file === undefined) throw new Error(`a change refers to ${change.path} on ${change.host}, which was not rendered`)

@@ -3,26 +3,22 @@
  * disruptive single step.
  */
 import { canonicalJson } from '../../bundle/canonical.ts'
-import { exclusiveStepLockMode } from '../safety/claims.ts'
+import { exclusiveMode } from '../safety/claims.ts'
 import { isLowRiskStep, isNonDisruptiveStep } from '../safety/step-risk.ts'
-import type { DraftRolloutStep } from './draft.ts'
-import type { RolloutPlannerModel } from '../planner-model.ts'
+import type { DraftStep } from './draft.ts'
+import type { PlannerModel } from '../planner-model.ts'
 
 /**
  * Steps with the same key may be merged, because they are on one host and interrupt the same things or nothing. Returns
- * `exclusiveStepLockMode`, which prevents merging, if the step:
+ * `exclusiveMode`, which prevents merging, if the step:
  * - involves several hosts
  * - should be seen to fail in isolation, or
  * - may break SSH access
  */
-export function rolloutStepMergeKey(
-  model: RolloutPlannerModel,
-  draft: DraftRolloutStep,
-  affectsSshAccess: boolean,
-): string {
+export function rolloutStepMergeKey(model: PlannerModel, draft: DraftStep, affectsSshAccess: boolean): string {
   const { reach, writes, lockstep, unknownTransition } = draft
   const [write, ...others] = writes
   const isPlain = reach === 'host' && others.length === 0 && lockstep === null && unknownTransition === null
-  if (write === undefined || !isPlain || !isLowRiskStep(draft) || affectsSshAccess) return exclusiveStepLockMode
+  if (write === undefined || !isPlain || !isLowRiskStep(draft) || affectsSshAccess) return exclusiveMode
   return canonicalJson([write.host, isNonDisruptiveStep(model, draft) ? [] : [...draft.down].toSorted()])
 }

@@ -6,9 +6,9 @@ import type { FileChange } from '../../bundle/file-change.ts'
 import { isBridgeAdded } from '../../bundle/guests/defined-bridges.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { StepChangesOnHost } from '../rollout.ts'
-import type { RolloutPlannerModel } from '../planner-model.ts'
+import type { PlannerModel } from '../planner-model.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import type { DraftRolloutStep } from './draft.ts'
+import type { DraftStep } from './draft.ts'
 
 /**
  * Returns the guests to which nothing has been deployed yet, by name. Such a guest may already exist, which only a
@@ -61,7 +61,7 @@ export function createLookupOfGuestsNeededByWrites(
 export function createNewGuestPrerequisiteLookup({
   before,
   after,
-}: RolloutPlannerModel): (draft: DraftRolloutStep) => ReadonlySet<Id> {
+}: PlannerModel): (draft: DraftStep) => ReadonlySet<Id> {
   const newGuests = findNewGuests(before.rendering, after.rendering)
   const newBridges = new Map(
     (after.rendering.guestBridges ?? [])

@@ -1,9 +1,9 @@
 /** Finds the steps whose crash watch can end as soon as the daemon proves that it has loaded its new files. */
 import type { Renderer } from '../../../../renderers/renderer.ts'
-import type { RolloutPlannerModel } from '../planner-model.ts'
+import type { PlannerModel } from '../planner-model.ts'
 import type { ReloadedUnit } from '../rollout.ts'
 import { computeChangeSignature } from './change-signature.ts'
-import type { DraftRolloutStep } from './draft.ts'
+import type { DraftStep } from './draft.ts'
 import { describePartActivation } from './part-activation.ts'
 
 /** From the router layer on, a bad change may show only after a protocol's timeout. */
@@ -14,12 +14,12 @@ const eligibleLayers: readonly number[] = [1, 2]
  * another member of their group.
  */
 export function findReloadChecks(
-  model: RolloutPlannerModel,
-  waves: readonly (readonly DraftRolloutStep[])[],
+  model: PlannerModel,
+  waves: readonly (readonly DraftStep[])[],
   renderers: readonly Renderer[],
-): ReadonlyMap<DraftRolloutStep, ReloadedUnit> {
+): ReadonlyMap<DraftStep, ReloadedUnit> {
   const byService = new Map(renderers.map((renderer) => [renderer.service, renderer]))
-  const checks = new Map<DraftRolloutStep, ReloadedUnit>()
+  const checks = new Map<DraftStep, ReloadedUnit>()
   const canaryWaves = new Map<string, number>()
   for (const [wave, drafts] of waves.entries())
     for (const draft of drafts) {
@@ -37,11 +37,7 @@ export function findReloadChecks(
 }
 
 /** The step must reload one unit and start no other. That unit belongs to a group member, so the gate finds it running. */
-function findReloadedUnit(
-  model: RolloutPlannerModel,
-  draft: DraftRolloutStep,
-  renderer: Renderer | undefined,
-): ReloadedUnit | null {
+function findReloadedUnit(model: PlannerModel, draft: DraftStep, renderer: Renderer | undefined): ReloadedUnit | null {
   const [write, ...others] = draft.writes
   if (renderer?.reloadCheck === undefined || write === undefined || others.length > 0) return null
   const isPlain = eligibleLayers.includes(draft.layer) && draft.down.size === 0 && draft.unknownTransition === null

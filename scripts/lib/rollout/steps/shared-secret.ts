@@ -6,7 +6,7 @@ import type { Id, LockstepMove } from '../../../../renderers/renderer.ts'
 import { compareStringsByCodeUnit, unique } from '../../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { RolloutPlanRefusal } from '../rollout.ts'
-import { buildUnsafeServiceChangeRefusal } from '../unsafe-change-refusal.ts'
+import { unsafeChangeRefusal } from '../unsafe-change-refusal.ts'
 
 interface SecretUse {
   readonly host: string
@@ -91,5 +91,5 @@ function sharedSecretRefusal(
   const names = hosts.toSorted(compareStringsByCodeUnit).join(', ')
   const why = `the secret ${id}, which ${names} share, has changed, and hosts with the old value cannot communicate with hosts that have the new one`
   const manual = `If the secret was only re-encrypted, restore the old ciphertext. Changing it interrupts ${service}: put the new value on ${names} manually, restart ${service} on all of them at once, then run: quorate deploy --adopt --apply`
-  return buildUnsafeServiceChangeRefusal(service, part, host, why, manual)
+  return unsafeChangeRefusal(service, part, host, why, manual)
 }

@@ -3,7 +3,7 @@ import type { Json, PerHost, Renderer, RolloutTransition } from '../../../../ren
 import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
 import { sortedEntries } from '../../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { RolloutPlannerOptions } from '../planner-options.ts'
+import type { PlannerOptions } from '../planner-options.ts'
 import { changedSecretIds } from './shared-secret.ts'
 
 /**
@@ -11,21 +11,20 @@ import { changedSecretIds } from './shared-secret.ts'
  * time, with the actions that the changed files declare. `reason` is a clause that can start a
  * sentence.
  */
-export type PlannedServiceRolloutStrategy =
-  RolloutTransition | { readonly kind: 'unexplained'; readonly reason: string }
+export type PlannedTransition = RolloutTransition | { readonly kind: 'unexplained'; readonly reason: string }
 
 /**
  * Falls back to the effects that the changed files declare if the service's renderer no longer exists, or if either
  * revision was rendered by another version of it. Lost hosts are ignored.
  */
-export function resolveServiceRolloutStrategy(
+export function resolveTransition(
   before: LabRendering,
   after: LabRendering,
   service: string,
   renderers: readonly Renderer[],
   lost: readonly string[],
-  live: RolloutPlannerOptions['liveGuestSettings'] = {},
-): PlannedServiceRolloutStrategy {
+  live: PlannerOptions['liveGuestSettings'] = {},
+): PlannedTransition {
   const renderer = renderers.find((candidate) => candidate.service === service)
   if (renderer === undefined) return { kind: 'rolling' }
   const old = serviceSettings(before, service, lost)
@@ -52,7 +51,7 @@ export function resolveServiceRolloutStrategy(
 export function assumeGuestsWithoutCloudInit(
   before: LabRendering,
   after: LabRendering,
-): NonNullable<RolloutPlannerOptions['liveGuestSettings']> {
+): NonNullable<PlannerOptions['liveGuestSettings']> {
   const vms = Object.values(after.guests ?? {}).filter(({ lacksCloudInit }) => lacksCloudInit === true)
   const findConfig = ({ hosts }: LabRendering, vmid: number) =>
     Object.values(hosts)

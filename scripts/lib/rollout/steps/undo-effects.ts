@@ -2,13 +2,10 @@
 import { noEffect, type HostEffect } from '../../../../renderers/renderer.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 import type { Step } from '../rollout.ts'
-import { removalLeavesAllFilesOnHost, type ServicePartChangeOnHost } from './host-changes.ts'
+import { removalLeavesAllFilesOnHost, type PartChange } from './host-changes.ts'
 
 /** `undone` are the confirmed steps of the part that `hostChange` restores. */
-export function matchEffectsToUndoneSteps(
-  hostChange: ServicePartChangeOnHost,
-  undone: readonly Step[],
-): ServicePartChangeOnHost {
+export function matchEffectsToUndoneSteps(hostChange: PartChange, undone: readonly Step[]): PartChange {
   const isOnHost = ({ host }: Step['writes'][number]) => host === hostChange.host
   const step = undone.find(({ writes }) => writes.some(isOnHost))
   const write = step?.writes.find(isOnHost)
@@ -29,10 +26,10 @@ export function matchEffectsToUndoneSteps(
  * unless that commit has its own way to restore the same thing.
  */
 function repeatCustomActions(
-  hostChange: ServicePartChangeOnHost,
+  hostChange: PartChange,
   { interrupts, maxSeconds }: Step,
   write: Step['writes'][number],
-): ServicePartChangeOnHost {
+): PartChange {
   const planned = hostChange.effects.flatMap((effect) => effect.acts)
   const removedUnits = hostChange.changes.flatMap(({ kind, path }) =>
     kind === 'removed' ? (/^\/etc\/systemd\/system\/([^/]+)$/.exec(path)?.[1] ?? []) : [],

@@ -7,7 +7,7 @@ import { uploadAndStageHostFiles } from '../../../hosts/client/stage.ts'
 import { discardStagedGeneration, type HostFileGenerationRef } from '../../../hosts/client/generation.ts'
 import type { RolloutStepContext } from '../context.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'
-import { validateStagedFiles, type StagedFileValidationResult } from './validate.ts'
+import { validateStagedFiles, type ValidationResult } from './validate.ts'
 
 export async function stageStepFiles({ session }: RolloutStepContext, { stages }: PreparedRolloutStep): Promise<void> {
   await mapConcurrently(stages, (hostStage) => uploadAndStageHostFiles(session, hostStage))
@@ -17,7 +17,7 @@ export async function stageStepFiles({ session }: RolloutStepContext, { stages }
 export async function validateStepFilesOnAllHosts(
   { session }: RolloutStepContext,
   { stages, checks }: PreparedRolloutStep,
-): Promise<StagedFileValidationResult> {
+): Promise<ValidationResult> {
   const results = await mapConcurrently(stages, ({ host, generation }) =>
     validateStagedFiles(session, host, generation, checks[host] ?? []),
   )

@@ -6,7 +6,7 @@ import type { CommandResult } from '../../../hosts/probe-failure.ts'
 import type { Session } from '../../../hosts/session.ts'
 import { isCheckSkipped, judgeCheck, needsLiveResult } from './complaints.ts'
 
-export interface StagedFileValidationResult {
+export interface ValidationResult {
   /** False if the validators saw only a copy instead of the files at their real paths. */
   readonly atRealPaths: boolean
   /** The titles of the checks that ran and found nothing. */
@@ -20,7 +20,7 @@ export async function validateStagedFiles(
   host: string,
   generation: string,
   checks: readonly Probe[],
-): Promise<StagedFileValidationResult> {
+): Promise<ValidationResult> {
   if (checks.length === 0) return { atRealPaths: true, passed: [], warnings: [] }
   const commands = checks.map((check) => check.run)
   const { results, atRealPaths } = await runConfigCheckersOnStagedFiles(session, { host, generation }, commands).catch(

@@ -17,7 +17,7 @@ import {
   type StepRollbackDeadline,
 } from '../deadline.ts'
 import { HostRefusedCallError } from '../../../hosts/call-errors.ts'
-import { stepNumbersForProgressEvents, type PreparedRolloutStep } from '../job.ts'
+import { stepNumbers, type PreparedRolloutStep } from '../job.ts'
 import type { RolloutStepResult, HaRearmResult } from '../step-result.ts'
 import type { RolloutStepContext } from '../context.ts'
 import type { RunFailureWithExitCode } from '../../outcome.ts'
@@ -168,7 +168,7 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
   let disarmAdvice = disarmHaAdvice
 
   const reportHa = (ha: 'disarmed' | 'armed-again', detail: string) =>
-    report({ kind: 'ha', ...stepNumbersForProgressEvents(job), ha, detail })
+    report({ kind: 'ha', ...stepNumbers(job), ha, detail })
 
   /** Schedules the automatic rearm on the hosts. Even if this call fails, a host may have scheduled it. */
   const scheduleRearm = async (seconds: number) => {
