@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { RolloutTransition } from '../../renderers/renderer.ts'
-import { keepServicesAtOldRevision } from '../../scripts/lib/rollout/steps/withhold-services.ts'
+import { keepServicesAtOldRevision } from '../../scripts/lib/rollout/steps/withheld-changes.ts'
 import { assertContract } from '../contracts/contract.ts'
 import {
   planChange,

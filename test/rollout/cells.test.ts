@@ -7,7 +7,7 @@ import { splitHostsIntoBenchmarkClusters, generateSyntheticLab } from '../../scr
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
-import { partitionHostsForSeparateDeploys } from '../../scripts/lib/rollout/ordering/partition-hosts.ts'
+import { partitionHostsForSeparateDeploys } from '../../scripts/lib/rollout/ordering/step-sequences.ts'
 import { renderers } from '../../renderers/index.ts'
 import { planChange, threeNodeRendering } from './lab.ts'
 import { sketchRendering, type GroupSketch, type PartSketch } from './sketch.ts'

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { HostAction } from '../../renderers/renderer.ts'
-import { mergeSystemdUnitActions } from '../../scripts/lib/rollout/steps/merge-unit-actions.ts'
+import { mergeSystemdUnitActions } from '../../scripts/lib/rollout/steps/merge-steps.ts'
 
 type Do = Extract<HostAction, { unit: string }>['do']
 

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { exclusiveMode, type StepLocks } from '../../scripts/lib/rollout/safety/claims.ts'
 import type { Step } from '../../scripts/lib/rollout/rollout.ts'
 import { splitIntoIndependentStepSequences } from '../../scripts/lib/rollout/ordering/step-sequences.ts'
-import { packStepsIntoParallelWaves } from '../../scripts/lib/rollout/ordering/pack-into-waves.ts'
+import { packStepsIntoParallelWaves } from '../../scripts/lib/rollout/ordering/waves.ts'
 
 /** The pairwise definition of a conflict. The planner instead tracks the latest wave for each lock. */
 function clash(a: StepLocks, b: StepLocks): boolean {

@@ -1,11 +1,10 @@
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, type Lab, type LabEdit, type LabEffect } from '../../../renderers/renderer.ts'
 import type { BaseRevisionComparison } from '../bundle/revisions/compare-with-base.ts'
-import { findGuestRestartRefusals } from '../rollout/guest-restart-refusals.ts'
+import { findGuestRestartRefusals, findGuestRenameRefusals } from '../rollout/relocation-refusals.ts'
 import { addNeededAptPackagesToPlan } from '../rollout/needed-packages.ts'
 import { planRollout, type RolloutPlannerResult } from '../rollout/plan.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
-import { findGuestRenameRefusals } from '../rollout/rename-refusals.ts'
 import { listLabChangeEffects } from './effects.ts'
 import { listLabEdits } from './lab-edits.ts'
 

@@ -1,6 +1,6 @@
 /** Removes the checks that need the real guests' systems or the real nodes' devices and folders. Pure. */
 import type { LabRendering } from '../bundle/rendering.ts'
-import { isProbedGuestGroup } from '../rollout/probed-guest-groups.ts'
+import { isProbedGuestGroup } from '../rollout/groups.ts'
 
 /** The groups and their minimums stay, and their members count as up. */
 export function omitGuestProbesAndDeviceChecks(original: LabRendering): LabRendering {

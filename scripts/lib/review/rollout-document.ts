@@ -2,7 +2,7 @@
 import type { LabEdit, LabEffect, PerHost } from '../../../renderers/renderer.ts'
 import { sortKeysDeep } from '../bundle/canonical.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
-import { partitionHostsForSeparateDeploys } from '../rollout/ordering/partition-hosts.ts'
+import { partitionHostsForSeparateDeploys } from '../rollout/ordering/step-sequences.ts'
 import { listMergedStepIds } from '../rollout/steps/merge-steps.ts'
 import type { RolloutPlannerResult } from '../rollout/plan.ts'
 

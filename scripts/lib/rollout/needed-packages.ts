@@ -1,6 +1,6 @@
 /** Lists the packages that hosts newly need after a change, for plans that do not query the hosts. Pure. */
 import type { PerHost } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import type { AptPackagesToInstall, RolloutPlan } from './rollout.ts'
 
@@ -10,23 +10,15 @@ export function addNeededAptPackagesToPlan<P extends RolloutPlan>(
   before: PerHost<HostConfigBundle>,
   after: LabRendering,
 ): P {
-  const packages = neededPackages(before, after)
-  if (plan.kind === 'refused' || packages.length === 0) return plan
-  return { ...plan, rollout: { ...plan.rollout, packages } }
-}
-
-/** Empty if the lab leaves package installation to the administrator. */
-function neededPackages(
-  before: PerHost<HostConfigBundle>,
-  { packages, hosts }: LabRendering,
-): readonly AptPackagesToInstall[] {
-  if (packages !== 'install') return []
-  const all = Object.values(hosts).map((bundle) => {
+  // The lab may leave package installation to the administrator.
+  if (plan.kind === 'refused' || after.packages !== 'install') return plan
+  const packages: AptPackagesToInstall[] = []
+  for (const bundle of Object.values(after.hosts)) {
     const known = new Set(packageNames(before[bundle.host]))
     const names = unique(packageNames(bundle)).filter((name) => !known.has(name))
-    return { host: bundle.host, packages: names.toSorted(compareStringsByCodeUnit) }
-  })
-  return all.filter((entry) => entry.packages.length > 0)
+    if (names.length > 0) packages.push({ host: bundle.host, packages: names.toSorted() })
+  }
+  return packages.length === 0 ? plan : { ...plan, rollout: { ...plan.rollout, packages } }
 }
 
 function packageNames(bundle: HostConfigBundle | undefined): readonly string[] {

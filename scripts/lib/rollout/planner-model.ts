@@ -3,11 +3,10 @@
  * define it.
  */
 import type { Group, Id, GroupMember } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { canonicalJson } from '../bundle/canonical.ts'
 import type { ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
-import { collectAvailabilityGroups } from './groups.ts'
-import { applyGroupsWithoutFiles } from './probed-guest-groups.ts'
+import { collectAvailabilityGroups, applyGroupsWithoutFiles, type GroupsById } from './groups.ts'
 import {
   indexIdsLostWithEachHost,
   createOutagePropagationModel,
@@ -18,12 +17,13 @@ import {
   findIpsDroppedByRollout,
   findRemovedButReferencedIps,
   type RemovedButReferencedIps,
-} from './dangling-addresses.ts'
-import { indexGroupMembersById, type GroupMemberLookupIndex } from './safety/member-index.ts'
+} from './address-references.ts'
 
 export interface PlannerModel {
   readonly before: PlannerRevision
   readonly after: PlannerRevision
+  /** The groups of `before`, followed by those of `after`. */
+  readonly groups: readonly Group[]
   /**
    * The group members as defined before and after the change. During the rollout, the dependencies of both definitions
    * apply.
@@ -49,6 +49,14 @@ export interface PlannerRevision {
   readonly deployed: ReadonlySet<Id>
 }
 
+/** Finds members by id, so that planning a step does not scan unrelated members. */
+interface GroupMemberLookupIndex {
+  /** The members that are, provide or need one of the ids, including conditional needs. */
+  members(ids: Iterable<Id>): ReadonlySet<GroupMember>
+  /** Like `members`, but pairs each member with its groups before and after the rollout. */
+  memberships(ids: Iterable<Id>): ReadonlySet<{ readonly group: Group; readonly member: GroupMember }>
+}
+
 /** `lost` lists hosts that are treated as failed, and `newGuests` the guests that the rollout creates. */
 export function buildRolloutPlannerModel(
   before: LabRendering,
@@ -57,47 +65,56 @@ export function buildRolloutPlannerModel(
   newGuests: readonly string[] = [],
 ): PlannerModel {
   const memberParts = indexMemberParts(before, after)
-  const [old, next] = [buildSide(before), buildSide(after)]
-  const pair = [{ ...old, groups: applyGroupsWithoutFiles(old.groups, next.groups, newGuests) }, next] as const
-  const groups = pair.flatMap((side) => [...side.groups.values()])
+  const nextGroups = collectAvailabilityGroups(after)
+  const oldGroups = applyGroupsWithoutFiles(collectAvailabilityGroups(before), nextGroups, newGuests)
+  const groups = [...oldGroups.values(), ...nextGroups.values()]
   const members = uniqueMembers(groups)
-  const isIncomplete = (member: GroupMember) => isUnfinished(before, after, member, memberParts)
-  const definedByParts = new Set(members.filter((member) => memberParts.isDefinedByParts(member)).map(({ id }) => id))
-  const deployedIds = (side: Omit<PlannerRevision, 'deployed'>, isDeployed: (member: GroupMember) => boolean) => {
-    const sideMembers = [...side.groups.values()].flatMap((group) => group.members)
-    return new Set(
-      sideMembers.filter((member) => !definedByParts.has(member.id) || isDeployed(member)).map(({ id }) => id),
-    )
+  const memberships = groups.flatMap((group) => group.members.map((member) => ({ group, member })))
+  const definedByParts = new Set(members.filter(memberParts.isDefinedByParts).map(({ id }) => id))
+  const deployedIds = (side: GroupsById, isDeployed: (member: GroupMember) => boolean) => {
+    const deployed = membersOfGroups(side).filter((member) => !definedByParts.has(member.id) || isDeployed(member))
+    return new Set(deployed.map(({ id }) => id))
   }
-  const wasDeployed = (member: GroupMember) => memberParts.before(member).length > 0 && !isIncomplete(member)
+  const wasDeployed = (member: GroupMember) =>
+    memberParts.before(member).length > 0 && !isUnfinished(before, after, member, memberParts)
+  const willBeDeployed = (member: GroupMember) => memberParts.after(member).length > 0
   const interruption = createOutagePropagationModel(members)
   const losses = indexIdsLostWithEachHost(members)
-  const abandonedAddresses = findIpsDroppedByRollout(pair[0].groups, pair[1].groups)
+  const abandonedAddresses = findIpsDroppedByRollout(oldGroups, nextGroups)
   const lostIds = interruption(lost.flatMap((host) => [...(losses.get(host) ?? [])]))
   return {
-    before: { ...pair[0], deployed: deployedIds(pair[0], wasDeployed) },
-    after: { ...pair[1], deployed: deployedIds(pair[1], (member) => memberParts.after(member).length > 0) },
+    before: { rendering: before, groups: oldGroups, deployed: deployedIds(oldGroups, wasDeployed) },
+    after: { rendering: after, groups: nextGroups, deployed: deployedIds(nextGroups, willBeDeployed) },
+    groups,
     members,
     membersByPart: indexMembersByPart(members, memberParts),
-    index: indexGroupMembersById(members, groups),
+    index: {
+      members: createLookup(members, (member) => member),
+      memberships: createLookup(memberships, ({ member }) => member),
+    },
     interruption: excludeAlreadyDownFromOutages(interruption, lostIds),
     abandonedAddresses,
-    danglingAddresses: findRemovedButReferencedIps(abandonedAddresses, pair[1].groups, after),
+    danglingAddresses: findRemovedButReferencedIps(abandonedAddresses, nextGroups, after),
     lostIds,
   }
 }
 
 /** Removes duplicates, because most members have the same dependencies before and after the change. */
 function uniqueMembers(groups: readonly Group[]): readonly GroupMember[] {
-  const all = groups.flatMap(({ members }) => members)
-  return [
-    ...new Map(
-      all.map((member) => [
-        JSON.stringify([member.id, member.host, member.needs, member.needsWhile, member.provides]),
-        member,
-      ]),
-    ).values(),
-  ]
+  const byDefinition = new Map<string, GroupMember>()
+  for (const member of groups.flatMap(({ members }) => members))
+    byDefinition.set(JSON.stringify([member.id, member.host, member.needs, member.needsWhile, member.provides]), member)
+  return [...byDefinition.values()]
+}
+
+function createLookup<T>(items: readonly T[], getMember: (item: T) => GroupMember): (ids: Iterable<Id>) => Set<T> {
+  const index = new Map<Id, Set<T>>()
+  for (const item of items) {
+    const { id, provides, needs, needsWhile = {} } = getMember(item)
+    for (const relatedId of [id, ...provides, ...needs.flat(), ...Object.values(needsWhile).flat()])
+      index.set(relatedId, (index.get(relatedId) ?? new Set<T>()).add(item))
+  }
+  return (ids) => new Set([...ids].flatMap((id) => [...(index.get(id) ?? [])]))
 }
 
 interface MemberParts {
@@ -118,15 +135,8 @@ function indexMemberParts(before: LabRendering, after: LabRendering): MemberPart
   }
 }
 
-function buildSide(rendering: LabRendering): Omit<PlannerRevision, 'deployed'> {
-  return { rendering, groups: collectAvailabilityGroups(rendering) }
-}
-
 /** Maps each host and part to the group members that the part defines before or after the change. */
-function indexMembersByPart(
-  members: readonly GroupMember[],
-  memberParts: MemberParts,
-): ReadonlyMap<string, ReadonlySet<Id>> {
+function indexMembersByPart(members: readonly GroupMember[], memberParts: MemberParts): Map<string, Set<Id>> {
   const byPart = new Map<string, Set<Id>>()
   for (const member of members) {
     for (const part of [...memberParts.before(member), ...memberParts.after(member)]) {
@@ -183,7 +193,7 @@ function memberName(id: Id): string {
 
 /** The group members that a host's part defines before or after the change. Sorted. */
 export function partMemberIds(model: PlannerModel, host: string, part: string): readonly Id[] {
-  return [...(model.membersByPart.get(partKey(host, part)) ?? [])].toSorted(compareStringsByCodeUnit)
+  return [...(model.membersByPart.get(partKey(host, part)) ?? [])].toSorted()
 }
 
 /** Uses Object.hasOwn, so that a host name cannot match an inherited property. */
@@ -210,10 +220,29 @@ export function isNewAvailabilityGroup({ before }: PlannerModel, group: Id): boo
 }
 
 /** The ids of the groups that exist before or after the change, sorted. */
-export function allAvailabilityGroupIds(model: PlannerModel): readonly Id[] {
-  return unique(sides(model).flatMap((side) => [...side.groups.keys()])).toSorted(compareStringsByCodeUnit)
+export function allAvailabilityGroupIds({ groups }: PlannerModel): readonly Id[] {
+  return unique(groups.map(({ id }) => id)).toSorted()
 }
 
-function sides(model: PlannerModel): readonly PlannerRevision[] {
-  return [model.before, model.after]
+export function membersOfGroups(groups: GroupsById): readonly GroupMember[] {
+  return [...groups.values()].flatMap(({ members }) => members)
+}
+
+/** The groups that the members belong to, before or after the change. A group may be listed several times. */
+export function groupsOfMembers({ index }: PlannerModel, ids: readonly Id[]): readonly Group[] {
+  return [...index.memberships(ids)].filter(({ member }) => ids.includes(member.id)).map(({ group }) => group)
+}
+
+/**
+ * Maps each master to its group. The master is the last member of a pool with a minimum of 1, not counting members on
+ * lost hosts. Steps that interrupt the master or its network come after steps that interrupt the other members.
+ */
+export function findFailoverGroupMasters(model: PlannerModel): ReadonlyMap<Id, Group> {
+  const masters = new Map<Id, Group>()
+  for (const group of model.before.groups.values()) {
+    if (group.kind !== 'pool' || group.minimum !== 1 || group.members.length < 2) continue
+    const last = group.members.findLast(({ id }) => !model.lostIds.has(id))
+    if (last !== undefined) masters.set(last.id, group)
+  }
+  return masters
 }

@@ -53,13 +53,9 @@ export interface DeployingMachineIdentity {
  * The lab's hosts on which quorate itself runs and, for a guest, its node. Interrupting them cuts quorate's own network
  * access. Sorted.
  */
-export function findHostsRunningThisProcess(
-  rendering: LabRendering,
-  { hostname, addresses }: DeployingMachineIdentity,
-): readonly string[] {
-  const bundles = Object.values(rendering.hosts)
+export function findHostsRunningThisProcess(rendering: LabRendering, machine: DeployingMachineIdentity): string[] {
   const isDeployer = ({ host, way }: HostConfigBundle) =>
-    host === hostname.split('.')[0] || way.addresses.some((address) => addresses.includes(address))
-  const matching = bundles.filter(isDeployer)
+    host === machine.hostname.split('.')[0] || way.addresses.some((address) => machine.addresses.includes(address))
+  const matching = Object.values(rendering.hosts).filter(isDeployer)
   return unique(matching.flatMap(({ host, way }) => [host, ...way.via.slice(0, 1)])).toSorted()
 }

@@ -1,65 +1,108 @@
 /** Builds refusals, which explain why no safe rollout exists and what the user can do about it. */
-import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
-import type { Id } from '../../../renderers/renderer.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
+import type { Id, Renderer } from '../../../renderers/renderer.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
+import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
 import type { DraftStep } from './steps/draft.ts'
-import type { RemovedButReferencedIps } from './dangling-addresses.ts'
-import type { GroupFailureMargin, RolloutPlanRefusal } from './rollout.ts'
+import type { RemovedButReferencedIps } from './address-references.ts'
+import { firstHost, writtenHosts, type GroupFailureMargin, type RolloutPlanRefusal } from './rollout.ts'
+import type { PlannerModel } from './planner-model.ts'
+
+type RefusedChange = Pick<RolloutPlanRefusal, 'service' | 'part' | 'host'>
+
+/** For a change that its service cannot make safely. */
+export function unsafeChangeRefusal(change: RefusedChange, why: string, manual: string): RolloutPlanRefusal {
+  return { group: null, service: change.service, part: change.part, host: change.host, why, waysOut: [manual] }
+}
 
 /**
- * Refuses a step that takes a group below its minimum in any order. `total` is the group's votes or members, and
- * `waysOut` are the group's own suggestions. `isCarried` means that only the network under the members changes, such as
- * their VPN.
+ * Refuses to change a cluster-wide part whose old settings cannot be interpreted. Such a change is safe only one host
+ * at a time, but cluster-wide files change on all hosts at once.
  */
-export function buildGroupOutageRefusal(
-  draft: DraftStep,
-  margin: GroupFailureMargin,
-  total: number,
-  { waysOut, isCarried }: { readonly waysOut: readonly string[]; readonly isCarried: boolean },
-): RolloutPlanRefusal {
-  const host = draft.writes[0]?.host ?? ''
-  const unit = margin.kind === 'quorum' ? 'votes' : 'members'
-  const singular = margin.kind === 'quorum' ? 'vote' : 'member'
+export function findUnknownTransitionRefusals(draft: DraftStep): readonly RolloutPlanRefusal[] {
+  if (draft.unknownTransition === null || draft.reach !== 'cluster' || draft.kind !== 'changed') return []
+  const why = `${draft.unknownTransition}, and the files of ${draft.part} change on all hosts at once`
+  const manual = 'deploy the unchanged lab with the older version of quorate, or make the change manually'
+  return [unsafeChangeRefusal({ ...draft, host: firstHost(draft) }, why, manual)]
+}
+
+/** Refuses to postpone a restart without which the guest would be unreachable. */
+export function findPostponedRestartRefusals({ service, part, restarts }: DraftStep): readonly RolloutPlanRefusal[] {
+  const postponed = restarts.filter(({ byHand, isRequired }) => byHand === true && isRequired === true)
+  return postponed.map(({ guest, heldBy = guest }) => {
+    const why = `${guest} moves to another network, and would be unreachable until its next reboot`
+    const manual = `deploy without --postpone-restarts, and without "restart: false" in guests/${heldBy}.yaml`
+    return unsafeChangeRefusal({ service, part, host: guest }, why, manual)
+  })
+}
+
+/** Refuses to replace the service that carries an existing network, such as its VPN. */
+export function findNetworkCarrierChangeRefusals(
+  before: LabRendering,
+  after: LabRendering,
+  renderers: readonly Renderer[],
+): readonly RolloutPlanRefusal[] {
+  const carriers = renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service)
+  const carrierByNetwork = (side: LabRendering) =>
+    new Map<Id, RefusedChange>(
+      listRenderedAvailabilityGroups(side).flatMap(({ id, members }) => {
+        const [service = '', network = ''] = id.split('.')
+        return carriers.includes(service) ? [[network, { service, part: id, host: members[0]?.host ?? '' }]] : []
+      }),
+    )
+  const old = carrierByNetwork(before)
+  return [...carrierByNetwork(after)].flatMap(([network, current]) => {
+    const previous = old.get(network)?.service ?? current.service
+    if (previous === current.service) return []
+    const why = `"${network}" changes from ${previous} to ${current.service}, so the first node to switch would be cut off from the others`
+    const hint = `give ${current.service} its own network and subnet, and move everything that uses "${network}" there (for a quorum, by adding a second link); remove "${network}" in a later commit`
+    return [{ ...current, group: null, why, waysOut: [hint] }]
+  })
+}
+
+/** A group's margin, with its votes or members when all are up. */
+export interface MarginWithTotal {
+  readonly margin: GroupFailureMargin
+  readonly total: number
+}
+
+/** Refuses a step that takes a group below its minimum in any order. */
+export function groupOutageRefusal(model: PlannerModel, draft: DraftStep, count: MarginWithTotal): RolloutPlanRefusal {
+  const { group, kind, before, during, needs } = count.margin
+  const { service, part, lockstep } = draft
+  const host = firstHost(draft)
+  const change = { group, service, part, host }
+  const dangling = model.danglingAddresses.get(group)
+  if (dangling !== undefined) return { ...change, ...explainDanglingAddresses(group, dangling) }
+  const { waysOut = [], members = [] } = model.before.groups.get(group) ?? {}
+  const unit = kind === 'quorum' ? 'vote' : 'member'
   const verb = draft.kind === 'removed' ? 'removing' : 'changing'
-  const accepted = acceptOutageHint(margin.group)
-  return {
-    group: margin.group,
-    service: draft.service,
-    part: draft.part,
-    host,
-    why: `${verb} ${draft.part} on ${describeHosts(draft)} reduces ${margin.group} from ${margin.before} to ${margin.during} of ${total} ${unit} (needs ${margin.needs})`,
-    // Adding a member does not help if all members must change together (lockstep), because the new one would be
-    // interrupted too.
-    waysOut:
-      draft.lockstep === null
-        ? [...waysOut, `give ${margin.group} one more ${singular} that does not depend on ${host}`, accepted]
-        : [
-            ...(isCarried && margin.kind === 'quorum' ? [secondNetworkHint(margin.group)] : []),
-            `${accepted}  (up to ${draft.maxSeconds} s)`,
-          ],
+  const hosts = lockstep === null ? host : `${writtenHosts(draft).join(', ')} together (${lockstep.why})`
+  const why = `${verb} ${part} on ${hosts} reduces ${group} from ${before} to ${during} of ${count.total} ${unit}s (needs ${needs})`
+  // Adding a member does not help if all members must change together (lockstep), because the new one would be
+  // interrupted too.
+  if (lockstep === null) {
+    const addMember = `give ${group} one more ${unit} that does not depend on ${host}`
+    return { ...change, why, waysOut: [...waysOut, addMember, acceptOutageHint(group)] }
   }
+  const accept = `${acceptOutageHint(group)}  (up to ${draft.maxSeconds} s)`
+  const addNetwork = `avoid the outage by first deploying a second network for ${group}, if the service supports one ("quorate check" shows how)`
+  // Only the network under the members changes, such as their VPN.
+  const isCarried = members.every(({ id }) => !draft.ownMembers.includes(id))
+  return { ...change, why, waysOut: isCarried && kind === 'quorum' ? [addNetwork, accept] : [accept] }
 }
 
 /** For a step that removes a group's last member while files of the lab still refer to the group's addresses. */
-export function buildIpStillReferencedRefusal(
-  draft: DraftStep,
+function explainDanglingAddresses(
   group: Id,
   { addresses, referencedBy }: RemovedButReferencedIps,
-): RolloutPlanRefusal {
-  const [which, it] = [addresses.join(', '), inflect(addresses, 'it', 'them')]
+): Pick<RolloutPlanRefusal, 'why' | 'waysOut'> {
+  const which = addresses.join(', ')
+  const it = inflect(addresses, 'it', 'them')
   const others = referencedBy.length > 2 ? ` and ${referencedBy.length - 2} more files` : ''
-  return {
-    group,
-    service: draft.service,
-    part: draft.part,
-    host: draft.writes[0]?.host ?? '',
-    why: `without ${group}, no host has ${which}, but files in the lab still refer to ${it} (${referencedBy.slice(0, 2).join('; ')}${others})`,
-    waysOut: [`remove ${which} from networks.yaml as well`, acceptOutageHint(group)],
-  }
-}
-
-function secondNetworkHint(group: Id): string {
-  return `avoid the outage by first deploying a second network for ${group}, if the service supports one ("quorate check" shows how)`
+  const why = `without ${group}, no host has ${which}, but files in the lab still refer to ${it} (${referencedBy.slice(0, 2).join('; ')}${others})`
+  return { why, waysOut: [`remove ${which} from networks.yaml as well`, acceptOutageHint(group)] }
 }
 
 export function acceptOutageHint(group: Id): string {
@@ -75,19 +118,6 @@ export function acceptAllOutagesHint(refusals: readonly RolloutPlanRefusal[]): s
     group !== null && waysOut.some((hint) => hint.startsWith(acceptOutageHint(group))) ? group : null,
   )
   const all = unique(groups)
-  return all.length < 2 || all.includes(null)
-    ? null
-    : `accept all these outages together with  deploy --accept-outage ${all.join(' ')}`
-}
-
-function describeHosts({ lockstep, writes }: DraftStep): string {
-  const hosts = writes.map(({ host }) => host)
-  return lockstep === null ? (hosts[0] ?? '') : `${hosts.join(', ')} together (${lockstep.why})`
-}
-
-/** Sorts by service, part, host and group. */
-export function sortRolloutRefusals(refusals: readonly RolloutPlanRefusal[]): readonly RolloutPlanRefusal[] {
-  const key = (refusal: RolloutPlanRefusal) =>
-    [refusal.service, refusal.part, refusal.host, refusal.group ?? ''].join('\n')
-  return refusals.toSorted((a, b) => compareStringsByCodeUnit(key(a), key(b)))
+  if (all.length < 2 || all.includes(null)) return null
+  return `accept all these outages together with  deploy --accept-outage ${all.join(' ')}`
 }

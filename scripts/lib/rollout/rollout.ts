@@ -2,7 +2,6 @@
  * A rollout is the ordered waves of steps that take the hosts from one set of bundles to another. It is plain, sorted
  * data with a digest.
  */
-import type { ExternalGroupLabel } from './external-groups.ts'
 import type {
   HostAction,
   GuestAddressChange,
@@ -15,9 +14,10 @@ import type {
   RollbackScope,
 } from '../../../renderers/renderer.ts'
 import type { FileChange } from '../bundle/file-change.ts'
-import type { DurationEstimate } from './typical-times.ts'
 import type { SshEndpoint } from '../bundle/ssh-endpoint.ts'
 import type { SshRouteNetworkDependency } from '../bundle/rendering.ts'
+import type { ExternalGroupLabel } from './groups.ts'
+import type { DurationEstimate } from './typical-times.ts'
 
 export type RolloutPlan =
   /**
@@ -237,4 +237,16 @@ export interface SshAccessChange {
   /** Endpoints that the new definition no longer has. */
   readonly closes: readonly SshEndpoint[]
   readonly carriers: readonly SshRouteNetworkDependency[]
+}
+
+export function writtenHosts({ writes }: Pick<Step, 'writes'>): string[] {
+  return writes.map(({ host }) => host)
+}
+
+export function firstHost({ writes }: Pick<Step, 'writes'>): string {
+  return writes[0]?.host ?? ''
+}
+
+export function guestsLosingAddress({ readdresses = [] }: Pick<Step, 'readdresses'>): string[] {
+  return readdresses.filter(({ loses }) => loses.length > 0).map(({ guest }) => guest)
 }

@@ -87,10 +87,7 @@ export function variableTime(kind: VariableWork['kind'], ...subjects: readonly s
 export function addDurations(durations: readonly (DurationEstimate | false | undefined)[]): DurationEstimate {
   const all = durations.filter((duration) => typeof duration === 'object')
   const plus = new Map(all.flatMap((each) => each.plus ?? []).map((work) => [`${work.kind} ${work.subject}`, work]))
-  return {
-    seconds: sumBy(all, ({ seconds }) => seconds),
-    ...(plus.size > 0 && { plus: [...plus.values()] }),
-  }
+  return { seconds: sumBy(all, ({ seconds }) => seconds), ...(plus.size > 0 && { plus: [...plus.values()] }) }
 }
 
 /** For the migration, backup or restore of guests, one after another. */

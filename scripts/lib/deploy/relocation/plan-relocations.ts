@@ -1,7 +1,7 @@
 /** Decides which guests are migrated or renamed, and whether that is safe. */
 import { findRestartBlocker, findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import { refused } from '../../failure.ts'
-import { findGuestRenameRefusals } from '../../rollout/rename-refusals.ts'
+import { findGuestRenameRefusals } from '../../rollout/relocation-refusals.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import { uncollectedChecks, type Checks } from '../../hosts/operations/checks.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'

@@ -4,7 +4,7 @@
  */
 import { failed, FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { isProbedGuestGroup } from '../../rollout/probed-guest-groups.ts'
+import { isProbedGuestGroup } from '../../rollout/groups.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { findReadOnlyPmxcfsNodes } from '../../proxmox/cluster/quorum.ts'
 import { diagnoseProbeFailures, type ProbeFailureDiagnosis } from '../../hosts/groups/diagnosis.ts'

@@ -9,7 +9,7 @@ import { runBatchedHostCommands } from '../probe.ts'
 import type { Session } from '../session.ts'
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { isProbedGuestGroup } from '../../rollout/probed-guest-groups.ts'
+import { isProbedGuestGroup } from '../../rollout/groups.ts'
 
 export interface GuestEndpointHealth {
   /** The node that has the guest. Null if the guest was not found. */

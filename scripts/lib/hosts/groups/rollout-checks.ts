@@ -9,7 +9,7 @@ import type {
   Probe,
 } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import { isGroupWithoutFiles, omitNewGuestsFromGroup } from '../../rollout/probed-guest-groups.ts'
+import { isGroupWithoutFiles, omitNewGuestsFromGroup } from '../../rollout/groups.ts'
 import { buildMidRolloutGroupMember } from '../state/mid-rollout.ts'
 import type { GroupHealthCheckSpec } from './group-health.ts'
 

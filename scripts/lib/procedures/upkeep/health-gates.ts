@@ -11,7 +11,7 @@ import { findStorageDependants, listStorageUsers } from '../../bundle/guests/sto
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
-import { isGroupOutageAccepted } from '../../rollout/external-groups.ts'
+import { isGroupOutageAccepted } from '../../rollout/groups.ts'
 import { queryUpdateStatus, type UpdateStatus } from './host-status.ts'
 import { hostRunsProxmox, listAvailableNodes, type HostDowntimeRequest } from './request.ts'
 

@@ -7,7 +7,7 @@ import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse
 import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { reasonOf } from '../../failure.ts'
-import { isProbedGuestGroup } from '../../rollout/probed-guest-groups.ts'
+import { isProbedGuestGroup } from '../../rollout/groups.ts'
 import type { Session } from '../../hosts/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { adviseOnHaltedVm, isStopped, queryGuestPower } from '../guest-power.ts'

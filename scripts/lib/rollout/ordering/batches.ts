@@ -4,14 +4,15 @@
  */
 import type { Id } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
+import { unique, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import { findRenderedHostBundle, hasDeployedFiles, type PlannerModel } from '../planner-model.ts'
 import type { PlannerOptions } from '../planner-options.ts'
 import { createBatchGroupRules, type BatchGroupRules } from '../safety/batch-groups.ts'
-import { groupsAffectedByStep, stepAffectedHosts, type StepLocks } from '../safety/claims.ts'
+import { groupsAffectedByStep, stepAffectedHosts, type LockLookup } from '../safety/claims.ts'
 import { isLowRiskStep } from '../safety/step-risk.ts'
 import { computeChangeSignature } from '../steps/change-signature.ts'
 import type { DraftStep } from '../steps/draft.ts'
+import { firstHost, writtenHosts, type Step } from '../rollout.ts'
 import type { HostCells } from './cells.ts'
 
 /** A step's place in a batch of two or more. */
@@ -33,7 +34,7 @@ interface BatchingContext {
   readonly model: PlannerModel
   readonly cells: HostCells
   /** The locks that keep related guests apart. */
-  readonly relatedGuestLocks: (draft: DraftStep) => StepLocks
+  readonly relatedGuestLocks: LockLookup
 }
 
 interface Batch {
@@ -60,15 +61,11 @@ export function batchGuestSteps(
     const batches = fillBatches(context, run, (rules ??= createBatchGroupRules(context.model, lost)))
     for (const { position, canary, drafts, draftsByGroup } of batches) {
       if (canary === null || drafts.length < 2) continue
-      const shared = [...draftsByGroup].filter(([, steps]) => steps.length > 1)
-      const sharedByStep = groupByKey(
-        shared.flatMap((entry) => entry[1].map((draft) => ({ draft, entry }))),
-        ({ draft }) => draft,
-      )
-      for (const draft of drafts) {
-        const sharedGroups = new Map(sharedByStep.get(draft)?.map(({ entry }) => entry))
-        batchByStep.set(draft, { mode: `batch ${index}.${position}`, canary, sharedGroups })
-      }
+      const shared = new Map(drafts.map((draft) => [draft, new Map<Id, readonly DraftStep[]>()]))
+      for (const [group, steps] of draftsByGroup)
+        if (steps.length > 1) for (const draft of steps) shared.get(draft)?.set(group, steps)
+      const mode = `batch ${index}.${position}`
+      for (const [draft, sharedGroups] of shared) batchByStep.set(draft, { mode, canary, sharedGroups })
     }
     return batches.flatMap(({ drafts }) => drafts)
   })
@@ -86,7 +83,7 @@ function createBatchableTest(model: PlannerModel, last: readonly string[]): (dra
     ),
   ])
   return (draft) => {
-    const host = draft.writes[0]?.host ?? ''
+    const host = firstHost(draft)
     return (
       findRenderedHostBundle(after.rendering, host)?.kind === 'guest' &&
       hasDeployedFiles(model, host) &&
@@ -104,10 +101,7 @@ function createBatchableTest(model: PlannerModel, last: readonly string[]): (dra
 }
 
 /** A run is a sequence of batchable steps of one part, or any other step by itself. */
-function splitIntoRuns(
-  ordered: readonly DraftStep[],
-  isBatchable: (draft: DraftStep) => boolean,
-): readonly (readonly DraftStep[])[] {
+function splitIntoRuns(ordered: readonly DraftStep[], isBatchable: (draft: DraftStep) => boolean): DraftStep[][] {
   const runs: DraftStep[][] = []
   let open: DraftStep[] = []
   for (const draft of ordered) {
@@ -136,7 +130,7 @@ function canaryKey({ model, cells }: BatchingContext, draft: DraftStep): string 
   const scope =
     isLowRiskStep(draft) || draft.layer === 0
       ? groupsAffectedByStep(model, draft, true)
-      : cells.findCell(draft.writes[0]?.host ?? '')
+      : cells.findCell(firstHost(draft))
   return canonicalJson([scope, draft.layer, computeChangeSignature(model, draft)])
 }
 
@@ -175,4 +169,35 @@ function fillBatches(context: BatchingContext, run: readonly DraftStep[], rules:
     }
   }
   return all
+}
+
+/** What the other steps of its batch mean for a step. */
+export interface BatchPeers {
+  /** Everything that the step and the peers in its groups interrupt. */
+  readonly down: ReadonlySet<Id>
+  /** The step's fields, given the groups that it is gated on. */
+  fields(gate: readonly Id[]): Pick<Step, 'beside' | 'batchGroups'>
+}
+
+/** Other locks can split a batch, so only the steps in the same `wave` count. */
+export function findBatchPeers(
+  { before, interruption }: PlannerModel,
+  draft: DraftStep,
+  batch: BatchMembership | undefined,
+  wave: ReadonlySet<DraftStep>,
+): BatchPeers {
+  const isPeer = (other: DraftStep) => other !== draft && wave.has(other)
+  const shared = [...(batch?.sharedGroups ?? [])].filter(([, steps]) => steps.some(isPeer))
+  if (shared.length === 0) return { down: draft.down, fields: () => ({}) }
+  const peers = shared.flatMap(([, steps]) => steps.filter(isPeer))
+  const hosts = new Set(peers.flatMap(writtenHosts))
+  return {
+    down: interruption([draft, ...peers].flatMap(({ down }) => [...down])),
+    fields(gate) {
+      const members = gate.flatMap((group) => before.groups.get(group)?.members ?? [])
+      const peerMembers = unique(members.flatMap(({ id, host }) => (hosts.has(host) ? [id] : []))).toSorted()
+      const batchGroups = shared.flatMap(([group]) => (gate.includes(group) ? [] : [group])).toSorted()
+      return omitUndefined({ beside: unlessEmpty(peerMembers), batchGroups: unlessEmpty(batchGroups) })
+    },
+  }
 }

@@ -1,14 +1,19 @@
 /** Searches for another order of steps if the default order is unsafe, by postponing steps that cannot run yet. */
-import { isGroupOutageAccepted } from '../external-groups.ts'
+import { isGroupOutageAccepted } from '../groups.ts'
 import type { Group, Id } from '../../../../renderers/renderer.ts'
 import { groupsAffectedByStep } from '../safety/claims.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import type { PlannerOptions } from '../planner-options.ts'
-import { wasGroupWorkingBeforeRollout, computeGroupStateMidRollout, type GroupDemand } from '../safety/progress.ts'
-import { guestsLosingIpInStep, guestsWithChangedIpAddress } from '../safety/stale-members.ts'
+import {
+  wasGroupWorkingBeforeRollout,
+  computeGroupStateMidRollout,
+  guestsWithChangedIpAddress,
+  type GroupDemand,
+} from '../safety/progress.ts'
 import { allAvailabilityGroupIds, type PlannerModel } from '../planner-model.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
-import type { StepOrderingRules } from './precedence.ts'
+import { guestsLosingAddress, writtenHosts } from '../rollout.ts'
+import type { StepOrderingRules, PartBatch } from './precedence.ts'
 
 /**
  * The search explores at most this many sets of completed steps for each set of ordering rules. Nine steps have 512
@@ -32,9 +37,9 @@ export function findSafeStepOrder(
   precedence: StepOrderingRules,
   options: PlannerOptions,
 ): readonly DraftStep[] | null {
-  const safety = createSafetyCheck(model, drafts, options)
+  const safety = createSafetyCheck(model, drafts, options.acceptOutage ?? [])
   if (drafts.every((draft, index) => safety.isSafe(draft, drafts.slice(0, index)))) return drafts
-  const { physical: byDependency, strictFirst } = orderingRules(precedence)
+  const { byDependency, strictFirst } = orderingRules(precedence)
   const leastStrict = searchOrder(drafts, byDependency, safety)
   // If the loosest rules allow no order, stricter ones do not either.
   if (leastStrict === null) return null
@@ -45,17 +50,11 @@ export function findSafeStepOrder(
   return leastStrict
 }
 
-function orderingRules({ batches, waitsFor, dependsOn, compare }: StepOrderingRules) {
-  const hasPending = (drafts: readonly DraftStep[], pending: ReadonlySet<DraftStep>) =>
-    drafts.some((draft) => pending.has(draft))
-  const batchByStep = new Map(batches.flatMap((batch) => batch.drafts.map((draft) => [draft, batch] as const)))
+function orderingRules({ batches, batchByStep, waitsFor, dependsOn, compare }: StepOrderingRules) {
   const predecessors = new Map(batches.map((batch) => [batch, batches.filter((other) => waitsFor(batch, other))]))
   const byLayer: MayBeNext = (draft, pending) => {
-    const free = batches.filter(
-      (batch) =>
-        hasPending(batch.drafts, pending) &&
-        !predecessors.get(batch)?.some((other) => hasPending(other.drafts, pending)),
-    )
+    const hasPending = ({ drafts }: PartBatch) => drafts.some((other) => pending.has(other))
+    const free = batches.filter((batch) => hasPending(batch) && !predecessors.get(batch)?.some(hasPending))
     const ownBatch = batchByStep.get(draft)
     return ownBatch !== undefined && free.includes(ownBatch) && free.every(({ layer }) => layer >= ownBatch.layer)
   }
@@ -63,11 +62,8 @@ function orderingRules({ batches, waitsFor, dependsOn, compare }: StepOrderingRu
     !batchByStep.get(draft)?.drafts.some((other) => pending.has(other) && compare(other, draft) < 0)
   const byDependency: MayBeNext = (draft, pending) => ![...pending].some((other) => dependsOn(draft, other))
   const layered: MayBeNext = (draft, pending) => byDependency(draft, pending) && byLayer(draft, pending)
-  const strictFirst: readonly MayBeNext[] = [
-    (draft, pending) => layered(draft, pending) && withinPart(draft, pending),
-    layered,
-  ]
-  return { physical: byDependency, strictFirst }
+  const strict: MayBeNext = (draft, pending) => layered(draft, pending) && withinPart(draft, pending)
+  return { byDependency, strictFirst: [strict, layered] }
 }
 
 /**
@@ -118,19 +114,15 @@ interface SafetyCheck {
 function createSafetyCheck(
   model: PlannerModel,
   drafts: readonly DraftStep[],
-  { acceptOutage = [] }: PlannerOptions,
+  acceptOutage: readonly Id[],
 ): SafetyCheck {
   const protectedGroups = allAvailabilityGroupIds(model).filter(
     (group) =>
       wasGroupWorkingBeforeRollout(model, group) &&
       !isGroupOutageAccepted(acceptOutage, group, model.before.groups.get(group)?.external),
   )
-  const touched = new Map(
-    drafts.map((draft) => [
-      draft,
-      groupsAffectedByStep(model, draft, false).filter((group) => protectedGroups.includes(group)),
-    ]),
-  )
+  const isProtected = (group: Id) => protectedGroups.includes(group)
+  const touched = new Map(drafts.map((draft) => [draft, groupsAffectedByStep(model, draft, false).filter(isProtected)]))
   const changingByGroup = new Map(protectedGroups.map((group) => [group, changingMembers(model, group)]))
   const isMoved = (group: Id, { ownMembers }: DraftStep) => ownMembers.some((id) => changingByGroup.get(group)?.has(id))
   const changing = protectedGroups.filter((group) => changingByGroup.get(group)?.size !== 0)
@@ -138,9 +130,7 @@ function createSafetyCheck(
   // A guest's members go down when it loses its old address, and come back when its files are updated.
   const guests = guestsWithChangedIpAddress(model, drafts)
   const readdressed = (draft: DraftStep) => {
-    const hosts = [...guestsLosingIpInStep(draft), ...draft.writes.map(({ host }) => host)].filter((host) =>
-      guests.has(host),
-    )
+    const hosts = [...guestsLosingAddress(draft), ...writtenHosts(draft)].filter((host) => guests.has(host))
     const hasMember = (group: Id) => model.before.groups.get(group)?.members.some(({ host }) => hosts.includes(host))
     return hosts.length === 0 ? [] : protectedGroups.filter(hasMember)
   }

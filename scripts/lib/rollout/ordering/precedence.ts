@@ -1,23 +1,24 @@
-/** Defines which steps should, and which must, come before others. */
-import type { Id } from '../../../../renderers/renderer.ts'
+/** Defines which steps should, and which must, come before others, and sorts them into their default order. */
+import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { stepRiskRank } from '../safety/step-risk.ts'
 import type { DraftStep } from '../steps/draft.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
-import { findFailoverGroupMasters } from '../safety/pool-masters.ts'
+import { groupByKey, compareStringsByCodeUnit } from '../../../../renderers/shared/collections.ts'
+import { findFailoverGroupMasters, membersOfGroups, type PlannerModel } from '../planner-model.ts'
 import { createNewGuestPrerequisiteLookup } from '../steps/new-guests.ts'
 import { restartedGuestNames } from '../steps/guest-restarts.ts'
-import type { PlannerModel } from '../planner-model.ts'
-import { findNewVirtualIpSteps } from './new-virtual-ips.ts'
+import { firstHost } from '../rollout.ts'
 import {
+  findNewVirtualIpSteps,
   mustWaitForGuestNicChange,
   findGuestIpChangeSteps,
   mustWaitForReferencedGuestIp,
-} from './guest-address-changes.ts'
+} from './address-changes.ts'
 
 /** The steps of one service part: either all steps that add or change the part, or all steps that remove it. */
 export interface PartBatch {
   readonly drafts: readonly DraftStep[]
+  readonly members: ReadonlySet<Id>
   readonly name: string
   /** The highest risk layer among the steps. */
   readonly layer: number
@@ -26,6 +27,7 @@ export interface PartBatch {
 
 export interface StepOrderingRules {
   readonly batches: readonly PartBatch[]
+  readonly batchByStep: ReadonlyMap<DraftStep, PartBatch>
   /**
    * Whether `batch` has to wait for `other`. A new part comes before its users, and a removed part after them. A
    * departing member is stopped before its peers drop it from their configuration, and is dropped before its network is
@@ -36,6 +38,29 @@ export interface StepOrderingRules {
   dependsOn(draft: DraftStep, other: DraftStep): boolean
   /** Compares two steps of one batch; 0 if their order does not matter. */
   compare(a: DraftStep, b: DraftStep): number
+}
+
+/**
+ * Sorts by risk layer, except that a part is added after the new parts that it needs, and removed before the parts that
+ * it needed. Within a part, the rules are:
+ * 1. Additions come first, so that a group grows before it is interrupted. Removals come last.
+ * 2. The hosts in `last` go at the end, preceded by steps that interrupt a master.
+ * 3. Ties follow the group's member order (standbys first), then the host name.
+ */
+export function sortStepsByOrderingRules({ batches, waitsFor, compare }: StepOrderingRules): readonly DraftStep[] {
+  const remaining = batches.toSorted(
+    (a, b) =>
+      a.layer - b.layer || compareStringsByCodeUnit(a.name, b.name) || Number(a.isRemoval) - Number(b.isRemoval),
+  )
+  const done: PartBatch[] = []
+  while (remaining.length > 0) {
+    // Parts with circular dependencies are ordered by layer.
+    const readyIndex = remaining.findIndex((batch) => !remaining.some((other) => waitsFor(batch, other)))
+    done.push(...remaining.splice(Math.max(readyIndex, 0), 1))
+  }
+  return done.flatMap(({ drafts }) =>
+    drafts.toSorted((a, b) => compare(a, b) || compareStringsByCodeUnit(firstHost(a), firstHost(b))),
+  )
 }
 
 /** `last` lists the hosts that come last within each part. */
@@ -50,7 +75,8 @@ export function buildStepOrderingRules(
   const byPart = groupByKey(drafts, (draft) =>
     canonicalJson([draft.service, draft.part, draft.kind === 'removed', prerequisites(draft).size > 0]),
   )
-  const batches = [...byPart.values()].map((ownMembers) => createBatch(model, ownMembers))
+  const batches = [...byPart.values()].map((steps) => createBatch(model, steps))
+  const batchByStep = new Map(batches.flatMap((batch) => batch.drafts.map((draft) => [draft, batch] as const)))
   const readdressed = findGuestIpChangeSteps(model, drafts)
   const needsRestart = restartDependency(drafts)
   const needsGuestChange = (steps: readonly DraftStep[], others: readonly DraftStep[]) =>
@@ -64,13 +90,8 @@ export function buildStepOrderingRules(
     [...prerequisites(other)].some((id) => draft.ownMembers.includes(id) || carried.get(draft)?.has(id) === true)
   const dependsOn = (draft: DraftStep, other: DraftStep) => {
     if (isPrerequisite(other, draft)) return true
-    if (
-      draft === other ||
-      isForcedEarlier(draft, other) ||
-      isPrerequisite(draft, other) ||
-      needsGuestChange([other], [draft])
-    )
-      return false
+    if (draft === other || isForcedEarlier(draft, other) || isPrerequisite(draft, other)) return false
+    if (needsGuestChange([other], [draft])) return false
     if (isForcedEarlier(other, draft) || needsGuestChange([draft], [other])) return true
     if (draft.kind === 'removed') return uses(other, carried.get(draft))
     return other.kind !== 'removed' && uses(draft, carried.get(other))
@@ -89,24 +110,14 @@ export function buildStepOrderingRules(
   const batchPrerequisites = new Map(
     batches.map((batch) => [batch, new Set(batch.drafts.flatMap((draft) => [...prerequisites(draft)]))]),
   )
-  const batchMembers = new Map(
-    batches.map((batch) => [batch, new Set(batch.drafts.flatMap(({ ownMembers }) => ownMembers))]),
-  )
   const hasPrerequisite = (batch: PartBatch, other: PartBatch) =>
-    [...(batchPrerequisites.get(other) ?? [])].some(
-      (id) => batchMembers.get(batch)?.has(id) === true || batchDependents.get(batch)?.has(id) === true,
-    )
+    [...batchPrerequisites.get(other)!].some((id) => batch.members.has(id) || batchDependents.get(batch)!.has(id))
   const waitsFor = (batch: PartBatch, other: PartBatch) => {
     if (hasPrerequisite(other, batch)) return true
     if (batch === other || isForcedEarlier(batch, other) || hasPrerequisite(batch, other)) return false
     if (needsGuestChange(other.drafts, batch.drafts)) return false
-    if (
-      isForcedEarlier(other, batch) ||
-      needsGuestChange(batch.drafts, other.drafts) ||
-      cutsOffMember(batch, other) ||
-      refersToNewVip(batch, other)
-    )
-      return true
+    if (isForcedEarlier(other, batch) || needsGuestChange(batch.drafts, other.drafts)) return true
+    if (cutsOffMember(batch, other) || refersToNewVip(batch, other)) return true
     if (mustWaitForReferencedGuestIp(readdressed, batch.drafts, other.drafts)) return true
     const [user, carrier] = batch.isRemoval ? [other, batch] : [batch, other]
     if (batch.isRemoval && !other.isRemoval && batch.name === other.name) return !cutsOffMember(other, batch)
@@ -116,7 +127,7 @@ export function buildStepOrderingRules(
   }
   const keys = sortKeys(model, drafts, last)
   const compare = (a: DraftStep, b: DraftStep) => compareKeys(keys.get(a) ?? [], keys.get(b) ?? [])
-  return { batches, waitsFor, dependsOn, compare }
+  return { batches, batchByStep, waitsFor, dependsOn, compare }
 }
 
 /**
@@ -149,34 +160,23 @@ function isForcedEarlier(a: Pick<PartBatch, 'layer'>, b: Pick<PartBatch, 'layer'
  * cuts the member off by a change on another host, and `other` defines the member. If `batch` defines the member too,
  * it waits only for the batch that removes the member from its host.
  */
-function removalDependency(
-  model: PlannerModel,
-  batches: readonly PartBatch[],
-): (batch: PartBatch, other: PartBatch) => boolean {
-  const kept = new Set([...model.after.groups.values()].flatMap(({ members }) => members.map(({ id }) => id)))
+function removalDependency(model: PlannerModel, batches: readonly PartBatch[]): StepOrderingRules['waitsFor'] {
+  const kept = new Set(membersOfGroups(model.after.groups).map(({ id }) => id))
   const removedMembers = model.members.filter(({ id }) => !kept.has(id))
   // A member does not count as cut off by another host if its own host changes in the same lockstep step.
-  const isCutOff = ({ down, writes, lockstep }: DraftStep, { id, host }: PlannerModel['members'][number]) =>
+  const isCutOff = ({ down, writes, lockstep }: DraftStep, { id, host }: GroupMember) =>
     down.has(id) && writes.some((write) => write.host !== host) && lockstep?.effects[host] === undefined
-  const membersCutOff = (draft: DraftStep) =>
-    removedMembers.filter((member) => isCutOff(draft, member)).map(({ id }) => id)
-  const batchMembers = new Map(
-    batches.map((batch) => [batch, new Set(batch.drafts.flatMap(({ ownMembers }) => ownMembers))]),
-  )
-  const cutOffByBatch = new Map(
-    batches.map((batch) => [batch, batch.isRemoval ? [] : batch.drafts.flatMap(membersCutOff)]),
-  )
+  const membersCutOff = (draft: DraftStep) => removedMembers.filter((member) => isCutOff(draft, member))
+  const cutOff = new Map(batches.map((batch) => [batch, batch.isRemoval ? [] : batch.drafts.flatMap(membersCutOff)]))
   return (batch, other) =>
-    (cutOffByBatch.get(batch) ?? []).some(
-      (id) =>
-        batchMembers.get(other)?.has(id) === true && (other.isRemoval || batchMembers.get(batch)?.has(id) !== true),
-    )
+    (cutOff.get(batch) ?? []).some(({ id }) => other.members.has(id) && (other.isRemoval || !batch.members.has(id)))
 }
 
 function createBatch(model: PlannerModel, drafts: readonly DraftStep[]): PartBatch {
   const [first] = drafts
   const layer = Math.max(...drafts.map((draft) => stepRiskRank(model, draft)))
-  return { drafts, name: `${first?.service} ${first?.part}`, layer, isRemoval: first?.kind === 'removed' }
+  const members = new Set(drafts.flatMap(({ ownMembers }) => ownMembers))
+  return { drafts, members, name: `${first?.service} ${first?.part}`, layer, isRemoval: first?.kind === 'removed' }
 }
 
 /**
@@ -184,23 +184,18 @@ function createBatch(model: PlannerModel, drafts: readonly DraftStep[]): PartBat
  * existing VPN that will run over a new bridge.
  */
 function newDependentsLookup(model: PlannerModel): (draft: DraftStep) => ReadonlySet<Id> {
-  const sideMembers = ({ groups }: PlannerModel['before']) => [...groups.values()].flatMap(({ members }) => members)
-  const providedIds = (side: PlannerModel['before']) =>
-    new Map(sideMembers(side).map(({ id, provides }) => [id, provides] as const))
-  const [before, after] = [providedIds(model.before), providedIds(model.after)]
+  const members = membersOfGroups(model.after.groups)
+  const before = new Map(membersOfGroups(model.before.groups).map(({ id, provides }) => [id, provides]))
+  const after = new Map(members.map(({ id, provides }) => [id, provides]))
   return ({ ownMembers }) => {
     const newlyProvided = ownMembers.flatMap((id) => {
       const old = before.get(id)
       return old === undefined ? [] : (after.get(id) ?? []).filter((providedId) => !old.includes(providedId))
     })
     if (newlyProvided.length === 0) return new Set()
-    const directDependents = sideMembers(model.after).filter(({ needs }) =>
-      needs.flat().some((need) => newlyProvided.includes(need)),
-    )
-    const newDependents = [...model.interruption(newlyProvided, 'degraded')].filter(
-      (id) => !model.before.deployed.has(id),
-    )
-    return new Set([...newDependents, ...directDependents.map(({ id }) => id)])
+    const direct = members.filter(({ needs }) => needs.flat().some((need) => newlyProvided.includes(need)))
+    const added = [...model.interruption(newlyProvided, 'degraded')].filter((id) => !model.before.deployed.has(id))
+    return new Set([...added, ...direct.map(({ id }) => id)])
   }
 }
 
@@ -216,13 +211,8 @@ function uses(user: DraftStep, carried: ReadonlySet<Id> | undefined): boolean {
 
 type SortKey = readonly number[]
 
-function sortKeys(
-  model: PlannerModel,
-  drafts: readonly DraftStep[],
-  last: readonly string[],
-): ReadonlyMap<DraftStep, SortKey> {
-  const groups = [model.before, model.after].flatMap((side) => [...side.groups.values()])
-  const ranks = new Map(groups.flatMap((group) => group.members.map((member, index) => [member.id, index] as const)))
+function sortKeys(model: PlannerModel, drafts: readonly DraftStep[], last: readonly string[]): Map<DraftStep, SortKey> {
+  const ranks = new Map(model.groups.flatMap(({ members }) => members.map(({ id }, index) => [id, index] as const)))
   const masters = [...findFailoverGroupMasters(model).keys()]
   const kinds = { new: 0, changed: 1, removed: 2 }
   return new Map(

@@ -1,12 +1,12 @@
 /** Explains to the user why a step has its position in the rollout. */
-import type { Group, LockstepMove } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../../../../renderers/shared/collections.ts'
+import type { LockstepMove } from '../../../../renderers/renderer.ts'
 import type { DraftStep } from '../steps/draft.ts'
-import { findFailoverGroupMasters } from '../safety/pool-masters.ts'
+import { findFailoverGroupMasters, type PlannerModel } from '../planner-model.ts'
 import { explainGuestRestart } from '../steps/guest-restarts.ts'
 import { requireServicePartManifest } from '../steps/host-changes.ts'
-import { findServicePartOnHost, type PlannerModel } from '../planner-model.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
+import { writtenHosts, firstHost } from '../rollout.ts'
+import { hasSingleMaster } from '../groups.ts'
 
 /** `steps` has all steps of the rollout, in order. */
 export function explainStepOrder(
@@ -14,106 +14,75 @@ export function explainStepOrder(
   draft: DraftStep,
   steps: readonly DraftStep[],
   last: readonly string[],
-): readonly string[] {
-  const hosts = draft.writes.map((write) => write.host)
+): string[] {
+  const { part, lockstep, unknownTransition } = draft
   const later = steps.slice(steps.indexOf(draft) + 1)
-  const isFinal = !later.some((step) => step.service === draft.service && step.part === draft.part)
-  const siblings = steps.some((step) => step !== draft && step.service === draft.service && step.part === draft.part)
-  const jump = hosts.filter((host) => last.includes(host))
-  const hasOthers = steps.some(
-    ({ layer, writes }) => layer === draft.layer && writes.some(({ host }) => !last.includes(host)),
-  )
-  return [
-    ...(jump.length > 0 && hasOthers && draft.lockstep === null
-      ? [
-          `${jump.join(', ')} ${inflect(jump, 'is', 'are')} changed last, because quorate connects to other hosts through ${inflect(jump, 'it', 'them')}`,
-        ]
-      : []),
-    ...(isFinal && siblings && jump.length === 0 ? masterLastReasons(model, draft) : []),
-    ...(draft.preparation === null ? [] : [draft.preparation]),
-    ...draft.restarts.map(explainGuestRestart),
-    ...draft.readdresses.flatMap(({ guest, gains }) =>
-      gains.length === 0
-        ? []
-        : [
-            `${guest} gets ${gains.join(', ')} before any file refers to ${inflect(gains, 'that address', 'those addresses')}`,
-          ],
-    ),
-    ...(draft.reach === 'cluster' ? [`${draft.part} is shared by all its hosts, so it is deployed in one step`] : []),
-    ...(isLayerRaised(model, draft)
-      ? [`${draft.part} is changed after less critical services, because quorum depends on it`]
-      : []),
-    ...(draft.lockstep === null ? [] : lockstepReasons(draft, draft.lockstep)),
-    ...(draft.unknownTransition === null ? [] : [`${draft.unknownTransition}, so hosts are changed one at a time`]),
-    ...removalNotes(model, draft),
-    ...abandonedAddressNotes(model, draft, later),
-  ]
+  const isSibling = (step: DraftStep) => step !== draft && step.service === draft.service && step.part === part
+  const isOnOtherHost = ({ layer, writes }: DraftStep) =>
+    layer === draft.layer && writes.some(({ host }) => !last.includes(host))
+  const jump = writtenHosts(draft).filter((host) => last.includes(host))
+  const { layer: declaredLayer, afterwards } = requireServicePartManifest(model, firstHost(draft), part)
+  const reasons: string[] = []
+  if (jump.length > 0 && lockstep === null && steps.some(isOnOtherHost)) {
+    const because = `quorate connects to other hosts through ${inflect(jump, 'it', 'them')}`
+    reasons.push(`${jump.join(', ')} ${inflect(jump, 'is', 'are')} changed last, because ${because}`)
+  }
+  if (jump.length === 0 && !later.some(isSibling) && steps.some(isSibling))
+    reasons.push(...masterLastReasons(model, draft))
+  if (draft.preparation !== null) reasons.push(draft.preparation)
+  for (const restart of draft.restarts) reasons.push(explainGuestRestart(restart))
+  for (const { guest, gains } of draft.readdresses) {
+    const addresses = inflect(gains, 'that address', 'those addresses')
+    if (gains.length > 0) reasons.push(`${guest} gets ${gains.join(', ')} before any file refers to ${addresses}`)
+  }
+  if (draft.reach === 'cluster') reasons.push(`${part} is shared by all its hosts, so it is deployed in one step`)
+  if (declaredLayer !== draft.layer)
+    reasons.push(`${part} is changed after less critical services, because quorum depends on it`)
+  if (lockstep !== null) reasons.push(...lockstepReasons(draft, lockstep))
+  if (unknownTransition !== null) reasons.push(`${unknownTransition}, so hosts are changed one at a time`)
+  if (draft.writes.some(({ changes }) => changes.some(({ stays }) => stays === true))) reasons.push(stayingFilesNote)
+  if (draft.kind === 'removed' && afterwards !== undefined) reasons.push(`after ${part} is removed, ${afterwards}`)
+  return [...reasons, ...abandonedAddressNotes(model, draft, later)]
 }
 
-/** Notes for hosts from which a part is removed. The text is the same for every host. */
-function removalNotes(model: PlannerModel, { kind, part, writes }: DraftStep): readonly string[] {
-  const changes = writes.flatMap((write) => write.changes)
-  const { afterwards } = kind === 'removed' ? requireServicePartManifest(model, writes[0]?.host ?? '', part) : {}
-  return [
-    ...(changes.some(({ stays }) => stays === true)
-      ? [
-          'files marked "stays" are no longer managed by quorate, but remain on the host, which may need them for booting, networking or logins',
-        ]
-      : []),
-    ...(afterwards === undefined ? [] : [`after ${part} is removed, ${afterwards}`]),
-  ]
-}
+const stayingFilesNote =
+  'files marked "stays" are no longer managed by quorate, but remain on the host, which may need them for booting, networking or logins'
 
 /**
  * Warns at the last step of a group that permanently drops an address. Clients may keep using it, for days if they got
  * it by DHCP.
  */
-function abandonedAddressNotes(
-  { abandonedAddresses, before, after }: PlannerModel,
-  draft: DraftStep,
-  later: readonly DraftStep[],
-): readonly string[] {
-  return [...abandonedAddresses].flatMap(([group, addresses]) => {
-    const members = new Set(before.groups.get(group)?.members.map(({ id }) => id))
+function abandonedAddressNotes(model: PlannerModel, draft: DraftStep, later: readonly DraftStep[]): string[] {
+  const notes: string[] = []
+  for (const [group, addresses] of model.abandonedAddresses) {
+    const members = new Set(model.before.groups.get(group)?.members.map(({ id }) => id))
     const touchesGroup = ({ ownMembers }: DraftStep) => ownMembers.some((id) => members.has(id))
-    if (!touchesGroup(draft) || later.some(touchesGroup)) return []
+    if (!touchesGroup(draft) || later.some(touchesGroup)) continue
     const it = inflect(addresses, 'it', 'them')
-    const leaseHint = after.groups.has(group)
-      ? `; to avoid that, keep ${it} in the lab until all DHCP leases have expired`
-      : ''
-    return [
-      `no host has ${addresses.join(', ')} after this step, so clients that still use ${it} lose their connection${leaseHint}`,
-    ]
-  })
+    const note = `no host has ${addresses.join(', ')} after this step, so clients that still use ${it} lose their connection`
+    const leaseHint = `to avoid that, keep ${it} in the lab until all DHCP leases have expired`
+    notes.push(model.after.groups.has(group) ? `${note}; ${leaseHint}` : note)
+  }
+  return notes
 }
 
 /** A step that interrupts the master waits for the other members' steps. */
 function masterLastReasons(model: PlannerModel, draft: DraftStep): readonly string[] {
-  const hosts = draft.writes.map((write) => write.host).toSorted(compareStringsByCodeUnit)
-  const [be, it, keep] = hosts.length === 1 ? ['is', 'it', 'keeps'] : ['are', 'one of them', 'keep']
+  const hosts = writtenHosts(draft).toSorted()
   return [...findFailoverGroupMasters(model)]
     .filter(([id]) => draft.down.has(id) || draft.ownMembers.includes(id))
     .map(([, group]) => {
-      const others = hosts.length === 1 ? it : 'they'
       const reason = hasSingleMaster(group)
-        ? `${it} is the active member of ${group.id}`
-        : `${others} ${keep} ${group.id} available while the other members change`
-      return `${hosts.join(', ')} ${be} changed last in the group, because ${reason}`
+        ? `${inflect(hosts, 'it', 'one of them')} is the active member of ${group.id}`
+        : `${inflect(hosts, 'it keeps', 'they keep')} ${group.id} available while the other members change`
+      return `${hosts.join(', ')} ${inflect(hosts, 'is', 'are')} changed last in the group, because ${reason}`
     })
 }
 
-/** Whether one member is the group's master. Otherwise all members are interchangeable. */
-function hasSingleMaster({ agree }: Group): boolean {
-  return agree.some(({ across }) => across === 'one')
-}
-
 /** Explains why several hosts must change in one step, and which one keeps running. */
-function lockstepReasons(
-  { part, writes }: DraftStep,
-  { inCharge: master, why, isLast = false }: LockstepMove,
-): readonly string[] {
+function lockstepReasons({ part, writes }: DraftStep, { inCharge: master, why, isLast }: LockstepMove): string[] {
   const others = writes.map(({ host }) => host).filter((host) => host !== master)
-  const names = others.toSorted(compareStringsByCodeUnit).join(', ')
+  const names = others.toSorted().join(', ')
   const isWritten = others.length < writes.length
   if (isLast) {
     return [
@@ -125,12 +94,4 @@ function lockstepReasons(
     `${why}, so hosts with the old and the new ${part} configuration could not communicate, and more than one would become active`,
     `${part} is therefore stopped on ${names} first, ${isWritten ? 'updated' : 'kept running'} on ${master}, and then started on ${names} with the new configuration`,
   ]
-}
-
-function isLayerRaised(model: PlannerModel, draft: DraftStep): boolean {
-  const host = draft.writes[0]?.host ?? ''
-  const part =
-    findServicePartOnHost(model.after.rendering, host, draft.part) ??
-    findServicePartOnHost(model.before.rendering, host, draft.part)
-  return part !== undefined && part.layer !== draft.layer
 }

@@ -15,7 +15,7 @@ const phases = { ordinary: 0, needsGuest: 1, needsPackages: 2, hasFailed: 3 }
 export function assignRetryPhases(
   { after }: PlannerModel,
   ordered: readonly DraftStep[],
-  rules: StepOrderingRules,
+  { batchByStep, waitsFor, dependsOn }: StepOrderingRules,
   { failedParts = [], unfinishedGuests = [], partsAwaitingPackages = new Map() }: PlannerOptions,
 ): ReadonlyMap<DraftStep, number> {
   const phaseByStep = new Map<DraftStep, number>()
@@ -31,15 +31,19 @@ export function assignRetryPhases(
     const needsGuest = findNeededGuests(writes).some((guest) => unfinishedGuests.includes(guest))
     return needsGuest ? phases.needsGuest : phases.ordinary
   }
-  const mustFollow = createPrecedenceTest(rules)
+  // The members of a group also keep their order, so that the active one is still changed last.
+  const mustFollow = (draft: DraftStep, earlier: DraftStep) => {
+    const batch = batchByStep.get(draft)!
+    const other = batchByStep.get(earlier)!
+    return dependsOn(draft, earlier) || (batch === other ? draft.ownMembers.length > 0 : waitsFor(batch, other))
+  }
   for (const draft of ordered) {
     let phase = findOwnPhase(draft)
-    for (const [earlier, earlierPhase] of phaseByStep)
-      if (
-        earlierPhase > phase &&
-        (mustFollow(draft, earlier) || (earlierPhase === phases.hasFailed && reliesOnLayer(draft, earlier)))
-      )
-        phase = earlierPhase
+    for (const [earlier, earlierPhase] of phaseByStep) {
+      if (earlierPhase <= phase) continue
+      const reliesOnFailed = earlierPhase === phases.hasFailed && reliesOnLayer(draft, earlier)
+      if (mustFollow(draft, earlier) || reliesOnFailed) phase = earlierPhase
+    }
     phaseByStep.set(draft, phase)
   }
   return phaseByStep
@@ -48,17 +52,4 @@ export function assignRetryPhases(
 /** Every layer relies on the new firewall openings, the cluster on its networks, and revoking access on all new access. */
 function reliesOnLayer({ layer }: DraftStep, earlier: DraftStep): boolean {
   return earlier.layer === 0 || (layer === 8 && earlier.layer >= 6) || layer === 9
-}
-
-/** The members of a group also keep their order, so that the active one is still changed last. */
-function createPrecedenceTest({
-  batches,
-  waitsFor,
-  dependsOn,
-}: StepOrderingRules): (draft: DraftStep, earlier: DraftStep) => boolean {
-  const batchByStep = new Map(batches.flatMap((batch) => batch.drafts.map((draft) => [draft, batch] as const)))
-  return (draft, earlier) => {
-    const [batch, other] = [batchByStep.get(draft)!, batchByStep.get(earlier)!]
-    return dependsOn(draft, earlier) || (batch === other ? draft.ownMembers.length > 0 : waitsFor(batch, other))
-  }
 }

@@ -4,8 +4,12 @@
  */
 import { exclusiveMode, joinNewGroupLockMode, type StepLocks } from '../safety/claims.ts'
 import { findConnectedComponents } from '../connected-components.ts'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
-import type { Rollout, Step } from '../rollout.ts'
+import { groupByKey, unique, compareStringsByCodeUnit } from '../../../../renderers/shared/collections.ts'
+import { writtenHosts, type Rollout, type Step } from '../rollout.ts'
+import type { Id, PerHost } from '../../../../renderers/renderer.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { buildRolloutPlannerModel } from '../planner-model.ts'
+import { computeIndependentHostCells } from './cells.ts'
 
 /** The waves of a chain of steps that depend on each other, in order. */
 export type StepSequence = Rollout['waves']
@@ -17,20 +21,24 @@ export type StepSequence = Rollout['waves']
 export function splitIntoIndependentStepSequences(
   waves: Rollout['waves'],
   claims: readonly StepLocks[],
-): readonly StepSequence[] {
+): StepSequence[] {
   const steps = waves.flat()
   const first = findConnectedComponents(steps, [
     ...conflictingSteps(steps, claims),
-    ...stepsSharingGroup(steps),
-    ...stepsSharingHost(steps),
+    ...stepsSharingKey(steps, probedGroups),
+    ...stepsSharingKey(steps, writtenHosts),
   ])
-  const bySequence = groupByKey(
-    waves.flatMap((wave) => wave.map((step) => ({ wave, step }))),
-    ({ step }) => first(step),
-  )
-  return [...bySequence.values()].map((entries) =>
-    [...groupByKey(entries, ({ wave }) => wave).values()].map((wave) => wave.map(({ step }) => step)),
-  )
+  const pieces = waves.flatMap((wave) => [...groupByKey(wave, first).values()])
+  return [...groupByKey(pieces, ([step]) => first(step!)).values()]
+}
+
+function stepsSharingKey(steps: readonly Step[], listKeys: (step: Step) => readonly string[]): readonly Step[][] {
+  const all = steps.flatMap((step) => listKeys(step).map((key) => ({ step, key })))
+  return [...groupByKey(all, ({ key }) => key).values()].map((entries) => entries.map(({ step }) => step))
+}
+
+function probedGroups({ gate, whole }: Step): readonly Id[] {
+  return unique([...gate, ...whole])
 }
 
 /**
@@ -47,12 +55,24 @@ function conflictingSteps(steps: readonly Step[], claims: readonly StepLocks[]):
   return byKey.filter(isConflict).map((entries) => entries.map(({ step }) => step))
 }
 
-function stepsSharingHost(steps: readonly Step[]): readonly (readonly Step[])[] {
-  const written = steps.flatMap((step) => step.writes.map(({ host }) => ({ step, host })))
-  return [...groupByKey(written, ({ host }) => host).values()].map((entries) => entries.map(({ step }) => step))
-}
-
-function stepsSharingGroup(steps: readonly Step[]): readonly (readonly Step[])[] {
-  const probed = steps.flatMap((step) => unique([...step.gate, ...step.whole]).map((group) => ({ step, group })))
-  return [...groupByKey(probed, ({ group }) => group).values()].map((entries) => entries.map(({ step }) => step))
+/**
+ * Returns the old and new hosts by cell (a set of hosts that can be deployed on its own), sorted. A cell is named after
+ * its first host. It contains every host that a chain of dependent steps writes to, interrupts or probes, and the jump
+ * hosts of those hosts.
+ */
+export function partitionHostsForSeparateDeploys(
+  before: PerHost<HostConfigBundle>,
+  after: LabRendering,
+  sequences: readonly StepSequence[],
+): Readonly<Record<string, readonly string[]>> {
+  const model = buildRolloutPlannerModel({ ...after, hosts: before }, after)
+  const bundles = [...Object.values(before), ...Object.values(after.hosts)]
+  const routeHosts = bundles.map(({ host, way }) => [host, ...way.via])
+  const groupHosts = (group: Id) =>
+    [model.before, model.after].flatMap(({ groups }) => groups.get(group)?.members.map(({ host }) => host) ?? [])
+  const stepHosts = (step: Step) => [...step.affects, ...writtenHosts(step), ...probedGroups(step).flatMap(groupHosts)]
+  const sequenceHosts = sequences.map((sequence) => sequence.flat().flatMap(stepHosts))
+  const hosts = unique(bundles.map(({ host }) => host)).toSorted()
+  const byCell = groupByKey(hosts, computeIndependentHostCells(model, [...routeHosts, ...sequenceHosts]).findCell)
+  return Object.fromEntries([...byCell].toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)))
 }

@@ -96,11 +96,8 @@ function listHostFailures(
  * Null unless the group is a pool of independent members that the rollout does not redefine. Members that vote, probe each
  * other or must agree would blame a step for what another one did.
  */
-function describePlainPool(
-  { before, after, lostIds }: PlannerModel,
-  id: Id,
-  listFailures: () => readonly HostFailure[],
-): PlainPool | null {
+function describePlainPool(model: PlannerModel, id: Id, listFailures: () => readonly HostFailure[]): PlainPool | null {
+  const { before, after, lostIds } = model
   const [old, next] = [before.groups.get(id), after.groups.get(id)]
   if (old === undefined || next === undefined || !isPlainPool(old) || !isPlainPool(next)) return null
   const shape = ({ minimum, members }: Group) => canonicalJson([minimum, members.map((member) => member.id)])
@@ -110,10 +107,7 @@ function describePlainPool(
   const members = new Set(ids.filter((member) => !lostIds.has(member)))
   const inPool = (down: ReadonlySet<Id>) => new Set([...down].filter((member) => members.has(member)))
   const wideFailures = (old.minimum === 0 ? [] : listFailures())
-    .map(({ certainlyDown, possiblyDown }) => ({
-      certainlyDown: inPool(certainlyDown),
-      possiblyDown: inPool(possiblyDown),
-    }))
+    .map((failure) => ({ certainlyDown: inPool(failure.certainlyDown), possiblyDown: inPool(failure.possiblyDown) }))
     .filter(({ possiblyDown }) => possiblyDown.size > 1)
   return { minimum: old.minimum, members, wideFailures }
 }

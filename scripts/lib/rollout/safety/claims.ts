@@ -1,11 +1,13 @@
 /** A claim is a lock that a step holds on a resource. Steps with conflicting claims are never in the same wave. */
-import type { Id } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, unique } from '../../../../renderers/shared/collections.ts'
+import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { HostCells } from '../ordering/cells.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { stoppedDependantNames } from '../steps/guest-restarts.ts'
 import { isNewAvailabilityGroup, type PlannerModel } from '../planner-model.ts'
-import { stepRiskRank, memberKindAddedToNewGroups } from './step-risk.ts'
+import { canonicalJson } from '../../bundle/canonical.ts'
+import { writtenHosts } from '../rollout.ts'
+import { stepRiskRank, memberKindAddedToNewGroups, isLowRiskStep, isNonDisruptiveStep } from './step-risk.ts'
 import { hasLostMemberDependency } from './interruption.ts'
 
 /**
@@ -13,6 +15,7 @@ import { hasLostMemberDependency } from './interruption.ts'
  * modes, or if either mode is `exclusiveMode`.
  */
 export type StepLocks = ReadonlyMap<string, string>
+export type LockLookup = (draft: DraftStep) => StepLocks
 
 export const exclusiveMode = ''
 /** Steps with this mode run in parallel but are verified together: the last one to finish checks the whole group. */
@@ -58,28 +61,11 @@ export function computeStepResourceLocks(
   return claims
 }
 
-/**
- * Lets the steps of a batch run together: they hold the locks of their shared groups in one mode. From layer 4 on, they
- * also hold their cell in that mode, so that nothing else runs there meanwhile.
- */
-export function relaxLocksForBatch(
-  claims: StepLocks,
-  { layer }: DraftStep,
-  batch: { readonly mode: string; readonly sharedGroups: ReadonlyMap<Id, unknown> } | undefined,
-): StepLocks {
-  if (batch === undefined) return claims
-  const groups = new Set([...batch.sharedGroups.keys()].map((group) => `group ${group}`))
-  const isShared = (key: string) => groups.has(key) || (layer >= 4 && key.startsWith('cell '))
-  return new Map([...claims].map(([key, mode]) => [key, isShared(key) ? batch.mode : mode]))
-}
-
 /** The hosts that the step writes to, and those of the members in `down`. Sorted. */
 export function stepAffectedHosts(model: PlannerModel, draft: DraftStep, down: ReadonlySet<Id>): readonly string[] {
   const members = [...model.index.members(down)].filter((member) => down.has(member.id))
-  const hosts = [...draft.writes.map((write) => write.host), ...members.map((member) => member.host)]
-  return unique(hosts)
-    .filter((host) => host !== '')
-    .toSorted(compareStringsByCodeUnit)
+  const hosts = [...writtenHosts(draft), ...members.map((member) => member.host)]
+  return unique(hosts.filter((host) => host !== '')).toSorted()
 }
 
 /**
@@ -97,16 +83,14 @@ export function groupsAffectedByStep(model: PlannerModel, draft: DraftStep, only
       ownMembers.has(member.id) ||
       (!(onlyWithMinimum && group.minimum === 0) && (isAffected(member, draft) || fallbacks.has(member.id))),
   )
-  return unique(touched.map(({ group }) => group.id)).toSorted(compareStringsByCodeUnit)
+  return unique(touched.map(({ group }) => group.id)).toSorted()
 }
 
 /** If the step cuts one of a member's redundant paths, returns the members that provide the remaining paths. */
 function fallbackProviders(model: PlannerModel, draft: DraftStep): ReadonlySet<Id> {
   const touched = [...model.index.members(draft.down)].filter((member) => isAffected(member, draft))
   const weakened = touched.filter((member) => !draft.down.has(member.id))
-  const partlyCut = weakened.flatMap(({ needs }) =>
-    needs.filter((alternatives) => alternatives.some((id) => draft.down.has(id))),
-  )
+  const partlyCut = weakened.flatMap(({ needs }) => needs).filter((paths) => paths.some((id) => draft.down.has(id)))
   const remaining = new Set(partlyCut.flat().filter((id) => !draft.down.has(id)))
   const providers = [...model.index.members(remaining)].filter(({ provides }) =>
     provides.some((id) => remaining.has(id)),
@@ -115,7 +99,23 @@ function fallbackProviders(model: PlannerModel, draft: DraftStep): ReadonlySet<I
 }
 
 /** Returns early, because most steps interrupt nothing and this runs for each of up to two thousand members. */
-function isAffected(member: PlannerModel['members'][number], draft: DraftStep): boolean {
+function isAffected(member: GroupMember, draft: DraftStep): boolean {
   if (draft.down.size === 0) return false
   return draft.down.has(member.id) || hasLostMemberDependency(member, draft.down, 'degraded')
+}
+
+/**
+ * A merge is safe if the merged step interrupts no more than the most disruptive single step.
+ * Steps with the same key may be merged, because they are on one host and interrupt the same things or nothing. Returns
+ * `exclusiveMode`, which prevents merging, if the step:
+ * - involves several hosts
+ * - should be seen to fail in isolation, or
+ * - may break SSH access
+ */
+export function rolloutStepMergeKey(model: PlannerModel, draft: DraftStep, affectsSshAccess: boolean): string {
+  const { reach, writes, lockstep, unknownTransition } = draft
+  const [write, ...others] = writes
+  const isPlain = reach === 'host' && others.length === 0 && lockstep === null && unknownTransition === null
+  if (write === undefined || !isPlain || !isLowRiskStep(draft) || affectsSshAccess) return exclusiveMode
+  return canonicalJson([write.host, isNonDisruptiveStep(model, draft) ? [] : [...draft.down].toSorted()])
 }

@@ -69,10 +69,9 @@ function sumAvailable(available: ReadonlyMap<Id, number>, down: ReadonlySet<Id>)
 }
 
 function binomial(size: number, count: number): number {
-  return Array.from({ length: count }, (_, index) => (size - index) / (index + 1)).reduce(
-    (product, value) => product * value,
-    1,
-  )
+  let product = 1
+  for (let index = 0; index < count; index += 1) product *= (size - index) / (index + 1)
+  return product
 }
 
 function subsets<T>(items: readonly T[], count: number): readonly (readonly T[])[] {

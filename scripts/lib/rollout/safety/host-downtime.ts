@@ -4,8 +4,9 @@
  */
 import type { Group, Id, GroupMember, PerHost } from '../../../../renderers/renderer.ts'
 import type { RenderedGroup } from '../../bundle/list-groups.ts'
-import { labelExternalGroup, type ExternalGroupLabel } from '../external-groups.ts'
+import { labelExternalGroup, hasSingleMaster } from '../groups.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
+import type { GroupFailureMargin } from '../rollout.ts'
 import { extractHostFromMemberId, indexIdsLostWithEachHost, createOutagePropagationModel } from './interruption.ts'
 
 export interface HostDowntimeImpact {
@@ -15,13 +16,7 @@ export interface HostDowntimeImpact {
    * Every group that loses a member that is still up, or one of its paths. Counted in votes for a quorum and in members for a
    * pool.
    */
-  readonly groups: readonly {
-    readonly group: Id
-    readonly before: number
-    readonly during: number
-    readonly needs: number
-    readonly external?: ExternalGroupLabel
-  }[]
+  readonly groups: readonly Omit<GroupFailureMargin, 'kind' | 'margin'>[]
 }
 
 /**
@@ -66,7 +61,7 @@ export function createHostDowntimeModel(
 
 /** Sorts standbys before masters, by each host's position in the groups that have a master. */
 export function sortStandbyHostsFirst(hosts: readonly string[], groups: readonly Group[]): readonly string[] {
-  const withMaster = groups.filter(({ agree }) => agree.some(({ across }) => across === 'one'))
+  const withMaster = groups.filter(hasSingleMaster)
   const rank = (host: string) =>
     Math.max(0, ...withMaster.map(({ members }) => members.findIndex((member) => member.host === host)))
   return hosts.toSorted((a, b) => rank(a) - rank(b))

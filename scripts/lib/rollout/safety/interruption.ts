@@ -28,11 +28,8 @@ export function createOutagePropagationModel(members: readonly GroupMember[]): O
     const down = new Set<Id>()
     propagate([...start], down, mode)
     const cut = conditional.filter((member) => !down.has(member.id) && lacksConditionalDependency(member, down, mode))
-    propagate(
-      cut.map(({ id }) => id),
-      down,
-      mode,
-    )
+    const cutIds = cut.map(({ id }) => id)
+    propagate(cutIds, down, mode)
     return down
   }
 
@@ -75,8 +72,8 @@ export function excludeAlreadyDownFromOutages(interruption: OutageModel, lostIds
 }
 
 /**
- * Whether one of the member's dependencies has lost all its alternatives (lost) or at least one (doubtful). The
- * doubtful mode includes conditional dependencies.
+ * Whether one of the member's dependencies has lost all its alternatives (lost) or at least one (degraded). The
+ * degraded mode includes conditional dependencies.
  */
 export function hasLostMemberDependency(member: GroupMember, down: ReadonlySet<Id>, mode: OutageMode): boolean {
   if (mode === 'degraded' && lacksConditionalDependency(member, down, mode)) return true

@@ -1,9 +1,11 @@
 /** The state at one point of a rollout: which members are deployed, and what each group requires. */
-import type { Group, Id } from '../../../../renderers/renderer.ts'
+import type { Group, Id, GroupMember } from '../../../../renderers/renderer.ts'
 import type { DraftStep } from '../steps/draft.ts'
-import type { PlannerModel } from '../planner-model.ts'
+import { findRenderedHostBundle, membersOfGroups, type PlannerModel, type PlannerRevision } from '../planner-model.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
-import { guestsWithChangedIpAddress, findMembersConfiguredForOldIp } from './stale-members.ts'
+import { canonicalJson } from '../../bundle/canonical.ts'
+import { hasGuestSshAddressBeenRemoved } from '../../bundle/ssh-endpoint.ts'
+import { guestsLosingAddress } from '../rollout.ts'
 
 export interface GroupStateMidRollout {
   /**
@@ -54,15 +56,9 @@ export function computeGroupStateMidRollout(
     missingMembers: (group, draft) => {
       const others = pendingSteps.filter((other) => other !== draft)
       const staleAfter = findMembersConfiguredForOldIp(model, moved, others)
-      return (model.before.groups.get(group)?.members ?? [])
-        .map(({ id }) => id)
-        .filter(
-          (id) =>
-            model.lostIds.has(id) ||
-            stale.has(id) ||
-            staleAfter.has(id) ||
-            (!model.before.deployed.has(id) && !isDeployed(id)),
-        )
+      const isDown = (id: Id) => model.lostIds.has(id) || stale.has(id) || staleAfter.has(id)
+      const ids = model.before.groups.get(group)?.members.map(({ id }) => id) ?? []
+      return ids.filter((id) => isDown(id) || (!model.before.deployed.has(id) && !isDeployed(id)))
     },
     demands: (group, draft) => {
       const [before, after] = [model.before.groups.get(group), model.after.groups.get(group)]
@@ -108,13 +104,44 @@ function transitionalPoolDemand(
   keepsOldMinimum: boolean,
 ): GroupDemand {
   const available = new Map([...next.available, ...old.available])
-  return {
-    available,
-    needs: keepsOldMinimum ? old.needs : Math.min(old.needs, next.needs),
-    total: Math.max(old.total, next.total),
-  }
+  const needs = keepsOldMinimum ? old.needs : Math.min(old.needs, next.needs)
+  return { available, needs, total: Math.max(old.total, next.total) }
 }
 
 function sum(weights: ReadonlyMap<Id, number>): number {
   return sumBy([...weights.values()], (weight) => weight)
+}
+
+/**
+ * Returns the guests that lose an IP address in one of the given steps. Also returns guests that lost one in an earlier
+ * run and still have their old files.
+ */
+export function guestsWithChangedIpAddress({ before, after }: PlannerModel, all: readonly DraftStep[]): Set<string> {
+  const earlier = Object.keys(after.rendering.guests ?? {}).filter((guest) =>
+    hasGuestSshAddressBeenRemoved(
+      findRenderedHostBundle(before.rendering, guest)?.way,
+      findRenderedHostBundle(after.rendering, guest)?.way,
+    ),
+  )
+  return new Set([...earlier, ...all.flatMap(guestsLosingAddress)])
+}
+
+/** The members on `moved` guests that are down until the `pending` steps have put the new address in their files. */
+export function findMembersConfiguredForOldIp(
+  model: PlannerModel,
+  moved: ReadonlySet<string>,
+  pending: readonly DraftStep[],
+): ReadonlySet<Id> {
+  const guests = [...moved].filter(
+    (guest) =>
+      !pending.some((draft) => guestsLosingAddress(draft).includes(guest)) &&
+      pending.some(({ writes }) => writes.some(({ host }) => host === guest)),
+  )
+  if (guests.length === 0) return new Set()
+  const guestMembers = ({ groups }: PlannerRevision) =>
+    membersOfGroups(groups).filter(({ host }) => guests.includes(host))
+  const probes = new Map(guestMembers(model.after).map(({ id, up }) => [id, canonicalJson(up)]))
+  const isStale = ({ id, up }: GroupMember) =>
+    pending.some(({ ownMembers }) => ownMembers.includes(id)) || (probes.get(id) ?? '[]') !== canonicalJson(up)
+  return new Set(guestMembers(model.before).flatMap((member) => (isStale(member) ? [member.id] : [])))
 }

@@ -10,50 +10,27 @@ import {
   type SshEndpoint,
 } from '../../bundle/ssh-endpoint.ts'
 import type { DraftStep } from '../steps/draft.ts'
-import type { PlannerOptions } from '../planner-options.ts'
 import type { RolloutPlanRefusal, SshAccessChange } from '../rollout.ts'
 import { findRenderedHostBundle, type PlannerModel } from '../planner-model.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
+import type { SshRoute } from '../../bundle/rendering.ts'
 
 /** The layers that control SSH access: sshd, firewall, keys and network interfaces. */
 const accessLayers: readonly number[] = [5, 7, 9]
 
-/** For each step, its effect on SSH access to the hosts that it writes to, sorted by host. `ordered` has all steps. */
-export function findSshAccessChanges(
-  model: PlannerModel,
-  ordered: readonly DraftStep[],
-): ReadonlyMap<DraftStep, readonly SshAccessChange[]> {
+/** The steps that affect SSH access, in order, each with its effects on the hosts that it writes to, sorted by host. */
+export type AccessChangesByStep = ReadonlyMap<DraftStep, readonly SshAccessChange[]>
+
+/** `ordered` has all steps. */
+export function findSshAccessChanges(model: PlannerModel, ordered: readonly DraftStep[]): AccessChangesByStep {
   const hostsAtRisk = ordered.map((draft) => [draft, hostsWithAccessRisk(model, draft)] as const)
   const final = new Map(hostsAtRisk.flatMap(([draft, hosts]) => hosts.map((host) => [host, draft] as const)))
-  return new Map(
-    hostsAtRisk.map(([draft, hosts]) => [
-      draft,
-      hosts.map((host) => describeAccessChange(model, host, final.get(host) === draft)),
-    ]),
-  )
-}
-
-/** The id with which --accept-outage refers to a host's SSH access, such as "way@pve1". */
-export function sshAccessOutageId(host: string): Id {
-  return `way@${host}`
-}
-
-/**
- * Refuses changes in which a host's old and new definitions share no SSH endpoint, because no endpoint would then work
- * throughout the change.
- */
-export function findSshLockoutRefusals(
-  accessChanges: ReadonlyMap<DraftStep, readonly SshAccessChange[]>,
-  { acceptOutage = [] }: Pick<PlannerOptions, 'acceptOutage'>,
-): readonly RolloutPlanRefusal[] {
-  return [...accessChanges].flatMap(([draft, touched]) =>
-    touched
-      .filter(
-        ({ host, keeps, opens }) =>
-          keeps.length === 0 && opens.length > 0 && !acceptOutage.includes(sshAccessOutageId(host)),
-      )
-      .map((change) => lockoutRefusal(draft, change)),
-  )
+  const byStep = new Map<DraftStep, SshAccessChange[]>()
+  for (const [draft, hosts] of hostsAtRisk) {
+    const changes = hosts.map((host) => describeAccessChange(model, host, final.get(host) === draft))
+    if (changes.length > 0) byStep.set(draft, changes)
+  }
+  return byStep
 }
 
 function hostsWithAccessRisk(model: PlannerModel, draft: DraftStep): readonly string[] {
@@ -76,33 +53,45 @@ function oldAndNewRoutes(model: PlannerModel, host: string) {
 }
 
 function describeAccessChange(model: PlannerModel, host: string, isFinal: boolean): SshAccessChange {
-  const [before, after] = oldAndNewRoutes(model, host)
-  const [old, next] = [before, after].map((route) => (route === undefined ? [] : listSshRouteEndpoints(route))) as [
-    SshEndpoint[],
-    SshEndpoint[],
-  ]
+  const [before, after] = oldAndNewRoutes(model, host) as [SshRoute, SshRoute]
+  const change = compareSshRoutes(host, before, after)
+  return isFinal ? change : { ...change, opens: [] }
+}
+
+export function compareSshRoutes(host: string, before: SshRoute, after: SshRoute): SshAccessChange {
+  const old = listSshRouteEndpoints(before)
+  const next = listSshRouteEndpoints(after)
   return {
     host,
     keeps: intersectOrSubtractSshEndpoints(next, 'intersect', old),
-    opens: isFinal ? intersectOrSubtractSshEndpoints(next, 'subtract', old) : [],
+    opens: intersectOrSubtractSshEndpoints(next, 'subtract', old),
     closes: intersectOrSubtractSshEndpoints(old, 'subtract', next),
-    carriers: after?.carriers ?? before?.carriers ?? [],
+    carriers: after.carriers ?? before.carriers ?? [],
   }
+}
+
+/** The id with which --accept-outage refers to a host's SSH access, such as "way@pve1". */
+export function sshAccessOutageId(host: string): Id {
+  return `way@${host}`
+}
+
+/**
+ * Refuses changes in which a host's old and new definitions share no SSH endpoint, because no endpoint would then work
+ * throughout the change.
+ */
+export function findSshLockoutRefusals(byStep: AccessChangesByStep, acceptOutage: readonly Id[]): RolloutPlanRefusal[] {
+  const isLockout = ({ host, keeps, opens }: SshAccessChange) =>
+    keeps.length === 0 && opens.length > 0 && !acceptOutage.includes(sshAccessOutageId(host))
+  return [...byStep].flatMap(([draft, changes]) => changes.filter(isLockout).map((each) => lockoutRefusal(draft, each)))
 }
 
 function lockoutRefusal({ service, part }: DraftStep, change: SshAccessChange): RolloutPlanRefusal {
   const { host, opens, closes } = change
-  return {
-    group: sshAccessOutageId(host),
-    service,
-    part,
-    host,
-    why: `quorate connects to ${host} at ${formatSshEndpoints(closes)}, but the changed lab has only ${formatSshEndpoints(opens)}, so the old and the new connection would never work at the same time`,
-    waysOut: [
-      `${overlapHint(change)}; deploy that, then switch to the new one alone in a separate commit`,
-      `rely only on ${host}'s rollback timer to undo a lockout with  deploy --accept-outage ${sshAccessOutageId(host)}`,
-    ],
-  }
+  const group = sshAccessOutageId(host)
+  const why = `quorate connects to ${host} at ${formatSshEndpoints(closes)}, but the changed lab has only ${formatSshEndpoints(opens)}, so the old and the new connection would never work at the same time`
+  const overlap = `${overlapHint(change)}; deploy that, then switch to the new one alone in a separate commit`
+  const accept = `rely only on ${host}'s rollback timer to undo a lockout with  deploy --accept-outage ${group}`
+  return { group, service, part, host, why, waysOut: [overlap, accept] }
 }
 
 /** Suggests how to define the old and the new endpoint at the same time. */

@@ -1,7 +1,6 @@
 /** Ranks steps by the worst damage that they can cause. */
-import type { GroupMember } from '../../../../renderers/renderer.ts'
 import type { DraftStep } from '../steps/draft.ts'
-import { isNewAvailabilityGroup, type PlannerModel } from '../planner-model.ts'
+import { isNewAvailabilityGroup, groupsOfMembers, type PlannerModel } from '../planner-model.ts'
 
 /** Whether the step cannot break SSH access, a network or a quorum. */
 export function isLowRiskStep({ layer }: Pick<DraftStep, 'layer'>): boolean {
@@ -20,15 +19,9 @@ export function stepRiskRank(model: PlannerModel, draft: DraftStep): number {
 }
 
 /** The kind of members that a step adds to new groups; null if it adds none. */
-export function memberKindAddedToNewGroups(
-  model: PlannerModel,
-  { ownMembers }: Pick<DraftStep, 'ownMembers'>,
-): 'voters' | 'others' | null {
+export function memberKindAddedToNewGroups(model: PlannerModel, { ownMembers }: DraftStep): 'voters' | 'others' | null {
   if (ownMembers.length === 0) return null
-  const isOwn = ({ id }: GroupMember) => ownMembers.includes(id)
-  const groups = [...model.index.memberships(ownMembers)]
-    .filter(({ member }) => isOwn(member))
-    .map(({ group }) => group)
+  const groups = groupsOfMembers(model, ownMembers)
   const newGroups = groups.filter(({ id }) => model.after.groups.has(id) && isNewAvailabilityGroup(model, id))
   if (newGroups.length === 0) return null
   return newGroups.some(({ kind }) => kind === 'quorum') ? 'voters' : 'others'

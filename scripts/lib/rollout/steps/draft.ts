@@ -6,31 +6,27 @@ import type {
   RolloutLayer,
   LockstepMove,
   GuestRestart,
+  PerHost,
+  RolloutTransition,
 } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, groupByKey, unique, sumBy } from '../../../../renderers/shared/collections.ts'
+import { groupByKey, unique, sumBy, mapValues } from '../../../../renderers/shared/collections.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
 import type { ServicePartManifest } from '../../bundle/rendering.ts'
 import type { PlannerOptions } from '../planner-options.ts'
-import type { Step, StepChangesOnHost } from '../rollout.ts'
+import { guestsLosingAddress, type Step, type StepChangesOnHost } from '../rollout.ts'
 import { partMemberIds, type PlannerModel } from '../planner-model.ts'
-import { mergeSystemdUnitActions } from './merge-unit-actions.ts'
-import {
-  restartedGuestNames,
-  collectGuestRestarts,
-  applyGuestRestartPolicy,
-  groupMemberIdsOnGuests,
-  stoppedDependantNames,
-} from './guest-restarts.ts'
+import { mergeSystemdUnitActions } from './merge-steps.ts'
+import { restartedGuestNames, applyGuestRestartPolicy, stoppedDependantNames } from './guest-restarts.ts'
 import {
   requireChangedFileManifest,
   removalLeavesAllFilesOnHost,
   requireServicePartManifest,
   splitFileChangesByHost,
+  matchEffectsToUndoneSteps,
   type PartChange,
   type EffectOverrides,
 } from './host-changes.ts'
-import { matchEffectsToUndoneSteps } from './undo-effects.ts'
 
 export interface DraftStep {
   readonly service: string
@@ -61,137 +57,98 @@ export interface DraftStep {
 }
 
 /**
+ * The kind "unexplained" means that the settings do not explain the difference between the files. Hosts then change one at a
+ * time, with the actions that the changed files declare. `reason` is a clause that can start a
+ * sentence.
+ */
+export type PlannedTransition = RolloutTransition | { readonly kind: 'unexplained'; readonly reason: string }
+
+/** What all steps of a service have in common. */
+interface ServiceContext {
+  readonly model: PlannerModel
+  readonly options: PlannerOptions
+  readonly transition: PlannedTransition
+  /** The service's parts that a quorum depends on, on any host. */
+  readonly carriers: ReadonlySet<string>
+  /** In a rollback, the confirmed steps that it undoes. */
+  readonly undoneByPart: ReadonlyMap<string, readonly Step[]>
+}
+
+/**
  * Drafts the steps for one service's changes: one per host and part, or a single one for a cluster-wide part or a
  * lockstep change.
  */
 export function draftRolloutStepsForService(
   model: PlannerModel,
   changes: readonly FileChange[],
-  last: readonly string[],
-  overrides: EffectOverrides,
-  unknownTransition: string | null,
-  {
-    moves = [],
-    pmxcfsByHost = {},
-    preparation = null,
-    postponeRestarts = false,
-    stoppedGuests = [],
-    undoneSteps = [],
-  }: Partial<
-    Pick<ServiceStepOptions, 'pmxcfsByHost' | 'preparation' | 'postponeRestarts' | 'stoppedGuests' | 'undoneSteps'>
-  > & {
-    readonly moves?: readonly LockstepMove[]
-  } = {},
+  transition: PlannedTransition,
+  options: PlannerOptions,
 ): readonly DraftStep[] {
   const parts = groupByKey(changes, (change) => {
     const reach = requireServicePartManifest(model, change.host, change.part).reach
-    const hosts = reach === 'cluster' ? '' : (findLockstepMove(moves, change)?.inCharge ?? change.host)
+    const hosts = reach === 'cluster' ? '' : (findLockstepMove(transition, change)?.inCharge ?? change.host)
     return canonicalJson([change.service, change.part, hosts])
   })
-  const changed = new Set(changes.map((change) => change.part))
-  const carriers = new Set([...changed].filter((part) => carriesQuorum(model, part)))
-  const undoneByPart = groupByKey(undoneSteps, ({ part }) => part)
-  return [...parts.values()].map((partChanges) => {
-    const lockstep = findLockstepMove(moves, partChanges[0] as FileChange)
-    return buildDraft(model, partChanges, last, lockstep === null ? overrides : lockstepEffects(lockstep), {
-      unknownTransition,
-      carriers,
-      lockstep,
-      pmxcfsByHost,
-      preparation,
-      postponeRestarts,
-      stoppedGuests,
-      undoneSteps: undoneByPart.get((partChanges[0] as FileChange).part) ?? [],
-    })
-  })
+  const carriers = new Set(unique(changes.map(({ part }) => part)).filter((part) => carriesQuorum(model, part)))
+  const undoneByPart = groupByKey(options.undoneSteps ?? [], ({ part }) => part)
+  const context = { model, options, transition, carriers, undoneByPart }
+  return [...parts.values()].map((partChanges) => buildDraft(context, partChanges))
 }
 
-function findLockstepMove(moves: readonly LockstepMove[], { host, part }: FileChange): LockstepMove | null {
-  return moves.find((move) => move.part === part && Object.hasOwn(move.effects, host)) ?? null
+function findLockstepMove(transition: PlannedTransition, { host, part }: FileChange): LockstepMove | null {
+  if (transition.kind !== 'lockstep') return null
+  return transition.moves.find((move) => move.part === part && Object.hasOwn(move.effects, host)) ?? null
 }
 
-function lockstepEffects({ part, effects }: LockstepMove): EffectOverrides {
-  return Object.fromEntries(Object.entries(effects).map(([host, effect]) => [host, { [part]: effect }]))
+function effectOverrides(transition: PlannedTransition, lockstep: LockstepMove | null): EffectOverrides {
+  if (lockstep !== null) return mapValues(lockstep.effects, (effect) => ({ [lockstep.part]: effect }))
+  return transition.kind === 'rolling' ? (transition.effects ?? {}) : {}
 }
 
-/** Options for all steps of a service. `carriers` are the service's parts that a quorum depends on, on any host. */
-interface ServiceStepOptions {
-  readonly unknownTransition: string | null
-  readonly carriers: ReadonlySet<string>
-  readonly lockstep: LockstepMove | null
-  readonly pmxcfsByHost: PmxcfsByHost
-  readonly preparation: string | null
-  /** Whether all guest restarts are postponed. */
-  readonly postponeRestarts: boolean
-  readonly stoppedGuests: readonly string[]
-  /** In a rollback, the confirmed steps that it undoes. */
-  readonly undoneSteps: readonly Step[]
-}
-
-/** Identifies each host's /etc/pve (see PlannerOptions). */
-type PmxcfsByHost = NonNullable<PlannerOptions['pmxcfsByHost']>
-
-function buildDraft(
-  model: PlannerModel,
-  changes: readonly FileChange[],
-  last: readonly string[],
-  overrides: EffectOverrides,
-  {
-    unknownTransition,
-    carriers,
-    lockstep,
-    pmxcfsByHost,
-    preparation,
-    postponeRestarts,
-    stoppedGuests,
-    undoneSteps,
-  }: ServiceStepOptions,
-): DraftStep {
-  const { service, part, host } = changes[0] as FileChange
-  const all = splitFileChangesByHost(model, changes, last, overrides).map((hostChange) =>
-    applyGuestRestartPolicy(
-      matchEffectsToUndoneSteps(hostChange, undoneSteps),
-      postponeRestarts,
-      model.after.rendering,
-      stoppedGuests,
-    ),
-  )
+function buildDraft(context: ServiceContext, changes: readonly FileChange[]): DraftStep {
+  const { model, options, transition, carriers, undoneByPart } = context
+  const first = changes[0]!
+  const { service, part } = first
+  const lockstep = findLockstepMove(transition, first)
+  const all = splitFileChangesByHost(model, changes, options.last, effectOverrides(transition, lockstep))
+    .map((change) => matchEffectsToUndoneSteps(change, undoneByPart.get(part) ?? []))
+    .map((change) => applyGuestRestartPolicy(change, model.after.rendering, options))
   const hostChanges = masterFirst(all, lockstep)
-  const restarts = collectGuestRestarts(hostChanges)
-  const readdresses = hostChanges.flatMap(({ effects }) => effects.flatMap((effect) => effect.readdresses ?? []))
+  const effects = hostChanges.flatMap((change) => change.effects)
+  const restarts = effects.flatMap((effect) => effect.restarts ?? [])
+  const readdresses = effects.flatMap((effect) => effect.readdresses ?? [])
+  const interrupts = effects.flatMap((effect) => effect.interrupts)
   const cutOff = [
     ...restartedGuestNames(restarts),
     ...stoppedDependantNames(restarts),
-    ...readdresses.flatMap(({ guest, loses }) => (loses.length > 0 ? [guest] : [])),
+    ...guestsLosingAddress({ readdresses }),
   ]
-  const ownMembers = unique(hostChanges.flatMap((hostChange) => partMemberIds(model, hostChange.host, part))).toSorted(
-    compareStringsByCodeUnit,
-  )
-  const removedMembers = hostChanges.flatMap((hostChange) =>
-    hostChange.kind === 'removed' && !removalLeavesAllFilesOnHost(hostChange.changes)
-      ? partMemberIds(model, hostChange.host, part)
-      : [],
-  )
-  const interrupts = hostChanges.flatMap((hostChange) => hostChange.effects.flatMap((effect) => effect.interrupts))
-  const kinds = new Set(hostChanges.map((hostChange) => hostChange.kind))
-  const manifest = requireServicePartManifest(model, host, part)
+  const memberIds = ({ host }: PartChange) => partMemberIds(model, host, part)
+  const removals = hostChanges.filter((each) => each.kind === 'removed' && !removalLeavesAllFilesOnHost(each.changes))
+  const kinds = unique(hostChanges.map(({ kind }) => kind))
+  const { layer, reach } = requireServicePartManifest(model, first.host, part)
   return {
     service,
     part,
-    layer: manifest.layer === 4 && carriers.has(part) ? 6 : manifest.layer,
-    reach: manifest.reach,
-    kind: kinds.size === 1 ? (hostChanges[0] as PartChange).kind : 'changed',
-    writes:
-      manifest.reach === 'cluster' ? clusterWrites(model, hostChanges, pmxcfsByHost) : hostChanges.map(toHostWrite),
-    ownMembers,
-    down: model.interruption([...interrupts, ...removedMembers, ...groupMemberIdsOnGuests(model, cutOff)]),
-    maxSeconds: Math.max(...hostChanges.map((hostChange) => totalInterruptionSeconds(hostChange.effects))),
-    unknownTransition,
+    layer: layer === 4 && carriers.has(part) ? 6 : layer,
+    reach,
+    kind: kinds.length === 1 ? kinds[0]! : 'changed',
+    writes: reach === 'cluster' ? clusterWrites(context, hostChanges) : hostChanges.map(toHostWrite),
+    ownMembers: unique(hostChanges.flatMap(memberIds)).toSorted(),
+    down: model.interruption([...interrupts, ...removals.flatMap(memberIds), ...groupMemberIdsOnGuests(model, cutOff)]),
+    maxSeconds: Math.max(...hostChanges.map((change) => totalInterruptionSeconds(change.effects))),
+    unknownTransition: transition.kind === 'unexplained' ? transition.reason : null,
     lockstep,
-    preparation: manifest.reach === 'cluster' ? preparation : null,
+    preparation: reach === 'cluster' && transition.kind === 'rolling' ? (transition.first ?? null) : null,
     restarts,
     readdresses,
   }
+}
+
+/** Returns the ids of the group members on `guests`, and of everything that those members provide. */
+function groupMemberIdsOnGuests({ members }: PlannerModel, guests: readonly string[]): readonly Id[] {
+  if (guests.length === 0) return []
+  return members.flatMap(({ id, host, provides }) => (guests.includes(host) ? [id, ...provides] : []))
 }
 
 function masterFirst(hostChanges: readonly PartChange[], move: LockstepMove | null): readonly PartChange[] {
@@ -199,29 +156,19 @@ function masterFirst(hostChanges: readonly PartChange[], move: LockstepMove | nu
   return [...hostChanges.filter(isMaster), ...hostChanges.filter((hostChange) => !isMaster(hostChange))]
 }
 
-function toHostWrite(hostChange: PartChange): StepChangesOnHost {
-  return {
-    host: hostChange.host,
-    changes: hostChange.changes,
-    acts: mergeSystemdUnitActions(hostChange.effects.map((effect) => effect.acts)),
-  }
+function toHostWrite({ host, changes, effects }: PartChange): StepChangesOnHost {
+  return { host, changes, acts: mergeSystemdUnitActions(effects.map(({ acts }) => acts)) }
 }
 
 /**
  * The first host that keeps the part writes the shared files and runs the actions. A host that already has the part is
  * preferred to a new one, on which nothing runs yet. The other hosts write only their local files.
  */
-function clusterWrites(
-  model: PlannerModel,
-  hostChanges: readonly PartChange[],
-  pmxcfsByHost: PmxcfsByHost,
-): readonly StepChangesOnHost[] {
-  const first =
-    hostChanges.find(({ kind }) => kind === 'changed') ??
-    hostChanges.find(({ kind }) => kind === 'new') ??
-    hostChanges[0]
+function clusterWrites({ model, options }: ServiceContext, all: readonly PartChange[]): readonly StepChangesOnHost[] {
+  const { pmxcfsByHost = {} } = options
+  const first = all.find(({ kind }) => kind === 'changed') ?? all.find(({ kind }) => kind === 'new') ?? all[0]!
   const taken = new Set<string>()
-  return [first as PartChange, ...hostChanges.filter((hostChange) => hostChange !== first)].map((hostChange) => {
+  return [first, ...all.filter((other) => other !== first)].map((hostChange) => {
     const changes = hostChange.changes.filter((change) => {
       if (requireChangedFileManifest(model, change).store === 'disk') return true
       const file = `${pmxcfsByHost[hostChange.host] ?? ''} ${change.path}`
@@ -235,10 +182,8 @@ function clusterWrites(
 }
 
 /** Whether another host still needs the shared file, in which case a departing host must not delete it. */
-function isShared(model: PlannerModel, { host, path }: FileChange, pmxcfsByHost: PmxcfsByHost): boolean {
-  const bundles = Object.values(model.after.rendering.hosts).filter(
-    (bundle) => pmxcfsByHost[bundle.host] === pmxcfsByHost[host],
-  )
+function isShared({ after }: PlannerModel, { host, path }: FileChange, pmxcfsByHost: PerHost<string>): boolean {
+  const bundles = Object.values(after.rendering.hosts).filter((each) => pmxcfsByHost[each.host] === pmxcfsByHost[host])
   return bundles.some((bundle) => bundle.parts.some((part) => part.files.some((file) => file.path === path)))
 }
 
@@ -254,11 +199,7 @@ function totalInterruptionSeconds(effects: readonly HostEffect[]): number {
 
 /** Whether a quorum depends on members that the part defines. */
 function carriesQuorum(model: PlannerModel, part: string): boolean {
-  const hosts = new Set(model.members.map((member) => member.host))
-  const reached = model.interruption([...hosts].flatMap((host) => partMemberIds(model, host, part)))
-  return [model.before, model.after].some((side) =>
-    [...side.groups.values()].some(
-      (group) => group.kind === 'quorum' && group.members.some((member) => reached.has(member.id)),
-    ),
-  )
+  const hosts = unique(model.members.map((member) => member.host))
+  const reached = model.interruption(hosts.flatMap((host) => partMemberIds(model, host, part)))
+  return model.groups.some(({ kind, members }) => kind === 'quorum' && members.some(({ id }) => reached.has(id)))
 }

@@ -2,12 +2,19 @@
  * Turns waves of draft steps into numbered steps, with their margins, gates and the groups that must be healthy
  * afterwards.
  */
-import type { Id, LockstepMove } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, groupByKey, sumBy, unique } from '../../../../renderers/shared/collections.ts'
-import type { BatchMembership } from '../ordering/batches.ts'
-import { findCanarySteps, explainCanarySteps } from '../ordering/canary.ts'
+import type { Id, Renderer } from '../../../../renderers/renderer.ts'
+import {
+  groupByKey,
+  sumBy,
+  unique,
+  omitUndefined,
+  unlessEmpty,
+  filterValues,
+} from '../../../../renderers/shared/collections.ts'
+import { findBatchPeers } from '../ordering/batches.ts'
+import { explainCanarySteps } from '../ordering/canary.ts'
 import { stepAffectedHosts, groupsAffectedByStep } from '../safety/claims.ts'
-import { isGroupOutageAccepted, labelExternalGroup } from '../external-groups.ts'
+import { isGroupOutageAccepted, labelExternalGroup } from '../groups.ts'
 import { estimateRolloutStepSeconds } from '../duration.ts'
 import { findSshLockoutRefusals, findSshAccessChanges } from '../safety/ssh-access.ts'
 import { createFailureMarginCalculator, type FailureMarginCalculator } from '../safety/failure-margin.ts'
@@ -18,56 +25,52 @@ import {
   type GroupStateMidRollout,
 } from '../safety/progress.ts'
 import { explainStepOrder } from '../ordering/reasons.ts'
-import { buildIpStillReferencedRefusal, buildGroupOutageRefusal } from '../refusals.ts'
-import type { GroupFailureMargin, LockstepSwitchoverPlan, ReloadedUnit, RolloutPlanRefusal, Step } from '../rollout.ts'
+import { groupOutageRefusal, type MarginWithTotal } from '../refusals.ts'
+import type { GroupFailureMargin, LockstepSwitchoverPlan, RolloutPlanRefusal, Step } from '../rollout.ts'
 import { allAvailabilityGroupIds, type PlannerModel } from '../planner-model.ts'
-import { findBatchPeers } from './batch-peers.ts'
+import type { DraftWaves } from '../ordering/waves.ts'
 import type { DraftStep } from './draft.ts'
 import { restartedGuestNames, stoppedDependantNames } from './guest-restarts.ts'
+import { findReloadChecks } from './reload-checks.ts'
 
 export interface FinalizedRolloutWaves {
   readonly waves: readonly (readonly Step[])[]
   readonly refusals: readonly RolloutPlanRefusal[]
 }
 
-interface StepShortcuts {
-  readonly batchByStep: ReadonlyMap<DraftStep, BatchMembership>
-  readonly reloadChecks: ReadonlyMap<DraftStep, ReloadedUnit>
-}
-
 export function finalizeDraftRolloutSteps(
   model: PlannerModel,
-  waves: readonly (readonly DraftStep[])[],
-  options: PlannerOptions,
-  { batchByStep, reloadChecks }: StepShortcuts,
+  { waves, batchByStep }: DraftWaves,
+  renderers: readonly Renderer[],
+  { last, lost = [], acceptOutage = [] }: PlannerOptions,
 ): FinalizedRolloutWaves {
   const all = waves.flat()
-  const ids = new Map(all.map((draft, index) => [draft, index + 1]))
+  const reloadChecks = findReloadChecks(model, waves, renderers)
   const completed = completedGroupsByStep(model, waves.flatMap(sortByStartOrder))
-  const margins = createFailureMarginCalculator(model, options.lost ?? [])
+  const margins = createFailureMarginCalculator(model, lost)
   const accessChanges = findSshAccessChanges(model, all)
-  const canaryReasons = explainCanarySteps(findCanarySteps(model, all, accessChanges), batchByStep)
-  const refusals: RolloutPlanRefusal[] = [...findSshLockoutRefusals(accessChanges, options)]
+  const canaryReasons = explainCanarySteps(model, accessChanges, batchByStep)
+  const refusals = findSshLockoutRefusals(accessChanges, acceptOutage)
+  const isOutage = ({ margin }: MarginWithTotal) =>
+    margin.during < margin.needs && !isGroupOutageAccepted(acceptOutage, margin.group, margin.external)
   const done = new Set<DraftStep>()
   const steps = waves.map((wave) => {
     const state = computeGroupStateMidRollout(model, all, done)
     const inWave = new Set(wave)
-    const finalized = wave.map((draft): Step => {
+    const finalized = wave.map((draft, index): Step => {
       const peers = findBatchPeers(model, draft, batchByStep.get(draft), inWave)
       const results = groupMargins(model, state, margins(peers.down), draft)
       const groups = results.map(({ margin }) => margin)
-      refusals.push(...outageRefusals(model, draft, results, options))
+      for (const outage of results.filter(isOutage)) refusals.push(groupOutageRefusal(model, draft, outage))
       // A group that is already below its minimum, with the outage accepted, cannot be required to be healthy.
       const failedGroups = groups.filter((margin) => margin.before < margin.needs).map((margin) => margin.group)
       const gate = groups.map((margin) => margin.group).filter((group) => !failedGroups.includes(group))
       const completes = (completed.get(draft) ?? []).filter((group) => !failedGroups.includes(group))
-      const missing = sortUnique(gate.flatMap((group) => state.missingMembers(group, draft)))
+      const missing = unique(gate.flatMap((group) => state.missingMembers(group, draft))).toSorted()
       const isRunning = gate.length > 0 && !draft.ownMembers.some((id) => missing.includes(id))
       const reloaded = isRunning ? reloadChecks.get(draft) : undefined
-      const canaryReason = canaryReasons.get(draft)
-      const dependants = stoppedDependantNames(draft.restarts)
       return {
-        id: ids.get(draft) ?? 0,
+        id: done.size + index + 1,
         service: draft.service,
         part: draft.part,
         layer: draft.layer,
@@ -79,18 +82,17 @@ export function finalizeDraftRolloutSteps(
         gate,
         missing,
         ...peers.fields(gate),
-        ...(reloaded === undefined ? {} : { reloaded: [reloaded] }),
-        whole: sortUnique([...gate, ...completes]),
-        completes: sortUnique(completes),
+        ...(reloaded !== undefined && { reloaded: [reloaded] }),
+        whole: unique([...gate, ...completes]).toSorted(),
+        completes: unique(completes).toSorted(),
         ways: accessChanges.get(draft) ?? [],
-        because: [
-          ...explainStepOrder(model, draft, all, options.last),
-          ...(canaryReason === undefined ? [] : [canaryReason]),
-        ],
-        ...(restartedGuestNames(draft.restarts).length === 0 ? {} : { restarts: restartedGuestNames(draft.restarts) }),
-        ...(dependants.length === 0 ? {} : { dependants }),
-        ...(draft.readdresses.length === 0 ? {} : { readdresses: draft.readdresses }),
-        ...(draft.lockstep === null ? {} : { lockstep: buildLockstep(draft.lockstep, draft) }),
+        because: explainStepOrder(model, draft, all, last).concat(canaryReasons.get(draft) ?? []),
+        ...omitUndefined({
+          restarts: unlessEmpty(restartedGuestNames(draft.restarts)),
+          dependants: unlessEmpty(stoppedDependantNames(draft.restarts)),
+          readdresses: unlessEmpty(draft.readdresses),
+          lockstep: buildLockstep(draft),
+        }),
       }
     })
     for (const draft of wave) done.add(draft)
@@ -100,18 +102,11 @@ export function finalizeDraftRolloutSteps(
 }
 
 /** A host with nothing to write is not stopped. */
-function buildLockstep(
-  { inCharge, isLast, stop, apartSeconds }: LockstepMove,
-  { writes }: DraftStep,
-): LockstepSwitchoverPlan {
-  const stopped = Object.entries(stop).filter(([host]) => writes.some((write) => write.host === host))
-  return { inCharge, ...(isLast === undefined ? {} : { isLast }), stop: Object.fromEntries(stopped), apartSeconds }
-}
-
-/** `total` is the group's votes or members when all are up. */
-interface MarginWithTotal {
-  readonly margin: GroupFailureMargin
-  readonly total: number
+function buildLockstep({ lockstep, writes }: DraftStep): LockstepSwitchoverPlan | undefined {
+  if (lockstep === null) return undefined
+  const { inCharge, isLast, apartSeconds } = lockstep
+  const stop = filterValues(lockstep.stop, (_, host) => writes.some((write) => write.host === host))
+  return omitUndefined({ inCharge, isLast, stop, apartSeconds })
 }
 
 function groupMargins(
@@ -120,9 +115,7 @@ function groupMargins(
   margin: FailureMarginCalculator,
   draft: DraftStep,
 ): readonly MarginWithTotal[] {
-  const touched = groupsAffectedByStep(model, draft, false).filter((group) =>
-    wasGroupWorkingBeforeRollout(model, group),
-  )
+  const touched = groupsAffectedByStep(model, draft, false).filter((id) => wasGroupWorkingBeforeRollout(model, id))
   return touched.map((group) => {
     const kind = model.before.groups.get(group)?.kind ?? 'pool'
     const label = labelExternalGroup(model.before.groups.get(group))
@@ -141,26 +134,6 @@ function spareCapacity({ during, needs }: GroupFailureMargin): number {
   return during - needs
 }
 
-function outageRefusals(
-  model: PlannerModel,
-  draft: DraftStep,
-  results: readonly MarginWithTotal[],
-  { acceptOutage = [] }: PlannerOptions,
-): readonly RolloutPlanRefusal[] {
-  return results
-    .filter(
-      ({ margin }) =>
-        margin.during < margin.needs && !isGroupOutageAccepted(acceptOutage, margin.group, margin.external),
-    )
-    .map(({ margin, total }) => {
-      const dangling = model.danglingAddresses.get(margin.group)
-      if (dangling !== undefined) return buildIpStillReferencedRefusal(draft, margin.group, dangling)
-      const { waysOut = [], members = [] } = model.before.groups.get(margin.group) ?? {}
-      const isCarried = members.every(({ id }) => !draft.ownMembers.includes(id))
-      return buildGroupOutageRefusal(draft, margin, total, { waysOut, isCarried })
-    })
-}
-
 /** Counts only already deployed members as interrupted, and not members that a later step adds. */
 function interruptionScope(
   model: PlannerModel,
@@ -173,7 +146,7 @@ function interruptionScope(
   const known = new Set(touched.flatMap((member) => [member.id, ...member.provides]))
   const deployedIds = new Set(deployed.flatMap((member) => [member.id, ...member.provides]))
   const interrupts = [...draft.down].filter((id) => deployedIds.has(id) || !known.has(id))
-  return { affects: stepAffectedHosts(model, draft, new Set(interrupts)), interrupts: sortUnique(interrupts) }
+  return { affects: stepAffectedHosts(model, draft, new Set(interrupts)), interrupts: interrupts.toSorted() }
 }
 
 /** Steps on the same host start together, because they are merged (see merge-steps.ts). */
@@ -196,8 +169,4 @@ function completedGroupsByStep(model: PlannerModel, all: readonly DraftStep[]): 
     if (final !== undefined) completed.set(final, [...(completed.get(final) ?? []), id])
   }
   return completed
-}
-
-function sortUnique(ids: readonly Id[]): readonly Id[] {
-  return unique(ids).toSorted(compareStringsByCodeUnit)
 }

@@ -1,44 +1,28 @@
 /** Handles the guests that a step restarts: what that interrupts, and which restarts are left to the administrator. */
 import { joinWithAnd } from '../../../../renderers/shared/words.ts'
-import type { HostEffect, Id, GuestRestart } from '../../../../renderers/renderer.ts'
+import type { HostEffect, GuestRestart } from '../../../../renderers/renderer.ts'
 import { findRestartBlocker, findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { RolloutPlanRefusal } from '../rollout.ts'
-import type { PlannerModel } from '../planner-model.ts'
-import { unsafeChangeRefusal } from '../unsafe-change-refusal.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
+import { unique, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
+import type { PlannerOptions } from '../planner-options.ts'
 import type { PartChange } from './host-changes.ts'
 
 /**
  * Adds the dependants to each restart, and removes the actions and interruptions of restarts that are manual.
  * `postponeRestarts` makes all restarts manual. Stopped guests are not restarted at all.
  */
-export function applyGuestRestartPolicy(
-  hostChange: PartChange,
-  postponeRestarts: boolean,
-  lab: Pick<LabRendering, 'guestOrder' | 'liveGuests' | 'guests'>,
-  stoppedGuests: readonly string[],
-): PartChange {
+export function applyGuestRestartPolicy(change: PartChange, lab: LabRendering, options: PlannerOptions): PartChange {
+  const { postponeRestarts = false, stoppedGuests = [] } = options
   const applyPolicy = (effect: HostEffect): HostEffect => {
     if (effect.restarts === undefined) return effect
     if (stoppedGuests.includes(effect.restarts.guest)) return { acts: [], interrupts: [], maxSeconds: 0 }
     const dependants = findStorageDependants(lab, [effect.restarts.guest]).map(({ name }) => name)
     const heldBy = findRestartBlocker(lab, effect.restarts.guest)
-    const restarts = {
-      ...effect.restarts,
-      ...(dependants.length > 0 && { dependants }),
-      ...(heldBy !== undefined && { heldBy }),
-    }
+    const restarts = { ...effect.restarts, ...omitUndefined({ dependants: unlessEmpty(dependants), heldBy }) }
     if (!postponeRestarts && restarts.byHand !== true && heldBy === undefined) return { ...effect, restarts }
     return { acts: [], interrupts: [], maxSeconds: 0, restarts: { ...restarts, byHand: true } }
   }
-  return hostChange.effects.some(({ restarts }) => restarts !== undefined)
-    ? { ...hostChange, effects: hostChange.effects.map(applyPolicy) }
-    : hostChange
-}
-
-export function collectGuestRestarts(hostChanges: readonly PartChange[]): readonly GuestRestart[] {
-  return hostChanges.flatMap(({ effects }) => effects.flatMap(({ restarts }) => restarts ?? []))
+  return { ...change, effects: change.effects.map(applyPolicy) }
 }
 
 /** The guests that are restarted automatically, and so are down for a while. */
@@ -49,30 +33,6 @@ export function restartedGuestNames(restarts: readonly GuestRestart[]): readonly
 /** The guests that are shut down for the automatic restarts. */
 export function stoppedDependantNames(restarts: readonly GuestRestart[]): readonly string[] {
   return unique(restarts.flatMap(({ dependants = [], byHand }) => (byHand === true ? [] : dependants)))
-}
-
-/** Refuses to postpone a restart without which the guest would be unreachable. */
-export function refusePostponingVitalGuestRestart(step: {
-  readonly service: string
-  readonly part: string
-  readonly restarts: readonly GuestRestart[]
-}): readonly RolloutPlanRefusal[] {
-  return step.restarts
-    .filter(({ byHand, isRequired }) => byHand === true && isRequired === true)
-    .map(({ guest, heldBy = guest }) => {
-      const why = `${guest} moves to another network, and would be unreachable until its next reboot`
-      const manual = `deploy without --postpone-restarts, and without "restart: false" in guests/${heldBy}.yaml`
-      return unsafeChangeRefusal(step.service, step.part, guest, why, manual)
-    })
-}
-
-/** Returns the ids of the group members on `guests`, and of everything that those members provide. */
-export function groupMemberIdsOnGuests(
-  { members }: Pick<PlannerModel, 'members'>,
-  guests: readonly string[],
-): readonly Id[] {
-  if (guests.length === 0) return []
-  return members.flatMap(({ id, host, provides }) => (guests.includes(host) ? [id, ...provides] : []))
 }
 
 export function explainGuestRestart({ guest, brings, command, byHand, dependants, heldBy }: GuestRestart): string {

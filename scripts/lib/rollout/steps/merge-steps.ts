@@ -2,10 +2,17 @@
  * Merges steps that are applied as one. The plan keeps them as separate numbered steps, from which the merge can be
  * derived. Storing merged steps would duplicate that information and change the format of older plans.
  */
-import type { Id } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, groupByKey, unique, sumBy } from '../../../../renderers/shared/collections.ts'
+import type { Id, HostAction } from '../../../../renderers/renderer.ts'
+import {
+  compareStringsByCodeUnit,
+  groupByKey,
+  unique,
+  sumBy,
+  unlessEmpty,
+  omitUndefined,
+} from '../../../../renderers/shared/collections.ts'
 import type { GroupFailureMargin, Rollout, Step } from '../rollout.ts'
-import { mergeSystemdUnitActions } from './merge-unit-actions.ts'
+import { canonicalJson } from '../../bundle/canonical.ts'
 import { mergeRollbackScopes } from './rollback.ts'
 
 /**
@@ -20,9 +27,8 @@ export interface MergedRolloutStep extends Omit<Step, 'service' | 'part'> {
 
 /** Merges the steps of a wave that write to the same single host. All other steps stay separate. */
 export function mergeSameHostStepsInWave(wave: readonly Step[]): readonly MergedRolloutStep[] {
-  return [...groupByKey(wave, ({ id, writes }) => (writes.length === 1 ? writes[0]?.host : id)).values()].map(
-    mergeSteps,
-  )
+  const byHost = groupByKey(wave, ({ id, writes }) => (writes.length === 1 ? writes[0]?.host : id))
+  return [...byHost.values()].map(mergeSteps)
 }
 
 /** The step ids of each merged step that consists of more than one. */
@@ -35,12 +41,12 @@ function mergeSteps(steps: readonly Step[]): MergedRolloutStep {
   const { service: _, part, ...single } = steps[0] as Step
   if (steps.length === 1) return { ...single, ids: [single.id], parts: [part] }
   const { reloaded: _reloaded, ...first } = single
-  const union = (ids: (step: Step) => readonly Id[]) => unique(steps.flatMap(ids)).toSorted(compareStringsByCodeUnit)
+  const union = (ids: (step: Step) => readonly Id[]) => unique(steps.flatMap(ids)).toSorted()
   const writes = steps.flatMap((step) => step.writes)
-  const restarts = union((step) => step.restarts ?? [])
-  const readdresses = steps.flatMap((step) => step.readdresses ?? [])
-  const peerMembers = union((step) => step.beside ?? [])
-  const batchGroups = union((step) => step.batchGroups ?? [])
+  const restarts = unlessEmpty(union((step) => step.restarts ?? []))
+  const readdresses = unlessEmpty(steps.flatMap((step) => step.readdresses ?? []))
+  const beside = unlessEmpty(union((step) => step.beside ?? []))
+  const batchGroups = unlessEmpty(union((step) => step.batchGroups ?? []))
   // A reload check says nothing about another step's files for the same unit.
   const stepsActingOn = (unit: string) =>
     writes.filter(({ acts }) => acts.some((act) => 'unit' in act && act.unit === unit)).length
@@ -66,14 +72,11 @@ function mergeSteps(steps: readonly Step[]): MergedRolloutStep {
     groups: smallestMargins(steps.flatMap(({ groups }) => groups)),
     gate: union(({ gate }) => gate),
     missing: union(({ missing }) => missing),
-    ...(peerMembers.length === 0 ? {} : { beside: peerMembers }),
-    ...(batchGroups.length === 0 ? {} : { batchGroups }),
-    ...(reloaded.length === 0 ? {} : { reloaded }),
+    ...omitUndefined({ beside, batchGroups, reloaded: unlessEmpty(reloaded) }),
     whole: union(({ whole }) => whole),
     completes: union(({ completes }) => completes),
     ways: steps.flatMap(({ ways }) => ways),
-    ...(restarts.length === 0 ? {} : { restarts }),
-    ...(readdresses.length === 0 ? {} : { readdresses }),
+    ...omitUndefined({ restarts, readdresses }),
     because: unique(steps.flatMap(({ because }) => because)),
   }
 }
@@ -81,4 +84,51 @@ function mergeSteps(steps: readonly Step[]): MergedRolloutStep {
 function smallestMargins(margins: readonly GroupFailureMargin[]): readonly GroupFailureMargin[] {
   const sorted = margins.toSorted((a, b) => compareStringsByCodeUnit(a.group, b.group) || a.margin - b.margin)
   return [...groupByKey(sorted, ({ group }) => group).values()].map(([smallest]) => smallest as GroupFailureMargin)
+}
+
+/** The order of actions on the same unit. */
+const ranks = { stop: 0, disable: 1, enable: 2, start: 3, reload: 4, restart: 4 } as const
+
+/**
+ * Merges action lists without duplicates. A restart replaces a start or reload of the same unit. Enable precedes start,
+ * and start precedes reload and restart. Otherwise each list keeps its order, and the first list wins in a conflict.
+ */
+export function mergeSystemdUnitActions(lists: readonly (readonly HostAction[])[]): readonly HostAction[] {
+  const restarted = new Set(lists.flat().flatMap((act) => ('unit' in act && act.do === 'restart' ? [act.unit] : [])))
+  // Deduplicate first, because the files of a part usually share one list.
+  const chains = unique(lists).map((list) => list.map((act) => promoteToRestart(act, restarted)))
+  const acts = new Map(chains.flat().map((act) => [canonicalJson(act), act]))
+  return topologicalSort([...acts.keys()], orderingEdges(chains, acts)).map((key) => acts.get(key) as HostAction)
+}
+
+function promoteToRestart(act: HostAction, restarted: ReadonlySet<string>): HostAction {
+  const replaced = 'unit' in act && (act.do === 'start' || act.do === 'reload') && restarted.has(act.unit)
+  return replaced ? { unit: act.unit, do: 'restart' } : act
+}
+
+function orderingEdges(chains: readonly HostAction[][], acts: ReadonlyMap<string, HostAction>): [string, string][] {
+  const listed = chains.flatMap((chain) => {
+    const keys = unique(chain.map((act) => canonicalJson(act)))
+    return keys.slice(1).map((key, index): [string, string] => [keys[index] as string, key])
+  })
+  const pairs = [...acts].flatMap(([a, first]) =>
+    [...acts].filter(([, second]) => precedes(first, second)).map(([b]): [string, string] => [a, b]),
+  )
+  // For actions on the same unit, `ranks` overrides the order in a list.
+  return [...listed.filter(([a, b]) => !pairs.some(([c, d]) => a === d && b === c)), ...pairs]
+}
+
+function precedes(a: HostAction, b: HostAction): boolean {
+  return 'unit' in a && 'unit' in b && a.unit === b.unit && ranks[a.do] < ranks[b.do]
+}
+
+/** Ties and cycles are resolved in order of appearance. */
+function topologicalSort(keys: readonly string[], before: readonly [string, string][]): readonly string[] {
+  const remaining = [...keys]
+  const placed: string[] = []
+  while (remaining.length > 0) {
+    const readyIndex = remaining.findIndex((key) => !before.some(([a, b]) => b === key && remaining.includes(a)))
+    placed.push(...remaining.splice(Math.max(readyIndex, 0), 1))
+  }
+  return placed
 }

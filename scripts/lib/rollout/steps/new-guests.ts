@@ -7,7 +7,7 @@ import { isBridgeAdded } from '../../bundle/guests/defined-bridges.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { StepChangesOnHost } from '../rollout.ts'
 import type { PlannerModel } from '../planner-model.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
+import { unique, filterValues } from '../../../../renderers/shared/collections.ts'
 import type { DraftStep } from './draft.ts'
 
 /**
@@ -15,18 +15,13 @@ import type { DraftStep } from './draft.ts'
  * query to the cluster can show.
  */
 export function findNewGuests(before: LabRendering, { guests = {} }: LabRendering): PerHost<GuestCreationPlan> {
-  return Object.fromEntries(
-    Object.entries(guests).filter(([name, { existing }]) => existing !== true && !Object.hasOwn(before.hosts, name)),
-  )
+  return filterValues(guests, ({ existing }, name) => existing !== true && !Object.hasOwn(before.hosts, name))
 }
 
 /**
  * Whether a change adds the Proxmox VE configuration file of a guest in `guests`. That file is created with the guest.
  */
-export function isNewGuestConfig(
-  { path, kind }: FileChange,
-  guests: PerHost<Pick<GuestCreationPlan, 'vmid'>>,
-): boolean {
+export function isNewGuestConfig({ path, kind }: FileChange, guests: PerHost<GuestCreationPlan>): boolean {
   const vmid = parseGuestConfigPath(path)?.vmid
   return kind === 'new' && Object.values(guests).some((guest) => guest.vmid === vmid)
 }
@@ -41,12 +36,11 @@ export function createLookupOfGuestsNeededByWrites(
   const guestsByFile = new Map<string, string[]>()
   for (const [name, { namedIn = [] }] of Object.entries(guests))
     for (const file of namedIn) guestsByFile.set(file, [...(guestsByFile.get(file) ?? []), name])
+  const isGuest = (name: string) => Object.hasOwn(guests, name)
   const addDependencies = (names: readonly string[]) =>
-    unique(names.flatMap((name) => [...(guests[name]?.after ?? []), name])).filter((name) =>
-      Object.hasOwn(guests, name),
-    )
+    unique(names.flatMap((name) => [...(guests[name]?.after ?? []), name])).filter(isGuest)
   return (writes) => {
-    const written = writes.map(({ host }) => host).filter((host) => Object.hasOwn(guests, host))
+    const written = writes.map(({ host }) => host).filter(isGuest)
     if (guestsByFile.size === 0) return addDependencies(written)
     const others = writes.flatMap(({ changes }) => changes.flatMap(({ path }) => guestsByFile.get(path) ?? []))
     return addDependencies([...written, ...others])
@@ -58,10 +52,8 @@ export function createLookupOfGuestsNeededByWrites(
  * networks, and their other dependencies. A step that creates or changes a guest also needs the new
  * bridges of its node. The set is empty for any other step.
  */
-export function createNewGuestPrerequisiteLookup({
-  before,
-  after,
-}: PlannerModel): (draft: DraftStep) => ReadonlySet<Id> {
+export function createNewGuestPrerequisiteLookup(model: PlannerModel): (draft: DraftStep) => ReadonlySet<Id> {
+  const { before, after } = model
   const newGuests = findNewGuests(before.rendering, after.rendering)
   const newBridges = new Map(
     (after.rendering.guestBridges ?? [])

@@ -1,10 +1,10 @@
 /** Finds the steps whose crash watch can end as soon as the daemon proves that it has loaded its new files. */
 import type { Renderer } from '../../../../renderers/renderer.ts'
-import type { PlannerModel } from '../planner-model.ts'
+import { groupsOfMembers, type PlannerModel } from '../planner-model.ts'
 import type { ReloadedUnit } from '../rollout.ts'
 import { computeChangeSignature } from './change-signature.ts'
 import type { DraftStep } from './draft.ts'
-import { describePartActivation } from './part-activation.ts'
+import { describePartActivation } from './rollback.ts'
 
 /** From the router layer on, a bad change may show only after a protocol's timeout. */
 const eligibleLayers: readonly number[] = [1, 2]
@@ -25,10 +25,8 @@ export function findReloadChecks(
     for (const draft of drafts) {
       const reloaded = findReloadedUnit(model, draft, byService.get(draft.service))
       if (reloaded === null) continue
-      const groups = [...model.index.memberships(draft.ownMembers)].filter(({ member }) =>
-        draft.ownMembers.includes(member.id),
-      )
-      const key = JSON.stringify([groups[0]?.group.id, computeChangeSignature(model, draft)])
+      const [group] = groupsOfMembers(model, draft.ownMembers)
+      const key = JSON.stringify([group?.id, computeChangeSignature(model, draft)])
       const canaryWave = canaryWaves.get(key) ?? wave
       canaryWaves.set(key, canaryWave)
       if (canaryWave < wave) checks.set(draft, reloaded)

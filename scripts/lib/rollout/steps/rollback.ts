@@ -1,17 +1,21 @@
 /** Records, for each host that a rollout step writes to, what a rollback has to restore and what it cannot undo. */
-import { inferRollbackScope, type Renderer, type RollbackScope } from '../../../../renderers/renderer.ts'
+import {
+  inferRollbackScope,
+  type Renderer,
+  type RollbackScope,
+  type ChangedFile,
+  type Json,
+  type PartActivation,
+  type RolloutLayer,
+} from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { Step, StepChangesOnHost } from '../rollout.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
-import { describePartActivation } from './part-activation.ts'
+import type { Step, StepChangesOnHost, Rollout } from '../rollout.ts'
+import { unique, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
+import type { FileChange } from '../../bundle/file-change.ts'
 
 type Sides = { readonly before: LabRendering; readonly after: LabRendering }
 
-export function addRollbackScopesToSteps(
-  waves: readonly (readonly Step[])[],
-  sides: Sides,
-  renderers: readonly Renderer[],
-): readonly (readonly Step[])[] {
+export function addRollbackScopes(waves: Rollout['waves'], sides: Sides, renderers: readonly Renderer[]): Step[][] {
   const byService = new Map(renderers.map((renderer) => [renderer.service, renderer]))
   const annotate = ({ service, layer }: Step, write: StepChangesOnHost): StepChangesOnHost => {
     const renderer = byService.get(service)
@@ -25,21 +29,37 @@ export function addRollbackScopesToSteps(
  * Merges rollbacks into the `rollback` field of one write. Omits empty lists, and the field itself if nothing remains.
  */
 export function mergeRollbackScopes(all: readonly RollbackScope[]): Pick<StepChangesOnHost, 'rollback'> {
-  const state = unique(all.flatMap((item) => item.state ?? [])).toSorted()
-  const created = all.flatMap((item) => item.created ?? [])
-  const irreversible = unique(all.flatMap((item) => item.irreversible ?? []))
-  const nextBoot = all.flatMap((item) => item.nextBoot ?? [])
-  const rollback: RollbackScope = {
-    ...(state.length === 0 ? {} : { state }),
-    ...(created.length === 0 ? {} : { created }),
-    ...(all.some(({ rerun }) => rerun === true) ? { rerun: true } : {}),
-    ...(irreversible.length === 0 ? {} : { irreversible }),
-    ...(nextBoot.length === 0 ? {} : { nextBoot }),
-  }
+  const rollback: RollbackScope = omitUndefined({
+    state: unlessEmpty(unique(all.flatMap(({ state = [] }) => state)).toSorted()),
+    created: unlessEmpty(all.flatMap(({ created = [] }) => created)),
+    rerun: all.some(({ rerun }) => rerun === true) || undefined,
+    irreversible: unlessEmpty(unique(all.flatMap(({ irreversible = [] }) => irreversible))),
+    nextBoot: unlessEmpty(all.flatMap(({ nextBoot = [] }) => nextBoot)),
+  })
   return Object.keys(rollback).length === 0 ? {} : { rollback }
 }
 
 /** Lists what a rollback of these steps cannot undo, without duplicates. */
 export function listIrreversibleChanges(steps: readonly Pick<Step, 'writes'>[]): readonly string[] {
   return unique(steps.flatMap(({ writes }) => writes.flatMap(({ rollback }) => rollback?.irreversible ?? [])))
+}
+
+/** Describes a step's change on one host to its renderer. */
+export function describePartActivation(
+  { before, after }: Sides,
+  renderer: Renderer | undefined,
+  layer: RolloutLayer,
+  { host, acts, changes }: StepChangesOnHost,
+): PartActivation<Json> {
+  const files = changes.map((change) => changedFile(change, after))
+  const settings = ({ hosts }: LabRendering) => {
+    const service = hosts[host]?.services[renderer?.service ?? '']
+    return service !== undefined && service.version === renderer?.version ? service.settings : null
+  }
+  return { layer, acts, files, before: settings(before), after: settings(after) }
+}
+
+function changedFile({ path, kind, stays, contentAfter }: FileChange, { contents }: LabRendering): ChangedFile {
+  const text = () => (contents[contentAfter ?? ''] ?? []).filter((piece) => typeof piece === 'string').join('')
+  return { path, kind, text, ...(stays === undefined ? {} : { stays }) }
 }

@@ -3,10 +3,10 @@
  * communicate.
  */
 import type { Id, LockstepMove } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { RolloutPlanRefusal } from '../rollout.ts'
-import { unsafeChangeRefusal } from '../unsafe-change-refusal.ts'
+import { unsafeChangeRefusal } from '../refusals.ts'
 
 interface SecretUse {
   readonly host: string
@@ -25,7 +25,7 @@ export function findMultiHostSecretChangeRefusal(
   before: LabRendering,
   after: LabRendering,
   service: string,
-  moves: readonly LockstepMove[] = [],
+  moves: readonly LockstepMove[],
 ): RolloutPlanRefusal | null {
   for (const { id, firstUse, all } of findChangedSecrets(before, after, service)) {
     // A certificate can change one host at a time, because hosts present it only to clients and not to each other.
@@ -35,7 +35,11 @@ export function findMultiHostSecretChangeRefusal(
     const isLockstep = moves.some((move) =>
       all.every(({ host, part }) => part === move.part && Object.hasOwn(move.effects, host)),
     )
-    if (hosts.length > 1 && !isLockstep) return sharedSecretRefusal(service, id, firstUse, hosts)
+    if (hosts.length < 2 || isLockstep) continue
+    const names = hosts.toSorted().join(', ')
+    const why = `the secret ${id}, which ${names} share, has changed, and hosts with the old value cannot communicate with hosts that have the new one`
+    const manual = `If the secret was only re-encrypted, restore the old ciphertext. Changing it interrupts ${service}: put the new value on ${names} manually, restart ${service} on all of them at once, then run: quorate deploy --adopt --apply`
+    return unsafeChangeRefusal({ ...firstUse, service }, why, manual)
   }
   return null
 }
@@ -59,7 +63,7 @@ interface ChangedSecret {
 function findChangedSecrets(before: LabRendering, after: LabRendering, service: string): readonly ChangedSecret[] {
   const old = secretUses(before, service)
   const next = secretUses(after, service)
-  return [...next.keys()].toSorted(compareStringsByCodeUnit).flatMap((id) => {
+  return [...next.keys()].toSorted().flatMap((id) => {
     const [oldUses = [], newUses = []] = [old.get(id), next.get(id)]
     const firstUse = newUses.find(({ host, fingerprint }) =>
       oldUses.some((use) => use.host === host && use.fingerprint !== fingerprint),
@@ -80,16 +84,4 @@ function secretUses(rendering: LabRendering, service: string): ReadonlyMap<Id, r
     }
   }
   return found
-}
-
-function sharedSecretRefusal(
-  service: string,
-  id: Id,
-  { host, part }: SecretUse,
-  hosts: readonly string[],
-): RolloutPlanRefusal {
-  const names = hosts.toSorted(compareStringsByCodeUnit).join(', ')
-  const why = `the secret ${id}, which ${names} share, has changed, and hosts with the old value cannot communicate with hosts that have the new one`
-  const manual = `If the secret was only re-encrypted, restore the old ciphertext. Changing it interrupts ${service}: put the new value on ${names} manually, restart ${service} on all of them at once, then run: quorate deploy --adopt --apply`
-  return unsafeChangeRefusal(service, part, host, why, manual)
 }

@@ -1,17 +1,13 @@
 /** Determines how a service moves from its old settings to its new ones. */
-import type { Json, PerHost, Renderer, RolloutTransition } from '../../../../renderers/renderer.ts'
+import type { Json, PerHost, Renderer } from '../../../../renderers/renderer.ts'
 import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
 import { sortedEntries } from '../../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { PlannerOptions } from '../planner-options.ts'
 import { changedSecretIds } from './shared-secret.ts'
+import type { PlannedTransition } from './draft.ts'
 
-/**
- * The kind "unexplained" means that the settings do not explain the difference between the files. Hosts then change one at a
- * time, with the actions that the changed files declare. `reason` is a clause that can start a
- * sentence.
- */
-export type PlannedTransition = RolloutTransition | { readonly kind: 'unexplained'; readonly reason: string }
+type LiveGuestSettings = NonNullable<PlannerOptions['liveGuestSettings']>
 
 /**
  * Falls back to the effects that the changed files declare if the service's renderer no longer exists, or if either
@@ -23,7 +19,7 @@ export function resolveTransition(
   service: string,
   renderers: readonly Renderer[],
   lost: readonly string[],
-  live: PlannerOptions['liveGuestSettings'] = {},
+  live: LiveGuestSettings = {},
 ): PlannedTransition {
   const renderer = renderers.find((candidate) => candidate.service === service)
   if (renderer === undefined) return { kind: 'rolling' }
@@ -33,13 +29,8 @@ export function resolveTransition(
   if (versions.some((version) => version !== renderer.version))
     return { kind: 'unexplained', reason: `${service} was rendered by another version of quorate` }
   const found = hostsWithAsFoundChanges(before, after, service)
-  const transition = renderer.transition(
-    old.settings,
-    next.settings,
-    changedSecretIds(before, after, service),
-    found,
-    live,
-  )
+  const secrets = changedSecretIds(before, after, service)
+  const transition = renderer.transition(old.settings, next.settings, secrets, found, live)
   if (found.size === 0 || transition.kind !== 'rolling') return transition
   return { kind: 'unexplained', reason: `${service} has as-found files` }
 }
@@ -48,22 +39,20 @@ export function resolveTransition(
  * The live settings for a plan that has not asked the nodes. A VM that quorate creates without a cloud-init drive is
  * taken to have only its deployed lines, so that the plan, like the deployment, does not reboot it for a new address.
  */
-export function assumeGuestsWithoutCloudInit(
-  before: LabRendering,
-  after: LabRendering,
-): NonNullable<PlannerOptions['liveGuestSettings']> {
-  const vms = Object.values(after.guests ?? {}).filter(({ lacksCloudInit }) => lacksCloudInit === true)
+export function assumeGuestsWithoutCloudInit(before: LabRendering, after: LabRendering): LiveGuestSettings {
   const findConfig = ({ hosts }: LabRendering, vmid: number) =>
     Object.values(hosts)
       .flatMap(({ parts }) => parts.flatMap(({ files }) => files))
       .find(({ path }) => isConfigOfGuest(path, vmid))
-  return Object.fromEntries(
-    vms.flatMap(({ vmid }) => {
-      const [old, next] = [findConfig(before, vmid), findConfig(after, vmid)]
-      const lines = Object.values(old?.entries ?? {}).map((line) => line.replace(/\n$/, ''))
-      return old === undefined || next === undefined || old.content === next.content ? [] : [[next.path, lines]]
-    }),
-  )
+  const live: Record<string, string[]> = {}
+  for (const { vmid, lacksCloudInit } of Object.values(after.guests ?? {})) {
+    if (lacksCloudInit !== true) continue
+    const old = findConfig(before, vmid)
+    const next = findConfig(after, vmid)
+    if (old === undefined || next === undefined || old.content === next.content) continue
+    live[next.path] = Object.values(old.entries ?? {}).map((line) => line.replace(/\n$/, ''))
+  }
+  return live
 }
 
 /**

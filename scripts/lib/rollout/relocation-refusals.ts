@@ -1,11 +1,33 @@
-/** Checks the restarts that moving or renaming a guest needs against the minimums of the groups. */
+/** Refuses to move or rename a guest if its services or the minimums of its groups do not allow that. */
+import type { PerHost, Renderer } from '../../../renderers/renderer.ts'
 import type { GuestRenames } from '../bundle/guests/guest-renames.ts'
+import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { findRestartBlocker } from '../bundle/guests/storage-dependants.ts'
 import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
-import type { LabRendering } from '../bundle/rendering.ts'
-import { acceptOutageHint } from './refusals.ts'
 import type { RolloutPlanRefusal } from './rollout.ts'
+import { unsafeChangeRefusal, acceptOutageHint } from './refusals.ts'
 import { createHostDowntimeModel } from './safety/host-downtime.ts'
+
+/**
+ * Refuses to rename guests that run a service which identifies its members by name. `deployed` is keyed by the new
+ * names.
+ */
+export function findGuestRenameRefusals(
+  renames: GuestRenames,
+  deployed: PerHost<HostConfigBundle>,
+  renderers: readonly Renderer[],
+): readonly RolloutPlanRefusal[] {
+  const refusals: RolloutPlanRefusal[] = []
+  for (const [old, name] of renames) {
+    for (const { service, hasNamedMembers } of renderers) {
+      if (hasNamedMembers !== true || deployed[name]?.services[service] === undefined) continue
+      const why = `${old} cannot be renamed to ${name}, because ${service} identifies its members by name`
+      const manual = `keep guests/${old}.yaml; or add a guest with another VMID, deploy, and then remove ${old}`
+      refusals.push(unsafeChangeRefusal({ service, part: service, host: name }, why, manual))
+    }
+  }
+  return refusals
+}
 
 /** A container restarts to migrate, and a managed VM reboots to get its new name. `before` uses the new names. */
 export function findGuestRestartRefusals(
