@@ -22,7 +22,7 @@ import { inspectHaState } from '../lib/hosts/state/inspect.ts'
 import { listDebianReleases } from '../lib/procedures/upkeep/migration-targets.ts'
 import { asFailure, FailureError, usageError, type ExitCode } from '../lib/failure.ts'
 import { formatMaintenanceReport, type MaintenanceReport } from '../lib/review/text/maintenance-text.ts'
-import { createGroupHealthCheck } from '../lib/engine/step/group-health-check.ts'
+import { createGroupHealthCheck } from '../lib/engine/step/soak.ts'
 import { printResult } from '../cli/print-result.ts'
 
 export interface MaintenanceCommandOptions extends ProcedureOptions {

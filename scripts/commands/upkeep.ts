@@ -14,7 +14,7 @@ import { formatHostUpdateRunOutcome } from '../lib/review/text/upkeep-text.ts'
 import { findHostsThisProcessDependsOn, sshConnectorAndClock } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { parseTimeLimit, type TimeLimitOptions } from '../cli/time-limit.ts'
-import { createGroupHealthCheck } from '../lib/engine/step/group-health-check.ts'
+import { createGroupHealthCheck } from '../lib/engine/step/soak.ts'
 import { printJsonLine, printResult } from '../cli/print-result.ts'
 
 type UpkeepOptionNames =

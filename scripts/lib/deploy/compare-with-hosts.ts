@@ -25,7 +25,7 @@ import {
 import type { LabFacts } from '../hosts/state/facts.ts'
 import { rebuildDeployedStateFromManifests, refreshServicePartRemovalRules } from '../hosts/state/deployed-rendering.ts'
 import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
-import { findCompletedManualServiceChanges } from '../engine/step/manual-transitions.ts'
+import { findCompletedManualServiceChanges } from '../engine/plan-or-refuse.ts'
 import type { DeploymentRun } from '../engine/run.ts'
 import { mapValues } from '../../../renderers/shared/collections.ts'
 

@@ -4,16 +4,20 @@ import type { DeployOutcome } from '../engine/outcome.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { recordFailedSteps } from '../engine/after-failure/failed-files.ts'
 import { exitInfoForPendingManualSteps } from '../engine/exit-code.ts'
-import { withDeploymentRun, type DeploymentRun, type LockedDeploymentRun } from '../engine/run.ts'
+import {
+  withDeploymentRun,
+  reportDeploymentWarningsOnce,
+  type DeploymentRun,
+  type LockedDeploymentRun,
+} from '../engine/run.ts'
 import { trackDeploymentTimeByActivity } from '../engine/time-spent.ts'
 import { refused, FailureError } from '../failure.ts'
 import { readStoppedDependants } from '../proxmox/guests/dependants.ts'
-import { inspectAfterKilledRun } from '../engine/after-failure/wait-for-killed-run.ts'
+import { inspectAfterKilledRun } from '../engine/after-failure/killed-run.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import { refuseStartedGuests } from '../engine/stopped-guests.ts'
 import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import type { Rollout } from '../rollout/rollout.ts'
-import { reportDeploymentWarningsOnce } from '../engine/report-warnings.ts'
 import { executePlan, prepareRollout, resumeEarlierRuns, toRunFailure } from './execute-run.ts'
 import { buildDeploymentOutcome, estimateRemainingRun } from './outcome.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'

@@ -10,8 +10,7 @@ import {
   listHostsDownForMaintenance,
   listOpenWork,
 } from '../hosts/open-work/list.ts'
-import { reportDeploymentWarningsOnce } from '../engine/report-warnings.ts'
-import type { DeploymentRun } from '../engine/run.ts'
+import { reportDeploymentWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
 import { refused } from '../failure.ts'
 import { listBackups } from '../proxmox/backups.ts'

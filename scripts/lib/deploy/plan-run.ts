@@ -2,7 +2,7 @@
 import { loadHostKeyPairs } from '../engine/step/files/generated-keys.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
 import type { DeployOperation, OperationKind, ResumeInput, ResumeOperation } from '../engine/operation-kind.ts'
-import { findStaleHostManifests, isHostManifestUpToDate } from '../engine/record-manifests.ts'
+import { findStaleHostManifests, isHostManifestUpToDate } from '../engine/host-records.ts'
 import type { LabFacts, HostFacts } from '../hosts/state/facts.ts'
 import type { DeploymentRun } from '../engine/run.ts'
 import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'

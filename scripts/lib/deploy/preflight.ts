@@ -15,13 +15,15 @@ import { refuseDisabledAdoptedUnits } from '../hosts/state/adopted.ts'
 import { rebuildDeployedStateFromManifests } from '../hosts/state/deployed-rendering.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
-import { refuseLoginsThatSshdWouldReject } from '../engine/step/sshd-prerequisites.ts'
-import { refuseUnreachableNewSshEndpoints, refuseEndpointsWithoutPinnedKeys } from '../engine/step/verify-ssh-access.ts'
+import {
+  refuseLoginsThatSshdWouldReject,
+  refuseUnreachableNewSshEndpoints,
+  refuseEndpointsWithoutPinnedKeys,
+} from '../engine/step/access/deployer-logins.ts'
 import { refuseStepsThatCephCannotSpare } from '../engine/ceph-gate.ts'
 import type { RolloutPlannerInput } from '../engine/plan-or-refuse.ts'
-import type { DeploymentRun } from '../engine/run.ts'
+import { reportDeploymentWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import { refuseLockstepWithoutStoppedGuests } from '../engine/stopped-guests.ts'
-import { reportDeploymentWarningsOnce } from '../engine/report-warnings.ts'
 import { listOpenWork } from '../hosts/open-work/list.ts'
 import { refuseOpenWork, type ChangingCommand } from '../hosts/open-work/rules.ts'
 import { refused } from '../failure.ts'

@@ -10,8 +10,7 @@ import { findCephFootprint, findCephNodesTouchedByStep } from '../proxmox/ceph/t
 import { refuseIfStopped } from '../hosts/stop.ts'
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import type { RolloutState } from './step/rollout-state.ts'
-import { reportDeploymentWarningsOnce } from './report-warnings.ts'
-import type { DeploymentRun, LockedDeploymentRun } from './run.ts'
+import { reportDeploymentWarningsOnce, type DeploymentRun, type LockedDeploymentRun } from './run.ts'
 
 /** How long a step waits for Ceph to recover from an earlier one. Proxmox VE's own rolling restart waits as long. */
 const recoverySeconds = 600
@@ -22,13 +21,7 @@ const firstStepSeconds = 45
  * Runs before the first step. Warns if the lab describes Ceph wrongly, and throws a FailureError (exit 4) if Ceph cannot
  * spare the nodes of one of the steps.
  */
-export async function refuseStepsThatCephCannotSpare(
-  run: Pick<
-    DeploymentRun,
-    'progress' | 'target' | 'renderers' | 'acceptOutage' | 'acceptCephCheck' | 'isRollback' | 'report' | 'session'
-  >,
-  state: RolloutState,
-): Promise<void> {
+export async function refuseStepsThatCephCannotSpare(run: DeploymentRun, state: RolloutState): Promise<void> {
   const nodes = listCephCandidates(run.target, state.facts)
   const reading = await readCephCluster(run.session, nodes)
   run.progress.ceph = reading
@@ -88,31 +81,18 @@ export function createCephStepScheduler(run: LockedDeploymentRun, state: Rollout
   }
 }
 
-function createTouchedNodeFinder(
-  run: Pick<DeploymentRun, 'target' | 'renderers'>,
-  state: RolloutState,
-  reading: CephReading,
-) {
+function createTouchedNodeFinder(run: DeploymentRun, state: RolloutState, reading: CephReading) {
   const footprint = findCephFootprint(reading, listCephCandidates(run.target, state.facts), run.target)
   return (step: MergedRolloutStep) =>
     findCephNodesTouchedByStep(step, footprint, { target: state.target, renderers: run.renderers })
 }
 
-function acceptance({
-  acceptOutage,
-  acceptCephCheck = [],
-  target,
-}: Pick<DeploymentRun, 'target' | 'acceptOutage' | 'acceptCephCheck'>): CephAcceptance {
-  return {
-    acceptOutage,
-    acceptedChecks: [...acceptCephCheck, ...(findDeclaredCephCluster(target)?.acceptedChecks ?? [])],
-  }
+function acceptance({ acceptOutage, acceptCephCheck = [], target }: DeploymentRun): CephAcceptance {
+  const declared = findDeclaredCephCluster(target)?.acceptedChecks ?? []
+  return { acceptOutage, acceptedChecks: [...acceptCephCheck, ...declared] }
 }
 
-function reportDifferencesFromLab(
-  run: Pick<DeploymentRun, 'progress' | 'target' | 'report'>,
-  reading: CephReading,
-): void {
+function reportDifferencesFromLab(run: DeploymentRun, reading: CephReading): void {
   const { warnings, snippets } = compareCephWithLab(reading, run.target)
   reportDeploymentWarningsOnce(run, warnings)
   const { progress } = run

@@ -9,8 +9,7 @@ import type { Failure } from '../failure.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import type { RunFailureWithExitCode } from './outcome.ts'
 import type { RolloutState } from './step/rollout-state.ts'
-import { exitStatusForHaLeftDisarmed } from './step/proxmox-ha/disarm.ts'
-import type { RolloutStepResult } from './step/step-result.ts'
+import type { RolloutStepResult, FailedStepResult } from './step/step-result.ts'
 import type { DeploymentRunProgress } from './run.ts'
 
 export interface RolloutFailure {
@@ -25,30 +24,34 @@ export interface RolloutFailure {
 export function stepResultToRolloutFailure(step: MergedRolloutStep, result: RolloutStepResult): RolloutFailure {
   const runFailure = result.kind === 'confirmed' ? null : stepExitInfo(step, result)
   if (result.ha?.kind !== 'disarmed') return { step: step.id, runFailure: runFailure as RunFailureWithExitCode }
-  return { step: step.id, ...exitStatusForHaLeftDisarmed(step, runFailure, result.ha.failure) }
+  // If HA is left disarmed, an administrator must check first, whatever the step's result.
+  const failure = describeHaLeftDisarmed(step.id, result.ha.failure, runFailure?.failure)
+  const rollbackBlocker = 'nothing else is changed until HA is known to be armed'
+  return { step: step.id, runFailure: { failure, exit: 4 }, rollbackBlocker }
 }
 
-function stepExitInfo(
-  { ids, parts, writes }: MergedRolloutStep,
-  result: Exclude<RolloutStepResult, { readonly kind: 'confirmed' }>,
-): RunFailureWithExitCode {
-  const where = `${inflect(ids, 'step')} ${ids.join(', ')}, ${parts.join(', ')} on ${writes.map(({ host }) => host).join(', ')}`
-  if (result.kind === 'not-started') {
-    const failure: Failure = {
-      code: result.code,
-      what: result.why,
-      where,
-      now: 'the step was not started',
-      next: result.next,
-    }
-    return { failure, exit: result.exit }
+function describeHaLeftDisarmed(step: number, haFailure: Failure, stepFailure: Failure | undefined): Failure {
+  if (stepFailure === undefined) return { ...haFailure, now: `step ${step} is confirmed; ${haFailure.now}` }
+  return {
+    code: haFailure.code,
+    what: `${stepFailure.what}; in addition, ${haFailure.what}`,
+    where: stepFailure.where,
+    now: `${stepFailure.now}; ${haFailure.now}`,
+    next: `${haFailure.next}; then: ${stepFailure.next}`,
   }
-  const isRolledBack = Object.values(result.hosts).every(({ state }) => state === 'reverted')
+}
+
+function stepExitInfo({ ids, parts, writes }: MergedRolloutStep, result: FailedStepResult): RunFailureWithExitCode {
+  const where = `${inflect(ids, 'step')} ${ids.join(', ')}, ${parts.join(', ')} on ${writes.map(({ host }) => host).join(', ')}`
+  const cause = { code: result.code, what: result.why, where }
+  if (result.kind === 'not-started')
+    return { failure: { ...cause, now: 'the step was not started', next: result.next }, exit: result.exit }
   const now = [
     ...Object.entries(result.hosts).map(([host, { detail }]) => `${host}: ${detail}`),
     ...listIrreversibleChanges([{ writes }]).map((what) => `the rollback does not undo ${what}`),
   ]
   const unresolved = Object.keys(result.hosts).filter((host) => result.hosts[host]?.state !== 'reverted')
+  const isRolledBack = unresolved.length === 0
   const remedy =
     result.code === 'host-too-slow'
       ? 'give the step more time, or wait until the host is less busy'
@@ -61,17 +64,13 @@ function stepExitInfo(
     ? `${adviseOnFailedActions(toCheck)}${advice}`
     : `check ${unresolved.join(', ')}, then deploy again; quorate first finishes any pending work there`
   // The failure's `code` says why the step failed. The exit code says whether the step's rollback worked.
-  return {
-    failure: { code: result.code, what: result.why, where, now: now.join('; '), next },
-    exit: isRolledBack && toCheck.length === 0 ? 3 : 4,
-  }
+  return { failure: { ...cause, now: now.join('; '), next }, exit: isRolledBack && toCheck.length === 0 ? 3 : 4 }
 }
 
 /** The start of the advice if something that used to work failed in a rollback. Empty without `hosts`. */
 export function adviseOnFailedActions(hosts: readonly string[]): string {
-  return hosts.length === 0
-    ? ''
-    : `check what failed in the rollback on ${hosts.join(', ')}, because it used to work (it does not block a deployment); `
+  if (hosts.length === 0) return ''
+  return `check what failed in the rollback on ${hosts.join(', ')}, because it used to work (it does not block a deployment); `
 }
 
 /** Adds the steps that ran concurrently with the first failed step and were also rolled back. */
@@ -112,6 +111,6 @@ export function appendStatus({ failure, exit }: RunFailureWithExitCode, status: 
 }
 
 /** Appends `status` and sets exit code 4, because changes remain that an administrator must check. */
-export function requireAdminCheck({ failure }: RunFailureWithExitCode, status: string): RunFailureWithExitCode {
-  return { failure: { ...failure, now: `${failure.now}; ${status}` }, exit: 4 }
+export function requireAdminCheck(runFailure: RunFailureWithExitCode, status: string): RunFailureWithExitCode {
+  return { ...appendStatus(runFailure, status), exit: 4 }
 }

@@ -1,3 +1,4 @@
+/** Runs the planner with what only the hosts can tell, and turns its refusals into a failure. */
 import type { FileChange } from '../bundle/file-change.ts'
 import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
@@ -10,7 +11,11 @@ import { adviseToStart } from '../proxmox/guests/stopped-guests.ts'
 import { pmxcfsInstanceIdsByHost } from '../hosts/state/pmxcfs-sharing.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
+import { resolveTransition } from '../rollout/steps/transition.ts'
+import { runProbesAndListFailures } from '../hosts/probe.ts'
+import type { Session } from '../hosts/session.ts'
 import type { DeploymentRun } from './run.ts'
+import type { DeployRequest } from './request.ts'
 
 export interface RolloutPlannerInput {
   /** `before` and `after` both include the services that run on the hosts without being managed yet. */
@@ -19,16 +24,7 @@ export interface RolloutPlannerInput {
   readonly changes: readonly FileChange[]
   /** What the planner can only learn from the hosts. */
   readonly observed: Required<Pick<PlannerOptions, 'pmxcfsByHost' | 'stoppedGuests'>> &
-    Pick<
-      PlannerOptions,
-      | 'completedManualServices'
-      | 'existingHosts'
-      | 'liveGuestSettings'
-      | 'failedParts'
-      | 'unfinishedGuests'
-      | 'partsAwaitingPackages'
-      | 'undoneSteps'
-    >
+    Omit<PlannerOptions, 'last' | 'lost' | 'acceptOutage' | 'postponeRestarts'>
 }
 
 type PlanningRun = Pick<DeploymentRun, 'renderers' | 'without' | 'acceptOutage' | 'postponeRestarts' | 'deployLast'>
@@ -73,4 +69,29 @@ function describeAlternatives(refusals: readonly RolloutPlanRefusal[]): string {
   const acceptAllHint = acceptAllOutagesHint(refusals)
   if (acceptAllHint === null) return alternatives.join('; or ')
   return [...alternatives.filter((text) => !text.includes('--accept-outage')), acceptAllHint].join('; or ')
+}
+
+/**
+ * Returns the services that an administrator has finished changing by hand from `before` to `after`. The probe must
+ * pass on every host that has the service, stays in the lab and was not declared lost. An unreachable host counts as
+ * not done. Nothing is written.
+ */
+export async function findCompletedManualServiceChanges(
+  session: Session,
+  before: LabRendering,
+  after: LabRendering,
+  { renderers, without }: Pick<DeployRequest, 'renderers' | 'without'>,
+): Promise<readonly string[]> {
+  const checks = renderers.map(async ({ service }) => {
+    const hasService = ({ hosts }: LabRendering, host: string) => hosts[host]?.services[service] !== undefined
+    const hosts = Object.keys(before.hosts).filter(
+      (host) => hasService(before, host) && hasService(after, host) && !without.includes(host),
+    )
+    if (hosts.length === 0) return []
+    const transition = resolveTransition(before, after, service, renderers, without)
+    if (transition.kind !== 'by-hand') return []
+    const faults = await Promise.all(hosts.map((host) => runProbesAndListFailures(host, session, [transition.done])))
+    return faults.every((hostFailures) => hostFailures.length === 0) ? [service] : []
+  })
+  return (await Promise.all(checks)).flat()
 }

@@ -4,19 +4,20 @@ import type { CephReading } from '../proxmox/ceph/read-cluster.ts'
 import { collectChecks, type CollectedChecks } from '../hosts/operations/checks.ts'
 import type { OperationDescription } from '../hosts/operations/operation.ts'
 import { createOperationRunner, type OperationRunner } from '../hosts/operations/runner.ts'
-import type { DeployOutcome } from './outcome.ts'
 import type { PackageInstallResult } from '../hosts/packages/install-packages.ts'
 import type { StoppedGuestWithChanges } from '../proxmox/guests/pending-changes.ts'
-import type { DeployRequest } from './request.ts'
 import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
 import type { AdoptedExistingFile } from '../hosts/state/adopted.ts'
 import type { ManualFileEditDiff } from '../hosts/state/manual-edits.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
-import type { RolloutStepResult } from './step/step-result.ts'
-import type { RolloutStepContext } from './step/context.ts'
 import { refuseIfStopped } from '../hosts/stop.ts'
 import type { LeasedHosts } from '../hosts/lease/with-lease.ts'
 import { withHosts, type Hosts } from '../hosts/hosts.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
+import type { DeployOutcome } from './outcome.ts'
+import type { DeployRequest } from './request.ts'
+import type { RolloutStepContext } from './step/context.ts'
+import type { StepResults } from './step/step-result.ts'
 
 export interface DeploymentRun extends DeployRequest, Hosts, RolloutStepContext {
   readonly progress: DeploymentRunProgress
@@ -65,8 +66,7 @@ export interface DeploymentRunProgress {
   postponedRelocations?: Map<string, string>
   /** The packages that this run has installed. */
   readonly installed: PackageInstallResult[]
-  /** The result of each step, by step id. */
-  readonly stepResults: Map<number, RolloutStepResult>
+  readonly stepResults: StepResults
   /** The rollback result of each confirmed step, by step id. */
   readonly rollbackResults: Map<number, 'reverted' | 'unknown'>
   /** The hosts on which quorate updated its own records outside of a rollout step. */
@@ -93,4 +93,15 @@ export function withDeploymentRun<T>(request: DeployRequest, work: (run: Deploym
 /** These operations run even after a stop, because they start guests again or record what the steps have done. */
 function isWindingUp({ when, isRoutine }: OperationDescription): boolean {
   return when === 'after-step' || when === 'after-rollback' || (when === 'after-rollout' && isRoutine === true)
+}
+
+/** Prints warnings and adds them to the outcome. Each warning is reported once, although a run repeats its checks. */
+export function reportDeploymentWarningsOnce(
+  { progress, report }: Pick<DeploymentRun, 'progress' | 'report'>,
+  warnings: readonly string[],
+): void {
+  const reported = progress.notices?.warnings ?? []
+  const fresh = unique(warnings).filter((warning) => !reported.includes(warning))
+  for (const detail of fresh) report({ kind: 'warning', detail })
+  if (fresh.length > 0) progress.notices = { ...progress.notices, warnings: [...reported, ...fresh] }
 }

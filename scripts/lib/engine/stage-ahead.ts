@@ -7,11 +7,11 @@ import pLimit from 'p-limit'
 import type { MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
+import type { Session } from '../hosts/session.ts'
 import type { RolloutState } from './step/rollout-state.ts'
 import { prepareRolloutStep, type PreparedRolloutStep } from './step/job.ts'
-import { validateStepFilesOnAllHosts, discardStagedFiles, stageStepFiles } from './step/files/stage-step.ts'
+import { discardStagedFiles, stageStepFiles, validateStepFiles } from './step/files/stage-step.ts'
 import type { ValidationResult } from './step/files/validate.ts'
-import type { LockedDeploymentRun } from './run.ts'
 
 export interface NextStepFileUploader {
   /**
@@ -36,17 +36,15 @@ interface PrestagedStep {
 /** The number of steps that are prestaged at the same time. */
 const maxConcurrentSteps = 16
 
-export function createNextStepFileUploader(
-  run: Pick<LockedDeploymentRun, 'clock' | 'report' | 'session' | 'onSoakStart' | 'ceph' | 'timer'>,
-): NextStepFileUploader {
+export function createNextStepFileUploader(session: Session): NextStepFileUploader {
   const limit = pLimit(maxConcurrentSteps)
   const prestaged = new Map<number, Promise<PrestagedStep | null>>()
   let discarding: Promise<unknown> = Promise.resolve()
   const prestage = async (state: RolloutState, step: MergedRolloutStep): Promise<PrestagedStep | null> => {
     // Errors are ignored here, because the step retries when it runs and reports them then.
-    const job = await prepareRolloutStep(run.session, state, step).catch(() => null)
+    const job = await prepareRolloutStep(session, state, step).catch(() => null)
     if (job === null || !areFilesNewOrIntact(state, job)) return null
-    const checked = stageStepFiles(run, job).then(() => validateStepFilesOnAllHosts(run, job))
+    const checked = stageStepFiles(session, job).then(() => validateStepFiles(session, job))
     return { job, validation: await checked.catch(() => null) }
   }
   return {
@@ -66,7 +64,7 @@ export function createNextStepFileUploader(
       const found = (await entry) ?? null
       if (found === null) return job
       if (found.validation !== null && hasSameStaging(found.job, job)) return { ...job, validation: found.validation }
-      await discardStagedFiles(run, found.job.stages)
+      await discardStagedFiles(session, found.job.stages)
       return job
     },
     async discardUnused() {
@@ -74,7 +72,7 @@ export function createNextStepFileUploader(
       prestaged.clear()
       const discarded = mapConcurrently(unused, async (entry) => {
         const found = await entry
-        if (found !== null) await discardStagedFiles(run, found.job.stages)
+        if (found !== null) await discardStagedFiles(session, found.job.stages)
       })
       discarding = Promise.all([discarding, discarded])
       await discarding

@@ -21,12 +21,8 @@ export async function skipStoppedGuests(
   const mayInterrupt = () =>
     findOutdatedFiles(facts, target).some(({ host }) => facts.has(host)) ||
     findRenamedOrMovedGuests(facts, target).length > 0
-  const found = await findStoppedGuests(
-    session,
-    target,
-    inspection,
-    members.length > 0 && mayInterrupt() ? members : [],
-  )
+  const toQuery = members.length > 0 && mayInterrupt() ? members : []
+  const found = await findStoppedGuests(session, target, inspection, toQuery)
   progress.stoppedGuests = await listPendingChanges(session, run, found)
   return found
 }

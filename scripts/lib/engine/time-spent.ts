@@ -17,7 +17,7 @@ type Activity = (typeof activities)[number]
 export interface DeploymentTimeBreakdown {
   /** Records the time and forwards every event. */
   readonly report: DeployEventListener
-  /** For example "54 s: 4 s to look and plan, 36 s to watch what changed, 14 s for the rest". */
+  /** For example "54 s: 4 s to inspect and plan, 36 s to monitor changes, 14 s for the rest". */
   text(): string
 }
 

@@ -3,27 +3,33 @@
  * after the first failure, or once the run has to stop.
  */
 import pLimit from 'p-limit'
-import { FailureError } from '../failure.ts'
-import { type MergedRolloutStep, mergeSameHostStepsInWave } from '../rollout/steps/merge-steps.ts'
+import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import { retryOnConcurrentWrite } from './step/files/concurrent-writes.ts'
-import { createNextStepFileUploader, type NextStepFileUploader } from './stage-ahead.ts'
 import type { StepSequence } from '../rollout/ordering/step-sequences.ts'
 import type { CephStepGuard } from '../proxmox/ceph/step-guard.ts'
-import { areBatchGroupsHealthy } from './batch-health.ts'
+import type { DeployEvent } from '../hosts/event.ts'
+import { findStopReason, isStop, refuseIfStopped } from '../hosts/stop.ts'
+import { describeUnhealthyGroup, probeAvailabilityGroupHealth } from '../hosts/groups/group-health.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
+import { asFailure } from '../failure.ts'
+import { retryOnConcurrentWrite } from './step/files/concurrent-writes.ts'
+import { createNextStepFileUploader, type NextStepFileUploader } from './stage-ahead.ts'
 import { createCephStepScheduler } from './ceph-gate.ts'
 import { isQuorumAtRisk } from './step/deadline.ts'
 import { prepareRolloutStep } from './step/job.ts'
-import type { DeployEvent } from '../hosts/event.ts'
-import type { LockedDeploymentRun } from './run.ts'
-import { warnOfFailedActions } from './after-failure/failed-actions.ts'
-import { createStepLimit, maxBusySteps } from './step-limit.ts'
-import { findStopReason, isStop, refuseIfStopped } from '../hosts/stop.ts'
+import { buildGroupSpecs } from './step/group-specs.ts'
+import { reportDeploymentWarningsOnce, type LockedDeploymentRun } from './run.ts'
 import { executeRolloutStep } from './step/step.ts'
 import { markRolloutStepConfirmed, type RolloutState } from './step/rollout-state.ts'
-import type { RolloutStepResult } from './step/step-result.ts'
-import type { StepWrapper } from './restart-storage-server.ts'
+import { toNotStarted, type RolloutStepResult, type HostActionFailure } from './step/step-result.ts'
+import type { StepWrapper } from './storage-dependants.ts'
 import { stepResultToRolloutFailure, addConcurrentStepFailures, type RolloutFailure } from './exit-code.ts'
+import type { RolloutStepContext } from './step/context.ts'
+
+/** The number of steps that upload, activate or wait for their daemons. */
+export const maxBusySteps = 16
+/** This limit includes the steps that are only being watched, which takes one call every few seconds. */
+const maxRunningSteps = 64
 
 /**
  * Returns null on success. Records each step's result in the run's progress. `beforeStep` provides what the step needs,
@@ -45,7 +51,7 @@ export async function executeRollout(
     ...(await beforeStep(step)),
     confirmedParts: current.confirmedParts,
   })
-  const prestager = createNextStepFileUploader(run)
+  const prestager = createNextStepFileUploader(run.session)
   let failed: RolloutFailure | null = null
   let hasThrown = false
   // A step that fails while the run is stopping matters more than the stop.
@@ -70,18 +76,14 @@ export async function executeRollout(
       if (event.kind === 'phase' && event.phase === 'activated') onActivated()
       run.report(event)
     }
+    const context = { ...run, report, onSoakStart, ...(ceph !== undefined && { ceph }) }
     const execute = () =>
-      wrapStep(step, current, (inner) =>
-        runStepWithRetry({ ...run, report, onSoakStart, ...(ceph !== undefined && { ceph }) }, inner, prestager, () =>
-          prepareState(step, current),
-        ),
-      )
-    const { result, runFailure } = await (isQuorumAtRisk(step) ? quorumRiskLimit(execute) : execute()).catch(
-      (error: unknown) => {
-        hasThrown = true
-        throw error
-      },
-    )
+      wrapStep(step, current, (inner) => runStepWithRetry(context, inner, prestager, () => prepareState(step, current)))
+    const running = isQuorumAtRisk(step) ? quorumRiskLimit(execute) : execute()
+    const { result, runFailure } = await running.catch((error: unknown) => {
+      hasThrown = true
+      throw error
+    })
     for (const id of step.ids) run.progress.stepResults.set(id, result)
     if (result.kind === 'confirmed') warnOfFailedActions(run, result.failures)
     if (result.ha?.kind === 'disarmed' || result.kind !== 'confirmed')
@@ -107,12 +109,9 @@ export async function executeRollout(
       const before = current
       const steps = mergeSameHostStepsInWave(wave)
       const prestageNextWave = () => {
-        if (failed === null && findStopReason(run) === null)
-          prestager.prestage(
-            steps.reduce(markRolloutStepConfirmed, before),
-            steps,
-            mergeSameHostStepsInWave(waves[index + 1] ?? []),
-          )
+        if (failed !== null || findStopReason(run) !== null) return
+        const next = mergeSameHostStepsInWave(waves[index + 1] ?? [])
+        prestager.prestage(steps.reduce(markRolloutStepConfirmed, before), steps, next)
       }
       const isBatchSafe = failed !== null || (await areBatchGroupsHealthy(run, before, steps))
       const oneAtATime = pLimit(1)
@@ -123,8 +122,7 @@ export async function executeRollout(
       })
     }
   }
-  // If one sequence throws, the others still finish before the deployment lease
-  // is released.
+  // If one sequence throws, the others still finish before the deployment lease is released.
   try {
     await mapConcurrently(state.sequences, runSequence)
   } finally {
@@ -168,10 +166,7 @@ function createWaveSlots(
 }
 
 async function runStepWithRetry(
-  run: Pick<
-    LockedDeploymentRun,
-    'keepLease' | 'stopAt' | 'interruption' | 'clock' | 'report' | 'session' | 'onSoakStart' | 'ceph' | 'timer'
-  >,
+  run: LockedDeploymentRun,
   step: MergedRolloutStep,
   prestager: NextStepFileUploader,
   prepareState: () => Promise<RolloutState>,
@@ -188,14 +183,48 @@ async function runStepWithRetry(
       return executeRolloutStep(run, await prestager.claim(job))
     })
   } catch (error) {
-    if (!(error instanceof FailureError)) throw error
-    return {
-      kind: 'not-started',
-      code: error.failure.code,
-      why: error.failure.what,
-      faults: [],
-      exit: error.exit,
-      next: error.failure.next,
-    }
+    return toNotStarted(asFailure(error))
   }
+}
+
+/** Starts steps in the order of the calls. A step calls `onSoakStart` once it is only being watched, and the next one starts. */
+export function createStepLimit(): <T>(runStep: (onSoakStart: () => void) => Promise<T>) => Promise<T> {
+  const [running, busy] = [pLimit(maxRunningSteps), pLimit(maxBusySteps)]
+  return (runStep) =>
+    running(async () => {
+      const release = await new Promise<() => void>((start) => void busy(() => new Promise<void>((end) => start(end))))
+      return runStep(release).finally(release)
+    })
+}
+
+/**
+ * A batch is planned for healthy groups. Its steps do not all check that themselves, because some interrupt nothing.
+ * Returns whether the wave's steps with `batchGroups` may run together. Otherwise they can still run one at a time.
+ */
+async function areBatchGroupsHealthy(
+  { session, report }: RolloutStepContext,
+  state: RolloutState,
+  wave: readonly MergedRolloutStep[],
+): Promise<boolean> {
+  const groups = unique(wave.flatMap(({ batchGroups = [] }) => batchGroups))
+  if (groups.length === 0) return true
+  const problems = await mapConcurrently(buildGroupSpecs(state, groups), async (spec) =>
+    describeUnhealthyGroup(spec, await probeAvailabilityGroupHealth(spec, session, state.lost), state.lost),
+  )
+  const problem = problems.find((found) => found !== null)
+  if (problem === undefined) return true
+  const detail = `the guests of this batch are changed one at a time, because a group is unhealthy: ${problem}`
+  report({ kind: 'warning', detail })
+  return false
+}
+
+/** Reports the optional actions that failed in a confirmed step. */
+/** Reports the optional actions that failed in a confirmed step. */
+function warnOfFailedActions(run: LockedDeploymentRun, failures: readonly HostActionFailure[] = []): void {
+  const warnings = failures.map(({ host, problem, usedToWork }) =>
+    usedToWork
+      ? `${host} has its previous files again, but this failed with them: ${problem}`
+      : `${host} ran an action of a custom item for the last time, and it failed: ${problem}; check there whether it left something to clean up`,
+  )
+  reportDeploymentWarningsOnce(run, warnings)
 }

@@ -11,7 +11,7 @@ import { fullHostShellScript } from '../../../scripts/lib/host-script/host-scrip
 import { formatHostScriptCall } from '../../../scripts/lib/hosts/script-call.ts'
 import { emptyHostInspectionQuery, inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
 import { runBatchedHostCommands } from '../../../scripts/lib/hosts/probe.ts'
-import { recoverFromKilledDeployment } from '../../../scripts/lib/engine/after-failure/finish-killed-run.ts'
+import { recoverFromKilledDeployment } from '../../../scripts/lib/engine/after-failure/killed-run.ts'
 import { rollBackStepOnAllHosts } from '../../../scripts/lib/engine/step/roll-back-step.ts'
 import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/hosts/client/stage.ts'
 import {

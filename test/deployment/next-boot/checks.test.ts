@@ -10,7 +10,7 @@ import { emptyLabDesiredState, renderLab } from '../../../scripts/lib/bundle/ren
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { listBootChecks } from '../../../scripts/lib/engine/step/boot-checks/boot-checks.ts'
-import { judgeCheck } from '../../../scripts/lib/engine/step/files/complaints.ts'
+import { judgeCheck } from '../../../scripts/lib/engine/step/files/validate.ts'
 import { omitGuestProbesAndDeviceChecks } from '../../../scripts/lib/rehearsal/omit-guest-checks.ts'
 import { withTempFolder } from '../../tools/folders.ts'
 import { command, labWithItem } from './boot-lab.ts'

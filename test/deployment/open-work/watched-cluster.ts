@@ -2,7 +2,7 @@
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { skipHostsInMaintenance } from '../../../scripts/lib/deploy/holds.ts'
 import type { DeploymentRun } from '../../../scripts/lib/engine/run.ts'
-import { startRecordedDependants, withDependantsStopped } from '../../../scripts/lib/engine/stopped-dependants.ts'
+import { startRecordedDependants, withDependantsStopped } from '../../../scripts/lib/engine/storage-dependants.ts'
 import { asFailure, refused, type Failure } from '../../../scripts/lib/failure.ts'
 import type { HostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
 import { findMaintenance, listOpenWork } from '../../../scripts/lib/hosts/open-work/list.ts'

@@ -9,7 +9,7 @@ import {
   describeUnhealthyGroup,
 } from '../../../scripts/lib/hosts/groups/group-health.ts'
 import { buildGroupHealthCheckSpec } from '../../../scripts/lib/hosts/groups/rollout-checks.ts'
-import { omitAbsentGroupMembers } from '../../../scripts/lib/engine/step/omit-absent-members.ts'
+import { omitAbsentGroupMembers } from '../../../scripts/lib/engine/step/group-specs.ts'
 import type { Session } from '../../../scripts/lib/hosts/session.ts'
 
 const member = (id: string, host: string): GroupMember => ({ id, host, votes: 1, needs: [], provides: [], up: [] })

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { createStepLimit } from '../../../scripts/lib/engine/step-limit.ts'
+import { createStepLimit } from '../../../scripts/lib/engine/waves.ts'
 
 test('steps start in order; up to 16 are active, and up to 64 including those that are only monitored', async () => {
   const limit = createStepLimit()

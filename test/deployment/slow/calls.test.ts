@@ -7,7 +7,7 @@ import { runProbeCommands, runReadOnlyHostCommand } from '../../../scripts/lib/h
 import { armRollbackTimer } from '../../../scripts/lib/hosts/client/generation.ts'
 import { queryFileStatus } from '../../../scripts/lib/hosts/client/inspection.ts'
 import { createHostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
-import { recoverFromKilledDeployment } from '../../../scripts/lib/engine/after-failure/finish-killed-run.ts'
+import { recoverFromKilledDeployment } from '../../../scripts/lib/engine/after-failure/killed-run.ts'
 import { remoteHostFromSshClient } from '../../../scripts/lib/ssh/connection.ts'
 import { HostTooSlowError, queryWithoutLab } from '../../../scripts/lib/ssh/too-slow.ts'
 import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'

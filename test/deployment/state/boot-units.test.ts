@@ -7,7 +7,7 @@ import type { HostConfigBundle } from '../../../scripts/lib/bundle/rendering.ts'
 import { repairUnitsOnHost } from '../../../scripts/lib/hosts/client/packages.ts'
 import { listLabUnits, parseUnitCommands, findUnitBootProblems } from '../../../scripts/lib/hosts/state/boot-units.ts'
 import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
-import { addBootUnitActions } from '../../../scripts/lib/engine/step/enable-at-boot.ts'
+import { addBootUnitActions } from '../../../scripts/lib/engine/step/host-actions.ts'
 import { suiteWithHost, type LocalHost } from '../local-host.ts'
 
 const wantedBy = (parent: string) => `[Install]\nWantedBy=${parent}\n`

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert'
 import type { FileChange } from '../../../scripts/lib/bundle/file-change.ts'
 import type { CommandResult } from '../../../scripts/lib/hosts/probe-failure.ts'
 import { listAccessFileChecks } from '../../../scripts/lib/engine/step/access/access-checks.ts'
-import { judgeCheck } from '../../../scripts/lib/engine/step/files/complaints.ts'
+import { judgeCheck } from '../../../scripts/lib/engine/step/files/validate.ts'
 
 /** Null removes the file. */
 type Files = Readonly<Record<string, string | null>>

@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { findUnsafeAptInstallReason, parseAptSimulation } from '../../../scripts/lib/hosts/packages/apt-simulation.ts'
 import { buildPackageInstallQueues } from '../../../scripts/lib/hosts/packages/install-queues.ts'
-import { addFirstStartUnitActions } from '../../../scripts/lib/engine/step/first-start.ts'
+import { addFirstStartUnitActions } from '../../../scripts/lib/engine/step/host-actions.ts'
 import { addNeededAptPackagesToPlan } from '../../../scripts/lib/rollout/needed-packages.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 

@@ -4,8 +4,7 @@ import { typicalTime } from '../../rollout/typical-times.ts'
 import { repairUnitsOnHost } from '../../hosts/client/packages.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOperation, OperationKind, DeployContext } from '../../engine/operation-kind.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import {
   parseUnitCommands,
   describeUnitBootProblem,

@@ -3,8 +3,13 @@ import { reasonOf } from '../../failure.ts'
 import { mergeSameHostStepsInWave } from '../../rollout/steps/merge-steps.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import type { OperationKind, ResumeInput } from '../../engine/operation-kind.ts'
-import { describeServerRestart, planDependantsStart, planDependantsStop } from '../../engine/restart-storage-server.ts'
-import { refuseUnstoppableDependants, startRecordedDependants } from '../../engine/stopped-dependants.ts'
+import {
+  describeServerRestart,
+  planDependantsStart,
+  planDependantsStop,
+  refuseUnstoppableDependants,
+  startRecordedDependants,
+} from '../../engine/storage-dependants.ts'
 import { defineResumption, defineOperation } from './define.ts'
 
 const lateStart = {

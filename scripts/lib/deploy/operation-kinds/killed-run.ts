@@ -1,9 +1,9 @@
 /** Finishes or rolls back the steps and cluster joins that a killed run left behind. */
 import { variableTime } from '../../rollout/typical-times.ts'
 import { recoverInterruptedClusterJoins } from '../../proxmox/cluster/change-membership.ts'
-import { recoverFromKilledDeployment } from '../../engine/after-failure/finish-killed-run.ts'
+import { recoverFromKilledDeployment } from '../../engine/after-failure/killed-run.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
+import { reportDeploymentWarningsOnce } from '../../engine/run.ts'
 import { describeKilledRunLeftovers } from '../../hosts/state/unfinished-steps.ts'
 import { defineResumption } from './define.ts'
 

@@ -18,7 +18,7 @@ import {
   type GuestCreationCheck,
 } from '../../proxmox/guests/creation-checks.ts'
 import { formatGuestLabel } from '../../proxmox/guest-kinds.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
+import { reportDeploymentWarningsOnce } from '../../engine/run.ts'
 import { collectRecoveries } from '../../hosts/open-work/list.ts'
 import type { DeployOperation, OperationKind, PlanInput, DeployContext } from '../../engine/operation-kind.ts'
 import { hasConfirmedStepOnHost } from '../host-outcome.ts'

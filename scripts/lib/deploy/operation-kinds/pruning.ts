@@ -14,7 +14,7 @@ import {
   type PruningPlan,
 } from '../../proxmox/cluster/config/prune-check.ts'
 import type { DeployOperation, OperationKind, PlanInput } from '../../engine/operation-kind.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
+import { reportDeploymentWarningsOnce } from '../../engine/run.ts'
 import { describePausedPruning } from '../../proxmox/cluster/config/backup-coverage.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { defineBookkeeping } from './define.ts'

@@ -8,8 +8,8 @@ import {
   listUpdatesOfInspectedGuests,
   planStoppedGuestRecords,
   writeGuestRecords,
-} from '../../engine/record-guest-files.ts'
-import { updateHostManifests } from '../../engine/record-manifests.ts'
+  updateHostManifests,
+} from '../../engine/host-records.ts'
 import { writeRecoveryRecords } from '../../hosts/client/recovery.ts'
 import { collectRecoveries } from '../../hosts/open-work/list.ts'
 import { defineBookkeeping } from './define.ts'

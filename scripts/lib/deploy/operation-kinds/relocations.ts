@@ -15,7 +15,7 @@ import { planGuestMigrationsAndRenames, refuseObstacles } from '../relocation/pl
 import { addLiveStorageUsers } from '../../proxmox/storage-users.ts'
 import type { DeployContext, DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
-import { refuseUnstoppableDependants } from '../../engine/stopped-dependants.ts'
+import { refuseUnstoppableDependants } from '../../engine/storage-dependants.ts'
 import {
   collectGuestRenames,
   collectStartedRelocations,

@@ -20,8 +20,7 @@ import {
   mergeEntriesIntoCoManagedFile,
 } from '../../hosts/state/shared-entries.ts'
 import type { HostComparison } from '../compare-with-hosts.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 
 const userCfg = '/etc/pve/user.cfg'
 const tokenCfg = '/etc/pve/priv/token.cfg'

@@ -31,8 +31,7 @@ import { adviseOnLostGuests } from '../../proxmox/guests/missing-guests.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
 import { isStorageOnRootFileSystem } from '../../proxmox/storages.ts'
 import { listVmidsInState } from '../../hosts/open-work/list.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import {
   backupKeyPath,
   parseBackupKeyPath,

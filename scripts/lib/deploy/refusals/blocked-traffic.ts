@@ -8,8 +8,7 @@ import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { checkFirewallClosesPortsInUse, type PortCheck } from '../traffic/check-closed-ports.ts'
 import type { FirewallCheckFindings } from '../traffic/traffic-check.ts'
 import { checkFlowsPassPveFirewall } from '../traffic/proxmox-firewall/check-pve-firewall.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 
 const portChecks = new WeakMap<RolloutState, PortCheck>()

@@ -23,8 +23,7 @@ import {
   type SettingsKeptOnClusterJoin,
 } from '../../proxmox/cluster/join-settings.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { findDeployedPveConfigConflicts, planPveConfigChanges, type PlannedConfigChange } from './config-changes.ts'
 import { checkBackupKeys, checkBackups, isLossAccepted, warnAboutUnmountedFolders } from './backups.ts'

@@ -10,8 +10,7 @@ import { accessProvidedByUnit, accessProviderUnits } from '../../../../renderers
 import { listSystemctlCalls, type SystemctlCall } from '../../../../renderers/shared/boot/systemctl-calls.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { listPlannedChanges } from '../step-writes.ts'
 import script from './access-units.sh'
 

@@ -14,8 +14,7 @@ import type { Session } from '../../hosts/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { listPlannedChanges } from '../step-writes.ts'
 
 type TextsByPath = Readonly<Record<string, string>>

@@ -10,8 +10,7 @@ import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import { listGuestHardwareStates } from '../../proxmox/guests/hardware-state.ts'
 import { findPathProblems, type PathProblem } from '../../proxmox/guests/passthrough/missing-paths.ts'
 import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import {
   queryNodeDevices,
   findPassthroughProblems,

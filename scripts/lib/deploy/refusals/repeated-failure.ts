@@ -10,8 +10,7 @@ import type { Step } from '../../rollout/rollout.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { abbreviateFileList, findRepeatedChanges, nameFile } from '../../engine/after-failure/failed-files.ts'
 import { findLastFailedDeployment } from '../../hosts/open-work/list.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { listChangesOfStep } from '../step-writes.ts'
 
 /** The lab at the commit that failed, and at the commit to deploy. */

@@ -6,8 +6,7 @@ import type { Rollout } from '../../rollout/rollout.ts'
 import { uncollectedChecks, type Checks } from '../../hosts/operations/checks.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import { findClusterGuestByVmid, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/report-warnings.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import {
   findRenamedOrMovedGuests,
   collectGuestRenames,

@@ -1,15 +1,15 @@
 /** Records a deployment's failed steps on their hosts, so that a later run from any machine does not repeat them. */
 import { canonicalJson } from '../../bundle/canonical.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
-import { FailureError } from '../../failure.ts'
 import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
 import { storeFailedRunOnHost } from '../../hosts/client/host-state.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOutcome } from '../outcome.ts'
-import type { RolloutStepResult } from '../step/step-result.ts'
+import type { RolloutStepResult, FailedStepResult } from '../step/step-result.ts'
 import type { DeploymentRun } from '../run.ts'
 import type { FailedDeploymentRecord } from '../../hosts/open-work/records.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
+import { nullForFailure } from '../../failure.ts'
 
 /**
  * Stores the failed steps, and adds their files to the outcome. Stores nothing outside a repository, if the run started
@@ -23,23 +23,16 @@ export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutco
     const result = progress.stepResults.get(step.id)
     return isCausedByFiles(result) ? [listSuspectChanges(step, result.why)] : []
   })
-  const steps = changes.flatMap((each) =>
-    each.length === 0 ? [] : [Object.fromEntries(each.map((change) => [nameFile(change), change.after]))],
-  )
+  const steps = changes
+    .filter(({ length }) => length > 0)
+    .map((each) => Object.fromEntries(each.map((change) => [nameFile(change), change.after])))
   const json = `${canonicalJson({ commit, fence: session.fence, steps })}\n`
   // A host whose state is unknown may not answer, and the run would only wait for it again.
   const hosts = unique(changes.flat().map(({ host }) => host)).filter(
     (host) => outcome.hosts[host]?.outcome !== 'unknown',
   )
-  const stored = await mapConcurrently(hosts, async (host) => {
-    try {
-      await storeFailedRunOnHost(session, host, json)
-      return true
-    } catch (error) {
-      if (error instanceof FailureError) return false
-      throw error
-    }
-  })
+  const store = (host: string) => storeFailedRunOnHost(session, host, json).then(() => true, nullForFailure)
+  const stored = await mapConcurrently(hosts, store)
   if (!stored.includes(true)) return outcome
   const failedFiles = steps.flatMap((files) => Object.keys(files)).toSorted()
   const hint = `a commit that reverts or corrects the step (${abbreviateFileList(failedFiles)}) is deployed as usual`
@@ -50,10 +43,7 @@ export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutco
 export const nameFile = ({ host, path }: FileChange): string => `${host}:${path}`
 
 /** For each failed step that `changes` would repeat in full, the changes that repeat it. */
-export function findRepeatedChanges(
-  { steps }: FailedDeploymentRecord,
-  changes: readonly FileChange[],
-): readonly (readonly FileChange[])[] {
+export function findRepeatedChanges({ steps }: FailedDeploymentRecord, changes: readonly FileChange[]): FileChange[][] {
   return steps.flatMap((files) => {
     const repeated = Object.entries(files).map(([name, hash]) =>
       changes.find((change) => nameFile(change) === name && change.after === hash),
@@ -72,8 +62,6 @@ function listSuspectChanges({ writes }: MergedRolloutStep, why: string): readonl
   const mentionedParts = new Set(changes.filter(({ path }) => why.includes(path)).map(({ part }) => part))
   return mentionedParts.size === 0 ? changes : changes.filter(({ part }) => mentionedParts.has(part))
 }
-
-type FailedStepResult = Exclude<RolloutStepResult, { readonly kind: 'confirmed' }>
 
 /** A step that did not start for another reason, such as an unhealthy group, did not fail because of its files. */
 function isCausedByFiles(result: RolloutStepResult | undefined): result is FailedStepResult {

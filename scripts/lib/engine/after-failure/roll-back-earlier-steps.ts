@@ -8,29 +8,37 @@ import { listRenderedFileChanges } from '../../bundle/compare.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { mergeSameHostStepsInWave } from '../../rollout/steps/merge-steps.ts'
 import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
-import type { Rollout, Step } from '../../rollout/rollout.ts'
+import { guestsLosingAddress, type Rollout, type Step } from '../../rollout/rollout.ts'
 import { hasLastingChanges } from '../../hosts/operations/operation.ts'
-import { describeActionFailure } from '../step/roll-back-step.ts'
-import { adviseOnFailedActions, appendStatus, requireAdminCheck, type RolloutFailure } from '../exit-code.ts'
+import { describeActionFailure, rollBackStepOnHost } from '../step/roll-back-step.ts'
+import {
+  adviseOnFailedActions,
+  appendStatus,
+  requireAdminCheck,
+  stepResultToRolloutFailure,
+  addConcurrentStepFailures,
+  type RolloutFailure,
+} from '../exit-code.ts'
 import { observeHosts, planRolloutOnHosts } from '../plan-or-refuse.ts'
-import type { StepWrapper } from '../restart-storage-server.ts'
+import type { StepWrapper } from '../storage-dependants.ts'
 import { findStopReason, isStop } from '../../hosts/stop.ts'
 import { executeRollout } from '../waves.ts'
-import { buildMidRolloutHostBundle } from '../../hosts/state/mid-rollout.ts'
-import type { LockedDeploymentRun, DeploymentRunProgress, DeploymentRun } from '../run.ts'
+import type { LockedDeploymentRun, DeploymentRun } from '../run.ts'
 import { overwrittenUnmanagedFiles } from '../../hosts/state/adopted.ts'
-import { buildGroupSpecs } from '../step/job.ts'
+import { buildGroupSpecs } from '../step/group-specs.ts'
 import { addAssumedServiceParts } from '../../hosts/state/assumed-state.ts'
 import { waitUntilGroupsStayHealthy, type GroupHealthCheckFailure } from '../step/soak.ts'
 import type { ConfigGenerationState } from '../../hosts/state/facts.ts'
 import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
 import { discardStagedFiles } from '../step/files/stage-step.ts'
-import { markRolloutStepConfirmed, changedServicePartsByHost, type RolloutState } from '../step/rollout-state.ts'
-import type { RolloutStepResult } from '../step/step-result.ts'
+import { markRolloutStepConfirmed, createBundleLookup, type RolloutState } from '../step/rollout-state.ts'
+import type { RolloutStepResult, HostRollbackOutcome, StepResults } from '../step/step-result.ts'
 import type { RunFailureWithExitCode } from '../outcome.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
-import { retryStuckGuestRollbacks, isRollbackBlockedByGuestIpChange } from './readdressed-guests.ts'
+import { unique, mapValues } from '../../../../renderers/shared/collections.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
+import type { RolloutStepContext } from '../step/context.ts'
+import { nameFile } from './failed-files.ts'
 
 /** Returns exit code 3 if everything is as before, or 4 if changes remain that an administrator must check. */
 export async function rollBackConfirmedSteps(
@@ -41,46 +49,41 @@ export async function rollBackConfirmedSteps(
 ): Promise<RunFailureWithExitCode> {
   const { progress } = run
   const confirmed = state.rollout.waves.flat().filter(({ id }) => progress.stepResults.get(id)?.kind === 'confirmed')
-  const { runFailure } = failed
+  const { runFailure, rollbackBlocker } = failed
   const hasOtherChanges = hasLastingChanges(progress.operations.listRecords())
-  if (confirmed.length === 0)
-    return failed.rollbackBlocker === undefined
-      ? appendStatus(runFailure, hasOtherChanges ? 'no step remains applied' : 'nothing else was changed')
-      : requireAdminCheck(runFailure, failed.rollbackBlocker)
-  const isSingle = confirmed.length === 1
-  const steps = `${isSingle ? 'step' : 'steps'} ${confirmed.map(({ id }) => id).join(', ')}`
-  const remainApplied = `${steps} ${isSingle ? 'remains' : 'remain'} applied`
-  if (failed.rollbackBlocker !== undefined)
-    return requireAdminCheck(runFailure, `${remainApplied}: ${failed.rollbackBlocker}`)
+  if (confirmed.length === 0) {
+    if (rollbackBlocker !== undefined) return requireAdminCheck(runFailure, rollbackBlocker)
+    return appendStatus(runFailure, hasOtherChanges ? 'no step remains applied' : 'nothing else was changed')
+  }
+  const steps = `${inflect(confirmed, 'step')} ${confirmed.map(({ id }) => id).join(', ')}`
+  const remainApplied = `${steps} ${inflect(confirmed, 'remains', 'remain')} applied`
+  const leaveApplied = (reason: string) => requireAdminCheck(runFailure, `${remainApplied}: ${reason}`)
+  const withAdvice = (next: string) => ({ ...runFailure, failure: { ...runFailure.failure, next } })
+  if (rollbackBlocker !== undefined) return leaveApplied(rollbackBlocker)
   const stop = findStopReason(run)
   if (stop !== null) {
     const cause = stop.code === 'time-limit-reached' ? '--time-limit' : 'interrupted'
     const undo =
       isStop(runFailure.failure) && run.outerCommand === undefined ? '; to undo, revert the commit and deploy' : ''
-    const failure = { ...runFailure.failure, next: `${runFailure.failure.next}${undo}` }
-    return requireAdminCheck({ ...runFailure, failure }, `${remainApplied} (${cause})`)
+    return requireAdminCheck(withAdvice(`${runFailure.failure.next}${undo}`), `${remainApplied} (${cause})`)
   }
   if (run.keep) return requireAdminCheck(runFailure, `${remainApplied} (--keep)`)
-  if ([...progress.stepResults.values()].some((result) => mayStillBeApplied(result, confirmed))) {
-    return requireAdminCheck(
-      runFailure,
-      `${remainApplied}: nothing else is changed until the failed step is known to be rolled back`,
-    )
-  }
+  if ([...progress.stepResults.values()].some((result) => mayStillBeApplied(result, confirmed)))
+    return leaveApplied('nothing else is changed until the failed step is known to be rolled back')
   // Steps that replaced unmanaged files are not rolled back. There is no record of whether the daemon ran before or
   // with what other configuration, so a rollback could stop a service that quorate does not own.
   const unmanaged = overwrittenUnmanagedFiles(state.facts, state.target.hosts, confirmed)
   if (unmanaged.length > 0) {
     const reason = `unmanaged files were replaced (${unmanaged.join(', ')}); the originals are saved in /var/lib/quorate/adopted on each host`
-    return requireAdminCheck(runFailure, `${remainApplied}: ${reason}`)
+    return leaveApplied(reason)
   }
   const healthProblem = await waitForHealthyGroups(run, state, confirmed)
-  if (healthProblem !== null)
-    return requireAdminCheck(runFailure, `${remainApplied}: a rollback is not safe (${healthProblem.why})`)
+  if (healthProblem !== null) return leaveApplied(`a rollback is not safe (${healthProblem.why})`)
+
   run.report({ kind: 'waiting', detail: `all groups are healthy; rolling back ${steps}` })
   const rollback = await planRollback(run, state, confirmed)
-  if (typeof rollback === 'string') return requireAdminCheck(runFailure, `${remainApplied}: ${rollback}`)
-  const ends: DeploymentRunProgress['stepResults'] = new Map()
+  if (typeof rollback === 'string') return leaveApplied(rollback)
+  const ends: StepResults = new Map()
   const rollbackProgress = { ...progress, stepResults: ends }
   const rollbackFailure = await executeRollout({ ...run, progress: rollbackProgress }, rollback, undefined, wrapStep)
   if (rollbackProgress.notices !== undefined) progress.notices = rollbackProgress.notices
@@ -89,33 +92,32 @@ export async function rollBackConfirmedSteps(
     if (!stuck.includes(step)) progress.rollbackResults.set(step.id, 'reverted')
     else if (mayBePartlyRolledBack(step, rollback, ends)) progress.rollbackResults.set(step.id, 'unknown')
   }
+
   if (rollbackFailure === null && stuck.length === 0) {
     const irreversible = listIrreversibleChanges(confirmed)
     const except = irreversible.length === 0 ? '' : `, except for ${irreversible.join('; ')}`
     const last = await retryStuckGuestRollbacks(run, state, confirmed, failed)
-    if ([...progress.stepResults.values()].some((result) => mayStillBeApplied(result)))
-      return requireAdminCheck(last.runFailure, `${steps} ${isSingle ? 'was' : 'were'} rolled back`)
+    const results = [...progress.stepResults.values()]
+    const rolledBack = `${steps} ${inflect(confirmed, 'was', 'were')} rolled back`
+    if (results.some((result) => mayStillBeApplied(result))) return requireAdminCheck(last.runFailure, rolledBack)
     const ended = addRollbackActionFailures(last.runFailure, ends)
-    return appendStatus(
-      ended,
-      `${steps} ${isSingle ? 'was' : 'were'} rolled back, so all ${hasOtherChanges || needsCheck([...progress.stepResults.values(), ...ends.values()]) ? 'files' : 'hosts'} are in their previous state${except}`,
-    )
+    const restored = hasOtherChanges || [...results, ...ends.values()].some(needsCheck) ? 'files' : 'hosts'
+    return appendStatus(ended, `${rolledBack}, so all ${restored} are in their previous state${except}`)
   }
-  if (rollbackFailure === null)
-    return requireAdminCheck(
-      runFailure,
-      `of ${steps}, ${stuck.map(({ id }) => id).join(', ')} could not be rolled back completely`,
-    )
-  const { what, now, next } = rollbackFailure.runFailure.failure
-  const reason = `the rollback ${isStop(rollbackFailure.runFailure.failure) ? 'is incomplete' : 'failed'}: ${what} (${now})`
-  const combined = { ...runFailure, failure: { ...runFailure.failure, next: `${next}; ${runFailure.failure.next}` } }
+  if (rollbackFailure === null) {
+    const ids = stuck.map(({ id }) => id).join(', ')
+    return requireAdminCheck(runFailure, `of ${steps}, ${ids} could not be rolled back completely`)
+  }
+  const { failure } = rollbackFailure.runFailure
+  const reason = `the rollback ${isStop(failure) ? 'is incomplete' : 'failed'}: ${failure.what} (${failure.now})`
+  const combined = withAdvice(`${failure.next}; ${runFailure.failure.next}`)
   return requireAdminCheck(rollbackFailure.rollbackBlocker === undefined ? runFailure : combined, reason)
 }
 
 /** Adds the commands that failed while the confirmed steps were rolled back. One that used to work causes exit code 4. */
 function addRollbackActionFailures(
   { failure, exit }: RunFailureWithExitCode,
-  ends: DeploymentRunProgress['stepResults'],
+  ends: StepResults,
 ): RunFailureWithExitCode {
   const failures = unique(ends.values()).flatMap((end) => (end.kind === 'confirmed' ? (end.failures ?? []) : []))
   const toCheck = unique(failures.filter(({ usedToWork }) => usedToWork).map(({ host }) => host))
@@ -124,12 +126,9 @@ function addRollbackActionFailures(
   return { failure: { ...failure, now, next }, exit: toCheck.length > 0 ? 4 : exit }
 }
 
-function needsCheck(results: readonly RolloutStepResult[]): boolean {
-  return results.some((result) =>
-    result.kind === 'undone'
-      ? Object.values(result.hosts).some((host) => host.needsCheck === true)
-      : result.kind === 'confirmed' && result.failures?.some(({ usedToWork }) => usedToWork) === true,
-  )
+function needsCheck(result: RolloutStepResult): boolean {
+  if (result.kind === 'undone') return Object.values(result.hosts).some((host) => host.needsCheck === true)
+  return result.kind === 'confirmed' && result.failures?.some(({ usedToWork }) => usedToWork) === true
 }
 
 /**
@@ -138,10 +137,13 @@ function needsCheck(results: readonly RolloutStepResult[]): boolean {
  */
 function mayStillBeApplied(result: RolloutStepResult, confirmed: readonly Step[] = []): boolean {
   if (result.kind !== 'undone') return false
-  return Object.entries(result.hosts).some(
-    ([host, hostResult]) =>
-      hostResult.state !== 'reverted' && !isRollbackBlockedByGuestIpChange(confirmed, host, hostResult),
-  )
+  const hosts = Object.entries(result.hosts)
+  return hosts.some(([host, outcome]) => outcome.state !== 'reverted' && !awaitsOldAddress(confirmed, host, outcome))
+}
+
+/** Whether the host's rollback is stuck, and the host is a guest that lost an address in one of the `confirmed` steps. */
+function awaitsOldAddress(confirmed: readonly Step[], host: string, outcome: HostRollbackOutcome): boolean {
+  return outcome.stuckGeneration !== undefined && confirmed.flatMap(guestsLosingAddress).includes(host)
 }
 
 /**
@@ -149,18 +151,15 @@ function mayStillBeApplied(result: RolloutStepResult, confirmed: readonly Step[]
  * or null.
  */
 function waitForHealthyGroups(
-  run: Pick<DeploymentRun, 'clock' | 'session' | 'onSoakStart' | 'ceph' | 'timer'>,
+  run: RolloutStepContext,
   state: RolloutState,
   confirmed: readonly Step[],
 ): Promise<GroupHealthCheckFailure | null> {
   const ids = unique(state.rollout.waves.flat().flatMap(({ gate }) => gate))
   const missing = confirmed.flatMap((step) => step.missing)
   const groups = buildGroupSpecs(stateAfterSteps(state, confirmed), ids, () => missing)
-  return waitUntilGroupsStayHealthy(run, {
-    groups,
-    lost: state.lost,
-    until: run.clock.now() + 120_000 * timeoutFactor(run.session),
-  })
+  const until = run.clock.now() + 120_000 * timeoutFactor(run.session)
+  return waitUntilGroupsStayHealthy(run, { groups, lost: state.lost, until })
 }
 
 function stateAfterSteps(state: RolloutState, steps: readonly Step[]): RolloutState {
@@ -175,20 +174,11 @@ async function planRollback(
   state: RolloutState,
   confirmed: readonly Step[],
 ): Promise<RolloutState | string> {
-  const changed = changedServicePartsByHost(state.rollout)
-  const { confirmedParts } = stateAfterSteps(state, confirmed)
-  const current = mapBundles(state, (host, target) =>
-    buildMidRolloutHostBundle(
-      state.before[host] ?? null,
-      target,
-      changed.get(host) ?? new Set(),
-      confirmedParts.get(host) ?? new Set(),
-    ),
-  )
-  const before = mapBundles(
-    state,
-    (host, target) => state.before[host] ?? { ...target, services: {}, parts: [], groups: [] },
-  )
+  const { target } = state
+  const current = { ...target, hosts: mapValues(target.hosts, createBundleLookup(stateAfterSteps(state, confirmed))) }
+  const previousBundle = (bundle: HostConfigBundle, host: string) =>
+    state.before[host] ?? { ...bundle, services: {}, parts: [], groups: [] }
+  const before = { ...target, hosts: mapValues(target.hosts, previousBundle) }
   const touched = new Set(listChangedFiles(confirmed))
   // Each host is compared by itself, because a guest that has migrated is restored on the node that has it now.
   const changes = Object.keys(current.hosts)
@@ -197,21 +187,18 @@ async function planRollback(
     .filter(({ host, path }) => touched.has(`${host}:${path}`))
     .map(omitLeftoverMarks)
   const lost = [...state.lost]
-  const withAssumedState = (rendering: LabRendering) =>
-    addAssumedServiceParts(rendering, state.target, state.running, lost)
+  const withAssumedState = (rendering: LabRendering) => addAssumedServiceParts(rendering, target, state.running, lost)
   const observed = { ...observeHosts(run, state.facts), undoneSteps: confirmed }
   const input = { before: withAssumedState(current), after: withAssumedState(before), changes, observed }
   const result = planRolloutOnHosts({ ...run, without: lost }, input)
   if (result.kind === 'refused')
     return `there is no safe order for a rollback (${result.refusals.map(({ why: reason }) => reason).join('; ')})`
-  const { facts } = await inspectHostsConcurrently(run.session, { ...state.target, hosts: current.hosts }, [
-    ...state.facts.keys(),
-  ])
+  const { facts } = await inspectHostsConcurrently(run.session, current, [...state.facts.keys()])
   // Discards files that were uploaded in advance and could not be removed earlier, because their host was unreachable.
   const leftovers = [...facts.values()].flatMap(({ host, generations }) =>
     generations.flatMap((each) => (isOnlyStaged(each.state) ? [{ host, generation: each.name }] : [])),
   )
-  await discardStagedFiles(run, leftovers)
+  await discardStagedFiles(run.session, leftovers)
   return {
     ...state,
     ...keepActionTimes(result, confirmed),
@@ -253,61 +240,67 @@ function selectHost({ hosts }: LabRendering, host: string): Pick<LabRendering, '
   return { hosts: { [host]: hosts[host] as HostConfigBundle } }
 }
 
-function mapBundles(
-  state: RolloutState,
-  transform: (host: string, target: HostConfigBundle) => HostConfigBundle,
-): LabRendering {
-  const hosts = Object.entries(state.target.hosts).map(([host, target]) => [host, transform(host, target)] as const)
-  return { ...state.target, hosts: Object.fromEntries(hosts) }
-}
-
 function isOnlyStaged(state: ConfigGenerationState): boolean {
   return state === 'open' || state === 'staged'
 }
 
 /** The location on the host of each file version that a confirmed step replaced, by "host:path". */
-function locatePreviousFiles(
-  { waves }: Rollout,
-  ends: DeploymentRunProgress['stepResults'],
-): ReadonlyMap<string, string> {
-  return new Map(
-    waves.flatMap(mergeSameHostStepsInWave).flatMap(({ id, writes }) => {
-      const result = ends.get(id)
-      if (result?.kind !== 'confirmed') return []
-      return writes.flatMap(({ host, changes }) =>
-        changes.map(({ path }, index) => [`${host}:${path}`, `${result.generation}/old/${index}`] as const),
-      )
-    }),
-  )
+function locatePreviousFiles({ waves }: Rollout, ends: StepResults): ReadonlyMap<string, string> {
+  const locations = new Map<string, string>()
+  for (const { id, writes } of waves.flatMap(mergeSameHostStepsInWave)) {
+    const result = ends.get(id)
+    if (result?.kind !== 'confirmed') continue
+    for (const { host, changes } of writes)
+      for (const [index, { path }] of changes.entries())
+        locations.set(`${host}:${path}`, `${result.generation}/old/${index}`)
+  }
+  return locations
 }
 
 /** Whether every file that the step changed has been restored. */
-function isFullyRolledBack(
-  step: Step,
-  { rollout }: Pick<RolloutState, 'rollout'>,
-  ends: DeploymentRunProgress['stepResults'],
-): boolean {
+function isFullyRolledBack(step: Step, { rollout }: RolloutState, ends: StepResults): boolean {
   const done = new Set(listChangedFiles(rollout.waves.flat().filter(({ id }) => ends.get(id)?.kind === 'confirmed')))
   return listChangedFiles([step]).every((file) => done.has(file))
 }
 
 /** Whether any of the step's files may have been restored. If none was, the step remains confirmed. */
-function mayBePartlyRolledBack(
-  step: Step,
-  { rollout }: Pick<RolloutState, 'rollout'>,
-  ends: DeploymentRunProgress['stepResults'],
-): boolean {
+function mayBePartlyRolledBack(step: Step, { rollout }: RolloutState, ends: StepResults): boolean {
   const mayHaveRun = (result: RolloutStepResult | undefined) =>
     result !== undefined && (result.kind === 'confirmed' || mayStillBeApplied(result))
   const possiblyChanged = new Set(listChangedFiles(rollout.waves.flat().filter(({ id }) => mayHaveRun(ends.get(id)))))
   return listChangedFiles([step]).some((file) => possiblyChanged.has(file))
 }
 
-function listChangedFiles(
-  steps: readonly Step[],
-  isWanted: (change: FileChange) => boolean = () => true,
-): readonly string[] {
-  return steps.flatMap(({ writes }) =>
-    writes.flatMap(({ changes }) => changes.filter(isWanted).map(({ host, path }) => `${host}:${path}`)),
-  )
+function listChangedFiles(steps: readonly Step[], isWanted: (change: FileChange) => boolean = () => true): string[] {
+  return steps.flatMap(({ writes }) => writes).flatMap(({ changes }) => changes.filter(isWanted).map(nameFile))
+}
+
+/**
+ * The rollback of a guest whose services need its old address can finish only after its NIC has been rolled back too.
+ * Retries those rollbacks, and records the results in the run's progress. Returns the updated failure.
+ */
+export async function retryStuckGuestRollbacks(
+  run: DeploymentRun,
+  state: RolloutState,
+  confirmed: readonly Step[],
+  failed: RolloutFailure,
+): Promise<RolloutFailure> {
+  const { stepResults } = run.progress
+  let hasRetried = false
+  const steps = state.rollout.waves.flatMap(mergeSameHostStepsInWave)
+  for (const { id, ids } of steps) {
+    const result = stepResults.get(id)
+    if (result?.kind !== 'undone') continue
+    const hosts = { ...result.hosts }
+    for (const [host, reverted] of Object.entries(hosts)) {
+      if (!awaitsOldAddress(confirmed, host, reverted)) continue
+      hosts[host] = await rollBackStepOnHost(run, { host, generation: reverted.stuckGeneration ?? '' }, run.clock.now())
+      hasRetried = true
+    }
+    for (const stepId of ids) stepResults.set(stepId, { ...result, hosts })
+  }
+  const step = steps.find(({ id }) => id === failed.step)
+  const result = stepResults.get(step?.id ?? 0)
+  if (!hasRetried || step === undefined || result === undefined) return failed
+  return addConcurrentStepFailures(stepResultToRolloutFailure(step, result), state, run.progress)
 }

@@ -1,7 +1,13 @@
-/** Computes how long a step may stay unconfirmed before each host rolls it back automatically. */
+/** Computes how long a step may stay unconfirmed before its hosts roll it back, and advises if that was too short. */
 import type { Probe } from '../../../../renderers/renderer.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
+import { disarmAnyHaVersionAdvice } from '../../proxmox/disarm-advice.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import type { Session } from '../../hosts/session.ts'
+import { replaceTimeoutAdvice, timeoutAdvice } from '../../ssh/too-slow.ts'
+import type { PreparedRolloutStep } from './job.ts'
 
 /**
  * The maximum deadline while HA is armed. pve-ha's watchdog resets a node about 60 s after quorum is lost, and its last
@@ -34,7 +40,7 @@ export type StepRollbackDeadline =
   | { readonly kind: 'armed'; readonly seconds: number; readonly soakSeconds: number }
   | { readonly kind: 'refused'; readonly why: string }
 
-export interface StepRollbackDeadlineOptions {
+export interface DeadlineOptions {
   /** The health checks of the changed hosts and of the groups. */
   readonly healthChecks: readonly GroupHealthCheckSpec[]
   /** The hosts whose watchdog may reset them if quorum is lost. */
@@ -55,36 +61,24 @@ export interface StepRollbackDeadlineOptions {
  * probes wait concurrently. Within a group, only the probes of members that the step changes or interrupts are
  * considered.
  */
-export function computeStepRollbackDeadline(
-  step: TimedStep,
-  {
-    healthChecks,
-    watchdogHosts,
-    pace,
-    guestSeconds = 0,
-    cephSeconds = 0,
-    factor = 1,
-    hasOptionalActions = false,
-  }: StepRollbackDeadlineOptions,
-): StepRollbackDeadline {
+export function computeStepRollbackDeadline(step: TimedStep, options: DeadlineOptions): StepRollbackDeadline {
+  const { healthChecks, watchdogHosts, pace, guestSeconds = 0, cephSeconds = 0, factor = 1 } = options
   const soakSeconds = Math.max(0, ...healthChecks.map(({ group }) => group.soakSeconds))
   const probeSeconds = Math.max(0, ...awaitedProbes(step, healthChecks).map((probe) => probe.withinSeconds))
   const paceAllowance = (pace - 1) * 0.8
-  const actionSeconds = step.maxSeconds + (hasOptionalActions ? optionalActionSeconds : 0)
+  const actionSeconds = step.maxSeconds + (options.hasOptionalActions ? optionalActionSeconds : 0)
   const needed = (actionSeconds + probeSeconds + guestSeconds + cephSeconds) * factor + soakSeconds + paceAllowance
   const atRisk = quorumsAtRisk(step)
   if (atRisk.length === 0 || watchdogHosts.length === 0)
     return { kind: 'armed', seconds: Math.ceil(needed + reserveSeconds * factor), soakSeconds }
   const seconds = Math.ceil(needed + haReserveSeconds * factor)
   if (seconds <= haDeadlineSeconds) return { kind: 'armed', seconds, soakSeconds }
-  if (step.maxSeconds + soakSeconds + secondsReservedForStepConfirm <= haDeadlineSeconds)
-    return { kind: 'armed', seconds: haDeadlineSeconds, soakSeconds }
+  const minimum = step.maxSeconds + soakSeconds + secondsReservedForStepConfirm
+  if (minimum <= haDeadlineSeconds) return { kind: 'armed', seconds: haDeadlineSeconds, soakSeconds }
   const names = atRisk.map(({ group }) => group).join(', ')
   const sum = `units ${step.maxSeconds} s, soak ${soakSeconds} s, confirmation ${secondsReservedForStepConfirm} s`
-  return {
-    kind: 'refused',
-    why: `HA is armed on ${watchdogHosts.join(', ')}, so a step that may interrupt ${names} must be confirmed or start rolling back within ${haDeadlineSeconds} s, but this step needs ${step.maxSeconds + soakSeconds + secondsReservedForStepConfirm} s (${sum})`,
-  }
+  const why = `HA is armed on ${watchdogHosts.join(', ')}, so a step that may interrupt ${names} must be confirmed or start rolling back within ${haDeadlineSeconds} s, but this step needs ${minimum} s (${sum})`
+  return { kind: 'refused', why }
 }
 
 /** Whether the step may cost a quorum some votes, so that the HA watchdog must be considered. */
@@ -111,3 +105,46 @@ function awaitedProbes(step: TimedStep, specs: readonly GroupHealthCheckSpec[]):
       .flatMap(({ up }) => up),
   )
 }
+
+/** The highest factor of the hosts that the step changes or probes. */
+export function stepTimeoutFactor(session: Session, job: PreparedRolloutStep): number {
+  const members = [...job.hostHealthChecks, ...job.verifyHealthChecks].flatMap((spec) => spec.members)
+  return timeoutFactor(session, ...[...job.stages, ...members].map(({ host }) => host))
+}
+
+/** Failures after a wait that a slow host exceeds just as a broken one does. */
+const expiredWaitCodes: FailureCode[] = ['group-unhealthy', 'group-unstable', 'ceph-not-recovered', 'ssh-lockout']
+
+interface FailedStepTiming {
+  readonly code: FailureCode
+  readonly parts: readonly string[]
+  readonly phase: 'arming' | 'activating' | 'probing'
+  /** The duration of the rollback timer. */
+  readonly seconds: number
+  /** The timer ran out before the activation or the confirmation had ended. */
+  readonly isLate: boolean
+  /** A probe failed in a way that more time would not change. */
+  readonly isFinal?: boolean
+  readonly isAtHaLimit: boolean
+}
+
+/** Makes the reason for a rollback name what would have given the step more time. Other reasons are unchanged. */
+export function adviseOnSlowStep(why: string, timing: FailedStepTiming): string {
+  const { parts, phase, isAtHaLimit } = timing
+  if (phase === 'arming') return why
+  const text = addTimeoutAdvice(why, timing)
+  if (isAtHaLimit) return replaceTimeoutAdvice(text, haLimitAdvice)
+  const items = parts.flatMap((part) => /^custom\.(.+)/.exec(part)?.[1] ?? [])
+  if (phase !== 'activating' || items.length === 0) return text
+  const advice = `for more time, raise maxSeconds of ${items.join(' or ')} in services/custom.yaml, or timeoutFactor in lab.yaml`
+  return replaceTimeoutAdvice(text, advice)
+}
+
+function addTimeoutAdvice(why: string, { code, seconds, isLate, isFinal = false }: FailedStepTiming): string {
+  if (isLate)
+    return `${why}; the rollback timer of ${seconds} s ran out, because a host was cut off or is too slow (${timeoutAdvice})`
+  if (isFinal || !expiredWaitCodes.includes(code) || why.includes(timeoutAdvice)) return why
+  return `${why}; a host may also be too slow (${timeoutAdvice})`
+}
+
+const haLimitAdvice = `the HA watchdog allows this step only ${haDeadlineSeconds} s; run again when the nodes are less busy, or ${disarmAnyHaVersionAdvice}`

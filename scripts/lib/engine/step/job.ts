@@ -1,14 +1,7 @@
 /** Prepares a rollout step for execution by collecting its file contents, preconditions, probes and groups. */
-import type { Id, Probe } from '../../../../renderers/renderer.ts'
-import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import type { Id, Probe, GroupMember } from '../../../../renderers/renderer.ts'
 import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
-import type { StepChangesOnHost } from '../../rollout/rollout.ts'
-import {
-  isCoManagedFile,
-  currentCoManagedFileOnHost,
-  managedAndReplacedEntryNames,
-  deployedAndDesiredEntryTexts,
-} from '../../hosts/state/shared-entries.ts'
+import { writtenHosts, guestsLosingAddress, type StepChangesOnHost } from '../../rollout/rollout.ts'
 import { findStorageWriter, type PruneCheck } from '../../proxmox/cluster/config/prune-check.ts'
 import type { PveConfigReadBackCheck } from '../../proxmox/cluster/config/api-read-back.ts'
 import { nodesSharingPmxcfs } from '../../proxmox/cluster/quorum.ts'
@@ -16,36 +9,32 @@ import { buildGroupHealthCheckSpec } from '../../hosts/groups/rollout-checks.ts'
 import type { GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
 import { findGroupsAtRiskOnAnyNode, probedMembersOnGuests } from '../../hosts/groups/moved-members.ts'
 import { buildHostHealthCheckSpec, buildRestartedGuestHealthCheck } from '../../hosts/groups/host-health.ts'
-import { buildMidRolloutHostBundle } from '../../hosts/state/mid-rollout.ts'
 import type { Session } from '../../hosts/session.ts'
 import type { FileStagingRequest, StagedFile } from '../../hosts/client/stage.ts'
 import { findBundleServicePartById } from '../../hosts/state/bundle-lookup.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
+import type { ServicePartManifest } from '../../bundle/rendering.ts'
 import {
+  findChangedGuests,
   groupMembersOnReaddressedGuests,
   findVmsWithChangedNics,
-  omitProbesOfReaddressedGuests,
-  findChangedGuests,
-  type VmWithChangedNics,
   type ChangedGuest,
+  type VmWithChangedNics,
 } from './changed-guests.ts'
 import { stageLocalCopiesOfPmxcfsFiles } from './files/local-copies.ts'
 import { listBootChecks } from './boot-checks/boot-checks.ts'
-import { formatGenerationName } from './generation-name.ts'
-import { findRemovedGroupMembers, isAvailabilityGroupDissolved } from './removed-members.ts'
-import { omitAbsentGroupMembers } from './omit-absent-members.ts'
 import type { ValidationResult } from './files/validate.ts'
 import {
   markRolloutStepConfirmed,
-  changedServicePartsByHost,
   currentRolloutPosition,
+  createBundleLookup,
   type RolloutState,
 } from './rollout-state.ts'
-import { buildHostFileStagingRequest, manifestOfChangedFile } from './files/staged-files.ts'
-import { listPreviousLoginTexts } from './files/user-logins.ts'
 import { listAccessFileChecks } from './access/access-checks.ts'
 import { findNodeWithPeers, type NodeWithPeers } from './access/peer-logins.ts'
-import type { CoManagedFileWrite } from './files/co-managed-write.ts'
+import type { CoManagedFileWrite } from './step-result.ts'
+import { listSharedFileWrites, buildStagingRequest } from './files/staged-files.ts'
+import { buildGroupSpecs } from './group-specs.ts'
 
 /** A step with everything it needs, so that nothing has to be looked up while it runs. */
 export interface PreparedRolloutStep {
@@ -90,118 +79,101 @@ export async function prepareRolloutStep(
   step: MergedRolloutStep,
   previousAttempts = 0,
 ): Promise<PreparedRolloutStep> {
-  const generation = formatGenerationName(session.fence, step.id, state.rollbackSources !== null, previousAttempts)
-  const actionRank = (write: StepChangesOnHost) => (write.acts.length === 0 ? 0 : 1)
+  const isRollback = state.rollbackSources !== null
+  const generation = formatGenerationName(session.fence, step.id, isRollback, previousAttempts)
   const writes = step.writes
     .filter(({ changes }) => changes.length > 0)
-    .toSorted((a, b) => actionRank(a) - actionRank(b))
-  const written = await Promise.all(
-    writes.map((write) => buildHostFileStagingRequest(session, state, step, write, generation)),
-  )
+    .toSorted((a, b) => Number(a.acts.length > 0) - Number(b.acts.length > 0))
+  const written = await Promise.all(writes.map((write) => buildStagingRequest(session, state, step, write, generation)))
   const stages = await stageLocalCopiesOfPmxcfsFiles(session, state, written)
-  const hosts = writes.map(({ host }) => host)
-  const hostParts = (host: string) =>
-    step.parts
-      .filter((part) => !isOnlyManagedAgain(state, writes, host, part))
-      .flatMap((part) => findBundleServicePartById(state.target.hosts[host], part) ?? [])
-  const { lost } = state
-  const sharedWrites = writes.flatMap((write, index) =>
-    listSharedFileWrites(state, write, written[index] as FileStagingRequest),
-  )
-  // The services of a guest that loses an address are probed in their own steps.
-  const losesAddress = (host: string) =>
-    step.readdresses?.some(({ guest, loses }) => guest === host && loses.length > 0)
-  // A probed guest may be on any node. Groups that the plan already covers are left to the plan.
-  const unplanned = findGroupsAtRiskOnAnyNode(state.target, step.interrupts)
-    .filter(({ members }) =>
-      members.some(({ host }) => state.rollout.makes?.some((newGuest) => newGuest.host === host) !== true),
-    )
-    .map(({ id }) => id)
-    .filter((id) => !step.groups.some(({ group }) => group === id))
+  const sharedWrites = writes.flatMap((write, index) => listSharedFileWrites(state, write, written[index]!))
+  const pmxcfsWriters = written.filter(({ files }) => files.some(isWrittenForAll)).map(({ host }) => host)
+  const unplanned = listUnplannedGroups(state, step)
   const unprobed = [...step.missing, ...(step.beside ?? [])]
+  const allSteps = state.rollout.waves.flat()
   return {
     step,
-    steps: state.rollout.waves.flat().length,
-    isRollback: state.rollbackSources !== null,
+    steps: allSteps.length,
+    isRollback,
     stages,
-    checks: Object.fromEntries(
-      writes.map((write) => [write.host, listChecks(state, step, write, hostParts(write.host))]),
-    ),
-    nodesWithPeers: state.rollbackSources === null ? writes.flatMap((write) => findNodeWithPeers(state, write)) : [],
-    hostHealthChecks: [
-      ...writes.map(({ host, acts }) => {
-        // After an interrupted update, the gate does not require the daemon to be running.
-        const reloaded = state.facts.get(host)?.isUpkeepOpen === true ? [] : step.reloaded
-        const probes = hostParts(host).flatMap(({ probe }) => probe)
-        return buildHostHealthCheckSpec(host, probes, acts, isFreshHost(state, host, step.parts), reloaded)
-      }),
-      // For a guest without files, it is enough that its node has seen it start.
-      ...(step.restarts ?? [])
-        .filter((guest) => (state.target.hosts[guest]?.parts ?? []).length > 0)
-        .map((guest) =>
-          buildRestartedGuestHealthCheck(
-            guest,
-            state.target.hosts[guest]?.way.guest?.tool ?? 'pct',
-            losesAddress(guest) === true ? null : currentHostBundle(state, guest),
-          ),
-        ),
-    ],
+    checks: Object.fromEntries(writes.map((write) => [write.host, listChecks(state, step, write)])),
+    nodesWithPeers: isRollback ? [] : writes.flatMap((write) => findNodeWithPeers(state, write)),
+    hostHealthChecks: [...writes.map((write) => buildHostCheck(state, step, write)), ...listGuestChecks(state, step)],
     gateHealthChecks: buildGroupSpecs(state, [...step.gate, ...unplanned], (id) => [
       ...unprobed,
       // The restart may be what repairs a probed guest.
       ...probedMembersOnGuests(state.target, step.restarts ?? []),
       ...groupMembersOnReaddressedGuests(step),
-      ...membersUnderRepair(state, hosts, id),
+      ...membersUnderRepair(state, writtenHosts({ writes }), id),
     ]),
     verifyHealthChecks: buildGroupSpecs(
       markRolloutStepConfirmed(state, step),
       unique([...step.whole, ...unplanned]),
       (id) => (step.completes.includes(id) ? [] : unprobed),
     ),
-    lost,
+    lost: state.lost,
     haHosts: [...state.facts.values()].filter(({ ha }) => ha !== 'none').map(({ host }) => host),
     sharedWrites,
-    readBacks: sharedWrites.flatMap(({ host, path }) =>
-      (state.readBacks ?? [])
-        .filter(({ file }) => path === `/etc/pve/${file}`)
-        .slice(0, 1)
-        .map((readBack) => ({ ...readBack, host })),
-    ),
-    pruneChecks: state.rollbackSources === null ? listPruneChecks(state, writes) : [],
+    readBacks: sharedWrites.flatMap(({ host, path }) => {
+      const readBack = state.readBacks?.find(({ file }) => path === `/etc/pve/${file}`)
+      return readBack === undefined ? [] : [{ ...readBack, host }]
+    }),
+    pruneChecks: isRollback ? [] : listPruneChecks(state, writes),
     guests: findChangedGuests(state, step),
-    readdressedGuests: state.rollout.waves
-      .flat()
-      .flatMap(({ readdresses = [] }) => readdresses.flatMap(({ guest, loses }) => (loses.length > 0 ? [guest] : []))),
+    readdressedGuests: allSteps.flatMap(guestsLosingAddress),
     reconfiguredVms: findVmsWithChangedNics(state, sharedWrites),
-    nodes: nodesSharingPmxcfs(
-      state.facts,
-      written.filter(({ files }) => files.some(isWrittenForAll)).map(({ host }) => host),
-    ),
+    nodes: nodesSharingPmxcfs(state.facts, pmxcfsWriters),
   }
 }
 
-/** Whether a rollback only records the part's files again. They are not written, so the part is not checked or probed. */
-function isOnlyManagedAgain(
-  { unmanagedBySteps }: RolloutState,
-  writes: readonly StepChangesOnHost[],
-  host: string,
-  part: string,
-): boolean {
-  if (unmanagedBySteps === undefined) return false
-  const changes = writes
-    .flatMap((write) => write.changes)
-    .filter((change) => change.host === host && change.part === part)
-  return changes.length > 0 && changes.every(({ path }) => unmanagedBySteps.has(`${host}:${path}`))
+/** A probed guest may be on any node. Groups that the plan already covers are left to the plan. */
+function listUnplannedGroups({ target, rollout }: RolloutState, step: MergedRolloutStep): readonly Id[] {
+  const exists = ({ host }: GroupMember) => rollout.makes?.some((newGuest) => newGuest.host === host) !== true
+  return findGroupsAtRiskOnAnyNode(target, step.interrupts)
+    .filter(({ id, members }) => members.some(exists) && !step.groups.some(({ group }) => group === id))
+    .map(({ id }) => id)
+}
+
+/** If a rollback only records a part's files again, they are not written, so the part is not checked or probed. */
+function listWrittenParts(state: RolloutState, step: MergedRolloutStep, host: string): readonly ServicePartManifest[] {
+  const { unmanagedBySteps, target } = state
+  const isOnlyManagedAgain = (part: string) => {
+    if (unmanagedBySteps === undefined) return false
+    const own = step.writes.flatMap(({ changes }) => changes).filter((each) => each.host === host && each.part === part)
+    return own.length > 0 && own.every(({ path }) => unmanagedBySteps.has(`${host}:${path}`))
+  }
+  const parts = step.parts.filter((part) => !isOnlyManagedAgain(part))
+  return parts.flatMap((part) => findBundleServicePartById(target.hosts[host], part) ?? [])
+}
+
+function buildHostCheck(state: RolloutState, step: MergedRolloutStep, write: StepChangesOnHost): GroupHealthCheckSpec {
+  const { host, acts } = write
+  // After an interrupted update, the gate does not require the daemon to be running.
+  const reloaded = state.facts.get(host)?.isUpkeepOpen === true ? [] : step.reloaded
+  const probes = listWrittenParts(state, step, host).flatMap(({ probe }) => probe)
+  // If nothing was ever deployed to the host and none of the parts runs there, there is nothing to roll back to.
+  const isRunning = (part: string) => findBundleServicePartById(state.assumed[host], part) !== undefined
+  const isFresh = state.before[host] === undefined && !step.parts.some(isRunning)
+  return buildHostHealthCheckSpec(host, probes, acts, isFresh, reloaded)
+}
+
+function listGuestChecks(state: RolloutState, step: MergedRolloutStep): readonly GroupHealthCheckSpec[] {
+  const checks: GroupHealthCheckSpec[] = []
+  for (const guest of step.restarts ?? []) {
+    const target = state.target.hosts[guest]
+    // For a guest without files, it is enough that its node has seen it start.
+    if (target === undefined || target.parts.length === 0) continue
+    // The services of a guest that loses an address are probed in their own steps.
+    const bundle = guestsLosingAddress(step).includes(guest) ? null : createBundleLookup(state)(target, guest)
+    checks.push(buildRestartedGuestHealthCheck(guest, target.way.guest?.tool ?? 'pct', bundle))
+  }
+  return checks
 }
 
 /** A rollback gets only the declared checks, because it must also restore a file that was invalid. */
-function listChecks(
-  { rollbackSources, rollout, target }: RolloutState,
-  step: MergedRolloutStep,
-  write: StepChangesOnHost,
-  parts: HostConfigBundle['parts'],
-): readonly Probe[] {
-  const declared = parts.flatMap(({ check }) => check)
+function listChecks(state: RolloutState, step: MergedRolloutStep, write: StepChangesOnHost): readonly Probe[] {
+  const { rollbackSources, rollout, target } = state
+  const declared = listWrittenParts(state, step, write.host).flatMap(({ check }) => check)
   if (rollbackSources !== null) return declared
   const { host, changes, acts } = write
   const laterChanges = () =>
@@ -211,33 +183,8 @@ function listChecks(
       .flatMap(({ writes }) => writes.flatMap((later) => (later.host === host ? later.changes : [])))
   const isRehearsal = target.isRehearsal === true
   const user = target.hosts[host]?.way.user ?? 'root'
-  return [
-    ...declared,
-    ...listBootChecks(target, write),
-    ...listAccessFileChecks({ changes, actions: acts, declared, user, isRehearsal, laterChanges }),
-  ]
-}
-
-/**
- * Builds the health checks of the groups at the current point of the rollout, without removed members and without the `missing`
- * ones.
- */
-export function buildGroupSpecs(
-  state: RolloutState,
-  ids: readonly Id[],
-  missing: (group: Id) => readonly Id[],
-): readonly GroupHealthCheckSpec[] {
-  const position = currentRolloutPosition(state)
-  const removedMembers = findRemovedGroupMembers(state)
-  const specs = ids
-    .flatMap((id) => buildGroupHealthCheckSpec(id, position) ?? [])
-    .filter((spec) => !isAvailabilityGroupDissolved(spec, state, removedMembers))
-  return specs.map((spec) =>
-    omitProbesOfReaddressedGuests(
-      omitAbsentGroupMembers(spec, { missing: missing(spec.group.id), removedMembers, lost: state.lost }),
-      state,
-    ),
-  )
+  const accessChecks = listAccessFileChecks({ changes, actions: acts, declared, user, isRehearsal, laterChanges })
+  return [...declared, ...listBootChecks(target, write), ...accessChecks]
 }
 
 /**
@@ -254,63 +201,13 @@ function isWrittenForAll({ store, op }: StagedFile): boolean {
   return store === 'pmxcfs' && (op === 'put' || op === 'remove')
 }
 
-/** The files in /etc/pve that the step writes on this host and that other programs also write. */
-function listSharedFileWrites(
-  state: RolloutState,
-  { host, changes }: StepChangesOnHost,
-  { files }: FileStagingRequest,
-): readonly CoManagedFileWrite[] {
-  return changes.flatMap((change) => {
-    const file = manifestOfChangedFile(state, change)
-    const staged = files.find(({ path }) => path === change.path)
-    if (!isCoManagedFile(file) || file.store !== 'pmxcfs' || staged === undefined || staged.op === 'keep') return []
-    const text = staged.op === 'put' && typeof staged.source !== 'string' ? staged.source.toString('latin1') : ''
-    const live = currentCoManagedFileOnHost(state.facts, host, file)
-    const [names, entryVersions] = [
-      [...live.names, ...managedAndReplacedEntryNames(file)],
-      deployedAndDesiredEntryTexts(file, live),
-    ]
-    const logins = listPreviousLoginTexts(files)
-    return [
-      { host, path: file.path, ownership: file.own, names, entryVersions, before: staged.before ?? '', text, logins },
-    ]
-  })
-}
-
-/** The host's bundle after the steps confirmed so far. */
-function currentHostBundle(
-  { before, target, rollout, confirmedParts }: RolloutState,
-  host: string,
-): HostConfigBundle | null {
-  const [old = null, next] = [before[host], target.hosts[host]]
-  if (next === undefined) return old
-  return buildMidRolloutHostBundle(
-    old,
-    next,
-    changedServicePartsByHost(rollout).get(host) ?? new Set(),
-    confirmedParts.get(host) ?? new Set(),
-  )
-}
-
-/**
- * Whether nothing was ever deployed to the host and none of the parts runs there, so that there is nothing to roll back
- * to.
- */
-function isFreshHost({ before, assumed }: RolloutState, host: string, parts: readonly string[]): boolean {
-  return (
-    before[host] === undefined && parts.every((part) => findBundleServicePartById(assumed[host], part) === undefined)
-  )
-}
-
-/** The step's ids and the total number of steps, as reported in events. */
-export function stepNumbers({ step: { ids }, steps }: Pick<PreparedRolloutStep, 'step' | 'steps'>) {
-  const [step = 0, ...mergedSteps] = ids
-  return { step, ...(mergedSteps.length === 0 ? {} : { mergedSteps }), steps }
-}
-
 function listPruneChecks({ pruning = [] }: RolloutState, writes: readonly StepChangesOnHost[]): readonly PruneCheck[] {
-  return pruning.flatMap((plan) => {
-    if (findStorageWriter(plan, writes) === undefined) return []
-    return plan.checks.filter(({ needsListing }) => needsListing)
-  })
+  const plans = pruning.filter((plan) => findStorageWriter(plan, writes) !== undefined)
+  return plans.flatMap(({ checks }) => checks.filter(({ needsListing }) => needsListing))
+}
+
+/** The name under which a step's files are stored on its hosts. */
+export function formatGenerationName(fence: number, step: number, isRollback: boolean, previousAttempts = 0): string {
+  const name = `${String(fence).padStart(6, '0')}-${isRollback ? 'b' : 's'}${String(step).padStart(4, '0')}`
+  return previousAttempts === 0 ? name : `${name}-${previousAttempts + 1}`
 }

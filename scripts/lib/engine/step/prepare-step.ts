@@ -1,23 +1,25 @@
 /** Takes a step through the phases that change nothing: staged, validated and gated. */
-import { FailureError } from '../../failure.ts'
+import { FailureError, asFailure } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { preserveVmSshHostKeys } from './changed-guests.ts'
 import { isConcurrentWriteError } from './files/concurrent-writes.ts'
 import { findWorkingPeerLogins, type PeerLogin } from './access/peer-logins.ts'
-import {
-  computeDeadlineDisarmingHaIfNeeded,
-  type HaDisarmWindow,
-  type StepDeadlineAndSoakSeconds,
-} from './proxmox-ha/disarm.ts'
+import { computeDeadlineDisarmingHaIfNeeded, type HaDisarmWindow, type StepTimer } from './proxmox-ha/disarm.ts'
 import { assertStepSafeToStart, UnhealthyAvailabilityGroupError } from './quorum-gate.ts'
-import { validateStepFilesOnAllHosts, discardStagedFiles, stageStepFiles } from './files/stage-step.ts'
-import { sshEndpointsRequiredAfterStep, type RequiredSshEndpoints } from './verify-ssh-access.ts'
+import { discardStagedFiles, stageStepFiles, validateStepFiles } from './files/stage-step.ts'
+import { sshEndpointsRequiredAfterStep, type RequiredSshEndpoints } from './access/deployer-logins.ts'
 import type { RolloutStepContext } from './context.ts'
-import { type PreparedRolloutStep, stepNumbers } from './job.ts'
-import type { RolloutStepResult } from './step-result.ts'
-import { describeGateHealth, formatFileCount, formatGroupNames, reportPhase } from './report-phase.ts'
+import type { PreparedRolloutStep } from './job.ts'
+import { toNotStarted, type RolloutStepResult } from './step-result.ts'
+import {
+  describeGateHealth,
+  formatFileCount,
+  formatGroupNames,
+  reportPhase,
+  reportStepFailure,
+} from './report-phase.ts'
 
-export interface PreparedStep extends StepDeadlineAndSoakSeconds {
+export interface PreparedStep extends StepTimer {
   readonly endpoints: RequiredSshEndpoints
   readonly peerLogins: readonly PeerLogin[]
 }
@@ -28,9 +30,9 @@ export async function prepareStep(
   ha: HaDisarmWindow,
 ): Promise<PreparedStep> {
   const { session } = context
-  if (job.validation === undefined) await stageStepFiles(context, job)
+  if (job.validation === undefined) await stageStepFiles(session, job)
   reportPhase(context, job, 'staged', formatFileCount(job))
-  const { atRealPaths, passed, warnings } = job.validation ?? (await validateStepFilesOnAllHosts(context, job))
+  const { atRealPaths, passed, warnings } = job.validation ?? (await validateStepFiles(session, job))
   for (const detail of warnings) context.report({ kind: 'warning', detail })
   if (passed.length > 0) {
     const onCopy = atRealPaths ? '' : ' (checked on a copy, because the host does not allow mounts)'
@@ -61,23 +63,8 @@ export async function abortBeforeActivation(
   error: unknown,
 ): Promise<RolloutStepResult> {
   const why = error instanceof FailureError ? error.failure.what : `quorate failed: ${String(error)}`
-  context.report({
-    kind: 'failed',
-    ...stepNumbers(job),
-    hosts: job.stages.map(({ host }) => host),
-    why,
-  })
-  await discardStagedFiles(context, job.stages)
-  if (!(error instanceof FailureError)) throw error
-  const hadConcurrentWrite = isConcurrentWriteError(error)
+  reportStepFailure(context, job, why)
+  await discardStagedFiles(context.session, job.stages)
   const faults = error instanceof UnhealthyAvailabilityGroupError ? error.faults : []
-  return {
-    kind: 'not-started',
-    code: error.failure.code,
-    why,
-    faults,
-    exit: error.exit,
-    next: error.failure.next,
-    hadConcurrentWrite,
-  }
+  return { ...toNotStarted(asFailure(error)), faults, hadConcurrentWrite: isConcurrentWriteError(error) }
 }

@@ -2,8 +2,7 @@
  * Decides whether a step may start: all its groups must be healthy, and none, especially no quorum, may fall below its
  * minimum.
  */
-import { failed, FailureError } from '../../failure.ts'
-import type { FailureCode } from '../../failure-codes.ts'
+import { FailureError } from '../../failure.ts'
 import { isProbedGuestGroup } from '../../rollout/groups.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { findReadOnlyPmxcfsNodes } from '../../proxmox/cluster/quorum.ts'
@@ -20,6 +19,7 @@ import { pollUntil } from '../../hosts/poll-until.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import type { PreparedRolloutStep } from './job.ts'
 import type { RolloutStepContext } from './context.ts'
+import { notStartedError } from './step-result.ts'
 
 /** Thrown if a step cannot start because a group is unhealthy. */
 export class UnhealthyAvailabilityGroupError extends FailureError {
@@ -28,7 +28,7 @@ export class UnhealthyAvailabilityGroupError extends FailureError {
 
   constructor({ text, faults }: ProbeFailureDiagnosis) {
     const next = 'restore the health of the group, then deploy again'
-    super(gateError('group-unhealthy', `it is not safe to start: ${text}`, next).failure, 4)
+    super(notStartedError('group-unhealthy', 'gate', `it is not safe to start: ${text}`, next).failure, 4)
     this.faults = faults
   }
 }
@@ -37,13 +37,9 @@ export class UnhealthyAvailabilityGroupError extends FailureError {
 export async function assertStepSafeToStart(context: RolloutStepContext, job: PreparedRolloutStep): Promise<void> {
   const results = await requireHealthyAvailabilityGroups(context, job)
   await refuseReadOnly(context, job)
-  const belowMinimum = results.flatMap(([spec, health]) => recheckMinimum(spec, health, job) ?? [])
-  if (belowMinimum.length > 0)
-    throw gateError(
-      'group-below-minimum',
-      belowMinimum.join('; '),
-      'bring the missing members back online, then deploy again',
-    )
+  const belowMinimum = results.flatMap((result) => recheckMinimum(result, job) ?? [])
+  const next = 'bring the missing members back online, then deploy again'
+  if (belowMinimum.length > 0) throw notStartedError('group-below-minimum', 'gate', belowMinimum.join('; '), next)
 }
 
 type GroupResults = readonly (readonly [GroupHealthCheckSpec, AvailabilityGroupHealth])[]
@@ -95,22 +91,14 @@ async function refuseReadOnly(context: RolloutStepContext, { nodes }: PreparedRo
   const names = [...faults.keys()]
   const next = `check "pvecm status" and "systemctl status pve-cluster corosync" on ${names.join(', ')}, then deploy again; or use --without ${names.join(' ')} to continue with the other hosts if that is safe; ${ifOnlyTooSlow}`
   const reasons = [...faults].map(([node, reason]) => `/etc/pve is not writable on ${node}: ${reason}`)
-  throw gateError('pmxcfs-unavailable', `it is not safe to start: ${reasons.join('; ')}`, next)
+  throw notStartedError('pmxcfs-unavailable', 'gate', `it is not safe to start: ${reasons.join('; ')}`, next)
 }
 
 /** If members are missing, repeats the planner's minimum check with the members that are actually up. */
-function recheckMinimum(
-  spec: GroupHealthCheckSpec,
-  health: AvailabilityGroupHealth,
-  { lost, step }: PreparedRolloutStep,
-): string | null {
+function recheckMinimum([spec, health]: GroupResults[number], { lost, step }: PreparedRolloutStep): string | null {
   const accepted = step.groups.some(({ group, during, needs }) => group === spec.group.id && during < needs)
   // The preflight checks cover a group of probed guests that the plan does not expect the step to affect.
   const isUnplanned = isProbedGuestGroup(spec.group) && !step.groups.some(({ group }) => group === spec.group.id)
   if (accepted || isUnplanned || (lost.size === 0 && step.missing.length === 0)) return null
   return checkGroupKeepsMinimumMembers(spec, health, step.interrupts)
-}
-
-function gateError(code: FailureCode, what: string, next: string): FailureError {
-  return failed(code, 'gate', { what, now: 'the step was not started', next })
 }

@@ -1,9 +1,10 @@
 /** Describes a step's phases for the progress output. */
 import type { RolloutStepPhase } from '../../hosts/event.ts'
 import type { GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
-import { sumBy, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
 import type { RolloutStepContext } from './context.ts'
-import { stepNumbers, type PreparedRolloutStep } from './job.ts'
+import type { PreparedRolloutStep } from './job.ts'
 
 export function reportPhase(
   context: RolloutStepContext,
@@ -12,22 +13,16 @@ export function reportPhase(
   detail: string,
 ): void {
   const hosts = job.stages.map(({ host }) => host)
-  context.report({
-    kind: 'phase',
-    ...stepNumbers(job),
-    hosts,
-    phase,
-    detail,
-    isRollback: job.isRollback,
-  })
+  context.report({ kind: 'phase', ...stepNumbers(job), hosts, phase, detail, isRollback: job.isRollback })
+}
+
+export function reportStepFailure(context: RolloutStepContext, job: PreparedRolloutStep, why: string): void {
+  context.report({ kind: 'failed', ...stepNumbers(job), hosts: job.stages.map(({ host }) => host), why })
 }
 
 export function formatFileCount(job: PreparedRolloutStep): string {
-  const count = sumBy(
-    job.stages,
-    ({ files: staged }) => staged.filter(({ op }) => op !== 'keep' && op !== 'copy').length,
-  )
-  return `${count} ${count === 1 ? 'file' : 'files'}`
+  const written = job.stages.flatMap(({ files }) => files).filter(({ op }) => op !== 'keep' && op !== 'copy')
+  return pluralize(written.length, 'file')
 }
 
 export function describeActions(job: PreparedRolloutStep): string {
@@ -44,4 +39,10 @@ export function formatGroupNames(specs: readonly GroupHealthCheckSpec[]): string
 export function describeGateHealth({ step }: PreparedRolloutStep): string {
   const health = step.missing.length === 0 ? 'healthy' : `healthy except for ${step.missing.join(', ')}`
   return step.beside === undefined ? health : `${health}, in a batch with ${step.beside.join(', ')}`
+}
+
+/** The step's ids and the total number of steps, as reported in events. */
+export function stepNumbers({ step: { ids }, steps }: Pick<PreparedRolloutStep, 'step' | 'steps'>) {
+  const [step = 0, ...mergedSteps] = ids
+  return { step, ...(mergedSteps.length === 0 ? {} : { mergedSteps }), steps }
 }

@@ -19,7 +19,10 @@ import {
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { whileWaiting } from '../../waits.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
-import { stepNumbers, type PreparedRolloutStep } from './job.ts'
+import type { PerHost } from '../../../../renderers/shared/model/lab.ts'
+import { mapValues } from '../../../../renderers/shared/collections.ts'
+import { stepNumbers } from './report-phase.ts'
+import type { PreparedRolloutStep } from './job.ts'
 import type { RolloutStepContext } from './context.ts'
 import type { HostRollbackOutcome } from './step-result.ts'
 
@@ -29,7 +32,7 @@ function graceSeconds({ session, timer }: RolloutStepContext, host: string): num
 }
 
 const pollIntervalMs = 3000
-const rolledBackByTimer: HostRollbackOutcome = { state: 'reverted', detail: 'rolled back by its rollback timer' }
+export const rolledBackByTimer = { state: 'reverted', detail: 'rolled back by its rollback timer' } as const
 
 /**
  * Returns the outcome for each host. `until` is when the timers fire, and an unreachable host is checked again after
@@ -39,32 +42,21 @@ export async function rollBackStepOnAllHosts(
   context: RolloutStepContext,
   job: PreparedRolloutStep,
   until: number,
-): Promise<Readonly<Record<string, HostRollbackOutcome>>> {
+): Promise<PerHost<HostRollbackOutcome>> {
   const outcomes = await mapConcurrently(job.stages, async (stage) => {
     const { host } = stage
     const outcome = await rollBackStepOnHost(context, stage, until, job.readdressedGuests?.includes(host) !== true)
     context.report({ kind: 'reverted', ...stepNumbers(job), host, detail: outcome.detail })
     return [host, outcome] as const
   })
-  return Object.fromEntries(
-    outcomes.map(([host, outcome]) => [host, resolveCopyOnlyHost(job, outcomes, host, outcome)]),
-  )
-}
-
-/**
- * Some hosts have a rollback timer only because they keep a local copy of a pmxcfs file. Such a host counts as rolled
- * back even if it was already confirmed, because pmxcfs delivers the restored content to it.
- */
-function resolveCopyOnlyHost(
-  job: PreparedRolloutStep,
-  outcomes: readonly (readonly [string, HostRollbackOutcome])[],
-  host: string,
-  outcome: HostRollbackOutcome,
-): HostRollbackOutcome {
+  // Some hosts have a rollback timer only because they keep a local copy of a pmxcfs file. Such a host counts as rolled
+  // back even if it was already confirmed, because pmxcfs delivers the restored content to it.
   const isWriter = (name: string) => job.stages.some((stage) => stage.host === name && stage.record !== null)
   const areWritersRolledBack = outcomes.every(([name, { state }]) => !isWriter(name) || state === 'reverted')
-  if (outcome.state !== 'confirmed' || isWriter(host) || !areWritersRolledBack) return outcome
-  return { state: 'reverted', detail: 'has the content that was restored in /etc/pve' }
+  return mapValues(Object.fromEntries(outcomes), (outcome, host): HostRollbackOutcome => {
+    if (outcome.state !== 'confirmed' || isWriter(host) || !areWritersRolledBack) return outcome
+    return { state: 'reverted', detail: 'has the content that was restored in /etc/pve' }
+  })
 }
 
 /** `until` is when the host's rollback timer fires. Without `isFinal`, a step whose units do not come back stays open. */
@@ -82,10 +74,8 @@ export async function rollBackStepOnHost(
   const wait = Math.max(0, until - clock.now())
   const deadline = clock.now() + wait + graceSeconds(context, host) * 1000
   const seconds = Math.ceil(wait / 1000)
-  report({
-    kind: 'waiting',
-    detail: `${host} is unreachable; its rollback timer will roll the step back within ${seconds} s, and quorate then tries to reach it for ${graceSeconds(context, host)} s`,
-  })
+  const detail = `${host} is unreachable; its rollback timer will roll the step back within ${seconds} s, and quorate then tries to reach it for ${graceSeconds(context, host)} s`
+  report({ kind: 'waiting', detail })
   await whileWaiting('condition', `the rollback timer of ${host}`, () => clock.sleep(wait))
   let state: ConfigGenerationState | null = null
   while (clock.now() < deadline) {
@@ -132,11 +122,8 @@ async function waitForHostRetries(
 }
 
 function stuckOutcome({ host, generation }: HostFileGenerationRef, why: StuckRollback): HostRollbackOutcome {
-  return {
-    state: 'unknown',
-    stuckGeneration: generation,
-    detail: `cannot be rolled back yet: ${why.problem}; ${describeHostWithStuckRollback(why)}; ${describeRollbackRetries(host, why)}. ${stuckRollbackRemedy(host, why)}`,
-  }
+  const detail = `cannot be rolled back yet: ${why.problem}; ${describeHostWithStuckRollback(why)}; ${describeRollbackRetries(host, why)}. ${stuckRollbackRemedy(host, why)}`
+  return { state: 'unknown', stuckGeneration: generation, detail }
 }
 
 /** A rollback that the host could not complete. */
@@ -154,10 +141,8 @@ async function requestRollback(
   const { host } = stage
   for (let attempt = 0; attempt < 2; attempt += 1) {
     try {
-      const result = await rollBackHostFileGeneration(context.session, stage, {
-        timerSeconds: context.timer?.seconds,
-        isFinal,
-      })
+      const options = { timerSeconds: context.timer?.seconds, isFinal }
+      const result = await rollBackHostFileGeneration(context.session, stage, options)
       if (result.kind === 'stuck') return { state: 'stuck', why: result }
       const exceptions = describeIncompleteRollback(host, result)
       const failures = result.failures.map((failure) => `, but ${describeActionFailure(failure)}`).join('')
@@ -184,19 +169,17 @@ export function describeActionFailure({ problem, usedToWork }: ActionFailure): s
 
 /** Describes what a rollback could not restore on a host. Returns null if it restored everything. */
 export function describeIncompleteRollback(host: string, rollback: CompletedRollback): string | null {
-  const { conflictingFiles: conflicting, unrestorableFiles: unrestorable } = rollback
-  const texts = [
-    ...(conflicting.length === 0
-      ? []
-      : [
-          `quorate's entries in ${conflicting.join(', ')}, which were left unchanged because someone else wrote there at the same time`,
-        ]),
-    ...(unrestorable.length === 0
-      ? []
-      : [
-          `${unrestorable.join(', ')}: the saved previous content is damaged, so the new ${inflect(unrestorable, 'file stays', 'files stay')} in place until you deploy with ${unrestorable.map((path) => `--override ${host}:${path}`).join(' ')}`,
-        ]),
-  ]
+  const { conflictingFiles, unrestorableFiles } = rollback
+  const texts: string[] = []
+  if (conflictingFiles.length > 0) {
+    const reason = 'someone else wrote there at the same time'
+    texts.push(`quorate's entries in ${conflictingFiles.join(', ')}, which were left unchanged because ${reason}`)
+  }
+  if (unrestorableFiles.length > 0) {
+    const overrides = unrestorableFiles.map((path) => `--override ${host}:${path}`).join(' ')
+    const result = `the new ${inflect(unrestorableFiles, 'file stays', 'files stay')} in place until you deploy with ${overrides}`
+    texts.push(`${unrestorableFiles.join(', ')}: the saved previous content is damaged, so ${result}`)
+  }
   return texts.length === 0 ? null : texts.join('; ')
 }
 
@@ -233,9 +216,7 @@ export async function readConfigGenerationState(
 }
 
 function unknownOutcome(host: string, state: ConfigGenerationState | null): HostRollbackOutcome {
-  const detail =
-    state === null
-      ? 'is unreachable; it will roll the step back automatically, at the latest when it boots'
-      : `reports the step as ${state}`
-  return { state: 'unknown', detail: `${host} ${detail}` }
+  if (state !== null) return { state: 'unknown', detail: `${host} reports the step as ${state}` }
+  const detail = `${host} is unreachable; it will roll the step back automatically, at the latest when it boots`
+  return { state: 'unknown', detail }
 }

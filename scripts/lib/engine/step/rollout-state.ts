@@ -11,9 +11,10 @@ import type { RunningServicePartsByHost } from '../../hosts/state/assumed-state.
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { FileSerialNumber, DesiredFile } from '../../hosts/state/desired-file.ts'
 import type { DeployedCommitRecord, LabFacts } from '../../hosts/state/facts.ts'
-import { isServicePartOfGroupMember } from '../../hosts/state/mid-rollout.ts'
+import { isServicePartOfGroupMember, buildMidRolloutHostBundle } from '../../hosts/state/mid-rollout.ts'
 import type { RolloutProgressLookup } from '../../hosts/groups/rollout-checks.ts'
-import type { CoManagedFileWrite } from './files/co-managed-write.ts'
+import { omitUndefined } from '../../../../renderers/shared/collections.ts'
+import type { CoManagedFileWrite } from './step-result.ts'
 
 export interface RolloutState {
   readonly rollout: Rollout
@@ -63,24 +64,17 @@ export interface RolloutState {
   readonly lastCommits?: PerHost<string>
   /** The hosts that no step writes to, but whose record of their commit or of a failure would refuse a later commit. */
   readonly staleRecords?: ReadonlySet<string>
-  readonly confirmedParts: ConfirmedServicePartsByHost
+  /** The parts whose step is confirmed, by host. */
+  readonly confirmedParts: ReadonlyMap<string, ReadonlySet<string>>
   /** The deployment's timestamp, in ISO 8601. */
   readonly deployedAt: string
 }
-
-/** The parts whose step is confirmed, by host. */
-export type ConfirmedServicePartsByHost = ReadonlyMap<string, ReadonlySet<string>>
 
 /** The host's record of what is deployed. `isComplete` says whether all of its steps are confirmed. */
 export function buildDeployedRecord(state: RolloutState, host: string, isComplete: boolean): DeployedCommitRecord {
   const commit = isComplete ? state.commit : null
   const lastCommit = commit === null ? state.lastCommits?.[host] : undefined
-  return {
-    commit,
-    ...(lastCommit !== undefined && { lastCommit }),
-    rollout: state.rollout.digest,
-    at: state.deployedAt,
-  }
+  return omitUndefined({ commit, lastCommit, rollout: state.rollout.digest, at: state.deployedAt })
 }
 
 export function markRolloutStepConfirmed(
@@ -92,11 +86,15 @@ export function markRolloutStepConfirmed(
   return { ...state, confirmedParts }
 }
 
+export function isStepConfirmed({ confirmedParts }: RolloutState, { writes, part }: Step): boolean {
+  return writes.every(({ host }) => confirmedParts.get(host)?.has(part) === true)
+}
+
 export function currentRolloutPosition(state: RolloutState): RolloutProgressLookup {
   const { confirmedParts } = state
   const changed = changedServicePartsByHost(state.rollout)
-  const isDone = ({ writes, part }: Step) => writes.every(({ host }) => confirmedParts.get(host)?.has(part) === true)
-  const completed = new Set(state.rollout.waves.flat().flatMap((step) => (isDone(step) ? step.completes : [])))
+  const confirmed = state.rollout.waves.flat().filter((step) => isStepConfirmed(state, step))
+  const completed = new Set(confirmed.flatMap(({ completes }) => completes))
   return {
     before: state.assumed,
     after: state.target.hosts,
@@ -115,4 +113,13 @@ export function changedServicePartsByHost(rollout: Rollout): ReadonlyMap<string,
     for (const { host } of step.writes) parts.set(host, (parts.get(host) ?? new Set()).add(step.part))
   }
   return parts
+}
+
+/** Returns a function that turns a host's target into its bundle after the steps confirmed so far. */
+export function createBundleLookup(state: RolloutState): (target: HostConfigBundle, host: string) => HostConfigBundle {
+  const changed = changedServicePartsByHost(state.rollout)
+  return (target, host) => {
+    const confirmed = state.confirmedParts.get(host) ?? new Set()
+    return buildMidRolloutHostBundle(state.before[host] ?? null, target, changed.get(host) ?? new Set(), confirmed)
+  }
 }

@@ -5,10 +5,13 @@ import {
   type GroupHealthCheckSpec,
 } from '../../hosts/groups/group-health.ts'
 import type { Session } from '../../hosts/session.ts'
-import type { RolloutStepContext } from './context.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { doublingPauses, pollUntil } from '../../hosts/poll-until.ts'
+import type { Group } from '../../../../renderers/renderer.ts'
+import type { Clock } from '../../clock.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import type { RolloutStepContext } from './context.ts'
 
 export interface HealthSoakRequest {
   readonly groups: readonly GroupHealthCheckSpec[]
@@ -96,18 +99,17 @@ export async function waitUntilGroupsStayHealthy(
     })
     if (snapshot.why !== null) return { code: 'group-relapsed', why: describeGroupUnhealthyAgain(snapshot.why) }
     lastHealthyAt = clock.now()
-    const changed = findChangedValues(agreedValues, snapshot.agreedValues)
+    const changed = [...snapshot.agreedValues].filter(([title, value]) => agreedValues.get(title) !== value)
     // A daemon that has restarted gets its full watch, even if it proves its reload.
     hasChanged ||= changed.length > 0
     soakMs = longestSoakMs(request, hasChanged ? new Set() : snapshot.finished)
     if (changed.length === 0) continue
     // Members may notice an outage several seconds late and only then form a new corosync ring, which restarts the soak
     // time.
-    if (clock.now() > request.until)
-      return {
-        code: 'group-unstable',
-        why: `not stable: ${changed.join(', ')} changed during the soak time of ${soakMs / 1000} s`,
-      }
+    if (clock.now() > request.until) {
+      const titles = changed.map(([title]) => title).join(', ')
+      return { code: 'group-unstable', why: `not stable: ${titles} changed during the soak time of ${soakMs / 1000} s` }
+    }
     stableSince = clock.now()
     agreedValues = snapshot.agreedValues
   }
@@ -133,34 +135,51 @@ interface HealthSnapshot {
 /** Checks all groups concurrently, so that each host is called only once. */
 async function checkAllGroups(session: Session, { groups, lost }: HealthSoakRequest): Promise<HealthSnapshot> {
   const results = await Promise.all(
-    groups.map(async (spec) => ({ view: spec, health: await probeAvailabilityGroupHealth(spec, session, lost) })),
+    groups.map(async (spec) => ({ spec, health: await probeAvailabilityGroupHealth(spec, session, lost) })),
   )
-  const unhealthy = results.flatMap(({ view, health }) => {
-    const why = describeUnhealthyGroup(view, health, lost)
-    return why === null ? [] : [{ why, pauses: health.toleratedSeconds ?? 0 }]
-  })
-  const reasons = unhealthy.map(({ why }) => why)
-  const toleratedSeconds = Math.min(...unhealthy.map(({ pauses }) => pauses))
-  const agreedValues = new Map(
-    results.flatMap(({ view, health }) =>
-      [...health.agreedValues].map(([title, picked]) => [`${title} of ${view.group.id}`, picked] as const),
-    ),
-  )
-  const finished = results.flatMap(({ view, health }) =>
-    view.isFinished?.(health.agreedValues, health.passedOptionalProbes) === true ? [view] : [],
-  )
-  return {
-    why: reasons.length === 0 ? null : reasons.join('; '),
-    isFinal: results.some(({ health }) => health.hasFinalFailure === true),
-    toleratedSeconds,
-    agreedValues,
-    finished: new Set(finished),
+  const reasons: string[] = []
+  const agreedValues = new Map<string, string>()
+  const finished = new Set<GroupHealthCheckSpec>()
+  let toleratedSeconds = Infinity
+  for (const { spec, health } of results) {
+    for (const [title, picked] of health.agreedValues) agreedValues.set(`${title} of ${spec.group.id}`, picked)
+    if (spec.isFinished?.(health.agreedValues, health.passedOptionalProbes) === true) finished.add(spec)
+    const why = describeUnhealthyGroup(spec, health, lost)
+    if (why === null) continue
+    reasons.push(why)
+    toleratedSeconds = Math.min(toleratedSeconds, health.toleratedSeconds ?? 0)
   }
+  const isFinal = results.some(({ health }) => health.hasFinalFailure === true)
+  return { why: reasons.length === 0 ? null : reasons.join('; '), isFinal, toleratedSeconds, agreedValues, finished }
 }
 
-function findChangedValues(
-  previous: HealthSnapshot['agreedValues'],
-  current: HealthSnapshot['agreedValues'],
-): readonly string[] {
-  return [...current].flatMap(([title, picked]) => (previous.get(title) === picked ? [] : [title]))
+/**
+ * Returns why the groups are unhealthy, ignoring the `lost` hosts, or why they do not stay healthy for their soak
+ * time. Null if they are healthy. Calls `onFinalFailure` if more time would not help.
+ */
+export type GroupHealthCheck = (
+  groups: readonly Group[],
+  lost: readonly string[],
+  onFinalFailure?: () => void,
+) => Promise<string | null>
+
+/**
+ * Returns the same health check that follows a deployment step. The check uses new SSH connections, and waits to see
+ * that the groups stay healthy.
+ */
+export function createGroupHealthCheck(session: Session, clock: Clock): GroupHealthCheck {
+  return async (groups, lost, onFinalFailure) => {
+    const hosts = groups.flatMap(({ members }) => members.map(({ host, endpoint }) => endpoint?.nodes[0] ?? host))
+    for (const host of unique(hosts)) session.reconnect(host)
+    const specs = groups.map((group) => {
+      // A member that is not probed may be the active one.
+      const allMembersPresent = group.members.every(({ host }) => !lost.includes(host))
+      const agree = group.agree.filter(({ across }) => allMembersPresent || across === 'same')
+      return { group: { ...group, agree }, members: group.members }
+    })
+    const until = clock.now() + 300_000 * timeoutFactor(session)
+    const problem = await waitUntilGroupsStayHealthy({ session, clock }, { groups: specs, lost: new Set(lost), until })
+    if (problem?.isFinal === true) onFinalFailure?.()
+    return problem?.why ?? null
+  }
 }

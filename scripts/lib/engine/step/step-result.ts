@@ -1,50 +1,59 @@
-import type { ExitCode, Failure } from '../../failure.ts'
+/** How a step can end: confirmed, not started, or rolled back. */
+import { failed, type ExitCode, type Failure, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { ActionFailure, GuestChangeAwaitingRestart } from '../../hosts/client/generation.ts'
-import type { CoManagedFileWrite } from './files/co-managed-write.ts'
+import type { EntryOwnership } from '../../../../renderers/renderer.ts'
+import type { DeployedConfigEntryVersions } from '../../bundle/entries/merge-file.ts'
+import type { PerHost } from '../../../../renderers/shared/model/lab.ts'
 
-export type RolloutStepResult =
-  /** `generation` is the name under which the hosts store the previous files. */
-  (
-    | {
-        readonly kind: 'confirmed'
-        readonly generation: string
-        readonly sharedWrites?: readonly CoManagedFileWrite[]
-        /** The optional actions that failed. Absent if there are none. */
-        readonly failures?: readonly HostActionFailure[]
-        readonly pendingGuestChanges?: readonly GuestChangeAwaitingRestart[]
-      }
-    /** Nothing was activated on any host. */
-    | {
-        readonly kind: 'not-started'
-        readonly code: FailureCode
-        readonly why: string
-        readonly faults: readonly string[]
-        readonly exit: ExitCode
-        readonly next: string
-        /** Another writer was changing a file that all nodes share, so the step can be retried. */
-        readonly hadConcurrentWrite?: boolean
-      }
-    | {
-        readonly kind: 'undone'
-        readonly code: FailureCode
-        readonly why: string
-        /** One message for each failed probe, and one for each unhealthy group. */
-        readonly faults: readonly string[]
-        /** When the rollback timers were armed, in ISO 8601. */
-        readonly armedAt: string
-        /** The known state of each host. */
-        readonly hosts: Readonly<Record<string, HostRollbackOutcome>>
-        readonly hadConcurrentWrite?: boolean
-        /** Replaces the general advice if the step was rolled back. */
-        readonly next?: string
-      }
-  ) & {
-    /** Whether HA was rearmed, if it was disarmed for the step. */
-    readonly ha?: HaRearmResult
-    /** The guests that the step is known to have rebooted. */
-    readonly rebooted?: readonly string[]
-  }
+export type RolloutStepResult = ConfirmedStep | FailedStepResult
+export type FailedStepResult = NotStartedStep | UndoneStep
+
+/** By step id. */
+export type StepResults = Map<number, RolloutStepResult>
+
+interface StepEnd {
+  /** Whether HA was rearmed, if it was disarmed for the step. */
+  readonly ha?: HaRearmResult
+  /** The guests that the step is known to have rebooted. */
+  readonly rebooted?: readonly string[]
+}
+
+interface ConfirmedStep extends StepEnd {
+  readonly kind: 'confirmed'
+  /** The name under which the hosts store the previous files. */
+  readonly generation: string
+  readonly sharedWrites?: readonly CoManagedFileWrite[]
+  /** The optional actions that failed. Absent if there are none. */
+  readonly failures?: readonly HostActionFailure[]
+  readonly pendingGuestChanges?: readonly GuestChangeAwaitingRestart[]
+}
+
+interface StepFailure extends StepEnd {
+  readonly code: FailureCode
+  readonly why: string
+  /** One message for each failed probe, and one for each unhealthy group. */
+  readonly faults: readonly string[]
+  /** Another writer was changing a file that all nodes share, so the step can be retried. */
+  readonly hadConcurrentWrite?: boolean
+}
+
+/** Nothing was activated on any host. */
+interface NotStartedStep extends StepFailure {
+  readonly kind: 'not-started'
+  readonly exit: ExitCode
+  readonly next: string
+}
+
+export interface UndoneStep extends StepFailure {
+  readonly kind: 'undone'
+  /** When the rollback timers were armed, in ISO 8601. */
+  readonly armedAt: string
+  /** The known state of each host. */
+  readonly hosts: PerHost<HostRollbackOutcome>
+  /** Replaces the general advice if the step was rolled back. */
+  readonly next?: string
+}
 
 export interface HostRollbackOutcome {
   readonly state: 'reverted' | 'confirmed' | 'unknown'
@@ -64,3 +73,27 @@ export interface HostActionFailure extends ActionFailure {
 }
 
 export type HaRearmResult = { readonly kind: 'armed-again' } | { readonly kind: 'disarmed'; readonly failure: Failure }
+
+/** A step's write to a file that others also write. */
+export interface CoManagedFileWrite {
+  readonly host: string
+  readonly path: string
+  readonly ownership: EntryOwnership
+  /** The names of the entries that the step sets or removes. */
+  readonly names: readonly string[]
+  readonly entryVersions: DeployedConfigEntryVersions
+  /** The whole file before the step. */
+  readonly before: string
+  /** The whole file as the step writes it. */
+  readonly text: string
+  /** By path, the earlier text of each file from which the step removes a user's password or second factors. */
+  readonly logins?: Readonly<Record<string, string>>
+}
+
+export function notStartedError(code: FailureCode, where: string, what: string, next: string): FailureError {
+  return failed(code, where, { what, now: 'the step was not started', next })
+}
+
+export function toNotStarted({ failure: { code, what, next }, exit }: FailureError): NotStartedStep {
+  return { kind: 'not-started', code, why: what, faults: [], exit, next }
+}

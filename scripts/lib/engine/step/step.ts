@@ -11,24 +11,34 @@ import { verifyConfigThroughPveApi } from '../../proxmox/cluster/config/api-read
 import { adviseOnPveConfigProblems } from '../../proxmox/cluster/config/config-files.ts'
 import { findLossesToPruning } from '../../proxmox/cluster/config/prune-check.ts'
 import { HostRefusedCallError } from '../../hosts/call-errors.ts'
-import { activateStagedGeneration, type GuestChangeAwaitingRestart } from '../../hosts/client/generation.ts'
+import {
+  activateStagedGeneration,
+  armRollbackTimer,
+  type GuestChangeAwaitingRestart,
+} from '../../hosts/client/generation.ts'
 import { describeGuestChangeNeedingRestart } from '../../hosts/state/guest-options.ts'
-import { restartFailedGuestUnits, stoppedGuestNames } from './changed-guests.ts'
+import { diagnoseProbeFailures, recordGroupHealth, type ProbeFailureDiagnosis } from '../../hosts/groups/diagnosis.ts'
+import { restartFailedGuestUnits } from './changed-guests.ts'
 import { isConcurrentWriteError, detectOverwrittenConfigEntries } from './files/concurrent-writes.ts'
-import { confirmStepOnHost } from './confirm.ts'
-import { secondsReservedForStepConfirm } from './deadline.ts'
+import { confirmStepOnHost } from './files/stage-step.ts'
+import { secondsReservedForStepConfirm, adviseOnSlowStep } from './deadline.ts'
 import { withHaDisarmWindow, type HaDisarmWindow } from './proxmox-ha/disarm.ts'
-import { activateLockstepChange, confirmLockstepChange, chooseLockstepLeader } from './lockstep.ts'
-import { armStepRollbackTimers } from './rollback-timers.ts'
+import {
+  activateLockstepChange,
+  confirmLockstepChange,
+  chooseLockstepLeader,
+  rollBackLockstepChange,
+  armLockstepRollbackTimers,
+} from './lockstep.ts'
 import { rollBackStepOnAllHosts } from './roll-back-step.ts'
-import { rollBackLockstepChange } from './roll-back-lockstep.ts'
 import type { RolloutStepContext } from './context.ts'
-import { stepNumbers, type PreparedRolloutStep } from './job.ts'
-import type { HostActionFailure, RolloutStepResult } from './step-result.ts'
-import { adviseOnSlowStep } from './slow-step.ts'
-import { describeActions, formatGroupNames, reportPhase } from './report-phase.ts'
+import type { PreparedRolloutStep } from './job.ts'
+import type { HostActionFailure, RolloutStepResult, UndoneStep } from './step-result.ts'
+import { describeActions, formatGroupNames, reportPhase, reportStepFailure } from './report-phase.ts'
 import { abortBeforeActivation, prepareStep, type PreparedStep } from './prepare-step.ts'
-import { detectLockout, verifyHealth } from './verify-step.ts'
+import { describeFailedPeerLogins, type PeerLogin } from './access/peer-logins.ts'
+import { describeGroupUnhealthyAgain, waitUntilGroupsStayHealthy } from './soak.ts'
+import { describeUnreachableSshEndpoints, type RequiredSshEndpoints } from './access/deployer-logins.ts'
 
 /**
  * Applies a step completely or leaves no trace of it. Host failures never throw. An internal error is rethrown only
@@ -45,14 +55,13 @@ async function runPhases(
 ): Promise<RolloutStepResult> {
   const { session, clock } = context
   const { lockstep } = job.step
-  const hosts = job.stages.map(({ host }) => host)
   let ready: PreparedStep
   try {
     ready = await prepareStep(context, job, ha)
   } catch (error) {
     return abortBeforeActivation(context, job, error)
   }
-  const { seconds, soakSeconds, endpoints, peerLogins } = ready
+  const { seconds, soakSeconds, endpoints, peerLogins, isAtHaLimit = false } = ready
   const armedAt = new Date(clock.now()).toISOString()
   const until = clock.now() + seconds * 1000
   let phase: 'arming' | 'activating' | 'probing' = 'arming'
@@ -64,17 +73,9 @@ async function runPhases(
     reason: string,
     failures: readonly string[] = [],
     hadConcurrentWrite = false,
-  ): Promise<Extract<RolloutStepResult, { readonly kind: 'undone' }>> => {
-    const why = adviseOnSlowStep(reason, {
-      code,
-      parts: job.step.parts,
-      phase,
-      seconds,
-      isLate,
-      isFinal,
-      isAtHaLimit: ready.isAtHaLimit === true,
-    })
-    context.report({ kind: 'failed', ...stepNumbers(job), hosts, why })
+  ): Promise<UndoneStep> => {
+    const why = adviseOnSlowStep(reason, { code, parts: job.step.parts, phase, seconds, isLate, isFinal, isAtHaLimit })
+    reportStepFailure(context, job, why)
     const timed = { ...context, timer: { seconds, actionSeconds: job.step.maxSeconds } }
     const rollback =
       lockstep === undefined
@@ -89,12 +90,8 @@ async function runPhases(
   } catch (error) {
     const why = error instanceof FailureError ? error.failure.what : `quorate failed: ${String(error)}`
     isLate ||= error instanceof HostRefusedCallError && error.reason === 'overtaken'
-    const result = await rollBack(
-      error instanceof FailureError ? error.failure.code : 'internal-error',
-      why,
-      [],
-      isConcurrentWriteError(error),
-    )
+    const code = error instanceof FailureError ? error.failure.code : 'internal-error'
+    const result = await rollBack(code, why, [], isConcurrentWriteError(error))
     if (error instanceof FailureError) return result
     throw error
   }
@@ -103,22 +100,14 @@ async function runPhases(
     await armStepRollbackTimers(context, job, seconds)
     reportPhase(context, job, 'armed', `${seconds} s`)
     phase = 'activating'
-    const { disconnected, stopped, failures, idleUnits, pendingGuestChanges } = await activateStep(
-      context,
-      job,
-      seconds,
-    )
+    const activation = await activateStep(context, job, seconds)
+    const { disconnected, stopped, failures, idleUnits, pendingGuestChanges } = activation
     rebooted = job.step.restarts?.filter((guest) => !stopped.includes(guest)) ?? []
     phase = 'probing'
     isLate = clock.now() >= until
-    reportPhase(
-      context,
-      job,
-      'activated',
-      disconnected.length === 0
-        ? describeActions(job)
-        : `${describeActions(job)}; the connection to ${disconnected.join(', ')} was lost in the process`,
-    )
+    const loss =
+      disconnected.length === 0 ? '' : `; the connection to ${disconnected.join(', ')} was lost in the process`
+    reportPhase(context, job, 'activated', `${describeActions(job)}${loss}`)
     // Reconnects, because existing connections may survive a change that blocks new ones.
     for (const host of job.step.affects) session.reconnect(host, listOpenedEndpoints(job, host))
     const running = job.guests.filter(({ host }) => !stopped.includes(host))
@@ -141,9 +130,8 @@ async function runPhases(
     if (cephProblem !== null) return rollBack('ceph-not-recovered', cephProblem, [cephProblem])
     const overwriteProblem = await detectOverwrittenConfigEntries(session, job.sharedWrites)
     if (overwriteProblem !== null) return rollBack('concurrent-change', overwriteProblem, [overwriteProblem], true)
-    const rejections = (
-      await mapConcurrently(job.readBacks, (item) => verifyConfigThroughPveApi(session, item.host, item))
-    ).flat()
+    const readBack = await mapConcurrently(job.readBacks, (item) => verifyConfigThroughPveApi(session, item.host, item))
+    const rejections = readBack.flat()
     if (rejections.length > 0) return rollBack('validation-failed', rejections.join('; '), rejections)
     for (const check of job.pruneChecks ?? []) {
       const losses = await findLossesToPruning(session, check, clock.now())
@@ -153,14 +141,8 @@ async function runPhases(
       const result = await rollBack('validation-failed', reasons.join('; '), reasons)
       return { ...result, next: adviseOnPveConfigProblems(losses) }
     }
-    reportPhase(
-      context,
-      job,
-      'probed',
-      job.verifyHealthChecks.length === 0
-        ? 'probes ok'
-        : `probes ok, ${formatGroupNames(job.verifyHealthChecks)} healthy`,
-    )
+    const healthy = job.verifyHealthChecks.length === 0 ? '' : `, ${formatGroupNames(job.verifyHealthChecks)} healthy`
+    reportPhase(context, job, 'probed', `probes ok${healthy}`)
     try {
       if (lockstep !== undefined) await confirmLockstepChange(context, chooseLockstepLeader(job, lockstep))
       else for (const item of job.stages) await confirmStepOnHost(context, item)
@@ -179,6 +161,18 @@ async function runPhases(
       pendingGuestChanges,
     }
   }
+}
+
+/** `seconds` is the time until the timers fire. Throws a FailureError if a host fails to arm its timer. */
+export async function armStepRollbackTimers(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  seconds: number,
+): Promise<void> {
+  const armAll = async () => {
+    await mapConcurrently(job.stages, (stage) => armRollbackTimer(context.session, stage, { seconds }))
+  }
+  return job.step.lockstep === undefined ? armAll() : armLockstepRollbackTimers(context, job.step.lockstep, armAll)
 }
 
 /** The SSH endpoints that this step opens on the host. */
@@ -216,14 +210,12 @@ async function activateStep(
   for (const { host, generation, actions, actionNotes } of job.stages) {
     try {
       const result = await activateStagedGeneration(context.session, { host, generation }, { seconds })
-      stopped.push(...stoppedGuestNames(job.guests, result.stoppedGuests))
+      for (const guest of job.guests) if (result.stoppedGuests.includes(guest.vmid)) stopped.push(guest.host)
       for (const { index, problem } of result.tolerated)
         failures.push({ host, problem, usedToWork: actionNotes?.restored.includes(index) === true })
       const idle = [...result.skipped, ...result.tolerated.map(({ index }) => index)]
-      idleUnits.set(
-        host,
-        actions.flatMap((action, index) => ('unit' in action && idle.includes(index) ? [action.unit] : [])),
-      )
+      const units = actions.flatMap((action, index) => ('unit' in action && idle.includes(index) ? [action.unit] : []))
+      idleUnits.set(host, units)
       // A guest that has just been restarted has no pending changes.
       const restarted = job.guests.filter((guest) => job.step.restarts?.includes(guest.host) === true)
       const pending = result.pendingChanges.filter(({ vmid }) => restarted.every((guest) => guest.vmid !== vmid))
@@ -236,4 +228,55 @@ async function activateStep(
     }
   }
   return { disconnected, stopped, failures, idleUnits, pendingGuestChanges }
+}
+
+interface StepFault extends ProbeFailureDiagnosis {
+  readonly code: FailureCode
+  /** More time would not have helped. */
+  readonly isFinal?: boolean
+}
+
+/**
+ * Returns null if everything became healthy in time and stayed healthy for the soak. `until` is when the rollback
+ * timers fire.
+ */
+export async function verifyHealth(
+  context: RolloutStepContext,
+  job: PreparedRolloutStep,
+  until: number,
+  soak: number,
+): Promise<StepFault | null> {
+  const { hostHealthChecks, verifyHealthChecks: groups } = job
+  const written = new Set(job.stages.map(({ host }) => host))
+  const reported = new Set<string>()
+  const recorder = recordGroupHealth([...hostHealthChecks, ...groups], ({ unreachable }) => {
+    for (const host of unreachable.keys()) {
+      if (reported.has(host) || !written.has(host)) continue
+      reported.add(host)
+      const secondsLeft = Math.max(0, Math.ceil((until - context.clock.now()) / 1000))
+      const detail = `${host} is unreachable; its rollback timer will roll the step back in ${secondsLeft} s unless the host responds before then`
+      context.report({ kind: 'waiting', detail })
+    }
+  })
+  const deadline = until - (soak + secondsReservedForStepConfirm) * 1000
+  const request = { groups: recorder.specs, lost: job.lost, until: deadline }
+  const problem = await waitUntilGroupsStayHealthy(context, request)
+  if (problem === null) return null
+  const found = diagnoseProbeFailures(recorder.lastResults(hostHealthChecks), recorder.lastResults(groups), job.lost)
+  const { code, why, isFinal = false } = problem
+  if (found === null) return { code, isFinal, text: why, faults: [why] }
+  const text = code === 'group-relapsed' ? describeGroupUnhealthyAgain(found.text) : found.text
+  return { ...found, code, isFinal, text }
+}
+
+/** Returns null if the deployer can log in at every required endpoint, and the other nodes can log in too. */
+export async function detectLockout(
+  context: RolloutStepContext,
+  endpoints: RequiredSshEndpoints,
+  until: number,
+  peerLogins: readonly PeerLogin[] = [],
+): Promise<StepFault | null> {
+  const accessProblem = await describeUnreachableSshEndpoints(context, endpoints, until)
+  const faults = accessProblem.length > 0 ? accessProblem : await describeFailedPeerLogins(context, peerLogins, until)
+  return faults.length === 0 ? null : { code: 'ssh-lockout', text: faults.join('; '), faults }
 }

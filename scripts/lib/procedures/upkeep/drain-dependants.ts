@@ -15,7 +15,7 @@ import { addLiveStorageUsers } from '../../proxmox/storage-users.ts'
 import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
 import { migrateGuest } from '../../proxmox/migrate-guest.ts'
 import type { DeployEvent } from '../../hosts/event.ts'
-import { startRecordedDependants, withDependantsStopped } from '../../engine/stopped-dependants.ts'
+import { startRecordedDependants, withDependantsStopped } from '../../engine/storage-dependants.ts'
 import { isSettled, waitForNoGuest, toVmids, type GuestOperation } from './guest-operations.ts'
 import { hostRunsProxmox, isAvailableNode, listAvailableNodes, type HostDowntimeRequest } from './request.ts'
 

@@ -2,7 +2,7 @@
 import { runsProxmox, type Id, type Lab, type PerHost, type UpgradableProgram } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { StopConditions } from '../../hosts/stop.ts'
-import type { GroupHealthCheck } from '../../engine/step/group-health-check.ts'
+import type { GroupHealthCheck } from '../../engine/step/soak.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
 import type { CephCandidate } from '../../proxmox/ceph/report.ts'
 import type { CephReading } from '../../proxmox/ceph/read-cluster.ts'

@@ -8,6 +8,7 @@ import {
   nftablesMainPath,
 } from '../../../../../renderers/shared/access-paths.ts'
 import type { FileChange } from '../../../bundle/file-change.ts'
+import { defineProbe } from '../../../../../renderers/shared/model/defaults.ts'
 import checkNftables from './check-nftables.sh'
 import checkSshd from './check-sshd.sh'
 import checkSudoers from './check-sudoers.sh'
@@ -74,24 +75,19 @@ const checkers: readonly AccessChecker[] = [
 
 /** A problem in one of the step's own files fails its check, even if the previous version had it too. */
 export function listAccessFileChecks(input: AccessCheckInput): readonly Probe[] {
-  return checkers.flatMap((checker): readonly Probe[] => {
+  const checks: Probe[] = []
+  for (const checker of checkers) {
     const isRead = ({ path, stays }: FileChange) => stays !== true && checker.reads(path)
     const paths = input.changes.filter(isRead).map(({ path }) => path)
-    if (paths.length === 0 || input.declared.some(({ run }) => run.join(' ') === checker.sameAs)) return []
+    if (paths.length === 0 || input.declared.some((check) => check.run.join(' ') === checker.sameAs)) continue
     const mayBeResolved =
       input.isRehearsal === true || input.actions.some((action) => 'run' in action) || input.laterChanges().some(isRead)
-    const warnings = [...checker.harmless, ...(mayBeResolved ? checker.dependent : [])]
+    const warnings = [...checker.harmless, ...(mayBeResolved ? checker.dependent : [])].join('|')
     const ownFiles = paths.map((path) => path.replaceAll(/[.+]/g, String.raw`\$&`)).join('|')
-    return [
-      {
-        title: checker.title,
-        run: ['sh', '-c', ...checker.script(input.user), ...paths],
-        exit: [0],
-        withinSeconds: 0,
-        complaints: checker.complaints,
-        alwaysNew: `^(?:${ownFiles})[: ]| would lock out `,
-        ...(warnings.length === 0 ? {} : { warnings: warnings.join('|') }),
-      },
-    ]
-  })
+    const { title, complaints } = checker
+    const run = ['sh', '-c', ...checker.script(input.user), ...paths]
+    const alwaysNew = `^(?:${ownFiles})[: ]| would lock out `
+    checks.push(defineProbe({ title, run, complaints, alwaysNew, ...(warnings !== '' && { warnings }) }))
+  }
+  return checks
 }

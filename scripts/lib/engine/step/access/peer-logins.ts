@@ -14,6 +14,7 @@ import { manifestOfChangedFile } from '../files/staged-files.ts'
 import type { RolloutState } from '../rollout-state.ts'
 import { pollUntil } from '../../../hosts/poll-until.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'
+import type { FileChange } from '../../../bundle/file-change.ts'
 
 export interface NodeWithPeers {
   readonly host: string
@@ -43,11 +44,9 @@ for subnet in $(sed -nE 's/^(migration|replication):.*network=([^, ]*).*/\2/p' d
 export function findNodeWithPeers(state: RolloutState, { host, changes }: StepChangesOnHost): readonly NodeWithPeers[] {
   const { hosts } = state.target
   const bundle = hosts[host]
-  const changesSshd = changes.some(
-    (change) =>
-      isSshdPath(change.path) && change.stays !== true && manifestOfChangedFile(state, change).removal !== undefined,
-  )
-  if (!changesSshd || bundle?.kind !== 'node') return []
+  const isUserSshdFile = (change: FileChange) =>
+    isSshdPath(change.path) && change.stays !== true && manifestOfChangedFile(state, change).removal !== undefined
+  if (!changes.some(isUserSshdFile) || bundle?.kind !== 'node') return []
   const runsProxmox = (name: string) => (state.facts.get(name)?.pve ?? null) !== null
   const isProxmox = runsProxmox(host)
   const members = isProxmox
@@ -60,10 +59,7 @@ export function findNodeWithPeers(state: RolloutState, { host, changes }: StepCh
 }
 
 /** Returns the logins that work now. Throws a FailureError if a node or a peer does not respond. */
-export async function findWorkingPeerLogins(
-  session: Session,
-  nodes: readonly NodeWithPeers[],
-): Promise<readonly PeerLogin[]> {
+export async function findWorkingPeerLogins(session: Session, nodes: readonly NodeWithPeers[]): Promise<PeerLogin[]> {
   const logins = (await mapConcurrently(nodes, (node) => listPeerLogins(session, node))).flat()
   const tested = await mapConcurrently(logins, async (login) => {
     const results = await runBatchedHostCommands(login.peer, session, login.commands)
@@ -93,10 +89,7 @@ export async function describeFailedPeerLogins(
 }
 
 /** Proxmox VE needs particular addresses. In another cluster, any address will do. */
-async function listPeerLogins(
-  session: Session,
-  { host, isProxmox, peers }: NodeWithPeers,
-): Promise<readonly PeerLogin[]> {
+async function listPeerLogins(session: Session, { host, isProxmox, peers }: NodeWithPeers): Promise<PeerLogin[]> {
   const query = isProxmox
     ? ['sh', '-c', proxmoxAddressScript, 'sh', host]
     : ['ip', '-o', 'addr', 'show', 'scope', 'global']
@@ -113,13 +106,8 @@ async function listPeerLogins(
 
 /** A peer that does not know the host key gives up before it tries to authenticate. */
 function plainLoginCommand(address: string, factor: number): Argv {
-  const options = [
-    'BatchMode=yes',
-    `ConnectTimeout=${5 * factor}`,
-    'StrictHostKeyChecking=yes',
-    'ControlPath=none',
-    'UpdateHostKeys=no',
-  ]
+  const timeout = `ConnectTimeout=${5 * factor}`
+  const options = ['BatchMode=yes', timeout, 'StrictHostKeyChecking=yes', 'ControlPath=none', 'UpdateHostKeys=no']
   return ['ssh', ...options.flatMap((option) => ['-o', option]), `root@${address}`, 'true']
 }
 

@@ -4,10 +4,9 @@ import { haveSameConfigFileEntries } from '../../../hosts/state/shared-entries.t
 import { inspectFilesOnHost } from '../../../hosts/state/inspect.ts'
 import { HostRefusedCallError } from '../../../hosts/call-errors.ts'
 import type { Session } from '../../../hosts/session.ts'
-import type { RolloutStepResult } from '../step-result.ts'
+import type { RolloutStepResult, CoManagedFileWrite, FailedStepResult } from '../step-result.ts'
 import type { RolloutStepContext } from '../context.ts'
-import { unique } from '../../../../../renderers/shared/collections.ts'
-import type { CoManagedFileWrite } from './co-managed-write.ts'
+import { groupByKey } from '../../../../../renderers/shared/collections.ts'
 
 /** Slightly longer than any process can hold the lock on such a file (pve-cluster 9.1.6, memdb.c). */
 const retryTimeoutMs = 130_000
@@ -40,7 +39,7 @@ export async function retryOnConcurrentWrite(
   }
 }
 
-function canRetry(result: RolloutStepResult): result is Exclude<RolloutStepResult, { readonly kind: 'confirmed' }> {
+function canRetry(result: RolloutStepResult): result is FailedStepResult {
   if (result.kind === 'confirmed' || result.hadConcurrentWrite !== true || result.ha?.kind === 'disarmed') return false
   return result.kind === 'not-started' || Object.values(result.hosts).every(({ state }) => state === 'reverted')
 }
@@ -53,9 +52,7 @@ export async function detectOverwrittenConfigEntries(
   session: Session,
   files: readonly CoManagedFileWrite[],
 ): Promise<string | null> {
-  const hosts = unique(files.map(({ host }) => host))
-  const changed = await mapConcurrently(hosts, async (host) => {
-    const hostFiles = files.filter((file) => file.host === host)
+  const changed = await mapConcurrently([...groupByKey(files, ({ host }) => host)], async ([host, hostFiles]) => {
     const paths = hostFiles.map(({ path }) => path)
     const { texts } = await inspectFilesOnHost(host, session, [], paths)
     return hostFiles.filter(({ path, ownership: format, names, entryVersions, text }) => {
@@ -65,7 +62,6 @@ export async function detectOverwrittenConfigEntries(
     })
   })
   const paths = changed.flat().map(({ path }) => path)
-  return paths.length === 0
-    ? null
-    : `someone else wrote to ${paths.join(', ')} during the step and changed quorate's entries`
+  if (paths.length === 0) return null
+  return `someone else wrote to ${paths.join(', ')} during the step and changed quorate's entries`
 }

@@ -9,7 +9,7 @@ import {
   publicKeyFromFingerprint,
   findHostGeneratedKeyPairId,
 } from '../../../bundle/host-generated-keys.ts'
-import type { HostConfigBundle, LabRendering } from '../../../bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering, ManagedFileMetadata } from '../../../bundle/rendering.ts'
 import { refused } from '../../../failure.ts'
 import { isHostSelectedByOnlyOption } from '../../../hosts/host-selection.ts'
 import { emptySecretSource } from '../../../hosts/state/assess.ts'
@@ -19,6 +19,8 @@ import { sshKeyFingerprint } from '../../../ssh/known-hosts.ts'
 import type { DeployRequest } from '../../request.ts'
 import type { RolloutStepContext } from '../context.ts'
 import { generateKeyPairsOnHost, type KeyPairGenerationRequest } from '../../../hosts/client/host-state.ts'
+import { mapValues } from '../../../../../renderers/shared/collections.ts'
+import { mapBundleFiles } from '../../../hosts/state/bundle-lookup.ts'
 
 /** A key pair that the target's files need. */
 export interface RequiredKeyPair {
@@ -33,6 +35,7 @@ export interface RequiredKeyPair {
   readonly deployed: readonly string[]
 }
 
+type KeyPairs = ReadonlyMap<Id, KeyPairGeneratedOnHost>
 type KeyPairRequest = Pick<DeployRequest, 'target' | 'secrets' | 'only' | 'acceptKey'>
 
 /**
@@ -57,9 +60,8 @@ export function listMissingKeyPairs(request: KeyPairRequest, facts: LabFacts): r
 
 /** The host's key pairs that differ from the deployed ones. The user must accept them to continue. */
 export function findChangedKeyPairs(host: string, request: KeyPairRequest, facts: LabFacts): readonly Id[] {
-  return listRequiredKeyPairs(request, facts).flatMap((pair) =>
-    pair.host === host && differsFromDeployed(pair) ? [pair.id] : [],
-  )
+  const pairs = listRequiredKeyPairs(request, facts)
+  return pairs.filter((pair) => pair.host === host && differsFromDeployed(pair)).map(({ id }) => id)
 }
 
 function listRequiredKeyPairs(request: KeyPairRequest, facts: LabFacts): readonly RequiredKeyPair[] {
@@ -133,24 +135,16 @@ function findAdoptableKeyFile(id: Id, fact: HostFacts | undefined, { hosts, cont
 }
 
 /** Records in each file's manifest the public keys that the file refers to. */
-function pinPublicKeys(target: LabRendering, keys: ReadonlyMap<Id, KeyPairGeneratedOnHost>): LabRendering {
+function pinPublicKeys(target: LabRendering, keys: KeyPairs): LabRendering {
   const pins = new Map([...keys].map(([id, { publicHalf }]) => [id, publicKeyToFingerprint(publicHalf)]))
-  const pin = (secrets: Readonly<Record<Id, string>>) =>
-    Object.fromEntries(Object.entries(secrets).map(([id, fingerprint]) => [id, pins.get(id) ?? fingerprint]))
-  const hosts = Object.values(target.hosts).map((bundle) => {
-    const parts = bundle.parts.map((part) => ({
-      ...part,
-      files: part.files.map((file) => ({ ...file, secrets: pin(file.secrets) })),
-    }))
-    return [bundle.host, { ...bundle, parts }] as const
+  const pin = (file: ManagedFileMetadata) => ({
+    ...file,
+    secrets: mapValues(file.secrets, (fingerprint, id) => pins.get(id) ?? fingerprint),
   })
-  return { ...target, hosts: Object.fromEntries(hosts) }
+  return { ...target, hosts: mapValues(target.hosts, (bundle) => mapBundleFiles(bundle, pin)) }
 }
 
-function addKeysToSecrets(
-  { secrets, target }: KeyPairRequest,
-  keys: ReadonlyMap<Id, KeyPairGeneratedOnHost>,
-): SecretValueProvider {
+function addKeysToSecrets({ secrets, target }: KeyPairRequest, keys: KeyPairs): SecretValueProvider {
   const labSecrets = secrets ?? emptySecretSource
   const requireKey = (id: Id) => {
     const key = keys.get(id)
@@ -185,20 +179,15 @@ function refuseInvalidAcceptKey({ acceptKey, only }: KeyPairRequest, changed: re
   const unnecessary = acceptKey.filter((id) => !changed.some((pair) => pair.id === id))
   if (unnecessary.length === 0) return
   const next = 'omit --accept-key, which is needed only if a key differs from the deployed one'
-  throw refused('usage', '--accept-key', {
-    what: `there is no changed key to accept for ${unnecessary.join(', ')}`,
-    next,
-    exit: 2,
-  })
+  const what = `there is no changed key to accept for ${unnecessary.join(', ')}`
+  throw refused('usage', '--accept-key', { what, next, exit: 2 })
 }
 
 function refuseChangedKeys(changed: readonly RequiredKeyPair[]): void {
   if (changed.length === 0) return
   const what = changed.map(({ id, host, found, deployed }) => {
-    const deployedFingerprints = deployed
-      .filter((half) => half !== found?.publicHalf)
-      .map(publicKeyFingerprint)
-      .join(' and ')
+    const others = deployed.filter((half) => half !== found?.publicHalf)
+    const deployedFingerprints = others.map(publicKeyFingerprint).join(' and ')
     if (found === null) return `${host} has lost its key "${id}", which was deployed as ${deployedFingerprints}`
     return `the key "${id}" on ${host} differs from the deployed one: ${publicKeyFingerprint(found.publicHalf)} instead of ${deployedFingerprints}`
   })

@@ -2,14 +2,15 @@
  * Finds the hosts that need a rollback timer although the step does not write to them, because they keep a local copy
  * of a file that pmxcfs distributes.
  */
-import type { HostAction, NodeLocalCopy } from '../../../../../renderers/renderer.ts'
-import { failed } from '../../../failure.ts'
+import type { NodeLocalCopy } from '../../../../../renderers/renderer.ts'
 import { findBundleFileByPath } from '../../../hosts/state/bundle-lookup.ts'
 import { inspectFilesOnHost } from '../../../hosts/state/inspect.ts'
 import type { Session } from '../../../hosts/session.ts'
 import type { FileStagingRequest, StagedFile } from '../../../hosts/client/stage.ts'
 import type { RolloutState } from '../rollout-state.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'
+import type { HostConfigBundle } from '../../../bundle/rendering.ts'
+import { notStartedError } from '../step-result.ts'
 
 type PutFile = Extract<StagedFile, { readonly op: 'put' }>
 
@@ -37,9 +38,8 @@ export async function stageLocalCopiesOfPmxcfsFiles(
   )
   const writerStages = stages.map((stage) => {
     const local = copies.get(stage.host)
-    return local === undefined
-      ? stage
-      : { ...stage, files: [...stage.files, ...local.files], copyRestoreActions: local.copyRestoreActions }
+    if (local === undefined) return stage
+    return { ...stage, files: [...stage.files, ...local.files], copyRestoreActions: local.copyRestoreActions }
   })
   const generation = stages[0]?.generation ?? ''
   const copyOnlyStages = hosts
@@ -54,58 +54,35 @@ function findReplicatedFile(state: RolloutState, file: StagedFile): ReplicatedFi
     return null
   // A node that has left the cluster no longer has a copy.
   const members = [...state.facts.values()].filter(({ host, pve }) => !state.lost.has(host) && pve?.cluster !== null)
-  const hosts = members.map(({ host }) => host)
-  const copies = hosts.flatMap((host) => {
-    const bundles = [state.target.hosts[host], state.before[host]]
-    const copy = bundles.flatMap((bundle) =>
-      bundle === undefined ? [] : (findBundleFileByPath(bundle, file.path)?.copy ?? []),
-    )[0]
-    return copy === undefined ? [] : [[host, copy] as const]
-  })
-  return copies.length === 0 ? null : { file: { ...file, serial: file.serial }, copies: new Map(copies) }
+  const copies = new Map<string, NodeLocalCopy>()
+  const findCopy = (bundle?: HostConfigBundle) => bundle && findBundleFileByPath(bundle, file.path)?.copy
+  for (const { host } of members) {
+    const copy = findCopy(state.target.hosts[host]) ?? findCopy(state.before[host])
+    if (copy !== undefined) copies.set(host, copy)
+  }
+  return copies.size === 0 ? null : { file: { ...file, serial: file.serial }, copies }
 }
 
 type LocalCopyStage = Pick<FileStagingRequest, 'files' | 'copyRestoreActions'>
 
-async function stageLocalCopies(
-  session: Session,
-  host: string,
-  replicated: readonly ReplicatedFile[],
-): Promise<LocalCopyStage> {
+async function stageLocalCopies(session: Session, host: string, replicated: ReplicatedFile[]): Promise<LocalCopyStage> {
   const local = replicated.flatMap(({ file, copies }) => {
     const copy = copies.get(host)
     return copy === undefined ? [] : [{ file, copy }]
   })
-  const { paths } = await inspectFilesOnHost(
-    host,
-    session,
-    local.map(({ copy }) => copy.path),
-  )
-  const files = local.map(({ file, copy }): StagedFile => {
-    const fact = paths[copy.path]
-    if (fact?.kind !== 'file' || fact.content !== file.expectedHash)
-      throw failed('shared-file-differs', `${host}:${copy.path}`, {
-        what: `${copy.path} on ${host} differs from ${file.path}`,
-        now: 'the step was not started',
-        next: `find out why pmxcfs has not copied the file on ${host} ("journalctl -u pve-cluster" reports if the local file is newer), make the two files identical, and run again`,
-      })
-    const { path, mode, owner } = copy
-    const hash = file.hash === '-' ? null : file.hash
-    return {
-      path,
-      mode,
-      owner,
-      store: 'disk',
-      expectedHash: fact.content,
-      op: 'copy',
-      hash,
-      originalPath: file.path,
-      serial: file.serial,
+  const copyPaths = local.map(({ copy }) => copy.path)
+  const { paths } = await inspectFilesOnHost(host, session, copyPaths)
+  const files = local.map(({ file, copy: { path, mode, owner } }): StagedFile => {
+    const { expectedHash, serial } = file
+    const fact = paths[path]
+    if (fact?.kind !== 'file' || fact.content !== expectedHash) {
+      const what = `${path} on ${host} differs from ${file.path}`
+      const next = `find out why pmxcfs has not copied the file on ${host} ("journalctl -u pve-cluster" reports if the local file is newer), make the two files identical, and run again`
+      throw notStartedError('shared-file-differs', `${host}:${path}`, what, next)
     }
+    const hash = file.hash === '-' ? null : file.hash
+    return { path, mode, owner, store: 'disk', expectedHash, op: 'copy', hash, originalPath: file.path, serial }
   })
-  const actions = local.flatMap(({ copy }) => copy.acts)
-  return {
-    files,
-    copyRestoreActions: [...new Map(actions.map((action: HostAction) => [JSON.stringify(action), action])).values()],
-  }
+  const actions = new Map(local.flatMap(({ copy }) => copy.acts).map((action) => [JSON.stringify(action), action]))
+  return { files, copyRestoreActions: [...actions.values()] }
 }

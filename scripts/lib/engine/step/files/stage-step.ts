@@ -1,21 +1,26 @@
-/** Uploads, validates and discards a step's files on all its hosts, without activating them. */
+/** Uploads and validates a step's files on its hosts, and in the end discards or confirms them. */
 import { FailureError } from '../../../failure.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
 import { HostRefusedCallError } from '../../../hosts/call-errors.ts'
 import type { PreparedRolloutStep } from '../job.ts'
 import { uploadAndStageHostFiles } from '../../../hosts/client/stage.ts'
-import { discardStagedGeneration, type HostFileGenerationRef } from '../../../hosts/client/generation.ts'
+import {
+  discardStagedGeneration,
+  confirmDeployedGeneration,
+  type HostFileGenerationRef,
+} from '../../../hosts/client/generation.ts'
 import type { RolloutStepContext } from '../context.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'
+import type { Session } from '../../../hosts/session.ts'
 import { validateStagedFiles, type ValidationResult } from './validate.ts'
 
-export async function stageStepFiles({ session }: RolloutStepContext, { stages }: PreparedRolloutStep): Promise<void> {
+export async function stageStepFiles(session: Session, { stages }: PreparedRolloutStep): Promise<void> {
   await mapConcurrently(stages, (hostStage) => uploadAndStageHostFiles(session, hostStage))
 }
 
 /** Throws a FailureError if a host rejects the files. */
-export async function validateStepFilesOnAllHosts(
-  { session }: RolloutStepContext,
+export async function validateStepFiles(
+  session: Session,
   { stages, checks }: PreparedRolloutStep,
 ): Promise<ValidationResult> {
   const results = await mapConcurrently(stages, ({ host, generation }) =>
@@ -29,17 +34,11 @@ export async function validateStepFilesOnAllHosts(
 }
 
 /** Files that cannot be removed now are removed by the next run. */
-export async function discardStagedFiles(
-  context: RolloutStepContext,
-  stages: readonly HostFileGenerationRef[],
-): Promise<void> {
-  await mapConcurrently(stages, (staged) => discardOnHost(context, staged))
+export async function discardStagedFiles(session: Session, stages: readonly HostFileGenerationRef[]): Promise<void> {
+  await mapConcurrently(stages, (staged) => discardOnHost(session, staged))
 }
 
-async function discardOnHost(
-  { session }: RolloutStepContext,
-  { host, generation }: HostFileGenerationRef,
-): Promise<void> {
+async function discardOnHost(session: Session, { host, generation }: HostFileGenerationRef): Promise<void> {
   for (const isLast of [false, true]) {
     try {
       await discardStagedGeneration(session, { host, generation })
@@ -50,4 +49,16 @@ async function discardOnHost(
       session.reconnect(host)
     }
   }
+}
+
+/**
+ * Also reports where overwritten unmanaged files were saved. Throws a FailureError if the host does not acknowledge the
+ * confirmation.
+ */
+export async function confirmStepOnHost(
+  { session, report }: RolloutStepContext,
+  { host, generation }: HostFileGenerationRef,
+): Promise<void> {
+  for (const { path, savedAt } of await confirmDeployedGeneration(session, { host, generation }))
+    report({ kind: 'kept', host, path, backupPath: savedAt })
 }

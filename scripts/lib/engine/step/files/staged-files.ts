@@ -11,7 +11,7 @@ import {
 } from '../rollout-state.ts'
 import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
 import type { StepChangesOnHost } from '../../../rollout/rollout.ts'
-import type { FileStagingRequest, StagedFile } from '../../../hosts/client/stage.ts'
+import type { FileStagingRequest, StagedFile, FileOrigin } from '../../../hosts/client/stage.ts'
 import {
   isCoManagedFile,
   currentCoManagedFileOnHost,
@@ -21,6 +21,7 @@ import {
   mergeEntriesIntoCoManagedFile,
   sha256Hex,
   isFileCreatedByOtherProgram,
+  managedAndReplacedEntryNames,
   type CoManagedFileManifest,
 } from '../../../hosts/state/shared-entries.ts'
 import { inspectFilesOnHost, type InspectedHostFiles } from '../../../hosts/state/inspect.ts'
@@ -36,16 +37,16 @@ import { buildDesiredFile, type DesiredFile } from '../../../hosts/state/desired
 import type { ManagedFileMetadata } from '../../../bundle/rendering.ts'
 import { findBundleFileByPath, findBundleServicePartById } from '../../../hosts/state/bundle-lookup.ts'
 import { isPmxcfsPath } from '../../../proxmox/cluster/plan-membership.ts'
-import { failed, type FailureError } from '../../../failure.ts'
-import { buildActionNotes } from '../action-notes.ts'
-import { addBootUnitActions } from '../enable-at-boot.ts'
-import { addFirstStartUnitActions } from '../first-start.ts'
+import type { FailureError } from '../../../failure.ts'
+import { buildActionNotes, addBootUnitActions, addFirstStartUnitActions } from '../host-actions.ts'
 import { selectSharedConfigFileFormat } from '../../../bundle/entries/select-format.ts'
-import { unique } from '../../../../../renderers/shared/collections.ts'
-import { describeFileOrigin } from './file-origins.ts'
-import { stageUserLoginFiles } from './user-logins.ts'
+import { unique, mapValues } from '../../../../../renderers/shared/collections.ts'
+import { listRemovedAccountIds } from '../../../bundle/entries/accounts.ts'
+import { pveLoginFiles } from '../../../proxmox/cluster/config/login-files.ts'
+import { pveConfigFileNameFromPath } from '../../../proxmox/cluster/config/config-files.ts'
+import { notStartedError, type CoManagedFileWrite } from '../step-result.ts'
 
-export async function buildHostFileStagingRequest(
+export async function buildStagingRequest(
   session: Session,
   state: RolloutState,
   step: MergedRolloutStep,
@@ -55,12 +56,8 @@ export async function buildHostFileStagingRequest(
   const { host, changes, acts } = write
   const paths = changes.map(({ path }) => path)
   const sharedChanges = changes.filter((change) => isCoManagedFile(manifestOfChangedFile(state, change)))
-  const fresh = await inspectFilesOnHost(
-    host,
-    session,
-    paths,
-    sharedChanges.map(({ path }) => path),
-  )
+  const sharedPaths = sharedChanges.map(({ path }) => path)
+  const fresh = await inspectFilesOnHost(host, session, paths, sharedPaths)
   const files = changes.map((change) => buildStagedFile(state, change, fresh))
   const essential = changes.flatMap((change, index) =>
     manifestOfChangedFile(state, change).removal === undefined ? [] : [{ change, file: files[index] as StagedFile }],
@@ -80,25 +77,20 @@ export async function buildHostFileStagingRequest(
     state.rollbackSources === null
       ? addBootUnitActions(addFirstStartUnitActions(acts, facts?.heldBack ?? []), facts, target)
       : acts
+  const loginFiles = await stageUserLoginFiles(session, state, host, files)
+  const findPart = (id: string) =>
+    findBundleServicePartById(target, id) ?? findBundleServicePartById(state.before[host], id)
   return {
     host,
     generation,
-    files: [
-      ...files,
-      ...(await stageUserLoginFiles(session, state, host, files)),
-      ...upToDateFiles.map(stageUnchangedFile),
-    ],
+    files: [...files, ...loginFiles, ...upToDateFiles.map(stageUnchangedFile)],
     actions,
     actionNotes: buildActionNotes(state, step, host, actions),
-    folders: step.parts.flatMap(
-      (part) =>
-        (findBundleServicePartById(target, part) ?? findBundleServicePartById(before ?? undefined, part))?.needs.made ??
-        [],
-    ),
-    ...(write.rollback === undefined ? {} : { rollback: write.rollback }),
-    undoneGenerations: undoneGenerations(state, step, write),
+    folders: step.parts.flatMap((part) => findPart(part)?.needs.made ?? []),
+    ...(write.rollback !== undefined && { rollback: write.rollback }),
+    undoneGenerations: undoneGenerations(state, step.layer, write),
     copyRestoreActions: [],
-    ...(step.lockstep === undefined ? {} : { lockstep: { preActions: step.lockstep.stop[host] ?? [] } }),
+    ...(step.lockstep !== undefined && { lockstep: { preActions: step.lockstep.stop[host] ?? [] } }),
     origins: essential.flatMap(({ change, file }) => describeFileOrigin(change, file, fresh)),
     unmanaged: [
       ...essential.flatMap(({ file }) => (file.op === 'remove' && state.rollbackSources === null ? [file.path] : [])),
@@ -114,19 +106,53 @@ export async function buildHostFileStagingRequest(
   }
 }
 
+/** The manifest of the file after the change, or before it if the file is removed. */
+export function manifestOfChangedFile(state: RolloutState, { host, path, kind }: FileChange): ManagedFileMetadata {
+  const bundle = kind === 'removed' ? state.before[host] : state.target.hosts[host]
+  const file = bundle === undefined ? null : findBundleFileByPath(bundle, path)
+  if (file === null) throw new Error(`the rollout changes ${host}:${path}, which is in neither rendering`)
+  return file
+}
+
+/**
+ * Shared files do not exist yet on a node that has still to join the cluster, so they are recorded after the rollout.
+ */
+function canRecordNow({ membershipPlan }: RolloutState, host: string, { file }: DesiredFile): boolean {
+  const isInside = membershipPlan === null || membershipPlan.existingMembers.some((member) => member.host === host)
+  return !isCoManagedFile(file) && (isInside || !isPmxcfsPath(file.path))
+}
+
+export function stageUnchangedFile({ file, hash }: DesiredFile): StagedFile {
+  const { path, mode, owner, store, renderHash } = file
+  return { path, mode, owner, store, expectedHash: hash, op: 'keep', hash, renderHash }
+}
+
+/** The paths of the unchanged files whose content quorate did not write. */
+export function listAdoptedFilePaths(upToDateFiles: readonly DesiredFile[]): readonly string[] {
+  return upToDateFiles.flatMap(({ file, isHandWritten }) => (isHandWritten === true ? [file.path] : []))
+}
+
 /**
  * In a rollback, returns the generations (deployed versions of the host's files) that this write undoes. Returns none
  * for cluster membership (layer 8), because its daemon may only be started or stopped by a step that the planner has
  * checked.
  */
-function undoneGenerations(
-  { rollbackSources }: RolloutState,
-  { layer }: MergedRolloutStep,
-  { host, changes }: StepChangesOnHost,
-): readonly string[] {
+function undoneGenerations({ rollbackSources }: RolloutState, layer: number, write: StepChangesOnHost): string[] {
   if (rollbackSources === null || layer === 8) return []
-  const generations = changes.flatMap(({ path }) => rollbackSources.get(`${host}:${path}`)?.split('/')[0] ?? [])
-  return unique(generations).toSorted()
+  const sources = write.changes.flatMap(({ path }) => rollbackSources.get(`${write.host}:${path}`) ?? [])
+  return unique(sources.map((source) => source.split('/')[0]!)).toSorted()
+}
+
+/** What the host must remember about an essential file once the step is confirmed. Empty if that does not change. */
+export function describeFileOrigin(
+  { path, kind, leftover }: FileChange,
+  { op, expectedHash }: StagedFile,
+  { managed }: InspectedHostFiles,
+): readonly FileOrigin[] {
+  const record = (origin: FileOrigin['origin']) => [{ path, origin, hash: expectedHash }]
+  if (kind === 'removed') return record(op === 'put' && leftover === 'certain' ? 'left' : 'none')
+  if (managed.some((file) => file.path === path)) return []
+  return record(expectedHash === 'absent' ? 'created' : 'none')
 }
 
 function buildStagedFile(state: RolloutState, change: FileChange, fresh: InspectedHostFiles): StagedFile {
@@ -151,18 +177,10 @@ function buildStagedFile(state: RolloutState, change: FileChange, fresh: Inspect
     const serial = prefix === undefined ? null : { prefix, onRevert: 0 }
     return { ...base, op: 'put', hash: '-', renderHash: file.renderHash, source, serial }
   }
-  const next = Object.fromEntries(Object.entries(state.serials).map(([id, live]) => [id, live + 1]))
-  const wanted = buildDesiredFile(
-    state.target,
-    file,
-    state.secrets,
-    next,
-    currentCoManagedFileOnHost(state.facts, host, file),
-  )
-  const serial =
-    wanted.serial === null
-      ? null
-      : { prefix: wanted.serial.prefix, onRevert: (state.serials[wanted.serial.id] ?? 0) + 2 }
+  const next = mapValues(state.serials, (live) => live + 1)
+  const current = currentCoManagedFileOnHost(state.facts, host, file)
+  const wanted = buildDesiredFile(state.target, file, state.secrets, next, current)
+  const serial = wanted.serial && { prefix: wanted.serial.prefix, onRevert: (state.serials[wanted.serial.id] ?? 0) + 2 }
   return { ...base, op: 'put', hash: wanted.hash, renderHash: file.renderHash, source: wanted.source, serial }
 }
 
@@ -170,21 +188,31 @@ function buildStagedFile(state: RolloutState, change: FileChange, fresh: Inspect
  * Rolls back a step that only stopped managing the file. The file is recorded as it was before that step and is not
  * written, so that a manual edit is drift again.
  */
-function stageManagedAgain(
-  { rollbackSources }: RolloutState,
-  { host, path }: FileChange,
-  { mode, owner, store, renderHash }: ManagedFileMetadata,
-): StagedFile {
-  const [recordedBefore = ''] = rollbackSources?.get(`${host}:${path}`)?.split('/') ?? []
+function stageManagedAgain(state: RolloutState, { host, path }: FileChange, file: ManagedFileMetadata): StagedFile {
+  const { mode, owner, store, renderHash } = file
+  const [recordedBefore = ''] = state.rollbackSources?.get(`${host}:${path}`)?.split('/') ?? []
   return { path, mode, owner, store, expectedHash: '-', op: 'keep', hash: '-', renderHash, recordedBefore }
 }
 
-/** The manifest of the file after the change, or before it if the file is removed. */
-export function manifestOfChangedFile(state: RolloutState, { host, path, kind }: FileChange): ManagedFileMetadata {
-  const bundle = kind === 'removed' ? state.before[host] : state.target.hosts[host]
-  const file = bundle === undefined ? null : findBundleFileByPath(bundle, path)
-  if (file === null) throw new Error(`the rollout changes ${host}:${path}, which is in neither rendering`)
-  return file
+/** What the host must find when it activates the file, which is what was there when the rollout was planned. */
+function expectedContent(state: RolloutState, { host, path }: FileChange, fresh: InspectedHostFiles): string {
+  const content = (facts: InspectedHostFiles | undefined) => {
+    const fact = facts?.paths[path]
+    return fact === undefined ? null : fact.kind === 'file' ? fact.content : fact.kind
+  }
+  const intact = (facts: InspectedHostFiles | undefined) =>
+    facts?.managed.find((entry) => entry.path === path)?.intact ?? null
+  const planned = state.facts.get(host)
+  const seen = content(planned)
+  const current = content(fresh) ?? 'absent'
+  if ((seen === null || seen === current) && intact(planned) === intact(fresh)) return current
+  throw concurrentChangeError(host, path)
+}
+
+function concurrentChangeError(host: string, path: string): FailureError {
+  const what = `someone changed ${path} on ${host} during the rollout`
+  const next = 'run "quorate drift" to see what changed, then run again'
+  return notStartedError('concurrent-change', `${host}:${path}`, what, next)
 }
 
 /**
@@ -206,27 +234,16 @@ function buildStagedSharedFile(
   if (!isLeftInPlace && !haveSameConfigFileEntries(file.own, planned, text, entryVersions.keys(), entryVersions))
     throw concurrentChangeError(host, path)
   const unmerged = isLeftInPlace ? text : undoSharedWrites(state, host, file, text)
-  const merge = () =>
-    removal === null && state.rollbackSources === null
-      ? pauseStagedJobs(
-          state,
-          host,
-          path,
-          Buffer.from(buildDesiredFile(state.target, file, state.secrets, {}, live).source),
-        )
-      : mergeEntriesIntoCoManagedFile(file, live, removal)
+  const merge = () => {
+    if (removal !== null || state.rollbackSources !== null) return mergeEntriesIntoCoManagedFile(file, live, removal)
+    const { source } = buildDesiredFile(state.target, file, state.secrets, {}, live)
+    return pauseStagedJobs(state, host, path, Buffer.from(source))
+  }
   const bytes = unmerged === null ? merge() : Buffer.from(unmerged, 'latin1')
   const currentKind = fresh.paths[path]?.kind ?? 'absent'
   const expectedHash = currentKind === 'file' ? sha256Hex(Buffer.from(text, 'latin1')) : currentKind
-  const base = {
-    path,
-    mode: file.mode,
-    owner: file.owner,
-    store: file.store,
-    expectedHash,
-    isCoManaged: true,
-    before: text,
-  } as const
+  const { mode, owner, store } = file
+  const base = { path, mode, owner, store, expectedHash, isCoManaged: true, before: text } as const
   if (bytes.length === 0 && (currentKind === 'absent' || !isFileCreatedByOtherProgram(file)))
     return { ...base, op: 'remove' }
   const renderHash = removal === null ? file.renderHash : '-'
@@ -234,35 +251,24 @@ function buildStagedSharedFile(
 }
 
 /** A job is written with its pruning paused if its place has not been listed yet. */
-function pauseStagedJobs(
-  { pruning = [], deployedAt }: RolloutState,
-  host: string,
-  path: string,
-  bytes: Buffer,
-): Buffer {
-  const plan = path === backupJobsPath ? pruning.find(({ nodes }) => nodes.includes(host)) : undefined
-  return plan === undefined ? bytes : Buffer.from(pauseNewJobs(bytes.toString('latin1'), plan, deployedAt), 'latin1')
+function pauseStagedJobs(state: RolloutState, host: string, path: string, bytes: Buffer): Buffer {
+  const plan = path === backupJobsPath ? state.pruning?.find(({ nodes }) => nodes.includes(host)) : undefined
+  if (plan === undefined) return bytes
+  return Buffer.from(pauseNewJobs(bytes.toString('latin1'), plan, state.deployedAt), 'latin1')
 }
 
 /**
  * In a rollback, returns the file's text without the run's changes. A removed storage gets back even the keys that the
  * lab never set, and an entry that existed before quorate managed it remains. Returns null in a forward rollout.
  */
-function undoSharedWrites(
-  { sharedWrites = [] }: RolloutState,
-  host: string,
-  file: CoManagedFileManifest,
-  text: string,
-): string | null {
-  const writes = sharedWrites.filter((write) => write.host === host && write.path === file.path)
+function undoSharedWrites(state: RolloutState, host: string, file: CoManagedFileManifest, text: string): string | null {
+  const writes = (state.sharedWrites ?? []).filter((write) => write.host === host && write.path === file.path)
   if (writes.length === 0) return null
   const isGuestConfig = isFileCreatedByOtherProgram(file)
   if (isGuestConfig && text === '') return text
-  const reverted = writes.reduceRight(
-    (current, write) =>
-      revertSharedConfigFileChange(selectSharedConfigFileFormat(file.own), current, write.before, write.text),
-    text,
-  )
+  let reverted = text
+  for (const write of writes.toReversed())
+    reverted = revertSharedConfigFileChange(selectSharedConfigFileFormat(file.own), reverted, write.before, write.text)
   return isGuestConfig ? keepGuestDisks(reverted, text) : reverted
 }
 
@@ -274,43 +280,60 @@ function existedAtPlanning({ facts }: RolloutState, host: string, path: string):
   return facts.get(host)?.managed.some((entry) => entry.path === path && entry.intact !== 'missing') === true
 }
 
-/** The paths of the unchanged files whose content quorate did not write. */
-export function listAdoptedFilePaths(upToDateFiles: readonly DesiredFile[]): readonly string[] {
-  return upToDateFiles.flatMap(({ file, isHandWritten }) => (isHandWritten === true ? [file.path] : []))
-}
-
-export function stageUnchangedFile({ file, hash }: DesiredFile): StagedFile {
-  const { path, mode, owner, store, renderHash } = file
-  return { path, mode, owner, store, expectedHash: hash, op: 'keep', hash, renderHash }
-}
-
 /**
- * Shared files do not exist yet on a node that has still to join the cluster, so they are recorded after the rollout.
+ * Removes the password and second factors of a removed Proxmox VE user, so that a later user with the same name does not
+ * inherit them. The files are part of the step, so the host's rollback restores them.
+ * The host is contacted only if the step removes a user, or rolls a removal back.
  */
-function canRecordNow({ membershipPlan }: RolloutState, host: string, { file }: DesiredFile): boolean {
-  const isInside = membershipPlan === null || membershipPlan.existingMembers.some((member) => member.host === host)
-  return !isCoManagedFile(file) && (isInside || !isPmxcfsPath(file.path))
-}
-
-/** What the host must find when it activates the file, which is what was there when the rollout was planned. */
-function expectedContent(state: RolloutState, { host, path }: FileChange, fresh: InspectedHostFiles): string {
-  const content = (facts: InspectedHostFiles | undefined) => {
-    const fact = facts?.paths[path]
-    return fact === undefined ? null : fact.kind === 'file' ? fact.content : fact.kind
-  }
-  const intact = (facts: InspectedHostFiles | undefined) =>
-    facts?.managed.find((entry) => entry.path === path)?.intact ?? null
-  const planned = state.facts.get(host)
-  const seen = content(planned)
-  const current = content(fresh) ?? 'absent'
-  if ((seen === null || seen === current) && intact(planned) === intact(fresh)) return current
-  throw concurrentChangeError(host, path)
-}
-
-function concurrentChangeError(host: string, path: string): FailureError {
-  return failed('concurrent-change', `${host}:${path}`, {
-    what: `someone changed ${path} on ${host} during the rollout`,
-    now: 'the step was not started',
-    next: 'run "quorate drift" to see what changed, then run again',
+export async function stageUserLoginFiles(
+  session: Session,
+  { rollbackSources, sharedWrites = [] }: RolloutState,
+  host: string,
+  files: readonly StagedFile[],
+): Promise<readonly StagedFile[]> {
+  const userCfg = files.find(({ path }) => pveConfigFileNameFromPath(path) === 'user.cfg')
+  if (userCfg === undefined) return []
+  const undoneWrite = sharedWrites.find((write) => write.host === host && write.path === userCfg.path)
+  const { before = '', text = '' } =
+    rollbackSources === null ? { before: userCfg.before, text: stagedText(userCfg) } : { ...undoneWrite }
+  const users = listRemovedAccountIds(before, text).filter((id) => !id.includes('!'))
+  if (users.length === 0) return []
+  const paths = pveLoginFiles.map(({ path }) => path)
+  const fresh = await inspectFilesOnHost(host, session, paths, paths)
+  return pveLoginFiles.flatMap(({ path, replaceUsers }): readonly StagedFile[] => {
+    const current = fresh.texts[path] ?? ''
+    const next = replaceUsers(current, users, undoneWrite?.logins?.[path] ?? '')
+    if (next === current) return []
+    const source = Buffer.from(next, 'latin1')
+    const expectedHash = fresh.paths[path]?.kind === 'file' ? sha256Hex(Buffer.from(current, 'latin1')) : 'absent'
+    const file = { path, mode: '0600', owner: userCfg.owner, store: 'pmxcfs', expectedHash, isCoManaged: true } as const
+    return [{ ...file, before: current, op: 'put', hash: sha256Hex(source), renderHash: '-', source, serial: null }]
   })
+}
+
+/** The files in /etc/pve that the step writes on this host and that other programs also write. */
+export function listSharedFileWrites(
+  state: RolloutState,
+  { host, changes }: StepChangesOnHost,
+  { files }: FileStagingRequest,
+): readonly CoManagedFileWrite[] {
+  const loginFiles = files.filter((file) => pveLoginFiles.some(({ path }) => path === file.path))
+  const logins = Object.fromEntries(loginFiles.map(({ path, before = '' }) => [path, before]))
+  const writes: CoManagedFileWrite[] = []
+  for (const change of changes) {
+    const file = manifestOfChangedFile(state, change)
+    const staged = files.find(({ path }) => path === change.path)
+    if (!isCoManagedFile(file) || file.store !== 'pmxcfs' || staged === undefined || staged.op === 'keep') continue
+    const live = currentCoManagedFileOnHost(state.facts, host, file)
+    const names = [...live.names, ...managedAndReplacedEntryNames(file)]
+    const entryVersions = deployedAndDesiredEntryTexts(file, live)
+    const before = staged.before ?? ''
+    const text = stagedText(staged)
+    writes.push({ host, path: file.path, ownership: file.own, names, entryVersions, before, text, logins })
+  }
+  return writes
+}
+
+function stagedText(file: StagedFile): string {
+  return file.op === 'put' && typeof file.source !== 'string' ? file.source.toString('latin1') : ''
 }

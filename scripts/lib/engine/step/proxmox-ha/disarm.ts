@@ -3,41 +3,40 @@
  * result.
  */
 import { cephReturnSeconds } from '../../../proxmox/ceph/step-guard.ts'
-import { failed, FailureError, nullForFailure, type Failure } from '../../../failure.ts'
+import { FailureError, nullForFailure, asFailure } from '../../../failure.ts'
 import type { FailureCode } from '../../../failure-codes.ts'
-import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
 import { pruneCheckSeconds } from '../../../proxmox/cluster/config/prune-check.ts'
 import { estimatePveApiReadBackSeconds } from '../../../proxmox/cluster/config/api-read-back.ts'
 import { estimateGuestReconfigureSeconds } from '../../../hosts/state/guest-options.ts'
-import {
-  haDeadlineSeconds,
-  computeStepRollbackDeadline,
-  isQuorumAtRisk,
-  type StepRollbackDeadline,
-} from '../deadline.ts'
+import { haDeadlineSeconds, computeStepRollbackDeadline, isQuorumAtRisk, stepTimeoutFactor } from '../deadline.ts'
 import { HostRefusedCallError } from '../../../hosts/call-errors.ts'
-import { stepNumbers, type PreparedRolloutStep } from '../job.ts'
-import type { RolloutStepResult, HaRearmResult } from '../step-result.ts'
+import { stepNumbers } from '../report-phase.ts'
+import type { PreparedRolloutStep } from '../job.ts'
+import { notStartedError, type RolloutStepResult, type HaRearmResult } from '../step-result.ts'
 import type { RolloutStepContext } from '../context.ts'
-import type { RunFailureWithExitCode } from '../../outcome.ts'
 import { cancelHaRearm, requestHaDisarm, scheduleHaRearm } from '../../../hosts/client/proxmox-ha.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow, raiseTimeoutFactor } from '../../../ssh/too-slow.ts'
-import { stepTimeoutFactor } from '../slow-step.ts'
 import { disarmAnyHaVersionAdvice, disarmHaAdvice, stopHaServicesAdvice } from '../../../proxmox/disarm-advice.ts'
 import { pollUntil } from '../../../hosts/poll-until.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'
+import { inspectHaState } from '../../../hosts/state/inspect.ts'
+import type { HostFacts } from '../../../hosts/state/facts.ts'
+import type { Session } from '../../../hosts/session.ts'
 import { rearmHa, haStillDisarmedError } from './rearm.ts'
-import { hostsWithActiveWatchdog, readCurrentHaStates, type HostHaState } from './read-state.ts'
 
 /** How long the step may stay unconfirmed, and for how much of that time the groups must stay stable. In seconds. */
-export type StepDeadlineAndSoakSeconds = Pick<
-  Extract<StepRollbackDeadline, { readonly kind: 'armed' }>,
-  'seconds' | 'soakSeconds'
-> & {
+export interface StepTimer {
+  readonly seconds: number
+  readonly soakSeconds: number
   /** The timer is as long as the HA watchdog allows, so no setting lengthens it. */
   readonly isAtHaLimit?: boolean
+}
+
+export interface HostHaState extends Pick<HostFacts, 'host' | 'ha' | 'canDisarm'> {
+  /** The error, if the host could not be queried. */
+  readonly why?: string
 }
 
 export interface HaDisarmWindow {
@@ -87,7 +86,7 @@ export async function computeDeadlineDisarmingHaIfNeeded(
   { session, clock, ceph }: RolloutStepContext,
   job: PreparedRolloutStep,
   ha: HaDisarmWindow,
-): Promise<StepDeadlineAndSoakSeconds> {
+): Promise<StepTimer> {
   const facts = isQuorumAtRisk(job.step) ? await readCurrentHaStates(session, job.haHosts) : []
   const options = {
     healthChecks: [...job.hostHealthChecks, ...job.verifyHealthChecks],
@@ -102,7 +101,9 @@ export async function computeDeadlineDisarmingHaIfNeeded(
       ({ actionNotes: notes }) => notes !== undefined && notes.retired.length + notes.restored.length > 0,
     ),
   }
-  const watchdogHosts = hostsWithActiveWatchdog(facts)
+  // A lost quorum may reset any host whose HA is not known to be disarmed.
+  const atRisk = facts.filter((fact) => fact.ha === 'armed' || fact.ha === 'disarming' || fact.ha === 'unknown')
+  const watchdogHosts = atRisk.map(({ host }) => host).toSorted()
   const deadline = computeStepRollbackDeadline(job.step, { ...options, watchdogHosts })
   if (deadline.kind === 'armed')
     return { ...deadline, isAtHaLimit: watchdogHosts.length > 0 && deadline.seconds === haDeadlineSeconds }
@@ -111,6 +112,22 @@ export async function computeDeadlineDisarmingHaIfNeeded(
   refuseUnknownHaState(facts)
   await ha.open(facts, deadline.why, withoutHa.seconds)
   return withoutHa
+}
+
+/**
+ * Reads the HA state of each host again, because HA may have been armed since the run started. The state is "unknown"
+ * if a host does not respond.
+ */
+export function readCurrentHaStates(session: Session, hosts: readonly string[]): Promise<readonly HostHaState[]> {
+  return Promise.all(
+    hosts.map(async (host): Promise<HostHaState> => {
+      try {
+        return await inspectHaState(host, session)
+      } catch (error) {
+        return { host, ha: 'unknown', canDisarm: false, why: asFailure(error).failure.what }
+      }
+    }),
+  )
 }
 
 /**
@@ -124,34 +141,7 @@ function refuseUnknownHaState(facts: readonly HostHaState[]): void {
   const reasons = unique(unknown.map(({ why }) => why ?? '"ha-manager status" failed'))
   const what = `the HA state on ${names} could not be read (${reasons.join('; ')}), and this step takes too long to run while HA is armed`
   const next = `deploy again when "ha-manager status" works on ${names}`
-  throw failed('ha-state-unknown', 'gate', { what, now: 'the step was not started', next })
-}
-
-/**
- * The exit code and message of a run that leaves HA disarmed. An administrator must check first, whatever the step's
- * result.
- */
-export function exitStatusForHaLeftDisarmed(
-  { id }: MergedRolloutStep,
-  runFailure: RunFailureWithExitCode | null,
-  haFailure: Failure,
-): { readonly runFailure: RunFailureWithExitCode; readonly rollbackBlocker: string } {
-  const rollbackBlocker = 'nothing else is changed until HA is known to be armed'
-  if (runFailure === null) {
-    return {
-      runFailure: { failure: { ...haFailure, now: `step ${id} is confirmed; ${haFailure.now}` }, exit: 4 },
-      rollbackBlocker,
-    }
-  }
-  const { what, where, now, next } = runFailure.failure
-  const failure: Failure = {
-    code: haFailure.code,
-    what: `${what}; in addition, ${haFailure.what}`,
-    where,
-    now: `${now}; ${haFailure.now}`,
-    next: `${haFailure.next}; then: ${next}`,
-  }
-  return { runFailure: { failure, exit: 4 }, rollbackBlocker }
+  throw notStartedError('ha-state-unknown', 'gate', what, next)
 }
 
 function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutStep) {
@@ -213,50 +203,35 @@ function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutSte
   return {
     isOpen: () => isDisarmRequested,
     refuseLate() {
+      const what = 'disarming HA took too long, so HA would be rearmed before this step finishes (too slow)'
       if (autoRearmAt !== null && clock.now() > latestStart)
-        throw haArmedError(
-          'step-too-long',
-          'disarming HA took too long, so HA would be rearmed before this step finishes (too slow)',
-          raiseTimeoutFactor,
-        )
+        throw haArmedError('step-too-long', what, raiseTimeoutFactor)
     },
     async open(facts: readonly HostHaState[], why: string, seconds: number): Promise<void> {
       if (!facts.every(({ ha, canDisarm }) => ha === 'armed' && canDisarm))
         throw haArmedError('step-too-long', why, adviseOnArmedHa(facts))
       latestStart = clock.now() + rearmLeadSeconds * 1000
       const totalSeconds = rearmLeadSeconds + seconds + (step.maxSeconds + trailSeconds) * factor
+      const disarmError = (what: string, next: string) => haArmedError('ha-disarm-failed', `${why}; ${what}`, next)
       try {
         await scheduleRearm(totalSeconds)
       } catch (error) {
         if (!(error instanceof FailureError)) throw error
-        throw haArmedError(
-          'ha-disarm-failed',
-          `${why}; HA was not disarmed for the step: ${error.failure.what}`,
-          adviseAfter(error),
-        )
+        throw disarmError(`HA was not disarmed for the step: ${error.failure.what}`, adviseAfter(error))
       }
       const problem = await disarm(totalSeconds - rearmLeadSeconds + disarmSeconds)
-      if (problem !== null)
-        throw haArmedError(
-          'ha-disarm-failed',
-          `${why}; HA could not be disarmed for the step: ${problem}`,
-          disarmAdvice,
-        )
+      if (problem !== null) throw disarmError(`HA could not be disarmed for the step: ${problem}`, disarmAdvice)
       const notDisarmed = await waitUntilDisarmed()
       if (notDisarmed.length > 0) {
         const states = notDisarmed
           .map(({ host, ha, why: reason }) => `${ha} on ${host}${reason === undefined ? '' : ` (${reason})`}`)
           .join(', ')
-        throw haArmedError(
-          'ha-disarm-failed',
-          `${why}; quorate tried to disarm HA, but after ${disarmSeconds} s it is still ${states}`,
-          notDisarmed.every(({ ha }) => ha === 'unknown') ? raiseTimeoutFactor : `${disarmHaAdvice}; ${ifOnlyTooSlow}`,
-        )
+        const isUnknown = notDisarmed.every(({ ha }) => ha === 'unknown')
+        const next = isUnknown ? raiseTimeoutFactor : `${disarmHaAdvice}; ${ifOnlyTooSlow}`
+        throw disarmError(`quorate tried to disarm HA, but after ${disarmSeconds} s it is still ${states}`, next)
       }
-      reportHa(
-        'disarmed',
-        `HA disarmed for this step; ${haHosts.join(', ')} will rearm it automatically in ${totalSeconds} s`,
-      )
+      const detail = `HA disarmed for this step; ${haHosts.join(', ')} will rearm it automatically in ${totalSeconds} s`
+      reportHa('disarmed', detail)
     },
     /** Returns null if disarming was never requested. */
     async close(): Promise<HaRearmResult | null> {
@@ -286,5 +261,5 @@ function adviseAfter({ failure }: FailureError): string {
 }
 
 function haArmedError(code: FailureCode, what: string, next = disarmAnyHaVersionAdvice): FailureError {
-  return failed(code, 'gate', { what, now: 'the step was not started', next })
+  return notStartedError(code, 'gate', what, next)
 }

@@ -6,6 +6,7 @@ import type { RolloutStepContext } from '../context.ts'
 import { completeHaRearm, requestHaArm } from '../../../hosts/client/proxmox-ha.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../../hosts/poll-until.ts'
+import { groupByKey } from '../../../../../renderers/shared/collections.ts'
 
 /** The HA master reads its commands every 10 s (PVE/HA/CRM.pm). */
 const rearmTimeoutSeconds = 60
@@ -79,20 +80,15 @@ export async function rearmHaAfterKilledRun(
   facts: readonly HostFacts[],
 ): Promise<boolean> {
   const scheduled = facts.flatMap(({ host, rearm }) => (rearm === undefined ? [] : [{ host, ...rearm }]))
-  for (const step of new Set(scheduled.map((entry) => entry.step))) {
-    const stepEntries = scheduled.filter((entry) => entry.step === step)
+  for (const [step, stepEntries] of groupByKey(scheduled, (entry) => entry.step)) {
     const hosts = stepEntries.map(({ host }) => host)
     const reason = await rearmHa(context, step, hosts)
     if (reason !== null) {
       const seconds = Math.max(...stepEntries.map(({ leftSeconds }) => leftSeconds))
       throw haStillDisarmedError(reason, hosts, seconds)
     }
-    for (const host of hosts)
-      context.report({
-        kind: 'recovered',
-        host,
-        detail: `rearmed HA, which an earlier run had disarmed for its step ${step}`,
-      })
+    const detail = `rearmed HA, which an earlier run had disarmed for its step ${step}`
+    for (const host of hosts) context.report({ kind: 'recovered', host, detail })
   }
   return scheduled.length > 0
 }

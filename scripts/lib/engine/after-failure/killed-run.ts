@@ -1,7 +1,7 @@
-/** Finishes or rolls back what a killed run left on the hosts. Requires the lease and a raised fencing number. */
-import { failed } from '../../failure.ts'
+/** Waits for the hosts that a killed run has cut off, and then finishes or rolls back what that run left on them. */
+import { failed, FailureError, nothingChangedMessage } from '../../failure.ts'
 import { rearmHaAfterKilledRun } from '../step/proxmox-ha/rearm.ts'
-import type { HostFacts, HostConfigGeneration, ConfigGenerationState } from '../../hosts/state/facts.ts'
+import type { HostFacts, HostConfigGeneration, ConfigGenerationState, LabFacts } from '../../hosts/state/facts.ts'
 import { describeActionFailure, describeIncompleteRollback } from '../step/roll-back-step.ts'
 import type { RolloutStepContext } from '../step/context.ts'
 import {
@@ -19,6 +19,44 @@ import {
 } from '../../hosts/client/generation.ts'
 import type { Session } from '../../hosts/session.ts'
 import { HostRefusedCallError } from '../../hosts/call-errors.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { maxUnreachableSeconds, hasRunInProgress, createRenewalDetector } from '../../hosts/lease/wait-for-lease.ts'
+import type { DeploymentRun } from '../run.ts'
+import { refuseIfStopped } from '../../hosts/stop.ts'
+
+const pollMs = 5000
+
+/**
+ * Repeats `inspect` while a host is unreachable, if the other hosts show that a run may have been killed in the middle
+ * of a step. That step may be rebooting the host, or may have cut it off until the rollback, and the next run may
+ * start only seconds after the kill.
+ */
+export async function inspectAfterKilledRun(run: DeploymentRun, inspect: () => Promise<LabFacts>): Promise<LabFacts> {
+  const { clock, progress, session } = run
+  const isRenewed = createRenewalDetector(clock)
+  let deadline: number | undefined
+  for (;;) {
+    const askedAt = clock.now()
+    try {
+      return await inspect()
+    } catch (error) {
+      const facts = [...progress.facts.values()]
+      const isUnreachable = error instanceof FailureError && error.failure.code === 'host-unreachable'
+      if (run.apply && isUnreachable && deadline === undefined && facts.some(hasRunInProgress)) {
+        const seconds = maxUnreachableSeconds * timeoutFactor(session)
+        deadline = clock.now() + seconds * 1000
+        const detail = `an earlier run is unfinished; waiting up to ${seconds} s for all hosts to answer`
+        run.report({ kind: 'waiting', detail })
+      }
+      const isHolderAlive = facts.some(
+        ({ host, lease }) => lease !== null && isRenewed(host, lease.leftSeconds, askedAt),
+      )
+      if (!isUnreachable || isHolderAlive || clock.now() >= (deadline ?? -Infinity)) throw error
+    }
+    refuseIfStopped(run, 'inspection', nothingChangedMessage)
+    await clock.sleep(pollMs)
+  }
+}
 
 const recoveryActions = {
   open: 'discard',
@@ -29,7 +67,10 @@ const recoveryActions = {
 } as const
 type RecoveryAction = (typeof recoveryActions)[keyof typeof recoveryActions] | 'confirm'
 
-/** Returns whether anything was pending. Throws a FailureError if it cannot be resolved. */
+/**
+ * Requires the lease and a raised fencing number.
+ * Returns whether anything was pending. Throws a FailureError if it cannot be resolved.
+ */
 export async function recoverFromKilledDeployment(
   run: RolloutStepContext,
   facts: readonly HostFacts[],
@@ -46,10 +87,9 @@ export async function recoverFromKilledDeployment(
   // Changes in the state "prepared" are handled last. They belong to a multi-host step and follow the outcome on
   // another host, which is final by now.
   for (const { host, generation } of unfinished.filter(({ generation: { state } }) => state === 'prepared')) {
-    const others = all
-      .filter((entry) => entry.generation.name === generation.name)
-      .map((entry) => entry.generation.state)
-    await recoverGeneration({ ...run, warn }, host, generation, decidePreparedGeneration(host, generation, others))
+    const { name } = generation
+    const states = all.filter((entry) => entry.generation.name === name).map((entry) => entry.generation.state)
+    await recoverGeneration({ ...run, warn }, host, generation, decidePreparedGeneration(host, name, states))
   }
   return wasDisarmed || unfinished.length > 0
 }
@@ -58,11 +98,7 @@ export async function recoverFromKilledDeployment(
  * In a multi-host step, no host is confirmed until all the others are in the state "prepared". So any host in a
  * different state shows how the step ended.
  */
-function decidePreparedGeneration(
-  host: string,
-  { name }: HostConfigGeneration,
-  states: readonly ConfigGenerationState[],
-): RecoveryAction {
+function decidePreparedGeneration(host: string, name: string, states: ConfigGenerationState[]): RecoveryAction {
   if (states.some((state) => state === 'confirmed' || state === 'done')) return 'confirm'
   if (states.some((state) => state !== 'prepared')) return 'revert'
   throw failed('step-undecidable', host, {

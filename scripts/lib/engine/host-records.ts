@@ -1,0 +1,231 @@
+/**
+ * Updates quorate's records outside of the steps: each host's manifest, and the nodes' records of the guests' files and
+ * volumes, and of the deployment that a stopped guest has missed.
+ */
+import pLimit from 'p-limit'
+import { canonicalJson } from '../bundle/canonical.ts'
+import type { HostConfigBundle } from '../bundle/rendering.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import { isCoManagedFile, currentCoManagedFileOnHost } from '../hosts/state/shared-entries.ts'
+import { isFileUpToDate, highestDeployedSerialNumbers } from '../hosts/state/assess.ts'
+import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
+import type { Session } from '../hosts/session.ts'
+import { uploadAndStageHostFiles } from '../hosts/client/stage.ts'
+import { maxConcurrentHosts, inspectHostsConcurrently } from '../hosts/state/survey.ts'
+import { buildDesiredFile, type DesiredFile } from '../hosts/state/desired-file.ts'
+import { pruneOldFileGenerations, recordUnchangedGeneration } from '../hosts/client/generation.ts'
+import { listLabDiskKeys } from '../bundle/guests/guest-disks.ts'
+import { reasonOf } from '../failure.ts'
+import { groupByKey, unique, mapValues } from '../../../renderers/shared/collections.ts'
+import { abbreviateHostList, isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
+import {
+  computeShortDigest,
+  writeGuestFiles,
+  type GuestFilesUpdate,
+  type VolumeRecordUpdate,
+} from '../hosts/client/guest-files.ts'
+import { listGuestHardwareStates } from '../proxmox/guests/hardware-state.ts'
+import { learnVolumes } from '../proxmox/guests/locate-disk.ts'
+import { formatVolumeRecord } from '../hosts/state/volume-record.ts'
+import {
+  collectGuestFilesHeaders,
+  findNodeWithGuestConfig,
+  listGuestVmids,
+  summarizeGuestFiles,
+} from '../hosts/state/guest-files.ts'
+import { formatGenerationName } from './step/job.ts'
+import { reportDeploymentWarningsOnce, type DeploymentRun } from './run.ts'
+import { stageUnchangedFile, listAdoptedFilePaths } from './step/files/staged-files.ts'
+import { buildDeployedRecord, type RolloutState } from './step/rollout-state.ts'
+
+/**
+ * Rewrites stale manifests and removes saved file versions (generations) that are no longer needed. Hosts that are up
+ * to date are not touched. Returns the hosts' facts after the rollout.
+ */
+export async function updateHostManifests(
+  { session, progress }: Pick<DeploymentRun, 'progress' | 'session'>,
+  state: RolloutState,
+): Promise<LabFacts> {
+  const written = new Set(state.rollout.waves.flat().flatMap(({ writes }) => writes.map(({ host }) => host)))
+  const all = [...state.facts.values()]
+  // Without a step or a new guest, nothing has changed since the inspection. A new guest without files has nothing to
+  // record.
+  const isUnchanged = written.size === 0 && all.every(({ isUncreated }) => isUncreated !== true)
+  const toInspect = all.flatMap(({ host, isUncreated }) => (isUncreated === true && !written.has(host) ? [] : [host]))
+  const { facts } = isUnchanged ? state : await inspectHostsConcurrently(session, state.target, toInspect)
+  const staleByHost = new Map(findStaleHostManifests(state, facts).map((entry) => [entry.host, entry]))
+  const recordHost = async (host: string, fact: HostFacts): Promise<void> => {
+    const generation = formatGenerationName(session.fence, 0, false)
+    const stale = staleByHost.get(host)
+    if (stale !== undefined) {
+      const deployed = buildDeployedRecord(state, host, true)
+      await uploadAndStageHostFiles(session, {
+        host,
+        generation,
+        files: stale.files.map(stageUnchangedFile),
+        unmanaged: listAdoptedFilePaths(stale.files),
+        actions: [],
+        copyRestoreActions: [],
+        record: { manifest: `${canonicalJson(stale.bundle)}\n`, deployed: `${canonicalJson(deployed)}\n` },
+      })
+      await recordUnchangedGeneration(session, { host, generation })
+      progress.recorded.add(host)
+    }
+    if (written.has(host) || progress.recorded.has(host)) await pruneOldGenerations(session, host, fact)
+  }
+  const limit = pLimit(maxConcurrentHosts)
+  const wanted = [...facts].filter(([host]) => state.target.hosts[host] !== undefined)
+  await mapConcurrently(wanted, ([host, fact]) => limit(recordHost, host, fact))
+  return new Map(wanted.map(([host, fact]) => [host, { ...fact, manifest: state.target.hosts[host] ?? null }]))
+}
+
+/** A host whose files are up to date but not recorded as such. */
+interface StaleManifest {
+  readonly host: string
+  readonly bundle: HostConfigBundle
+  readonly files: readonly DesiredFile[]
+}
+
+/** Finds the hosts whose manifest needs an update although none of their files has to change. */
+export function findStaleHostManifests(state: RolloutState, facts: LabFacts): readonly StaleManifest[] {
+  const serialIds = mapValues(state.serialPaths, ({ id }) => id)
+  const current = { ...state, facts, serials: highestDeployedSerialNumbers(facts, serialIds) }
+  const stale: StaleManifest[] = []
+  for (const [host, fact] of facts) {
+    const bundle = state.target.hosts[host]
+    // A newly created guest without files has nothing to record.
+    if (bundle === undefined || (fact.isUncreated === true && bundle.parts.length === 0)) continue
+    const files = findUnrecordedFiles(current, fact, bundle)
+    const isStale = files.length > 0 || state.staleRecords?.has(host) === true || !isHostManifestUpToDate(fact, bundle)
+    if (isStale) stale.push({ host, bundle, files })
+  }
+  return stale
+}
+
+/** Whether the host's recorded manifest equals this bundle. */
+export function isHostManifestUpToDate(facts: HostFacts, bundle: HostConfigBundle | undefined): boolean {
+  if (bundle === undefined || facts.renames !== undefined) return false
+  if (matchedBundles.get(facts) !== bundle && canonicalJson(facts.manifest) === canonicalJson(bundle))
+    matchedBundles.set(facts, bundle)
+  return matchedBundles.get(facts) === bundle
+}
+
+/** Caches the bundle that each host's manifest matched, because a run checks this several times. */
+const matchedBundles = new WeakMap<HostFacts, HostConfigBundle>()
+
+/** The bundle's files that are up to date on disk but not in the host's list of managed files. */
+function findUnrecordedFiles(state: RolloutState, fact: HostFacts, bundle: HostConfigBundle): readonly DesiredFile[] {
+  const unrecorded: DesiredFile[] = []
+  for (const file of bundle.parts.flatMap(({ files }) => files)) {
+    const managedFile = fact.managed.find(({ path }) => path === file.path)
+    if (managedFile?.renderHash === file.renderHash && managedFile.intact === 'yes') continue
+    // The file contents of a skipped host are not rendered.
+    if (!Object.hasOwn(state.target.contents, file.content)) continue
+    const kept = state.upToDateFiles[fact.host]?.find((entry) => entry.file.path === file.path)
+    // A step on another node may have rewritten a file in /etc/pve since the plan decided to keep it.
+    if (kept !== undefined && !isCoManagedFile(file) && isFileUpToDate(fact, kept)) {
+      unrecorded.push(kept)
+      continue
+    }
+    const live = currentCoManagedFileOnHost(state.facts, fact.host, file)
+    const wanted = buildDesiredFile(state.target, file, state.secrets, state.serials, live)
+    if (isFileUpToDate(fact, wanted)) unrecorded.push(wanted)
+  }
+  return unrecorded
+}
+
+/**
+ * Keeps the saved file versions (generations) of this run and the previous run, so that the files replaced by the last
+ * deployment can always be inspected.
+ */
+async function pruneOldGenerations(session: Session, host: string, { generations }: HostFacts): Promise<void> {
+  const names = generations.map(({ name }) => name)
+  const current = formatGenerationName(session.fence, 0, false)
+  // A name starts with the fencing number, which identifies the run that created the generation.
+  const isSameRun = (name: string, other: string) => name.slice(0, 6) === other.slice(0, 6)
+  const last = names.findLast((name) => !isSameRun(name, current)) ?? current
+  const keep = names.filter((name) => isSameRun(name, current) || isSameRun(name, last))
+  await pruneOldFileGenerations(session, host, { keep: [...keep, current] })
+}
+
+type NodeUpdate = (GuestFilesUpdate | VolumeRecordUpdate) & { readonly node: string }
+
+/** Returns the records of stopped guests that must be written even if the run changes nothing else. */
+export async function planStoppedGuestRecords(run: DeploymentRun, facts: LabFacts): Promise<readonly NodeUpdate[]> {
+  const { target, commit, clock, renderers, progress } = run
+  const updates: NodeUpdate[] = []
+  for (const [name, { node, vmid, deployed, isRecorded, status }] of progress.stoppedGuests ?? []) {
+    const digest = computeShortDigest(summarizeGuestFiles(target.hosts[name], null, renderers).files)
+    const earlier = isRecorded ? collectGuestFilesHeaders(facts).get(vmid)?.missed : undefined
+    const known = earlier ?? { commit: deployed.commit, digest: computeShortDigest(deployed.files) }
+    const isInHistory = known.commit === null || ((await run.isInHistory?.(known.commit)) ?? true)
+    // The commit either changes the guest's files, or replaces one with the same files, as a squash merge does. If it
+    // changes the files of a commit that it does not contain, the clone is behind, and must be refused later.
+    const isMissed =
+      commit !== null && isHostSelectedByOnlyOption(run, name) && isInHistory === (known.digest !== digest)
+    const missed = isMissed && { missed: { commit, digest, at: new Date(clock.now()).toISOString() } }
+    if (isMissed || (!isRecorded && status.pendingChanges.length > 0))
+      updates.push({ node, vmid, files: deployed, ...missed })
+  }
+  return updates
+}
+
+/**
+ * Returns the records that are outdated, as after a disk was moved by hand, or that an earlier release has not written.
+ * `isUrgent` is set if the manifests will no longer tell which disks the guest had, or that the record is another guest's.
+ */
+export function listVolumeRecordUpdates(
+  run: Pick<DeploymentRun, 'only'>,
+  { before, target, facts }: Pick<RolloutState, 'before' | 'target' | 'facts'>,
+): readonly (NodeUpdate & { readonly isUrgent: boolean })[] {
+  return listGuestHardwareStates(facts, target, Object.values(before)).flatMap((guest) => {
+    if (guest.isUnfinished || !isHostSelectedByOnlyOption(run, guest.host)) return []
+    const learnt = learnVolumes(guest)
+    const volumes = formatVolumeRecord(learnt)
+    const { host: node, vmid, tool, deployed, wanted, record } = guest
+    const isKept = Object.keys(learnt.disks).length > 0 || record.identity !== undefined
+    const isUrgent =
+      deployed.size === 0
+        ? record.identity !== undefined
+        : [...listLabDiskKeys(deployed, tool).values()].some((key) => !wanted.has(key))
+    return isKept && volumes !== formatVolumeRecord(record) ? [{ node, vmid, volumes, isUrgent }] : []
+  })
+}
+
+/** A failure is only a warning, because /etc/pve may be read-only in a run without some nodes. */
+export async function writeGuestRecords(run: DeploymentRun, updates: readonly NodeUpdate[]): Promise<void> {
+  for (const [node, onNode] of groupByKey(updates, (update) => update.node)) {
+    try {
+      await writeGuestFiles(run.session, node, onNode)
+    } catch (error) {
+      const vmids = abbreviateHostList(unique(onNode.map(({ vmid }) => String(vmid))))
+      reportDeploymentWarningsOnce(run, [
+        `${node} could not record the files of guest ${vmids} (${reasonOf(error)}); until a later deployment does, the pending changes of a stopped guest may be wrong, and a detached disk must be attached by hand`,
+      ])
+    }
+  }
+}
+
+/** `facts` have the manifests after the rollout. */
+export function listUpdatesOfInspectedGuests(run: DeploymentRun, facts: LabFacts): readonly NodeUpdate[] {
+  const { target, renderers, progress } = run
+  const headers = collectGuestFilesHeaders(facts)
+  const vmids = listGuestVmids(target)
+  const managed = new Set([...vmids].filter(([name]) => target.hosts[name]?.os !== 'other').map(([, vmid]) => vmid))
+  const updates: NodeUpdate[] = []
+  for (const { node, vmid } of headers.values()) if (!managed.has(vmid)) updates.push({ node, vmid, files: null })
+  for (const [name, vmid] of vmids) {
+    const { manifest = null, deployed } = facts.get(name) ?? {}
+    const node = manifest === null ? undefined : findNodeWithGuestConfig(facts, manifest)
+    if (manifest === null || node === undefined || !isHostSelectedByOnlyOption(run, name)) continue
+    const header = headers.get(vmid)
+    if (manifest.parts.length === 0) {
+      if (header !== undefined) updates.push({ node, vmid, files: null })
+      continue
+    }
+    const commit = progress.recorded.has(name) ? run.commit : (deployed?.commit ?? null)
+    const files = summarizeGuestFiles(manifest, commit, renderers)
+    if (header?.digest !== computeShortDigest(files) || header.missed !== undefined) updates.push({ node, vmid, files })
+  }
+  return updates
+}

@@ -1,0 +1,122 @@
+/** Completes a step's actions on one host, and tells the host what to do if one of them fails. Pure. */
+import type { HostAction } from '../../../../renderers/renderer.ts'
+import type { HostConfigBundle, ServicePartManifest } from '../../bundle/rendering.ts'
+import { isFileOfUnit, parseUnitCommands, findUnitBootProblems } from '../../hosts/state/boot-units.ts'
+import type { HostFacts } from '../../hosts/state/facts.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
+import { canonicalJson } from '../../bundle/canonical.ts'
+import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
+import type { ActionNotes } from '../../hosts/client/stage.ts'
+import { findBundleServicePartById } from '../../hosts/state/bundle-lookup.ts'
+import type { RolloutState } from './rollout-state.ts'
+
+type Actions = readonly HostAction[]
+
+/**
+ * Units of packages that quorate installed are held back until their files are deployed, so they cannot be reloaded.
+ * The step that deploys those files enables and starts them.
+ */
+export function addFirstStartUnitActions(actions: Actions, heldBack: readonly string[]): Actions {
+  return heldBack.reduce(enableAndStartUnit, actions)
+}
+
+function enableAndStartUnit(actions: Actions, unit: string): Actions {
+  const isUnitAction = (action: HostAction, ...verbs: readonly string[]) =>
+    'unit' in action && action.unit === unit && verbs.includes(action.do)
+  const index = actions.findIndex((action) => isUnitAction(action, 'start', 'restart', 'reload'))
+  const first = actions[index]
+  if (first === undefined) return actions
+  const isEnabled = actions.slice(0, index).some((action) => isUnitAction(action, 'enable'))
+  const start: HostAction = isUnitAction(first, 'reload') ? { unit, do: 'start' } : first
+  return isEnabled ? actions.with(index, start) : actions.toSpliced(index, 1, { unit, do: 'enable' }, start)
+}
+
+/**
+ * A step that starts a unit also enables what the unit needs at boot, so that its rollback undoes both.
+ * Units whose files the lab writes are left to the end of the run, because the facts may describe an older file.
+ */
+export function addBootUnitActions(actions: Actions, facts?: HostFacts, target?: HostConfigBundle): Actions {
+  if (facts?.units === undefined || target === undefined) return actions
+  const commands = actions.flatMap(parseUnitCommands).filter(({ command }) => !['stop', 'disable'].includes(command))
+  const isLabFile = (unit: string) => facts.managed.some(({ path }) => isFileOfUnit(path, unit))
+  const units = findUnitBootProblems({ ...facts, manifest: target }, target)
+    .filter(({ unit }) => commands.some((each) => each.unit === unit))
+    .flatMap(({ repairs }) => (repairs.some(({ unit }) => isLabFile(unit)) ? [] : repairs))
+    .flatMap(({ command, unit }) => (command === 'enable' ? [unit] : []))
+    .filter((unit) => !commands.some((each) => each.unit === unit && each.command === 'enable'))
+  return [...actions, ...unique(units).map((unit) => ({ unit, do: 'enable' }) as const)]
+}
+
+/** A part of the step, in the commit that the host has and in the one that it gets. */
+interface PartVersions {
+  readonly isCustom: boolean
+  readonly old: ServicePartManifest | undefined
+  readonly next: ServicePartManifest | undefined
+}
+
+/** Compares the actions with those of the two commits, which decides what happens if one of them fails. */
+export function buildActionNotes(
+  { before, target, rollbackSources }: RolloutState,
+  { parts, layer }: MergedRolloutStep,
+  host: string,
+  actions: Actions,
+): ActionNotes {
+  const versions = parts.map((id) => ({
+    isCustom: isCustomPart(id),
+    old: findBundleServicePartById(before[host], id),
+    next: findBundleServicePartById(target.hosts[host], id),
+  }))
+  const select = (isWanted: (action: HostAction) => boolean) =>
+    actions.flatMap((action, index) => (isWanted(action) ? [index] : []))
+  const added = select((action) => isNewAction(versions, action))
+  const retired = select((action) => isRetiredAction(versions, action))
+  const restored =
+    rollbackSources === null ? [] : select((action) => versions.some((part) => part.isCustom && has(part.next, action)))
+  const replaced = versions.flatMap((part) => listReplacedCommands(part, actions, added))
+  return { isEssential: layer === 0 || layer >= 4, added, retired, restored, replaced }
+}
+
+/** A built-in service derives some actions from the change, so all of them count as known once it is deployed. */
+function isNewAction(versions: readonly PartVersions[], action: HostAction): boolean {
+  if (versions.some(({ old }) => has(old, action))) return false
+  return versions.some(
+    ({ isCustom, old, next }) =>
+      (isCustom && includes(old?.onRemove.acts ?? [], action)) ||
+      ((isCustom || old === undefined) && has(next, action)),
+  )
+}
+
+/** Whether only the deployed version of a custom item asks for the action, so that the new commit cannot correct it. */
+function isRetiredAction(versions: readonly PartVersions[], action: HostAction): boolean {
+  const owners = versions.filter(({ old }) => has(old, action) || includes(old?.onRemove.acts ?? [], action))
+  return (
+    owners.length > 0 && owners.every(({ isCustom }) => isCustom) && !versions.some(({ next }) => has(next, action))
+  )
+}
+
+/** The deployed commands that the step no longer runs. Only they may be able to load the old files again. */
+function listReplacedCommands(part: PartVersions, actions: Actions, added: readonly number[]): ActionNotes['replaced'] {
+  const { isCustom, old, next } = part
+  if (!isCustom || old === undefined) return []
+  const own = next === undefined ? old.onRemove.acts : listChangeActions(next)
+  const after = actions.findIndex((action, index) => 'run' in action && added.includes(index) && includes(own, action))
+  if (after === -1) return []
+  return listChangeActions(old)
+    .filter((action) => 'run' in action && !includes(actions, action))
+    .map((action) => ({ after, action }))
+}
+
+function has(part: ServicePartManifest | undefined, action: HostAction): boolean {
+  return part?.files.some(({ onChange }) => includes(onChange.acts, action)) === true
+}
+
+/** All files of a custom item have the same actions. */
+function listChangeActions({ files }: ServicePartManifest): Actions {
+  return files[0]?.onChange.acts ?? []
+}
+
+function includes(actions: Actions, action: HostAction): boolean {
+  const key = canonicalJson(action)
+  return actions.some((each) => canonicalJson(each) === key)
+}
