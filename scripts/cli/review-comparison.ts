@@ -5,7 +5,7 @@
  * The refs only suggest where the hosts are: a failed run leaves them anywhere between the deployed commit and the base,
  * and a deployment from a workstation may not have moved the ref. The risks for the other commits are therefore listed too.
  */
-import { findOtherRisks, listChangeRisks, type ChangeRisks } from '../lib/analysis/other-risks.ts'
+import { findOtherRisks, listChangeRisks, type ChangeRisks } from '../lib/analysis/plan-with-effects.ts'
 import { listRenderedFileChanges } from '../lib/bundle/compare.ts'
 import type { FileChange } from '../lib/bundle/file-change.ts'
 import type { LabProblemReporter } from '../lib/bundle/load-lab.ts'

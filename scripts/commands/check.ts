@@ -1,6 +1,6 @@
 /** `quorate check`: reports all problems of a lab in one run. */
 import { resolve } from 'node:path'
-import { collectFaultToleranceAdvice } from '../lib/analysis/service-advice.ts'
+import { collectFaultToleranceAdvice } from '../lib/analysis/evaluate-requirements.ts'
 import { renderLabFolder } from '../lib/bundle/load-lab.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import type { LabDefinitionWithProblems } from '../lib/definition/definition.ts'

@@ -4,8 +4,11 @@
  */
 import { resolve } from 'node:path'
 import type { Finding } from '../../renderers/renderer.ts'
-import { analyzeFailureScenarios } from '../lib/analysis/analyze-failures.ts'
-import { collectFaultToleranceSuggestions } from '../lib/analysis/failure-fixes.ts'
+import {
+  analyzeFailureScenarios,
+  collectFaultToleranceSuggestions,
+  type FailureImpact,
+} from '../lib/analysis/analyze-failures.ts'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { loadValidLabOrThrow } from '../lib/bundle/load-lab.ts'
 import type { LabDefinitionWithProblems } from '../lib/definition/definition.ts'
@@ -16,7 +19,6 @@ import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { wrapLines } from '../lib/wrap-lines.ts'
-import type { FailureImpact } from '../lib/analysis/failure-impact.ts'
 import { printResult } from '../cli/print-result.ts'
 
 export type FailureAnalysisCommandOptions = LabCommandOptions

@@ -1,9 +1,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-failures.ts'
-import { type VariantEdits, renderVariant } from './variant.ts'
-import type { FailureImpact } from '../../scripts/lib/analysis/failure-impact.ts'
+import { analyzeFailureScenarios, type FailureImpact } from '../../scripts/lib/analysis/analyze-failures.ts'
+import { renderVariant, type VariantEdits } from './variant.ts'
 
 async function analyzeVariant(edits: VariantEdits = {}, name?: string): Promise<readonly FailureImpact[]> {
   const { lab, rendering } = await renderVariant(edits, name)

@@ -1,11 +1,13 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-failures.ts'
-import { collectFaultToleranceSuggestions } from '../../scripts/lib/analysis/failure-fixes.ts'
+import {
+  analyzeFailureScenarios,
+  collectFaultToleranceSuggestions,
+  type FailureImpact,
+} from '../../scripts/lib/analysis/analyze-failures.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
 import { renderVariant, type VariantEdits } from './variant.ts'
-import type { FailureImpact } from '../../scripts/lib/analysis/failure-impact.ts'
 
 interface Facts {
   /** The memory of pve1, pve2 and pve3, in MiB or GiB. */

@@ -2,8 +2,10 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-failures.ts'
-import { collectFaultToleranceSuggestions } from '../../scripts/lib/analysis/failure-fixes.ts'
+import {
+  analyzeFailureScenarios,
+  collectFaultToleranceSuggestions,
+} from '../../scripts/lib/analysis/analyze-failures.ts'
 import { renderVariant, type VariantEdits } from './variant.ts'
 
 const port = /port: 655/

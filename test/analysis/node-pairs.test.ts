@@ -1,18 +1,18 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-failures.ts'
 import {
-  maxNodesForFullPairFailureAnalysis,
+  analyzeFailureScenarios,
   selectNodePairsForFailureAnalysis,
-} from '../../scripts/lib/analysis/node-pairs.ts'
+  type FailureImpact,
+} from '../../scripts/lib/analysis/analyze-failures.ts'
+import { maxNodesForFullPairFailureAnalysis } from '../../scripts/lib/analysis/failure-scenario.ts'
 import { benchmarkQuorumCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
 import { generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
 import { renderVariant } from './variant.ts'
-import type { FailureImpact } from '../../scripts/lib/analysis/failure-impact.ts'
 
 const registry = [...renderers, benchmarkQuorumCellsRenderer]
 

@@ -3,8 +3,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { validateBackupEncryptionKeys } from '../../renderers/proxmox/backup-jobs.ts'
-import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-failures.ts'
-import { collectFaultToleranceSuggestions } from '../../scripts/lib/analysis/failure-fixes.ts'
+import {
+  analyzeFailureScenarios,
+  collectFaultToleranceSuggestions,
+} from '../../scripts/lib/analysis/analyze-failures.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { readSecretsMetadata, fingerprintsAfterSopsKeyRotation } from '../../scripts/lib/definition/secrets-file.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'

@@ -4,8 +4,10 @@
  */
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-failures.ts'
-import { collectFaultToleranceSuggestions } from '../../scripts/lib/analysis/failure-fixes.ts'
+import {
+  analyzeFailureScenarios,
+  collectFaultToleranceSuggestions,
+} from '../../scripts/lib/analysis/analyze-failures.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { createChangedLineCounter, buildLineDiffsForFileChanges } from '../../scripts/lib/bundle/diff.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
@@ -16,9 +18,9 @@ import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts
 import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import { generateDocsSitePages } from '../../scripts/lib/site/generate-pages.ts'
+import { isExhaustiveRun, sampleCases } from '../tools/cases.ts'
 import { largeLabSources, type LargeLabAdditions } from './large-lab.ts'
 import { startWorkCounter } from './work-counter.ts'
-import { isExhaustiveRun, sampleCases } from '../tools/cases.ts'
 
 /**
  * `few` is the number of added items. `verbs` has each command's work with none, with that many, and with twice as

@@ -5,8 +5,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import { renderers } from '../../renderers/index.ts'
-import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-failures.ts'
-import { collectFaultToleranceSuggestions } from '../../scripts/lib/analysis/failure-fixes.ts'
+import {
+  analyzeFailureScenarios,
+  collectFaultToleranceSuggestions,
+} from '../../scripts/lib/analysis/analyze-failures.ts'
 import { renderLabFolder } from '../../scripts/lib/bundle/load-lab.ts'
 import { collectInitWizardAnswers, type InitCommandOptionValues } from '../../scripts/lib/repository/collect-answers.ts'
 import {

@@ -1,5 +1,5 @@
 /** Lists which addresses of a subnet are in use, by what, and which are free. Pure. */
-import type { Json, Lab, Network } from '../../../renderers/renderer.ts'
+import type { Json, Lab, Network, Host } from '../../../renderers/renderer.ts'
 import {
   ipFromBigInt,
   usableIpRangeOfSubnet,
@@ -8,8 +8,7 @@ import {
   parseIpRange,
   type IpRange,
 } from '../../../renderers/shared/network/subnet.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
-import { hostsInNetwork } from './hosts-in-network.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
 
 /** Consecutive addresses that have the same use. */
 export interface IpAddressUsageBlock {
@@ -82,22 +81,19 @@ export function listServiceConfigValues(lab: Lab): readonly ServiceConfigValue[]
 }
 
 function assignedRanges(lab: Lab, network: Network): readonly UsedRange[] {
-  const attachments = hostsInNetwork(lab, network.name).map(({ name, addresses }) => ({
-    host: name,
-    attachment: addresses[network.name]!,
-  }))
-  const hostAddresses = attachments.flatMap(({ host, attachment }) =>
-    attachment.addresses.map(({ ip }) => singleAddress(ip, { kind: 'host', host })),
-  )
-  const virtualIps = Object.entries({ router: network.router, ...network.virtual }).flatMap(([name, addresses]) =>
-    addresses.map((ip) => singleAddress(ip, { kind: 'moving', name })),
-  )
-  const known = new Set([...hostAddresses, ...virtualIps].map(({ range }) => range.first))
-  const gateways = unique([
-    ...(network.gateway ?? []),
-    ...attachments.flatMap(({ attachment }) => attachment.gateways),
-  ]).map((ip) => singleAddress(ip, { kind: 'gateway' }))
-  return [...hostAddresses, ...virtualIps, ...gateways.filter(({ range }) => !known.has(range.first))]
+  const ranges: UsedRange[] = []
+  const add = (ip: string, use: IpAddressUsage) => ranges.push({ range: subnetToIpRange(ip), use })
+  const gateways = new Set(network.gateway)
+  for (const { name, addresses } of hostsInNetwork(lab, network.name)) {
+    const attachment = addresses[network.name]!
+    for (const { ip } of attachment.addresses) add(ip, { kind: 'host', host: name })
+    for (const ip of attachment.gateways) gateways.add(ip)
+  }
+  for (const [name, addresses] of Object.entries({ router: network.router, ...network.virtual }))
+    for (const ip of addresses) add(ip, { kind: 'moving', name })
+  const known = new Set(ranges.map(({ range }) => range.first))
+  for (const ip of gateways) if (!known.has(subnetToIpRange(ip).first)) add(ip, { kind: 'gateway' })
+  return ranges
 }
 
 const referencedRangeCache = new WeakMap<Lab['services'], readonly UsedRange[]>()
@@ -131,10 +127,6 @@ function referencedRanges(lab: Lab): readonly UsedRange[] {
   })
 }
 
-function singleAddress(ip: string, use: IpAddressUsage): UsedRange {
-  return { range: subnetToIpRange(ip), use }
-}
-
 function isWithin(inner: IpRange, outer: IpRange): boolean {
   return inner.family === outer.family && outer.first <= inner.first && inner.last <= outer.last
 }
@@ -146,4 +138,17 @@ function toAddressBlock({ family, first, last }: IpRange, use: IpAddressUsage): 
 function compareRanges(a: UsedRange, b: UsedRange): number {
   if (a.range.first !== b.range.first) return a.range.first < b.range.first ? -1 : 1
   return a.range.last === b.range.last ? 0 : a.range.last < b.range.last ? 1 : -1
+}
+
+const hostsByNetworkCache = new WeakMap<Lab['hosts'], ReadonlyMap<string, readonly { readonly host: Host }[]>>()
+
+/** Returns the hosts in lab order. They are indexed once and cached, because this is called for every network. */
+export function hostsInNetwork({ hosts }: Lab, network: string): readonly Host[] {
+  let byNetwork = hostsByNetworkCache.get(hosts)
+  if (byNetwork === undefined) {
+    const all = Object.values(hosts).flatMap((host) => Object.keys(host.addresses).map((name) => ({ name, host })))
+    byNetwork = groupByKey(all, ({ name }) => name)
+    hostsByNetworkCache.set(hosts, byNetwork)
+  }
+  return (byNetwork.get(network) ?? []).map(({ host }) => host)
 }

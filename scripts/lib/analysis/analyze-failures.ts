@@ -3,32 +3,44 @@ import {
   clusterFilesystemId,
   networkAttachmentId,
   listNodes,
+  type Finding,
+  type Id,
   type FailoverPolicy,
   type Group,
-  type Id,
   type Lab,
-  type GroupMember,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, unique, sumBy } from '../../../renderers/shared/collections.ts'
+import { compareStringsByCodeUnit, unique, sumBy, groupByKey } from '../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
-import { listNodeLinkFailureScenarios, type NodeToNodeLinkFailure } from './link-failures.ts'
+import type { Problem } from '../definition/problem.ts'
 import {
-  createHostFailureScenario,
+  hostFailure,
   failedComponentIds,
-  listSingleFailureScenarios,
+  listSingleFailures,
+  listLinkFailures,
+  maxNodesForFullPairFailureAnalysis,
+  listNodePairs,
   type FailureScenario,
+  type LinkFailure,
+  type NodePair,
 } from './failure-scenario.ts'
-import { createCascadingFailureResolver, type CascadingFailureResolver } from './failure-cascade.ts'
-import { userFacingAvailabilityGroups } from './user-facing-groups.ts'
 import {
-  doesGroupRecoverAfterFailover,
+  recoversAfterFailover,
   createGroupCapacityCalculator,
-  type GroupCapacityAfterFailure,
-  type RemainingGroupCapacityCalculator,
+  userFacingGroups,
+  type GroupCapacity,
+  type CapacityCalculator,
 } from './group-capacity.ts'
-import { predictGuestFailovers, type GuestFailover } from './guest-failover.ts'
+import type { GuestFailover } from './guest-failover.ts'
+import {
+  createLostStorageFinder,
+  createCascade,
+  createStalledGuestFinder,
+  simulateFailure,
+  type LostStorage,
+  type FailureModel,
+} from './simulate-failure.ts'
 import {
   singleNodeLabWarning,
   nonRedundantNetworkWarnings,
@@ -36,11 +48,38 @@ import {
   storageServerWarning,
   type HaAvailability,
 } from './single-point-of-failure.ts'
-import { indexGroupsByProvidedDependency, simulateFencing, type ProviderGroupsByDependencyId } from './fencing.ts'
-import { createStalledGuestFinder, type StalledGuestFinder } from './stalled-guests.ts'
-import { createLostStorageFinder, type LostStorageFinder } from './lost-storages.ts'
-import { selectNodePairsForFailureAnalysis } from './node-pairs.ts'
-import type { FailureImpact, VirtualIpFailover } from './failure-impact.ts'
+
+export interface FailureImpact extends FailureScenario {
+  /**
+   * How severe the failure is:
+   * - outage: a service stays unavailable.
+   * - pause: a service is unavailable for some minutes, until other nodes have started the failed node's guests.
+   * - no-margin: everything keeps running, but one more failure could cause an outage.
+   */
+  readonly outcome: 'outage' | 'pause' | 'no-margin' | 'fine'
+  /** Set if the outage lasts only if a guest cannot start on another node, and the lab does not say whether it can. */
+  readonly isUncertain?: true
+  /** Everything that is down before any failover, sorted: "corosync@pve1", "net:cluster@pve1". */
+  readonly down: readonly Id[]
+  /** The remaining capacity of each group that loses a member, worst first. */
+  readonly groups: readonly GroupCapacity[]
+  readonly moves: readonly VirtualIpFailover[]
+  /** Nodes that are fenced (reset) a minute later, because they have lost quorum and run HA guests. Sorted. */
+  readonly resets: readonly string[]
+  /** HA guests that other nodes have to start. */
+  readonly restarts: readonly GuestFailover[]
+  /** The guests that stop because the host that serves their storage is down. Absent if there are none. */
+  readonly dependants?: readonly LostStorage[]
+  /** For each group that a single failure takes down: the cause, and where in the lab to fix it. */
+  readonly fixes: readonly Finding[]
+}
+
+/** A virtual IP that moves to another host. */
+export interface VirtualIpFailover {
+  readonly address: string
+  readonly from: string
+  readonly to: string
+}
 
 /**
  * Returns the impacts, worst first: outages from a single failure, then from two nodes, then failures that leave no
@@ -53,11 +92,14 @@ export function analyzeFailureScenarios(
   kinds: readonly FailureScenario['kind'][] = ['node', 'two-nodes', 'guest', 'carrier', 'network', 'line'],
 ): readonly FailureImpact[] {
   const groups = [...collectAvailabilityGroups(rendering).values()]
-  const essential = userFacingAvailabilityGroups(lab, groups, renderers)
+  const essential = userFacingGroups(lab, groups, renderers)
   const members = unique([...groups, ...essential].flatMap((group) => group.members))
   const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
   const failover = running.flatMap((renderer) => renderer.failover?.(lab) ?? [])[0] ?? null
   const diskGroups = running.flatMap((renderer) => Object.entries(renderer.diskGroups?.(lab) ?? {}))
+  const provided = groups.flatMap((group) =>
+    unique(group.members.flatMap(({ provides }) => provides)).map((id) => ({ id, group })),
+  )
   const context = {
     stalled: createStalledGuestFinder(lab, groups, Object.fromEntries(diskGroups)),
     findLostStorages: createLostStorageFinder(lab, rendering),
@@ -65,24 +107,23 @@ export function analyzeFailureScenarios(
     members,
     failover,
     ha: describeHaAvailability(groups, failover),
-    cascade: createCascadingFailureResolver(lab, members),
-    findProviders: indexGroupsByProvidedDependency(groups),
+    cascade: createCascade(lab, members),
+    providers: groupByKey(provided, ({ id }) => id),
     capacities: createGroupCapacityCalculator(essential),
   }
-  const isRequested = ({ kind }: FailureScenario) => kinds.includes(kind)
   const nodes = listNodes(lab)
     .map(({ name }) => name)
     .toSorted(compareStringsByCodeUnit)
-  const single = listSingleFailureScenarios(lab, nodes, members)
-    .filter(isRequested)
-    .map((failure) => failureImpact(context, failure))
+  const single = listSingleFailures(lab, nodes, members)
+    .filter(({ kind }) => kinds.includes(kind))
+    .map((failure) => failureImpact(context, failure, failedComponentIds(failure)))
   const nodeFailures = single.filter(({ kind }) => kind === 'node')
   const pairs = kinds.includes('two-nodes') ? selectNodePairsForFailureAnalysis(nodes, nodeFailures) : []
   const carried = running.flatMap((renderer) => renderer.carried?.(lab) ?? [])
-  const links = kinds.includes('line') ? listNodeLinkFailureScenarios(lab, nodes, groups, carried) : []
+  const links = kinds.includes('line') ? listLinkFailures(lab, nodes, groups, carried) : []
   const all = [
     ...single,
-    ...pairs.map((pair) => failureImpact(context, createHostFailureScenario('two-nodes', pair))),
+    ...pairs.map((pair) => failureImpact(context, hostFailure('two-nodes', pair), [])),
     ...links.map((link) => linkFailureImpact(context, link)),
   ]
   return all.toSorted(
@@ -93,152 +134,66 @@ export function analyzeFailureScenarios(
   )
 }
 
-interface AnalysisContext {
-  readonly lab: Lab
-  readonly members: readonly GroupMember[]
-  readonly failover: FailoverPolicy | null
+interface AnalysisContext extends FailureModel {
   readonly ha: HaAvailability
-  readonly cascade: CascadingFailureResolver
-  readonly stalled: StalledGuestFinder
-  readonly findLostStorages: LostStorageFinder
-  readonly findProviders: ProviderGroupsByDependencyId
   /** Covers the groups that users rely on. */
-  readonly capacities: RemainingGroupCapacityCalculator
+  readonly capacities: CapacityCalculator
 }
 
 function describeHaAvailability(groups: readonly Group[], failover: FailoverPolicy | null): HaAvailability {
-  const expendableNodes = groups.flatMap(({ members, minimum }) => {
-    const spareVotes = sumBy(members, ({ votes }) => votes) - minimum
+  const expendableNodes = new Set<string>()
+  for (const { members, minimum } of groups) {
     // With a minimum of one vote, both halves of a split cluster would start the guest.
-    return members
-      .filter(
-        ({ host, votes, provides }) =>
-          provides.includes(clusterFilesystemId(host)) && minimum > 1 && votes <= spareVotes,
-      )
-      .map(({ host }) => host)
-  })
-  return { guests: new Set(failover?.guests.map(({ guest }) => guest)), expendableNodes: new Set(expendableNodes) }
+    if (minimum <= 1) continue
+    const spareVotes = sumBy(members, ({ votes }) => votes) - minimum
+    for (const { host, votes, provides } of members)
+      if (provides.includes(clusterFilesystemId(host)) && votes <= spareVotes) expendableNodes.add(host)
+  }
+  return { guests: new Set(failover?.guests.map(({ guest }) => guest)), expendableNodes }
 }
 
 /** Either end of the link may be the one that is isolated, so this reports the worse case. */
-function linkFailureImpact(
-  context: AnalysisContext,
-  { ends, splitNetworks, fixes }: NodeToNodeLinkFailure,
-): FailureImpact {
-  const failure: FailureScenario = { kind: 'line', hosts: ends, carrier: null, network: null }
-  const isolate = (node: string) =>
-    failureImpact(
-      context,
-      failure,
-      splitNetworks.map((network) => networkAttachmentId(network, node)),
-    )
-  const [one, other] = [isolate(ends[0]), isolate(ends[1])]
-  return {
-    ...(severityRank(other) < severityRank(one) || other.resets.length > one.resets.length ? other : one),
-    fixes,
-  }
+function linkFailureImpact(context: AnalysisContext, { ends, splitNetworks, fixes }: LinkFailure): FailureImpact {
+  const attachments = (node: string) => splitNetworks.map((network) => networkAttachmentId(network, node))
+  const one = failureImpact(context, hostFailure('line', ends), attachments(ends[0]))
+  const other = failureImpact(context, hostFailure('line', ends), attachments(ends[1]))
+  const worse = severityRank(other) < severityRank(one) || other.resets.length > one.resets.length ? other : one
+  return { ...worse, fixes }
 }
 
-function failureImpact(
-  context: AnalysisContext,
-  failure: FailureScenario,
-  failed = failedComponentIds(failure),
-): FailureImpact {
+function failureImpact(context: AnalysisContext, failure: FailureScenario, failed: readonly Id[]): FailureImpact {
   const { lab } = context
-  const { away, later, atBest, resets, restarts: restarted, dependants } = simulateFailure(context, failure, failed)
-  const affected = context.capacities(away, later)
+  const { down, later, atBest, resets, restarts, dependants } = simulateFailure(context, failure, failed)
+  const affected = context.capacities(down, later)
   const groups = affected.map(({ capacity }) => capacity)
-  const certain = atBest === later ? affected : context.capacities(away, atBest)
-  const isUncertain = groups.some(staysDown) && !certain.some(({ capacity }) => staysDown(capacity))
-  // The fix for a guest without storage is that of the storage's group.
-  const withoutStorage = new Set(context.stalled.withoutStorage(away))
-  const failedGroups =
-    failure.kind === 'two-nodes'
-      ? []
-      : certain
-          .filter(
-            ({ group, capacity }) => staysDown(capacity) && !group.members.some(({ host }) => withoutStorage.has(host)),
-          )
-          .map(({ group }) => group)
-  const explain = (group: Group) => {
-    const lost = dependants.find(({ guest }) => group.members.some(({ host }) => host === guest))
-    return lost === undefined
-      ? singlePointOfFailureWarning(lab, failure, group, context.ha)
-      : storageServerWarning(lab, lost)
-  }
+  const bestCase = atBest === later ? affected : context.capacities(down, atBest)
+  const lostGroups = bestCase.filter(({ capacity }) => staysDown(capacity)).map(({ group }) => group)
+  const isUncertain = groups.some(staysDown) && lostGroups.length === 0
   const isOnlyNode = failure.kind === 'node' && listNodes(lab).length === 1
+  const listFixes = (): readonly Finding[] => {
+    if (failure.kind === 'two-nodes') return []
+    if (isOnlyNode) return listNodes(lab).map(singleNodeLabWarning)
+    // The fix for a guest without storage is that of the storage's group.
+    const withoutStorage = new Set(context.stalled.withoutStorage(down))
+    const toFix = lostGroups.filter(({ members }) => !members.some(({ host }) => withoutStorage.has(host)))
+    if (failure.network !== null) return nonRedundantNetworkWarnings(failure.network, toFix)
+    return toFix.map((group) => {
+      const lost = dependants.find(({ guest }) => group.members.some(({ host }) => host === guest))
+      return lost ? storageServerWarning(lab, lost) : singlePointOfFailureWarning(lab, failure, group, context.ha)
+    })
+  }
   return {
     ...failure,
     outcome: isOnlyNode ? 'outage' : classifyOutcome(groups),
     ...(isUncertain && { isUncertain }),
-    down: [...away].toSorted(compareStringsByCodeUnit),
+    down: [...down].toSorted(compareStringsByCodeUnit),
     groups: groups.toSorted((a, b) => a.margin - b.margin || compareStringsByCodeUnit(a.group, b.group)),
-    moves: affected.flatMap(({ group }) => vipMoves(group, away)),
+    moves: affected.flatMap(({ group }) => vipMoves(group, down)),
     resets,
-    restarts: restarted,
+    restarts,
     ...(dependants.length > 0 && { dependants }),
-    fixes:
-      failure.network === null
-        ? isOnlyNode
-          ? listNodes(lab).map(singleNodeLabWarning)
-          : failedGroups.map(explain)
-        : nonRedundantNetworkWarnings(failure.network, failedGroups),
+    fixes: listFixes(),
   }
-}
-
-/** Works out what is down immediately, what is still down after failover, and what is down if every guest starts. */
-function simulateFailure(
-  { lab, members, failover, cascade, findProviders, stalled, findLostStorages }: AnalysisContext,
-  { hosts, kind }: FailureScenario,
-  failed: readonly Id[],
-) {
-  const failedHosts = failed.length === 0 && kind !== 'line' ? hosts : []
-  const resolve = (resolver: CascadingFailureResolver, down: readonly string[], moved: readonly string[] = []) => {
-    const ids = resolver(down, failed)
-    const guests = [...stalled.withoutStorage(ids), ...stalled.cutOff(ids).filter((guest) => !moved.includes(guest))]
-    guests.push(...findLostStorages([...down, ...guests], ids).map(({ guest }) => guest))
-    return guests.length === 0 ? ids : resolver([...down, ...guests], failed)
-  }
-  // A guest that fails on its own is not started on another node.
-  if (failover === null || kind === 'guest') {
-    const down = resolve(cascade, failedHosts)
-    return {
-      away: down,
-      later: down,
-      atBest: down,
-      resets: [],
-      restarts: [],
-      dependants: findLostStorages(failedHosts, down),
-    }
-  }
-  const { nodes, resets, down } = simulateFencing(lab, failover, findProviders, failedHosts, (more) =>
-    resolve(cascade, [...failedHosts, ...more]),
-  )
-  const downHosts = [...failedHosts, ...resets]
-  const withoutStorage = new Set(stalled.withoutStorage(down))
-  const predicted = predictGuestFailovers(lab, failover, new Set(downHosts), { nodes, down }).map(
-    (restart): GuestFailover => (withoutStorage.has(restart.guest) ? { ...restart, runs: 'no' } : restart),
-  )
-  const downAfterStarting = (started: readonly GuestFailover[]) => {
-    const recovered = new Map(started.flatMap(({ guest, to }) => (to === null ? [] : [[guest, to]])))
-    return recovered.size === 0
-      ? down
-      : resolve(createCascadingFailureResolver(lab, members, recovered), downHosts, [...recovered.keys()])
-  }
-  const dependants = findLostStorages(downHosts, down)
-  // A guest cannot start on another node unless the server of its storage comes back too.
-  const guestsWithoutStorage =
-    dependants.length === 0
-      ? []
-      : findLostStorages(downHosts, downAfterStarting(predicted.filter(({ runs }) => runs !== 'no')))
-  const restarted = predicted.map((restart): GuestFailover =>
-    guestsWithoutStorage.some(({ guest }) => guest === restart.guest) ? { ...restart, runs: 'no' } : restart,
-  )
-  const downAfterFailover = downAfterStarting(restarted.filter(({ runs }) => runs === 'yes'))
-  const downInBestCase = restarted.some(({ runs }) => runs === 'unknown')
-    ? downAfterStarting(restarted.filter(({ runs }) => runs !== 'no'))
-    : downAfterFailover
-  return { away: down, later: downAfterFailover, atBest: downInBestCase, resets, restarts: restarted, dependants }
 }
 
 /**
@@ -249,19 +204,18 @@ function vipMoves({ members, agree, offers = [] }: Group, down: ReadonlySet<Id>)
   const from = members.at(-1)
   const to = members.findLast(({ id }) => !down.has(id))
   if (!agree.some(({ across }) => across === 'one') || from === undefined || to === undefined || from === to) return []
-  return offers.flatMap((offer) =>
-    offer.kind === 'address' ? [{ address: offer.address, from: from.host, to: to.host }] : [],
-  )
+  const addresses = offers.filter((offer) => offer.kind === 'address')
+  return addresses.map(({ address }) => ({ address, from: from.host, to: to.host }))
 }
 
-function classifyOutcome(groups: readonly GroupCapacityAfterFailure[]): FailureImpact['outcome'] {
+function classifyOutcome(groups: readonly GroupCapacity[]): FailureImpact['outcome'] {
   const margin = Math.min(1, ...groups.map((group) => group.margin))
   if (margin < 0) return groups.some(staysDown) ? 'outage' : 'pause'
   return margin === 0 ? 'no-margin' : 'fine'
 }
 
-function staysDown(group: GroupCapacityAfterFailure): boolean {
-  return group.margin < 0 && !doesGroupRecoverAfterFailover(group)
+function staysDown(group: GroupCapacity): boolean {
+  return group.margin < 0 && !recoversAfterFailover(group)
 }
 
 function severityRank({ outcome, kind }: FailureImpact): number {
@@ -270,4 +224,65 @@ function severityRank({ outcome, kind }: FailureImpact): number {
 
 function countFailedGroups({ groups }: FailureImpact): number {
   return groups.filter(({ margin }) => margin < 0).length
+}
+
+/**
+ * Returns all pairs of nodes if there are at most `maxNodes` nodes. In a larger lab, returns a pair only if:
+ * - the two nodes together take a group below its minimum, or
+ * - one node is the failover target of the other.
+ * A group that one node takes down alone is already reported for that node. `nodes` must be sorted. `singleImpacts` has
+ * the impact of each node failing alone.
+ */
+export function selectNodePairsForFailureAnalysis(
+  nodes: readonly string[],
+  singleImpacts: readonly FailureImpact[],
+  maxNodes = maxNodesForFullPairFailureAnalysis,
+): readonly NodePair[] {
+  if (nodes.length <= maxNodes) return listNodePairs(nodes)
+  const found = new Map<string, NodePair>()
+  const add = (one: string, other: string) => {
+    const pair: NodePair = one < other ? [one, other] : [other, one]
+    found.set(pair.join(' '), pair)
+  }
+  const survived = singleImpacts
+    .flatMap(({ hosts, groups }) => groups.map((each) => ({ ...each, node: hosts[0]!, lost: each.before - each.left })))
+    .filter(({ margin }) => margin >= 0)
+  for (const unsorted of groupByKey(survived, ({ group }) => group).values()) {
+    const losses = unsorted.toSorted((a, b) => b.lost - a.lost)
+    for (const [index, { node, margin }] of losses.entries()) {
+      // The list is sorted, so stop at the first node whose loss is too small.
+      for (let next = index + 1; next < losses.length && losses[next]!.lost > margin; next += 1)
+        add(node, losses[next]!.node)
+    }
+  }
+  for (const { hosts, restarts } of singleImpacts) for (const { to } of restarts) if (to !== null) add(hosts[0]!, to)
+  return [...found].toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)).map(([, pair]) => pair)
+}
+
+export interface FaultToleranceSuggestions {
+  /** Each single point of failure, with the way to remove it. */
+  readonly fixes: readonly Problem[]
+  /** Why the guests of a single failed node cannot, or might not, be started on another node. */
+  readonly failoverProblems: readonly Problem[]
+  /** Why a node loses quorum when its link to another node fails. */
+  readonly linkProblems: readonly Problem[]
+}
+
+/** Lists each fix once, however many failures it addresses. `locate` resolves a finding to its file and line. */
+export function collectFaultToleranceSuggestions(
+  impacts: readonly FailureImpact[],
+  locate: (finding: Finding) => Problem,
+): FaultToleranceSuggestions {
+  const singleFailures = impacts.filter(({ kind }) => kind !== 'two-nodes' && kind !== 'line')
+  const linkFailures = impacts.filter(({ kind }) => kind === 'line')
+  const failoverProblems = singleFailures.flatMap(({ restarts }) => restarts.flatMap(({ fix }) => fix ?? []))
+  const locateUnique = (findings: readonly Finding[]) => {
+    const byKey = new Map(findings.map(locate).map((each) => [`${each.file}:${each.line} ${each.message}`, each]))
+    return [...byKey.values()]
+  }
+  return {
+    fixes: locateUnique(singleFailures.flatMap(({ fixes }) => fixes)),
+    failoverProblems: locateUnique(failoverProblems),
+    linkProblems: locateUnique(linkFailures.flatMap(({ fixes }) => fixes)),
+  }
 }

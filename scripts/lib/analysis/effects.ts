@@ -5,10 +5,12 @@ import {
   listNodes,
   effectSeverities,
   setDifference,
+  isManagedHost,
   type Lab,
   type LabEffect,
   type UpgradableProgram,
   type Renderer,
+  type Host,
 } from '../../../renderers/renderer.ts'
 import { parseBackupKeyPath } from '../../../renderers/shared/model/backup-key.ts'
 import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
@@ -16,9 +18,9 @@ import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import { typicalSeconds } from '../rollout/typical-times.ts'
-import { allOtherPortsLabel, diffAllowedTraffic, type AllowedTrafficRule } from './reachability.ts'
-import { describeGuestSystemChanges } from './guest-system-effects.ts'
-import { addStorageEffects } from './storage-effects.ts'
+import { cachedServiceSettings } from '../definition/service-settings.ts'
+import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
+import { allOtherPortsLabel, diffAllowedTraffic, type TrafficRule } from './reachability.ts'
 import { describeLeftoverFiles } from './leftover-effects.ts'
 
 const nodeJoins = defineEffect('node-joins', 'info', 'Adds the node', 'node', false)
@@ -33,7 +35,7 @@ const backupKeyReplaced = defineEffect('backup-key-replaced', 'loss', 'Replaces 
 const labRenamed = defineEffect('lab-renamed', 'notice', 'Renames the', 'lab')
 const policyChanged = defineEffect('policy-changed', 'info', 'Changes the', 'setting')
 
-export interface LabChangeEffectInputs {
+export interface EffectInputs {
   /** Null if the old lab is unknown. The effects then come from the rollout alone. */
   readonly before: Lab | null
   readonly after: Lab
@@ -47,13 +49,8 @@ export interface LabChangeEffectInputs {
 }
 
 /** Lists the effects of a change, most severe first. */
-export function listLabChangeEffects({
-  before,
-  after,
-  rollout,
-  renderers,
-  isReencrypted,
-}: LabChangeEffectInputs): readonly LabEffect[] {
+export function listLabChangeEffects(inputs: EffectInputs): readonly LabEffect[] {
+  const { before, after, rollout, renderers, isReencrypted } = inputs
   const steps = rollout.waves.flat()
   const detail = 'The secrets are encrypted with a new key. The deployment checks whether any value changed.'
   const all = [
@@ -72,16 +69,6 @@ export function listLabChangeEffects({
 
 function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): readonly LabEffect[] {
   const [oldNodes = [], nodes = []] = [before, after].map((lab) => listNodes(lab).map(({ name }) => name))
-  const policies = [
-    [before.upkeep, after.upkeep, 'update policy'],
-    [before.packages, after.packages, 'package policy'],
-    [statedTimeoutFactors(before, after), statedTimeoutFactors(after, before), 'timeout factor'],
-    ...renderers.flatMap(({ service, program }) =>
-      program === undefined || [before, after].some(({ services }) => !Object.hasOwn(services, service))
-        ? []
-        : [[installCommands(program(before)), installCommands(program(after)), `${service} version`] as const],
-    ),
-  ] as const
   const release = `The hosts still belong to the lab ${before.name}. Before you deploy, run: quorate release HOSTS --apply`
   return [
     ...(before.name === after.name ? [] : [labRenamed('lab', release)]),
@@ -90,12 +77,23 @@ function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): 
     ...renderers.flatMap((renderer) => renderer.effects?.(before, after) ?? []),
     ...describeGuestSystemChanges(before, after, renderers),
     ...describePorts(before, after, renderers),
-    ...policies.flatMap(([previous, current, name]) =>
-      oldNodes.length === 0 || isDeepStrictEqual(previous, current)
-        ? []
-        : [policyChanged(name, `Later runs use the new ${name}.`)],
-    ),
+    ...(oldNodes.length === 0 ? [] : describePolicies(before, after, renderers)),
   ]
+}
+
+function describePolicies(before: Lab, after: Lab, renderers: readonly Renderer[]): readonly LabEffect[] {
+  const effects: LabEffect[] = []
+  const compare = (name: string, old: unknown, next: unknown) => {
+    if (!isDeepStrictEqual(old, next)) effects.push(policyChanged(name, `Later runs use the new ${name}.`))
+  }
+  compare('update policy', before.upkeep, after.upkeep)
+  compare('package policy', before.packages, after.packages)
+  compare('timeout factor', statedTimeoutFactors(before, after), statedTimeoutFactors(after, before))
+  for (const { service, program } of renderers) {
+    if (program !== undefined && Object.hasOwn(before.services, service) && Object.hasOwn(after.services, service))
+      compare(`${service} version`, installCommands(program(before)), installCommands(program(after)))
+  }
+  return effects
 }
 
 /** Leaves out the hosts that only this lab has, because adding or removing a host changes no policy. */
@@ -124,20 +122,19 @@ function describePorts(before: Lab, after: Lab, renderers: readonly Renderer[]):
   // A service that connects the nodes exposes nothing to guests or to the outside.
   const hasSameRules = renderers.every((each) => isDeepStrictEqual(each.filtering?.(before), each.filtering?.(after)))
   const isNode = (name: string) => Object.hasOwn(after.hosts, name) && after.hosts[name]?.kind === 'node'
-  const describe = (rules: readonly AllowedTrafficRule[], isOpened: boolean) =>
-    rules.flatMap(({ from, to, at }) => {
-      const [sources, commonHosts] = [from.filter(isInBothLabs), to.filter(isInBothLabs)]
-      return at.flatMap((port) => {
-        const hosts = port.includes(' via ') ? to : commonHosts
-        if (sources.length === 0 || hosts.length === 0) return []
-        if (isOpened && port === allOtherPortsLabel)
-          return hosts.map((host) => firewallRemoved(host, `${host} no longer filters any traffic.`))
-        const detail = `${isOpened ? 'Opens' : 'Closes'} ${port} on ${abbreviate(hosts)} for ${abbreviate(sources)}.`
-        const effect = (isOpened ? portOpened : portClosed)(port, detail)
-        return [hasSameRules && [...sources, ...hosts].every(isNode) ? { ...effect, secondary: true as const } : effect]
-      })
+  const describe = ({ from, to, at }: TrafficRule, isOpened: boolean) => {
+    const sources = from.filter(isInBothLabs)
+    return at.flatMap((port) => {
+      const hosts = port.includes(' via ') ? to : to.filter(isInBothLabs)
+      if (sources.length === 0 || hosts.length === 0) return []
+      if (isOpened && port === allOtherPortsLabel)
+        return hosts.map((host) => firewallRemoved(host, `${host} no longer filters any traffic.`))
+      const detail = `${isOpened ? 'Opens' : 'Closes'} ${port} on ${abbreviate(hosts)} for ${abbreviate(sources)}.`
+      const effect = (isOpened ? portOpened : portClosed)(port, detail)
+      return [hasSameRules && [...sources, ...hosts].every(isNode) ? { ...effect, secondary: true as const } : effect]
     })
-  return [...describe(opens, true), ...describe(closes, false)]
+  }
+  return [...opens.flatMap((rule) => describe(rule, true)), ...closes.flatMap((rule) => describe(rule, false))]
 }
 
 /** Only the steps show that a secret has changed. */
@@ -153,22 +150,21 @@ function describeReplacedBackupKeys(steps: readonly Step[]): readonly LabEffect[
 }
 
 function describeReboots(steps: readonly Step[]): readonly LabEffect[] {
-  const guests = new Set(steps.flatMap(({ restarts = [] }) => restarts))
-  return [...guests].map((guest) =>
-    rebooted(guest, `${guest} reboots to apply its new settings.`, typicalSeconds.rebootGuest),
-  )
+  const guests = unique(steps.flatMap(({ restarts = [] }) => restarts))
+  return guests.map((name) => rebooted(name, `${name} reboots to apply its new settings.`, typicalSeconds.rebootGuest))
 }
 
 /** One effect per service, with its longest interruption. Services on a rebooting guest are covered by the reboot. */
 function describeInterruptions(steps: readonly Step[]): readonly LabEffect[] {
-  const members = steps.flatMap(({ interrupts, maxSeconds, restarts = [], dependants = [] }) =>
-    interrupts.flatMap((id) => {
+  const members: { service: string; host: string; maxSeconds: number }[] = []
+  for (const { interrupts, maxSeconds, restarts = [], dependants = [] } of steps) {
+    for (const id of interrupts) {
       const host = extractHostFromMemberId(id)
-      const isService =
-        host !== '' && !id.includes(':') && !id.startsWith('guest.') && ![...restarts, ...dependants].includes(host)
-      return isService && maxSeconds > 0 ? [{ service: id.slice(0, -host.length - 1), host, maxSeconds }] : []
-    }),
-  )
+      if (host === '' || id.includes(':') || id.startsWith('guest.')) continue
+      if (restarts.includes(host) || dependants.includes(host)) continue
+      if (maxSeconds > 0) members.push({ service: id.slice(0, -host.length - 1), host, maxSeconds })
+    }
+  }
   return [...groupByKey(members, ({ service }) => service)].map(([service, entries]) => {
     const seconds = entries.reduce((longest, { maxSeconds }) => Math.max(longest, maxSeconds), 1)
     const hosts = unique(entries.map(({ host }) => host))
@@ -179,4 +175,89 @@ function describeInterruptions(steps: readonly Step[]): readonly LabEffect[] {
 
 function abbreviate(names: readonly string[]): string {
   return names.length > 4 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : names.join(', ')
+}
+
+const loginEnded = defineEffect('guest-login-ended', 'notice', 'Stops logging in to', 'guest')
+const loginStarted = defineEffect('guest-login-started', 'notice', 'Starts logging in to', 'guest')
+const systemChanged = defineEffect('guest-system-changed', 'notice', 'Changes the declared system of', 'guest')
+
+/** What a change of a guest's `os` means. */
+function describeGuestSystemChanges(before: Lab, after: Lab, renderers: readonly Renderer[]): readonly LabEffect[] {
+  return Object.values(after.hosts).flatMap((next) => {
+    const { name } = next
+    const old = before.hosts[name]
+    if (old?.guest == null || next.guest === null || old.guest.os === next.guest.os) return []
+    if (!isManagedHost(next)) return loginEnded(name, describeLoginEnd(name, listServices(before, name, renderers)))
+    if (!isManagedHost(old)) return loginStarted(name, describeLoginStart(next))
+    return systemChanged(name, `${name} is now treated as ${systemName(next)}. The guest is not reinstalled.`)
+  })
+}
+
+function describeLoginEnd(name: string, services: readonly string[]): string {
+  const left =
+    services.length === 0
+      ? ''
+      : ` Its files for ${services.join(', ')} stay, and those services keep running with their old settings until you stop them.`
+  return `quorate no longer logs in to ${name}, updates it or checks it for drift.${left} The guest is not reinstalled.`
+}
+
+function describeLoginStart(host: Host): string {
+  const { name } = host
+  return [
+    `quorate manages ${name} as ${systemName(host)} from now on, and needs SSH access to it. The guest is not reinstalled.`,
+    'Files that quorate did not write, or that were edited since, are not replaced without your consent.',
+    'If it still has files from an earlier deployment, the steps may differ from this plan.',
+    `If its host key is not known, run: quorate trust ${name}`,
+  ].join(' ')
+}
+
+function listServices(lab: Lab, host: string, renderers: readonly Renderer[]): readonly string[] {
+  const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
+  return running.filter((each) => Object.hasOwn(cachedServiceSettings(lab, each), host)).map(({ service }) => service)
+}
+
+function systemName({ guest }: Host): string {
+  return guest?.os === 'ubuntu' ? 'Ubuntu' : 'Debian'
+}
+
+const shutDown = defineEffect('dependant-stopped', 'outage', 'Shuts down and starts', 'guest')
+const storageInterrupted = defineEffect('storage-interrupted', 'outage', 'Interrupts the storage', 'storage')
+const restartHeld = defineEffect('restart-held', 'notice', 'Does not restart', 'guest')
+
+/** Adds what else a guest's restart interrupts: the storages that it serves, and the guests that use them. */
+function addStorageEffects(lab: Lab, renderers: readonly Renderer[], effects: LabEffect[]): LabEffect[] {
+  if (!effects.some(isRestart)) return effects
+  const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
+  const guestOrder = running.flatMap((renderer) => renderer.guestOrder?.(lab) ?? [])
+  const servers = new Map(guestOrder.flatMap(({ name, serves }) => (serves === undefined ? [] : [[name, serves]])))
+  const described = new Set<string>()
+  return effects.flatMap((effect) => {
+    const { subject: server, seconds } = effect
+    const storages = isRestart(effect) ? servers.get(server) : undefined
+    if (storages === undefined) return [effect]
+    const dependants = findStorageDependants({ guestOrder }, [server])
+    const blocker = dependants.find(({ name }) => lab.hosts[name]?.guest?.create?.restart === false)
+    if (blocker !== undefined) {
+      const reason = `${blocker.name} needs its storage and has "restart: false"`
+      return [restartHeld(server, `${server} is not restarted, because ${reason}. The deployment prints the command.`)]
+    }
+    if (described.has(server)) return [effect]
+    described.add(server)
+    const down = [server, ...dependants.map(({ name }) => name)]
+    const all = [effect]
+    for (const { name, uses = {} } of dependants) {
+      const [storage, host] = Object.entries(uses).find(([, each]) => down.includes(each)) ?? []
+      const reason = `it uses the storage "${storage}" of ${host}`
+      all.push(shutDown(name, `${name} is shut down while ${server} restarts, because ${reason}.`, seconds))
+    }
+    for (const id of storages) {
+      const detail = `The storage "${id}" is offline while ${server} restarts, so a backup to it would fail.`
+      if (!dependants.some(({ uses = {} }) => Object.hasOwn(uses, id))) all.push(storageInterrupted(id, detail))
+    }
+    return all
+  })
+}
+
+function isRestart({ kind, severity }: LabEffect): boolean {
+  return severity === 'outage' && (kind === 'guest-rebooted' || kind === 'guest-moved')
 }

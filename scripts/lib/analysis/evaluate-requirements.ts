@@ -1,4 +1,4 @@
-/** Checks a lab against its requirements. Pure. */
+/** Checks a lab against its requirements, and against the recommendations of its services. Pure. */
 import {
   warningFinding,
   errorFinding,
@@ -9,8 +9,12 @@ import {
 } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { LabAvailabilityRequirement } from '../definition/requirement.ts'
-import { builtinRequirementChecks } from './requirement-checks.ts'
-import { createLabRequirementCheckContext, type LabRequirementCheckContext } from './requirement-context.ts'
+import { asMap } from '../../../renderers/shared/collections.ts'
+import {
+  builtinRequirementChecks,
+  createLabRequirementCheckContext,
+  type RequirementContext,
+} from './requirement-checks.ts'
 
 export interface EvaluatedLabRequirement extends LabAvailabilityRequirement {
   /**
@@ -42,18 +46,14 @@ const wontHelp = "undo the change that added this, or change the requirement's p
 
 function runCheck(
   { check, argument }: LabAvailabilityRequirement,
-  context: LabRequirementCheckContext,
+  context: RequirementContext,
   renderers: readonly Renderer[],
 ): RequirementVerdict {
   if (Object.hasOwn(builtinRequirementChecks, check)) {
     // The cast is safe because the schema has validated the argument for this check.
-    const builtin = builtinRequirementChecks[check as keyof typeof builtinRequirementChecks] as (
-      value: unknown,
-      checkContext: LabRequirementCheckContext,
-    ) => RequirementVerdict
-    return builtin(argument, context)
+    return builtinRequirementChecks[check as keyof typeof builtinRequirementChecks](argument as never, context)
   }
-  const serviceCheck = renderers.flatMap(({ checks: all = {} }) => (Object.hasOwn(all, check) ? [all[check]] : []))[0]
+  const serviceCheck = renderers.find(({ checks = {} }) => Object.hasOwn(checks, check))?.checks?.[check]
   if (serviceCheck === undefined)
     throw new Error(`the schema allows the check "${check}", but no renderer implements it`)
   return serviceCheck.verdict(context.lab, argument)
@@ -64,29 +64,37 @@ function runCheck(
  * and a "could" gives no finding.
  */
 export function unmetRequirementFindings(evaluated: readonly EvaluatedLabRequirement[]): readonly Finding[] {
-  return evaluated.flatMap((each) =>
-    describeUnmet(each).map((finding) =>
-      finding.severity === 'warning' ? { ...finding, subject: each.text } : finding,
-    ),
-  )
+  const unmet = evaluated.filter(({ kept, priority }) => !kept && priority !== 'could')
+  return unmet.map(({ priority, text, found, help, at }) => {
+    const requirement = `the requirement "${text.replace(/\.$/, '')}"`
+    if (priority === 'wont') {
+      const message = `${requirement} has the priority "wont", but the lab meets it (${found})`
+      return { ...warningFinding('wont-came-true', at, message, help), subject: text }
+    }
+    const message = `${requirement} is not met: ${found}`
+    if (priority === 'must') return errorFinding('must-fails', at, message, help)
+    return { ...warningFinding('should-fails', at, message, help), subject: text }
+  })
 }
 
-function describeUnmet({ priority, text, kept, found, help, at }: EvaluatedLabRequirement): readonly Finding[] {
-  if (kept || priority === 'could') return []
-  const requirementText = text.replace(/\.$/, '')
-  if (priority === 'wont')
-    return [
-      warningFinding(
-        'wont-came-true',
-        at,
-        `the requirement "${requirementText}" has the priority "wont", but the lab meets it (${found})`,
-        help,
-      ),
-    ]
-  const message = `the requirement "${requirementText}" is not met: ${found}`
-  return [
-    priority === 'must'
-      ? errorFinding('must-fails', at, message, help)
-      : warningFinding('should-fails', at, message, help),
-  ]
+/**
+ * Collects the services' recommendations for the lab. If a recommendation needs a second network but a requirement
+ * restricts the service to one, the help text says to remove that requirement. Pure.
+ */
+/** If advice needs a second network but a requirement restricts the service to one, the help says to remove that. */
+export function collectFaultToleranceAdvice(
+  lab: Lab,
+  requirements: readonly LabAvailabilityRequirement[],
+  renderers: readonly Renderer[],
+): readonly Finding[] {
+  const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
+  return running.flatMap(({ service, advice }) => {
+    const isRestricted = requirements.some(
+      ({ check, argument }) => check === 'network' && asMap(argument)['onlyFor'] === service,
+    )
+    const cost = isRestricted ? `, and remove "onlyFor: ${service}" from requirements.yaml` : ''
+    return (advice?.(lab) ?? []).map(({ takesNetwork, ...finding }) =>
+      takesNetwork === true ? { ...finding, help: `${finding.help}${cost}` } : finding,
+    )
+  })
 }

@@ -1,6 +1,17 @@
-/** The failures that are analyzed: each single component, and two nodes at once. */
-import { networkAttachmentId, type Id, type Lab, type GroupMember } from '../../../renderers/renderer.ts'
-import { groupByKey } from '../../../renderers/shared/collections.ts'
+/** The failures that are analyzed: each single component, two nodes at once, and the link between two nodes. Pure. */
+import {
+  networkAttachmentId,
+  warningFinding,
+  networkLabPath,
+  type Id,
+  type Lab,
+  type GroupMember,
+  type OverlayNetwork,
+  type Finding,
+  type Group,
+} from '../../../renderers/renderer.ts'
+import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { isStaticMesh } from '../../../renderers/shared/network/mesh.ts'
 
 export interface FailureScenario {
   /**
@@ -37,47 +48,95 @@ export function failureScenarioDisplayName({ kind, hosts, carrier, network }: Fa
  * Lists one failure for every node, guest, carrier on a node, and network that nodes share. `nodes` must be sorted;
  * `members` are those of all groups.
  */
-export function listSingleFailureScenarios(
+export function listSingleFailures(
   lab: Lab,
   nodes: readonly string[],
   members: readonly GroupMember[],
 ): readonly FailureScenario[] {
-  const guests = Object.values(lab.hosts).filter(({ kind }) => kind === 'guest')
-  const isNode = new Set(nodes)
-  const carriers = members.filter(
-    ({ host, provides }) => isNode.has(host) && provides.some((id) => id.startsWith('net:')),
-  )
-  return [
-    ...nodes.map((name) => createHostFailureScenario('node', [name])),
-    ...guests.map(({ name }) => createHostFailureScenario('guest', [name])),
-    ...carriers.map(({ id, host }): FailureScenario => ({
-      kind: 'carrier',
-      hosts: [host],
-      carrier: id,
-      network: null,
-    })),
-    ...sharedNetworkFailures(lab, nodes),
-  ]
+  const failures = nodes.map((name) => hostFailure('node', [name]))
+  for (const { name, kind } of Object.values(lab.hosts)) if (kind === 'guest') failures.push(hostFailure(kind, [name]))
+  const nodeSet = new Set(nodes)
+  for (const { id, host, provides } of members) {
+    if (nodeSet.has(host) && provides.some((each) => each.startsWith('net:')))
+      failures.push({ kind: 'carrier', hosts: [host], carrier: id, network: null })
+  }
+  const attachments = nodes.flatMap((node) => Object.keys(lab.hosts[node]!.addresses).map((name) => ({ name, node })))
+  const byNetwork = groupByKey(attachments, ({ name }) => name)
+  for (const { name, subnets } of Object.values(lab.networks)) {
+    // A network without a subnet represents rented servers in separate networks, which do not fail together.
+    if (subnets.length === 0) continue
+    const hosts = (byNetwork.get(name) ?? []).map(({ node }) => node)
+    if (hosts.length > 1) failures.push({ kind: 'network', hosts, carrier: null, network: name })
+  }
+  return failures
 }
 
 /** The simultaneous failure of these hosts. */
-export function createHostFailureScenario(kind: FailureScenario['kind'], hosts: readonly string[]): FailureScenario {
+export function hostFailure(kind: FailureScenario['kind'], hosts: readonly string[]): FailureScenario {
   return { kind, hosts, carrier: null, network: null }
 }
 
-/**
- * Skips networks without a subnet. Such a network represents rented servers that are really in separate networks, so
- * they do not fail together.
- */
-function sharedNetworkFailures({ networks, hosts }: Lab, nodes: readonly string[]): readonly FailureScenario[] {
-  const attachments = nodes.flatMap((node) =>
-    Object.keys(hosts[node]?.addresses ?? {}).map((network) => ({ network, node })),
-  )
-  const byNetwork = groupByKey(attachments, ({ network }) => network)
-  return Object.values(networks).flatMap(({ name, subnets }) => {
-    const attachedNodes = (byNetwork.get(name) ?? []).map(({ node }) => node)
-    return attachedNodes.length < 2 || subnets.length === 0
-      ? []
-      : [{ kind: 'network', hosts: attachedNodes, carrier: null, network: name }]
+export interface LinkFailure {
+  readonly ends: NodePair
+  /** The networks in which the two ends have no alternative path, so that one of them loses quorum. Sorted. */
+  readonly splitNetworks: readonly string[]
+  /** Empty if there is no third node through which traffic could be rerouted. */
+  readonly fixes: readonly Finding[]
+}
+
+/** Finds which voters of a quorum lose contact, for each pair of the sorted `nodes`. */
+export function listLinkFailures(
+  lab: Lab,
+  nodes: readonly string[],
+  groups: readonly Group[],
+  carried: readonly OverlayNetwork[],
+): readonly LinkFailure[] {
+  if (nodes.length > maxNodesForFullPairFailureAnalysis) return []
+  const quorums = groups.filter(({ kind }) => kind === 'quorum')
+  const staysConnected = (name: string) => {
+    const carrier = carried.find(({ network }) => network === name)
+    if (carrier !== undefined) return carrier.detours
+    // Any other physical network with a shared subnet goes through a switch, or has a routing daemon.
+    return (lab.networks[name]?.subnets.length ?? 0) > 0 && !isStaticMesh(lab, name)
+  }
+  return listNodePairs(nodes).map((ends) => {
+    const split: string[] = []
+    const fixes: Finding[] = []
+    for (const group of quorums) {
+      const otherNetworks = listVoterNetworks(group, ends[1])
+      const shared = listVoterNetworks(group, ends[0]).filter((network) => otherNetworks.includes(network))
+      if (shared.length === 0 || shared.some(staysConnected)) continue
+      split.push(...shared)
+      if (nodes.length > 2) fixes.push(noRerouteWarning(lab, group.id, shared, carried))
+    }
+    return { ends, splitNetworks: unique(split).toSorted(), fixes }
   })
 }
+
+function listVoterNetworks({ members }: Group, node: string): readonly string[] {
+  return members.filter(({ host, votes }) => host === node && votes > 0).flatMap(listNeededNetworks)
+}
+
+export function listNeededNetworks({ needs }: GroupMember): readonly string[] {
+  const attachments = needs.flat().filter((id) => id.startsWith('net:'))
+  return attachments.map((id) => id.slice('net:'.length, id.indexOf('@')))
+}
+
+function noRerouteWarning(lab: Lab, group: Id, split: readonly string[], carried: readonly OverlayNetwork[]): Finding {
+  const message = `${group} cannot reroute around a broken link between two nodes, so one of them would lose quorum`
+  const carrier = carried.find(({ network }) => split.includes(network))
+  if (carrier !== undefined) return warningFinding('no-way-round', carrier.at, message, carrier.help)
+  const help = isStaticMesh(lab, split[0]!)
+    ? 'replace the static routes with a routing daemon, such as FRR, and give each node a /32 on lo'
+    : 'connect the nodes through a VPN that can reroute traffic (detours)'
+  return warningFinding('no-way-round', networkLabPath(split[0]!), message, help)
+}
+
+export type NodePair = readonly [string, string]
+
+export function listNodePairs(nodes: readonly string[]): readonly NodePair[] {
+  return nodes.flatMap((name, index) => nodes.slice(index + 1).map((other) => [name, other] as const))
+}
+
+/** Above this many nodes there are too many pairs to compute or to read. */
+export const maxNodesForFullPairFailureAnalysis = 64

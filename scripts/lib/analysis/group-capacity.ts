@@ -1,8 +1,52 @@
-/** Computes how many votes or members each group has left during a failure. */
-import type { Group, Id } from '../../../renderers/renderer.ts'
+/** Selects the groups whose failure users would notice, and computes what each has left during a failure. */
+import { networkAttachmentId, type Group, type Id, type Lab, type Renderer } from '../../../renderers/renderer.ts'
 import { groupByKey, sumBy } from '../../../renderers/shared/collections.ts'
 
-export interface GroupCapacityAfterFailure {
+/**
+ * Returns the groups that users rely on:
+ * - The given groups, with two exceptions. A pool that only supports other groups is left out, because its failure
+ * shows in those groups. A pool with a minimum of 0 is left out, because each member serves only its own host.
+ * - The pools that the services declare.
+ * - A group for each remaining guest, whose workload is unknown to the lab. Guests with the same `work` value share one
+ * group.
+ */
+export function userFacingGroups(lab: Lab, groups: readonly Group[], renderers: readonly Renderer[]): readonly Group[] {
+  const serviceGroups = groups.filter(({ kind, minimum, members }) => {
+    const isCarrier = kind === 'pool' && members.every(({ provides }) => provides.length > 0)
+    return !isCarrier && (minimum > 0 || members.length === 1)
+  })
+  const pools = renderers
+    .filter(({ service }) => Object.hasOwn(lab.services, service))
+    .flatMap((renderer) => Object.entries(renderer.pools?.(lab) ?? {}))
+    .map(([id, names]) => workloadPool(lab, id, names))
+  const all = [...serviceGroups, ...pools]
+  const coveredHosts = new Set(all.flatMap(({ members }) => members.map(({ host }) => host)))
+  const otherGuests = Object.values(lab.hosts).filter(({ name, guest }) => guest !== null && !coveredHosts.has(name))
+  const byWorkload = groupByKey(otherGuests, ({ name, guest }) =>
+    guest?.work === undefined ? `guest@${name}` : `guests.${guest.work}`,
+  )
+  for (const [id, guests] of byWorkload) {
+    const names = guests.map(({ name }) => name)
+    all.push(workloadPool(lab, id, names))
+  }
+  return all
+}
+
+/**
+ * A pool that needs one of `hosts`. A host counts as up while one of its networks is up. A host outside the lab always
+ * counts as up.
+ */
+function workloadPool(lab: Lab, id: Id, hosts: readonly string[]): Group {
+  const members = hosts.map((name) => {
+    const host = Object.hasOwn(lab.hosts, name) ? lab.hosts[name] : undefined
+    const attachments = Object.keys(host?.addresses ?? {}).map((network) => networkAttachmentId(network, name))
+    const needs = host === undefined ? [] : [attachments]
+    return { id: `${id.split('@')[0]}@${name}`, host: host?.name ?? '', votes: 1, needs, provides: [], up: [] }
+  })
+  return { id, kind: 'pool', minimum: 1, soakSeconds: 0, members, agree: [] }
+}
+
+export interface GroupCapacity {
   /** For example "corosync", or "guest@web1" for a guest whose workload is unknown to the lab. */
   readonly group: Id
   readonly kind: Group['kind']
@@ -19,18 +63,16 @@ export interface GroupCapacityAfterFailure {
   readonly later?: number
 }
 
-/**
- * Returns the capacity of each group that loses a member, in group order. `downAfterFailover` is what is still down after failover.
- */
-export type RemainingGroupCapacityCalculator = (
+/** Returns the capacity of each group that loses a member, in group order. */
+export type CapacityCalculator = (
   down: ReadonlySet<Id>,
-  downAfterFailover?: ReadonlySet<Id>,
-) => readonly { readonly group: Group; readonly capacity: GroupCapacityAfterFailure }[]
+  downAfterFailover: ReadonlySet<Id>,
+) => readonly { readonly group: Group; readonly capacity: GroupCapacity }[]
 
 /**
  * Indexes the groups once, so that the cost of each call depends on how much is down and not on the size of the lab.
  */
-export function createGroupCapacityCalculator(groups: readonly Group[]): RemainingGroupCapacityCalculator {
+export function createGroupCapacityCalculator(groups: readonly Group[]): CapacityCalculator {
   const totals = groups.map(({ kind, members }) => sumBy(members, (member) => memberWeight(kind, member)))
   const weights = groups.flatMap(({ kind, members }, place) =>
     members.map((member) => ({ id: member.id, place, weight: memberWeight(kind, member) })),
@@ -43,33 +85,24 @@ export function createGroupCapacityCalculator(groups: readonly Group[]): Remaini
     }
     return lost
   }
-  return (down, downAfterFailover = down) => {
+  return (down, downAfterFailover) => {
     const lost = lossesByGroup(down)
     const lostAfterFailover = downAfterFailover === down ? lost : lossesByGroup(downAfterFailover)
     const affected = [...lost.keys()].toSorted((a, b) => a - b)
     return affected.map((place) => {
-      const [group, before] = [groups[place]!, totals[place]!]
-      return {
-        group,
-        capacity: remainingCapacity(group, before, lost.get(place) ?? 0, lostAfterFailover.get(place) ?? 0),
-      }
+      const group = groups[place]!
+      const before = totals[place]!
+      const left = before - lost.get(place)!
+      const later = before - (lostAfterFailover.get(place) ?? 0)
+      const needs = effectiveMinimum(group.minimum)
+      const capacity = { group: group.id, kind: group.kind, before, left, needs, margin: left - needs }
+      return { group, capacity: later === left ? capacity : { ...capacity, later } }
     })
   }
 }
 
 function memberWeight(kind: Group['kind'], { votes }: Group['members'][number]): number {
   return kind === 'quorum' ? votes : 1
-}
-
-function remainingCapacity(
-  { id, kind, minimum }: Group,
-  before: number,
-  lost: number,
-  lostAfterFailover: number,
-): GroupCapacityAfterFailure {
-  const [left, needs] = [before - lost, effectiveMinimum(minimum)]
-  const changed = lostAfterFailover === lost ? {} : { later: before - lostAfterFailover }
-  return { group: id, kind, before, left, needs, margin: left - needs, ...changed }
 }
 
 /**
@@ -87,6 +120,6 @@ export function hasGroupMinimumAvailable({ kind, minimum, members }: Group, down
 }
 
 /** Whether the group fails at first but recovers once guests have been started on other nodes. */
-export function doesGroupRecoverAfterFailover({ margin, later, needs }: GroupCapacityAfterFailure): boolean {
+export function recoversAfterFailover({ margin, later, needs }: GroupCapacity): boolean {
   return margin < 0 && later !== undefined && later >= needs
 }

@@ -14,6 +14,7 @@ import {
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
 import { findUplinkNetwork } from '../../../renderers/shared/network/guest-networks.ts'
 import { findGuestPlacementObstacles } from '../../../renderers/shared/model/guest-placement.ts'
+import { omitUndefined } from '../../../renderers/shared/collections.ts'
 
 /** A guest that another node has to start. */
 export interface GuestFailover {
@@ -56,34 +57,23 @@ export function predictGuestFailovers(
   for (const haGuest of failover.guests) {
     const from = homeNode(haGuest.guest)
     if (!failedNodes.has(from)) continue
-    const taken = (haGuest.apartFrom ?? []).map((name) => placement.get(name) ?? homeNode(name))
-    const to = chooseTargetNode(haGuest, cluster.nodes, [...placement.values()], taken)
-    if (to !== null) placement.set(haGuest.guest, to)
-    const fix = findObstacle(lab, failover, haGuest, to, cluster, placement)
-    const { guest, lossMinutes } = haGuest
-    found.push({
-      guest,
-      from,
-      to,
-      ...(lossMinutes === undefined || fix !== null ? {} : { lossMinutes }),
-      ...(fix ?? { runs: 'yes', fix: null }),
-    })
+    const { guest, ranks, apartFrom = [], lossMinutes } = haGuest
+    const rank = ranks.find((names) => names.some((name) => cluster.nodes.includes(name))) ?? []
+    // HA drops the nodes of the guests that this one is kept apart from only after it has chosen the rank.
+    const taken = apartFrom.map((name) => placement.get(name) ?? homeNode(name))
+    const candidates = rank.filter((name) => cluster.nodes.includes(name) && !taken.includes(name))
+    const to = findLeastLoadedNode(candidates, [...placement.values()])
+    if (to !== null) placement.set(guest, to)
+    const obstacle = findObstacle(lab, failover, haGuest, to, cluster, placement)
+    if (obstacle === null) found.push({ guest, from, to, ...omitUndefined({ lossMinutes }), runs: 'yes', fix: null })
+    else found.push({ guest, from, to, ...obstacle })
   }
   return found
 }
 
-/** `taken` are the nodes of the guests that this one is kept apart from. HA drops them after it has chosen the rank. */
-function chooseTargetNode(
-  { ranks }: FailoverGuest,
-  nodes: readonly string[],
-  placement: readonly string[],
-  taken: readonly string[],
-): string | null {
-  const rank = ranks.map((names) => names.filter((name) => nodes.includes(name))).find((names) => names.length > 0)
+function findLeastLoadedNode(nodes: readonly string[], placement: readonly string[]): string | null {
   const load = (name: string) => placement.filter((node) => node === name).length
-  return (
-    rank?.filter((name) => !taken.includes(name)).toSorted((a, b) => load(a) - load(b) || (a < b ? -1 : 1))[0] ?? null
-  )
+  return nodes.toSorted((a, b) => load(a) - load(b) || (a < b ? -1 : 1))[0] ?? null
 }
 
 type FailoverObstacle = Pick<GuestFailover, 'runs' | 'fix'>
@@ -104,7 +94,8 @@ function findObstacle(
   })
   const withMemory = (each: Host): Host =>
     Object.hasOwn(guestMemoryMiB, each.name) ? { ...each, memoryMiB: guestMemoryMiB[each.name]! } : each
-  const [host, node] = [lab.hosts[guest] && withMemory(lab.hosts[guest]), to === null ? undefined : lab.hosts[to]]
+  const host = lab.hosts[guest] && withMemory(lab.hosts[guest])
+  const node = to === null ? undefined : lab.hosts[to]
   if (host === undefined) return null
   const ties = listGuestNodeTies(host)
   const others = Object.values(lab.hosts)
@@ -127,18 +118,15 @@ function findObstacle(
     const [tie] = obstacle.ties
     return blocked(tie.at, `${guest} cannot fail over, because ${tie.what} ties it to ${host.guest?.node}`, tie.help)
   }
-  if (node === undefined && apartFrom !== undefined && ranks.flat().some((name) => nodes.includes(name))) {
-    const message = `no other node is allowed to start ${guest}, which is kept apart from ${apartFrom.join(', ')}`
+  if (node === undefined) {
+    const message = `no other node is allowed to start ${guest}`
+    if (apartFrom === undefined || !ranks.flat().some((name) => nodes.includes(name)))
+      return blocked(at, message, 'add another node to its placement in services/proxmox.yaml')
     const hasPlacement = hasListedNodes === true || ranks.length > 1
     const addNode = hasPlacement ? 'give one more node the highest priority in its placement' : 'add a node'
-    return blocked(at, message, `${addNode}, or remove the guest from "antiAffinity" in services/proxmox.yaml`)
+    const help = `${addNode}, or remove the guest from "antiAffinity" in services/proxmox.yaml`
+    return blocked(at, `${message}, which is kept apart from ${apartFrom.join(', ')}`, help)
   }
-  if (node === undefined)
-    return blocked(
-      at,
-      `no other node is allowed to start ${guest}`,
-      'add another node to its placement in services/proxmox.yaml',
-    )
   if (disks === null) {
     const message = `quorate cannot tell whether ${node.name} can start ${guest}, because the lab does not say which storage has the guest's disks`
     const help =

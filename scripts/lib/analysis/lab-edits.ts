@@ -3,7 +3,7 @@
  * services. Pure.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { Lab, LabEdit, LabEffect, Renderer } from '../../../renderers/renderer.ts'
+import type { Lab, LabEdit, LabEffect, Renderer, Host } from '../../../renderers/renderer.ts'
 import { compareEntries, listChangedKeys } from '../../../renderers/shared/model/compare-entries.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { Rollout } from '../rollout/rollout.ts'
@@ -21,25 +21,19 @@ interface LabEditInputs {
 export function listLabEdits(inputs: LabEditInputs): readonly LabEdit[] {
   const { before, after, secrets, rollout, effects } = inputs
   if (rollout.waves.length === 0 && effects.length === 0) return []
-  const settings = { 'SSH settings': 'management', domain: 'domain' } as const
-  return [
-    ...describeNetworks(before, after),
-    ...describeHosts(inputs),
-    ...describeServices(inputs),
-    ...Object.entries(settings).flatMap(([subject, key]) =>
-      Object.keys(before.hosts).length === 0 || isDeepStrictEqual(before[key], after[key])
-        ? []
-        : [{ action: 'Changes the', subject, noun: 'setting' }],
-    ),
-    ...compareEntries(...secrets).flatMap(({ name, old, next }) =>
-      old === undefined || next === undefined || next.fingerprint === 'unset'
-        ? []
-        : [{ action: `${old.fingerprint === 'unset' ? 'Sets' : 'Changes'} the secret`, subject: name, noun: 'secret' }],
-    ),
-    ...compareEntries(before.asFound, after.asFound).map(({ name }) => {
-      return { action: 'Changes the imported files of', subject: name.replace(/\/.*/, ''), noun: 'host' }
-    }),
-  ]
+  const edits = [...describeNetworks(before, after), ...describeHosts(inputs), ...describeServices(inputs)]
+  for (const [subject, key] of Object.entries({ 'SSH settings': 'management', domain: 'domain' } as const)) {
+    if (Object.keys(before.hosts).length > 0 && !isDeepStrictEqual(before[key], after[key]))
+      edits.push({ action: 'Changes the', subject, noun: 'setting' })
+  }
+  for (const { name, old, next } of compareEntries(...secrets)) {
+    if (old === undefined || next === undefined || next.fingerprint === 'unset') continue
+    const verb = old.fingerprint === 'unset' ? 'Sets' : 'Changes'
+    edits.push({ action: `${verb} the secret`, subject: name, noun: 'secret' })
+  }
+  for (const { name } of compareEntries(before.asFound, after.asFound))
+    edits.push({ action: 'Changes the imported files of', subject: name.replace(/\/.*/, ''), noun: 'host' })
+  return edits
 }
 
 const networkLabels = {
@@ -104,4 +98,22 @@ function describeServices({ before, after, rollout, effects, renderers }: LabEdi
 /** Returns the label of the only changed key. */
 function findLabel(keys: readonly string[], labels: Readonly<Record<string, string>>): string | undefined {
   return keys.length === 1 ? labels[keys[0] ?? ''] : undefined
+}
+
+/** Returns one line per renamed host. Hosts are matched by VMID or node ID. */
+export function describeRenamedHosts(before: Lab, after: Lab): string {
+  const removed = Object.values(before.hosts).filter(({ name }) => !Object.hasOwn(after.hosts, name))
+  let text = ''
+  for (const host of Object.values(after.hosts)) {
+    if (Object.hasOwn(before.hosts, host.name)) continue
+    const previous = removed.find((other) => hostIdentity(other) === hostIdentity(host))
+    if (previous === undefined) continue
+    const advice = `, but a node's file must be named after the server's hostname, which quorate does not change. Rename the file back to nodes/${previous.name}.yaml, or rename the server first`
+    text += `${previous.name} is renamed to ${host.name}${host.kind === 'guest' ? '' : advice}\n`
+  }
+  return text
+}
+
+function hostIdentity({ kind, id, guest }: Host): string {
+  return `${kind} ${guest?.vmid ?? id ?? ''}`
 }

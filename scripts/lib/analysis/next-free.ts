@@ -5,52 +5,35 @@ import { nextFreeIpInSubnet } from '../../../renderers/shared/network/subnet.ts'
 import type { PartiallyResolvedLab } from '../definition/resolve/draft.ts'
 import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
+import { filterValues } from '../../../renderers/shared/collections.ts'
 
 /**
  * Returns one free address per subnet of the network, in subnet order and outside reserved ranges. Throws a
  * FailureError if there is none.
  */
-export function nextFreeIpPerSubnet(
-  { lab, mentionedAddresses, mentionedRanges }: PartiallyResolvedLab,
-  name: string | undefined,
-): readonly string[] {
-  const network = name !== undefined && Object.hasOwn(lab.networks, name) ? lab.networks[name] : undefined
-  if (network === undefined) {
-    const candidates = Object.values(lab.networks).flatMap((entry) => (entry.subnets.length > 0 ? [entry.name] : []))
+export function nextFreeIpPerSubnet(resolved: PartiallyResolvedLab, name: string | undefined): readonly string[] {
+  const { lab, mentionedAddresses, mentionedRanges } = resolved
+  if (name === undefined || !Object.hasOwn(lab.networks, name)) {
+    const candidates = Object.keys(filterValues(lab.networks, ({ subnets }) => subnets.length > 0))
     const what = name === undefined ? 'no network was specified' : `there is no network "${name}"`
-    throw nextFreeError(
-      'usage',
-      what,
-      `run quorate next address NETWORK; ${formatDidYouMeanHelp(name ?? '', candidates, 'network with subnets')}`,
-    )
+    const help = formatDidYouMeanHelp(name ?? '', candidates, 'network with subnets')
+    throw nextFreeError('usage', what, `run quorate next address NETWORK; ${help}`)
   }
-  if (network.subnets.length === 0) {
-    const what = `"${network.name}" has no subnets, because each of its hosts is in its own subnet`
-    throw nextFreeError(
-      'usage',
-      what,
-      'use the address that your provider assigned to the host, or add "subnets:" in networks.yaml',
-    )
+  const { subnets } = lab.networks[name]!
+  if (subnets.length === 0) {
+    const next = 'use the address that your provider assigned to the host, or add "subnets:" in networks.yaml'
+    throw nextFreeError('usage', `"${name}" has no subnets, because each of its hosts is in its own subnet`, next)
   }
-  const free = network.subnets.flatMap(
-    (subnet) => nextFreeIpInSubnet(subnet, mentionedAddresses, mentionedRanges) ?? [],
-  )
+  const free = subnets.flatMap((subnet) => nextFreeIpInSubnet(subnet, mentionedAddresses, mentionedRanges) ?? [])
   if (free.length > 0) return free
-  throw nextFreeError(
-    'range-exhausted',
-    `"${network.name}" has no free address (${network.subnets.join(', ')})`,
-    'add a subnet to it in networks.yaml',
-  )
+  const what = `"${name}" has no free address (${subnets.join(', ')})`
+  throw nextFreeError('range-exhausted', what, 'add a subnet to it in networks.yaml')
 }
 
 /** Proxmox VE requires VMIDs of 100 or more. */
 export function nextFreeVmid({ lab }: PartiallyResolvedLab): number {
-  return nextFreeNumber(
-    Object.values(lab.hosts).flatMap(({ guest }) => guest?.vmid ?? []),
-    100,
-    999_999_999,
-    'VMID',
-  )
+  const taken = Object.values(lab.hosts).flatMap(({ guest }) => guest?.vmid ?? [])
+  return nextFreeNumber(taken, 100, 999_999_999, 'VMID')
 }
 
 /**
@@ -58,12 +41,8 @@ export function nextFreeVmid({ lab }: PartiallyResolvedLab): number {
  * network.
  */
 export function nextFreeVrrpRouterId({ lab }: PartiallyResolvedLab): number {
-  return nextFreeNumber(
-    Object.values(lab.services).flatMap((service) => numbersUnderKey(service, 'id')),
-    1,
-    255,
-    'virtual router ID',
-  )
+  const taken = Object.values(lab.services).flatMap((service) => numbersUnderKey(service, 'id'))
+  return nextFreeNumber(taken, 1, 255, 'virtual router ID')
 }
 
 /**
@@ -76,32 +55,23 @@ export function nextFreePort({ lab }: PartiallyResolvedLab, service: string | un
   if (own.length === 0) {
     const candidates = ports.flatMap((entry) => (entry.own.length > 0 ? [entry.name] : []))
     const what = service === undefined ? 'no service was specified' : `the lab defines no port for "${service}"`
-    throw nextFreeError(
-      'usage',
-      what,
-      `run quorate next port SERVICE; ${formatDidYouMeanHelp(service ?? '', candidates, 'service with a port')}`,
-    )
+    const help = formatDidYouMeanHelp(service ?? '', candidates, 'service with a port')
+    throw nextFreeError('usage', what, `run quorate next port SERVICE; ${help}`)
   }
   const { port, otherPorts = [] } = lab.management
   const taken = new Set([port, ...otherPorts, ...ports.flatMap((entry) => entry.own)])
   for (let next = Math.max(...own) + 1; next <= 65_535; next += 1) if (!taken.has(next)) return next
-  throw nextFreeError(
-    'range-exhausted',
-    `there is no free port above those that "${service}" uses`,
-    'choose a lower port',
-  )
+  const what = `there is no free port above those that "${service}" uses`
+  throw nextFreeError('range-exhausted', what, 'choose a lower port')
 }
 
 /** The highest number taken plus one or, if that exceeds `max`, the lowest free number. */
-function nextFreeNumber(taken: readonly number[], min: number, max: number, what: string): number {
+function nextFreeNumber(taken: readonly number[], min: number, max: number, noun: string): number {
   const next = Math.max(min - 1, ...taken) + 1
   if (next <= max) return next
   for (let low = min; low <= max; low += 1) if (!taken.includes(low)) return low
-  throw nextFreeError(
-    'range-exhausted',
-    `every ${what} from ${min} to ${max} is in use`,
-    'remove one from the lab first',
-  )
+  const what = `every ${noun} from ${min} to ${max} is in use`
+  throw nextFreeError('range-exhausted', what, 'remove one from the lab first')
 }
 
 /** Collects the numeric values of `key` at any depth. */

@@ -1,3 +1,4 @@
+/** Plans a change together with its effects, and compares the risks that it has at different commits. Pure. */
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, type Lab, type LabEdit, type LabEffect } from '../../../renderers/renderer.ts'
 import type { BaseRevisionComparison } from '../bundle/revisions/compare-with-base.ts'
@@ -5,6 +6,8 @@ import { findGuestRestartRefusals, findGuestRenameRefusals } from '../rollout/re
 import { addNeededAptPackagesToPlan } from '../rollout/needed-packages.ts'
 import { planRollout, type RolloutPlannerResult } from '../rollout/plan.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
+import type { RisksFromOtherCommit } from '../bundle/revisions/undeployed-base.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { listLabChangeEffects } from './effects.ts'
 import { listLabEdits } from './lab-edits.ts'
 
@@ -33,7 +36,7 @@ export function planRolloutAndListChangeEffects(sides: Omit<BaseRevisionComparis
   const effects = listed.length === 0 && rollout.waves.length === 0 ? describeRecords(sides) : listed
   const secrets = [before.secrets, after.secrets] as const
   const edits = baseLab === null ? [] : listLabEdits({ ...labs, before: baseLab, secrets, rollout, effects, renderers })
-  return { result, effects, ...(edits.length === 0 ? {} : { edits }) }
+  return { result, effects, ...(edits.length > 0 && { edits }) }
 }
 
 /**
@@ -44,4 +47,24 @@ function describeRecords({ before, after }: Pick<BaseRevisionComparison, 'before
   return Object.values(after.hosts)
     .filter((bundle) => !isDeepStrictEqual(bundle, before.hosts[bundle.host]))
     .map(({ host }) => recorded(host, `No files change on ${host}. Later deployments use the new settings.`))
+}
+
+export type ChangeRisks = Omit<RisksFromOtherCommit, 'commit'>
+
+export function listChangeRisks(sides: BaseRevisionComparison): ChangeRisks {
+  const { result, effects } = planRolloutAndListChangeEffects(sides)
+  return {
+    refusals: result.kind === 'refused' ? unique(result.refusals.map(({ why }) => why)) : [],
+    effects: effects
+      .filter(({ severity }) => severity !== 'info')
+      .map(({ severity, action, subject, noun, detail }) => ({ severity, action, subject, noun, detail })),
+  }
+}
+
+/** Returns the risks that `known` lacks, or null if there are none. */
+export function findOtherRisks(risks: ChangeRisks, known: ChangeRisks): ChangeRisks | null {
+  const details = new Set(known.effects.map(({ detail }) => detail))
+  const refusals = risks.refusals.filter((why) => !known.refusals.includes(why))
+  const effects = risks.effects.filter(({ detail }) => !details.has(detail))
+  return refusals.length + effects.length === 0 ? null : { refusals, effects }
 }

@@ -1,16 +1,9 @@
 /** Works out which sources can reach which hosts and ports, and what a change opens and closes. */
-import {
-  anySourceLabel,
-  type Flow,
-  type Host,
-  type Lab,
-  type Renderer,
-  type Traffic,
-} from '../../../renderers/renderer.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
+import { anySourceLabel, type Flow, type Lab, type Renderer, type Traffic } from '../../../renderers/renderer.ts'
+import { unique, groupByKey } from '../../../renderers/shared/collections.ts'
 
 /** Every source in `from` can reach every host in `to` on every port in `at`. */
-export interface AllowedTrafficRule {
+export interface TrafficRule {
   /** Host names, subnets, addresses, "anywhere", or clients such as "peer laptop". */
   readonly from: readonly string[]
   /** Host names. */
@@ -21,8 +14,8 @@ export interface AllowedTrafficRule {
 
 export interface AllowedTrafficDiff {
   /** Riskiest first, that is, starting with the most external sources. */
-  readonly opens: readonly AllowedTrafficRule[]
-  readonly closes: readonly AllowedTrafficRule[]
+  readonly opens: readonly TrafficRule[]
+  readonly closes: readonly TrafficRule[]
 }
 
 /** Compares the traffic that two labs allow. The `renderers` supply each lab's firewall rules. */
@@ -50,13 +43,8 @@ export function listAllowedNetworkFlows(lab: Lab, renderers: readonly Renderer[]
   return [...(lab.flows ?? []), ...packetFilters(lab, renderers).flatMap(({ flows }) => flows)]
 }
 
-interface Permission {
-  readonly from: string
-  readonly to: string
-  readonly at: string
-}
-
-type Permissions = ReadonlyMap<string, Permission>
+/** Rules with one source, host and port each, by their JSON. */
+type Permissions = ReadonlyMap<string, TrafficRule>
 
 export const allOtherPortsLabel = 'all other ports'
 /**
@@ -71,15 +59,20 @@ function packetFilters(lab: Lab, renderers: readonly Renderer[]) {
 /** Expands flows to one entry per source, host and port. `unfiltered` lists hosts that accept all traffic. */
 function expandFlows(lab: Lab, flows: readonly Flow[], unfiltered: readonly string[]): Permissions {
   const names = hostNamesByAddress(lab)
-  const needed = flows.flatMap((flow) => {
-    const sources = flowSources(lab, flow).flatMap((address) => names.get(address) ?? address)
-    const from = unique([...sources.filter((source) => source !== ignoredSource), ...(flow.clients ?? [])])
+  const permissions = new Map<string, TrafficRule>()
+  const allow = (from: string, to: string, at: string) => {
+    const rule = { from: [from], to: [to], at: [at] }
+    permissions.set(JSON.stringify(rule), rule)
+  }
+  for (const flow of flows) {
+    const sources = flowSources(lab, flow).map((address) => names.get(address) ?? address)
     const via = flow.forwarded === undefined ? '' : ` via ${flow.forwarded.via}`
-    const at = flow.traffic.flatMap(portLabels).map((label) => label + via)
-    return from.flatMap((source) => flow.to.flatMap((to) => at.map((port) => ({ from: source, to, at: port }))))
-  })
-  const all = [...needed, ...unfiltered.map((to) => ({ from: anySourceLabel, to, at: allOtherPortsLabel }))]
-  return new Map(all.map((permission) => [JSON.stringify([permission.from, permission.to, permission.at]), permission]))
+    const ports = flow.traffic.flatMap(portLabels)
+    for (const from of unique([...sources.filter((source) => source !== ignoredSource), ...(flow.clients ?? [])]))
+      for (const to of flow.to) for (const port of ports) allow(from, to, port + via)
+  }
+  for (const to of unfiltered) allow(anySourceLabel, to, allOtherPortsLabel)
+  return permissions
 }
 
 /** If a flow allows any source but only on one network, its sources are that network's subnets. */
@@ -91,15 +84,11 @@ function flowSources(lab: Lab, { from, network, forwarded }: Flow): readonly str
 }
 
 function hostNamesByAddress({ hosts, networks }: Lab): ReadonlyMap<string, string> {
-  const listAddresses = ({ addresses }: Host) => Object.values(addresses).flatMap((attachment) => attachment.addresses)
-  const hostAddresses = Object.values(hosts).flatMap((host) =>
-    listAddresses(host).map(({ ip }) => [ip, host.name] as const),
-  )
-  const shared = Object.values(networks).flatMap(({ router, virtual }) => [
-    ...router,
-    ...Object.values(virtual ?? {}).flat(),
-  ])
-  return new Map([...['0.0.0.0', '::', ...shared].map((ip) => [ip, ignoredSource] as const), ...hostAddresses])
+  const shared = Object.values(networks).flatMap(({ router, virtual }) => [router, ...Object.values(virtual ?? {})])
+  const names = new Map(['0.0.0.0', '::', ...shared.flat()].map((ip) => [ip, ignoredSource]))
+  for (const host of Object.values(hosts))
+    for (const { ip } of Object.values(host.addresses).flatMap(({ addresses }) => addresses)) names.set(ip, host.name)
+  return names
 }
 
 function portLabels(traffic: Traffic): readonly string[] {
@@ -108,38 +97,22 @@ function portLabels(traffic: Traffic): readonly string[] {
 }
 
 /** The permissions in `other` that `baseline` lacks. Omits those that `baseline` already grants to any source. */
-function addedPermissions(baseline: Permissions, other: Permissions): readonly Permission[] {
-  const isInBaseline = (permission: Permission) =>
-    baseline.has(JSON.stringify([permission.from, permission.to, permission.at]))
-  return [...other.values()].filter(
-    (permission) => !isInBaseline(permission) && !isInBaseline({ ...permission, from: anySourceLabel }),
-  )
+function addedPermissions(baseline: Permissions, other: Permissions): readonly TrafficRule[] {
+  const isNew = (rule: TrafficRule) => !baseline.has(JSON.stringify(rule))
+  return [...other.values()].filter((rule) => isNew(rule) && isNew({ ...rule, from: [anySourceLabel] }))
 }
 
 /** Merges permissions into as few equivalent rules as possible. */
-function mergeIntoRules(permissions: readonly Permission[]): readonly AllowedTrafficRule[] {
-  const unmerged = permissions.map(({ from, to, at }): AllowedTrafficRule => ({ from: [from], to: [to], at: [at] }))
-  const merged = (['at', 'to', 'from'] as const).reduce(mergeOnField, unmerged)
-  const others = merged.filter(({ from, to }) => from.length > 1 || to.length > 1 || from[0] !== to[0])
-  return others.toSorted(
-    (a, b) => exposureRank(b) - exposureRank(a) || (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1),
-  )
+function mergeIntoRules(permissions: readonly TrafficRule[]): readonly TrafficRule[] {
+  return (['at', 'to', 'from'] as const)
+    .reduce(mergeOnField, permissions)
+    .filter(({ from, to }) => from.length > 1 || to.length > 1 || from[0] !== to[0])
+    .toSorted((a, b) => exposureRank(b) - exposureRank(a) || (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1))
 }
 
-function mergeOnField(
-  rules: readonly AllowedTrafficRule[],
-  field: keyof AllowedTrafficRule,
-): readonly AllowedTrafficRule[] {
-  const found = new Map<string, AllowedTrafficRule>()
-  for (const rule of rules) {
-    const key = JSON.stringify({ ...rule, [field]: null })
-    const existing = found.get(key)
-    found.set(
-      key,
-      existing === undefined ? rule : { ...existing, [field]: [...existing[field], ...rule[field]].toSorted() },
-    )
-  }
-  return [...found.values()]
+function mergeOnField(rules: readonly TrafficRule[], field: keyof TrafficRule): readonly TrafficRule[] {
+  const groups = groupByKey(rules, (rule) => JSON.stringify({ ...rule, [field]: null }))
+  return [...groups.values()].map((same) => ({ ...same[0]!, [field]: same.flatMap((rule) => rule[field]).toSorted() }))
 }
 
 /**
@@ -148,7 +121,7 @@ function mergeOnField(
  * - 1: a client, or an address that belongs to no host
  * - 0: hosts of the lab
  */
-function exposureRank({ from }: AllowedTrafficRule): number {
+function exposureRank({ from }: TrafficRule): number {
   if (from.includes(anySourceLabel)) return 2
   return from.some((source) => /[.: ]/.test(source)) ? 1 : 0
 }

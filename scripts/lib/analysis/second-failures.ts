@@ -1,11 +1,11 @@
 /** Computes what the failure of another node would cost while one node is down for maintenance. Pure. */
-import type { Lab, PerHost, Renderer } from '../../../renderers/renderer.ts'
+import type { Lab, PerHost, Renderer, Id, Group, Host } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
-import { relocateMember } from './failure-cascade.ts'
-import { analyzeFailureScenarios } from './analyze-failures.ts'
-import { doesGroupRecoverAfterFailover } from './group-capacity.ts'
-import type { FailureImpact } from './failure-impact.ts'
+import { mapValues } from '../../../renderers/shared/collections.ts'
+import { relocateMember } from './simulate-failure.ts'
+import { analyzeFailureScenarios, type FailureImpact } from './analyze-failures.ts'
+import { recoversAfterFailover } from './group-capacity.ts'
 
 export interface SecondFailure {
   readonly node: string
@@ -38,10 +38,8 @@ export function analyzeSecondFailures(
   const current = relocateGuests(lab, rendering, new Map(Object.entries(guestNodes)))
   const { restarts = [] } = analyzeFailureScenarios(...current, renderers, ['node']).find(isAlone) ?? {}
   const moves = restarts.flatMap(({ guest, to }) => (to === null || down.includes(guest) ? [] : [[guest, to] as const]))
-  const impacts = analyzeFailureScenarios(...relocateGuests(...current, new Map(moves)), renderers, [
-    'node',
-    'two-nodes',
-  ])
+  const drained = relocateGuests(...current, new Map(moves))
+  const impacts = analyzeFailureScenarios(...drained, renderers, ['node', 'two-nodes'])
   const failedAlone = impacts.find(isAlone)?.groups.filter(({ margin }) => margin < 0) ?? []
   const alreadyDown = new Set([...failedAlone.map(({ group }) => group), ...down.map((name) => `guest@${name}`)])
   return impacts
@@ -49,7 +47,7 @@ export function analyzeSecondFailures(
     .map(({ hosts, groups, resets }) => {
       const failed = groups.filter(({ group, margin }) => margin < 0 && !alreadyDown.has(group))
       const list = (recovers: boolean) =>
-        failed.filter((each) => doesGroupRecoverAfterFailover(each) === recovers).map(({ group }) => group)
+        failed.filter((each) => recoversAfterFailover(each) === recovers).map(({ group }) => group)
       return { node: hosts.find((host) => host !== node)!, outages: list(false), pauses: list(true), resets }
     })
     .toSorted((a, b) => (a.node < b.node ? -1 : 1))
@@ -57,21 +55,13 @@ export function analyzeSecondFailures(
 
 /** Returns the lab and its rendering as if the guests belonged on `nodes`. */
 function relocateGuests(lab: Lab, rendering: LabRendering, nodes: ReadonlyMap<string, string>): [Lab, LabRendering] {
-  const groups = new Map(
-    [...collectAvailabilityGroups(rendering)].map(([id, group]) => [
-      id,
-      { ...group, members: group.members.map((member) => relocateMember(lab, member, nodes)) },
-    ]),
-  )
-  const hosts = Object.values(lab.hosts).map((host) => {
-    const { name, guest } = host
-    return [name, { ...host, guest: guest && { ...guest, node: nodes.get(name) ?? guest.node } }] as const
-  })
-  const bundles = Object.values(rendering.hosts).map(
-    (bundle) => [bundle.host, { ...bundle, groups: bundle.groups.map(({ id }) => groups.get(id)!) }] as const,
-  )
+  const groups = new Map<Id, Group>()
+  for (const [id, group] of collectAvailabilityGroups(rendering))
+    groups.set(id, { ...group, members: group.members.map((member) => relocateMember(lab, member, nodes)) })
+  const relocate = ({ name, guest }: Host) => guest && { ...guest, node: nodes.get(name) ?? guest.node }
+  const regroup = (bundle: HostBundle) => ({ ...bundle, groups: bundle.groups.map(({ id }) => groups.get(id)!) })
   return [
-    { ...lab, hosts: Object.fromEntries(hosts) },
-    { ...rendering, hosts: Object.fromEntries(bundles) },
+    { ...lab, hosts: mapValues(lab.hosts, (host) => ({ ...host, guest: relocate(host) })) },
+    { ...rendering, hosts: mapValues(rendering.hosts, regroup) },
   ]
 }

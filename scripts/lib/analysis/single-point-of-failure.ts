@@ -18,8 +18,9 @@ import {
 } from '../../../renderers/renderer.ts'
 import { findUplinkNetwork } from '../../../renderers/shared/network/guest-networks.ts'
 import { sumBy } from '../../../renderers/shared/collections.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
 import { failureScenarioDisplayName, type FailureScenario } from './failure-scenario.ts'
-import type { LostStorage } from './lost-storages.ts'
+import type { LostStorage } from './simulate-failure.ts'
 
 const rule = 'single-point-of-failure'
 
@@ -94,16 +95,10 @@ function loneGuestWarning(lab: Lab, host: Host, ha: HaAvailability): Finding {
 }
 
 function hasFailoverTarget(lab: Lab, host: Host): boolean {
+  if (!listGuestNodeTies(host).every(({ isMapped }) => isMapped)) return false
   const networks = Object.keys(host.addresses)
-  return (
-    listGuestNodeTies(host).every(({ isMapped }) => isMapped) &&
-    listNodes(lab).some(
-      (node) =>
-        node.name !== physicalNode(host) &&
-        runsProxmox(node) &&
-        networks.every((network) => findUplinkNetwork(lab, node, network) !== null),
-    )
-  )
+  const others = listNodes(lab).filter((node) => node.name !== physicalNode(host) && runsProxmox(node))
+  return others.some((node) => networks.every((network) => findUplinkNetwork(lab, node, network) !== null))
 }
 
 export function singleNodeLabWarning(node: Host): Finding {
@@ -117,7 +112,7 @@ export function nonRedundantNetworkWarnings(network: string, groups: readonly Gr
   if (groups.length === 0) return []
   const names = groups.map(({ id }) => id)
   const shown = names.length > 3 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : names.join(', ')
-  const message = `${shown} depend${names.length === 1 ? 's' : ''} on a single network, "${network}"`
+  const message = `${shown} ${inflect(names, 'depends', 'depend')} on a single network, "${network}"`
   const help =
     'add a second network on other NICs, if the service supports one, as corosync does with "links"; otherwise only redundant switches and a bond reduce this risk'
   return [warningFinding(rule, networkLabPath(network), message, help)]

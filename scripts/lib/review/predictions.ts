@@ -2,7 +2,7 @@
 import type { Group, Id } from '../../../renderers/renderer.ts'
 import { addCpuOverloadCaveatToFindings } from '../rehearsal/sampling/cpu-load.ts'
 import type { MeasuredInjectedFaultImpact, RehearsalReport } from '../rehearsal/report.ts'
-import type { FailureImpact } from '../analysis/failure-impact.ts'
+import type { FailureImpact } from '../analysis/analyze-failures.ts'
 import { sumBy } from '../../../renderers/shared/collections.ts'
 
 /**

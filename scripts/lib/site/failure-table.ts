@@ -1,16 +1,16 @@
 /** An HTML table of failures and their impact. */
 import type { Lab } from '../../../renderers/renderer.ts'
-import { doesGroupRecoverAfterFailover, type GroupCapacityAfterFailure } from '../analysis/group-capacity.ts'
+import { recoversAfterFailover, type GroupCapacity } from '../analysis/group-capacity.ts'
 import {
   formatGroupCapacityAfterFailure,
   describeFailovers,
   groupNotableFailuresByImpact,
 } from '../review/text/failures-text.ts'
+import type { FailureImpact } from '../analysis/analyze-failures.ts'
 import type { DocsSiteInputData } from './site-data.ts'
 import { htmlLinkToDetailPage, htmlLinkForGroupOrMemberId, htmlLinksToDetailPages } from './links.ts'
 import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
 import { htmlPlainList, htmlTable } from './table.ts'
-import type { FailureImpact } from '../analysis/failure-impact.ts'
 
 const outcomeLabels = {
   outage: html`<span class="bad">outage</span>`,
@@ -45,7 +45,7 @@ function failureLabel(lab: Lab, { network, carrier, hosts }: FailureImpact): Htm
   return carrier === null ? htmlLinksToDetailPages('host', hosts) : htmlLinkForGroupOrMemberId(lab, carrier)
 }
 
-function remainingCapacity(remainder: GroupCapacityAfterFailure, name: Markup): Markup {
-  const tone = remainder.margin >= 0 ? 'quiet' : doesGroupRecoverAfterFailover(remainder) ? 'doubtful' : 'bad'
+function remainingCapacity(remainder: GroupCapacity, name: Markup): Markup {
+  const tone = remainder.margin >= 0 ? 'quiet' : recoversAfterFailover(remainder) ? 'doubtful' : 'bad'
   return html`${name} <span class="${tone}">${formatGroupCapacityAfterFailure(remainder)}</span>`
 }

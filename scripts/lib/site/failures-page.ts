@@ -1,5 +1,5 @@
 /** The page that shows the impact of every failure, and how to fix single points of failure. */
-import { collectFaultToleranceSuggestions } from '../analysis/failure-fixes.ts'
+import { collectFaultToleranceSuggestions } from '../analysis/analyze-failures.ts'
 import type { Problem } from '../definition/problem.ts'
 import { groupNotableFailuresByImpact } from '../review/text/failures-text.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'

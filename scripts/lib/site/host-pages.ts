@@ -4,7 +4,7 @@ import type { HostConfigBundle, ServicePartManifest, Sha256 } from '../bundle/re
 import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
 import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
-import type { FailureImpact } from '../analysis/failure-impact.ts'
+import type { FailureImpact } from '../analysis/analyze-failures.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import type { DocsSiteInputData } from './site-data.ts'
 import { failureImpactHtmlTable } from './failure-table.ts'

@@ -3,7 +3,7 @@
  * diagram longer, never wider. On a phone, the networks are one below the other.
  */
 import type { Host, Lab, Network } from '../../../renderers/renderer.ts'
-import { hostsInNetwork } from '../analysis/hosts-in-network.ts'
+import { hostsInNetwork } from '../analysis/address-plan.ts'
 import { groupByKey, sumBy } from '../../../renderers/shared/collections.ts'
 import {
   responsiveDiagram,

@@ -1,6 +1,6 @@
 /** One page per network, with the service that carries the network, its hosts and its open ports. */
 import type { Lab, Network } from '../../../renderers/renderer.ts'
-import { hostsInNetwork } from '../analysis/hosts-in-network.ts'
+import { hostsInNetwork } from '../analysis/address-plan.ts'
 import type { DocsSiteInputData } from './site-data.ts'
 import { htmlLinkToDetailPage, docsSiteDetailPageUrl } from './links.ts'
 import { html, type Markup, type HtmlTemplateValue } from './markup.ts'

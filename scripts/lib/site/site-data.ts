@@ -5,9 +5,9 @@ import type { Problem } from '../definition/problem.ts'
 import type { AvailabilityRequirementReport } from '../review/text/requirements-text.ts'
 import type { RolloutPlan } from '../rollout/rollout.ts'
 import type { RehearsalReport } from '../rehearsal/report.ts'
-import type { LiveLabState } from './live-state.ts'
 import type { WarningAcceptance } from '../definition/accepted-warnings.ts'
-import type { FailureImpact } from '../analysis/failure-impact.ts'
+import type { FailureImpact } from '../analysis/analyze-failures.ts'
+import type { LiveLabState } from './live-state.ts'
 
 export interface DocsSiteInputData {
   readonly lab: Lab

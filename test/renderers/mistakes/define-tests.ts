@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { collectFaultToleranceAdvice } from '../../../scripts/lib/analysis/service-advice.ts'
+import { collectFaultToleranceAdvice } from '../../../scripts/lib/analysis/evaluate-requirements.ts'
 import type { Problem } from '../../../scripts/lib/definition/problem.ts'
 import { requireValidLabState } from '../../settings/state.ts'
 import { checkLab } from './check-lab.ts'

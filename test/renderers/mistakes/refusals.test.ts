@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { collectFaultToleranceAdvice } from '../../../scripts/lib/analysis/service-advice.ts'
+import { collectFaultToleranceAdvice } from '../../../scripts/lib/analysis/evaluate-requirements.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { renderLabValues, requireValidLabState } from '../../settings/state.ts'

@@ -1,12 +1,10 @@
 /** Formats the failure analysis for a terminal. */
 import { joinWithOr, pluralize } from '../../../../renderers/shared/words.ts'
 import type { Problem } from '../../definition/problem.ts'
-import { failureScenarioDisplayName } from '../../analysis/failure-scenario.ts'
-import type { FaultToleranceSuggestions } from '../../analysis/failure-fixes.ts'
-import { doesGroupRecoverAfterFailover, type GroupCapacityAfterFailure } from '../../analysis/group-capacity.ts'
-import { maxNodesForFullPairFailureAnalysis } from '../../analysis/node-pairs.ts'
+import { failureScenarioDisplayName, maxNodesForFullPairFailureAnalysis } from '../../analysis/failure-scenario.ts'
+import type { FaultToleranceSuggestions, FailureImpact } from '../../analysis/analyze-failures.ts'
+import { recoversAfterFailover, type GroupCapacity } from '../../analysis/group-capacity.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
-import type { FailureImpact } from '../../analysis/failure-impact.ts'
 import { formatTextTable } from './text-table.ts'
 
 const outcomeLabels = { outage: 'OUTAGE', pause: 'short outage', 'no-margin': 'no margin', fine: 'fine' } as const
@@ -70,7 +68,7 @@ function formatTableOrList(rows: ReturnType<typeof failureRows>, columns: number
 /** Up to this many failures, guests or fixes are listed individually. */
 const maxListed = 6
 
-function isGuestGroup({ group }: GroupCapacityAfterFailure): boolean {
+function isGuestGroup({ group }: GroupCapacity): boolean {
   return group.startsWith('guest@')
 }
 
@@ -171,13 +169,13 @@ export function describeFailovers({ kind, hosts, moves, restarts, resets }: Fail
 }
 
 /** Describes what remains of a group after the failure, for example "2 of 3 votes, needs 2". */
-export function formatGroupCapacityAfterFailure(remainder: GroupCapacityAfterFailure): string {
+export function formatGroupCapacityAfterFailure(remainder: GroupCapacity): string {
   const { kind, before, left, needs } = remainder
   const rest = `${left} of ${before}${kind === 'quorum' ? ' votes' : ''}, needs ${needs}`
-  return doesGroupRecoverAfterFailover(remainder) ? `${rest}; ${remainder.later} after failover` : rest
+  return recoversAfterFailover(remainder) ? `${rest}; ${remainder.later} after failover` : rest
 }
 
-function formatGroup(remainder: GroupCapacityAfterFailure): string {
+function formatGroup(remainder: GroupCapacity): string {
   return `${remainder.group}: ${formatGroupCapacityAfterFailure(remainder)}`
 }
 

@@ -1,5 +1,5 @@
 /** Lists the network access that a change opens or closes, one line each. */
-import type { AllowedTrafficRule, AllowedTrafficDiff } from '../../analysis/reachability.ts'
+import type { TrafficRule, AllowedTrafficDiff } from '../../analysis/reachability.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 /** Longer lists are shown as a count. */
@@ -14,7 +14,7 @@ export function formatNetworkReachabilityDiff({ opens, closes }: AllowedTrafficD
 }
 
 /** For example "10.0.1.0/24 → dns1 tcp 53, udp 53". */
-export function formatAllowedTraffic({ from, to, at }: AllowedTrafficRule): string {
+export function formatAllowedTraffic({ from, to, at }: TrafficRule): string {
   return `${listOrCount(from, 'sources')} → ${listOrCount(to, 'hosts')} ${listOrCount(at, 'ports')}`
 }
 
