@@ -7,19 +7,22 @@ import { join } from 'node:path'
 import type { DeployOutcome } from '../lib/engine/outcome.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { asFailure, failed, type FailureError, type ExitCode } from '../lib/failure.ts'
-import { reportDeploymentToGitHub, type GitHubReportTarget } from '../lib/review/github/announce-deployment.ts'
+import {
+  reportDeploymentToGitHub,
+  deploymentSummaryMarkdown,
+  type DeploymentReportContext,
+} from '../lib/review/github/announce-deployment.ts'
+import type { GitHubReportTarget } from '../lib/review/github/tracking-issue.ts'
 import { findJsonOutputSchemaViolation, type JsonOutputSchemaName } from '../lib/review/validate-document.ts'
-import { deploymentSummaryMarkdown, type DeploymentReportContext } from '../lib/review/github/deployment-report.ts'
 import {
   reportDriftInGitHubIssue,
   driftSummaryMarkdown,
   type DriftJsonOutput,
 } from '../lib/review/github/announce-drift.ts'
-import { createGitHubClient } from '../lib/review/github/github-api.ts'
-import { isSafeLinkUrl, isValidGitHubRepositoryName } from '../lib/review/github/url-validation.ts'
+import { createGitHubClient, isSafeLinkUrl, isValidGitHubRepositoryName } from '../lib/review/github/github-api.ts'
 import { truncateTextWithOmittedCount } from '../lib/review/markdown/markdown.ts'
 import { fetchGitHubTokenUsername } from '../lib/review/github/post-comment.ts'
-import { readGitHubWorkflowEvent } from '../lib/review/github/read-event.ts'
+import { readGitHubWorkflowEvent } from '../lib/review/github/pull-request.ts'
 import type { RevertBranchState } from '../lib/review/github/revert-branch.ts'
 import { reportUpdatesInGitHubIssue, rollingUpdateSummaryMarkdown } from '../lib/review/github/announce-upkeep.ts'
 import type { RollingUpdateOutcome } from '../lib/procedures/upkeep/rolling-update.ts'

@@ -5,22 +5,26 @@ import { existsSync } from 'node:fs'
 import { isCodeOrBuildFilePath, isKnownHostsOrSopsConfig } from '../lib/bundle/revisions/code-changes.ts'
 import { failed, type FailureError, type ExitCode } from '../lib/failure.ts'
 import { reviewCommentBody } from '../lib/review/markdown/review-comment.ts'
-import { isSafeLinkUrl, isValidGitHubRepositoryName } from '../lib/review/github/url-validation.ts'
+import {
+  isSafeLinkUrl,
+  isValidGitHubRepositoryName,
+  createGitHubClient,
+  type GitHubClient,
+} from '../lib/review/github/github-api.ts'
 import { findCommentIndexByMarker } from '../lib/review/github/comment-marker.ts'
-import { createGitHubClient, type GitHubClient } from '../lib/review/github/github-api.ts'
 import {
   fetchGitHubTokenUsername,
   createOrUpdateGitHubComment,
   type PostedGitHubComment,
 } from '../lib/review/github/post-comment.ts'
 import {
-  type GitHubWorkflowEvent,
   listPullRequestChangedPaths,
-  type PullRequest,
   findPullRequestForWorkflowRun,
   fetchPullRequest,
+  readGitHubWorkflowEvent,
+  type GitHubWorkflowEvent,
+  type PullRequest,
 } from '../lib/review/github/pull-request.ts'
-import { readGitHubWorkflowEvent } from '../lib/review/github/read-event.ts'
 import { readPullRequestReviewJsonFiles } from '../lib/review/github/review-folder.ts'
 import { findReviewRuns, parseReviewRuns } from '../lib/review/github/review-runs.ts'
 import type { PullRequestReviewCommentData, RehearsalJob } from '../lib/review/review-data.ts'

@@ -10,14 +10,14 @@ import { formatFileDiffsAsMarkdown } from '../lib/review/markdown/changes-markdo
 import { formatFileDiffs } from '../lib/review/text/changes-text.ts'
 import { formatNetworkReachabilityDiff } from '../lib/review/text/reachability-text.ts'
 import { diffTopology, type TopologyDiff } from '../lib/review/markdown/topology-diff.ts'
-import { labMermaidDiagram } from '../lib/review/markdown/lab-mermaid.ts'
+import { labMermaidDiagram } from '../lib/review/markdown/mermaid.ts'
 import { compareLabForReview } from '../cli/review-comparison.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import type { Renderer } from '../../renderers/renderer.ts'
 import type { ValidLab } from '../lib/bundle/load-lab.ts'
 import { findRepoRoot } from '../lib/roots.ts'
-import type { KnownWarning } from '../lib/review/introduced-problems.ts'
+import type { KnownWarning } from '../lib/review/review-data.ts'
 import { printJsonLine } from '../cli/print-result.ts'
 
 export interface DiffCommandOptions extends LabCommandOptions {

@@ -5,7 +5,7 @@ import { describeCurrentRevision } from '../lib/bundle/revisions/current-revisio
 import { createChangedLineCounter } from '../lib/bundle/diff.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { buildPlanJsonOutput } from '../lib/review/rollout-document.ts'
-import { rolloutMermaidDiagram } from '../lib/review/markdown/rollout-mermaid.ts'
+import { rolloutMermaidDiagram } from '../lib/review/markdown/mermaid.ts'
 import { formatRolloutPlan } from '../lib/review/text/rollout-text.ts'
 import { compareLabForReview } from '../cli/review-comparison.ts'
 import { readableColumns, wrapLines } from '../lib/wrap-lines.ts'

@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import { createTemporaryRepository } from '../bundle/temporary-repository.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
-import { buildGitHubAnnotations } from '../../scripts/lib/review/github/annotations.ts'
+import { buildGitHubAnnotations } from '../../scripts/lib/review/github/workflow-commands.ts'
 import { nodeTypeScriptArgs } from '../tools/typescript.ts'
 
 const problem: Problem = {

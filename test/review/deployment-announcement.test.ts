@@ -8,14 +8,14 @@ import {
   deploymentSummaryMarkdown,
   deploymentIssueTitle,
   commitStatusDescription,
-} from '../../scripts/lib/review/github/deployment-report.ts'
+} from '../../scripts/lib/review/github/announce-deployment.ts'
 import { classifyDeploymentResult, isDeploymentSuccessful } from '../../scripts/lib/review/text/deployment-status.ts'
 import { revertBranchStates } from '../../scripts/lib/review/github/revert-branch.ts'
 import { hostDeployOutcomeLabel } from '../../scripts/lib/review/markdown/outcome-markdown.ts'
 import { assertContract } from '../contracts/contract.ts'
+import { assertGolden } from '../tools/golden.ts'
 import { sampleSurroundings, commit, sampleEndings } from './endings.ts'
 import { assertSafeMarkdown } from './markdown-rules.ts'
-import { assertGolden } from '../tools/golden.ts'
 
 for (const [name, ending] of Object.entries(sampleEndings)) {
   test(`the deployment summary is safe Markdown, and matches its golden file: ${name}`, async () => {

@@ -1,6 +1,6 @@
 /** Sample results of finished deployments, as input for their announcements. */
 import type { HostDeployOutcome, DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
-import type { DeploymentReportContext } from '../../scripts/lib/review/github/deployment-report.ts'
+import type { DeploymentReportContext } from '../../scripts/lib/review/github/announce-deployment.ts'
 import type { DeploymentExitInfo } from '../../scripts/lib/review/text/deployment-status.ts'
 import { hostileTexts } from './reviews.ts'
 

@@ -7,7 +7,7 @@ import {
   type TopologyDiff,
   type HostInTopologyDiff,
 } from '../../scripts/lib/review/markdown/topology-diff.ts'
-import { labMermaidDiagram } from '../../scripts/lib/review/markdown/lab-mermaid.ts'
+import { labMermaidDiagram } from '../../scripts/lib/review/markdown/mermaid.ts'
 import { renderExample } from './labs.ts'
 
 const now = await renderExample((text) => text)

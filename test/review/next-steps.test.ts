@@ -8,7 +8,7 @@ import {
   deploymentIssueClosingComment,
   deploymentSummaryMarkdown,
   type DeploymentReportContext,
-} from '../../scripts/lib/review/github/deployment-report.ts'
+} from '../../scripts/lib/review/github/announce-deployment.ts'
 import { doesRevertHelp } from '../../scripts/lib/review/github/next-steps.ts'
 import { commit, deployedCommit, sampleEndings, sampleSurroundings } from './endings.ts'
 import { assertSafeMarkdown } from './markdown-rules.ts'

@@ -6,14 +6,14 @@ import { buildLineDiffsForFileChanges } from '../../scripts/lib/bundle/diff.ts'
 import { emptyLabDesiredState } from '../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
-import { rolloutMermaidDiagram } from '../../scripts/lib/review/markdown/rollout-mermaid.ts'
+import { rolloutMermaidDiagram } from '../../scripts/lib/review/markdown/mermaid.ts'
 import type { ChangedLineCountLookup } from '../../scripts/lib/review/rollout-rows.ts'
 import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
 import { formatTextTable } from '../../scripts/lib/review/text/text-table.ts'
 import { planChange, expectRollout, threeNodeGroups, threeNodeRendering } from '../rollout/lab.ts'
-import { type PartSketch, sketchRendering } from '../rollout/sketch.ts'
-import { renderExample, renderLabSources, renderWithFingerprint } from './labs.ts'
+import { sketchRendering, type PartSketch } from '../rollout/sketch.ts'
 import { assertGolden } from '../tools/golden.ts'
+import { renderExample, renderLabSources, renderWithFingerprint } from './labs.ts'
 
 const options = { columns: 120, from: 'a1b2c3d', to: '9e8d7c6', lines: () => 2 }
 

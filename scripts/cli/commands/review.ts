@@ -1,12 +1,11 @@
 import { Argument, Option } from 'commander'
-import { buildGitHubAnnotations } from '../../lib/review/github/annotations.ts'
-import { createGitHubAnnotationPrinter } from '../../lib/review/github/workflow-commands.ts'
+import { buildGitHubAnnotations, createGitHubAnnotationPrinter } from '../../lib/review/github/workflow-commands.ts'
 import { rehearsalFaultNames } from '../../lib/rehearsal/faults/fault.ts'
 import {
-  type RegisterCliCommand,
-  type CliCommandHandler,
   addSshAccessCliOptions,
   addLabFolderCliOption,
+  type RegisterCliCommand,
+  type CliCommandHandler,
 } from './add-command.ts'
 
 /**

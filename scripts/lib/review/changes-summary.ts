@@ -1,7 +1,9 @@
-/** One-line summaries of changes. */
+/** Summarizes diffs, and reduces how many of them people read. The JSON documents contain all of them. */
 import { isRemovedFileLeftOnHost, type FileDiff } from '../bundle/diff.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
-import { sumBy } from '../../../renderers/shared/collections.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
+import { isQuorateProgram, isQuorateUnit } from '../../../renderers/shared/model/own-files.ts'
+import { formatLabelCounts } from './lists.ts'
 
 const outcomes = ['new', 'changed', 'removed', 'no longer managed'] as const
 
@@ -13,15 +15,8 @@ function classifyFileDiff(diff: FileDiff): (typeof outcomes)[number] {
 export function summarizeFileChangeCounts(diffs: readonly FileDiff[]): string {
   if (diffs.length === 0) return 'no changes'
   const hosts = new Set(diffs.flatMap((diff) => diff.hosts)).size
-  const files = sumBy(diffs, (diff) => diff.hosts.length)
-  const kinds = outcomes.flatMap((kind) => {
-    const count = sumBy(
-      diffs.filter((diff) => classifyFileDiff(diff) === kind),
-      (diff) => diff.hosts.length,
-    )
-    return count === 0 ? [] : [`${count} ${kind}`]
-  })
-  return `${pluralize(files, 'file')} on ${pluralize(hosts, 'host')}: ${kinds.join(', ')}`
+  const kinds = diffs.flatMap((diff) => diff.hosts.map(() => classifyFileDiff(diff)))
+  return `${pluralize(kinds.length, 'file')} on ${pluralize(hosts, 'host')}: ${formatLabelCounts(outcomes, kinds)}`
 }
 
 /** For example "new, 14 lines", "+1 −2" or "removed". */
@@ -37,4 +32,43 @@ export function summarizeFileDiff(diff: FileDiff): string {
 /** Explains why a file has no line-by-line diff. */
 export function describeOmittedDiff({ added, removed }: FileDiff): string {
   return `no diff is shown, because it is too large or the content is not available (${pluralize(removed, 'line')} before, ${pluralize(added, 'line')} after)`
+}
+
+/**
+ * True for quorate's programs, and for its systemd units while they are added or removed. A changed unit is shown,
+ * because the lab's settings may have caused the change. So is anything whose text comes from the lab.
+ */
+export function isQuorateOwnFile(diff: FileDiff): boolean {
+  const { kind, notes, asFound } = diff
+  if (asFound === true || notes.length > 0) return false
+  return isQuorateProgram(diff) || (isQuorateUnit(diff) && kind !== 'changed')
+}
+
+/** quorate's own programs that a part adds, changes or removes on the same hosts. */
+export interface FoldedDiffs extends Pick<FileDiff, 'hosts' | 'part'> {
+  /** For example "quorate's own programs, 17 new". */
+  readonly summary: string
+  readonly paths: readonly string[]
+}
+
+/** Units are not folded, because a new one may contain addresses and limits from the lab. */
+export function foldQuoratePrograms(diffs: readonly FileDiff[]): { shown: FileDiff[]; folded: FoldedDiffs[] } {
+  const isFolded = (diff: FileDiff) => isQuorateOwnFile(diff) && isQuorateProgram(diff)
+  const groups = groupByKey(diffs.filter(isFolded), ({ hosts, part, kind }) => JSON.stringify([hosts, part, kind]))
+  const folded = [...groups.values()].map((group) => {
+    const { hosts, part, kind } = group[0] as FileDiff
+    const paths = group.map(({ path }) => path)
+    return { hosts, part, summary: `quorate's own programs, ${group.length} ${kind}`, paths }
+  })
+  return { shown: diffs.filter((diff) => !isFolded(diff)), folded }
+}
+
+/** Merges diffs of the same file that differ only in hashes. The result shows the lines of the first host. */
+export function mergeDiffsIgnoringHashes(diffs: readonly FileDiff[]): readonly FileDiff[] {
+  const mergeKey = ({ path, part, kind, hunks, notes, hosts }: FileDiff) => {
+    const lines = hunks?.match(/^[+-].*/gm)?.map((line) => line.replaceAll(/\b[0-9a-f]{12,64}\b/g, ''))
+    return JSON.stringify([path, part, kind, notes, lines ?? hosts])
+  }
+  const groups = [...groupByKey(diffs, mergeKey).values()]
+  return groups.map((group) => ({ ...group[0]!, hosts: group.flatMap(({ hosts }) => hosts) }))
 }

@@ -5,6 +5,7 @@ import type { LabEdit, LabEffect } from '../../../renderers/renderer.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
 import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
+import { limitList } from './lists.ts'
 
 const maxSentences = 4
 const maxEditSentences = 3
@@ -18,10 +19,6 @@ export const noChangeHeadline = 'Nothing changes on the hosts.'
  */
 export function isSafeText(text: string): boolean {
   return /^[A-Za-z][A-Za-z0-9 .\u2013-]{0,39}$/.test(text) && !/www\.|\bgh-\d|\b[0-9a-f]{7,}\b/i.test(text)
-}
-
-export function hasNotableLabChangeEffects(effects: readonly LabEffect[]): boolean {
-  return effects.some(({ severity }) => severity !== 'info')
 }
 
 export function hasManualTask({ byHand = [] }: Rollout): boolean {
@@ -69,10 +66,7 @@ function describeEffects(group: readonly LabEffect[]): string {
 
 /** One sentence for effects that are not part of the plan. It names only the first kind. */
 export function describeFirstEffects(effects: readonly LabEdit[]): string {
-  return describeGroup(
-    effects.filter(({ action }) => action === effects[0]?.action),
-    '',
-  )
+  return describeGroup(effects.filter(({ action }) => action === effects[0]?.action))
 }
 
 function describeEdits(edits: readonly LabEdit[], steps: readonly Step[]): readonly string[] {
@@ -86,10 +80,7 @@ function describeEdits(edits: readonly LabEdit[], steps: readonly Step[]): reado
     const where = ` ${group[0]?.action === 'Removes' ? 'from' : 'on'} ${pluralize(hosts, 'host')}`
     return describeGroup(group, hosts === 0 ? '' : where)
   }
-  return [
-    ...groups.slice(0, maxEditSentences).map(describe),
-    ...(more === 0 ? [] : [`Makes ${pluralize(more, 'more change')}.`]),
-  ]
+  return limitList(groups.map(describe), maxEditSentences, () => `Makes ${pluralize(more, 'more change')}.`)
 }
 
 /** For a change that the lab's files do not explain, such as an upgrade of quorate. */
@@ -98,7 +89,7 @@ function describeSteps(steps: readonly Step[]): string {
   return describeEdits(edits, steps)[0] ?? noChangeHeadline
 }
 
-function describeGroup(group: readonly LabEdit[], suffix: string): string {
+function describeGroup(group: readonly LabEdit[], suffix = ''): string {
   const { action, noun } = group[0] as LabEdit
   if (!isSafeText(action) || !isSafeText(noun)) return `Has ${pluralize(group.length, 'other effect')}.`
   const subjects = listSubjects(group)
@@ -116,4 +107,28 @@ function listSubjects(group: readonly LabEdit[]): readonly string[] {
 /** Formats one item in a list of effects. */
 export function describeLabChangeEffect({ detail, undoable, severity }: LabEffect): string {
   return undoable || severity === 'info' ? detail : `${detail} A rollback does not undo this.`
+}
+
+const maxSubjects = 12
+/** What new guests that are otherwise equal differ in. */
+const placementPattern = /(?<=is created as \w+ )\d+ on [^,]+/
+
+/** Puts effects that differ only in their subject on one line. */
+export function mergeSimilarEffects(effects: readonly LabEffect[]): readonly LabEffect[] {
+  return [...groupByKey(effects, describeShape).values()].flatMap(([first, ...rest]) => {
+    if (first === undefined || rest.length === 0) return first ?? []
+    const others = rest.slice(0, maxSubjects).map(({ subject, detail }) => {
+      const placement = placementPattern.exec(detail)?.[0]
+      return placement === undefined ? subject : `${subject} (${placement})`
+    })
+    const more = rest.length > maxSubjects ? ` and ${rest.length - maxSubjects} more` : ''
+    return { ...first, detail: `${first.detail} The same applies to ${others.join(', ')}${more}.` }
+  })
+}
+
+/** An effect that loses data or ends in a command keeps its own line. */
+function describeShape({ kind, severity, undoable, subject, detail }: LabEffect): string {
+  const parts = ` ${detail.replace(placementPattern, '')}`.split(` ${subject} `)
+  const isMergeable = severity !== 'loss' && parts.length === 2 && !/\brun:/i.test(detail)
+  return JSON.stringify([kind, severity, undoable, isMergeable ? parts : [subject, detail, null]])
 }

@@ -64,18 +64,15 @@ function predictRelocations({ before, after, renames }: Sides): readonly TimedOp
 /** Every step waits for the cluster, so it does not matter before which one it is formed. */
 function predictClusterChanges({ before, after, renderers }: Sides): readonly TimedOperation[] {
   const memberships = renderers.flatMap((renderer) => {
-    const [old = [], next = []] = [before, after].map((side) =>
-      renderedCluster(side, renderer)?.nodes.map(({ host }) => host),
-    )
+    const old = renderedCluster(before, renderer)?.nodes.map(({ host }) => host) ?? []
+    const next = renderedCluster(after, renderer)?.nodes.map(({ host }) => host) ?? []
     if (next.length === 0) return []
     const isCreated = old.length === 0
     const changes = setDifference(next, old).length + setDifference(old, next).length - Number(isCreated)
     return beforeRollout('cluster-membership', renderer.service, estimateClusterChange(isCreated, changes))
   })
-  const device = before.quorumDevice === undefined ? after.quorumDevice : undefined
-  return device === undefined
-    ? memberships
-    : [beforeRollout('quorum-device', device.host, typicalTime('changeClusterMember')), ...memberships]
+  if (before.quorumDevice !== undefined || after.quorumDevice === undefined) return memberships
+  return [beforeRollout('quorum-device', after.quorumDevice.host, typicalTime('changeClusterMember')), ...memberships]
 }
 
 function predictCreations({ after }: Sides, { makes = [], waves }: Rollout): readonly TimedOperation[] {

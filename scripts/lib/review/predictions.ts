@@ -27,10 +27,8 @@ export function addPredictionsToRehearsalReport(
     })
     return { ...fault, predicted }
   })
-  const violations = addCpuOverloadCaveatToFindings(
-    [...report.violations, ...(isStrict ? faults.flatMap(describeMismatches) : [])],
-    report.busy,
-  )
+  const mismatches = isStrict ? faults.flatMap(describeMismatches) : []
+  const violations = addCpuOverloadCaveatToFindings([...report.violations, ...mismatches], report.busy)
   return { ...report, faults, violations, well: violations.length === 0 }
 }
 

@@ -7,9 +7,9 @@ import type { UndeployedBase } from '../bundle/revisions/undeployed-base.ts'
 import type { Problem } from '../definition/problem.ts'
 import type { RolloutPlan } from '../rollout/rollout.ts'
 import type { RehearsalReport } from '../rehearsal/report.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
 import type { TopologyDiff } from './markdown/topology-diff.ts'
 import type { AvailabilityRequirementReport } from './text/requirements-text.ts'
-import type { KnownWarning } from './introduced-problems.ts'
 
 /** absent: the workflow has no run, for example because it was deleted. failed: also if cancelled or out of time. */
 export const rehearsalJobStates = ['absent', 'off', 'pending', 'passed', 'failed'] as const
@@ -60,4 +60,24 @@ export interface PullRequestReviewCommentData {
 export function getUndeployedBase({ changes }: Pick<PullRequestReviewCommentData, 'changes'>): UndeployedBase {
   const included = changes?.sinceDeployed?.ahead ?? []
   return changes?.undeployedBase ?? { unfinished: null, included, reverted: [], missing: [] }
+}
+
+/** Without its line, which moves with other edits. */
+export type KnownWarning = Pick<Problem, 'rule' | 'file' | 'message'>
+
+export type ProblemsByAge = Readonly<Record<'introduced' | 'older', readonly Problem[]>>
+
+/** Separates the problems that a change introduces from the warnings that the lab already had. */
+export function splitProblemsByAge(
+  problems: readonly Problem[],
+  baseWarnings: readonly KnownWarning[] = [],
+): ProblemsByAge {
+  // A warning about all HA guests is reported at the first one, which a new guest can replace.
+  const toKey = ({ rule, file, message }: KnownWarning) =>
+    JSON.stringify([rule, file.replace(/(?<=guests\/)[^/]*$/, ''), message])
+  const known = groupByKey(baseWarnings, toKey)
+  const warnings = problems.filter(({ severity }) => severity === 'warning')
+  const byKey = [...groupByKey(warnings, toKey)]
+  const older = new Set(byKey.flatMap(([key, duplicates]) => duplicates.slice(0, known.get(key)?.length ?? 0)))
+  return { introduced: problems.filter((each) => !older.has(each)), older: [...older] }
 }

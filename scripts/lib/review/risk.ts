@@ -1,9 +1,8 @@
 /** How much a change can break and which unit actions it triggers, according to the plan. */
 import type { FileDiff } from '../bundle/diff.ts'
-import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
-import type { RolloutPlan, RolloutPlanRefusal, Step } from '../rollout/rollout.ts'
+import type { RolloutPlan, Step } from '../rollout/rollout.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
-import { buildRolloutTableRows, type RolloutTableRow } from './rollout-rows.ts'
+import { buildRolloutTableRows, quorumsLosingVotes, stripHostSuffix, type RolloutTableRow } from './rollout-rows.ts'
 
 export interface FileChangeRisk {
   /** Changes with a higher weight are shown first. */
@@ -19,17 +18,10 @@ const noRisk: FileChangeRisk = { weight: 0, reasons: [], unitActions: [] }
 /** Returns a function that gives the risk of a diff. A diff on several hosts gets the weight of the riskiest. */
 export function createFileDiffRiskLookup(plan: RolloutPlan | null): (diff: FileDiff) => FileChangeRisk {
   if (plan === null) return () => noRisk
-  return plan.kind === 'refused'
-    ? refusedRisks(plan.refusals)
-    : rolloutRisks(buildRolloutTableRows(plan.rollout, () => null))
-}
-
-function refusedRisks(refusals: readonly RolloutPlanRefusal[]): (diff: FileDiff) => FileChangeRisk {
-  const refused = new Set(refusals.map(({ part, host }) => JSON.stringify([part, host])))
-  return ({ hosts, part }) =>
-    hosts.some((host) => refused.has(JSON.stringify([part, host])))
-      ? { weight: 1, reasons: ['cannot be deployed safely'], unitActions: [] }
-      : noRisk
+  if (plan.kind !== 'refused') return rolloutRisks(buildRolloutTableRows(plan.rollout, () => null))
+  const refused = new Set(plan.refusals.map(({ part, host }) => JSON.stringify([part, host])))
+  const unsafe = { weight: 1, reasons: ['cannot be deployed safely'], unitActions: [] }
+  return ({ hosts, part }) => (hosts.some((host) => refused.has(JSON.stringify([part, host]))) ? unsafe : noRisk)
 }
 
 function rolloutRisks(rows: readonly RolloutTableRow[]): (diff: FileDiff) => FileChangeRisk {
@@ -62,23 +54,12 @@ function riskWeight(step: Step): number {
 }
 
 function riskReasons(step: Step): readonly string[] {
+  const reasons = quorumsLosingVotes(step).map(
+    ({ group, before, during, needs }) => `${group} drops from ${before} to ${during}, needs ${needs}`,
+  )
+  if (step.ways.length > 0) reasons.push("affects quorate's SSH access to the host")
   const interrupted = unique(step.interrupts.filter((id) => !id.includes(':')).map(stripHostSuffix))
-  return [
-    ...quorumsLosingVotes(step).map(
-      ({ group, before, during, needs }) => `${group} drops from ${before} to ${during}, needs ${needs}`,
-    ),
-    ...(step.ways.length > 0 ? ["affects quorate's SSH access to the host"] : []),
-    ...(interrupted.length > 0
-      ? [`interrupted${step.maxSeconds > 0 ? ` for up to ${step.maxSeconds} s` : ''}: ${interrupted.join(', ')}`]
-      : []),
-  ]
-}
-
-function stripHostSuffix(id: string): string {
-  const host = extractHostFromMemberId(id)
-  return host === '' ? id : id.slice(0, -host.length - 1)
-}
-
-function quorumsLosingVotes({ groups }: Step) {
-  return groups.filter(({ kind, before, during }) => kind === 'quorum' && during < before)
+  const limit = step.maxSeconds > 0 ? ` for up to ${step.maxSeconds} s` : ''
+  if (interrupted.length > 0) reasons.push(`interrupted${limit}: ${interrupted.join(', ')}`)
+  return reasons
 }

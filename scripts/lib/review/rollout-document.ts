@@ -5,6 +5,7 @@ import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { partitionHostsForSeparateDeploys } from '../rollout/ordering/step-sequences.ts'
 import { listMergedStepIds } from '../rollout/steps/merge-steps.ts'
 import type { RolloutPlannerResult } from '../rollout/plan.ts'
+import { filterValues, omitUndefined } from '../../../renderers/shared/collections.ts'
 
 /** `before` and `after` are the two states that the rollout was planned between. */
 export function buildPlanJsonOutput(
@@ -17,9 +18,8 @@ export function buildPlanJsonOutput(
   if (result.kind === 'refused') return sortKeysDeep({ format: 1, ...result })
   const { kind, rollout, sequences, estimate } = result
   const changedHosts = new Set(rollout.waves.flat().flatMap(({ writes }) => writes.map(({ host }) => host)))
-  const cells = Object.entries(partitionHostsForSeparateDeploys(before, after, sequences)).filter(([, hosts]) =>
-    hosts.some((host) => changedHosts.has(host)),
-  )
-  const more = { cells: Object.fromEntries(cells), together: listMergedStepIds(rollout), ...(estimate && { estimate }) }
-  return sortKeysDeep({ format: 1, kind, rollout, ...more, ...(effects && { effects }), ...(edits && { edits }) })
+  const allCells = partitionHostsForSeparateDeploys(before, after, sequences)
+  const cells = filterValues(allCells, (hosts) => hosts.some((host) => changedHosts.has(host)))
+  const together = listMergedStepIds(rollout)
+  return sortKeysDeep({ format: 1, kind, rollout, cells, together, ...omitUndefined({ estimate, effects, edits }) })
 }

@@ -3,9 +3,18 @@ import type { HostAction } from '../../../renderers/renderer.ts'
 import { isQuorateProgram } from '../../../renderers/shared/model/own-files.ts'
 import type { FileChange } from '../bundle/file-change.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
-import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { groupByKey, unique, sumBy } from '../../../renderers/shared/collections.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
-import type { LockstepSwitchoverPlan, Rollout, Step, StepChangesOnHost } from '../rollout/rollout.ts'
+import type {
+  LockstepSwitchoverPlan,
+  Rollout,
+  Step,
+  StepChangesOnHost,
+  GroupFailureMargin,
+} from '../rollout/rollout.ts'
+import { pluralize } from '../../../renderers/shared/words.ts'
+import type { FileDiff } from '../bundle/diff.ts'
+import { limitList } from './lists.ts'
 
 /** Keeps a number and its unit on one line. The table prints it as a space. */
 export const nonBreakingSpace = '\u00a0'
@@ -31,18 +40,12 @@ export interface RolloutTableRow {
 }
 
 export function buildRolloutTableRows(rollout: Rollout, lines: ChangedLineCountLookup): readonly RolloutTableRow[] {
-  return rollout.waves.flatMap((wave, index) => {
-    const rows = new Map<string, RolloutTableRow & { steps: Step[]; hosts: string[] }>()
-    for (const step of wave) {
-      const row = stepToRow(step, index + 1, lines)
-      const key = rowMergeKey(step, row)
-      const merged = rows.get(key) ?? { ...row, steps: [] as Step[], hosts: [] as string[] }
-      merged.steps.push(step)
-      merged.hosts.push(...row.hosts)
-      rows.set(key, merged)
-    }
-    return [...rows.values()]
-  })
+  const rows = rollout.waves.flatMap((wave, index) => wave.map((step) => stepToRow(step, index + 1, lines)))
+  return [...groupByKey(rows, rowMergeKey).values()].map((same) => ({
+    ...same[0]!,
+    steps: same.flatMap(({ steps }) => steps),
+    hosts: same.flatMap(({ hosts }) => hosts),
+  }))
 }
 
 /** For example "pve1, pve2, pve3", or "12 hosts" if the list is long. */
@@ -58,30 +61,26 @@ function stepToRow(step: Step, wave: number, lines: ChangedLineCountLookup): Rol
     part: step.part,
     hosts: step.writes.map((write) => write.host),
     changes: unique(step.writes.flatMap((write) => formatChanges(write.changes, lines))),
-    actions:
-      step.lockstep === undefined
-        ? unique(step.writes.flatMap(formatActions))
-        : formatLockstepActions(step, step.lockstep),
+    actions: step.lockstep ? formatLockstepActions(step, step.lockstep) : unique(step.writes.flatMap(formatActions)),
     interrupts: [...formatInterruptions(step), ...formatBatch(step)],
   }
 }
 
 /** Steps that take members out of a group each get their own row. */
-function rowMergeKey(step: Step, row: RolloutTableRow): string {
-  const isNonDisruptive = step.interrupts.length === 0 && step.groups.every((group) => group.during === group.before)
-  return JSON.stringify([step.part, row.changes, row.actions, isNonDisruptive ? '' : step.id])
+function rowMergeKey({ wave, steps, part, changes, actions }: RolloutTableRow): string {
+  const { id, interrupts, groups } = steps[0]!
+  const isNonDisruptive = interrupts.length === 0 && groups.every(({ during, before }) => during === before)
+  return JSON.stringify([wave, part, changes, actions, isNonDisruptive ? '' : id])
 }
 
 /** Several of quorate's own programs share the last line, so that they do not crowd out the lab's files. */
 function formatChanges(changes: readonly FileChange[], lines: ChangedLineCountLookup): readonly string[] {
   const programs = changes.filter(isQuorateProgram)
   if (programs.length < 2) return changes.map((change) => formatChange(change, lines))
-  return [
-    ...changes.filter((change) => !isQuorateProgram(change)).map((change) => formatChange(change, lines)),
-    ...[...groupByKey(programs, ({ kind }) => kind)].map(
-      ([kind, all]) => `quorate's own programs, ${all.length} ${kind}`,
-    ),
-  ]
+  const texts = changes.filter((change) => !isQuorateProgram(change)).map((change) => formatChange(change, lines))
+  for (const [kind, all] of groupByKey(programs, (change) => change.kind))
+    texts.push(`quorate's own programs, ${all.length} ${kind}`)
+  return texts
 }
 
 function formatChange(change: FileChange, lines: ChangedLineCountLookup): string {
@@ -93,24 +92,14 @@ function formatChange(change: FileChange, lines: ChangedLineCountLookup): string
 }
 
 /** For example "stop keepalived on pve2, pve3", "reload keepalived on pve1", "start keepalived on pve2, pve3". */
-function formatLockstepActions(
-  { writes }: Step,
-  { inCharge, isLast = false, stop }: LockstepSwitchoverPlan,
-): readonly string[] {
-  const phases = [
-    Object.entries(stop).flatMap(([host, acts]) => acts.map((act) => ({ host, action: formatAction(act) }))),
-    ...[!isLast, isLast].map((isActiveHost) =>
-      writes
-        .filter(({ host }) => (host === inCharge) === isActiveHost)
-        .flatMap((write) => formatActions(write).map((action) => ({ host: write.host, action }))),
-    ),
-  ]
-  return phases.flatMap((phase) =>
-    unique(phase.map(({ action }) => action)).map((action) => {
-      const hosts = phase.flatMap((entry) => (entry.action === action ? [entry.host] : []))
-      return `${action} on ${formatHostList(hosts)}`
-    }),
-  )
+function formatLockstepActions({ writes }: Step, { inCharge, isLast, stop }: LockstepSwitchoverPlan): string[] {
+  const stops = Object.entries(stop).flatMap(([host, acts]) => acts.map((act) => ({ host, action: formatAction(act) })))
+  const actions = writes.flatMap((write) => formatActions(write).map((action) => ({ host: write.host, action })))
+  const active = actions.filter(({ host }) => host === inCharge)
+  const standby = actions.filter(({ host }) => host !== inCharge)
+  const phases = isLast === true ? [stops, standby, active] : [stops, active, standby]
+  const byAction = phases.flatMap((phase) => [...groupByKey(phase, ({ action }) => action)])
+  return byAction.map(([action, entries]) => `${action} on ${formatHostList(entries.map(({ host }) => host))}`)
 }
 
 /**
@@ -144,7 +133,7 @@ function formatInterruptions(step: Step): readonly string[] {
   const members = step.interrupts.filter((id) => !id.includes(':'))
   const named = members.length > 0 ? members : step.interrupts
   return [...groupByKey(named, extractHostFromMemberId)].map(([host, ids], index) => {
-    const names = ids.map((id) => sanitizeForDisplay(host === '' ? id : id.slice(0, -host.length - 1)))
+    const names = ids.map((id) => sanitizeForDisplay(stripHostSuffix(id)))
     const bound =
       index === 0 && step.maxSeconds > 0 ? ` ≤${nonBreakingSpace}${step.maxSeconds}${nonBreakingSpace}s` : ''
     return `${host === '' ? '' : `${host}: `}${names.join(', ')}${bound}`
@@ -155,4 +144,60 @@ function formatInterruptions(step: Step): readonly string[] {
 function formatBatch({ beside, interrupts }: Step): readonly string[] {
   if (beside === undefined || interrupts.length === 0) return []
   return [`together with ${formatHostList(unique(beside.map(extractHostFromMemberId)))}`]
+}
+
+/** Longer output does not fit on one screen. */
+const screenHeightLines = 40
+
+/**
+ * Returns the rows unchanged if they fit. Otherwise each wave gets one row for its risk-free steps and one for each
+ * risky part, with file counts instead of file names.
+ */
+export function condenseRolloutTableRows(rows: readonly RolloutTableRow[]): readonly RolloutTableRow[] {
+  const height = sumBy(rows, ({ changes, actions }) => Math.max(1, Math.min(changes.length, 4), actions.length))
+  if (height <= screenHeightLines) return rows
+  const groups = groupByKey(rows, (row) => JSON.stringify([row.wave, isRiskFree(row) ? null : row.part]))
+  return [...groups.values()].map(mergeRows)
+}
+
+/** True if the row interrupts nothing and affects neither a group nor SSH access. */
+function isRiskFree({ interrupts, steps }: RolloutTableRow): boolean {
+  return interrupts.length === 0 && steps.every(({ ways, groups }) => ways.length === 0 && groups.length === 0)
+}
+
+function mergeRows(rows: readonly RolloutTableRow[]): RolloutTableRow {
+  const steps = rows.flatMap((row) => row.steps).toSorted((a, b) => a.id - b.id)
+  const parts = unique(rows.map(({ part }) => part))
+  const files = steps.flatMap(({ writes }) => writes.flatMap(({ changes }) => changes)).length
+  // A long command is shortened to its first word, so that it fits on one line.
+  const shorten = (text: string) => (text.length <= 40 ? text : `${text.split(' ', 1).join()} …`)
+  const actions = unique(rows.flatMap((row) => row.actions)).map(shorten)
+  return {
+    wave: rows[0]?.wave ?? 0,
+    steps,
+    part: parts.join(', '),
+    hosts: unique(rows.flatMap(({ hosts }) => hosts)),
+    fileCount: files,
+    changes: [`${parts.join(', ')}: ${pluralize(files, 'file')}`],
+    actions: actions.length === 0 ? [] : [limitList(actions, 1).join(' ')],
+    // Interruptions are never abbreviated.
+    interrupts: unique(rows.flatMap(({ interrupts }) => interrupts)),
+  }
+}
+
+/** The lookup returns null for a change that is not in `diffs`. */
+export function createChangedLineCountLookup(diffs: readonly FileDiff[]): ChangedLineCountLookup {
+  const counts = new Map<string, number>()
+  for (const { hosts, path, added, removed } of diffs)
+    for (const host of hosts) counts.set(`${host}:${path}`, Math.max(added, removed))
+  return ({ host, path }) => counts.get(`${host}:${path}`) ?? null
+}
+
+export function stripHostSuffix(id: string): string {
+  const host = extractHostFromMemberId(id)
+  return host === '' ? id : id.slice(0, -host.length - 1)
+}
+
+export function quorumsLosingVotes({ groups }: Step): readonly GroupFailureMargin[] {
+  return groups.filter(({ kind, before, during }) => kind === 'quorum' && during < before)
 }

@@ -1,5 +1,8 @@
-/** Formats step numbers and durations. */
+/** Formats the numbers of steps: their IDs, their durations, and what they leave of groups such as Ceph's. */
 import { unique } from '../../../renderers/shared/collections.ts'
+import { sanitizeForDisplay } from '../definition/display-value.ts'
+import type { GroupFailureMargin } from '../rollout/rollout.ts'
+import { joinWithAnd } from '../../../renderers/shared/words.ts'
 
 /** For example "4", "4–15" or "2, 5". */
 export function formatStepNumberRanges(ids: readonly number[]): string {
@@ -15,7 +18,7 @@ export function formatStepNumbersAsProse(ids: readonly number[]): string {
   const items = consecutiveRanges(sorted).flatMap(([first, final]) =>
     final - first > 1 ? [`${first} to ${final}`] : unique([first, final]).map(String),
   )
-  return `steps ${items.join(', ').replace(/, (?=[^,]*$)/, ' and ')}`
+  return `steps ${joinWithAnd(items)}`
 }
 
 function consecutiveRanges(sorted: readonly number[]): readonly (readonly [number, number])[] {
@@ -31,4 +34,15 @@ function consecutiveRanges(sorted: readonly number[]): readonly (readonly [numbe
 /** For example "14 s" or "3 min". */
 export function formatRoundedSeconds(seconds: number): string {
   return seconds < 120 ? `${Math.round(seconds)} s` : `${Math.round(seconds / 60)} min`
+}
+
+export type GroupCount = Pick<GroupFailureMargin, 'before' | 'during' | 'needs' | 'external'>
+
+/** For example "ceph monitors 3 → 2 of 3, needs 2". Omits other groups, and those that lose no member. */
+export function formatExternalGroupCounts(groups: readonly GroupCount[]): readonly string[] {
+  return groups.flatMap(({ external, before, during, needs }) =>
+    external === undefined || during === before
+      ? []
+      : [`${sanitizeForDisplay(external.title)} ${before} → ${during} of ${external.total}, needs ${needs}`],
+  )
 }

@@ -8,12 +8,10 @@ import {
   describeFirstEffects,
   formatLabChangeHeadline,
   hasManualTask,
-  hasNotableLabChangeEffects,
   isSafeText,
   noChangeHeadline,
 } from './headline.ts'
-import { splitProblemsByAge } from './introduced-problems.ts'
-import { getUndeployedBase, type PullRequestReviewCommentData } from './review-data.ts'
+import { splitProblemsByAge, getUndeployedBase, type PullRequestReviewCommentData } from './review-data.ts'
 
 type Review = Omit<PullRequestReviewCommentData, 'head' | 'artifact'>
 
@@ -34,8 +32,8 @@ export function formatReviewVerdict(review: Review): string {
   const remarks = [...describeUnsetSecrets(changes.unsetSecrets ?? []), ...aboutBase, ...listRemarks(review, rollout)]
   if (rehearsal?.well === false) return ['❌ The rehearsal found a problem.', headline, ...remarks].join(' ')
   const isAfterFailure = isFromDeployed || getUndeployedBase(review).unfinished !== null
-  const isNotable =
-    remarks.length > 0 || isAfterFailure || rollout.byHand !== undefined || hasNotableLabChangeEffects(effects)
+  const hasRisks = effects.some(({ severity }) => severity !== 'info')
+  const isNotable = remarks.length > 0 || isAfterFailure || rollout.byHand !== undefined || hasRisks
   const icon = isNotable ? '⚠️' : '✅'
   const aboutRehearsal = rollout.waves.length === 0 ? [] : describeRehearsal(review)
   return [isSafe(rollout) ? icon : '❌', headline, ...remarks, ...aboutRehearsal].join(' ')
@@ -76,10 +74,8 @@ function describeUnsetSecrets(secrets: readonly string[]): readonly string[] {
   return [`Cannot be deployed, because ${what} ${inflect(secrets, 'is', 'are')} not set.`]
 }
 
-function listRemarks(
-  { problems, changes, code, rehearsal, rehearsalJob }: Review,
-  rollout: Rollout,
-): readonly string[] {
+function listRemarks(review: Review, rollout: Rollout): readonly string[] {
+  const { problems, changes, code, rehearsal, rehearsalJob } = review
   const warnings = splitProblemsByAge(problems ?? [], changes?.baseWarnings).introduced.filter(
     ({ rule }) => rule !== 'secret-unset' || changes?.unsetSecrets === undefined,
   )

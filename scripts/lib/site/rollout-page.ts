@@ -1,5 +1,5 @@
 /** The page that shows a rollout wave by wave, or the reasons for refusing it. */
-import { formatExternalGroupCounts } from '../review/external-group-counts.ts'
+import { formatExternalGroupCounts, formatStepNumberRanges, formatStepNumbersAsProse } from '../review/step-numbers.ts'
 import type { Lab, LabEffect } from '../../../renderers/renderer.ts'
 import { describeLabChangeEffect, formatLabChangeHeadline } from '../review/headline.ts'
 import {
@@ -8,7 +8,6 @@ import {
   buildRolloutTableRows,
   type RolloutTableRow,
 } from '../review/rollout-rows.ts'
-import { formatStepNumberRanges, formatStepNumbersAsProse } from '../review/step-numbers.ts'
 import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { RolloutPlan, RolloutPlanRefusal } from '../rollout/rollout.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'

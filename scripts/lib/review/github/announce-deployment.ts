@@ -1,39 +1,25 @@
-/** Reports the result of a deployment to GitHub. */
+/** Reports a deployment to GitHub. The job summary, the merged pull request and the issue share one text. */
 import { asFailure, failed, type FailureError } from '../../failure.ts'
-import { findCommentIndexByMarker } from './comment-marker.ts'
-import {
-  deploymentIssueClosingComment,
-  deploymentReportBody,
-  deploymentIssueTitle,
-  deploymentLabName,
-  commitStatusDescription,
-  blockedCommitCommentBody,
-} from './deployment-report.ts'
-import type { DeploymentReportContext } from './deployment-report.ts'
 import {
   classifyDeploymentResult,
   isDeploymentSuccessful,
-  type FinishedDeploymentStatus,
+  type DeploymentStatus,
   type DeploymentExitInfo,
 } from '../text/deployment-status.ts'
-import type { GitHubClient } from './github-api.ts'
+import { codeSpan } from '../markdown/markdown.ts'
+import { deployOutcomeMarkdownBlocks } from '../markdown/outcome-markdown.ts'
+import { shortHash } from '../text/deployed-commit-text.ts'
+import { findCommentIndexByMarker, buildMarker, safeLabNamePattern } from './comment-marker.ts'
 import { createOrUpdateGitHubComment } from './post-comment.ts'
-import {
-  closeIssue,
-  createOrUpdateTrackingIssue,
-  findOpenTrackingIssue,
-  type GitHubIssue,
-  type TrackingIssueQuery,
-} from './tracking-issue.ts'
-import { getNestedProperty, findMergedPullRequest } from './pull-request.ts'
+import { getNested } from './github-api.ts'
+import { findMergedPullRequest } from './pull-request.ts'
+import { isAdviceReplaced, nextStepsMarkdown, type RecoveryContext } from './next-steps.ts'
+import { updateTrackingIssue, runArtifactHint, joinSummary, type GitHubReportTarget } from './tracking-issue.ts'
 
-/** The repository to report to, and the account that reports. */
-export interface GitHubReportTarget {
-  readonly github: GitHubClient
-  /** "owner/name". */
-  readonly repository: string
-  /** The token's login, used to find its earlier issues and comments. */
-  readonly author: string
+/** Links to the workflow run, and the recovery options that it prepared. */
+export interface DeploymentReportContext extends RecoveryContext {
+  /** URL of the workflow run, safe to use as a link. */
+  readonly run: string | null
 }
 
 /**
@@ -43,7 +29,7 @@ export interface GitHubReportTarget {
  */
 export async function reportDeploymentToGitHub(
   result: DeploymentExitInfo,
-  reportContext: DeploymentReportContext,
+  context: DeploymentReportContext,
   target: GitHubReportTarget,
   log: (line: string) => void,
   queuedCommits: readonly string[] = [],
@@ -52,24 +38,22 @@ export async function reportDeploymentToGitHub(
   // The run of the later commit reports for the lab.
   if (status.kind === 'superseded') return log(`nothing was reported (${status.description})`)
   const { commit } = result
+  const announcement = { ...target, result, status, context }
   const commented = new Set<number>()
   const commentOnce = async (merged: string) => {
     const number = await findMergedPullRequest(merged, target.repository, target.github)
     if (number === null || commented.has(number)) return null
     commented.add(number)
-    return await commentOnPullRequest(result, status, number, reportContext, target)
+    return await commentOnPullRequest(announcement, number)
   }
-  const earlierCommits = queuedCommits.at(-1) === commit ? queuedCommits.slice(0, -1) : []
-  const tasks = [
-    () =>
-      isDeploymentSuccessful(status)
-        ? closeDeploymentIssue(result, target)
-        : raiseDeploymentIssue(result, status, reportContext, target),
-    ...(commit === null ? [] : [() => commentOnce(commit)]),
-    ...(commit === null ? [] : [() => setCommitStatus(result, status, commit, reportContext, target)]),
-    ...(commit === null ? [] : [() => recordDeployment(result, status, commit, reportContext, target)]),
-    ...earlierCommits.map((earlier) => () => commentOnce(earlier)),
-  ]
+  const tasks = [() => updateIssue(announcement)]
+  if (commit !== null) {
+    tasks.push(() => commentOnce(commit))
+    tasks.push(() => setCommitStatus(announcement, commit))
+    tasks.push(() => recordDeployment(announcement, commit))
+  }
+  if (queuedCommits.at(-1) === commit)
+    for (const earlier of queuedCommits.slice(0, -1)) tasks.push(() => commentOnce(earlier))
   const failures: FailureError[] = []
   for (const task of tasks) {
     try {
@@ -82,118 +66,72 @@ export async function reportDeploymentToGitHub(
   if (failures[0] !== undefined) throw failures[0]
 }
 
-/** Closes the open issue, if any, after a successful deployment. */
-async function closeDeploymentIssue(
-  result: DeploymentExitInfo,
-  { github, repository, author }: GitHubReportTarget,
-): Promise<string | null> {
-  const issue = await findOpenTrackingIssue(github, issueTarget(result, repository, author))
-  if (issue === null) return null
-  await closeIssue(github, repository, issue, deploymentIssueClosingComment(result))
-  return `issue ${issue.number} was closed`
+interface Announcement extends GitHubReportTarget {
+  readonly result: DeploymentExitInfo
+  readonly status: DeploymentStatus
+  readonly context: DeploymentReportContext
 }
 
-/**
- * All unresolved deployments share one issue. A blocked commit is reported in a comment there, so that the original
- * failure stays at the top.
- */
-async function raiseDeploymentIssue(
-  result: DeploymentExitInfo,
-  status: FinishedDeploymentStatus,
-  reportContext: DeploymentReportContext,
-  { github, repository, author }: GitHubReportTarget,
-): Promise<string> {
-  const before = await findOpenTrackingIssue(github, issueTarget(result, repository, author))
-  if (status.kind === 'held' && before !== null)
-    return commentOnBlockingIssue(before, result, reportContext, { github, repository, author })
-  const body = deploymentReportBody(result, reportContext, before?.body ?? null)
-  const { action, number } = await createOrUpdateTrackingIssue(github, repository, before, {
+/** All unresolved deployments share one issue, on which a held commit is only a comment. */
+async function updateIssue({ result, status, context, ...target }: Announcement): Promise<string | null> {
+  const stateIfFailed = status.kind === 'held' ? 'waiting' : 'unresolved'
+  return await updateTrackingIssue(target, {
+    lab: deploymentLabName(result),
+    topic: 'deployment',
+    state: isDeploymentSuccessful(status) ? 'resolved' : stateIfFailed,
     title: deploymentIssueTitle(result),
-    body,
+    summary: deploymentSummaryMarkdown(result, context),
+    closingComment: deploymentIssueClosingComment(result),
   })
-  return `issue ${number} was ${action}`
-}
-
-async function commentOnBlockingIssue(
-  { number }: GitHubIssue,
-  result: DeploymentExitInfo,
-  reportContext: DeploymentReportContext,
-  { github, repository, author }: GitHubReportTarget,
-): Promise<string> {
-  const find = (bodies: readonly string[]) => findCommentIndexByMarker(bodies, deploymentLabName(result), 'waiting')
-  const buildBody = (before: string | null) => blockedCommitCommentBody(result, reportContext, before)
-  const { action } = await createOrUpdateGitHubComment(github, { repository, number, author, find }, buildBody)
-  return `the comment about blocked commits on issue ${number} was ${action}`
 }
 
 /** Only a failure creates a comment. An existing comment is also updated after a success. */
-async function commentOnPullRequest(
-  result: DeploymentExitInfo,
-  status: FinishedDeploymentStatus,
-  number: number,
-  reportContext: DeploymentReportContext,
-  { github, repository, author }: GitHubReportTarget,
-): Promise<string | null> {
+async function commentOnPullRequest(announcement: Announcement, number: number): Promise<string | null> {
+  const { github, repository, author, result, status, context } = announcement
   const find = (bodies: readonly string[]) => findCommentIndexByMarker(bodies, deploymentLabName(result), 'deployment')
   const buildBody = (before: string | null) =>
-    before === null && isDeploymentSuccessful(status) ? null : deploymentReportBody(result, reportContext, before)
+    before === null && isDeploymentSuccessful(status) ? null : deploymentReportBody(result, context, before)
   const { action } = await createOrUpdateGitHubComment(github, { repository, number, author, find }, buildBody)
   return action === 'unchanged' ? null : `the comment on pull request ${number} was ${action}`
 }
 
-async function setCommitStatus(
-  result: DeploymentExitInfo,
-  status: FinishedDeploymentStatus,
-  commit: string,
-  { run }: DeploymentReportContext,
-  { github, repository }: GitHubReportTarget,
-): Promise<string> {
-  const state = isDeploymentSuccessful(status) ? 'success' : status.kind === 'unknown' ? 'error' : 'failure'
-  const context = environmentName(result)
-  const link = run === null ? {} : { target_url: run }
-  await github.send('POST', `/repos/${repository}/statuses/${commit}`, {
-    state,
-    context,
-    description: commitStatusDescription(status),
-    ...link,
-  })
-  return `the status of commit ${commit.slice(0, 7)} was set to ${state}`
+async function setCommitStatus(announcement: Announcement, commit: string): Promise<string> {
+  const { github, repository, result, status, context } = announcement
+  const state = toGitHubState(status)
+  const link = context.run === null ? {} : { target_url: context.run }
+  const body = { state, context: environmentName(result), description: commitStatusDescription(status), ...link }
+  await github.send('POST', `/repos/${repository}/statuses/${commit}`, body)
+  return `the status of commit ${shortHash(commit)} was set to ${state}`
+}
+
+function toGitHubState(status: DeploymentStatus): string {
+  if (isDeploymentSuccessful(status)) return 'success'
+  return status.kind === 'unknown' ? 'error' : 'failure'
 }
 
 /**
  * Creates a GitHub deployment record, but only if the deployment started. GitHub's automatic record for the job's
  * environment is not enough, because it names the workflow's commit, which is not the deployed one after a rollback.
  */
-async function recordDeployment(
-  result: DeploymentExitInfo,
-  status: FinishedDeploymentStatus,
-  commit: string,
-  { run }: DeploymentReportContext,
-  { github, repository }: GitHubReportTarget,
-): Promise<string | null> {
+async function recordDeployment(announcement: Announcement, commit: string): Promise<string | null> {
+  const { github, repository, result, status, context } = announcement
   if (status.kind === 'held' || status.kind === 'busy' || status.kind === 'untouched') return null
   const environment = environmentName(result)
   const description = commitStatusDescription(status)
   const listing = `/repos/${repository}/deployments`
   // The commit is already on the main branch, so skip auto-merge and the required status checks.
   const request = { ref: commit, environment, description, auto_merge: false, required_contexts: [] }
-  const findCreated = async () => {
-    const query = `sha=${commit}&environment=${encodeURIComponent(environment)}&per_page=100`
-    return (await github.list(`${listing}?${query}`)).find(
-      (item) => getNestedProperty(item, 'description') === description,
-    )
-  }
-  const id = getNestedProperty(await github.create(listing, request, findCreated), 'id')
+  const search = `${listing}?sha=${commit}&environment=${encodeURIComponent(environment)}&per_page=100`
+  const findCreated = async () =>
+    (await github.list(search)).find((item) => getNested(item, 'description') === description)
+  const id = getNested(await github.create(listing, request, findCreated), 'id')
   if (!Number.isSafeInteger(id)) {
     const what = 'GitHub did not return the ID of the deployment that it created'
-    throw failed('github-malformed-reply', repository, {
-      what,
-      now: 'the deployment has no status on GitHub',
-      next: 'run the command again',
-    })
+    const now = 'the deployment has no status on GitHub'
+    throw failed('github-malformed-reply', repository, { what, now, next: 'run the command again' })
   }
-  const state = isDeploymentSuccessful(status) ? 'success' : status.kind === 'unknown' ? 'error' : 'failure'
-  const link = run === null ? {} : { log_url: run }
+  const state = toGitHubState(status)
+  const link = context.run === null ? {} : { log_url: context.run }
   await github.send('POST', `${listing}/${String(id)}/statuses`, { state, description, environment, ...link })
   return `deployment ${String(id)} to ${environment} was recorded as ${state}`
 }
@@ -202,6 +140,61 @@ function environmentName(result: DeploymentExitInfo): string {
   return `quorate/${deploymentLabName(result) ?? 'lab'}`.slice(0, 100)
 }
 
-function issueTarget(result: DeploymentExitInfo, repository: string, author: string): TrackingIssueQuery {
-  return { repository, author, lab: deploymentLabName(result), topic: 'deployment' }
+const statusIcons: Readonly<Record<DeploymentStatus['kind'], string>> = {
+  deployed: '✅',
+  nothing: '✅',
+  reverted: '↩️',
+  'needs-attention': '❌',
+  held: '✋',
+  busy: '✋',
+  superseded: '⏭️',
+  untouched: '❌',
+  unknown: '❌',
+}
+
+/** The body of a comment or issue: the marker, then the job summary. At most about 60,000 characters. */
+export function deploymentReportBody(
+  result: DeploymentExitInfo,
+  context: DeploymentReportContext,
+  before: string | null,
+): string {
+  return `${buildMarker(deploymentLabName(result), before, 'deployment')}\n${deploymentSummaryMarkdown(result, context)}`
+}
+
+/** GitHub-flavoured Markdown, ending with a newline. */
+export function deploymentSummaryMarkdown(result: DeploymentExitInfo, context: DeploymentReportContext): string {
+  const status = classifyDeploymentResult(result)
+  const { outcome } = result
+  const isSuperseded = status.kind === 'superseded'
+  const artifactHint = runArtifactHint('outcome', context.run)
+  const commit = result.commit === null ? '' : ` &nbsp; ${codeSpan(shortHash(result.commit))}`
+  const blocks = [
+    `### ${statusIcons[status.kind]} ${status.description}${commit}`,
+    ...(outcome === null || isSuperseded ? [] : deployOutcomeMarkdownBlocks(outcome, artifactHint, isAdviceReplaced)),
+    isDeploymentSuccessful(status) || isSuperseded ? '' : nextStepsMarkdown(result, context),
+  ]
+  return joinSummary(blocks, context.run)
+}
+
+export function deploymentIssueTitle(result: DeploymentExitInfo): string {
+  const suffix = result.commit === null ? '' : ` of ${shortHash(result.commit)}`
+  return `The deployment${suffix} to ${deploymentLabName(result) ?? 'the hosts'} needs manual action`
+}
+
+export function deploymentIssueClosingComment({ outcome, commit, head }: DeploymentExitInfo): string {
+  const subject = commit === null ? 'The lab' : codeSpan(shortHash(commit))
+  const hosts = Object.values(outcome?.hosts ?? {})
+  const isComplete = hosts.every((host) => host.outcome !== 'unknown' && host.behind !== true)
+  const later = head === commit ? '' : ' The next run deploys any later commits of main.'
+  return `${subject} is deployed${isComplete ? ' to all hosts' : ', except to the hosts that the run skipped'}.${later}\n`
+}
+
+/** Truncated to 140 characters, GitHub's limit for a status. */
+export function commitStatusDescription(status: DeploymentStatus): string {
+  return status.description.length <= 140 ? status.description : `${status.description.slice(0, 139)}…`
+}
+
+/** Returns the lab name from the outcome, or null if it is missing or invalid. */
+export function deploymentLabName({ outcome }: DeploymentExitInfo): string | null {
+  return outcome !== null && safeLabNamePattern.test(outcome.lab) ? outcome.lab : null
 }

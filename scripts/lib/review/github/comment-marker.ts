@@ -4,7 +4,7 @@
  */
 
 /** The host changes that the previous review showed, and the first commit that produced them. */
-export interface LastReviewedChangesMarker {
+export interface ReviewedChanges {
   /** SHA-256 of the changes. */
   readonly state: string
   /** Full commit hash. */
@@ -12,30 +12,27 @@ export interface LastReviewedChangesMarker {
 }
 
 /** The topic of a comment or issue. Each topic has its own marker. */
-export type GitHubCommentMarkerTopic = 'review' | 'deployment' | 'waiting' | 'drift' | 'upkeep'
+export type MarkerTopic = 'review' | 'deployment' | 'waiting' | 'drift' | 'upkeep'
 
 /** A valid lab name, which cannot terminate an HTML comment. */
-const labNamePattern = /^[a-z][a-z0-9-]{0,31}$/
+export const safeLabNamePattern = /^[a-z][a-z0-9-]{0,31}$/
 
 /**
  * Returns the first line of a comment or issue. A lab with errors in its definition has no name, so the marker of the
  * replaced body (`before`) is kept.
  */
-export function buildHiddenCommentMarker(
-  lab: string | null,
-  before: string | null,
-  topic: GitHubCommentMarkerTopic = 'review',
-): string {
+export function buildMarker(lab: string | null, before: string | null, topic: MarkerTopic = 'review'): string {
   const existing = before === null ? null : parseMarker(before, topic)
   return lab === null && existing !== null ? existing : formatMarker(lab, topic)
 }
 
-function formatMarker(lab: string | null, topic: GitHubCommentMarkerTopic): string {
-  return lab !== null && labNamePattern.test(lab) ? `<!-- quorate ${topic} of ${lab} -->` : `<!-- quorate ${topic} -->`
+function formatMarker(lab: string | null, topic: MarkerTopic): string {
+  const ofLab = lab !== null && safeLabNamePattern.test(lab) ? ` of ${lab}` : ''
+  return `<!-- quorate ${topic}${ofLab} -->`
 }
 
 /** Returns the marker at the start of a body, with or without a lab name, or null if there is none for this topic. */
-function parseMarker(body: string, topic: GitHubCommentMarkerTopic): string | null {
+function parseMarker(body: string, topic: MarkerTopic): string | null {
   const [, marker, foundTopic] = /^(<!-- quorate ([a-z]+)(?: of [a-z0-9-]+)? -->)\r?(?:\n|$)/.exec(body) ?? []
   return marker !== undefined && foundTopic === topic ? marker : null
 }
@@ -47,7 +44,7 @@ function parseMarker(body: string, topic: GitHubCommentMarkerTopic): string | nu
 export function findCommentIndexByMarker(
   bodies: readonly string[],
   lab: string | null,
-  topic: GitHubCommentMarkerTopic = 'review',
+  topic: MarkerTopic = 'review',
 ): number {
   const markers = bodies.map((body) => parseMarker(body, topic))
   const exactMatch = markers.indexOf(formatMarker(lab, topic))
@@ -58,12 +55,12 @@ export function findCommentIndexByMarker(
 }
 
 /** Formats the second line of the comment. */
-export function formatReviewedChangesMarker({ state, since }: LastReviewedChangesMarker): string {
+export function formatReviewedChangesMarker({ state, since }: ReviewedChanges): string {
   return `<!-- ${state} since ${since} -->`
 }
 
 /** Parses the second line of the comment. Returns null if it is absent. */
-export function parseReviewedChangesMarker(body: string): LastReviewedChangesMarker | null {
+export function parseReviewedChangesMarker(body: string): ReviewedChanges | null {
   const [, state, since] = /^[^\n]*\n<!-- ([0-9a-f]{64}) since ([0-9a-f]{40,64}) -->/.exec(body) ?? []
   return state === undefined || since === undefined ? null : { state, since }
 }

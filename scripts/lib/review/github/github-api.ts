@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import { failed, type FailureError } from '../../failure.ts'
+import { failed, FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { truncateTextWithOmittedCount } from '../markdown/markdown.ts'
 
@@ -34,6 +34,9 @@ const maxWaitSeconds = 5 * 60
 const retryPausesMs = [500, 1500, 4000]
 /** GitHub ends a request after ten seconds, so a write that has not appeared by then has failed. */
 const settleMs = 10_000
+const retryAdvice = 'run the command again'
+
+type ApiRequest = (method: string, address: string, body?: object, ignoredStatus?: number) => Promise<ApiResponse>
 
 interface ApiResponse {
   readonly status: number
@@ -55,14 +58,17 @@ export function createGitHubClient(
   pause: (ms: number) => Promise<unknown> = sleep,
 ): GitHubClient {
   const origin = requireSecureOrigin(url)
-  if (!/^[\x21-\x7e]+$/.test(token))
-    throw environmentError(
-      'GITHUB_TOKEN is empty or is not a valid token',
-      'set GITHUB_TOKEN to a workflow token or a personal access token',
-    )
+  if (!/^[\x21-\x7e]+$/.test(token)) {
+    const next = 'set GITHUB_TOKEN to a workflow token or a personal access token'
+    throw environmentError('GITHUB_TOKEN is empty or is not a valid token', next)
+  }
+  const apiError = (code: FailureCode, what: string, next = retryAdvice, errorClass = FailureError) => {
+    const now = 'if this request was a write, it may have taken effect; otherwise it changed nothing'
+    return failed(code, origin, { what, now, next, errorClass })
+  }
   const baseUrl = url.replace(/\/+$/, '')
   let waited = 0
-  const requestOnce = async (method: string, address: string, body?: object): Promise<ApiResponse> => {
+  const requestOnce: ApiRequest = async (method, address, body, ignoredStatus) => {
     const where = sanitizeForDisplay(address.slice(baseUrl.length).replace(/\?.*$/, ''))
     const redact = (text: string) =>
       truncateTextWithOmittedCount(sanitizeForDisplay(text.replaceAll(token, '***')), 300)
@@ -70,73 +76,52 @@ export function createGitHubClient(
       const message = error instanceof Error ? (error.cause instanceof Error ? error.cause.message : error.message) : ''
       // Do not attach the error as the cause, because it may contain the request and --debug would print it.
       const what = `GitHub did not respond to ${method} ${where}: ${redact(message)}`
-      throw new StatusError(null, apiError('github-unreachable', what, origin, 'run the command again'))
+      throw apiError('github-unreachable', what, retryAdvice, TransientError)
     })
     if (response.status >= 200 && response.status < 300) return response
     // Retrying is safe, because GitHub did not execute the rejected request.
     if (response.retryAfter !== null && waited + response.retryAfter <= maxWaitSeconds) {
       waited += response.retryAfter
       await pause(response.retryAfter * 1000)
-      return requestOnce(method, address, body)
+      return requestOnce(method, address, body, ignoredStatus)
     }
+    if (response.status === ignoredStatus) return { ...response, json: undefined }
     const what = `GitHub returned ${response.status} for ${method} ${where}: ${redact(errorMessage(response.json))}`
-    throw new StatusError(response.status, apiError('github-refused', what, origin, suggestRemedy(response)))
+    const errorClass = response.status >= 500 ? TransientError : FailureError
+    throw apiError('github-refused', what, suggestRemedy(response), errorClass)
   }
-  const request = async (method: string, address: string, body?: object): Promise<ApiResponse> => {
+  const request: ApiRequest = async (...parameters) => {
     for (const ms of retryPausesMs) {
-      const response = await requestOnce(method, address, body).catch(ignoreTransientError)
+      const response = await requestOnce(...parameters).catch(ignoreTransientError)
       if (response !== null) return response
       await pause(ms)
     }
-    return await requestOnce(method, address, body)
-  }
-  const orFailure = (error: unknown): never => {
-    throw error instanceof StatusError ? error.failureError : error
+    return await requestOnce(...parameters)
   }
   return {
-    get: async (path, ignoredStatus) =>
-      await request('GET', `${baseUrl}${path}`).then(
-        ({ json }) => json,
-        (error: unknown) =>
-          error instanceof StatusError && error.status === ignoredStatus ? undefined : orFailure(error),
-      ),
+    get: async (path, ignoredStatus) => (await request('GET', `${baseUrl}${path}`, undefined, ignoredStatus)).json,
     list: async (path) => {
+      const malformed = (what: string, advice?: string) => apiError('github-malformed-reply', what, advice)
       const items: unknown[] = []
       let next: string | null = `${baseUrl}${path}`
       for (let page = 0; next !== null; page += 1) {
         if (page === maxPages)
-          throw apiError(
-            'github-malformed-reply',
-            `GitHub returned more than ${maxPages} pages of results`,
-            origin,
-            'delete old comments',
-          )
+          throw malformed(`GitHub returned more than ${maxPages} pages of results`, 'delete old comments')
         // Never send the token to another origin, even if a response points there.
         if (requireSecureOrigin(next) !== origin)
-          throw apiError(
-            'github-malformed-reply',
-            "GitHub's link to the next page points to a different server",
-            origin,
-            'run the command again',
-          )
-        const response: ApiResponse = await request('GET', next).catch(orFailure)
-        if (!Array.isArray(response.json))
-          throw apiError(
-            'github-malformed-reply',
-            'GitHub returned something other than the expected list',
-            origin,
-            'run the command again',
-          )
+          throw malformed("GitHub's link to the next page points to a different server")
+        const response: ApiResponse = await request('GET', next)
+        if (!Array.isArray(response.json)) throw malformed('GitHub returned something other than the expected list')
         items.push(...(response.json as unknown[]))
         next = response.next
       }
       return items
     },
-    send: async (method, path, body) => (await request(method, `${baseUrl}${path}`, body).catch(orFailure)).json,
+    send: async (method, path, body) => (await request(method, `${baseUrl}${path}`, body)).json,
     create: async (path, body, findCreated) => {
       const post = () => requestOnce('POST', `${baseUrl}${path}`, body)
       for (const firstPauseMs of retryPausesMs) {
-        const response = await post().catch(ignoreTransientError).catch(orFailure)
+        const response = await post().catch(ignoreTransientError)
         if (response !== null) return response.json
         for (const ms of [firstPauseMs, settleMs]) {
           await pause(ms)
@@ -144,27 +129,17 @@ export function createGitHubClient(
           if (created !== undefined) return created
         }
       }
-      return (await post().catch(orFailure)).json
+      return (await post()).json
     },
   }
 }
 
-/** Returns null for a server error or a dropped connection, and throws any other error again. */
+/** A server error or a dropped connection. */
+class TransientError extends FailureError {}
+
 function ignoreTransientError(error: unknown): null {
-  if (error instanceof StatusError && (error.status === null || error.status >= 500)) return null
+  if (error instanceof TransientError) return null
   throw error
-}
-
-class StatusError extends Error {
-  /** Null if GitHub did not respond. */
-  readonly status: number | null
-  readonly failureError: FailureError
-
-  constructor(status: number | null, error: FailureError) {
-    super(error.message)
-    this.status = status
-    this.failureError = error
-  }
 }
 
 async function sendRequest(method: string, address: string, token: string, body?: object): Promise<ApiResponse> {
@@ -204,7 +179,7 @@ function retryAfterSeconds({ status, headers }: Response, message: string): numb
   return headers.get('x-ratelimit-remaining') !== '0' && /secondary rate limit/i.test(message) ? 60 : null
 }
 
-function parseJsonOrText(text: string): unknown {
+export function parseJsonOrText(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
@@ -224,7 +199,7 @@ function suggestRemedy({ status, isRateLimited, retryAfter: seconds }: ApiRespon
   if (status === 403) return 'give the job the permission that its token lacks, such as "pull-requests: write"'
   if (status === 404) return 'check that the repository and the pull request exist, and that the token can access them'
   if (status >= 300 && status < 400) return 'the repository was renamed; add --repository OWNER/NAME'
-  return status >= 500 ? 'run the command again' : 'report this as a bug, and include this message'
+  return status >= 500 ? retryAdvice : 'report this as a bug, and include this message'
 }
 
 function requireSecureOrigin(url: string): string {
@@ -241,10 +216,22 @@ function environmentError(what: string, next: string): FailureError {
   return failed('github-misconfigured', 'environment', { what, now: 'nothing was sent', next, exit: 2 })
 }
 
-function apiError(code: FailureCode, what: string, where: string, next: string): FailureError {
-  return failed(code, where, {
-    what,
-    now: 'if this request was a write, it may have taken effect; otherwise it changed nothing',
-    next,
-  })
+/** Matches "owner/name". */
+export function isValidGitHubRepositoryName(name: string): boolean {
+  return /^[\w-][\w.-]*\/[\w-][\w.-]*$/.test(name)
+}
+
+/** True for an https URL that cannot break out of a Markdown link. */
+export function isSafeLinkUrl(url: string): boolean {
+  return /^https:\/\/[\w.:-]+\/[\w./?=&%#~-]*$/.test(url) && url.length <= 400
+}
+
+/** Returns undefined if a key is missing or an intermediate value is not an object. */
+export function getNested(value: unknown, ...keys: readonly string[]): unknown {
+  let current = value
+  for (const key of keys) {
+    if (typeof current !== 'object' || current === null || !Object.hasOwn(current, key)) return undefined
+    current = (current as Readonly<Record<string, unknown>>)[key]
+  }
+  return current
 }

@@ -1,7 +1,7 @@
 /** Translates the options that a refusal suggests into the inputs of a manual run of deploy.yml. Pure. */
 import type { DeployOutcome } from '../../engine/outcome.ts'
 import type { Failure } from '../../failure.ts'
-import { markdownCodeSpan, truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'
+import { codeSpan, truncatedSpan } from '../markdown/markdown.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 
 export const manualRunInputNames = ['at', 'adopt', 'override', 'without'] as const
@@ -10,21 +10,15 @@ export const manualRunInputNames = ['at', 'adopt', 'override', 'without'] as con
 export type ManualRunInputs = Readonly<Partial<Record<(typeof manualRunInputNames)[number], string>>>
 
 /** Empty if no input answers this failure. `commit` is the hash that was being deployed. */
-export function findAnsweringInputs(
-  { code, next }: Failure,
-  { hosts }: DeployOutcome,
-  commit: string,
-): ManualRunInputs {
+export function findAnsweringInputs({ code, next }: Failure, outcome: DeployOutcome, commit: string): ManualRunInputs {
   if (code === 'unmanaged-files') return { adopt: commit }
   if (code === 'deployment-held' || code === 'hosts-ahead') return { at: commit }
   const files = [...next.matchAll(/--override ([a-z][a-z0-9-]*:\/\S*[^\s,;"])/g)].map(([, file]) => file)
   // The names are followed by the rest of the sentence.
   const down = [...next.matchAll(/--without((?: [a-z][a-z0-9-]*)+)/g)].flatMap(([, words = '']) => {
     const names = [...words.trim().split(' '), '']
-    return names.slice(
-      0,
-      names.findIndex((name) => !Object.hasOwn(hosts, name)),
-    )
+    const end = names.findIndex((name) => !Object.hasOwn(outcome.hosts, name))
+    return names.slice(0, end)
   })
   return mergeManualRunInputs([{ override: files.join(' '), without: down.join(' ') }])
 }
@@ -41,7 +35,7 @@ export function mergeManualRunInputs(all: readonly ManualRunInputs[]): ManualRun
 /** For example: run the workflow "deploy" manually, with `at` set to `9e8d7c6`. */
 export function manualRunMarkdown(inputs: ManualRunInputs): string {
   const settings = Object.entries(inputs).map(
-    ([name, value]) => `${markdownCodeSpan(name)} set to ${truncatedMarkdownCodeSpan(value, 1500)}`,
+    ([name, value]) => `${codeSpan(name)} set to ${truncatedSpan(value, 1500)}`,
   )
   return `run the workflow "deploy" manually, with ${settings.join(' and ')}`
 }

@@ -2,7 +2,7 @@
 import type { DeployOutcome } from '../../engine/outcome.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Failure } from '../../failure.ts'
-import { markdownCodeSpan, truncatedMarkdownCodeSpan } from '../markdown/markdown.ts'
+import { codeSpan, truncatedSpan } from '../markdown/markdown.ts'
 import type { DeploymentExitInfo } from '../text/deployment-status.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { findAnsweringInputs, manualRunMarkdown, mergeManualRunInputs, type ManualRunInputs } from './manual-run.ts'
@@ -84,18 +84,17 @@ export function doesRevertHelp(outcome: DeployOutcome | null): boolean {
 /** A paragraph on what happens to later commits, and a list of the steps that can work. */
 export function nextStepsMarkdown(result: DeploymentExitInfo, context: RecoveryContext): string {
   const { outcome, commit } = result
-  const failures = outcome?.refusals ?? (outcome?.failure == null ? [] : [outcome.failure])
-  const steps = [
-    ...listManualRunSteps(result, failures, context),
-    ...listFixSteps(result, failures, context),
-    ...(commit !== null && doesRevertHelp(outcome)
-      ? revertCommitInstructionsMarkdown(commit, context.revert, context.repository)
-      : []),
-    ...listRetrySteps(result, failures),
-    ...listWorkstationSteps(failures),
-  ]
+  const failures = listFailures(outcome)
+  const steps = [...listManualRunSteps(result, context), ...listFixSteps(result, context)]
+  if (commit !== null && doesRevertHelp(outcome))
+    steps.push(...revertCommitInstructionsMarkdown(commit, context.revert, context.repository))
+  steps.push(...listRetrySteps(result, failures), ...listWorkstationSteps(failures))
   const all = failures.length > 1 ? ' Every refusal must be resolved.' : ''
   return [`**What now?** ${describeLaterCommits(result)}${all}`, '', ...steps.map((step) => `- ${step}`)].join('\n')
+}
+
+function listFailures(outcome: DeployOutcome | null): readonly Failure[] {
+  return outcome?.refusals ?? (outcome?.failure == null ? [] : [outcome.failure])
 }
 
 function describeLaterCommits({ outcome, exit }: DeploymentExitInfo): string {
@@ -106,11 +105,9 @@ function describeLaterCommits({ outcome, exit }: DeploymentExitInfo): string {
   return 'Later commits are not held, but they fail in the same way as long as the cause remains.'
 }
 
-function listManualRunSteps(
-  { outcome, commit, head }: DeploymentExitInfo,
-  failures: readonly Failure[],
-  { inputs: before = {}, isWorkflowOutdated = false }: RecoveryContext,
-): readonly string[] {
+function listManualRunSteps({ outcome, commit, head }: DeploymentExitInfo, context: RecoveryContext): string[] {
+  const { inputs: before = {}, isWorkflowOutdated = false } = context
+  const failures = listFailures(outcome)
   if (outcome === null || commit === null || outcome.exit === 2) return []
   const short = commit.slice(0, 7)
   const answer = mergeManualRunInputs(failures.map((failure) => findAnsweringInputs(failure, outcome, short)))
@@ -119,43 +116,35 @@ function listManualRunSteps(
   // Without `at`, a manual run deploys the head of main.
   const isHead = before.at === undefined && (head ?? commit) === commit
   const inputs = mergeManualRunInputs([before, isHead ? {} : { at: short }, answer])
-  const effects = [
-    ...(failures.some(({ code }) => code === 'deployment-held') ? ['tries the failed step again'] : []),
-    ...(failures.some(({ code }) => code === 'hosts-ahead') ? ['undoes what only the hosts have'] : []),
-    ...names.flatMap((name) => inputEffects[name] ?? []),
-  ]
-  const backup =
-    (answer.adopt ?? answer.override) === undefined
-      ? ''
-      : `, and saves the old content on the host in ${markdownCodeSpan('/var/lib/quorate/adopted/')}`
-  const effect = `; that ${effects.join(' and ')}${backup}`
+  const effects: string[] = []
+  if (failures.some(({ code }) => code === 'deployment-held')) effects.push('tries the failed step again')
+  if (failures.some(({ code }) => code === 'hosts-ahead')) effects.push('undoes what only the hosts have')
+  effects.push(...names.flatMap((name) => inputEffects[name] ?? []))
+  let effect = `; that ${effects.join(' and ')}`
+  if ((answer.adopt ?? answer.override) !== undefined)
+    effect += `, and saves the old content on the host in ${codeSpan('/var/lib/quorate/adopted/')}`
   if (!isWorkflowOutdated || names.every((name) => name === 'at'))
     return [`Continue: ${manualRunMarkdown(inputs)}${effect}`]
   const options = Object.entries(inputs).map(([name, value]) => (name === 'adopt' ? '--adopt' : `--${name} ${value}`))
   return [
-    `Continue: on a workstation, pull main and add ${truncatedMarkdownCodeSpan(options.join(' '), 3000)} to ${markdownCodeSpan('npx --no-install quorate deploy --apply')}${effect}`,
-    `Upgrade: after ${markdownCodeSpan('npx --no-install quorate upgrade')}, a manual run of the workflow "deploy" takes these options as inputs`,
+    `Continue: on a workstation, pull main and add ${truncatedSpan(options.join(' '), 3000)} to ${codeSpan('npx --no-install quorate deploy --apply')}${effect}`,
+    `Upgrade: after ${codeSpan('npx --no-install quorate upgrade')}, a manual run of the workflow "deploy" takes these options as inputs`,
   ]
 }
 
-function listFixSteps(
-  { outcome, exit }: DeploymentExitInfo,
-  failures: readonly Failure[],
-  { inputs = {} }: RecoveryContext,
-): readonly string[] {
+function listFixSteps({ outcome, exit }: DeploymentExitInfo, { inputs = {} }: RecoveryContext): readonly string[] {
+  const failures = listFailures(outcome)
   if (outcome === null) return exit === '1' || exit === '2' ? ['Fix: correct the error that the log shows'] : []
   if (failures.some(({ code }) => code === 'nothing-to-override') && inputs.override !== undefined)
-    return [`Fix: run the workflow "deploy" manually again, without these files in ${markdownCodeSpan('override')}`]
+    return [`Fix: run the workflow "deploy" manually again, without these files in ${codeSpan('override')}`]
   const files = outcome.failedFiles?.join(', ')
   const general =
     files === undefined
       ? 'if the cause is in the lab, merge a commit that corrects or reverts it'
-      : `merge a commit that corrects the failed step (${truncatedMarkdownCodeSpan(files, 300)})`
+      : `merge a commit that corrects the failed step (${truncatedSpan(files, 300)})`
   const fixes = failures.flatMap(({ code }) => (causedElsewhere.has(code) ? [] : [replacedAdvice[code] ?? general]))
   if (failures.some(({ next }) => next.includes('--identity')))
-    fixes.unshift(
-      `the workflow logs in with the secret ${markdownCodeSpan('SSH_KEY')}, which must be a private key that the hosts accept`,
-    )
+    fixes.unshift('the workflow logs in with the secret `SSH_KEY`, which must be a private key that the hosts accept')
   return unique(fixes).map((fix) => `Fix: ${fix}`)
 }
 
@@ -176,7 +165,7 @@ function listWorkstationSteps(failures: readonly Failure[]): readonly string[] {
     // Only the replaced advice would have offered --only.
     (failure.next.match(workstationPattern) ?? []).filter((name) => name !== '--only' || !isAdviceReplaced(failure)),
   )
-  const names = unique(all).map((name) => markdownCodeSpan(name))
+  const names = unique(all).map((name) => codeSpan(name))
   if (names.length === 0) return []
   return [`Workstation: the workflow cannot use ${names.join(' or ')}, so that needs a clone with your keys`]
 }

@@ -1,8 +1,8 @@
 /**
  * Maintains one comment per lab on a pull request or issue. It is found by its marker and author, and updated in place.
  */
-import type { GitHubClient } from './github-api.ts'
-import { getNestedProperty } from './pull-request.ts'
+import { asMap } from '../../../../renderers/shared/collections.ts'
+import { getNested, type GitHubClient } from './github-api.ts'
 
 /** What was done with the comment, and its URL. */
 export interface PostedGitHubComment {
@@ -27,7 +27,7 @@ interface Comment {
  * github-actions[bot].
  */
 export async function fetchGitHubTokenUsername(github: GitHubClient): Promise<string> {
-  const login = getNestedProperty(await github.get('/user', 403), 'login')
+  const login = getNested(await github.get('/user', 403), 'login')
   return typeof login === 'string' ? login : 'github-actions[bot]'
 }
 
@@ -77,12 +77,8 @@ export async function createGitHubComment(
 }
 
 function parseComment(item: unknown): Comment | null {
-  const [id, body, author, url] = [
-    getNestedProperty(item, 'id'),
-    getNestedProperty(item, 'body'),
-    getNestedProperty(item, 'user', 'login'),
-    getNestedProperty(item, 'html_url'),
-  ]
+  const { id, body, html_url: url } = asMap(item)
+  const author = getNested(item, 'user', 'login')
   if (!Number.isSafeInteger(id) || typeof body !== 'string' || typeof author !== 'string') return null
   // GitHub may return CRLF line endings, as a browser submits them.
   const text = body.replaceAll('\r\n', '\n')

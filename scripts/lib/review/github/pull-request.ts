@@ -2,8 +2,9 @@
  * Determines the pull request that a workflow run belongs to. After a fork's run, GitHub is queried by commit, because
  * the fork's output is untrusted.
  */
+import { readFile } from 'node:fs/promises'
 import { failed } from '../../failure.ts'
-import type { GitHubClient } from './github-api.ts'
+import { getNested, type GitHubClient } from './github-api.ts'
 import { manualRunInputNames, type ManualRunInputs } from './manual-run.ts'
 
 export interface PullRequest {
@@ -44,51 +45,66 @@ export interface PullRequestRun {
   readonly url: string
 }
 
+/** `path` is the value of GITHUB_EVENT_PATH. Outside a workflow, the event is empty. */
+export async function readGitHubWorkflowEvent(path: string | undefined): Promise<GitHubWorkflowEvent> {
+  if (path === undefined || path === '') return parseGitHubWorkflowEvent(null)
+  try {
+    return parseGitHubWorkflowEvent(JSON.parse(await readFile(path, 'utf8')))
+  } catch (error) {
+    throw failed('file-unreadable', path, {
+      what: `the workflow's event file cannot be read: ${error instanceof Error ? error.message : ''}`,
+      now: 'nothing was sent',
+      next: 'run this command in a workflow, or unset GITHUB_EVENT_PATH and add --repository and --pull-request',
+      cause: error,
+    })
+  }
+}
+
 /** Parses a `pull_request`, `workflow_run`, `merge_group` or `push` event. For any other event, only the repository is set. */
 export function parseGitHubWorkflowEvent(document: unknown): GitHubWorkflowEvent {
-  const number = getNestedProperty(document, 'pull_request', 'number')
-  const head = asCommitHash(getNestedProperty(document, 'pull_request', 'head', 'sha'))
   return {
-    repository: nonEmptyString(getNestedProperty(document, 'repository', 'full_name')),
-    pullRequest: Number.isSafeInteger(number) && head !== null ? { number: number as number, head } : null,
-    triggeringRun: parsePullRequestRun(getNestedProperty(document, 'workflow_run')),
-    isMergeGroup: getNestedProperty(document, 'merge_group') !== undefined,
+    repository: nonEmptyString(getNested(document, 'repository', 'full_name')),
+    pullRequest: parsePullRequest(getNested(document, 'pull_request')),
+    triggeringRun: parsePullRequestRun(getNested(document, 'workflow_run')),
+    isMergeGroup: getNested(document, 'merge_group') !== undefined,
     queuedCommits: parseQueuedCommits(document),
-    ...(getNestedProperty(document, 'inputs') != null && { inputs: parseInputs(document) }),
+    ...(getNested(document, 'inputs') != null && { inputs: parseInputs(document) }),
   }
 }
 
 function parseInputs(event: unknown): ManualRunInputs {
-  return Object.fromEntries(
-    manualRunInputNames.flatMap((name) => {
-      const value = nonEmptyString(getNestedProperty(event, 'inputs', name))
-      return value === null ? [] : [[name, value] as const]
-    }),
-  )
+  const entries = manualRunInputNames.map((name) => [name, nonEmptyString(getNested(event, 'inputs', name))] as const)
+  return Object.fromEntries(entries.filter(([, value]) => value !== null))
+}
+
+function parsePullRequest(item: unknown): PullRequest | null {
+  const number = getNested(item, 'number')
+  const head = asCommitHash(getNested(item, 'head', 'sha'))
+  return Number.isSafeInteger(number) && head !== null ? { number: number as number, head } : null
 }
 
 /** Each commit costs a request, and a workflow may send 1,000 an hour. */
 const maxQueuedCommits = 100
 
 function parseQueuedCommits(push: unknown): readonly string[] {
-  const commits = getNestedProperty(push, 'commits')
-  if (getNestedProperty(push, 'sender', 'login') !== 'github-merge-queue[bot]' || !Array.isArray(commits)) return []
-  return commits.slice(-maxQueuedCommits).flatMap((commit) => asCommitHash(getNestedProperty(commit, 'id')) ?? [])
+  const commits = getNested(push, 'commits')
+  if (getNested(push, 'sender', 'login') !== 'github-merge-queue[bot]' || !Array.isArray(commits)) return []
+  return commits.slice(-maxQueuedCommits).flatMap((commit) => asCommitHash(getNested(commit, 'id')) ?? [])
 }
 
 /** Returns null for a run that was not started by a pull request. */
 export function parsePullRequestRun(run: unknown): PullRequestRun | null {
-  const head = asCommitHash(getNestedProperty(run, 'head_sha'))
-  const branch = nonEmptyString(getNestedProperty(run, 'head_branch'))
-  const headRepository = nonEmptyString(getNestedProperty(run, 'head_repository', 'full_name'))
-  const url = nonEmptyString(getNestedProperty(run, 'html_url'))
-  if (getNestedProperty(run, 'event') !== 'pull_request') return null
+  const head = asCommitHash(getNested(run, 'head_sha'))
+  const branch = nonEmptyString(getNested(run, 'head_branch'))
+  const headRepository = nonEmptyString(getNested(run, 'head_repository', 'full_name'))
+  const url = nonEmptyString(getNested(run, 'html_url'))
+  if (getNested(run, 'event') !== 'pull_request') return null
   if (head === null || branch === null || headRepository === null || url === null) return null
   return {
-    id: Number(getNestedProperty(run, 'id') ?? 0),
-    attempt: Number(getNestedProperty(run, 'run_attempt') ?? 1),
-    workflow: nonEmptyString(getNestedProperty(run, 'name')),
-    conclusion: nonEmptyString(getNestedProperty(run, 'conclusion')),
+    id: Number(getNested(run, 'id') ?? 0),
+    attempt: Number(getNested(run, 'run_attempt') ?? 1),
+    workflow: nonEmptyString(getNested(run, 'name')),
+    conclusion: nonEmptyString(getNested(run, 'conclusion')),
     head,
     branch,
     headRepository,
@@ -105,11 +121,8 @@ export async function listPullRequestsOfBranch(
   const owner = run.headRepository.split('/')[0] ?? ''
   const headFilter = encodeURIComponent(`${owner}:${run.branch}`)
   const all = await github.list(`/repos/${repository}/pulls?state=open&per_page=100&head=${headFilter}`)
-  return all.flatMap((item) => {
-    const [number, head] = [getNestedProperty(item, 'number'), asCommitHash(getNestedProperty(item, 'head', 'sha'))]
-    const isFromBranch = getNestedProperty(item, 'head', 'repo', 'full_name') === run.headRepository
-    return isFromBranch && Number.isSafeInteger(number) && head !== null ? [{ number: number as number, head }] : []
-  })
+  const fromBranch = all.filter((item) => getNested(item, 'head', 'repo', 'full_name') === run.headRepository)
+  return fromBranch.flatMap((item) => parsePullRequest(item) ?? [])
 }
 
 /**
@@ -133,7 +146,7 @@ export async function findPullRequestForWorkflowRun(
 
 /** Throws a FailureError if the pull request does not exist. */
 export async function fetchPullRequest(number: number, repository: string, github: GitHubClient): Promise<PullRequest> {
-  const head = asCommitHash(getNestedProperty(await github.get(`/repos/${repository}/pulls/${number}`), 'head', 'sha'))
+  const head = asCommitHash(getNested(await github.get(`/repos/${repository}/pulls/${number}`), 'head', 'sha'))
   if (head !== null) return { number, head }
   const what = `GitHub did not return the latest commit of pull request ${number}`
   throw failed('github-malformed-reply', repository, { what, now: 'nothing was sent', next: 'run the command again' })
@@ -149,14 +162,10 @@ export async function findMergedPullRequest(
   github: GitHubClient,
 ): Promise<number | null> {
   const all = await github.list(`/repos/${repository}/commits/${commit}/pulls?per_page=100`)
-  const merged = all.flatMap((item) => {
-    const number = getNestedProperty(item, 'number')
-    const isMerged = typeof getNestedProperty(item, 'merged_at') === 'string' && Number.isSafeInteger(number)
-    return isMerged
-      ? [{ number: number as number, isThis: getNestedProperty(item, 'merge_commit_sha') === commit }]
-      : []
-  })
-  return (merged.find(({ isThis }) => isThis) ?? merged[0])?.number ?? null
+  const isMerged = (item: unknown) => typeof getNested(item, 'merged_at') === 'string'
+  const merged = all.filter((item) => isMerged(item) && Number.isSafeInteger(getNested(item, 'number')))
+  const best = merged.find((item) => getNested(item, 'merge_commit_sha') === commit) ?? merged[0]
+  return best === undefined ? null : (getNested(best, 'number') as number)
 }
 
 /** GitHub lists at most this many files of a pull request. */
@@ -172,21 +181,8 @@ export async function listPullRequestChangedPaths(
   github: GitHubClient,
 ): Promise<{ readonly paths: readonly string[]; readonly isComplete: boolean }> {
   const files = await github.list(`/repos/${repository}/pulls/${number}/files?per_page=100`)
-  const names = files.flatMap((file) => [
-    nonEmptyString(getNestedProperty(file, 'filename')),
-    nonEmptyString(getNestedProperty(file, 'previous_filename')),
-  ])
-  return { paths: names.filter((name) => name !== null), isComplete: files.length < maxListedFiles }
-}
-
-/** Returns undefined if a key is missing or an intermediate value is not an object. */
-export function getNestedProperty(value: unknown, ...keys: readonly string[]): unknown {
-  let current = value
-  for (const key of keys) {
-    if (typeof current !== 'object' || current === null || !Object.hasOwn(current, key)) return undefined
-    current = (current as Readonly<Record<string, unknown>>)[key]
-  }
-  return current
+  const names = files.flatMap((file) => [getNested(file, 'filename'), getNested(file, 'previous_filename')])
+  return { paths: names.flatMap((name) => nonEmptyString(name) ?? []), isComplete: files.length < maxListedFiles }
 }
 
 function nonEmptyString(value: unknown): string | null {

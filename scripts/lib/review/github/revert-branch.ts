@@ -1,5 +1,5 @@
 /** The branch that reverts a commit whose deployment failed. .github/actions/deployed.sh creates it. */
-import { markdownCodeSpan } from '../markdown/markdown.ts'
+import { codeSpan } from '../markdown/markdown.ts'
 
 /**
  * conflicts: the branch exists but does not merge cleanly. refused: GitHub rejected the push. none: there is nothing to
@@ -17,28 +17,18 @@ export function revertCommitInstructionsMarkdown(
   revert: RevertBranchState | null,
   repository: string | null,
 ): readonly string[] {
+  if (revert === null || revert === 'none') return []
   const branch = `quorate/revert-${commit.slice(0, 12)}`
   const name =
-    repository === null
-      ? markdownCodeSpan(branch)
-      : `[${markdownCodeSpan(branch)}](${repository}/compare/${branch}?expand=1)`
-  switch (revert) {
-    case 'made':
-      return [
-        `Revert: open a pull request from ${name} and merge it; that branch restores the last commit that is recorded as deployed`,
-      ]
-    case 'conflicts':
-      return [
-        `Revert: ${name} restores the last commit that is recorded as deployed, but conflicts with later merges; resolve the conflicts and merge it`,
-      ]
-    case 'refused':
-      return [
-        `Revert: quorate could not push a revert branch; create one with ${markdownCodeSpan(createRevertBranchCommand(commit))}, then push and merge it`,
-      ]
-    case 'none':
-    case null:
-      return []
+    repository === null ? codeSpan(branch) : `[${codeSpan(branch)}](${repository}/compare/${branch}?expand=1)`
+  const restores = 'restores the last commit that is recorded as deployed'
+  const command = codeSpan(createRevertBranchCommand(commit))
+  const instructions = {
+    made: `open a pull request from ${name} and merge it; that branch ${restores}`,
+    conflicts: `${name} ${restores}, but conflicts with later merges; resolve the conflicts and merge it`,
+    refused: `quorate could not push a revert branch; create one with ${command}, then push and merge it`,
   }
+  return [`Revert: ${instructions[revert]}`]
 }
 
 /** "git revert" is not enough, because it refuses a merge commit and undoes only the last of several commits. */

@@ -4,15 +4,8 @@
  */
 import { failed } from '../../failure.ts'
 import { rehearsalJobStates, type RehearsalJob } from '../review-data.ts'
-import type { GitHubClient } from './github-api.ts'
-import {
-  asCommitHash,
-  getNestedProperty,
-  listPullRequestsOfBranch,
-  parsePullRequestRun,
-  type PullRequestRun,
-} from './pull-request.ts'
-import { isSafeLinkUrl } from './url-validation.ts'
+import { getNested, isSafeLinkUrl, parseJsonOrText, type GitHubClient } from './github-api.ts'
+import { asCommitHash, listPullRequestsOfBranch, parsePullRequestRun, type PullRequestRun } from './pull-request.ts'
 
 /** What the comment needs to know about the runs whose artifacts it reads. */
 export interface ReviewRuns {
@@ -40,12 +33,11 @@ export async function findReviewRuns(
   const head = (await listPullRequestsOfBranch(trigger, repository, github))[0]?.head
   if (head === undefined) return null
   const reply = await github.get(`/repos/${repository}/actions/runs?event=pull_request&head_sha=${head}&per_page=100`)
-  const listed = [getNestedProperty(reply, 'workflow_runs')].flat().flatMap((run) => parsePullRequestRun(run) ?? [])
+  const listed = [getNested(reply, 'workflow_runs')].flat().flatMap((run) => parsePullRequestRun(run) ?? [])
   // The event comes first, because the list may not show yet that its run has ended.
   const newestFirst = [trigger, ...listed]
-    .filter(
-      (run) => run.head === head && run.branch === trigger.branch && run.headRepository === trigger.headRepository,
-    )
+    .filter((run) => run.head === head)
+    .filter((run) => run.branch === trigger.branch && run.headRepository === trigger.headRepository)
     .toSorted((a, b) => b.id - a.id || b.attempt - a.attempt)
   const rehearsal = newestFirst.find(({ workflow }) => workflow === 'rehearsal')
   const review = newestFirst.find(
@@ -74,12 +66,12 @@ function classifyRehearsal(run: PullRequestRun | undefined, isOff: boolean): Reh
 
 /** Parses the value of --runs. Throws a FailureError (exit 2) if it is invalid. */
 export function parseReviewRuns(text: string): ReviewRuns {
-  const json = parseJsonOrNull(text)
-  const head = asCommitHash(getNestedProperty(json, 'head'))
-  const url = asLinkUrl(getNestedProperty(json, 'url'))
-  const state = rehearsalJobStates.find((each) => each === getNestedProperty(json, 'rehearsalJob', 'state'))
+  const json = parseJsonOrText(text)
+  const head = asCommitHash(getNested(json, 'head'))
+  const url = asLinkUrl(getNested(json, 'url'))
+  const state = rehearsalJobStates.find((each) => each === getNested(json, 'rehearsalJob', 'state'))
   if (head !== null && url !== null && state !== undefined)
-    return { head, url, rehearsalJob: { state, url: asLinkUrl(getNestedProperty(json, 'rehearsalJob', 'url')) } }
+    return { head, url, rehearsalJob: { state, url: asLinkUrl(getNested(json, 'rehearsalJob', 'url')) } }
   const what = '--runs does not name a commit, the https URL of its review and the state of its rehearsal'
   const next = 'pass the step output "runs" of "quorate comment --find-runs", or omit --runs'
   throw failed('usage', 'comment', { what, now: 'nothing was sent', next, exit: 2 })
@@ -87,12 +79,4 @@ export function parseReviewRuns(text: string): ReviewRuns {
 
 function asLinkUrl(value: unknown): string | null {
   return typeof value === 'string' && isSafeLinkUrl(value) ? value : null
-}
-
-function parseJsonOrNull(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return null
-  }
 }

@@ -1,97 +1,98 @@
-/**
- * Maintains one open issue per lab and topic. It is found by its marker and author, updated in place, and closed when
- * resolved.
- */
-import { findCommentIndexByMarker, type GitHubCommentMarkerTopic } from './comment-marker.ts'
-import type { GitHubClient } from './github-api.ts'
-import { createGitHubComment } from './post-comment.ts'
-import { getNestedProperty } from './pull-request.ts'
+/** Maintains one open issue per lab and topic, which is updated in place, and closed when resolved. */
+import { asMap } from '../../../../renderers/shared/collections.ts'
+import { joinBlocks } from '../markdown/markdown.ts'
+import { getNested, type GitHubClient } from './github-api.ts'
+import { buildMarker, findCommentIndexByMarker, type MarkerTopic } from './comment-marker.ts'
+import { createGitHubComment, createOrUpdateGitHubComment } from './post-comment.ts'
 
-/** Identifies the issue to look for. */
-export interface TrackingIssueQuery {
+/** The repository to report to, and the account that reports. */
+export interface GitHubReportTarget {
+  readonly github: GitHubClient
   /** "owner/name". */
   readonly repository: string
+  /** The token's login, used to find its earlier issues and comments. */
   readonly author: string
-  readonly lab: string | null
-  readonly topic: GitHubCommentMarkerTopic
 }
 
-export interface GitHubIssue {
+interface IssueReport {
+  readonly lab: string | null
+  readonly topic: MarkerTopic
+  /**
+   * - unresolved: opens or updates the issue
+   * - waiting: opens the issue or comments on it, so that the original failure stays at the top
+   * - unknown: updates the issue if it is open
+   * - resolved: closes the issue if it is open
+   */
+  readonly state: 'unresolved' | 'waiting' | 'unknown' | 'resolved'
+  readonly title: string
+  readonly summary: string
+  readonly closingComment: string
+}
+
+/** Returns a line that says what was done, or null if no issue was open and none is needed. */
+export async function updateTrackingIssue(target: GitHubReportTarget, report: IssueReport): Promise<string | null> {
+  const { github, repository } = target
+  const { lab, topic, state, title, summary } = report
+  const issue = await findOpenIssue(target, report)
+  const body = `${buildMarker(lab, issue?.body ?? null, topic)}\n${summary}`
+  if (issue === undefined) {
+    if (state === 'resolved' || state === 'unknown') return null
+    const isCreated = (item: unknown) => parseIssue(item)?.body.trimEnd() === body.trimEnd()
+    const findCreated = async () => (await listOpenIssues(target)).find(isCreated)
+    const created = await github.create(`/repos/${repository}/issues`, { title, body }, findCreated)
+    return `issue ${parseIssue(created)?.number ?? 0} was opened`
+  }
+  const { number } = issue
+  const path = `/repos/${repository}/issues/${number}`
+  if (state === 'resolved') {
+    // In this order, a second run never repeats the comment.
+    await github.send('PATCH', path, { state: 'closed', state_reason: 'completed' })
+    await createGitHubComment(github, `${path}/comments`, report.closingComment)
+    return `issue ${number} was closed`
+  }
+  if (state === 'waiting') {
+    const find = (bodies: readonly string[]) => findCommentIndexByMarker(bodies, lab, 'waiting')
+    const buildBody = (before: string | null) => `${buildMarker(lab, before, 'waiting')}\n${summary}`
+    const { action } = await createOrUpdateGitHubComment(github, { ...target, number, find }, buildBody)
+    return `the comment about blocked commits on issue ${number} was ${action}`
+  }
+  if (issue.title === title && issue.body.trimEnd() === body.trimEnd()) return `issue ${number} was unchanged`
+  await github.send('PATCH', path, { title, body })
+  return `issue ${number} was updated`
+}
+
+interface Issue {
   readonly number: number
   readonly title: string
   readonly body: string
-  readonly url: string | null
 }
 
-/** Returns null if none is open. Issues by other authors are ignored, even if they have the marker. */
-export async function findOpenTrackingIssue(
-  github: GitHubClient,
-  target: TrackingIssueQuery,
-): Promise<GitHubIssue | null> {
-  const { repository, author, lab, topic } = target
-  const all = await listOpenIssues(github, repository)
-  const authored = all.filter(
-    (item) =>
-      getNestedProperty(item, 'user', 'login') === author && getNestedProperty(item, 'pull_request') === undefined,
-  )
-  const issues = authored.flatMap((item) => parseIssue(item) ?? [])
-  return (
-    issues[
-      findCommentIndexByMarker(
-        issues.map(({ body }) => body),
-        lab,
-        topic,
-      )
-    ] ?? null
-  )
+/** Issues by other authors are ignored, even if they have the marker. */
+async function findOpenIssue(target: GitHubReportTarget, { lab, topic }: IssueReport): Promise<Issue | undefined> {
+  const isOwnIssue = (item: unknown) =>
+    getNested(item, 'user', 'login') === target.author && getNested(item, 'pull_request') === undefined
+  const issues = (await listOpenIssues(target)).filter(isOwnIssue).flatMap((item) => parseIssue(item) ?? [])
+  const bodies = issues.map(({ body }) => body)
+  return issues[findCommentIndexByMarker(bodies, lab, topic)]
 }
 
-/** `before` is the result of findOpenTrackingIssue. */
-export async function createOrUpdateTrackingIssue(
-  github: GitHubClient,
-  repository: string,
-  before: GitHubIssue | null,
-  desired: Pick<GitHubIssue, 'title' | 'body'>,
-): Promise<GitHubIssue & { readonly action: 'opened' | 'updated' | 'unchanged' }> {
-  if (before === null) {
-    const findCreated = async () =>
-      (await listOpenIssues(github, repository)).find(
-        (item) => parseIssue(item)?.body.trimEnd() === desired.body.trimEnd(),
-      )
-    const created = parseIssue(await github.create(`/repos/${repository}/issues`, { ...desired }, findCreated))
-    return { number: 0, url: null, ...created, ...desired, action: 'opened' }
-  }
-  const isSame = before.title === desired.title && before.body.trimEnd() === desired.body.trimEnd()
-  if (isSame) return { ...before, action: 'unchanged' }
-  await github.send('PATCH', `/repos/${repository}/issues/${before.number}`, { ...desired })
-  return { ...before, ...desired, action: 'updated' }
-}
-
-/** Closes the issue, then posts a final comment. In this order, a second run never repeats the comment. */
-export async function closeIssue(
-  github: GitHubClient,
-  repository: string,
-  issue: GitHubIssue,
-  comment: string,
-): Promise<void> {
-  const address = `/repos/${repository}/issues/${issue.number}`
-  await github.send('PATCH', address, { state: 'closed', state_reason: 'completed' })
-  await createGitHubComment(github, `${address}/comments`, comment)
-}
-
-async function listOpenIssues(github: GitHubClient, repository: string): Promise<readonly unknown[]> {
+async function listOpenIssues({ github, repository }: GitHubReportTarget): Promise<readonly unknown[]> {
   return await github.list(`/repos/${repository}/issues?state=open&sort=created&direction=asc&per_page=100`)
 }
 
-function parseIssue(item: unknown): GitHubIssue | null {
-  const [number, title, url] = [
-    getNestedProperty(item, 'number'),
-    getNestedProperty(item, 'title'),
-    getNestedProperty(item, 'html_url'),
-  ]
-  const body = getNestedProperty(item, 'body') ?? ''
+function parseIssue(item: unknown): Issue | null {
+  const { number, title } = asMap(item)
+  const body = getNested(item, 'body') ?? ''
   if (!Number.isSafeInteger(number) || typeof title !== 'string' || typeof body !== 'string') return null
   // GitHub may return CRLF line endings, as a browser submits them.
-  const text = body.replaceAll('\r\n', '\n')
-  return { number: number as number, title, body: text, url: typeof url === 'string' ? url : null }
+  return { number: number as number, title, body: body.replaceAll('\r\n', '\n') }
+}
+
+/** Joins the blocks of a summary, and ends it with a link to the workflow run. `run` must be safe to link. */
+export function joinSummary(blocks: readonly string[], run: string | null): string {
+  return `${joinBlocks([...blocks, run === null ? '' : `See the [workflow run](${run}) for the log.`])}\n`
+}
+
+export function runArtifactHint(name: string, run: string | null): string {
+  return `in the artifact "${name}"${run === null ? '' : ` of the [workflow run](${run})`}`
 }

@@ -2,11 +2,36 @@
  * Formats changes for a pull request or job summary. File contents cannot escape their code block, mention a user or
  * become HTML.
  */
-import type { FileDiff } from '../../bundle/diff.ts'
-import { summarizeFileChangeCounts, summarizeFileDiff, describeOmittedDiff } from '../changes-summary.ts'
-import { markdownCodeSpan, markdownCodeBlock, formatTrustedTextAsMarkdown } from './markdown.ts'
-import { foldQuoratePrograms, type FoldedDiffs } from '../condense-diffs.ts'
+import { isRemovedFileLeftOnHost, isSecretChangeDiffNote, type FileDiff } from '../../bundle/diff.ts'
+import {
+  summarizeFileChangeCounts,
+  summarizeFileDiff,
+  describeOmittedDiff,
+  foldQuoratePrograms,
+  type FoldedDiffs,
+} from '../changes-summary.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
+import type { FileChangeRisk } from '../risk.ts'
+import { sumBy, groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { inflect } from '../../../../renderers/shared/words.ts'
+import { limitList } from '../lists.ts'
+import {
+  codeSpan,
+  markdownCodeBlock,
+  formatTrustedTextAsMarkdown,
+  formatThousands,
+  truncatedSpan,
+  joinBlocks,
+  collapsedSection,
+  escapeAndTruncate,
+} from './markdown.ts'
+import {
+  joinWithinLimit,
+  countWithinLimit,
+  maxTruncationNoteChars,
+  truncationNote,
+  truncatedLines,
+} from './size-limits.ts'
 
 /** Longer diffs are collapsed. */
 const maxUnfoldedLines = 40
@@ -14,19 +39,16 @@ const maxUnfoldedLines = 40
 /** GitHub-flavoured Markdown, ending with a newline. Shows each diff once under its hosts, or "no changes". */
 export function formatFileDiffsAsMarkdown(diffs: readonly FileDiff[]): string {
   const { shown, folded } = foldQuoratePrograms(diffs)
-  return `${[...shown.map(fileMarkdown), ...folded.map(foldedMarkdown), summarizeFileChangeCounts(diffs)].join('\n\n')}\n`
+  const files = shown.flatMap((diff) => [diffHeaderMarkdown(diff), diffHunksMarkdown(diff)])
+  return `${joinBlocks([...files, ...folded.map(foldedMarkdown), summarizeFileChangeCounts(diffs)])}\n`
 }
 
 function foldedMarkdown({ hosts, part, summary, paths }: FoldedDiffs): string {
-  return `${hostsMarkdown(hosts)} &nbsp; ${summary} (${markdownCodeSpan(part)}): ${paths.map(markdownCodeSpan).join(', ')}`
+  return `${hostsMarkdown(hosts)} &nbsp; ${summary} (${codeSpan(part)}): ${paths.map(codeSpan).join(', ')}`
 }
 
 function hostsMarkdown(hosts: readonly string[]): string {
-  return hosts.map((host) => `**${markdownCodeSpan(host)}**`).join(' · ')
-}
-
-function fileMarkdown(diff: FileDiff): string {
-  return [diffHeaderMarkdown(diff), diffHunksMarkdown(diff)].filter((block) => block !== '').join('\n\n')
+  return hosts.map((host) => `**${codeSpan(host)}**`).join(' · ')
 }
 
 /**
@@ -35,7 +57,7 @@ function fileMarkdown(diff: FileDiff): string {
  */
 export function diffHeaderMarkdown(diff: FileDiff, suffixes = { hosts: '', part: '' }): string {
   const hosts = `${hostsMarkdown(diff.hosts)}${suffixes.hosts}`
-  const head = `${hosts} &nbsp; ${markdownCodeSpan(diff.path)} ${summarizeFileDiff(diff)} (${markdownCodeSpan(diff.part)})${suffixes.part}`
+  const head = `${hosts} &nbsp; ${codeSpan(diff.path)} ${summarizeFileDiff(diff)} (${codeSpan(diff.part)})${suffixes.part}`
   return [head, ...diff.notes.map((note) => `⚠️ ${formatTrustedTextAsMarkdown(note, 400)}`)].join('\n\n')
 }
 
@@ -45,6 +67,137 @@ export function diffHunksMarkdown(diff: FileDiff): string {
   if (diff.hunks === '') return ''
   const lines = diff.hunks.split('\n').slice(0, -1).map(escapeInvisibleChars)
   const fenced = markdownCodeBlock('diff', lines)
-  if (lines.length <= maxUnfoldedLines) return fenced
-  return `<details><summary>${lines.length} lines</summary>\n\n${fenced}\n\n</details>`
+  return lines.length <= maxUnfoldedLines ? fenced : collapsedSection(`${lines.length} lines`, fenced)
+}
+
+/** Limit for one diff. The artifact has longer ones in full. */
+const maxDiffChars = 6000
+const maxLineChars = 300
+const maxHostNames = 24
+const maxNotes = 8
+
+type RiskLookup = (diff: FileDiff) => FileChangeRisk
+
+/**
+ * Shows new and changed files, riskiest first, in at most `maxChars` characters. A file whose diff does not fit is
+ * listed without it.
+ */
+export function changedFilesSection(
+  diffs: readonly FileDiff[],
+  lookUpRisk: RiskLookup,
+  maxChars: number,
+  artifactHint: string,
+): string {
+  const ordered = diffs
+    .filter(({ kind }) => kind !== 'removed')
+    .map((diff) => ({ diff, risk: lookUpRisk(diff) }))
+    .toSorted((a, b) => b.risk.weight - a.risk.weight)
+  const blocks: string[] = []
+  const omitted: FileDiff[] = []
+  let used = maxTruncationNoteChars
+  // Reserve the last fifth for file names, because knowing that a file changes matters more than one more diff.
+  const maxCharsWithDiffs = maxChars * 0.8
+  for (const { diff, risk } of ordered) {
+    const head = diffHeader(diff, risk)
+    const full = joinBlocks([head, truncatedDiff(diff, artifactHint)])
+    const fitted = used + full.length + 2 <= maxCharsWithDiffs ? full : `${head} (diff ${artifactHint})`
+    if (used + fitted.length + 2 > maxChars) omitted.push(diff)
+    else {
+      blocks.push(fitted)
+      used += fitted.length + 2
+    }
+  }
+  return [...blocks, ...(omitted.length === 0 ? [] : [omittedFilesNote(omitted, artifactHint)])].join('\n\n')
+}
+
+/** For example "… and 412 more files on 1,980 hosts: in the artifact". */
+function omittedFilesNote(diffs: readonly FileDiff[], artifactHint: string): string {
+  const files = sumBy(diffs, ({ hosts }) => hosts.length)
+  const hosts = new Set(diffs.flatMap((diff) => diff.hosts)).size
+  const where = ` on ${formatThousands(hosts)} ${inflect(hosts, 'host')}: ${artifactHint}`
+  return truncationNote(files, 'file', '').replace(/: $/, where)
+}
+
+function diffHeader(diff: FileDiff, risk: FileChangeRisk): string {
+  const reasons = risk.reasons.map((reason) => formatTrustedTextAsMarkdown(reason, 160))
+  const warning = reasons.length === 0 ? '' : ` ⚠️ ${limitList(reasons, 4).join(', ')}`
+  const notes = diff.notes.map((note) => escapeAndTruncate(note, maxLineChars))
+  const shown = {
+    ...diff,
+    hosts: diff.hosts.slice(0, maxHostNames).map((host) => escapeAndTruncate(host, 80)),
+    path: escapeAndTruncate(diff.path, maxLineChars),
+    part: escapeAndTruncate(diff.part, 80),
+    notes: limitList(notes, maxNotes, (more) => `${more} more notes`),
+  }
+  return diffHeaderMarkdown(shown, { hosts: moreHosts(diff.hosts), part: `${formatUnitActions(risk)}${warning}` })
+}
+
+function formatUnitActions({ unitActions }: FileChangeRisk): string {
+  const actions = unitActions.map((action) => truncatedSpan(action, 160))
+  return actions.length === 0 ? '' : ` → ${limitList(actions, 4).join(', ')}`
+}
+
+/** Shows the first lines of a long diff, and the number of omitted lines. */
+function truncatedDiff(diff: FileDiff, artifactHint: string): string {
+  if (diff.hunks === null) return diffHunksMarkdown(diff)
+  const rawLines = diff.hunks.split('\n').slice(0, -1)
+  const lines = rawLines.map((line) => escapeAndTruncate(line, maxLineChars))
+  const count = countWithinLimit(lines, maxDiffChars, 1)
+  const shown = diffHunksMarkdown({ ...diff, hunks: [...lines.slice(0, count), ''].join('\n') })
+  return count === lines.length ? shown : `${shown}\n\n${truncationNote(lines.length - count, 'line', artifactHint)}`
+}
+
+/** Lists removed files with their line counts and unit actions, in at most `maxChars` characters. */
+export function removedFilesSection(
+  diffs: readonly FileDiff[],
+  lookUpRisk: RiskLookup,
+  maxChars: number,
+  artifactHint: string,
+): string {
+  const list = (title: string, files: readonly FileDiff[], limit: number, describe: (diff: FileDiff) => string) => {
+    const head = `#### ${title}\n\n`
+    const lines = files.map((diff) => `- ${truncatedSpan(diff.path, maxLineChars)} ${describe(diff)}`)
+    const describeOmitted = (from: number) => omittedFilesNote(files.slice(from), artifactHint)
+    return lines.length === 0 ? '' : `${head}${joinWithinLimit(lines, limit - head.length, describeOmitted, '\n')}`
+  }
+  const left = diffs.filter((diff) => diff.kind === 'removed' && isRemovedFileLeftOnHost(diff))
+  const leftTitle = 'Files that remain on the host but are no longer managed'
+  const leftList = list(leftTitle, left, maxChars / 2, ({ hosts }) => `on ${formatHosts(hosts)}`)
+  const removed = diffs.filter((diff) => diff.kind === 'removed' && !isRemovedFileLeftOnHost(diff))
+  const describeRemoved = (diff: FileDiff) =>
+    `${summarizeFileDiff(diff)}, on ${formatHosts(diff.hosts)}${formatUnitActions(lookUpRisk(diff))}`
+  return joinBlocks([list('Files removed', removed, maxChars - leftList.length - 2, describeRemoved), leftList])
+}
+
+/** Lists the names of changed secrets, in at most `maxChars` characters. Empty if there are none. */
+export function changedSecretsSection(diffs: readonly FileDiff[], maxChars: number, artifactHint: string): string {
+  const changes = diffs.flatMap(({ notes, hosts }) =>
+    notes.filter(isSecretChangeDiffNote).map((note) => ({ note, hosts })),
+  )
+  const lines = [...groupByKey(changes, ({ note }) => note)].map(([note, same]) => {
+    const hosts = unique(same.flatMap((change) => change.hosts))
+    return `- ${formatTrustedTextAsMarkdown(note, maxLineChars)}, on ${formatHosts(hosts)}`
+  })
+  const head = '#### Secrets\n\n'
+  return lines.length === 0 ? '' : `${head}${truncatedLines(lines, maxChars - head.length, 'secret', artifactHint)}`
+}
+
+/** Lists the secrets that have no value, in at most `maxChars` characters. Empty if there are none. */
+export function unsetSecretsSection(ids: readonly string[], maxChars: number, artifactHint: string): string {
+  if (ids.length === 0) return ''
+  const help =
+    '\n\nA deployment is refused until each has a value. Run `npx --no-install quorate secrets set NAME`, and commit `secrets.yaml` to this branch. `secrets check` says which can be generated instead.'
+  const lines = ids.map((id) => `- ${truncatedSpan(id, maxLineChars)}`)
+  const head = '#### Missing secrets\n\n'
+  return `${head}${truncatedLines(lines, maxChars - help.length - head.length, 'secret', artifactHint)}${help}`
+}
+
+function formatHosts(hosts: readonly string[]): string {
+  const shown = hosts.slice(0, maxHostNames).map((host) => truncatedSpan(host, 80))
+  return `${shown.join(' · ')}${moreHosts(hosts)}`
+}
+
+function moreHosts(hosts: readonly string[]): string {
+  const more = hosts.length - maxHostNames
+  return more > 0 ? ` and ${formatThousands(more)} more ${inflect(more, 'host')}` : ''
 }

@@ -17,35 +17,25 @@ export function labAsciiDiagram(lab: Lab): readonly string[] {
     ...Object.values(lab.networks).filter((network) => isManagement(network) && listAttached(lab, network).length > 0),
     ...Object.values(lab.networks).filter((network) => !isManagement(network)),
   ]
-  const lines = nodes.length > maxColumns ? nodes.map((node) => nodeListLine(lab, node)) : nodeColumns(lab, nodes)
-  return [...lines, ...networks.flatMap((network) => networkLines(lab, network, nodes))].map((line) => line.trimEnd())
+  const lines = [...nodeLines(lab, nodes), ...networks.flatMap((network) => networkLines(lab, network, nodes))]
+  return lines.map((line) => line.trimEnd())
 }
 
-function nodeColumns(lab: Lab, nodes: readonly Host[]): string[] {
-  const cell = (text: string) => centreText(text, columnWidth)
-  return [
-    nodes.map((node) => cell(node.name)).join(''),
-    nodes.map((node) => cell(firstAddress(node, lab.management.network))).join(''),
-  ]
-}
-
-function nodeListLine(lab: Lab, node: Host): string {
-  return `  ${node.name.padEnd(16)}${firstAddress(node, lab.management.network)}`
+function nodeLines({ management }: Lab, nodes: readonly Host[]): string[] {
+  const address = (node: Host) => firstAddress(node, management.network)
+  if (nodes.length > maxColumns) return nodes.map((node) => `  ${node.name.padEnd(16)}${address(node)}`)
+  return [nodes.map(({ name }) => centreText(name)).join(''), nodes.map((node) => centreText(address(node))).join('')]
 }
 
 function networkLines(lab: Lab, network: Network, nodes: readonly Host[]): string[] {
-  const attachments = nodes.map((node) =>
-    centreText(node.addresses[network.name] === undefined ? ' ' : '│', columnWidth),
-  )
-  const width = Math.min(nodes.length, maxColumns) * columnWidth
-  const title = ` ${network.name} ${network.subnets.join(' ')}${network.carrier === 'physical' ? '' : `, over ${network.carrier}`} `
-  const rail = `══${title}`.padEnd(width - 1, '═')
+  const { name, subnets, carrier } = network
+  const attachments = nodes.map(({ addresses }) => centreText(addresses[name] === undefined ? ' ' : '│'))
+  const lines = nodes.length > maxColumns ? [] : [attachments.join('')]
+  const title = ` ══ ${name} ${subnets.join(' ')}${carrier === 'physical' ? '' : `, over ${carrier}`} `
+  lines.push(title.padEnd(Math.min(nodes.length, maxColumns) * columnWidth, '═'))
   const attached = listAttached(lab, network)
-  return [
-    ...(nodes.length > maxColumns ? [] : [attachments.join('')]),
-    ` ${rail}`,
-    ...(attached.length > 0 ? [`     └─ ${attached.join(' · ')}`] : []),
-  ]
+  if (attached.length > 0) lines.push(`     └─ ${attached.join(' · ')}`)
+  return lines
 }
 
 function listAttached(lab: Lab, network: Network): readonly string[] {
@@ -64,7 +54,7 @@ function firstAddress(host: Host, network: string): string {
   return attachment === undefined ? '–' : (attachment.addresses[0]?.ip ?? 'by DHCP')
 }
 
-function centreText(text: string, width: number): string {
-  const left = Math.max(0, Math.floor((width - text.length) / 2))
-  return `${' '.repeat(left)}${text}`.padEnd(width)
+function centreText(text: string): string {
+  const left = Math.max(0, Math.floor((columnWidth - text.length) / 2))
+  return `${' '.repeat(left)}${text}`.padEnd(columnWidth)
 }

@@ -6,7 +6,7 @@
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 /** The delimiter is longer than any run of backticks in the text. */
-export function markdownCodeSpan(text: string): string {
+export function codeSpan(text: string): string {
   const escaped = escapeInvisibleChars(text).replaceAll('|', '∣')
   // Two adjacent backticks would open a span instead of forming an empty one.
   if (escaped.trim() === '') return '` `'
@@ -17,8 +17,13 @@ export function markdownCodeSpan(text: string): string {
 }
 
 /** Truncates the text to `maxChars`, and says how many characters were omitted. */
-export function truncatedMarkdownCodeSpan(text: string, maxChars: number): string {
-  return markdownCodeSpan(truncateTextWithOmittedCount(escapeInvisibleChars(text), maxChars))
+export function truncatedSpan(text: string, maxChars: number): string {
+  return codeSpan(escapeAndTruncate(text, maxChars))
+}
+
+/** Escapes only invisible characters, so the result still needs a code span or a code block. */
+export function escapeAndTruncate(text: string, maxChars: number): string {
+  return truncateTextWithOmittedCount(escapeInvisibleChars(text), maxChars)
 }
 
 /**
@@ -26,19 +31,16 @@ export function truncatedMarkdownCodeSpan(text: string, maxChars: number): strin
  * and suggested YAML become code spans. Never use it for untrusted text, which would look like quorate's own words.
  */
 export function formatTrustedTextAsMarkdown(text: string, maxChars: number): string {
-  const truncated = truncateTextWithOmittedCount(escapeInvisibleChars(text), maxChars)
+  const truncated = escapeAndTruncate(text, maxChars)
   let spans = 0
   const formatted = truncated.replaceAll(phrasePattern, (phrase, offset: number) => {
-    const isPlain =
-      plainWordPattern.test(phrase) &&
-      !gitHubSyntaxPattern.test(phrase) &&
-      (offset > 0 || !blockStartPattern.test(phrase))
-    if (isPlain) return phrase
+    const startsBlock = offset === 0 && blockStartPattern.test(phrase)
+    if (plainWordPattern.test(phrase) && !gitHubSyntaxPattern.test(phrase) && !startsBlock) return phrase
     spans += 1
     const [, value = phrase, punctuation = ''] = /^(.*[^,.;])([,.;])$/.exec(phrase) ?? []
-    return `${markdownCodeSpan(value)}${punctuation}`
+    return `${codeSpan(value)}${punctuation}`
   })
-  return spans > maxSpans || markupPattern.test(truncated) ? markdownCodeSpan(truncated) : formatted
+  return spans > maxSpans || markupPattern.test(truncated) ? codeSpan(truncated) : formatted
 }
 
 /** With more, the text is no sentence. The limit also bounds its growth. */
@@ -58,7 +60,7 @@ export function markdownCodeBlock(language: string, lines: readonly string[]): s
   return [`${ticks}${language}`, ...lines, ticks].join('\n')
 }
 
-/** Cells must not contain "|". markdownCodeSpan() replaces it with a lookalike. */
+/** Cells must not contain "|". codeSpan() replaces it with a lookalike. */
 export function markdownTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
   return [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
 }
@@ -81,4 +83,19 @@ function longestBacktickRun(text: string): number {
   let longest = 0
   for (const [run] of text.matchAll(/`+/g)) longest = Math.max(longest, run.length)
   return longest
+}
+
+/** Returns an empty string if there is no content. */
+export function collapsedSection(title: string, content: string): string {
+  return content === '' ? '' : `<details><summary>${title}</summary>\n\n${content}\n\n</details>`
+}
+
+/** Leaves out the empty blocks. */
+export function joinBlocks(blocks: readonly string[]): string {
+  return blocks.filter((block) => block !== '').join('\n\n')
+}
+
+/** Returns an empty string if there is no content. */
+export function withHeading(heading: string, content: string): string {
+  return content === '' ? '' : `${heading}\n\n${content}`
 }

@@ -6,20 +6,15 @@ import type { HostDeployOutcome, DeployOutcome, OperationOutcome, RolloutStepOut
 import { formatManualFileEditDiff } from '../text/manual-edit-text.ts'
 import { describeFilesStillInEffect } from '../text/adopted-text.ts'
 import { describeOperationTiming, listNotableOperations } from '../text/operations-text.ts'
-import { describeHostPackageInstallState } from '../text/packages-text.ts'
+import { describeInstallState } from '../text/packages-text.ts'
 import { formatPasteableConfigSnippets } from '../text/snippets-text.ts'
 import { formatPendingChanges } from '../text/stopped-guests-text.ts'
 import { formatCommitList } from '../text/deployed-commit-text.ts'
 import type { Failure } from '../../failure.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
-import {
-  joinTextBlocksWithinLimit,
-  truncatedCodeBlock,
-  countTextBlocksWithinLimit,
-  maxTruncationNoteChars,
-  formatTruncationNote,
-} from './size-limits.ts'
-import { truncatedMarkdownCodeSpan, markdownTable } from './markdown.ts'
+import { formatLabelCounts } from '../lists.ts'
+import { truncatedCodeBlock, truncatedLines, truncatedTable } from './size-limits.ts'
+import { truncatedSpan, withHeading, collapsedSection } from './markdown.ts'
 
 /** The size limit of each section. Their sum stays below GitHub's limit for a comment. */
 const maxSectionChars = {
@@ -37,6 +32,8 @@ const maxSectionChars = {
   packages: 3000,
 }
 
+type FailureFilter = (failure: Failure) => boolean
+
 /**
  * Returns one block per section, such as the failure and its remedy, the hosts, the steps and the logs. `artifactHint`
  * says where omitted content is. `isAdviceReplaced` selects the failures for which the caller has better advice.
@@ -44,45 +41,35 @@ const maxSectionChars = {
 export function deployOutcomeMarkdownBlocks(
   outcome: DeployOutcome,
   artifactHint: string,
-  isAdviceReplaced: (failure: Failure) => boolean = () => false,
+  isAdviceReplaced: FailureFilter = () => false,
 ): readonly string[] {
-  const { held, logs = [], edits = [], packages = [], snippets = [] } = outcome
+  const { logs = [], edits = [], snippets = [], stoppedGuests = {} } = outcome
   const warnings = [...(outcome.warnings ?? []), ...describeFilesStillInEffect(outcome.left ?? [])]
-  const blocks = [
+  const commits = outcome.held?.carries ?? []
+  const pending = formatPendingChanges(stoppedGuests)
+  const pendingHead = Object.values(stoppedGuests).some(({ pendingRevocations }) => pendingRevocations.length > 0)
+    ? '⚠️ Changes are pending on stopped guests, and some of them revoke access:'
+    : 'Changes are pending on stopped guests:'
+  const commitsHead = `This would also deploy ${pluralize(commits.length, 'commit')}:`
+  const codeBlock = (section: keyof typeof maxSectionChars, text: string) =>
+    truncatedCodeBlock(text, maxSectionChars[section], artifactHint)
+  return [
     failureBlock(outcome, artifactHint, isAdviceReplaced),
     furtherRefusalsBlock(outcome, artifactHint, isAdviceReplaced),
-    warnings.length === 0
-      ? ''
-      : `Warnings:\n\n${truncatedCodeBlock('', warnings.join('\n'), maxSectionChars.warnings, artifactHint)}`,
-    snippets.length === 0
-      ? ''
-      : truncatedCodeBlock('', formatPasteableConfigSnippets(snippets).trim(), maxSectionChars.snippets, artifactHint),
-    held === undefined ? '' : carriedCommitsBlock(held.carries, artifactHint),
-    pendingChangesBlock(outcome, artifactHint),
+    warnings.length === 0 ? '' : `Warnings:\n\n${codeBlock('warnings', warnings.join('\n'))}`,
+    snippets.length === 0 ? '' : codeBlock('snippets', formatPasteableConfigSnippets(snippets).trim()),
+    commits.length === 0 ? '' : `${commitsHead}\n\n${codeBlock('carries', formatCommitList(commits))}`,
+    pending.length === 0 ? '' : `${pendingHead}\n\n${codeBlock('pending', pending.join('\n'))}`,
     hostsBlock(outcome, artifactHint),
     stepsBlock(outcome, artifactHint),
     operationsBlock(outcome, artifactHint),
-    packagesBlock(packages, artifactHint),
-    logs.length === 0
-      ? ''
-      : `Service logs:\n\n${truncatedCodeBlock('', logs.join('\n'), maxSectionChars.logs, artifactHint)}`,
-    edits.length === 0
-      ? ''
-      : truncatedCodeBlock(
-          '',
-          edits.map(formatManualFileEditDiff).join('').trimStart(),
-          maxSectionChars.edits,
-          artifactHint,
-        ),
-  ]
-  return blocks.filter((block) => block !== '')
+    packagesBlock(outcome, artifactHint),
+    logs.length === 0 ? '' : `Service logs:\n\n${codeBlock('logs', logs.join('\n'))}`,
+    edits.length === 0 ? '' : codeBlock('edits', edits.map(formatManualFileEditDiff).join('').trimStart()),
+  ].filter((block) => block !== '')
 }
 
-function failureBlock(
-  { failure }: DeployOutcome,
-  artifactHint: string,
-  isAdviceReplaced: (failure: Failure) => boolean,
-): string {
+function failureBlock({ failure }: DeployOutcome, artifactHint: string, isAdviceReplaced: FailureFilter): string {
   if (failure === null) return ''
   const { what, where, now, next } = failure
   // A list of files is often both the end of the cause and its location.
@@ -92,13 +79,8 @@ function failureBlock(
     now: omitCause(now, failure),
     ...(!isAdviceReplaced(failure) && { next }),
   }
-  const lines = Object.entries(fields).map(([name, text]) => `- **${name}** ${truncatedMarkdownCodeSpan(text, 1200)}`)
-  return joinTextBlocksWithinLimit(
-    lines,
-    maxSectionChars.failure,
-    (from) => formatTruncationNote(lines.length - from, 'line', artifactHint),
-    '\n',
-  )
+  const lines = Object.entries(fields).map(([name, text]) => `- **${name}** ${truncatedSpan(text, 1200)}`)
+  return truncatedLines(lines, maxSectionChars.failure, 'line', artifactHint)
 }
 
 /** The failure states its cause first, so the rest of the report only refers to it. */
@@ -106,18 +88,10 @@ function omitCause(text: string, failure: Failure | null): string {
   return failure === null || failure.what === '' ? text : text.replaceAll(failure.what, 'see "why" above')
 }
 
-function furtherRefusalsBlock(
-  { refusals = [] }: DeployOutcome,
-  artifactHint: string,
-  isAdviceReplaced: (failure: Failure) => boolean,
-): string {
-  const rows = refusals
-    .slice(1)
-    .map((refusal) => [
-      truncatedMarkdownCodeSpan(refusal.what, 600),
-      isAdviceReplaced(refusal) ? 'see below' : truncatedMarkdownCodeSpan(refusal.next, 600),
-    ])
-  return truncatedMarkdownTable(['also refused', 'next'], rows, maxSectionChars.refusals, 'refusal', artifactHint)
+function furtherRefusalsBlock(outcome: DeployOutcome, artifactHint: string, isAdviceReplaced: FailureFilter): string {
+  const advise = (refusal: Failure) => (isAdviceReplaced(refusal) ? 'see below' : truncatedSpan(refusal.next, 600))
+  const rows = (outcome.refusals ?? []).slice(1).map((refusal) => [truncatedSpan(refusal.what, 600), advise(refusal)])
+  return truncatedTable(['also refused', 'next'], rows, maxSectionChars.refusals, 'refusal', artifactHint)
 }
 
 const operationOutcomeLabels: Readonly<Record<OperationOutcome['outcome'], string>> = {
@@ -129,28 +103,12 @@ const operationOutcomeLabels: Readonly<Record<OperationOutcome['outcome'], strin
 
 function operationsBlock(outcome: DeployOutcome, artifactHint: string): string {
   const rows = listNotableOperations(outcome).map((operation) => [
-    truncatedMarkdownCodeSpan(`${operation.subject}: ${operation.title}`, 200),
+    truncatedSpan(`${operation.subject}: ${operation.title}`, 200),
     describeOperationTiming(operation),
     operationOutcomeLabels[operation.outcome],
   ])
   const head = ['operation', 'when', 'result']
-  return truncatedMarkdownTable(head, rows, maxSectionChars.operations, 'operation', artifactHint)
-}
-
-function carriedCommitsBlock(commits: NonNullable<DeployOutcome['held']>['carries'], artifactHint: string): string {
-  if (commits.length === 0) return ''
-  const head = `This would also deploy ${pluralize(commits.length, 'commit')}:`
-  return `${head}\n\n${truncatedCodeBlock('', formatCommitList(commits), maxSectionChars.carries, artifactHint)}`
-}
-
-function pendingChangesBlock({ stoppedGuests = {} }: DeployOutcome, artifactHint: string): string {
-  const lines = formatPendingChanges(stoppedGuests)
-  if (lines.length === 0) return ''
-  const hasRevocations = Object.values(stoppedGuests).some(({ pendingRevocations }) => pendingRevocations.length > 0)
-  const head = hasRevocations
-    ? '⚠️ Changes are pending on stopped guests, and some of them revoke access:'
-    : 'Changes are pending on stopped guests:'
-  return `${head}\n\n${truncatedCodeBlock('', lines.join('\n'), maxSectionChars.pending, artifactHint)}`
+  return truncatedTable(head, rows, maxSectionChars.operations, 'operation', artifactHint)
 }
 
 /** Display order. States that need an operator come first, so that they are never truncated. */
@@ -186,28 +144,22 @@ export function hostDeployOutcomeLabel(
 }
 
 function hostsBlock({ hosts, steps, failure }: DeployOutcome, artifactHint: string): string {
-  const entries = Object.entries(hosts).map(([name, host]) => ({
-    name,
-    host,
-    state: hostDeployOutcomeLabel(host, steps),
-  }))
-  const sorted = entries.toSorted((a, b) => hostStateLabels.indexOf(a.state) - hostStateLabels.indexOf(b.state))
-  const rows = sorted.map(({ name, host, state }) => [
-    truncatedMarkdownCodeSpan(name, 80),
-    state,
-    truncatedMarkdownCodeSpan(omitCause(host.detail, failure), 300),
-  ])
-  return truncatedMarkdownTable(['host', 'state', 'details'], rows, maxSectionChars.hosts, 'host', artifactHint)
+  const rows = Object.entries(hosts)
+    .map(([name, host]) => ({
+      name,
+      state: hostDeployOutcomeLabel(host, steps),
+      text: omitCause(host.detail, failure),
+    }))
+    .toSorted((a, b) => hostStateLabels.indexOf(a.state) - hostStateLabels.indexOf(b.state))
+    .map(({ name, state, text }) => [truncatedSpan(name, 80), state, truncatedSpan(text, 300)])
+  return truncatedTable(['host', 'state', 'details'], rows, maxSectionChars.hosts, 'host', artifactHint)
 }
 
-function packagesBlock(packages: NonNullable<DeployOutcome['packages']>, artifactHint: string): string {
+function packagesBlock({ packages = [] }: DeployOutcome, artifactHint: string): string {
   const lines = packages.map(
-    (entry) =>
-      `- ${truncatedMarkdownCodeSpan(entry.host, 80)} ${truncatedMarkdownCodeSpan(describeHostPackageInstallState(entry, true), 600)}`,
+    (entry) => `- ${truncatedSpan(entry.host, 80)} ${truncatedSpan(describeInstallState(entry, true), 600)}`,
   )
-  if (lines.length === 0) return ''
-  const describeOmitted = (from: number) => formatTruncationNote(lines.length - from, 'host', artifactHint)
-  return `Packages:\n\n${joinTextBlocksWithinLimit(lines, maxSectionChars.packages, describeOmitted, '\n')}`
+  return withHeading('Packages:', truncatedLines(lines, maxSectionChars.packages, 'host', artifactHint))
 }
 
 const stepOutcomeLabels: Readonly<Record<RolloutStepOutcome['outcome'], string>> = {
@@ -219,34 +171,16 @@ const stepOutcomeLabels: Readonly<Record<RolloutStepOutcome['outcome'], string>>
 }
 
 function stepsBlock({ steps, failure }: DeployOutcome, artifactHint: string): string {
-  if (steps.length === 0) return ''
-  const counts = Object.entries(stepOutcomeLabels).flatMap(([kind, label]) => {
-    const count = steps.filter(({ outcome }) => outcome === kind).length
-    return count === 0 ? [] : [`${count} ${label}`]
-  })
+  const labels = steps.map(({ outcome }) => stepOutcomeLabels[outcome])
+  const counts = formatLabelCounts(Object.values(stepOutcomeLabels), labels)
   const isInCause = (fault: string) => failure?.what.includes(fault) === true
   const rows = steps.map(({ id, outcome, detail, faults = [], ha }) => [
     String(id),
     `${stepOutcomeLabels[outcome]}${ha === 'disarmed' ? ', ❌ HA is still disarmed' : ''}`,
     [detail, ...faults.filter((fault) => !isInCause(fault)).slice(0, 5)]
-      .map((text) => truncatedMarkdownCodeSpan(omitCause(text, failure), 300))
+      .map((text) => truncatedSpan(omitCause(text, failure), 300))
       .join('<br>'),
   ])
-  const all = truncatedMarkdownTable(['step', 'result', 'details'], rows, maxSectionChars.steps, 'step', artifactHint)
-  return `<details><summary>${pluralize(steps.length, 'step')}: ${counts.join(', ')}</summary>\n\n${all}\n\n</details>`
-}
-
-/** Shows as many leading rows as fit into `maxChars`. */
-export function truncatedMarkdownTable(
-  head: readonly string[],
-  rows: readonly (readonly string[])[],
-  maxChars: number,
-  noun: string,
-  artifactHint: string,
-): string {
-  if (rows.length === 0) return ''
-  const lengths = rows.map((row) => row.join(' | ') + ' '.repeat(4))
-  const count = countTextBlocksWithinLimit(lengths, maxChars - maxTruncationNoteChars, 1)
-  const shown = markdownTable(head, rows.slice(0, count))
-  return count === rows.length ? shown : `${shown}\n\n${formatTruncationNote(rows.length - count, noun, artifactHint)}`
+  const all = truncatedTable(['step', 'result', 'details'], rows, maxSectionChars.steps, 'step', artifactHint)
+  return collapsedSection(`${pluralize(steps.length, 'step')}: ${counts}`, all)
 }

@@ -29,12 +29,8 @@ function section(topic: SchemaKeyDoc): string {
     escapeCell(entry.description === '' ? entry.title : entry.description),
   ])
   const shown = example === null ? [] : [`\`\`\`yaml\n# lab/${file}\n${example}\`\`\``]
-  return [
-    `## ${key}`,
-    escapeText(description),
-    ...shown,
-    markdownTable(['key', 'type', 'default', 'description'], rows),
-  ].join('\n\n')
+  const table = markdownTable(['key', 'type', 'default', 'description'], rows)
+  return [`## ${key}`, escapeText(description), ...shown, table].join('\n\n')
 }
 
 function flattenKeys({ keys }: SchemaKeyDoc): readonly SchemaKeyDoc[] {

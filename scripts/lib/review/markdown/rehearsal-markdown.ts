@@ -5,13 +5,13 @@ import {
   type RehearsalStepMeasurement,
   type RehearsalReport,
 } from '../../rehearsal/report.ts'
-import { markdownCodeSpan, formatTrustedTextAsMarkdown, markdownTable } from './markdown.ts'
 import {
   describeInjectedFaultImpact,
   formatInjectedFaultTitle,
   describeRehearsalNodeImage,
   formatRehearsalVerdict,
 } from '../text/rehearsal-text.ts'
+import { codeSpan, formatTrustedTextAsMarkdown, markdownTable, withHeading } from './markdown.ts'
 
 /** GitHub-flavoured Markdown with the verdict, the violations and the measurements, ending with a newline. */
 export function rehearsalReportMarkdown(report: RehearsalReport): string {
@@ -40,29 +40,21 @@ function stepRow({ id, hosts, part, from, to, predicted, measured }: RehearsalSt
   const { interrupts, maxSeconds } = predicted
   return [
     String(id),
-    hosts.map(markdownCodeSpan).join(' '),
-    markdownCodeSpan(part),
+    hosts.map(codeSpan).join(' '),
+    codeSpan(part),
     `${formatOutageSeconds(from)}–${formatOutageSeconds(to)} s`,
-    interrupts.length === 0 ? '–' : `${interrupts.map(markdownCodeSpan).join(', ')} ≤ ${maxSeconds} s`,
-    measured.length === 0
-      ? '–'
-      : measured.map((entry) => `${markdownCodeSpan(entry.id)} ${formatOutageSeconds(entry.seconds)} s`).join(', '),
+    interrupts.length === 0 ? '–' : `${interrupts.map(codeSpan).join(', ')} ≤ ${maxSeconds} s`,
+    measured.map((entry) => `${codeSpan(entry.id)} ${formatOutageSeconds(entry.seconds)} s`).join(', ') || '–',
   ]
 }
 
 function offerRow({ title, asked, lost, longestSeconds }: MeasuredClientServiceAvailability): readonly string[] {
-  return [
-    markdownCodeSpan(title),
-    String(asked),
-    String(lost),
-    longestSeconds === 0 ? '–' : `${formatOutageSeconds(longestSeconds)} s`,
-  ]
+  const longest = longestSeconds === 0 ? '–' : `${formatOutageSeconds(longestSeconds)} s`
+  return [codeSpan(title), String(asked), String(lost), longest]
 }
 
 function titledList(title: string, lines: readonly string[]): string {
-  return lines.length === 0
-    ? ''
-    : [`**${title}**`, '', ...lines.map((line) => `- ${formatTrustedTextAsMarkdown(line, 800)}`)].join('\n')
+  return withHeading(`**${title}**`, lines.map((line) => `- ${formatTrustedTextAsMarkdown(line, 800)}`).join('\n'))
 }
 
 function tableOrEmpty(head: readonly string[], rows: readonly (readonly string[])[]): string {

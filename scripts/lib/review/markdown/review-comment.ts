@@ -5,44 +5,39 @@
 import { createHash } from 'node:crypto'
 import type { AllowedTrafficDiff } from '../../analysis/reachability.ts'
 import type { FileDiff } from '../../bundle/diff.ts'
-import type { RehearsalReport } from '../../rehearsal/report.ts'
-import {
-  parseReviewedChangesMarker,
-  buildHiddenCommentMarker,
-  formatReviewedChangesMarker,
-  type LastReviewedChangesMarker,
-} from '../github/comment-marker.ts'
-import { createChangedLineCountLookup } from '../line-counts.ts'
-import { summarizeFileChangeCounts } from '../changes-summary.ts'
-import { isQuorateOwnFile, mergeDiffsIgnoringHashes } from '../condense-diffs.ts'
+import { parseReviewedChangesMarker, buildMarker, formatReviewedChangesMarker } from '../github/comment-marker.ts'
+import { createChangedLineCountLookup } from '../rollout-rows.ts'
+import { summarizeFileChangeCounts, isQuorateOwnFile, mergeDiffsIgnoringHashes } from '../changes-summary.ts'
 import { createFileDiffRiskLookup } from '../risk.ts'
 import { formatNetworkReachabilityDiff } from '../text/reachability-text.ts'
-import { formatUndeployedBase } from '../text/deployed-commit-text.ts'
+import { formatUndeployedBase, shortHash } from '../text/deployed-commit-text.ts'
 import { formatReviewVerdict } from '../verdict.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
-import { splitProblemsByAge } from '../introduced-problems.ts'
-import { getUndeployedBase, type PullRequestReviewCommentData } from '../review-data.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
-import { pullRequestCodeChangeWarning } from './code-warning.ts'
+import { splitProblemsByAge, getUndeployedBase, type PullRequestReviewCommentData } from '../review-data.ts'
+import { unique, sumBy } from '../../../../renderers/shared/collections.ts'
+import { describeLabChangeEffect, mergeSimilarEffects } from '../headline.ts'
+import { isKnownHostsOrSopsConfig } from '../../bundle/revisions/code-changes.ts'
+import type { Problem } from '../../definition/problem.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
+import { formatMandatoryRequirementsMet } from '../text/requirements-text.ts'
 import {
-  changedFilesMarkdownSection,
-  removedFilesMarkdownSection,
-  changedSecretsMarkdownSection,
-  unsetSecretsMarkdownSection,
-} from './changes-sections.ts'
+  changedFilesSection,
+  removedFilesSection,
+  changedSecretsSection,
+  unsetSecretsSection,
+} from './changes-markdown.ts'
 import {
-  joinTextBlocksWithinLimit,
+  joinWithinLimit,
   truncatedCodeBlock,
   truncatedBulletList,
   maxTruncationNoteChars,
+  truncationNote,
+  truncatedLines,
 } from './size-limits.ts'
 import type { TopologyDiff } from './topology-diff.ts'
-import { labMermaidDiagram } from './lab-mermaid.ts'
-import { truncatedMarkdownCodeSpan } from './markdown.ts'
-import { labProblemsMarkdownSection } from './problems-markdown.ts'
+import { labMermaidDiagram } from './mermaid.ts'
+import { truncatedSpan, formatTrustedTextAsMarkdown, collapsedSection, joinBlocks, withHeading } from './markdown.ts'
 import { rehearsalReportMarkdownBlocks } from './rehearsal-markdown.ts'
-import { labRequirementsMarkdownSection } from './requirements-markdown.ts'
-import { labChangeEffectsMarkdown, collapsibleMarkdownSection } from './summary-markdown.ts'
 import { formatRolloutAsMarkdown } from './rollout-markdown.ts'
 
 /** GitHub's limit is 65,536 characters. This leaves a margin. */
@@ -64,108 +59,184 @@ const maxSectionChars = {
   unsetSecrets: 1500,
 }
 
+const maxEffects = 8
+
+const maxPathChars = 200
+
 /** The first line is the hidden marker. `before` is the body of the comment that is being replaced. */
 export function reviewCommentBody(review: PullRequestReviewCommentData, before: string | null): string {
-  const { changes, plan, problems, requirements, rehearsal, rehearsalJob } = review
+  const { changes, plan } = review
   const artifactHint = formatArtifactHint(review.artifact)
   const diffs = changes?.diffs ?? []
   const lookUpRisk = createFileDiffRiskLookup(plan)
-  const state = hashHostChanges(review)
-  const previous = before === null ? null : parseReviewedChangesMarker(before)
-  const since = previous !== null && previous.state === state ? previous.since : review.head
-  const head = [
-    buildHiddenCommentMarker(review.lab, before),
-    ...(state !== null && since !== null ? [formatReviewedChangesMarker({ state, since })] : []),
-    `### ${formatReviewVerdict(review)}${formatCommitRange(review)}${unchangedSinceNote(review, since, previous)}`,
-  ].join('\n')
-  const effects = plan?.kind === 'rollout' ? (plan.effects ?? []) : []
-  // Ports have their own section.
-  const listed = changes?.reach === undefined ? effects : effects.filter(({ kind }) => !kind.startsWith('port-'))
+  const lineCounts = createChangedLineCountLookup(diffs)
   const above = [
-    pullRequestCodeChangeWarning(review.code, maxSectionChars.code, artifactHint),
-    labChangeEffectsMarkdown(listed, artifactHint),
-    unsetSecretsMarkdownSection(changes?.unsetSecrets ?? [], maxSectionChars.unsetSecrets, artifactHint),
-    labProblemsMarkdownSection(
-      splitProblemsByAge(problems ?? [], changes?.baseWarnings),
-      maxSectionChars.problems,
-      artifactHint,
-    ),
+    formatHead(review, before),
+    codeChangeWarning(review, artifactHint),
+    effectsSection(review, artifactHint),
+    unsetSecretsSection(changes?.unsetSecrets ?? [], maxSectionChars.unsetSecrets, artifactHint),
+    problemsSection(review, artifactHint),
     reachabilitySection(changes?.reach, artifactHint),
-    labRequirementsMarkdownSection(requirements ?? [], maxSectionChars.requirements, artifactHint),
+    requirementsSection(review, artifactHint),
     undeployedSection(review, artifactHint),
-    changedSecretsMarkdownSection(diffs, maxSectionChars.secrets, artifactHint),
-    plan === null
-      ? ''
-      : formatRolloutAsMarkdown(plan, createChangedLineCountLookup(diffs), maxSectionChars.rollout, artifactHint),
-    rehearsal === null
-      ? ''
-      : rehearsalSection(rehearsal, formatArtifactHint(rehearsalJob?.url ?? review.artifact, 'rehearsal')),
-    rehearsalJob?.state === 'failed' && rehearsal?.well !== false && plan?.kind === 'rollout'
-      ? failedRehearsalJobNote(rehearsalJob.url ?? review.artifact)
-      : '',
+    changedSecretsSection(diffs, maxSectionChars.secrets, artifactHint),
+    plan === null ? '' : formatRolloutAsMarkdown(plan, lineCounts, maxSectionChars.rollout, artifactHint),
+    rehearsalSection(review),
+    failedRehearsalJobNote(review),
     labDiagramSection(changes?.marks, artifactHint),
   ]
   const merged = mergeDiffsIgnoringHashes(diffs)
   const shown = merged.filter((diff) => !isQuorateOwnFile(diff))
   const below = [
-    removedFilesMarkdownSection(shown, lookUpRisk, maxSectionChars.removed, artifactHint),
+    removedFilesSection(shown, lookUpRisk, maxSectionChars.removed, artifactHint),
     quorateFilesSection(merged.filter(isQuorateOwnFile), artifactHint),
   ]
-  const used = [head, ...above, ...below].reduce((sum, text) => sum + text.length + 2, 0)
+  const used = sumBy([...above, ...below], (text) => text.length + 2)
   const maxChangesChars = Math.min(maxSectionChars.changes, maxGitHubCommentChars - used - maxTruncationNoteChars)
-  const files = joinBlocks([changedFilesMarkdownSection(shown, lookUpRisk, maxChangesChars, artifactHint), ...below])
-  return `${joinBlocks([head, ...above, collapsibleMarkdownSection(summarizeFileChangeCounts(diffs), files), footer(review, artifactHint)])}\n`
-}
-
-function joinBlocks(blocks: readonly string[]): string {
-  return blocks.filter((block) => block !== '').join('\n\n')
-}
-
-/** Lists only the file names. */
-function quorateFilesSection(diffs: readonly FileDiff[], artifactHint: string): string {
-  const paths = unique(diffs.map(({ path }) => path))
-  const names = paths.slice(0, 8).map((path) => truncatedMarkdownCodeSpan(path, 100))
-  return collapsibleMarkdownSection(
-    "quorate's own files",
-    paths.length === 0 ? '' : `${names.join(', ')}${paths.length > 8 ? ', …' : ''}: ${artifactHint}`,
-  )
+  const files = joinBlocks([changedFilesSection(shown, lookUpRisk, maxChangesChars, artifactHint), ...below])
+  const filesSection = collapsedSection(summarizeFileChangeCounts(diffs), files)
+  return `${joinBlocks([...above, filesSection, footer(review, artifactHint)])}\n`
 }
 
 function formatArtifactHint(url: string | null, name = 'review'): string {
   return url === null ? `in the artifact "${name}"` : `in the [artifact](${url})`
 }
 
+/** The hidden markers, the verdict and the commits. */
+function formatHead(review: PullRequestReviewCommentData, before: string | null): string {
+  const { lab, changes, head } = review
+  const state = hashHostChanges(review)
+  const previous = before === null ? null : parseReviewedChangesMarker(before)
+  const since = previous !== null && previous.state === state ? previous.since : head
+  const markers = [buildMarker(lab, before)]
+  if (state !== null && since !== null) markers.push(formatReviewedChangesMarker({ state, since }))
+  const title = [`### ${formatReviewVerdict(review)}`]
+  const commits = [changes?.base ?? null, head].filter((commit) => commit !== null)
+  if (commits.length > 0) title.push(truncatedSpan(commits.map(shortHash).join(' → '), 40))
+  if (since !== null && head !== null && since !== head)
+    title.push(`unchanged since ${truncatedSpan(shortHash(since), 40)}: later pushes make no difference to the hosts`)
+  return [...markers, title.join(' &nbsp; ')].join('\n')
+}
+
 /** Hashes what the hosts would receive, independently of the commit. */
 function hashHostChanges({ changes, plan, code }: PullRequestReviewCommentData): string | null {
   // Return no hash if code changes, because identical host files may then be deployed differently.
   if (changes === null || code.length > 0) return null
-  const text = JSON.stringify([
-    plan?.kind ?? null,
-    changes.changes,
-    ...(plan?.kind === 'rollout' ? (plan.effects ?? []) : []),
-  ])
+  const effects = plan?.kind === 'rollout' ? (plan.effects ?? []) : []
+  const text = JSON.stringify([plan?.kind ?? null, changes.changes, ...effects])
   return createHash('sha256').update(text).digest('hex')
 }
 
-function formatCommitRange({ changes, head }: PullRequestReviewCommentData): string {
-  const sides = [changes?.base ?? null, head].flatMap((commit) => (commit === null ? [] : [commit.slice(0, 7)]))
-  return sides.length === 0 ? '' : ` &nbsp; ${truncatedMarkdownCodeSpan(sides.join(' → '), 40)}`
+const warnings = {
+  trust: '**This changes which keys are trusted**: the pinned SSH host keys, or the keys that can decrypt the secrets.',
+  code: '**This changes code** that generated this review and that runs with access to your keys during a deployment. Review that code before you trust the rest of this comment.',
 }
 
-function unchangedSinceNote(
-  { head }: PullRequestReviewCommentData,
-  since: string | null,
-  previous: LastReviewedChangesMarker | null,
-): string {
-  if (previous === null || since === null || head === null || since === head) return ''
-  return ` &nbsp; unchanged since ${truncatedMarkdownCodeSpan(since.slice(0, 7), 40)}: later pushes make no difference to the hosts`
+/** The reader has to know if code or trusted keys change, because that code produced the rest of the review. */
+function codeChangeWarning({ code }: PullRequestReviewCommentData, artifactHint: string): string {
+  const maxChars = maxSectionChars.code
+  const trust = warningBlock(warnings.trust, code.filter(isKnownHostsOrSopsConfig), maxChars / 2, artifactHint)
+  const others = code.filter((path) => !isKnownHostsOrSopsConfig(path))
+  return joinBlocks([trust, warningBlock(warnings.code, others, maxChars - trust.length, artifactHint)])
+}
+
+function warningBlock(warning: string, paths: readonly string[], maxChars: number, artifactHint: string): string {
+  if (paths.length === 0) return ''
+  const names: string[] = []
+  let used = warning.length + 500
+  for (const path of paths) {
+    const name = truncatedSpan(path, maxPathChars)
+    used += name.length + 3
+    if (used > maxChars && names.length > 0) break
+    names.push(name)
+  }
+  const omitted = paths.length - names.length
+  const more = omitted === 0 ? '' : ` ${truncationNote(omitted, 'file', artifactHint)}`
+  return `> ⚠️ ${warning}\n> ${names.join(' · ')}${more}`
+}
+
+/** Always visible, so it is short enough for a phone: at most 6,000 characters. */
+function effectsSection({ plan, changes }: PullRequestReviewCommentData, artifactHint: string): string {
+  const all = plan?.kind === 'rollout' ? (plan.effects ?? []) : []
+  // Ports have their own section.
+  const effects = mergeSimilarEffects(
+    all.filter(({ kind }) => changes?.reach === undefined || !kind.startsWith('port-')),
+  )
+  const lines = effects.slice(0, maxEffects).map((effect) => {
+    const [text = '', command] = describeLabChangeEffect(effect).split(/(?<=\b[Rr]un:) (.*)/s)
+    const line = `- ${effect.severity === 'info' ? '' : '⚠️ '}${formatTrustedTextAsMarkdown(text, 450)}`
+    return command === undefined ? line : `${line} ${truncatedSpan(command, 200)}`
+  })
+  const more = effects.length - maxEffects
+  if (more > 0) lines.push(`- ${truncationNote(more, 'effect', artifactHint)}`)
+  return lines.join('\n')
+}
+
+/** Older warnings are folded. Each problem also appears as an annotation on its line. */
+function problemsSection({ problems, changes }: PullRequestReviewCommentData, artifactHint: string): string {
+  const { introduced, older } = splitProblemsByAge(problems ?? [], changes?.baseWarnings)
+  const list = (shown: readonly Problem[], limit: number) =>
+    truncatedLines(shown.map(formatProblem), limit, 'problem', artifactHint)
+  const folded = collapsedSection(pluralize(older.length, 'older warning'), list(older, maxSectionChars.problems / 2))
+  if (introduced.length === 0) return folded
+  const head = '#### Problems\n\n'
+  const tail = folded === '' ? '' : `\n\n${folded}`
+  const errorsFirst = introduced.toSorted((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'))
+  return `${head}${list(errorsFirst, maxSectionChars.problems - head.length - tail.length)}${tail}`
+}
+
+function formatProblem({ severity, rule, file, line: number, message, help }: Problem): string {
+  const icon = severity === 'error' ? '❌' : '⚠️'
+  const where = truncatedSpan(`${file}:${number}`, 200)
+  // Messages repeat the file's name without quotes, so the words of an odd name would look like quorate's own.
+  const format = /^[\w./-]+$/.test(file) ? formatTrustedTextAsMarkdown : truncatedSpan
+  return `- ${icon} ${where} ${format(message, 400)} (${truncatedSpan(rule, 80)})<br>help: ${format(help, 400)}`
 }
 
 function reachabilitySection(reach: AllowedTrafficDiff | undefined, artifactHint: string): string {
   const text = reach === undefined ? '' : formatNetworkReachabilityDiff(reach)
+  return withHeading('#### Firewall changes', truncatedBulletList(text, maxSectionChars.reach - 30, artifactHint))
+}
+
+/** Shows how many "must" requirements hold, and lists the unmet ones. The reasons appear under the problems. */
+function requirementsSection(review: PullRequestReviewCommentData, artifactHint: string): string {
+  const reports = review.requirements ?? []
+  if (reports.length === 0) return ''
+  const labels = { must: '❌ must', should: '⚠️ should', wont: "⚠️ won't" }
+  const blocks = [`**Requirements** ${formatMandatoryRequirementsMet(reports)}`]
+  for (const { priority, kept, text } of reports)
+    if (!kept && priority !== 'could') blocks.push(`${labels[priority]}: ${truncatedSpan(text, 200)}`)
+  const describeOmitted = (from: number) => truncationNote(blocks.length - from, 'requirement', artifactHint)
+  return joinWithinLimit(blocks, maxSectionChars.requirements, describeOmitted, ' · ')
+}
+
+function undeployedSection({ changes }: PullRequestReviewCommentData, artifactHint: string): string {
+  const base = getUndeployedBase({ changes })
+  const text = formatUndeployedBase(base, changes?.sinceDeployed?.deployed ?? null)
+  const title = base.missing.length > 0 ? 'Deployed but not merged' : 'Merged but not deployed'
   return text === ''
     ? ''
-    : `#### Firewall changes\n\n${truncatedBulletList(text, maxSectionChars.reach - 30, artifactHint)}`
+    : `#### ${title}\n\n${truncatedCodeBlock(text, maxSectionChars.undeployed - 50, artifactHint)}`
+}
+
+/** Violations are always visible, and the measurements are collapsed. */
+function rehearsalSection({ rehearsal, rehearsalJob, artifact }: PullRequestReviewCommentData): string {
+  if (rehearsal === null) return ''
+  const maxChars = maxSectionChars.rehearsal
+  const where = formatArtifactHint(rehearsalJob?.url ?? artifact, 'rehearsal')
+  const [verdict = '', ...all] = rehearsalReportMarkdownBlocks(rehearsal)
+  const blocks = rehearsal.violations.length === 0 ? all : all.slice(1)
+  const violations = truncatedBulletList(rehearsal.violations.map(escapeInvisibleChars).join('\n'), maxChars / 3, where)
+  const above = joinBlocks(['#### Rehearsal', verdict, violations])
+  const figures = joinWithinLimit(blocks, maxChars - above.length - 100, () => `… and more measurements ${where}`)
+  return joinBlocks([above, collapsedSection('Measurements', figures)])
+}
+
+function failedRehearsalJobNote({ rehearsal, rehearsalJob, plan, artifact }: PullRequestReviewCommentData): string {
+  if (rehearsalJob?.state !== 'failed' || rehearsal?.well === false || plan?.kind !== 'rollout') return ''
+  const url = rehearsalJob.url ?? artifact
+  const log = url === null ? "its workflow's log" : `[its log](${url})`
+  return `⚠️ The rehearsal's job failed, was cancelled or ran out of time. See ${log}, and run the job again.`
 }
 
 /** Empty if no host or network changes. */
@@ -176,46 +247,20 @@ function labDiagramSection(marks: TopologyDiff | undefined, artifactHint: string
     text === null || text.length > maxSectionChars.lab - 200
       ? `Too many changes for a diagram. They are listed ${artifactHint}.`
       : `\`\`\`mermaid\n${text}\`\`\``
-  return `<details><summary>Diagram of the changes</summary>\n\n${inside}\n\n</details>`
+  return collapsedSection('Diagram of the changes', inside)
 }
 
-/** Violations are always visible, and the measurements are collapsed. */
-function rehearsalSection(report: RehearsalReport, where: string): string {
-  const [verdict = '', ...all] = rehearsalReportMarkdownBlocks(report)
-  const blocks = report.violations.length === 0 ? all : all.slice(1)
-  const violationList = truncatedBulletList(
-    report.violations.map(escapeInvisibleChars).join('\n'),
-    maxSectionChars.rehearsal / 3,
-    where,
-  )
-  const above = [`#### Rehearsal\n\n${verdict}`, ...(violationList === '' ? [] : [violationList])].join('\n\n')
-  const figures = joinTextBlocksWithinLimit(
-    blocks,
-    maxSectionChars.rehearsal - above.length - 100,
-    () => `… and more measurements ${where}`,
-  )
-  return figures === '' ? above : `${above}\n\n<details><summary>Measurements</summary>\n\n${figures}\n\n</details>`
-}
-
-function failedRehearsalJobNote(url: string | null): string {
-  const log = url === null ? "its workflow's log" : `[its log](${url})`
-  return `⚠️ The rehearsal's job failed, was cancelled or ran out of time. See ${log}, and run the job again.`
-}
-
-function undeployedSection({ changes }: PullRequestReviewCommentData, artifactHint: string): string {
-  const base = getUndeployedBase({ changes })
-  const text = formatUndeployedBase(base, changes?.sinceDeployed?.deployed ?? null)
-  const title = base.missing.length > 0 ? 'Deployed but not merged' : 'Merged but not deployed'
-  return text === ''
-    ? ''
-    : `#### ${title}\n\n${truncatedCodeBlock('', text, maxSectionChars.undeployed - 50, artifactHint)}`
+/** Lists only the file names. */
+function quorateFilesSection(diffs: readonly FileDiff[], artifactHint: string): string {
+  const paths = unique(diffs.map(({ path }) => path))
+  const names = paths.slice(0, 8).map((path) => truncatedSpan(path, 100))
+  const list = `${names.join(', ')}${paths.length > 8 ? ', …' : ''}: ${artifactHint}`
+  return paths.length === 0 ? '' : collapsedSection("quorate's own files", list)
 }
 
 function footer({ changes, plan }: PullRequestReviewCommentData, artifactHint: string): string {
   if (plan === null || changes === null) return `All available details are ${artifactHint}.`
-  const base =
-    changes.base === null
-      ? ''
-      : ` · reproduce with ${truncatedMarkdownCodeSpan(`quorate plan --base ${changes.base.slice(0, 7)}`, 60)}`
-  return `The full diff, files and plan are ${artifactHint}${base}`
+  const details = `The full diff, files and plan are ${artifactHint}`
+  if (changes.base === null) return details
+  return `${details} · reproduce with ${truncatedSpan(`quorate plan --base ${shortHash(changes.base)}`, 60)}`
 }

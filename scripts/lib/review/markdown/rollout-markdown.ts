@@ -3,25 +3,28 @@
  * the order, and a diagram.
  */
 import type { RolloutPlan, Rollout } from '../../rollout/rollout.ts'
-import {
-  joinTextBlocksWithinLimit,
-  truncatedBulletList,
-  maxTruncationNoteChars,
-  formatTruncationNote,
-} from './size-limits.ts'
-import { formatTrustedTextAsMarkdown, truncatedMarkdownCodeSpan, markdownTable } from './markdown.ts'
 import { hasManualTask } from '../headline.ts'
 import { formatRolloutRefusals } from '../text/refusal-text.ts'
-import { rolloutMermaidDiagram } from './rollout-mermaid.ts'
-import { type ChangedLineCountLookup, nonBreakingSpace } from '../rollout-rows.ts'
+import {
+  nonBreakingSpace,
+  formatHostList,
+  buildRolloutTableRows,
+  quorumsLosingVotes,
+  type ChangedLineCountLookup,
+  type RolloutTableRow,
+} from '../rollout-rows.ts'
 import { formatDurationLines } from '../text/duration-text.ts'
-import { collapsibleMarkdownSection, rolloutStepSummaryMarkdown } from './summary-markdown.ts'
 import {
   formatRolloutNotes,
   formatManualTasksAfterRollout,
   formatRolloutSizeSummary,
   buildRolloutStepTable,
 } from '../text/rollout-text.ts'
+import { formatExternalGroupCounts, formatStepNumberRanges } from '../step-numbers.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { joinWithinLimit, truncatedBulletList, maxTruncationNoteChars, truncationNote } from './size-limits.ts'
+import { formatTrustedTextAsMarkdown, truncatedSpan, markdownTable, collapsedSection } from './markdown.ts'
+import { rolloutMermaidDiagram } from './mermaid.ts'
 
 /** A larger diagram is unreadable. GitHub's own limit is 50,000 characters. */
 const maxDiagramChars = 4000
@@ -55,13 +58,9 @@ export function formatRolloutAsMarkdown(
   const reasons = truncatedBulletList(formatRolloutNotes({ ...rollout, byHand: [] }), maxNotesChars / 2, artifactHint)
   const below = `${reasons}\n\n${diagramSection(rollout, artifactHint)}`
   const title = `Rollout ${rollout.digest.replaceAll(/[^0-9a-f]/g, '').slice(0, 8)}: ${formatRolloutSizeSummary(rollout, estimate)}`
-  const steps = stepTable(
-    rollout,
-    lines,
-    Math.max(3000, maxChars - head.length - below.length - title.length - 200),
-    artifactHint,
-  )
-  return `${head}\n\n${collapsibleMarkdownSection(title, `${steps}\n\n${below}`)}`
+  const maxTableChars = Math.max(3000, maxChars - head.length - below.length - title.length - 200)
+  const steps = stepTable(rollout, lines, maxTableChars, artifactHint)
+  return `${head}\n\n${collapsedSection(title, `${steps}\n\n${below}`)}`
 }
 
 function stepTable(rollout: Rollout, lines: ChangedLineCountLookup, maxChars: number, artifactHint: string): string {
@@ -70,19 +69,18 @@ function stepTable(rollout: Rollout, lines: ChangedLineCountLookup, maxChars: nu
   const shown = headers
     .slice(0, columns)
     .map((head, index) => (index < fixedColumnCount ? head : formatTrustedTextAsMarkdown(head, 80)))
-  const [title = '', rule = '', ...body] = markdownTable(
-    shown,
-    rows.map((row) => row.slice(0, columns).map(formatCell)),
-  ).split('\n')
-  const more =
-    headers.length > columns ? `\n\n${formatTruncationNote(headers.length - columns, 'quorum', artifactHint)}` : ''
-  const steps = rollout.waves.flat().length
-  const top = `${title}\n${rule}`
-  const describeOmitted = (from: number) => {
-    const omittedRows = rows.length - (from - 1)
-    return formatTruncationNote(omittedRows, 'row', `all ${steps} steps are ${artifactHint}`)
-  }
-  return `${joinTextBlocksWithinLimit([top, ...body], maxChars - maxTruncationNoteChars, describeOmitted, '\n')}${more}`
+  const cells = rows.map((row) => row.slice(0, columns).map(formatCell))
+  const [title = '', rule = '', ...body] = markdownTable(shown, cells).split('\n')
+  const stepsHint = `all ${rollout.waves.flat().length} steps are ${artifactHint}`
+  const describeOmitted = (from: number) => truncationNote(rows.length - (from - 1), 'row', stepsHint)
+  const table = joinWithinLimit(
+    [`${title}\n${rule}`, ...body],
+    maxChars - maxTruncationNoteChars,
+    describeOmitted,
+    '\n',
+  )
+  const more = headers.length - columns
+  return more > 0 ? `${table}\n\n${truncationNote(more, 'quorum', artifactHint)}` : table
 }
 
 /** Step numbers, votes and times come from quorate. All other columns are untrusted and get escaped. */
@@ -91,9 +89,7 @@ function formatCell(texts: readonly string[], column: number): string {
   const shown = texts.slice(0, maxCellLines).map((text) => {
     const plain = text.replaceAll(nonBreakingSpace, ' ')
     if (isTrusted || plain === '–') return plain
-    return codeColumns.includes(column)
-      ? truncatedMarkdownCodeSpan(plain, 160)
-      : formatTrustedTextAsMarkdown(plain, 160)
+    return codeColumns.includes(column) ? truncatedSpan(plain, 160) : formatTrustedTextAsMarkdown(plain, 160)
   })
   const more = texts.length > maxCellLines ? [`and ${texts.length - maxCellLines} more`] : []
   return [...shown, ...more].join('<br>')
@@ -105,5 +101,34 @@ function diagramSection(rollout: Rollout, artifactHint: string): string {
     text.length > maxDiagramChars
       ? `Too many steps for a diagram. They are listed ${artifactHint}.`
       : ['```mermaid', `${text}\`\`\``].join('\n')
-  return `<details><summary>As a diagram</summary>\n\n${inside}\n\n</details>`
+  return collapsedSection('As a diagram', inside)
+}
+
+const maxSteps = 6
+
+/** Steps that do the same thing on their hosts share one line. At most 5,000 characters. */
+export function rolloutStepSummaryMarkdown(rollout: Rollout): string {
+  const rows = buildRolloutTableRows(rollout, () => null)
+  const groups = [...groupByKey(rows, ({ part, actions }) => JSON.stringify([part, actions])).values()]
+  const more = groups.slice(maxSteps).flatMap((group) => group.flatMap(({ steps }) => steps)).length
+  return [...groups.slice(0, maxSteps).map(describeSteps), ...(more === 0 ? [] : [`- … and ${more} more`])].join('\n')
+}
+
+function describeSteps(rows: readonly RolloutTableRow[]): string {
+  const { part, actions } = rows[0] as RolloutTableRow
+  const steps = rows.flatMap((row) => row.steps)
+  const hosts = unique(rows.flatMap((row) => row.hosts))
+  const isRolling = hosts.length > 1 && new Set(rows.map(({ wave }) => wave)).size === hosts.length
+  const lost = steps.flatMap(quorumsLosingVotes).find(({ external }) => external === undefined)
+  const externalCounts = new Set(steps.flatMap(({ groups }) => formatExternalGroupCounts(groups)))
+  const texts = [
+    formatTrustedTextAsMarkdown(`${part} on ${formatHostList(hosts)}${isRolling ? ', one at a time' : ''}`, 120),
+    ...actions.slice(0, 2).map((act) => truncatedSpan(act, 80)),
+    ...(lost === undefined
+      ? []
+      : [formatTrustedTextAsMarkdown(`${lost.group} ${lost.before} → ${lost.during} votes, needs ${lost.needs}`, 80)]),
+    ...[...externalCounts].slice(0, 4).map((text) => formatTrustedTextAsMarkdown(text, 60)),
+  ]
+  const numbers = formatStepNumberRanges(steps.map(({ id }) => id))
+  return `- **${numbers.length > 20 ? `${steps.length} steps` : numbers}** ${texts.join(' · ')}`
 }

@@ -2,13 +2,14 @@
  * Fits content into the size limit of a pull request comment. Keeps whole blocks from the start, and adds a note about
  * the omitted ones.
  */
+import { inflect } from '../../../../renderers/shared/words.ts'
 import {
-  truncateTextWithOmittedCount,
   markdownCodeBlock,
   formatThousands,
   formatTrustedTextAsMarkdown,
+  markdownTable,
+  escapeAndTruncate,
 } from './markdown.ts'
-import { escapeInvisibleChars } from '../escape-invisible.ts'
 
 /** Longer lines are truncated. The limit is high enough for the commands that a user has to run. */
 const maxLineChars = 1000
@@ -16,11 +17,7 @@ const maxLineChars = 1000
 export const maxTruncationNoteChars = 700
 
 /** Returns how many leading blocks fit into `maxChars`, with `separatorChars` between each two. */
-export function countTextBlocksWithinLimit(
-  blocks: readonly string[],
-  maxChars: number,
-  separatorChars: number,
-): number {
+export function countWithinLimit(blocks: readonly string[], maxChars: number, separatorChars: number): number {
   let used = 0
   for (const [index, block] of blocks.entries()) {
     used += block.length + (index === 0 ? 0 : separatorChars)
@@ -33,7 +30,7 @@ export function countTextBlocksWithinLimit(
  * Joins blocks into at most `maxChars` characters. If some do not fit, appends the note from `describeOmitted`.
  * `maxTruncationNoteChars` characters are reserved for that note.
  */
-export function joinTextBlocksWithinLimit(
+export function joinWithinLimit(
   blocks: readonly string[],
   maxChars: number,
   describeOmitted: (from: number) => string,
@@ -41,7 +38,7 @@ export function joinTextBlocksWithinLimit(
 ): string {
   const full = blocks.join(separator)
   if (full.length <= maxChars) return full
-  const count = countTextBlocksWithinLimit(blocks, maxChars - maxTruncationNoteChars, separator.length)
+  const count = countWithinLimit(blocks, maxChars - maxTruncationNoteChars, separator.length)
   return [...(count === 0 ? [] : [blocks.slice(0, count).join(separator)]), describeOmitted(count)].join('\n\n')
 }
 
@@ -49,16 +46,20 @@ export function joinTextBlocksWithinLimit(
  * Puts untrusted lines into a code block of at most `maxChars` characters, and truncates very long lines.
  * `artifactHint` says where the rest is.
  */
-export function truncatedCodeBlock(language: string, text: string, maxChars: number, artifactHint: string): string {
-  const lines = text
-    .replace(/\n$/, '')
-    .split('\n')
-    .map((line) => truncateTextWithOmittedCount(escapeInvisibleChars(line), maxLineChars))
-  const full = markdownCodeBlock(language, lines)
+export function truncatedCodeBlock(text: string, maxChars: number, artifactHint: string): string {
+  const rawLines = text.replace(/\n$/, '').split('\n')
+  const lines = rawLines.map((line) => escapeAndTruncate(line, maxLineChars))
+  const full = markdownCodeBlock('', lines)
   if (full.length <= maxChars) return full
   const overhead = full.length - lines.join('\n').length
-  const count = countTextBlocksWithinLimit(lines, maxChars - maxTruncationNoteChars - overhead, 1)
-  return `${markdownCodeBlock(language, lines.slice(0, count))}\n\n${formatTruncationNote(lines.length - count, 'line', artifactHint)}`
+  const count = countWithinLimit(lines, maxChars - maxTruncationNoteChars - overhead, 1)
+  const note = truncationNote(lines.length - count, 'line', artifactHint)
+  return `${markdownCodeBlock('', lines.slice(0, count))}\n\n${note}`
+}
+
+/** Joins lines that are already Markdown into at most `maxChars` characters. `noun` names what one line describes. */
+export function truncatedLines(lines: readonly string[], maxChars: number, noun: string, artifactHint: string): string {
+  return joinWithinLimit(lines, maxChars, (from) => truncationNote(lines.length - from, noun, artifactHint), '\n')
 }
 
 /**
@@ -70,15 +71,25 @@ export function truncatedBulletList(text: string, maxChars: number, artifactHint
   const items = lines.map(
     (line) => `${line.startsWith(' ') ? '  ' : ''}- ${formatTrustedTextAsMarkdown(line.trim(), maxLineChars)}`,
   )
-  return joinTextBlocksWithinLimit(
-    items,
-    maxChars,
-    (from) => formatTruncationNote(items.length - from, 'line', artifactHint),
-    '\n',
-  )
+  return truncatedLines(items, maxChars, 'line', artifactHint)
 }
 
 /** For example "… and 412 more files: in the artifact". */
-export function formatTruncationNote(count: number, noun: string, artifactHint: string): string {
-  return `… and ${formatThousands(count)} more ${noun}${count === 1 ? '' : 's'}: ${artifactHint}`
+export function truncationNote(count: number, noun: string, artifactHint: string): string {
+  return `… and ${formatThousands(count)} more ${inflect(count, noun)}: ${artifactHint}`
+}
+
+/** Shows as many leading rows as fit into `maxChars`. */
+export function truncatedTable(
+  head: readonly string[],
+  rows: readonly (readonly string[])[],
+  maxChars: number,
+  noun: string,
+  artifactHint: string,
+): string {
+  if (rows.length === 0) return ''
+  const lengths = rows.map((row) => row.join(' | ') + ' '.repeat(4))
+  const count = countWithinLimit(lengths, maxChars - maxTruncationNoteChars, 1)
+  const shown = markdownTable(head, rows.slice(0, count))
+  return count === rows.length ? shown : `${shown}\n\n${truncationNote(rows.length - count, noun, artifactHint)}`
 }

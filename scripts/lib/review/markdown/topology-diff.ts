@@ -2,7 +2,7 @@
  * The lab's hosts and networks, each marked with how a change affects it. Plain data, because it is part of the
  * `quorate diff --json` output.
  */
-import { compareStringsByCodeUnit, unique } from '../../../../renderers/shared/collections.ts'
+import { compareStringsByCodeUnit, unique, groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { FileChange } from '../../bundle/file-change.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../../rollout/groups.ts'
@@ -35,31 +35,23 @@ export interface HostInTopologyDiff {
 
 /** `changes` are the changes from `before` to `after`. */
 export function diffTopology(before: LabRendering, after: LabRendering, changes: readonly FileChange[]): TopologyDiff {
-  const [attachmentsBefore, attachmentsAfter] = [networksByHost(before), networksByHost(after)]
-  const parts = new Map<string, Set<string>>()
-  for (const { host, part } of changes) parts.set(host, (parts.get(host) ?? new Set()).add(part))
+  const oldAttachments = networksByHost(before)
+  const attachments = networksByHost(after)
+  const changesByHost = groupByKey(changes, ({ host }) => host)
   const hosts = sortedUnion(Object.keys(before.hosts), Object.keys(after.hosts)).map((name): HostInTopologyDiff => {
-    const [oldHost, newHost] = [getOwn(before.hosts, name), getOwn(after.hosts, name)]
-    const changed = [...(parts.get(name) ?? [])].toSorted(compareStringsByCodeUnit)
-    const on = (newHost ?? oldHost)?.way.via[0] ?? null
-    const isMoved = on !== (oldHost?.way.via[0] ?? null)
-    const mark =
-      addedOrRemoved(oldHost !== undefined, newHost !== undefined) ?? (changed.length > 0 || isMoved ? 'changed' : null)
-    const networks = [...((newHost === undefined ? attachmentsBefore : attachmentsAfter).get(name) ?? [])].toSorted(
-      compareStringsByCodeUnit,
-    )
-    return { name, on, networks, mark, parts: changed }
+    const old = getOwn(before.hosts, name)
+    const next = getOwn(after.hosts, name)
+    const parts = unique(changesByHost.get(name)?.map(({ part }) => part)).toSorted()
+    const on = (next ?? old)?.way.via[0] ?? null
+    const isChanged = parts.length > 0 || on !== (old?.way.via[0] ?? null)
+    const mark = addedOrRemoved(old !== undefined, next !== undefined) ?? (isChanged ? 'changed' : null)
+    const networks = unique((next === undefined ? oldAttachments : attachments).get(name)).toSorted()
+    return { name, on, networks, mark, parts }
   })
-  const [netsBefore, netsAfter] = [networkNames(attachmentsBefore), networkNames(attachmentsAfter)]
-  const networks = sortedUnion(netsBefore, netsAfter).map((name) => ({
-    name,
-    mark: addedOrRemoved(netsBefore.includes(name), netsAfter.includes(name)),
-  }))
-  return { networks, hosts }
-}
-
-function networkNames(attachments: ReadonlyMap<string, ReadonlySet<string>>): readonly string[] {
-  return unique([...attachments.values()].flatMap((names) => [...names]))
+  const oldNames = unique([...oldAttachments.values()].flatMap((networks) => [...networks]))
+  const names = unique([...attachments.values()].flatMap((networks) => [...networks]))
+  const markNetwork = (name: string) => ({ name, mark: addedOrRemoved(oldNames.includes(name), names.includes(name)) })
+  return { networks: sortedUnion(oldNames, names).map(markNetwork), hosts }
 }
 
 function addedOrRemoved(existedBefore: boolean, existsNow: boolean): 'added' | 'removed' | null {

@@ -2,8 +2,13 @@
 import { posix } from 'node:path'
 import type { FileDiff } from '../../bundle/diff.ts'
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
-import { summarizeFileChangeCounts, summarizeFileDiff, describeOmittedDiff } from '../changes-summary.ts'
-import { foldQuoratePrograms, type FoldedDiffs } from '../condense-diffs.ts'
+import {
+  summarizeFileChangeCounts,
+  summarizeFileDiff,
+  describeOmittedDiff,
+  foldQuoratePrograms,
+  type FoldedDiffs,
+} from '../changes-summary.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import { createTerminalColorizer, type Paint } from './paint.ts'
 

@@ -121,6 +121,6 @@ export function formatCommitList(commits: readonly CommitSummary[]): string {
   return [...lines, ...(more > 0 ? [`  … and ${more} more\n`] : [])].join('')
 }
 
-function shortHash(commit: string): string {
+export function shortHash(commit: string): string {
   return commit.slice(0, 7)
 }

@@ -14,7 +14,7 @@ export interface DeploymentExitInfo {
   readonly head?: string | null
 }
 
-export interface FinishedDeploymentStatus {
+export interface DeploymentStatus {
   /**
    * The less obvious kinds:
    * - held: the commit would repeat a failed step
@@ -30,17 +30,12 @@ export interface FinishedDeploymentStatus {
 }
 
 /** True if the hosts were deployed or were already up to date. */
-export function isDeploymentSuccessful({ kind }: FinishedDeploymentStatus): boolean {
+export function isDeploymentSuccessful({ kind }: DeploymentStatus): boolean {
   return kind === 'deployed' || kind === 'nothing'
 }
 
 /** A run without an outcome counts as unknown, unless it is certain that no host was touched. */
-export function classifyDeploymentResult({
-  outcome,
-  exit,
-  commit,
-  head,
-}: DeploymentExitInfo): FinishedDeploymentStatus {
+export function classifyDeploymentResult({ outcome, exit, commit, head }: DeploymentExitInfo): DeploymentStatus {
   if (outcome === null) return classifyByExitCode(exit)
   const isBehindHosts = [outcome.failure, ...(outcome.refusals ?? [])].some((each) => each?.code === 'hosts-ahead')
   if (isBehindHosts && (head ?? commit) !== commit)
@@ -62,7 +57,7 @@ export function classifyDeploymentResult({
   }
 }
 
-function classifyByExitCode(exit: string | null): FinishedDeploymentStatus {
+function classifyByExitCode(exit: string | null): DeploymentStatus {
   if (exit === '1')
     return { kind: 'untouched', description: 'not deployed: the lab has errors, and no host was contacted' }
   if (exit === '2')

@@ -21,7 +21,7 @@ export interface DeployProgressFormatter {
   close(): string
 }
 
-export interface DeployProgressFormatterOptions {
+export interface ProgressOptions {
   /** The current time in milliseconds since 1970. */
   now(): number
   /** Wrap related lines in GitHub's collapsible log groups. */
@@ -32,10 +32,7 @@ export interface DeployProgressFormatterOptions {
 const flushAfterPhases: readonly RolloutStepPhase[] = ['armed', 'confirmed']
 
 /** Each line has the time (UTC), the subject, and what happened. */
-export function createDeployProgressFormatter({
-  now,
-  groups,
-}: DeployProgressFormatterOptions): DeployProgressFormatter {
+export function createDeployProgressFormatter({ now, groups }: ProgressOptions): DeployProgressFormatter {
   const pendingPhases = new Map<number, string[]>()
   const describePhase = createPhaseFormatter()
   let isGroupOpen = false

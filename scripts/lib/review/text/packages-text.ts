@@ -7,14 +7,11 @@ import { inflect } from '../../../../renderers/shared/words.ts'
 export function formatPackageInstallOutcomes(outcomes: readonly HostPackageInstallOutcome[], apply: boolean): string {
   if (outcomes.length === 0) return ''
   const width = Math.max(...outcomes.map(({ host }) => host.length))
-  return `\npackages:\n${outcomes.map((entry) => `  ${entry.host.padEnd(width)}  ${describeHostPackageInstallState(entry, apply)}\n`).join('')}`
+  return `\npackages:\n${outcomes.map((entry) => `  ${entry.host.padEnd(width)}  ${describeInstallState(entry, apply)}\n`).join('')}`
 }
 
 /** For example "missing tinc; --apply installs it before the first step". */
-export function describeHostPackageInstallState(
-  { state, packages, off = [] }: HostPackageInstallOutcome,
-  apply: boolean,
-): string {
+export function describeInstallState({ state, packages, off = [] }: HostPackageInstallOutcome, apply: boolean): string {
   const names = packages.map(escapeInvisibleChars).join(', ')
   if (state === 'lacking' && apply) return `still missing ${names}`
   if (state === 'lacking')

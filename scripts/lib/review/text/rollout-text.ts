@@ -1,5 +1,10 @@
 /** Formats a plan for a terminal: the steps and their safety notes, or the reasons for refusing it. */
-import { formatExternalGroupCounts } from '../external-group-counts.ts'
+import {
+  formatExternalGroupCounts,
+  formatRoundedSeconds,
+  formatStepNumberRanges,
+  formatStepNumbersAsProse,
+} from '../step-numbers.ts'
 import type { Id, LabEdit, LabEffect } from '../../../../renderers/renderer.ts'
 import { findLeftoverCommand } from '../../analysis/leftover-effects.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
@@ -9,17 +14,15 @@ import type { GroupFailureMargin, RolloutPlan, Rollout, Step } from '../../rollo
 import {
   formatHostList,
   buildRolloutTableRows,
+  condenseRolloutTableRows,
   type ChangedLineCountLookup,
   type RolloutTableRow,
 } from '../rollout-rows.ts'
-import { condenseRolloutTableRows } from '../condense-rows.ts'
-import { formatRoundedSeconds, formatStepNumberRanges, formatStepNumbersAsProse } from '../step-numbers.ts'
-import { describeLabChangeEffect, formatLabChangeHeadline } from '../headline.ts'
+import { describeLabChangeEffect, formatLabChangeHeadline, mergeSimilarEffects } from '../headline.ts'
 import { wrapLines } from '../../wrap-lines.ts'
 import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
-import { mergeSimilarEffects } from '../merge-effects.ts'
 import { addRebootToStepSeconds } from '../../rollout/duration.ts'
 import { formatRolloutRefusals } from './refusal-text.ts'
 import { createTerminalColorizer, noPaint, type Paint, type TextStyle } from './paint.ts'

@@ -1,8 +1,7 @@
 /** Lays out the steps of a rollout for a terminal: as a table if that fits without wrapping, and otherwise as a list. */
-import { formatExternalGroupCounts } from '../external-group-counts.ts'
+import { formatExternalGroupCounts, formatStepNumberRanges } from '../step-numbers.ts'
 import type { GroupFailureMargin } from '../../rollout/rollout.ts'
 import { formatHostList, nonBreakingSpace, type RolloutTableRow } from '../rollout-rows.ts'
-import { formatStepNumberRanges } from '../step-numbers.ts'
 import { visibleWidth, wrapLine } from '../../wrap-lines.ts'
 import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
 import type { Paint, TextStyle } from './paint.ts'
