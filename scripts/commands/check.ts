@@ -8,8 +8,8 @@ import type { Problem } from '../lib/definition/problem.ts'
 import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import { formatLabProblemsForTerminal } from '../lib/definition/format-problems.ts'
 import type { ExitCode } from '../lib/failure.ts'
-import { formatServiceRecommendations } from '../lib/review/text/advice-text.ts'
 import {
+  formatServiceRecommendations,
   buildLabRequirementReports,
   formatLabRequirementsStatus,
   type AvailabilityRequirementReport,

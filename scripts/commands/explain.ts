@@ -6,8 +6,11 @@ import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import { assembleLabJsonSchema } from '../lib/definition/schema/schema.ts'
 import { searchKeys } from '../lib/definition/schema/search-keys.ts'
 import { usageError, failed, type ExitCode } from '../lib/failure.ts'
-import { formatSchemaKeyDocumentation, formatExplainCommandTopics } from '../lib/review/text/explanation-text.ts'
-import { formatKeyMatches } from '../lib/review/text/key-search-text.ts'
+import {
+  formatSchemaKeyDocumentation,
+  formatExplainCommandTopics,
+  formatKeyMatches,
+} from '../lib/review/text/explanation-text.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { closestNameByEditDistance } from '../../renderers/shared/did-you-mean.ts'

@@ -18,8 +18,11 @@ import { resolveLabFolderAndSchemaPaths } from '../lib/inventory/lab-location.ts
 import { requireEmptyLabFolder, writeNewLabFolder } from '../lib/inventory/write-lab-folder.ts'
 import { loadImportReaders } from '../lib/inventory/readers.ts'
 import { excludeFilesWithUnencryptedSecrets } from '../lib/inventory/secrets/exclude-secret-files.ts'
-import { buildImportJsonOutput, isImportedLabDeployable } from '../lib/review/import-document.ts'
-import { formatLabImportReport } from '../lib/review/text/import-text.ts'
+import {
+  buildImportJsonOutput,
+  isImportedLabDeployable,
+  formatLabImportReport,
+} from '../lib/review/text/import-text.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'

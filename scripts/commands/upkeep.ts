@@ -9,7 +9,7 @@ import { updateWithoutStoppedGuests, type RollingUpdateOutcome } from '../lib/pr
 import { createUnitObstacleCheck } from '../lib/procedures/upkeep/host-status.ts'
 import { isInMaintenanceWindow } from '../lib/procedures/upkeep/maintenance-window.ts'
 import { asFailure, FailureError, usageError, type ExitCode } from '../lib/failure.ts'
-import { formatPasteableConfigSnippets } from '../lib/review/text/snippets-text.ts'
+import { formatPasteableConfigSnippets } from '../lib/review/text/outcome-text.ts'
 import { formatHostUpdateRunOutcome } from '../lib/review/text/upkeep-text.ts'
 import { findHostsThisProcessDependsOn, sshConnectorAndClock } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'

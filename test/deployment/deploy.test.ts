@@ -4,8 +4,10 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { DeployEvent } from '../../scripts/lib/hosts/event.ts'
-import { formatDeploymentOutcome } from '../../scripts/lib/review/text/deployment-text.ts'
+import { formatDeploymentOutcome } from '../../scripts/lib/review/text/outcome-text.ts'
 import { assertContract } from '../contracts/contract.ts'
+import { expectSuccess } from '../tools/succeeded.ts'
+import { assertFailure } from '../tools/assert-refused.ts'
 import {
   readHostFile,
   hostFilePath,
@@ -16,8 +18,6 @@ import {
 } from './bench.ts'
 import { withQuorumGroups } from './labs/ha-lab.ts'
 import { renderSmallLab, webRenderer } from './labs/small-lab.ts'
-import { expectSuccess } from '../tools/succeeded.ts'
-import { assertFailure } from '../tools/assert-refused.ts'
 
 const test = suite<{ bench: TestBench }>('deploy')
 

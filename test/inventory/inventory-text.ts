@@ -1,7 +1,6 @@
 import * as assert from 'uvu/assert'
 import type { LabImportResult } from '../../scripts/lib/inventory/inventory.ts'
-import { buildImportJsonOutput } from '../../scripts/lib/review/import-document.ts'
-import { formatLabImportReport } from '../../scripts/lib/review/text/import-text.ts'
+import { buildImportJsonOutput, formatLabImportReport } from '../../scripts/lib/review/text/import-text.ts'
 import { assertContract } from '../contracts/contract.ts'
 
 /**

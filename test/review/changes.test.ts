@@ -7,7 +7,7 @@ import { formatFileDiffsAsMarkdown } from '../../scripts/lib/review/markdown/cha
 import { formatFileDiffs } from '../../scripts/lib/review/text/changes-text.ts'
 import { escapeInvisibleChars } from '../../scripts/lib/review/escape-invisible.ts'
 import type { ManualFileEditDiff } from '../../scripts/lib/hosts/state/manual-edits.ts'
-import { formatManualFileEditDiff } from '../../scripts/lib/review/text/manual-edit-text.ts'
+import { formatManualFileEditDiff } from '../../scripts/lib/review/text/outcome-text.ts'
 
 function diff(over: Partial<FileDiff> = {}): FileDiff {
   const hunks = '@@ -1,2 +1,2 @@\n same\n-old\n+new\n'

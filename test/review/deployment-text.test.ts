@@ -2,10 +2,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { DeployEvent } from '../../scripts/lib/hosts/event.ts'
 import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
-import {
-  createDeployProgressFormatter,
-  formatDeploymentOutcome,
-} from '../../scripts/lib/review/text/deployment-text.ts'
+import { createDeployProgressFormatter } from '../../scripts/lib/review/text/deployment-text.ts'
+import { formatDeploymentOutcome } from '../../scripts/lib/review/text/outcome-text.ts'
 
 const now = () => Date.UTC(2026, 0, 1, 21, 4, 11)
 const rollout = { format: 1, digest: '3f9c2ab1'.padEnd(64, '0'), lab: 'lab', waves: [] } as const

@@ -8,9 +8,9 @@ import {
   formatDeploymentOutcome,
   formatNothingToDeploy,
   formatHostDeployResultCounts,
-  type DeployProgressFormatter,
-} from '../../lib/review/text/deployment-text.ts'
-import { listNotableOperations } from '../../lib/review/text/operations-text.ts'
+  listNotableOperations,
+} from '../../lib/review/text/outcome-text.ts'
+import type { DeployProgressFormatter } from '../../lib/review/text/deployment-text.ts'
 import { formatRolloutSizeSummary } from '../../lib/review/text/rollout-text.ts'
 import type { Step } from '../../lib/rollout/rollout.ts'
 import { unique } from '../../../renderers/shared/collections.ts'

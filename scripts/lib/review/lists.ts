@@ -17,7 +17,7 @@ export function formatLabelCounts(labels: readonly string[], items: readonly str
 
 /** Joins each name with its text, so that the texts start in the same column. */
 export function alignPairs(pairs: readonly (readonly [name: string, text: string])[]): string[] {
-  const width = Math.max(0, ...pairs.map(([name]) => name.length))
+  const width = pairs.reduce((longest, [name]) => Math.max(longest, name.length), 0)
   return pairs.map(([name, text]) => `${name.padEnd(width)}  ${text}`)
 }
 

@@ -201,3 +201,7 @@ export function stripHostSuffix(id: string): string {
 export function quorumsLosingVotes({ groups }: Step): readonly GroupFailureMargin[] {
   return groups.filter(({ kind, before, during }) => kind === 'quorum' && during < before)
 }
+
+export function isClusterQuorum({ kind, external }: GroupFailureMargin): boolean {
+  return kind === 'quorum' && external === undefined
+}

@@ -10,10 +10,8 @@ import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
 import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
-import {
-  createDeployProgressFormatter,
-  formatDeploymentOutcome,
-} from '../../../scripts/lib/review/text/deployment-text.ts'
+import { createDeployProgressFormatter } from '../../../scripts/lib/review/text/deployment-text.ts'
+import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/outcome-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { startDeployedBench, type TestBench } from '../bench.ts'
 import { interceptMessages } from '../intercept-messages.ts'

@@ -3,11 +3,14 @@
  * code spans.
  */
 import type { HostDeployOutcome, DeployOutcome, OperationOutcome, RolloutStepOutcome } from '../../engine/outcome.ts'
-import { formatManualFileEditDiff } from '../text/manual-edit-text.ts'
-import { describeFilesStillInEffect } from '../text/adopted-text.ts'
-import { describeOperationTiming, listNotableOperations } from '../text/operations-text.ts'
-import { describeInstallState } from '../text/packages-text.ts'
-import { formatPasteableConfigSnippets } from '../text/snippets-text.ts'
+import {
+  formatManualFileEditDiff,
+  describeFilesStillInEffect,
+  describeOperationTiming,
+  listNotableOperations,
+  describeInstallState,
+  formatPasteableConfigSnippets,
+} from '../text/outcome-text.ts'
 import { formatPendingChanges } from '../text/stopped-guests-text.ts'
 import { formatCommitList } from '../text/deployed-commit-text.ts'
 import type { Failure } from '../../failure.ts'

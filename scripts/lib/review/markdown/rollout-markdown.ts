@@ -4,7 +4,7 @@
  */
 import type { RolloutPlan, Rollout } from '../../rollout/rollout.ts'
 import { hasManualTask } from '../headline.ts'
-import { formatRolloutRefusals } from '../text/refusal-text.ts'
+import { formatRolloutRefusals } from '../text/safety-text.ts'
 import {
   nonBreakingSpace,
   formatHostList,
@@ -14,12 +14,8 @@ import {
   type RolloutTableRow,
 } from '../rollout-rows.ts'
 import { formatDurationLines } from '../text/duration-text.ts'
-import {
-  formatRolloutNotes,
-  formatManualTasksAfterRollout,
-  formatRolloutSizeSummary,
-  buildRolloutStepTable,
-} from '../text/rollout-text.ts'
+import { formatRolloutNotes, formatManualTasksAfterRollout, formatRolloutSizeSummary } from '../text/rollout-text.ts'
+import { buildRolloutStepTable } from '../text/steps-text.ts'
 import { formatExternalGroupCounts, formatStepNumberRanges } from '../step-numbers.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { joinWithinLimit, truncatedBulletList, maxTruncationNoteChars, truncationNote } from './size-limits.ts'

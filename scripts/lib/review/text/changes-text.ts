@@ -16,11 +16,10 @@ import { createTerminalColorizer, type Paint } from './paint.ts'
 export function formatFileDiffs(diffs: readonly FileDiff[], options: { readonly colour: boolean }): string {
   const paint = createTerminalColorizer(options.colour)
   const { shown, folded } = foldQuoratePrograms(diffs)
-  const blocks = [
-    ...shown.map((diff) => `${formatFile(diff, paint)}\n`),
-    ...folded.map((each) => formatFolded(each, paint)),
-  ]
-  return [...blocks, `${summarizeFileChangeCounts(diffs)}\n`].join('')
+  const files = shown.map((diff) => `${formatFile(diff, paint)}\n`)
+  return [...files, ...folded.map((each) => formatFolded(each, paint)), `${summarizeFileChangeCounts(diffs)}\n`].join(
+    '',
+  )
 }
 
 function formatFolded({ hosts, part, summary, paths }: FoldedDiffs, paint: Paint): string {

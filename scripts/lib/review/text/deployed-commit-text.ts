@@ -9,6 +9,7 @@ import {
 } from '../../bundle/revisions/undeployed-base.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
+import { limitList } from '../lists.ts'
 
 const maxCommits = 10
 const maxRisks = 8
@@ -21,35 +22,31 @@ export function formatUndeployedBase(base: UndeployedBase | undefined, deployed:
   if (base === undefined) return ''
   const { unfinished, included, reverted, missing, comparedWith, otherRisks = [] } = base
   const at = deployed === null ? 'the deployed commit' : shortHash(deployed)
-  const list = (commits: readonly CommitSummary[], head: (count: string) => string) =>
-    commits.length === 0 ? '' : `${head(pluralize(commits.length, 'commit'))}:\n${formatCommitList(commits)}`
-  const verb = (one: string, several: string) => (included.length === 1 ? one : several)
-  const consequence = isFullRevert(base)
-    ? `this change returns the hosts that it reached to ${at}`
-    : canBeHeld(base)
-      ? 'a later commit is held if it repeats the failed step unchanged, so merge a revert or a correction first, unless this is one'
-      : 'this change edits everything that it changed'
-  const isWhole = comparedWith === 'deployed' || deployed === null
-  return [
-    comparedWith === 'last-valid' ? 'the base has errors, so this change is compared with the last valid commit\n' : '',
-    comparedWith === 'deployed'
-      ? `the base is not deployed, so this change is compared with ${deployed === null ? 'an empty lab' : at}\n`
-      : '',
-    unfinished === null ? '' : `the deployment of ${shortHash(unfinished)} has not finished; ${consequence}\n`,
-    list(
-      included,
-      (count) =>
-        `${count} in the base ${verb('changes', 'change')} the lab but ${verb('is', 'are')} not deployed yet; the hosts are at ${at} and will also get`,
-    ),
-    included.length === 0 || isWhole ? '' : `to see the whole rollout, run: quorate plan --base ${at}\n`,
-    list(reverted, (count) => `this change reverts ${count} of the base`),
-    list(
-      missing,
-      (count) =>
-        `the hosts have ${count} that this branch lacks; a deployment is refused until the main branch has them`,
-    ),
-    ...otherRisks.map(formatOtherRisks),
-  ].join('')
+  const count = (commits: readonly CommitSummary[]) => pluralize(commits.length, 'commit')
+  let text = ''
+  if (comparedWith === 'last-valid')
+    text += 'the base has errors, so this change is compared with the last valid commit\n'
+  if (comparedWith === 'deployed')
+    text += `the base is not deployed, so this change is compared with ${deployed === null ? 'an empty lab' : at}\n`
+  if (unfinished !== null)
+    text += `the deployment of ${shortHash(unfinished)} has not finished; ${describeUnfinished(base, at)}\n`
+  if (included.length > 0) {
+    text += `${count(included)} in the base ${inflect(included, 'changes the lab but is', 'change the lab but are')}`
+    text += ` not deployed yet; the hosts are at ${at} and will also get:\n${formatCommitList(included)}`
+    if (comparedWith !== 'deployed' && deployed !== null)
+      text += `to see the whole rollout, run: quorate plan --base ${at}\n`
+  }
+  if (reverted.length > 0) text += `this change reverts ${count(reverted)} of the base:\n${formatCommitList(reverted)}`
+  const refusal = 'a deployment is refused until the main branch has them'
+  if (missing.length > 0)
+    text += `the hosts have ${count(missing)} that this branch lacks; ${refusal}:\n${formatCommitList(missing)}`
+  return text + otherRisks.map(formatOtherRisks).join('')
+}
+
+function describeUnfinished(base: UndeployedBase, deployed: string): string {
+  if (isFullRevert(base)) return `this change returns the hosts that it reached to ${deployed}`
+  if (!canBeHeld(base)) return 'this change edits everything that it changed'
+  return 'a later commit is held if it repeats the failed step unchanged, so merge a revert or a correction first, unless this is one'
 }
 
 function formatOtherRisks({ commit, refusals, effects }: RisksFromOtherCommit): string {
@@ -99,26 +96,18 @@ export function formatDeploymentCommitRange(
   if (deployed === to) return `deploying ${target}; it is also the last deployed commit\n`
   const isRollback = ahead.length === 0 && behind.length > 0
   const head = `${isRollback ? 'rolling back' : 'updating'} from ${shortHash(deployed)} to ${target}`
-  const parts = [
-    ...(ahead.length === 0
-      ? []
-      : [
-          `${pluralize(ahead.length, 'commit')} ${inflect(ahead, 'changes', 'change')} the lab:\n${formatCommitList(ahead)}`,
-        ]),
-    ...(behind.length === 0 ? [] : [`this undoes ${pluralize(behind.length, 'commit')}:\n${formatCommitList(behind)}`]),
-  ]
-  return parts.length === 0 ? `${head}; no commit in between changes the lab\n` : `${head}; ${parts.join('')}`
+  if (ahead.length + behind.length === 0) return `${head}; no commit in between changes the lab\n`
+  const added = `${pluralize(ahead.length, 'commit changes', 'commits change')} the lab:\n${formatCommitList(ahead)}`
+  const undone = `this undoes ${pluralize(behind.length, 'commit')}:\n${formatCommitList(behind)}`
+  return `${head}; ${ahead.length > 0 ? added : ''}${behind.length > 0 ? undone : ''}`
 }
 
 const fetchHint = `if you deployed from elsewhere, run: git fetch origin "+refs/quorate/*:refs/quorate/*"`
 
 /** One line per commit, each with its newline. Shows at most ten, then a count of the rest. */
 export function formatCommitList(commits: readonly CommitSummary[]): string {
-  const lines = commits
-    .slice(0, maxCommits)
-    .map(({ commit, subject }) => `  ${shortHash(commit)} ${escapeInvisibleChars(subject)}\n`)
-  const more = commits.length - maxCommits
-  return [...lines, ...(more > 0 ? [`  … and ${more} more\n`] : [])].join('')
+  const lines = commits.map(({ commit, subject }) => `  ${shortHash(commit)} ${escapeInvisibleChars(subject)}\n`)
+  return limitList(lines, maxCommits, (more) => `  … and ${more} more\n`).join('')
 }
 
 export function shortHash(commit: string): string {

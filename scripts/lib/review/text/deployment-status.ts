@@ -1,6 +1,6 @@
 /** Classifies how a deployment ended, from its outcome or, if it left none, from the command's exit code. */
 import type { DeployOutcome } from '../../engine/outcome.ts'
-import { deploymentFailureHeading, formatNothingToDeploy, formatHostDeployResultCounts } from './deployment-text.ts'
+import { deploymentFailureHeading, formatNothingToDeploy, formatHostDeployResultCounts } from './outcome-text.ts'
 
 /** The available evidence about a finished deployment. */
 export interface DeploymentExitInfo {
@@ -41,21 +41,13 @@ export function classifyDeploymentResult({ outcome, exit, commit, head }: Deploy
   if (isBehindHosts && (head ?? commit) !== commit)
     return { kind: 'superseded', description: 'skipped: the hosts are ahead of this commit, and main has a later one' }
   if (outcome.held !== undefined) return { kind: 'held', description: deploymentFailureHeading(outcome) }
-  switch (outcome.exit) {
-    case 0:
-      return Object.values(outcome.hosts).every((host) => host.outcome === 'unchanged')
-        ? { kind: 'nothing', description: formatNothingToDeploy(outcome.hosts) }
-        : { kind: 'deployed', description: formatHostDeployResultCounts(outcome) }
-    case 3:
-      return { kind: 'reverted', description: deploymentFailureHeading(outcome) }
-    case 4:
-      return { kind: 'needs-attention', description: deploymentFailureHeading(outcome) }
-    case 5:
-      return { kind: 'busy', description: deploymentFailureHeading(outcome) }
-    default:
-      return { kind: 'untouched', description: deploymentFailureHeading(outcome) }
-  }
+  if (outcome.exit !== 0) return { kind: kindsByExit[outcome.exit], description: deploymentFailureHeading(outcome) }
+  return Object.values(outcome.hosts).every((host) => host.outcome === 'unchanged')
+    ? { kind: 'nothing', description: formatNothingToDeploy(outcome.hosts) }
+    : { kind: 'deployed', description: formatHostDeployResultCounts(outcome) }
 }
+
+const kindsByExit = { 1: 'untouched', 2: 'untouched', 3: 'reverted', 4: 'needs-attention', 5: 'busy' } as const
 
 function classifyByExitCode(exit: string | null): DeploymentStatus {
   if (exit === '1')
@@ -64,8 +56,6 @@ function classifyByExitCode(exit: string | null): DeploymentStatus {
     return { kind: 'untouched', description: 'not deployed: the deployment was refused before any host was contacted' }
   if (exit === 'skipped')
     return { kind: 'untouched', description: 'not deployed: the run ended before any host was contacted' }
-  return {
-    kind: 'unknown',
-    description: 'result unknown: the deployment was interrupted or could not start; see the workflow log',
-  }
+  const description = 'result unknown: the deployment was interrupted or could not start; see the workflow log'
+  return { kind: 'unknown', description }
 }

@@ -1,16 +1,8 @@
-/** Formats a deployment for a terminal: one progress line per event, and the final outcome. */
+/** Formats the progress of a run for a terminal, with one line per event. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { DeployEvent, RolloutStepPhase } from '../../hosts/event.ts'
-import type { DeployOutcome, HostDeployOutcome } from '../../engine/outcome.ts'
-import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'
-import { formatAdoptedHostFileList, formatNoLongerManagedFiles } from './adopted-text.ts'
-import { formatPackageInstallOutcomes } from './packages-text.ts'
-import { formatPlannedOperations, formatUnchecked, listNotableOperations } from './operations-text.ts'
-import { formatPasteableConfigSnippets } from './snippets-text.ts'
-import { formatPendingChanges } from './stopped-guests-text.ts'
-import { formatManualFileEditDiff } from './manual-edit-text.ts'
-import { formatFurtherRefusals, formatFailure } from './error-text.ts'
 
 export interface DeployProgressFormatter {
   /**
@@ -44,21 +36,20 @@ export function createDeployProgressFormatter({ now, groups }: ProgressOptions):
     isGroupOpen = true
     return start
   }
+  const stepLine = (subject: string, at: StepPosition, what: string) =>
+    line(subject, `${formatStepPosition(at)} ${what}`)
   const flush = (event: StepPosition & { readonly hosts: readonly string[] }) => {
     const phases = pendingPhases.get(event.step)
     pendingPhases.delete(event.step)
-    return phases === undefined
-      ? ''
-      : line(formatHosts(event.hosts), `${formatStepPosition(event)} ${phases.join(' · ')}`)
+    return phases === undefined ? '' : stepLine(formatHosts(event.hosts), event, phases.join(' · '))
   }
   return {
     lines(event) {
       switch (event.kind) {
-        case 'lease':
-          return line(
-            'lock',
-            `held on ${event.hosts.join(' ')} until ${formatTime(now() + event.seconds * 1000).slice(0, 5)}`,
-          )
+        case 'lease': {
+          const until = formatTime(now() + event.seconds * 1000).slice(0, 5)
+          return line('lock', `held on ${event.hosts.join(' ')} until ${until}`)
+        }
         case 'inspected':
           return line('inspect', formatInspection(event))
         case 'recovered':
@@ -75,22 +66,19 @@ export function createDeployProgressFormatter({ now, groups }: ProgressOptions):
           pendingPhases.set(event.step, [...before, describePhase(event.phase, event.detail, event.isRollback)])
           return flushAfterPhases.includes(event.phase) ? flush(event) : ''
         }
-        case 'failed': {
-          const before = flush(event)
-          return `${before}${line(formatHosts(event.hosts), `${formatStepPosition(event)} failed: ${event.why}`)}`
-        }
+        case 'failed':
+          return flush(event) + stepLine(formatHosts(event.hosts), event, `failed: ${event.why}`)
         case 'reverted':
-          return line(event.host, `${formatStepPosition(event)} ${event.detail}`)
+          return stepLine(event.host, event, event.detail)
         case 'kept':
           return line(event.host, `the previous ${event.path} was saved on the host in ${event.backupPath}`)
         case 'ha':
-          return line('ha', `${formatStepPosition(event)} ${event.detail}`)
-        case 'warning':
-          return line('warning', event.detail)
+          return stepLine('ha', event, event.detail)
         case 'waiting':
           return line('', event.detail)
+        case 'warning':
         case 'done':
-          return line('done', event.detail)
+          return line(event.kind, event.detail)
       }
     },
     close() {
@@ -101,100 +89,13 @@ export function createDeployProgressFormatter({ now, groups }: ProgressOptions):
   }
 }
 
-/** Shows the result for each host. For a failure, also shows the cause, the current state and what to do next. */
-export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean): string {
-  const hosts = Object.entries(outcome.hosts)
-  const width = Math.max(0, ...hosts.map(([host]) => host.length))
-  const rows = hosts.map(
-    ([host, result]) =>
-      `  ${host.padEnd(width)}  ${labelHost(result).padEnd(9)}  ${sanitizeForDisplay(result.detail)}\n`,
-  )
-  const adopted = formatAdoptedHostFileList(outcome.adopted ?? [])
-  const planned = `${apply ? '' : formatPlannedOperations(outcome)}${formatUnchecked(outcome)}`
-  const pending = formatPendingChanges(outcome.stoppedGuests).map((line) => `${line}\n`)
-  const left = `${planned}${pending.join('')}${formatNoLongerManagedFiles(outcome.left ?? [])}${formatPackageInstallOutcomes(outcome.packages ?? [], apply)}${formatPasteableConfigSnippets(outcome.snippets ?? [])}`
-  if (outcome.failure === null)
-    return `${apply ? formatHostDeployResultCounts(outcome) : formatDryRun(outcome)}\n${rows.join('')}${adopted}${left}`
-  const { failure, exit, logs = [], refusals = [] } = outcome
-  const headline = `error: ${deploymentFailureHeading(outcome)} (exit ${exit})`
-  const lines = [
-    ...formatFailure(headline, { ...failure, why: failure.what, logs }),
-    ...formatFurtherRefusals(refusals),
-  ]
-  return [`${lines.join('\n')}\n`, ...rows, adopted, left, ...(outcome.edits ?? []).map(formatManualFileEditDiff)].join(
-    '',
-  )
-}
-
-const hostLabels = ['applied', 'rebooted', 'pending', 'unchanged', 'reverted', 'unknown'] as const
-
-/** In the JSON document, "unchanged" means only that nothing was written to the host. */
-function labelHost({ outcome, rebooted, heldBack }: HostDeployOutcome): (typeof hostLabels)[number] {
-  if (outcome !== 'unchanged') return outcome
-  return rebooted === true ? 'rebooted' : heldBack === true ? 'pending' : outcome
-}
-
-/** The headline for a deployment that did not succeed. */
-export function deploymentFailureHeading(outcome: DeployOutcome): string {
-  const { exit, steps, held, rollout } = outcome
-  if (held !== undefined) return 'not deployed: the previous deployment is unfinished'
-  if (outcome.failure?.code === 'run-interrupted') return 'interrupted: the deployment is incomplete'
-  const rolledBack = steps.filter((step) => step.outcome === 'reverted').length
-  if (exit === 3 && rolledBack > 0)
-    return `rolled back: all changes from this run were undone${describeExceptions(outcome)}`
-  if (exit === 5) return 'another deployment is running'
-  if (exit === 4 && rollout === null) return 'not deployed: manual action is needed first'
-  if (exit === 4) return 'stopped: manual action is needed'
-  return 'not deployed'
-}
-
-function describeExceptions(outcome: DeployOutcome): string {
-  const done = listNotableOperations(outcome).filter((operation) => operation.outcome === 'done')
-  if (done.some(({ kind }) => kind !== 'packages')) return ', except for those listed below'
-  return outcome.packages?.some(({ state }) => state === 'installed') === true
-    ? ', except that new packages remain installed'
-    : ''
-}
-
-/**
- * The message for a run without steps. If some hosts were skipped or wait for an operator, the message does not claim
- * that all are up to date.
- */
-export function formatNothingToDeploy(hosts: DeployOutcome['hosts']): string {
-  const allUpToDate = Object.values(hosts).every((host) => labelHost(host) === 'unchanged' && host.behind !== true)
-  return allUpToDate
-    ? 'nothing to do: every host is up to date'
-    : 'nothing to do in this run, but some hosts are not up to date'
-}
-
-/** For example "3 applied, 1 unchanged". */
-export function formatHostDeployResultCounts({ hosts }: DeployOutcome): string {
-  const outcomes = Object.values(hosts).map(labelHost)
-  const counts = hostLabels.flatMap((end) => {
-    const count = outcomes.filter((outcome) => outcome === end).length
-    return count === 0 ? [] : [`${count} ${end}`]
-  })
-  return counts.join(', ')
-}
-
-function formatDryRun(outcome: DeployOutcome): string {
-  const counts = { step: outcome.steps.length, operation: listNotableOperations(outcome).length }
-  const work = Object.entries(counts).flatMap(([noun, count]) => (count === 0 ? [] : [pluralize(count, noun)]))
-  if (work.length === 0) return formatNothingToDeploy(outcome.hosts)
-  return `${work.join(' and ')} would run; nothing was changed (add --apply to deploy)`
-}
-
-function formatInspection({
-  hosts,
-  unreachable,
-  driftCount,
-  hasUnitDrift,
-}: Extract<DeployEvent, { readonly kind: 'inspected' }>): string {
-  const count = `${hosts.length} ${inflect(hosts, 'host')}`
+function formatInspection(event: Extract<DeployEvent, { readonly kind: 'inspected' }>): string {
+  const { hosts, unreachable, driftCount, hasUnitDrift } = event
+  const count = pluralize(hosts.length, 'host')
   const unreachableNote = unreachable.length === 0 ? '' : ` · unreachable: ${unreachable.join(' ')}`
   if (hosts.length === 0) return `${count}${unreachableNote}`
   const withoutFiles = hasUnitDrift === true ? 'drift in units' : 'no drift'
-  const drift = driftCount === 0 ? withoutFiles : `drift in ${driftCount} ${driftCount === 1 ? 'file' : 'files'}`
+  const drift = driftCount === 0 ? withoutFiles : `drift in ${pluralize(driftCount, 'file')}`
   return `${count}${unreachableNote} · ${drift}`
 }
 
@@ -221,14 +122,12 @@ function formatPhase(name: RolloutStepPhase, detail: string, isRollback: boolean
   switch (name) {
     case 'staged':
       return `${isRollback ? 'rolling back: ' : ''}staged ${detail}`
-    case 'validated':
-      return detail
     case 'gated':
       return `safety check passed (${detail})`
     case 'armed':
       return `rollback timer set, ${detail}`
+    case 'validated':
     case 'activated':
-      return detail
     case 'probed':
       return detail
     case 'confirmed':

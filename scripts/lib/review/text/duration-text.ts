@@ -1,5 +1,5 @@
 /** Puts an estimate into words. The result is safe in Markdown and HTML, because a pull request's author controls it. */
-import { pluralize } from '../../../../renderers/shared/words.ts'
+import { pluralize, joinWithAnd } from '../../../../renderers/shared/words.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import type { DurationEstimate, VariableWork } from '../../rollout/typical-times.ts'
 import { isSafeText } from '../headline.ts'
@@ -38,8 +38,7 @@ export function formatDurationEstimate({ seconds, plus = [] }: DurationEstimate)
   // A newer version may have written the document.
   const items = known.length < byKind.size ? [...known, 'other work'] : known
   const time = `about ${formatRoundedSeconds(Math.max(1, seconds))}`
-  if (items.length === 0) return time
-  return `${time}, plus ${[items.slice(0, -1).join(', '), items.at(-1)].filter(Boolean).join(' and ')}`
+  return items.length === 0 ? time : `${time}, plus ${joinWithAnd(items)}`
 }
 
 /** One line without its newline, or none if there is nothing to wait for. */

@@ -14,9 +14,9 @@ export function formatSchemaKeyDocumentation(explanation: SchemaKeyDoc, columns:
   const parts = [
     `${key}: ${title}, in ${file}\n`,
     wrapParagraph(`${description}${key.includes('.') ? ` (${formatTypeAndDefault(explanation)})` : ''}`, columns),
-    ...(example === null ? [] : [`Example:\n${indent(example)}`]),
-    ...(keys.length === 0 ? [] : [formatKeys(explanation, columns)]),
   ]
+  if (example !== null) parts.push(`Example:\n${example.replaceAll(/^(?=.)/gm, '  ')}`)
+  if (keys.length > 0) parts.push(formatKeys(explanation, columns))
   return parts.join('\n')
 }
 
@@ -27,12 +27,10 @@ function formatKeys({ key, keys }: SchemaKeyDoc, columns: number): string {
     [formatSchemaKeyDefaultOrRequired(entry)],
     [entry.description === '' ? entry.title : entry.description],
   ])
-  const nestedKey = keys.find((entry) => entry.keys.length > 0)
-  const more =
-    nestedKey === undefined
-      ? ''
-      : `\nFor details on a key, run for example:  quorate explain ${nestedKey.key.replaceAll('.NAME', '')}\n`
-  return `${formatTextTable(['key', 'type', 'default', 'description'], rows, columns)}${more}`
+  const table = formatTextTable(['key', 'type', 'default', 'description'], rows, columns)
+  const nested = keys.find((entry) => entry.keys.length > 0)
+  if (nested === undefined) return table
+  return `${table}\nFor details on a key, run for example:  quorate explain ${nested.key.replaceAll('.NAME', '')}\n`
 }
 
 /** Says what applies if the key is omitted. */
@@ -40,8 +38,7 @@ export function formatSchemaKeyDefaultOrRequired({ required, default: defaultVal
   return required ? 'required' : (defaultValue ?? '–')
 }
 
-function formatTypeAndDefault(explanation: SchemaKeyDoc): string {
-  const { type, required, default: defaultValue } = explanation
+function formatTypeAndDefault({ type, required, default: defaultValue }: SchemaKeyDoc): string {
   if (required) return `${type}; required`
   return defaultValue === null ? type : `${type}; default: ${defaultValue}`
 }
@@ -50,11 +47,17 @@ function firstSentence(text: string): string {
   return /^.*?[^.](?=\.(?: |$))/.exec(text)?.[0] ?? text
 }
 
-function indent(text: string): string {
-  return text.replaceAll(/^(?=.)/gm, '  ')
-}
-
 /** Wraps the text by formatting it as a table with a single cell. */
 function wrapParagraph(text: string, columns: number): string {
   return formatTextTable([text], [], columns).replaceAll(/^ /gm, '')
+}
+
+const maxRows = 20
+
+/** `matches` must not be empty. `columns` is the available width in characters. */
+export function formatKeyMatches(matches: readonly SchemaKeyDoc[], columns: number): string {
+  const rows = matches.slice(0, maxRows).map(({ key, title, description }) => [[key], [description || title]])
+  const more = matches.length > maxRows ? `… and ${matches.length - maxRows} more; --json lists them all\n` : ''
+  const table = formatTextTable(['matching key', 'description'], rows, columns)
+  return `${table}${more}\nFor details, run:  quorate explain ${matches[0]?.key}\n`
 }

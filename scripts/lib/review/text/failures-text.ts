@@ -5,7 +5,8 @@ import { failureScenarioDisplayName, maxNodesForFullPairFailureAnalysis } from '
 import type { FaultToleranceSuggestions, FailureImpact } from '../../analysis/analyze-failures.ts'
 import { recoversAfterFailover, type GroupCapacity } from '../../analysis/group-capacity.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
-import { formatTextTable } from './text-table.ts'
+import { limitList } from '../lists.ts'
+import { formatTextTable, type TextTableRow } from './text-table.ts'
 
 const outcomeLabels = { outage: 'OUTAGE', pause: 'short outage', 'no-margin': 'no margin', fine: 'fine' } as const
 
@@ -20,24 +21,23 @@ const noMarginLegend = 'no margin: everything keeps running, but one more failur
  */
 export function formatFailureAnalysis(
   all: readonly FailureImpact[],
-  { fixes, failoverProblems, linkProblems: linkFailures }: FaultToleranceSuggestions,
+  { fixes, failoverProblems, linkProblems }: FaultToleranceSuggestions,
   columns: number,
   wrapColumns?: number,
 ): string {
   const { same, pairsLeftOut } = groupNotableFailuresByImpact(all)
   const rows = failureRows(same.flat())
-  return [
-    ...formatNodeFailureCosts(all),
-    wrapColumns === undefined ? formatTextTable(heads, rows, columns) : formatTableOrList(rows, wrapColumns),
-    ...(all.some(({ outcome }) => outcome === 'no-margin') ? [`${noMarginLegend}\n`] : []),
-    ...(pairsLeftOut === null ? [] : [`${pairsLeftOut}\n`]),
-    ...formatStorageChains(all),
-    ...(failoverProblems.length === 0
-      ? []
-      : [`guests that may fail to start on another node:\n${formatFixes(failoverProblems)}\n`]),
-    ...(linkFailures.length === 0 ? [] : [`if the link between two nodes fails:\n${formatFixes(linkFailures)}\n`]),
-    `${formatSinglePointsOfFailure(fixes)}\n`,
-  ].join('\n')
+  const table = wrapColumns === undefined ? formatTextTable(heads, rows, columns) : formatTableOrList(rows, wrapColumns)
+  const blocks = [...formatNodeFailureCosts(all), table]
+  if (all.some(({ outcome }) => outcome === 'no-margin')) blocks.push(`${noMarginLegend}\n`)
+  if (pairsLeftOut !== null) blocks.push(`${pairsLeftOut}\n`)
+  blocks.push(...formatStorageChains(all))
+  if (failoverProblems.length > 0)
+    blocks.push(formatFixes('guests that may fail to start on another node', failoverProblems))
+  if (linkProblems.length > 0) blocks.push(formatFixes('if the link between two nodes fails', linkProblems))
+  if (fixes.length > 0) blocks.push(formatFixes(`${pluralize(fixes.length, 'single point')} of failure`, fixes))
+  else blocks.push('no single point of failure\n')
+  return blocks.join('\n')
 }
 
 /** One line for each storage, starting at the host that everything else depends on. */
@@ -54,7 +54,7 @@ function formatStorageChains(all: readonly FailureImpact[]): readonly string[] {
   return texts.length === 0 ? [] : [`guests that stop with the server of their storage:\n${texts.join('')}`]
 }
 
-function formatTableOrList(rows: ReturnType<typeof failureRows>, columns: number): string {
+function formatTableOrList(rows: readonly TextTableRow[], columns: number): string {
   const table = formatTextTable(heads, rows, Infinity)
   if (table.split('\n').every((line) => line.length <= columns)) return table
   return rows
@@ -73,24 +73,19 @@ function isGuestGroup({ group }: GroupCapacity): boolean {
 }
 
 /** If many failures differ only in names, they share a row that shows the first one. */
-function failureRows(all: readonly FailureImpact[]): readonly (readonly (readonly string[])[])[] {
+function failureRows(all: readonly FailureImpact[]): readonly TextTableRow[] {
   const shapeKey = ({ kind, outcome, isUncertain, groups }: FailureImpact) =>
     JSON.stringify([kind, outcome, isUncertain, groups.filter((group) => !isGuestGroup(group) && group.margin <= 0)])
   const shapes = groupByKey(all, shapeKey)
   const rowKey = (failure: FailureImpact) =>
-    (shapes.get(shapeKey(failure))?.length ?? 0) > maxListed
-      ? shapeKey(failure)
-      : JSON.stringify([failure.outcome, failure.groups, describeFailovers(failure)])
+    (shapes.get(shapeKey(failure))?.length ?? 0) > maxListed ? shapeKey(failure) : impactKey(failure)
   return [...groupByKey(all, rowKey).values()].map((failures) => {
     const [first] = failures as [FailureImpact]
-    const [guestGroups, others] = [
-      first.groups.filter(isGuestGroup),
-      first.groups.filter((group) => !isGuestGroup(group)),
-    ]
-    const left =
-      guestGroups.length > maxListed
-        ? [...others.map(formatGroup), `${guestGroups.length} guests`]
-        : first.groups.map(formatGroup)
+    const guests = first.groups.filter(isGuestGroup).length
+    const left = first.groups
+      .filter((group) => guests <= maxListed || !isGuestGroup(group))
+      .map((capacity) => `${capacity.group}: ${formatGroupCapacityAfterFailure(capacity)}`)
+    if (guests > maxListed) left.push(`${guests} guests`)
     const more = failures.length > maxListed ? [`and ${failures.length - 1} similar`] : []
     return [
       [first.isUncertain === true ? 'unknown' : outcomeLabels[first.outcome]],
@@ -102,9 +97,7 @@ function failureRows(all: readonly FailureImpact[]): readonly (readonly (readonl
 }
 
 function abbreviate(texts: readonly string[]): readonly string[] {
-  return texts.length > maxListed
-    ? [...texts.slice(0, maxListed - 1), `and ${texts.length - maxListed + 1} more`]
-    : texts
+  return texts.length > maxListed ? limitList(texts, maxListed - 1) : texts
 }
 
 /** HA fences a node and starts its guests elsewhere within 121 to 181 s (the simulator of pve-ha-manager 5.2.0). */
@@ -116,32 +109,32 @@ const nodeFailureCosts: Readonly<Record<FailureImpact['outcome'], string>> = {
 }
 
 function formatNodeFailureCosts(all: readonly FailureImpact[]): readonly string[] {
-  const costs = groupByKey(
-    all.filter(({ kind }) => kind === 'node'),
-    ({ outcome, isUncertain, restarts }) => {
-      if (isUncertain === true) return 'HA restarts its guests, but it is unknown whether another node can run them'
-      const lost = Math.max(0, ...restarts.map(({ lossMinutes = 0 }) => lossMinutes))
-      const cost =
-        nodeFailureCosts[outcome !== 'outage' && restarts.some(({ runs }) => runs === 'yes') ? 'pause' : outcome]
-      return lost === 0 ? cost : `${cost}, and up to ${lost} min of data is lost`
-    },
-  )
-  const sentences = [...costs].map(
-    ([cost, failures]) => `If ${joinWithOr(failures.flatMap(({ hosts }) => hosts).toSorted())} fails, ${cost}.\n`,
-  )
-  return sentences.length === 0 ? [] : [sentences.join('')]
+  const nodeFailures = all.filter(({ kind }) => kind === 'node')
+  let text = ''
+  for (const [cost, failures] of groupByKey(nodeFailures, describeCost))
+    text += `If ${joinWithOr(failures.flatMap(({ hosts }) => hosts).toSorted())} fails, ${cost}.\n`
+  return text === '' ? [] : [text]
+}
+
+function describeCost({ outcome, isUncertain, restarts }: FailureImpact): string {
+  if (isUncertain === true) return 'HA restarts its guests, but it is unknown whether another node can run them'
+  const lost = Math.max(0, ...restarts.map(({ lossMinutes = 0 }) => lossMinutes))
+  const cost = nodeFailureCosts[outcome !== 'outage' && restarts.some(({ runs }) => runs === 'yes') ? 'pause' : outcome]
+  return lost === 0 ? cost : `${cost}, and up to ${lost} min of data is lost`
 }
 
 /**
  * Groups failures by impact, and omits node pairs that cause no outage. `pairsLeftOut` describes the omitted pairs, or
  * is null if there are none.
  */
-export function groupNotableFailuresByImpact<Failure extends FailureImpact>(all: readonly Failure[]) {
+export function groupNotableFailuresByImpact(all: readonly FailureImpact[]) {
   const shown = all.filter(({ kind, outcome }) => kind !== 'two-nodes' || outcome === 'outage')
-  const same = groupByKey(shown, (failure) =>
-    JSON.stringify([failure.outcome, failure.groups, describeFailovers(failure)]),
-  )
-  return { same: [...same.values()], pairsLeftOut: describeOmittedPairs(all, all.length - shown.length) }
+  const same = [...groupByKey(shown, impactKey).values()]
+  return { same, pairsLeftOut: describeOmittedPairs(all, all.length - shown.length) }
+}
+
+function impactKey(failure: FailureImpact): string {
+  return JSON.stringify([failure.outcome, failure.groups, describeFailovers(failure)])
 }
 
 function describeOmittedPairs(all: readonly FailureImpact[], harmlessPairs: number): string | null {
@@ -175,22 +168,14 @@ export function formatGroupCapacityAfterFailure(remainder: GroupCapacity): strin
   return recoversAfterFailover(remainder) ? `${rest}; ${remainder.later} after failover` : rest
 }
 
-function formatGroup(remainder: GroupCapacity): string {
-  return `${remainder.group}: ${formatGroupCapacityAfterFailure(remainder)}`
-}
-
-function formatSinglePointsOfFailure(fixes: readonly Problem[]): string {
-  if (fixes.length === 0) return 'no single point of failure'
-  return `${pluralize(fixes.length, 'single point')} of failure:\n${formatFixes(fixes)}`
-}
-
 /** Fixes with the same help text share it. If there are many, only the first is shown. */
-function formatFixes(fixes: readonly Problem[]): string {
-  return [...groupByKey(fixes, ({ help }) => help)]
-    .flatMap(([help, same]) => {
-      const more = same.length > maxListed ? ` (and ${same.length - 1} similar; see --json)` : ''
-      const shown = more === '' ? same : same.slice(0, 1)
-      return [...shown.map(({ file, line, message }) => `  ${file}:${line}  ${message}${more}`), `    help: ${help}`]
-    })
-    .join('\n')
+function formatFixes(title: string, fixes: readonly Problem[]): string {
+  let text = `${title}:\n`
+  for (const [help, same] of groupByKey(fixes, (fix) => fix.help)) {
+    const more = same.length > maxListed ? ` (and ${same.length - 1} similar; see --json)` : ''
+    const shown = more === '' ? same : same.slice(0, 1)
+    for (const { file, line, message } of shown) text += `  ${file}:${line}  ${message}${more}\n`
+    text += `    help: ${help}\n`
+  }
+  return text
 }

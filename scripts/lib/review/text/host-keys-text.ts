@@ -12,21 +12,14 @@ import {
 import { sshKeyFingerprint, sshKeyType } from '../../ssh/known-hosts.ts'
 import type { HostKeyPin } from '../../ssh/trust/edit-known-hosts.ts'
 import type { HostKeyPinChange } from '../../ssh/trust/confirmed-pins.ts'
+import { alignPairs } from '../lists.ts'
+import type { PerHost } from '../../../../renderers/shared/model/lab.ts'
+import { filterValues } from '../../../../renderers/shared/collections.ts'
 
 /** Builds the --json output of `quorate trust`. */
-export function buildHostKeyTrustJsonOutput(
-  lab: string,
-  keys: readonly HostKeyComparison[],
-  { add, drop }: HostKeyPinChange,
-) {
-  const hosts = keys.map((entry) => [entry.host, hostDocument(entry)] as const)
-  return {
-    format: 1,
-    lab,
-    hosts: Object.fromEntries(hosts),
-    added: add.map(pinDocument),
-    removed: drop.map(pinDocument),
-  }
+export function buildHostKeyTrustJsonOutput(lab: string, keys: readonly HostKeyComparison[], change: HostKeyPinChange) {
+  const hosts = Object.fromEntries(keys.map((entry) => [entry.host, hostDocument(entry)]))
+  return { format: 1, lab, hosts, added: change.add.map(pinDocument), removed: change.drop.map(pinDocument) }
 }
 
 type HostDocument = ReturnType<typeof hostDocument>
@@ -52,12 +45,12 @@ function pinDocument({ host, endpointName, key }: HostKeyPin) {
 
 /** Shows one line per key, with instructions if a key still has to be verified. */
 export function formatHostKeyReport({ hosts, added, removed }: ReturnType<typeof buildHostKeyTrustJsonOutput>): string {
-  const all = Object.entries(hosts)
-  const changes = [
+  const lines = [
     ...removed.map(({ host, place, fingerprint }) => `removed: ${fingerprint} of ${host} (${place})`),
     ...added.map(({ host, place, fingerprint }) => `pinned: ${fingerprint} of ${host} (${place})`),
+    ...Object.entries(hosts).flatMap(([host, state]) => hostLines(host, state)),
+    ...verificationAdvice(hosts),
   ]
-  const lines = [...changes, ...all.flatMap(([host, state]) => hostLines(host, state)), ...verificationAdvice(all)]
   return `${lines.map(sanitizeForDisplay).join('\n')}\n`
 }
 
@@ -69,28 +62,22 @@ const statusLabels: Readonly<Record<HostKeyPinStatus, string>> = {
   away: 'unreachable',
 }
 
-function hostLines(host: string, { standing, places, keys, outdated: old }: HostDocument): readonly string[] {
+function hostLines(host: string, { standing, places, keys, outdated }: HostDocument): readonly string[] {
   const reachable = places.filter(({ why }) => why === null)
-  const width = Math.max(0, ...[...keys, ...old].map(({ type }) => type.length))
-  const keyLines = keys.map(({ type, fingerprint, places: at, isPinned, isRevoked }) => {
+  const rows = keys.map(({ type, fingerprint, places: at, isPinned, isRevoked }): [string, string] => {
     const only = at.length === reachable.length ? '' : `  at ${at.join(', ')} only`
-    return `  ${type.padEnd(width)}  ${fingerprint}${only}${isRevoked ? '  REVOKED' : isPinned ? '  pinned' : ''}`
+    return [type, `${fingerprint}${only}${isRevoked ? '  REVOKED' : isPinned ? '  pinned' : ''}`]
   })
-  return [
-    `${host} (${places.map(({ place }) => describeSshAddress(place)).join(', ')})  ${statusLabels[standing]}`,
-    ...keyLines,
-    ...old.map(
-      ({ type, fingerprint, place }) =>
-        `  ${type.padEnd(width)}  ${fingerprint}  pinned for ${describeSshAddress(place)}, but not offered by the host`,
-    ),
-    ...places.flatMap(({ place, why }) => (why === null ? [] : [`  ${describeSshAddress(place)}: ${why}`])),
-  ]
+  for (const { type, fingerprint, place } of outdated)
+    rows.push([type, `${fingerprint}  pinned for ${describeSshAddress(place)}, but not offered by the host`])
+  const details = alignPairs(rows)
+  for (const { place, why } of places) if (why !== null) details.push(`${describeSshAddress(place)}: ${why}`)
+  const addresses = places.map(({ place }) => describeSshAddress(place)).join(', ')
+  return [`${host} (${addresses})  ${statusLabels[standing]}`, ...details.map((line) => `  ${line}`)]
 }
 
-function verificationAdvice(hosts: readonly (readonly [string, HostDocument])[]): readonly string[] {
-  const unverified = hosts
-    .filter(([, { standing }]) => standing === 'new' || standing === 'changed')
-    .map(([host]) => host)
+function verificationAdvice(hosts: PerHost<HostDocument>): readonly string[] {
+  const unverified = Object.keys(filterValues(hosts, ({ standing }) => standing === 'new' || standing === 'changed'))
   const [first] = unverified
   if (first === undefined) return []
   return [

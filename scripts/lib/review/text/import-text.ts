@@ -1,47 +1,98 @@
 /**
- * Formats the result of `quorate import` for a terminal: first how well the lab matches the hosts, then everything else
- * that the user should know.
+ * Formats the result of `quorate import` as JSON and as text, without secret values. The text first says how well the
+ * lab matches the hosts, and then everything else that the user should know.
  */
-import type { HostFileLocation } from '../../../../renderers/renderer.ts'
+import type { ImportConflict, HostFileLocation } from '../../../../renderers/renderer.ts'
+import type { Problem } from '../../definition/problem.ts'
+import type { ImportFileComparison } from '../../inventory/compare-files.ts'
+import type { LabImportResult } from '../../inventory/inventory.ts'
+import type { SecretImportResult } from '../../inventory/secrets/encrypt-secrets.ts'
+import type { UnmanagedHostFile } from '../../inventory/unmanaged-files.ts'
 import { formatLabProblemsForTerminal } from '../../definition/format-problems.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { ImportFileComparison } from '../../inventory/compare-files.ts'
 import { formatSetSecretCommandLine } from '../../secrets/audit.ts'
-import { isImportedLabDeployable, type ImportJsonOutput } from '../import-document.ts'
 import { formatLabOption } from '../../secrets/first-recipient.ts'
-import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
+import { unique, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { textSection } from '../lists.ts'
+
+export interface ImportJsonOutput {
+  readonly format: 1
+  /** Null if the generated definition has an error. */
+  readonly lab: string | null
+  readonly folder: string
+  /** True if everything was understood and every rendered file is identical or equivalent to the one on the host. */
+  readonly isWhole: boolean
+  /** Relative to `folder`. */
+  readonly written: readonly string[]
+  readonly problems: readonly Problem[]
+  readonly files: readonly ImportFileComparison[]
+  readonly left: readonly UnmanagedHostFile[]
+  readonly remarks: readonly (HostFileLocation & { readonly message: string })[]
+  readonly disagreements: readonly {
+    readonly what: string
+    readonly places: readonly (HostFileLocation & { readonly says: string })[]
+  }[]
+  readonly secrets: {
+    readonly kept: readonly string[]
+    readonly unset: readonly (HostFileLocation & { readonly id: string; readonly why: string })[]
+  }
+}
+
+export function buildImportJsonOutput(
+  folder: string,
+  inventory: LabImportResult,
+  secrets: SecretImportResult,
+): ImportJsonOutput {
+  const { definition, files, unmanagedFiles, remarks, disagreements, sources } = inventory
+  const isSame = files.every(({ same, notes }) => same !== 'other' && notes.length === 0)
+  return {
+    format: 1,
+    lab: definition.lab?.name ?? null,
+    folder,
+    isWhole: definition.lab !== null && isSame && remarks.length === 0 && disagreements.length === 0,
+    written: sources.map(({ path }) => path),
+    problems: definition.problems,
+    files,
+    left: unmanagedFiles,
+    remarks: remarks.map(({ at, message }) => ({ ...at, message })),
+    disagreements: disagreements.map(flattenDisagreement),
+    secrets: {
+      kept: secrets.encrypted,
+      unset: secrets.unset.map(({ secret, why }) => ({ id: secret.id, ...secret.at, why })),
+    },
+  }
+}
+
+/** Whether the generated lab can be deployed for the first time without manual intervention. */
+export function isImportedLabDeployable({ lab, files }: Pick<ImportJsonOutput, 'lab' | 'files'>): boolean {
+  return lab !== null && files.every(({ same }) => same !== 'other')
+}
+
+function flattenDisagreement({ what, places }: ImportConflict): ImportJsonOutput['disagreements'][number] {
+  return { what, places: places.map(({ at, says }) => ({ ...at, says })) }
+}
 
 const generatedValuesNote =
   '\nThe values that Proxmox VE generates stay on the guests: volume names, MAC addresses, meta, smbios1 and vmgenid.\n'
 
 export function formatLabImportReport(report: ImportJsonOutput, colour: boolean): string {
   const { folder, written, problems, files, disagreements, remarks, left } = report
+  // Files that the import keeps verbatim ("as found") are reported separately below.
+  const otherProblems = problems.filter(({ rule }) => rule !== 'as-found')
+  const differences = disagreements.flatMap(({ what, places }) => [
+    sanitizeForDisplay(what),
+    ...places.map((place) => `  ${formatLocation(place)}  ${sanitizeForDisplay(place.says)}`),
+  ])
+  const skipped = remarks.map((each) => ({ ...each, path: formatLocation({ ...each, host: '' }), text: each.message }))
+  const unmanaged = left.map(({ host, path, why }) => ({ host, path, text: why ?? '' }))
   const parts = [
     `imported a lab of ${pluralize(written.length, 'file')} into ${folder}; nothing was changed on any host\n`,
-    // Files that the import keeps verbatim ("as found") are reported separately below.
-    formatLabProblemsForTerminal(
-      { problems: problems.filter(({ rule }) => rule !== 'as-found'), files: written.length },
-      { colour },
-    ),
+    formatLabProblemsForTerminal({ problems: otherProblems, files: written.length }, { colour }),
     report.lab === null ? fixErrorsFirstNote : formatComparison(files),
-    section(
-      'Settings that differ between hosts (the lab uses the first value)',
-      disagreements.flatMap(({ what, places }) => [
-        sanitizeForDisplay(what),
-        ...places.map((place) => `  ${formatLocation(place)}  ${sanitizeForDisplay(place.says)}`),
-      ]),
-    ),
-    section(
-      'Could not be imported',
-      mergeAcrossHosts(
-        remarks.map((remark) => ({ ...remark, path: formatLocation({ ...remark, host: '' }), text: remark.message })),
-      ),
-    ),
-    section(
-      'Files that the lab does not manage (left unchanged)',
-      mergeAcrossHosts(left.map(({ host, path, why }) => ({ host, path, text: why ?? '' }))),
-    ),
+    textSection('Settings that differ between hosts (the lab uses the first value):', differences),
+    textSection('Could not be imported:', mergeAcrossHosts(skipped)),
+    textSection('Files that the lab does not manage (left unchanged):', mergeAcrossHosts(unmanaged)),
     written.some((path) => path.includes('guests/')) ? generatedValuesNote : '',
     formatSecrets(report.secrets, folder),
     report.lab === null ? '' : formatSummary(report),
@@ -66,18 +117,13 @@ function formatComparison(files: readonly ImportFileComparison[]): string {
     if (matching.length === 0) return []
     const shown = kind === 'bytes' ? matching.filter(({ notes }) => notes.length > 0) : matching
     const texts = shown.map(({ host, path, notes, changes }) => {
-      const changed = [
-        ...notes,
-        ...(['found', 'other'].includes(kind) ? (changes ?? ['the diff is too large to show']) : []),
-      ]
-      return { host, path, text: changed.map((line) => `\n      ${sanitizeForDisplay(line)}`).join('') }
+      const diff = kind === 'found' || kind === 'other' ? (changes ?? ['the diff is too large to show']) : []
+      return { host, path, text: [...notes, ...diff].map((line) => `\n      ${sanitizeForDisplay(line)}`).join('') }
     })
-    return [
-      `${pluralize(matching.length, 'file')} ${inflect(matching, 'is', 'are')} ${what}`,
-      ...mergeAcrossHosts(texts).map(indent),
-    ]
+    const heading = `${pluralize(matching.length, 'file is', 'files are')} ${what}`
+    return [heading, ...mergeAcrossHosts(texts).map((line) => `  ${line}`)]
   })
-  return section('Generated files compared with the files on the hosts', lines)
+  return textSection('Generated files compared with the files on the hosts:', lines)
 }
 
 interface HostLine {
@@ -97,19 +143,17 @@ function mergeAcrossHosts(lines: readonly HostLine[]): readonly string[] {
 }
 
 function formatSecrets({ kept, unset }: ImportJsonOutput['secrets'], folder: string): string {
-  const reasons = unique(unset.map(({ why }) => why))
-  return section('Secrets', [
-    ...(kept.length === 0 ? [] : [`encrypted in secrets.yaml: ${kept.join(', ')}`]),
-    ...reasons.flatMap((why) => [
+  const lines = kept.length === 0 ? [] : [`encrypted in secrets.yaml: ${kept.join(', ')}`]
+  for (const [why, secrets] of groupByKey(unset, (secret) => secret.why)) {
+    lines.push(
       `not imported, because ${sanitizeForDisplay(why)}. Files that contain these secrets are not managed. To manage them, delete their empty placeholders in as-found/ and run:`,
-      ...unset
-        .filter((secret) => secret.why === why)
-        .map(
-          (secret) =>
-            `  ${formatSetSecretCommandLine(secret.id)}${formatLabOption(folder)}   (the value is in ${formatLocation(secret)})`,
-        ),
-    ]),
-  ])
+    )
+    for (const secret of secrets) {
+      const command = `${formatSetSecretCommandLine(secret.id)}${formatLabOption(folder)}`
+      lines.push(`  ${command}   (the value is in ${formatLocation(secret)})`)
+    }
+  }
+  return textSection('Secrets:', lines)
 }
 
 /** The closing summary. */
@@ -118,7 +162,7 @@ function formatSummary({ files, left, remarks }: ImportJsonOutput): string {
   const kept = files.filter(({ same }) => same === 'found')
   const isKept = ({ host, path }: HostFileLocation) => kept.some((file) => file.host === host && file.path === path)
   const remarksNote = remarks.every(isKept) ? '' : ', plus the items under "Could not be imported"'
-  return section('Summary', [
+  return textSection('Summary:', [
     `generated from the lab: ${pluralize(managed.length, 'file')}${formatServices(managed)}`,
     `kept unchanged until you delete them from as-found/: ${pluralize(kept.length, 'file')}${formatServices(kept)}`,
     `not managed: ${pluralize(left.length, 'file')}${remarksNote}`,
@@ -131,14 +175,6 @@ function formatSummary({ files, left, remarks }: ImportJsonOutput): string {
 function formatServices(files: readonly ImportFileComparison[]): string {
   const services = unique(files.map(({ service }) => service)).toSorted()
   return services.length === 0 ? '' : ` (${services.join(', ')})`
-}
-
-function section(title: string, lines: readonly string[]): string {
-  return lines.length === 0 ? '' : `\n${title}:\n${lines.map((line) => `  ${line}\n`).join('')}`
-}
-
-function indent(line: string): string {
-  return `  ${line}`
 }
 
 function formatLocation({ host, path, line }: HostFileLocation): string {

@@ -2,7 +2,7 @@
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { CephStatus } from '../../proxmox/ceph/read-cluster.ts'
 import type { HostDriftStatus } from '../../procedures/status/host-drift.ts'
-import type { LabDriftStatus, MaintenanceStatus } from '../../procedures/status/drift.ts'
+import type { LabDriftStatus } from '../../procedures/status/drift.ts'
 import type { OtherGuestStatus } from '../../proxmox/guests/other-guest-status.ts'
 import type { GuestGroupStatus } from '../../hosts/groups/endpoint-probe.ts'
 import { adviseOnUnitDrift, describeUnitDrift } from '../../hosts/state/boot-units.ts'
@@ -14,53 +14,47 @@ import { abbreviateFingerprint } from '../../proxmox/backup-keys.ts'
 import { describePausedPruning, type PausedJob } from '../../proxmox/cluster/config/backup-coverage.ts'
 import type { OpenWork } from '../../hosts/open-work/list.ts'
 import { isAboutOpenWork } from '../../hosts/state/host-problems.ts'
-import { unique, sumBy } from '../../../../renderers/shared/collections.ts'
+import { unique, sumBy, filterValues } from '../../../../renderers/shared/collections.ts'
 import { formatUtcMinute } from './maintenance-text.ts'
 import { formatPendingChanges } from './stopped-guests-text.ts'
 
 export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed', missing: 'removed' } as const
 
 /** Lists the hosts that have drift, have an unfinished step or are unreachable, followed by a summary line. */
-export function formatDriftReport({
-  hosts,
-  settings = [],
-  disks = [],
-  missingGuests = [],
-  pausedPruning = [],
-  stoppedGuests = {},
-}: LabDriftStatus): string {
-  const lines = Object.entries(hosts).flatMap(([host, state]) => {
-    if (Object.hasOwn(stoppedGuests, host)) return [`${host}  not checked: ${sanitizeForDisplay(state.why ?? '')}`]
-    if (!state.reachable) return [`${host}  unknown: ${sanitizeForDisplay(state.why ?? '')}`]
-    return [
-      ...(state.behind === undefined ? [] : [`${host}  ${formatBehind(state)}`]),
-      ...state.drift.flatMap(({ path, kind }) => [
-        `${host}  ${path}  ${driftKindLabels[kind]}`,
-        ...settings
-          .filter((each) => each.host === host && each.path === path)
-          .map(({ what }) => `  ${sanitizeForDisplay(what)}`),
-      ]),
-      ...(state.units ?? []).map((each) =>
-        sanitizeForDisplay(`${host}  ${each.unit}  ${describeUnitDrift(each)}; ${adviseOnUnitDrift(each)}`),
-      ),
-      ...state.pending.map((text) => sanitizeForDisplay(text)),
-    ]
-  })
-  const missingGuestLines = missingGuests.map(describeMissingGuest)
-  const checked = Object.entries(hosts).flatMap(([host, state]) => (Object.hasOwn(stoppedGuests, host) ? [] : [state]))
+export function formatDriftReport(status: LabDriftStatus): string {
+  const { hosts, disks = [], missingGuests = [], pausedPruning = [], stoppedGuests = {} } = status
+  const checked = Object.values(filterValues(hosts, (_, host) => !Object.hasOwn(stoppedGuests, host)))
+  const unreachable = checked.filter(({ reachable }) => !reachable).length
   const stopped = Object.keys(stoppedGuests).length
-  // A restore also brings back the guest's pool, jobs and HA, and nothing can be deployed before that.
+  const summary = [driftSummary(checked, missingGuests.length, disks.length)]
+  if (unreachable > 0) summary.push(`${pluralize(unreachable, 'host')} unreachable`)
+  if (stopped > 0) summary.push(`${pluralize(stopped, 'guest')} stopped`)
   return [
-    ...lines,
+    ...Object.keys(hosts).flatMap((host) => formatHostDrift(status, host)),
     ...formatPendingChanges(stoppedGuests),
     ...pausedPruning.map(formatPausedJob),
     ...disks.map(({ what, next }) => sanitizeForDisplay(`${what}; ${next}`)),
-    ...missingGuestLines,
-    ...(missingGuestLines.length > 0 ? [] : adviseOnSettings(settings, disks)),
-    `${driftSummary(checked, missingGuestLines.length, disks.length)}${stopped === 0 ? '' : `, ${pluralize(stopped, 'guest')} stopped`}`,
+    // A restore also brings back the guest's pool, jobs and HA, and nothing can be deployed before that.
+    ...(missingGuests.length > 0 ? missingGuests.map(describeMissingGuest) : adviseOnSettings(status)),
+    summary.join(', '),
     ...adviseOnStuckRollbacks(hosts),
     '',
   ].join('\n')
+}
+
+function formatHostDrift({ hosts, settings = [], stoppedGuests = {} }: LabDriftStatus, host: string): string[] {
+  const state = hosts[host]!
+  if (Object.hasOwn(stoppedGuests, host)) return [`${host}  not checked: ${sanitizeForDisplay(state.why ?? '')}`]
+  if (!state.reachable) return [`${host}  unknown: ${sanitizeForDisplay(state.why ?? '')}`]
+  const lines = state.behind === undefined ? [] : [`${host}  ${formatBehind(state)}`]
+  for (const { path, kind } of state.drift) {
+    lines.push(`${host}  ${path}  ${driftKindLabels[kind]}`)
+    for (const each of settings)
+      if (each.host === host && each.path === path) lines.push(`  ${sanitizeForDisplay(each.what)}`)
+  }
+  for (const each of state.units ?? [])
+    lines.push(sanitizeForDisplay(`${host}  ${each.unit}  ${describeUnitDrift(each)}; ${adviseOnUnitDrift(each)}`))
+  return [...lines, ...state.pending.map(sanitizeForDisplay)]
 }
 
 function describeMissingGuest(name: string): string {
@@ -79,26 +73,20 @@ function adviseOnStuckRollbacks(hosts: LabDriftStatus['hosts']): readonly string
   return [`a rollback is stuck on ${stuck.join(', ')}; "quorate deploy --apply" ends it, or says what to repair first`]
 }
 
-function adviseOnSettings(
-  settings: NonNullable<LabDriftStatus['settings']>,
-  disks: NonNullable<LabDriftStatus['disks']>,
-): readonly string[] {
+function adviseOnSettings({ settings = [], disks = [] }: LabDriftStatus): readonly string[] {
   if (settings.length === 0) return []
-  const undoable = settings.filter(
-    ({ path, isPermanent }) => isPermanent !== true && !disks.some((disk) => disk.needsDecision && disk.path === path),
-  )
+  const needsDecision = (path: string) => disks.some((disk) => disk.needsDecision && disk.path === path)
+  const undoable = settings.filter(({ path, isPermanent }) => isPermanent !== true && !needsDecision(path))
   const files = unique(undoable.map(({ host, path }) => `--override ${host}:${path}`))
-  return [
-    `to keep these settings, ${settings.some(({ path }) => isPullablePath(path)) ? 'run: quorate pull' : 'write them in the lab'}`,
-    ...(disks.length === 0
-      ? []
-      : ['a disk that is no longer attached then leaves the lab, and its data is not backed up']),
-    ...(files.length === 0 ? [] : [`to undo them, run: quorate deploy --apply ${files.join(' ')}`]),
-    ...(settings.some(({ isPermanent }) => isPermanent) ? ['a disk that has grown cannot shrink again'] : []),
-    ...(settings.some(({ path }) => path.endsWith('/user.cfg'))
-      ? ['that leaves the users and permissions that were added by hand, which "quorate pull" lists']
-      : []),
-  ]
+  const isPullable = settings.some(({ path }) => isPullablePath(path))
+  const lines = [`to keep these settings, ${isPullable ? 'run: quorate pull' : 'write them in the lab'}`]
+  if (disks.length > 0)
+    lines.push('a disk that is no longer attached then leaves the lab, and its data is not backed up')
+  if (files.length > 0) lines.push(`to undo them, run: quorate deploy --apply ${files.join(' ')}`)
+  if (settings.some(({ isPermanent }) => isPermanent)) lines.push('a disk that has grown cannot shrink again')
+  if (settings.some(({ path }) => path.endsWith('/user.cfg')))
+    lines.push('that leaves the users and permissions that were added by hand, which "quorate pull" lists')
+  return lines
 }
 
 function formatBehind({ commit, behind = '' }: HostDriftStatus): string {
@@ -107,75 +95,50 @@ function formatBehind({ commit, behind = '' }: HostDriftStatus): string {
 }
 
 function driftSummary(states: readonly HostDriftStatus[], missingGuests: number, disks: number): string {
-  const drifted = sumBy(states, ({ drift }) => drift.length)
-  const unreachable = states.filter(({ reachable }) => !reachable).length
-  const unreachableNote =
-    unreachable === 0 ? '' : `, ${unreachable} ${unreachable === 1 ? 'host' : 'hosts'} unreachable`
+  const files = sumBy(states, ({ drift }) => drift.length)
+  const reachable = states.filter((state) => state.reachable).length
   const behind = states.filter((state) => state.behind !== undefined).length
   const units = states.flatMap((state) => state.units ?? []).length
   const unitNote = `${pluralize(units, 'unit')} would not start at boot`
-  if (drifted === 0 && missingGuests > 0) return `${pluralize(missingGuests, 'guest')} missing${unreachableNote}`
-  if (drifted === 0 && disks > 0) return `${pluralize(disks, 'disk')} replaced${unreachableNote}`
-  if (drifted === 0 && units > 0) return `${unitNote}${unreachableNote}`
-  if (drifted === 0 && behind > 0) return `${behind} ${behind === 1 ? 'host is' : 'hosts are'} behind${unreachableNote}`
-  if (unreachable > 0 && unreachable === states.length) return `nothing was checked${unreachableNote}`
-  if (drifted === 0)
-    return `no drift on ${states.length - unreachable} ${states.length - unreachable === 1 ? 'host' : 'hosts'}${unreachableNote}`
-  return `${drifted} ${drifted === 1 ? 'file differs' : 'files differ'} from what was deployed${units === 0 ? '' : `, ${unitNote}`}${unreachableNote}`
+  if (files === 0 && missingGuests > 0) return `${pluralize(missingGuests, 'guest')} missing`
+  if (files === 0 && disks > 0) return `${pluralize(disks, 'disk')} replaced`
+  if (files === 0 && units > 0) return unitNote
+  if (files === 0 && behind > 0) return `${pluralize(behind, 'host is', 'hosts are')} behind`
+  if (states.length > 0 && reachable === 0) return 'nothing was checked'
+  if (files === 0) return `no drift on ${pluralize(reachable, 'host')}`
+  return `${pluralize(files, 'file differs', 'files differ')} from what was deployed${units > 0 ? `, ${unitNote}` : ''}`
 }
 
 /**
  * Shows one line per host with its commit, deployment time, drift, pending changes and lease holder. `now` is in
  * milliseconds since 1970.
  */
-export function formatLabStatus(
-  {
-    hosts,
-    otherGuests = {},
-    groups = {},
-    ceph,
-    rebuild,
-    guests = [],
-    disks = [],
-    missingGuests = [],
-    maintenance,
-    openWork = [],
-    pausedPruning = [],
-    stoppedGuests = {},
-  }: LabDriftStatus,
-  now: number,
-): string {
+export function formatLabStatus(status: LabDriftStatus, now: number): string {
+  const { hosts, otherGuests = {}, groups = {}, ceph, rebuild, guests = [], disks = [], missingGuests = [] } = status
   const width = Math.max(0, ...Object.keys({ ...hosts, ...otherGuests }).map((host) => host.length))
-  const countDisks = (host: string, { drift }: HostDriftStatus) =>
-    disks.filter((disk) => disk.host === host && !drift.some(({ path }) => path === disk.path)).length
-  const lines = Object.entries(hosts).flatMap(([host, state]) => [
-    `${host.padEnd(width)}  ${!state.reachable && maintenance?.hosts.includes(host) === true ? 'down for maintenance' : formatHostStatus(state, now, Object.hasOwn(stoppedGuests, host), countDisks(host, state))}`,
-    ...(state.nextBoot ?? []).map(
-      (subject) => `${' '.repeat(width)}  ! has not booted with the change to ${sanitizeForDisplay(subject)} yet`,
-    ),
-    ...formatTroubles(state)
-      .filter((text) => !isAboutOpenWork(text))
-      .map((text) => `${' '.repeat(width)}  ! ${sanitizeForDisplay(text)}`),
-    ...state.pending.filter(isLongNote).map((text) => `${' '.repeat(width)}  ${sanitizeForDisplay(text)}`),
-  ])
-  const others = Object.entries(otherGuests)
-    .filter(([host]) => !guests.some(({ name, isInLab }) => isInLab && name === host))
-    .map(([host, state]) => `${host.padEnd(width)}  ${formatOtherGuestStatus(state)} · no login (os: other)`)
+  const lines: string[] = []
+  const add = (host: string, text: string) => lines.push(`${host.padEnd(width)}  ${text}`)
+  for (const [host, state] of Object.entries(hosts)) {
+    add(host, formatHostStatus(status, host, now))
+    for (const subject of state.nextBoot ?? [])
+      add('', `! has not booted with the change to ${sanitizeForDisplay(subject)} yet`)
+    for (const text of formatTroubles(state)) if (!isAboutOpenWork(text)) add('', `! ${sanitizeForDisplay(text)}`)
+    for (const text of state.pending.filter(isLongNote)) add('', sanitizeForDisplay(text))
+  }
+  for (const [host, state] of Object.entries(otherGuests)) {
+    const isListed = guests.some(({ name, isInLab }) => isInLab && name === host)
+    if (!isListed) add(host, `${formatOtherGuestStatus(state)} · no login (os: other)`)
+  }
   return [
     ...lines,
-    ...others,
-    ...formatPendingChanges(stoppedGuests),
-    ...openWork.flatMap((work) =>
-      work.kind === 'maintenance' && maintenance !== undefined
-        ? formatMaintenance(work, maintenance, guests, now)
-        : formatOpenWork(work),
-    ),
+    ...formatPendingChanges(status.stoppedGuests),
+    ...(status.openWork ?? []).flatMap((work) => formatMaintenance(work, status, now) ?? formatOpenWork(work)),
     ...formatGuests(guests, otherGuests, now),
     ...missingGuests.map((name) => `! ${describeMissingGuest(name)}`),
     ...disks.map(({ what, next }) => sanitizeForDisplay(`! ${what}; ${next}`)),
     ...Object.entries(groups).flatMap(formatGroupStatus),
     ...(ceph === undefined ? [] : formatCephStatus(ceph)),
-    ...pausedPruning.map(formatPausedJob),
+    ...(status.pausedPruning ?? []).map(formatPausedJob),
     ...(rebuild === undefined ? [] : formatRebuildReadiness(rebuild)),
     ...adviseOnStuckRollbacks(hosts),
     '',
@@ -197,17 +160,16 @@ function formatList(label: string, items: readonly (string | number)[]): readonl
   return items.length === 0 ? [] : [`${label}: ${items.join(', ')}`]
 }
 
-function formatMaintenance(
-  { command, ignoredByHa }: OpenWork,
-  { node, state, since, alertsHeldUntil, hosts }: MaintenanceStatus,
-  guests: readonly GuestOverview[],
-  now: number,
-): readonly string[] {
-  const [start, end] = [`"quorate maintenance start ${node} --apply"`, `"${command}"`]
+/** Returns null for any other kind of work. */
+function formatMaintenance(work: OpenWork, { maintenance, guests = [] }: LabDriftStatus, now: number): string[] | null {
+  if (work.kind !== 'maintenance' || maintenance === undefined) return null
+  const { node, state, since, alertsHeldUntil, hosts } = maintenance
+  const start = `"quorate maintenance start ${node} --apply"`
+  const end = `"${work.command}"`
   const facts = [
     `${node} for ${formatAge(now - Date.parse(since))}`,
     ...formatList('down with it', hosts.slice(1)),
-    ...formatList('ignored by HA', ignoredByHa),
+    ...formatList('ignored by HA', work.ignoredByHa),
     `alerts ${now < Date.parse(alertsHeldUntil) ? 'are' : 'were'} held back until ${formatUtcMinute(alertsHeldUntil)}`,
   ]
   const running = guests.filter((guest) => guest.node === node && guest.state === 'running').map(({ vmid }) => vmid)
@@ -226,14 +188,11 @@ function formatGuests(guests: readonly GuestOverview[], otherGuests: object, now
   const width = Math.max(0, ...guests.map(({ name }) => name.length))
   const lines = guests.map((guest) => {
     const { name, vmid, node, state, pending, isInLab } = guest
-    const facts = [
-      state === 'template' ? `template on ${node}` : formatOtherGuestStatus({ ...guest, state }),
-      ...(guest.hasHaError === true ? ['HA error'] : []),
-      ...(isInLab && Object.hasOwn(otherGuests, name) ? ['no login (os: other)'] : []),
-      formatLastBackup(guest, now),
-      ...(pending.length === 0 ? [] : [`pending: ${pending.join(', ')}`]),
-      ...(isInLab ? [] : ['not in the lab']),
-    ]
+    const facts = [state === 'template' ? `template on ${node}` : formatOtherGuestStatus({ ...guest, state })]
+    if (guest.hasHaError === true) facts.push('HA error')
+    if (isInLab && Object.hasOwn(otherGuests, name)) facts.push('no login (os: other)')
+    facts.push(formatLastBackup(guest, now), ...formatList('pending', pending))
+    if (!isInLab) facts.push('not in the lab')
     return sanitizeForDisplay(`  ${vmid} ${name.padEnd(width)}  ${facts.join(' · ')}`)
   })
   return lines.length === 0 ? [] : ['guests:', ...lines]
@@ -241,11 +200,10 @@ function formatGuests(guests: readonly GuestOverview[], otherGuests: object, now
 
 function formatLastBackup({ lastBackup, isLastBackupDamaged, backupState }: GuestOverview, now: number): string {
   if (lastBackup === null) return backupState === 'unknown' ? 'backups unknown' : 'no backup found'
-  return [
-    `backed up ${formatAge(now - Date.parse(lastBackup))} ago`,
-    ...(isLastBackupDamaged === true ? ['verification failed'] : []),
-    ...(backupState === 'unknown' ? ['other backups unknown'] : []),
-  ].join(', ')
+  const facts = [`backed up ${formatAge(now - Date.parse(lastBackup))} ago`]
+  if (isLastBackupDamaged === true) facts.push('verification failed')
+  if (backupState === 'unknown') facts.push('other backups unknown')
+  return facts.join(', ')
 }
 
 function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']>): readonly string[] {
@@ -259,9 +217,8 @@ function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']
       : `see "Restore with an old key" in quorate's docs/backups.md`
   const describeKey = ({ fingerprint, storage }: (typeof missingKeys)[number]) =>
     `the key ${abbreviateFingerprint(fingerprint)} on ${storage}, which the lab does not install there`
-  const withoutBackup = readiness.withoutRecentBackup.filter(
-    (name) => !missingKeys.some(({ guests }) => guests.includes(name)),
-  )
+  const lacksKey = (name: string) => missingKeys.some(({ guests }) => guests.includes(name))
+  const withoutBackup = readiness.withoutRecentBackup.filter((name) => !lacksKey(name))
   const problems = [
     ...line(withoutBackup, 'no recent backup', 'set "backup", or check the job in the web interface'),
     ...missingKeys.flatMap((key) => line(key.guests, `the newest backup needs ${describeKey(key)}`, keyHelp(key))),
@@ -271,6 +228,7 @@ function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']
   const selectOthers = (...states: readonly BackupState[]) =>
     notInLab.filter(({ backupState }) => states.includes(backupState)).map(({ vmid, name }) => `${vmid} ${name}`.trim())
   const othersHelp = 'back them up to a storage outside the lab, with a job in the web interface'
+  const unknownHelp = 'deploy or enable each storage below, or bring it and its node online'
   const findVerdict = () => {
     if (problems.length > 0) return 'data could be lost with the nodes'
     if (withUnknownBackups.length > 0) return 'unknown, because not all backups can be listed'
@@ -283,11 +241,7 @@ function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']
     ...problems,
     ...line(selectOthers('none', 'not-recent'), 'not in the lab, and no recent backup', othersHelp),
     ...line(selectOthers('only-in-lab'), 'not in the lab, and backups only inside it', othersHelp),
-    ...line(
-      [...withUnknownBackups, ...selectOthers('unknown')],
-      'backups unknown',
-      'deploy or enable each storage below, or bring it and its node online',
-    ),
+    ...line([...withUnknownBackups, ...selectOthers('unknown')], 'backups unknown', unknownHelp),
     ...unreadable.map((why) => sanitizeForDisplay(`  ! not listed: ${why}`)),
     ...missingKeys
       .filter(({ guests }) => guests.length === 0)
@@ -329,34 +283,25 @@ function formatCephStatus({ health, why, checks, monitors, osds }: CephStatus): 
 /** Such a note gets a line of its own. */
 const isLongNote = (text: string): boolean => text.length > 120
 
-function formatHostStatus(state: HostDriftStatus, now: number, isStopped: boolean, driftedDisks: number): string {
-  if (!state.reachable) return `${isStopped ? '' : 'unknown: '}${sanitizeForDisplay(state.why ?? '')}`
+function formatHostStatus(status: LabDriftStatus, host: string, now: number): string {
+  const { maintenance, stoppedGuests = {}, disks = [] } = status
+  const state = status.hosts[host]!
+  const { reachable, why, commit, deployedAt, drift, units = [], otherRelease, lease, ha } = state
+  if (!reachable && maintenance?.hosts.includes(host) === true) return 'down for maintenance'
+  if (!reachable) return `${Object.hasOwn(stoppedGuests, host) ? '' : 'unknown: '}${sanitizeForDisplay(why ?? '')}`
   if (state.behind !== undefined && state.stuckRollback === undefined) return formatBehind(state)
-  const deployed =
-    state.deployedAt === null
-      ? 'nothing deployed yet'
-      : `${state.commit?.slice(0, 7) ?? 'no commit'}, ${formatAge(now - Date.parse(state.deployedAt))} ago`
-  const drifted = state.drift.length + (state.units?.length ?? 0) + driftedDisks
-  const drift = drifted === 0 ? 'no drift' : `${drifted} drifted`
-  const lease =
-    state.lease === null
-      ? []
-      : [`locked by ${state.lease.owner} (${state.lease.run}), ${state.lease.leftSeconds} s left`]
-  const ha = ['armed', 'disarming', 'disarmed'].includes(state.ha ?? '') ? [`HA ${state.ha}`] : []
-  const health = state.healthCheck?.state === 'none' && state.deployedAt !== null ? ['no health check'] : []
-  const other = state.otherRelease
-  const release = other === undefined ? [] : [`runs Debian ${other.runs}, but the lab specifies ${other.lab}`]
-  return sanitizeForDisplay(
-    [
-      deployed,
-      drift,
-      ...release,
-      ...state.pending.filter((text) => !isLongNote(text)),
-      ...lease,
-      ...ha,
-      ...health,
-    ].join(' · '),
-  )
+  const facts: string[] = []
+  if (deployedAt === null) facts.push('nothing deployed yet')
+  else facts.push(`${commit?.slice(0, 7) ?? 'no commit'}, ${formatAge(now - Date.parse(deployedAt))} ago`)
+  const otherDisks = disks.filter((disk) => disk.host === host && !drift.some(({ path }) => path === disk.path))
+  const drifted = drift.length + units.length + otherDisks.length
+  facts.push(drifted === 0 ? 'no drift' : `${drifted} drifted`)
+  if (otherRelease) facts.push(`runs Debian ${otherRelease.runs}, but the lab specifies ${otherRelease.lab}`)
+  facts.push(...state.pending.filter((text) => !isLongNote(text)))
+  if (lease !== null) facts.push(`locked by ${lease.owner} (${lease.run}), ${lease.leftSeconds} s left`)
+  if (['armed', 'disarming', 'disarmed'].includes(ha ?? '')) facts.push(`HA ${ha}`)
+  if (state.healthCheck?.state === 'none' && deployedAt !== null) facts.push('no health check')
+  return sanitizeForDisplay(facts.join(' · '))
 }
 
 export function formatAge(ms: number): string {

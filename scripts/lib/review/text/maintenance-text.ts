@@ -2,6 +2,7 @@
 import type { SecondFailure } from '../../analysis/second-failures.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { MaintenanceAction, MaintenanceOutcome } from '../../procedures/maintenance/run-maintenance.ts'
+import { alignPairs } from '../lists.ts'
 import { formatDurationLines } from './duration-text.ts'
 import { formatFurtherRefusals } from './error-text.ts'
 
@@ -20,48 +21,34 @@ export interface MaintenanceReport extends MaintenanceOutcome {
 const outcomeLabels = { 'not-started': 'not started', 'nothing-to-do': 'nothing to do', done: 'done', failed: 'failed' }
 
 export function formatMaintenanceReport(report: MaintenanceReport): string {
-  const { action, apply, refusals, failure } = report
-  const operations = report.operations.filter(
-    ({ routine, outcome }) => routine !== true || outcome === 'done' || outcome === 'failed',
-  )
-  const width = Math.max(0, ...operations.map(({ subject }) => subject.length))
-  const lines = [
-    ...operations.map(
-      ({ subject, title, outcome }) =>
-        `${subject.padEnd(width)}  ${title}${apply ? `: ${outcomeLabels[outcome]}` : ''}`,
-    ),
-    ...(action === 'start' && report.alertsHeldUntil !== null
-      ? formatConsequences(report, report.alertsHeldUntil)
-      : []),
-    ...formatFurtherRefusals(refusals),
-    ...formatDurationLines(report.estimate),
-    ...(failure === null ? [formatConclusion(report)] : []),
-  ]
+  const { action, apply, refusals, failure, alertsHeldUntil } = report
+  const rows: [string, string][] = []
+  for (const { subject, title, routine, outcome } of report.operations) {
+    if (routine === true && outcome !== 'done' && outcome !== 'failed') continue
+    rows.push([subject, apply ? `${title}: ${outcomeLabels[outcome]}` : title])
+  }
+  const lines = alignPairs(rows)
+  if (action === 'start' && alertsHeldUntil !== null) lines.push(...formatConsequences(report, alertsHeldUntil))
+  lines.push(...formatFurtherRefusals(refusals), ...formatDurationLines(report.estimate))
+  if (failure === null) lines.push(formatConclusion(report))
   return [...lines, ''].map(sanitizeForDisplay).join('\n')
 }
 
-function formatConsequences(
-  { node, down, secondFailures, withoutUps }: MaintenanceReport,
-  heldUntil: string,
-): readonly string[] {
+function formatConsequences(report: MaintenanceReport, heldUntil: string): readonly string[] {
+  const { node, down, secondFailures, withoutUps } = report
+  const upsWarning = `warning: ${node} has the UPS's cable, so while it is off, a power failure does not shut down`
   return [
     down.length === 0 ? 'no guest is down during the maintenance' : `down during the maintenance: ${down.join(', ')}`,
     ...secondFailures.map(formatSecondFailure),
-    ...(withoutUps.length === 0
-      ? []
-      : [
-          `warning: ${node} has the UPS's cable, so while it is off, a power failure does not shut down ${withoutUps.join(', ')}`,
-        ]),
+    ...(withoutUps.length === 0 ? [] : [`${upsWarning} ${withoutUps.join(', ')}`]),
     `alerts about ${node} are held back until ${formatUtcMinute(heldUntil)}`,
   ]
 }
 
 function formatSecondFailure({ node, outages, pauses, resets }: SecondFailure): string {
-  const costs = [
-    ...(outages.length === 0 ? [] : [`outage of ${outages.join(', ')}`]),
-    ...(pauses.length === 0 ? [] : [`short outage of ${pauses.join(', ')}`]),
-    ...resets.map((name) => `HA's watchdog resets ${name}`),
-  ]
+  const costs = outages.length === 0 ? [] : [`outage of ${outages.join(', ')}`]
+  if (pauses.length > 0) costs.push(`short outage of ${pauses.join(', ')}`)
+  for (const name of resets) costs.push(`HA's watchdog resets ${name}`)
   return `if ${node} fails meanwhile: ${costs.join('; ') || 'nothing else stops working'}`
 }
 

@@ -5,6 +5,7 @@ import type { PowerCycledGuest, PowerSurvey } from '../../procedures/power/node-
 import type { NodePowerResult } from '../../procedures/power/follow-nodes.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { formatRoundedSeconds } from '../step-numbers.ts'
+import { alignPairs } from '../lists.ts'
 
 export function formatShutdownPlan(survey: PowerSurvey): string {
   const { lab, plans } = survey
@@ -12,32 +13,26 @@ export function formatShutdownPlan(survey: PowerSurvey): string {
   const tasks = [...plans].flatMap(([node, plan]) => plan.tasks.map((task) => `${task} on ${node}`))
   const checks = unique(all.flatMap(({ cephChecks }) => cephChecks ?? ['no answer']))
   const stages = listStages(survey, ({ isRunning }) => isRunning).toReversed()
-  const steps = [
-    tasks.length > 0 && `wait up to an hour for ${tasks.join(', ')}`,
-    all.some(({ hasOsds }) => hasOsds) && "set noout on Ceph's OSDs",
-    all.some(({ hasHaGuests }) => hasHaGuests) &&
-      (all.every(({ canDisarm, hasHaGuests }) => canDisarm || !hasHaGuests)
-        ? 'disarm HA'
-        : 'record the states of the HA guests; HA cannot be disarmed, so its services stop after the guests'),
-    ...stages.map((guests) => {
-      const seconds = Math.max(...guests.map(({ timeoutSeconds }) => timeoutSeconds))
-      return `shut down ${listNames(guests)} (by force after up to ${formatRoundedSeconds(seconds)})`
-    }),
-    stages.length > 0 &&
-      all.some(({ onlinePeers }) => onlinePeers.length > 0) &&
-      'run their replication jobs once more',
-    `power off ${[...plans.keys()].join(', ')}`,
-  ]
-  return formatLines([
-    `To shut down ${lab.name}, the nodes will:`,
-    ...numberSteps(steps),
-    ...(checks.length === 0
-      ? []
-      : ['', `warning: Ceph is not healthy (${checks.join(', ')}), and may not be ready after the start`]),
-    '',
+  const steps = tasks.length === 0 ? [] : [`wait up to an hour for ${tasks.join(', ')}`]
+  if (all.some(({ hasOsds }) => hasOsds)) steps.push("set noout on Ceph's OSDs")
+  if (all.some(({ canDisarm, hasHaGuests }) => hasHaGuests && !canDisarm))
+    steps.push('record the states of the HA guests; HA cannot be disarmed, so its services stop after the guests')
+  else if (all.some(({ hasHaGuests }) => hasHaGuests)) steps.push('disarm HA')
+  for (const guests of stages) {
+    const seconds = Math.max(...guests.map(({ timeoutSeconds }) => timeoutSeconds))
+    steps.push(`shut down ${listNames(guests)} (by force after up to ${formatRoundedSeconds(seconds)})`)
+  }
+  if (stages.length > 0 && all.some(({ onlinePeers }) => onlinePeers.length > 0))
+    steps.push('run their replication jobs once more')
+  steps.push(`power off ${[...plans.keys()].join(', ')}`)
+  const lines = [`To shut down ${lab.name}, the nodes will:`, ...numberSteps(steps), '']
+  if (checks.length > 0)
+    lines.push(`warning: Ceph is not healthy (${checks.join(', ')}), and may not be ready after the start`, '')
+  lines.push(
     'The guests start by themselves once the nodes are on. quorate cannot switch the nodes on, so you will need:',
-    ...[...plans.keys()].map((node) => `  ${node}: ${findSwitchOnText(lab, node) ?? 'not stated'}`),
-  ])
+  )
+  for (const node of plans.keys()) lines.push(`  ${node}: ${findSwitchOnText(lab, node) ?? 'not stated'}`)
+  return formatLines(lines)
 }
 
 export function formatStartupPlan(survey: PowerSurvey): string {
@@ -45,13 +40,11 @@ export function formatStartupPlan(survey: PowerSurvey): string {
   const fencing =
     without.length === 0 ? '' : `, which recovers the HA guests of ${without.join(', ')} from their replicas`
   const all = [...plans.values()]
-  const steps = [
-    all.some(({ hasOsds }) => hasOsds) && 'wait for Ceph, and unset the noout that the shutdown has set',
-    ...listStages(survey, ({ isRunning }) => !isRunning).map((guests) => `start ${listNames(guests)}`),
-    all.some(({ isDisarmedByQuorate }) => isDisarmedByQuorate)
-      ? `arm HA${fencing}`
-      : `restore the HA states and services that the shutdown has changed${fencing}`,
-  ]
+  const steps: string[] = []
+  if (all.some(({ hasOsds }) => hasOsds)) steps.push('wait for Ceph, and unset the noout that the shutdown has set')
+  for (const guests of listStages(survey, ({ isRunning }) => !isRunning)) steps.push(`start ${listNames(guests)}`)
+  if (all.some(({ isDisarmedByQuorate }) => isDisarmedByQuorate)) steps.push(`arm HA${fencing}`)
+  else steps.push(`restore the HA states and services that the shutdown has changed${fencing}`)
   return formatLines([`To start ${lab.name}, the nodes will:`, ...numberSteps(steps)])
 }
 
@@ -65,27 +58,22 @@ const stateWords: Readonly<Record<NodePowerResult['state'], string>> = {
 }
 
 export function formatPowerResults(nodes: readonly NodePowerResult[]): string {
-  const width = Math.max(...nodes.map(({ node }) => node.length))
-  return formatLines(nodes.map(({ node, state }) => `${node.padEnd(width)}  ${stateWords[state]}`))
+  return formatLines(alignPairs(nodes.map(({ node, state }) => [node, stateWords[state]])))
 }
 
 /** In the order in which they start. */
 function listStages({ plans }: PowerSurvey, isListed: (guest: PowerCycledGuest) => boolean) {
   const guests = [...plans.values()].flatMap((plan) => plan.guests.filter(isListed))
-  return [
-    ...groupByKey(
-      guests.toSorted((a, b) => a.stage - b.stage),
-      ({ stage }) => String(stage),
-    ).values(),
-  ]
+  const sorted = guests.toSorted((a, b) => a.stage - b.stage)
+  return [...groupByKey(sorted, ({ stage }) => stage).values()]
 }
 
 function listNames(guests: readonly PowerCycledGuest[]): string {
   return guests.map(({ name }) => name).join(', ')
 }
 
-function numberSteps(steps: readonly (string | false)[]): readonly string[] {
-  return steps.filter((step) => step !== false).map((step, index) => `  ${index + 1}. ${step}`)
+function numberSteps(steps: readonly string[]): readonly string[] {
+  return steps.map((step, index) => `  ${index + 1}. ${step}`)
 }
 
 function formatLines(lines: readonly string[]): string {

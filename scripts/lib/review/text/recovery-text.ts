@@ -26,46 +26,35 @@ const headings: Readonly<Record<GuestRestoreOutcome['outcome'], string>> = {
 
 export function formatRecoveryOutcome(outcome: RecoveryOutcome, options: RecoveryTextOptions): string {
   const { guests, nodeFiles = [], otherBackups = [] } = outcome
-  const lines = [
-    ...nodeFiles,
-    ...(nodeFiles.some((line) => line.includes('firewall/cluster.fw'))
-      ? ["Proxmox VE's firewall returns disabled; check its rules, and enable it under Datacenter, Firewall, Options"]
-      : []),
-    ...guests.flatMap((guest) => formatGuest(guest, options)),
-    ...(otherBackups.length === 0
-      ? []
-      : ['backups of guests that the lab does not have; restore them in the web interface after the rebuild:']),
-    ...otherBackups.map((volume) => `  ${volume}`),
-    ...formatDurationLines(outcome.estimate),
-    summarize(outcome, options),
-  ]
+  const lines = [...nodeFiles]
+  if (nodeFiles.some((line) => line.includes('firewall/cluster.fw')))
+    lines.push(
+      "Proxmox VE's firewall returns disabled; check its rules, and enable it under Datacenter, Firewall, Options",
+    )
+  for (const guest of guests) lines.push(...formatGuest(guest, options))
+  if (otherBackups.length > 0)
+    lines.push('backups of guests that the lab does not have; restore them in the web interface after the rebuild:')
+  for (const volume of otherBackups) lines.push(`  ${volume}`)
+  lines.push(...formatDurationLines(outcome.estimate), summarize(outcome, options))
   return `\n${lines.map(sanitizeForDisplay).join('\n')}\n`
 }
 
-function formatGuest(
-  { guest, vmid, outcome, backup, space, lacks, operations, failure }: GuestRestoreOutcome,
-  { apply, now }: RecoveryTextOptions,
-): readonly string[] {
-  const row = (label: string, text: string) => `  ${label.padEnd(6)}  ${text}`
+function formatGuest(restore: GuestRestoreOutcome, { apply, now }: RecoveryTextOptions): readonly string[] {
+  const { guest, vmid, outcome, backup, space, lacks, operations, failure } = restore
+  const lines = [`${guest} (${vmid}): ${headings[outcome]}`]
+  const add = (label: string, text: string) => lines.push(`  ${label.padEnd(6)}  ${text}`)
+  if (backup !== null) {
+    const age = formatAge(now - Date.parse(backup.createdAt))
+    add('backup', `${backup.volume}, ${age} old, ${formatGibibytes(backup.sizeBytes)}`)
+  }
+  for (const { storage, neededBytes, freeBytes } of apply ? [] : space)
+    add('space', `up to ${formatGibibytes(neededBytes)} on ${storage}, which has ${formatGibibytes(freeBytes)} free`)
+  if (failure === null) for (const gap of lacks) add('lacks', gap)
   const shown = operations.filter((operation) => !apply || operation.outcome === 'done').map(({ title }) => title)
-  return [
-    `${guest} (${vmid}): ${headings[outcome]}`,
-    ...(backup === null
-      ? []
-      : [
-          row(
-            'backup',
-            `${backup.volume}, ${formatAge(now - Date.parse(backup.createdAt))} old, ${formatGibibytes(backup.sizeBytes)}`,
-          ),
-        ]),
-    ...(apply ? [] : space).map(({ storage, neededBytes, freeBytes }) =>
-      row('space', `up to ${formatGibibytes(neededBytes)} on ${storage}, which has ${formatGibibytes(freeBytes)} free`),
-    ),
-    ...(failure === null ? lacks.map((gap) => row('lacks', gap)) : []),
-    ...(shown.length === 0 ? [] : [row(apply ? 'done' : 'plan', shown.join('; '))]),
-    ...(!apply && lacks.length > 0 ? [row('note', `it starts only with --accept-incomplete ${guest}`)] : []),
-    ...(failure === null ? [] : formatFailure(`error: ${failure.what}`, failure)).map((line) => `  ${line}`),
-  ]
+  if (shown.length > 0) add(apply ? 'done' : 'plan', shown.join('; '))
+  if (!apply && lacks.length > 0) add('note', `it starts only with --accept-incomplete ${guest}`)
+  if (failure !== null) for (const line of formatFailure(`error: ${failure.what}`, failure)) lines.push(`  ${line}`)
+  return lines
 }
 
 function summarize(outcome: RecoveryOutcome, { command, apply }: RecoveryTextOptions): string {

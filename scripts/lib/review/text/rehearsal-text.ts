@@ -1,50 +1,40 @@
 /** Formats a rehearsal report for a terminal. */
 import { formatOutageSeconds, type MeasuredInjectedFaultImpact, type RehearsalReport } from '../../rehearsal/report.ts'
-import { inflect } from '../../../../renderers/shared/words.ts'
+import { textSection } from '../lists.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
 import { formatTextTable } from './text-table.ts'
 
 /** `columns` is the available width in characters. */
 export function formatRehearsalReport(report: RehearsalReport, columns: number): string {
   const { steps, offers, faults, violations, standIns, notRehearsed } = report
-  const list = (title: string, lines: readonly string[]) =>
-    lines.length === 0 ? '' : `\n${title}\n${lines.map((line) => `  ${line}\n`).join('')}`
+  const impact = offers.map(({ title, asked, lost, longestSeconds }) => {
+    const longest = longestSeconds === 0 ? '' : `, longest outage ${formatOutageSeconds(longestSeconds)} s`
+    return `${title}: ${lost} of ${asked} requests lost${longest}`
+  })
   return [
     `${formatRehearsalVerdict(report)}\n`,
     steps.length === 0 ? '' : `\n${stepTable(report, columns)}`,
-    list(
-      'impact on users',
-      offers.map(
-        ({ title, asked, lost, longestSeconds }) =>
-          `${title}: ${lost} of ${asked} requests lost${longestSeconds === 0 ? '' : `, longest outage ${formatOutageSeconds(longestSeconds)} s`}`,
-      ),
-    ),
-    ...faults.map((fault) => list(formatInjectedFaultTitle(fault), describeInjectedFaultImpact(fault))),
-    list('problems', violations),
-    list('ran on', describeRehearsalNodeImage(report)),
-    list('simulated', standIns),
-    list('not rehearsed', notRehearsed),
+    textSection('impact on users', impact),
+    ...faults.map((fault) => textSection(formatInjectedFaultTitle(fault), describeInjectedFaultImpact(fault))),
+    textSection('problems', violations),
+    textSection('ran on', describeRehearsalNodeImage(report)),
+    textSection('simulated', standIns),
+    textSection('not rehearsed', notRehearsed),
   ].join('')
 }
 
 /** Says in one line what was rehearsed and what impact it had. */
-export function formatRehearsalVerdict({
-  machines,
-  seconds,
-  groups,
-  offers,
-  well,
-  violations,
-}: RehearsalReport): string {
+export function formatRehearsalVerdict(report: RehearsalReport): string {
+  const { machines, seconds, groups, offers, well, violations } = report
+  const duration = formatMinutesAndSeconds(seconds.total)
+  const where = `${machines.nodes} nodes and ${pluralize(machines.guests, 'guest')} in ${duration}`
+  if (!well) return `the rehearsal on ${where} found ${pluralize(violations.length, 'problem')} with this rollout`
   const quorums = groups.filter(({ kind }) => kind === 'quorum')
-  const votes = quorums.map(({ id, fewest, all }) => `${id} votes never below ${fewest} of ${all}`)
-  const lost = offers
-    .filter((offer) => offer.lost > 0)
-    .map((offer) => `${offer.title} down for ${formatOutageSeconds(offer.longestSeconds)} s`)
-  const cost = [...votes, ...(lost.length === 0 ? ['no impact on users'] : lost)]
-  const where = `${machines.nodes} nodes and ${machines.guests} ${machines.guests === 1 ? 'guest' : 'guests'} in ${formatMinutesAndSeconds(seconds.total)}`
-  return well
-    ? `rehearsed on ${where}: ${cost.join(' · ')}`
-    : `the rehearsal on ${where} found ${violations.length} ${inflect(violations, 'problem')} with this rollout`
+  const costs = quorums.map(({ id, fewest, all }) => `${id} votes never below ${fewest} of ${all}`)
+  const failed = offers.filter(({ lost }) => lost > 0)
+  for (const offer of failed) costs.push(`${offer.title} down for ${formatOutageSeconds(offer.longestSeconds)} s`)
+  if (failed.length === 0) costs.push('no impact on users')
+  return `rehearsed on ${where}: ${costs.join(' · ')}`
 }
 
 function stepTable({ steps }: RehearsalReport, columns: number): string {
@@ -63,27 +53,16 @@ export function formatInjectedFaultTitle({ name, host, when }: MeasuredInjectedF
   return `${name}${host === null ? '' : ` (${host})`}, ${when}`
 }
 
-export function describeInjectedFaultImpact({
-  rollout,
-  away,
-  fewest,
-  predicted = [],
-  wholeAfterSeconds,
-}: MeasuredInjectedFaultImpact): readonly string[] {
-  return [
-    ...(rollout === null ? [] : [`the rollout ${rollout}`]),
-    ...away.map(
-      ({ id, seconds, open }) =>
-        `${id} down for ${formatOutageSeconds(seconds)} s${open ? ', and did not recover' : ''}`,
-    ),
-    ...fewest.map(({ group, fewest: number }) => {
-      const expected = predicted.find((entry) => entry.group === group)
-      return `${group}: lowest count ${number}${expected === undefined ? '' : `, predicted ${expected.left}`}`
-    }),
-    wholeAfterSeconds === null
-      ? 'did not fully recover'
-      : `fully recovered ${formatOutageSeconds(wholeAfterSeconds)} s after the repair`,
-  ]
+export function describeInjectedFaultImpact(fault: MeasuredInjectedFaultImpact): readonly string[] {
+  const lines = fault.rollout === null ? [] : [`the rollout ${fault.rollout}`]
+  for (const { id, seconds, open } of fault.away)
+    lines.push(`${id} down for ${formatOutageSeconds(seconds)} s${open ? ', and did not recover' : ''}`)
+  for (const { group, fewest } of fault.fewest) {
+    const expected = fault.predicted?.find((entry) => entry.group === group)
+    lines.push(`${group}: lowest count ${fewest}${expected === undefined ? '' : `, predicted ${expected.left}`}`)
+  }
+  if (fault.wholeAfterSeconds === null) return [...lines, 'did not fully recover']
+  return [...lines, `fully recovered ${formatOutageSeconds(fault.wholeAfterSeconds)} s after the repair`]
 }
 
 function formatMinutesAndSeconds(seconds: number): string {

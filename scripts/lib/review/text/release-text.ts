@@ -1,7 +1,7 @@
 /** Formats the result of `quorate release` for a terminal. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { UnmanagedHostResult, UnmanageHostsOutcome } from '../../procedures/release.ts'
-import { inflect } from '../../../../renderers/shared/words.ts'
+import { inflect, pluralize } from '../../../../renderers/shared/words.ts'
 
 const outcomeLabels: Readonly<Record<UnmanagedHostResult['outcome'], string>> = {
   held: 'would be released',
@@ -22,15 +22,13 @@ export function formatHostsReleasedFromManagement(
   ])
   const isDryRun = all.some(([, { outcome }]) => outcome === 'held')
   const released = all.filter(([, { outcome }]) => outcome === 'released').map(([host]) => host)
-  const rest = [
-    ...(isDryRun ? ['nothing was changed; add --apply to release'] : []),
-    ...(released.length === 0 ? [] : [nextStepHint(released, nodes)]),
-  ]
-  return `${[...lines, ...rest].map(sanitizeForDisplay).join('\n')}\n`
+  if (isDryRun) lines.push('nothing was changed; add --apply to release')
+  if (released.length > 0) lines.push(nextStepHint(released, nodes))
+  return `${lines.map(sanitizeForDisplay).join('\n')}\n`
 }
 
 function describeRemainingFiles(files: number): string {
-  return `${files === 1 ? '1 deployed file remains' : `${files} deployed files remain`} in place, and nothing is restarted`
+  return `${pluralize(files, 'deployed file remains', 'deployed files remain')} in place, and nothing is restarted`
 }
 
 /** A host that is still in the lab would be managed again by the next deployment. */

@@ -52,32 +52,20 @@ export function formatNodeReplacementReport(document: ReturnType<typeof buildNod
     free: [`a deployment will join the new ${node} to ${others} and configure its services`],
     joined: [`the new ${node} is already in the cluster; a deployment will apply what is missing`],
   }[place]
-  const plan =
-    deployment === null
-      ? [...steps, ...(without.length === 0 ? [] : [`the deployment will skip ${without.join(', ')}`])]
-      : []
-  const guestLines = guests.map(
-    ({ id, kind, name, definition, next }) =>
-      `  ${kind} ${id}${name === '' ? '' : ` ${name}`}: ${next} (${definition})`,
-  )
+  const lines = deployment === null ? steps : []
+  if (deployment === null && without.length > 0) lines.push(`the deployment will skip ${without.join(', ')}`)
+  lines.push(guests.length === 0 ? `no guests of the old ${node} are missing` : `guests of the old ${node}:`)
+  for (const { id, kind, name, definition, next } of guests)
+    lines.push(`  ${kind} ${id}${name === '' ? '' : ` ${name}`}: ${next} (${definition})`)
+  if (silent.length > 0) lines.push(`there may be more backups: ${silent.join('; ')}`)
+  lines.push(...formatDurationLines(document.estimate))
   const confirmation =
-    place === 'taken'
-      ? ' and --off-for-good, which confirms that the old server will never boot from its old disks again'
-      : ''
-  const lines = [
-    ...plan,
-    guests.length === 0 ? `no guests of the old ${node} are missing` : `guests of the old ${node}:`,
-    ...guestLines,
-    ...(silent.length === 0 ? [] : [`there may be more backups: ${silent.join('; ')}`]),
-    ...formatDurationLines(document.estimate),
-    ...(deployment === null ? [`nothing was changed; to proceed, add --apply${confirmation}`] : []),
-    ...(deployment === null || deployment === 0
-      ? []
-      : [
-          `${node} is not up to date yet; follow the instructions above, then run "quorate replace ${node}" again to resume`,
-        ]),
-    ...(deployment === 0 && restore !== undefined ? [`next, run: quorate restore ${restore.join(' ')} --apply`] : []),
-  ]
+    ' and --off-for-good, which confirms that the old server will never boot from its old disks again'
+  const resume = `follow the instructions above, then run "quorate replace ${node}" again to resume`
+  if (deployment === null)
+    lines.push(`nothing was changed; to proceed, add --apply${place === 'taken' ? confirmation : ''}`)
+  else if (deployment !== 0) lines.push(`${node} is not up to date yet; ${resume}`)
+  else if (restore !== undefined) lines.push(`next, run: quorate restore ${restore.join(' ')} --apply`)
   return `${lines.map(sanitizeForDisplay).join('\n')}\n`
 }
 

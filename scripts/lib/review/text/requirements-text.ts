@@ -1,4 +1,4 @@
-/** Formats the status of a lab's requirements for a terminal. */
+/** Formats the status of a lab's requirements, and the recommendations of its services, for a terminal. */
 import { warningFinding, type Finding } from '../../../../renderers/renderer.ts'
 import type { EvaluatedLabRequirement } from '../../analysis/evaluate-requirements.ts'
 import type { Problem } from '../../definition/problem.ts'
@@ -38,4 +38,10 @@ export function formatLabRequirementsStatus(reports: readonly AvailabilityRequir
 export function formatMandatoryRequirementsMet(reports: readonly AvailabilityRequirementReport[]): string {
   const mandatory = reports.filter(({ priority }) => priority === 'must')
   return `${mandatory.filter(({ kept }) => kept).length} of ${mandatory.length} mandatory met`
+}
+
+/** Lists optional recommendations for services, each with its source line. Empty if there are none. */
+export function formatServiceRecommendations(advice: readonly Problem[]): string {
+  const lines = advice.map(({ file, line, message, help }) => `  ${file}:${line}  ${message}\n    help: ${help}\n`)
+  return lines.length === 0 ? '' : `optional recommendations:\n${lines.join('')}`
 }

@@ -1,16 +1,30 @@
 /** Lays out the steps of a rollout for a terminal: as a table if that fits without wrapping, and otherwise as a list. */
-import { formatExternalGroupCounts, formatStepNumberRanges } from '../step-numbers.ts'
-import type { GroupFailureMargin } from '../../rollout/rollout.ts'
-import { formatHostList, nonBreakingSpace, type RolloutTableRow } from '../rollout-rows.ts'
+import { formatExternalGroupCounts, formatStepNumberRanges, formatRoundedSeconds } from '../step-numbers.ts'
+import type { GroupFailureMargin, Rollout, Step } from '../../rollout/rollout.ts'
+import {
+  formatHostList,
+  nonBreakingSpace,
+  condenseRolloutTableRows,
+  buildRolloutTableRows,
+  isClusterQuorum,
+  quorumsLosingVotes,
+  type RolloutTableRow,
+  type ChangedLineCountLookup,
+} from '../rollout-rows.ts'
 import { visibleWidth, wrapLine } from '../../wrap-lines.ts'
 import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
+import { unique, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { limitList } from '../lists.ts'
+import { addRebootToStepSeconds } from '../../rollout/duration.ts'
+import type { Id } from '../../../../renderers/renderer.ts'
 import type { Paint, TextStyle } from './paint.ts'
-import { formatTextTable } from './text-table.ts'
+import { formatTextTable, type TextTableRow } from './text-table.ts'
 
 export interface RolloutStepTextTable {
   readonly headers: readonly string[]
   /** Each cell is a list of lines. The columns are step, host, changes, actions, interrupts, time, and the quorums. */
-  readonly rows: readonly (readonly (readonly string[])[])[]
+  readonly rows: readonly TextTableRow[]
   /** The steps behind each row. */
   readonly sources: readonly RolloutTableRow[]
 }
@@ -18,6 +32,54 @@ export interface RolloutStepTextTable {
 const changesColumn = 2
 const timeColumn = 5
 const labelWidth = '  interrupts  '.length
+
+/** The table has six fixed columns, plus one for each affected quorum and one for all external groups. */
+export function buildRolloutStepTable(rollout: Rollout, lines: ChangedLineCountLookup): RolloutStepTextTable {
+  const sources = condenseRolloutTableRows(buildRolloutTableRows(rollout, lines))
+  const margins = rollout.waves.flat().flatMap(({ groups }) => groups)
+  const quorums = listQuorums(margins)
+  const services = unique(margins.flatMap(({ external }) => external?.service ?? []))
+  const headers = ['step', 'host', 'changes', 'actions', 'interrupts', 'time']
+  for (const { id, total, needs } of quorums) headers.push(`${id}, of ${total} (needs ${needs.join(' to ')})`)
+  if (services.length > 0) headers.push(sanitizeForDisplay(services.join(', ')))
+  const orDash = (texts: readonly string[]) => (texts.length === 0 ? ['–'] : texts)
+  const rows = sources.map(({ steps, hosts, changes, actions, interrupts }) => [
+    [formatStepNumberRanges(steps.map(({ id }) => id))],
+    [formatHostList(hosts)],
+    changes.length <= 4 ? changes : limitList(changes, 3),
+    orDash(actions),
+    orDash(interrupts),
+    [formatRoundedSeconds(Math.max(...steps.map(addRebootToStepSeconds)))],
+    ...quorums.map((quorum) => [formatVotes(steps[0]!, quorum)]),
+    ...(services.length === 0 ? [] : [orDash(formatExternalGroupCounts(steps[0]!.groups))]),
+  ])
+  return { headers, sources, rows }
+}
+
+interface QuorumColumn {
+  readonly id: Id
+  /** The highest vote count during the rollout. */
+  readonly total: number
+  /** The minimum, or the lowest and the highest one if it differs between steps. */
+  readonly needs: readonly number[]
+}
+
+function listQuorums(margins: readonly GroupFailureMargin[]): readonly QuorumColumn[] {
+  const quorums = [...groupByKey(margins.filter(isClusterQuorum), ({ group }) => group)].map(([id, all]) => {
+    const minimums = unique(all.map(({ needs }) => needs))
+    const total = all.reduce((highest, { before }) => Math.max(highest, before), 0)
+    return { id, total, needs: unique([Math.min(...minimums), Math.max(...minimums)]) }
+  })
+  return quorums.toSorted((a, b) => (a.id < b.id ? -1 : 1))
+}
+
+function formatVotes({ groups }: Step, quorum: QuorumColumn): string {
+  const votes = groups.find(({ group }) => group === quorum.id)
+  if (votes === undefined) return String(quorum.total)
+  const { before, during, margin } = votes
+  const needs = quorum.needs.length > 1 ? `, needs ${votes.needs}` : ''
+  return during < before ? `${before} → ${during}${needs}   ${formatMargin(margin)}` : `${before}${needs}`
+}
 
 export function formatStepLayout(table: RolloutStepTextTable, columns: number, paint: Paint): string {
   const rows = table.rows.map((row) =>
@@ -45,12 +107,8 @@ function votesStyle(text: string): TextStyle | null {
 }
 
 /** Omits empty fields, and quorums that keep all their votes. */
-function formatListItem(
-  { steps, part, hosts, actions, interrupts, fileCount }: RolloutTableRow,
-  cells: RolloutStepTextTable['rows'][number],
-  columns: number,
-  paint: Paint,
-): string {
+function formatListItem(row: RolloutTableRow, cells: TextTableRow, columns: number, paint: Paint): string {
+  const { steps, part, hosts, actions, interrupts, fileCount } = row
   const field = (label: string, values: readonly string[]) =>
     values.map((value, index) => {
       const start = paint('dim', `  ${index === 0 ? label : ''}`.padEnd(labelWidth))
@@ -58,26 +116,14 @@ function formatListItem(
     })
   const numbers = `${inflect(steps, 'step')} ${formatStepNumberRanges(steps.map(({ id }) => id))}`
   const time = cells[timeColumn]?.join('').replace(' ', nonBreakingSpace)
-  const groups = steps[0]?.groups ?? []
-  const votes = groups.filter(
-    ({ kind, before, during, external }) => kind === 'quorum' && during < before && external === undefined,
-  )
+  const lostVotes = quorumsLosingVotes(steps[0]!).filter(isClusterQuorum).map(formatLostVotes)
+  const counts = [...lostVotes, ...formatExternalGroupCounts(steps[0]!.groups)]
+  const votes = counts.map((text) => paint(votesStyle(text), text))
+  const title = paint('bold', `${numbers}: ${part} on ${formatHostList(hosts)}`)
   const summary = fileCount === undefined ? '' : `: ${[pluralize(fileCount, 'file'), ...actions].join(', ')}`
-  const lines = [
-    wrapLine(
-      `${paint('bold', `${numbers}: ${part} on ${formatHostList(hosts)}`)} (${time})${summary}`,
-      columns,
-      labelWidth,
-    ),
-    ...(summary === '' ? [...field('changes', cells[changesColumn] ?? []), ...field('actions', actions)] : []),
-    ...field('interrupts', interrupts),
-    ...field(
-      'votes',
-      [...votes.map(formatLostVotes), ...formatExternalGroupCounts(groups)].map((text) =>
-        paint(votesStyle(text), text),
-      ),
-    ),
-  ]
+  const lines = [wrapLine(`${title} (${time})${summary}`, columns, labelWidth)]
+  if (summary === '') lines.push(...field('changes', cells[changesColumn] ?? []), ...field('actions', actions))
+  lines.push(...field('interrupts', interrupts), ...field('votes', votes))
   return `${lines.join('\n').replaceAll(nonBreakingSpace, ' ')}\n`
 }
 

@@ -6,15 +6,11 @@ import { sumBy } from '../../../../renderers/shared/collections.ts'
 const minColumnWidth = 12
 const gap = '  '
 
-/**
- * Formats the rows under their headings, without colour. `columns` is the available width in characters. Each cell is a
- * list of lines.
- */
-export function formatTextTable(
-  heads: readonly string[],
-  rows: readonly (readonly (readonly string[])[])[],
-  columns: number,
-): string {
+/** Each cell is a list of lines. */
+export type TextTableRow = readonly (readonly string[])[]
+
+/** Formats the rows under their headings, without colour. `columns` is the available width in characters. */
+export function formatTextTable(heads: readonly string[], rows: readonly TextTableRow[], columns: number): string {
   const all = [heads.map((head) => [head]), ...rows]
   const widths = fitWidths(
     heads.map((_, column) => Math.max(...all.map((row) => Math.max(0, ...(row[column] ?? []).map(visibleWidth))))),

@@ -6,87 +6,62 @@ import type { HostUpdatePlan } from '../../procedures/upkeep/plan-updates.ts'
 import type { RollingUpdateOutcome } from '../../procedures/upkeep/rolling-update.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import { addDurations } from '../../rollout/typical-times.ts'
+import { alignPairs } from '../lists.ts'
 import { formatDurationEstimate } from './duration-text.ts'
 
 export function formatHostUpdateRunOutcome({ hosts, failure, stoppedGuests = {} }: RollingUpdateOutcome): string {
-  const width = Math.max(
-    0,
-    ...[...hosts.map(({ host }) => host), ...Object.keys(stoppedGuests)].map(({ length }) => length),
-  )
-  const stopped = Object.entries(stoppedGuests).map(
-    ([name, { node }]) => `${name.padEnd(width)}  stopped on ${node}, so it is not updated and counts as down`,
-  )
+  const rows: [string, string][] = []
   const firstHostByPackages = new Map<string, string>()
-  const lines = hosts.flatMap((update) => {
+  for (const update of hosts) {
     const packages = formatPackageUpdates(update)
     const sameAsHost = packages.length > 1 ? firstHostByPackages.get(packages.join('\n')) : undefined
     firstHostByPackages.set(packages.join('\n'), sameAsHost ?? update.host)
-    const details = [
-      ...(sameAsHost === undefined ? packages : [`the same packages as ${sameAsHost}`]),
-      ...formatHostUpdateNotes(update),
-    ]
-    return [
-      `${update.host.padEnd(width)}  ${summarizeHostPackageUpdate(update)}`,
-      ...details.map((line) => `${' '.repeat(width)}    ${line}`),
-    ]
-  })
+    const listed = sameAsHost === undefined ? packages : [`the same packages as ${sameAsHost}`]
+    rows.push([update.host, summarizeHostPackageUpdate(update)])
+    for (const line of [...listed, ...formatHostUpdateNotes(update)]) rows.push(['', `  ${line}`])
+  }
+  for (const [name, { node }] of Object.entries(stoppedGuests))
+    rows.push([name, `stopped on ${node}, so it is not updated and counts as down`])
+  const lines = alignPairs(rows)
   const due = hosts.filter(({ state }) => state === 'pending' || state === 'unfinished')
   const totalTime = formatDurationEstimate(addDurations(due))
-  const end =
-    due.length === 0 || failure !== null
-      ? []
-      : [`add --apply to update ${pluralize(due.length, 'host')} in this order, which takes ${totalTime}`]
-  return [...lines, ...stopped, ...end, ''].map(sanitizeForDisplay).join('\n')
+  if (due.length > 0 && failure === null)
+    lines.push(`add --apply to update ${pluralize(due.length, 'host')} in this order, which takes ${totalTime}`)
+  return [...lines, ''].map(sanitizeForDisplay).join('\n')
 }
 
 export function summarizeHostPackageUpdate({ state, packages, seconds, held = [] }: HostUpdatePlan): string {
-  const security = packages.filter((update) => update.security).length
-  const count =
-    packages.length === 0 ? [] : [`${pluralize(packages.length, 'package')}, ${pluralize(security, 'security update')}`]
-  const except =
-    held.length === 0 || !['up-to-date', 'updated'].includes(state)
-      ? ''
-      : `, except for ${pluralize(held.length, 'package')}`
-  return [
-    `${state.replaceAll('-', ' ')}${except}`,
-    ...count,
-    ...(state === 'pending' ? [formatDurationEstimate({ seconds })] : []),
-  ].join(' · ')
+  const security = pluralize(packages.filter((update) => update.security).length, 'security update')
+  let text = state.replaceAll('-', ' ')
+  if (held.length > 0 && ['up-to-date', 'updated'].includes(state))
+    text += `, except for ${pluralize(held.length, 'package')}`
+  if (packages.length > 0) text += ` · ${pluralize(packages.length, 'package')}, ${security}`
+  if (state === 'pending') text += ` · ${formatDurationEstimate({ seconds })}`
+  return text
 }
 
 export function formatPackageUpdates({ packages, removed, held = [] }: HostUpdatePlan): readonly string[] {
   const describe = ({ name, from, to, security }: PackageUpdate) =>
     `${name} ${from ?? 'new'} → ${to}${security ? ' (security)' : ''}`
-  return [
-    ...packages.map(describe),
-    ...removed.map((name) => `removes ${name}`),
-    ...held.map(
-      (update) => `${describe(update)} is ${update.reason === 'held' ? 'held by apt-mark' : 'kept back by apt'}`,
-    ),
-  ]
+  const lines = [...packages.map(describe), ...removed.map((name) => `removes ${name}`)]
+  for (const update of held)
+    lines.push(`${describe(update)} is ${update.reason === 'held' ? 'held by apt-mark' : 'kept back by apt'}`)
+  return lines
 }
 
-export function formatHostUpdateNotes({
-  state,
-  restart,
-  groups,
-  notes,
-  keptConfigs = [],
-  failedKernel,
-}: HostUpdatePlan): readonly string[] {
+export function formatHostUpdateNotes(update: HostUpdatePlan): readonly string[] {
+  const { state, restart, groups, notes, keptConfigs = [], failedKernel } = update
   const reducedGroups = state === 'pending' ? groups.filter(({ before, during }) => during < before) : []
   const interruptions = reducedGroups.flatMap((count) => {
     const { group, before, during, needs, external } = count
     if (external !== undefined) return formatExternalGroupCounts([count])
     return needs === 0 ? group : `${group} ${before} → ${during}, needs ${needs}`
   })
-  return [
-    ...(restart.length === 0 ? [] : [`needs a reboot: ${restart.join('; ')}`]),
-    ...(interruptions.length === 0 ? [] : [`interrupts ${interruptions.join(' · ')}`]),
-    ...(failedKernel === undefined
-      ? []
-      : [`kernel ${failedKernel} failed to boot; use --retry-kernel to try it again`]),
-    ...keptConfigs.map((path) => `dpkg kept ${path.replace(/\.\w+-dist$/, '')}; the package's new version is ${path}`),
-    ...notes,
-  ]
+  const lines = restart.length === 0 ? [] : [`needs a reboot: ${restart.join('; ')}`]
+  if (interruptions.length > 0) lines.push(`interrupts ${interruptions.join(' · ')}`)
+  if (failedKernel !== undefined)
+    lines.push(`kernel ${failedKernel} failed to boot; use --retry-kernel to try it again`)
+  for (const path of keptConfigs)
+    lines.push(`dpkg kept ${path.replace(/\.\w+-dist$/, '')}; the package's new version is ${path}`)
+  return [...lines, ...notes]
 }
