@@ -3,14 +3,15 @@ import { joinWithAnd, pluralize } from '../../../renderers/shared/words.ts'
 import { listNodes } from '../../../renderers/renderer.ts'
 import { formatMandatoryRequirementsMet, type AvailabilityRequirementReport } from '../review/text/requirements-text.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
-import type { DocsSiteInputData } from './site-data.ts'
+import { listNeededNetworks } from '../analysis/failure-scenario.ts'
+import type { DocsSiteInputData, SitePage } from './site-data.ts'
 import { liveHostStatusHtmlTable, liveHostStatusHtmlSummary } from './live-state.ts'
-import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
-import type { DocsSitePageContent } from './page-layout.ts'
+import { html, type Markup, type HtmlValue } from './markup.ts'
 import { physicalTopologyDiagram, type QuorumVotingNetwork } from './physical-diagram.ts'
 import { htmlTable } from './table.ts'
+import { fixTable } from './failures-page.ts'
 
-export function labOverviewHtmlPage(site: DocsSiteInputData): DocsSitePageContent {
+export function labOverviewHtmlPage(site: DocsSiteInputData): SitePage {
   const { lab, title, requirements, problems, live } = site
   const content = html`<h1>${title ?? `The lab ${lab.name}`}</h1>
     <p class="lead">${labSizeSummary(site)}</p>
@@ -35,11 +36,7 @@ export function labOverviewHtmlPage(site: DocsSiteInputData): DocsSitePageConten
       problems.length === 0
         ? null
         : html`<h2 id="warnings">Warnings</h2>
-            ${htmlTable(
-              { label: 'Warnings' },
-              ['Warning', 'What to do', 'Where'],
-              problems.map(({ file, line, message, help }) => [message, help, html`<code>${file}:${line}</code>`]),
-            )}`
+            ${fixTable('Warnings', 'Warning', problems)}`
     }${acceptedWarningsSection(site)}`
   return { file: 'index.html', title: 'Overview', content }
 }
@@ -54,44 +51,33 @@ function acceptedWarningsSection({ acceptances = [] }: DocsSiteInputData): Marku
 function labSizeSummary({ lab }: DocsSiteInputData): string {
   const nodes = listNodes(lab).length
   const guests = Object.keys(lab.hosts).length - nodes
-  const counts = [
-    [nodes, 'node'],
-    [guests, 'guest'],
-    [Object.keys(lab.networks).length, 'network'],
-    [Object.keys(lab.services).length, 'service'],
-  ] as const
-  return joinWithAnd(counts.flatMap(([count, noun]) => (count === 0 ? [] : [pluralize(count, noun)])))
+  const networks = Object.keys(lab.networks).length
+  const counts = { node: nodes, guest: guests, network: networks, service: Object.keys(lab.services).length }
+  const present = Object.entries(counts).filter(([, count]) => count > 0)
+  return joinWithAnd(present.map(([noun, count]) => pluralize(count, noun)))
 }
 
-function statusItems({
-  requirements,
-  failures,
-  problems,
-  live,
-}: DocsSiteInputData): readonly (readonly [string, HtmlTemplateValue])[] {
+function statusItems({ requirements, failures, problems, live }: DocsSiteInputData): [string, HtmlValue][] {
   const single = failures.filter(({ kind }) => kind !== 'two-nodes')
   const outageCount = single.filter(({ outcome }) => outcome === 'outage').length
   const failoverNote = single.some(({ outcome }) => outcome === 'pause') ? ', but failover can take minutes' : ''
   const mandatory = requirements.filter(({ priority }) => priority === 'must')
   const areMandatoryMet = mandatory.every(({ kept }) => kept)
-  return [
-    ...(live === null ? [] : [['Host status', liveHostStatusHtmlSummary(live)] as const]),
-    mandatory.length === 0
-      ? ['Requirements', 'none']
-      : ['Requirements', statusLink(areMandatoryMet, 'requirements', formatMandatoryRequirementsMet(requirements))],
-    [
-      'After a single failure',
+  return Object.entries({
+    ...(live !== null && { 'Host status': liveHostStatusHtmlSummary(live) }),
+    Requirements:
+      mandatory.length === 0
+        ? 'none'
+        : statusLink(areMandatoryMet ? 'good' : 'bad', '#requirements', formatMandatoryRequirementsMet(requirements)),
+    'After a single failure':
       outageCount === 0
-        ? html`<a class="good" href="failures.html">everything keeps running${failoverNote}</a>`
-        : html`<a class="bad" href="failures.html">${describeOutages(single, outageCount)}</a>`,
-    ],
-    [
-      'Checks',
+        ? statusLink('good', 'failures.html', `everything keeps running${failoverNote}`)
+        : statusLink('bad', 'failures.html', describeOutages(single, outageCount)),
+    Checks:
       problems.length === 0
         ? html`<span class="good">no warnings</span>`
-        : html`<a class="doubtful" href="#warnings">${pluralize(problems.length, 'warning')}</a>`,
-    ],
-  ]
+        : statusLink('doubtful', '#warnings', pluralize(problems.length, 'warning')),
+  })
 }
 
 /**
@@ -109,31 +95,24 @@ function describeOutages(single: DocsSiteInputData['failures'], outageCount: num
 /** Returns the first network other than the management network that a quorum of nodes depends on, or null. */
 function findQuorumNetwork({ lab, rendering }: DocsSiteInputData): QuorumVotingNetwork | null {
   for (const { id, kind, members, external } of collectAvailabilityGroups(rendering).values()) {
-    const dependencies =
-      kind === 'quorum' && external === undefined
-        ? members.flatMap(({ host, needs }) => (lab.hosts[host]?.kind === 'node' ? needs.flat() : []))
-        : []
-    const names = dependencies.flatMap((dependency) => /^net:([^@]+)@/.exec(dependency)?.[1] ?? [])
+    if (kind !== 'quorum' || external !== undefined) continue
+    const names = members.filter(({ host }) => lab.hosts[host]?.kind === 'node').flatMap(listNeededNetworks)
     const network = names.find((name) => name !== lab.management.network && Object.hasOwn(lab.networks, name))
     if (network !== undefined) return { network, quorum: id }
   }
   return null
 }
 
-function statusLink(isGood: boolean, anchor: string, text: string): Markup {
-  return html`<a class="${isGood ? 'good' : 'bad'}" href="#${anchor}">${text}</a>`
+function statusLink(tone: string, target: string, text: string): Markup {
+  return html`<a class="${tone}" href="${target}">${text}</a>`
 }
 
 const priorities = { must: 'must', should: 'should', could: 'could', wont: "won't" } as const
 
 /** An unmet "could" requirement is not shown as an error. */
-function requirementRow({ priority, text, kept, found }: AvailabilityRequirementReport): readonly HtmlTemplateValue[] {
+function requirementRow({ priority, text, kept, found }: AvailabilityRequirementReport): readonly HtmlValue[] {
   const tone = kept ? 'good' : { must: 'bad', should: 'doubtful', could: 'quiet', wont: 'doubtful' }[priority]
   const status = priority === 'wont' ? (kept ? 'absent' : 'present') : kept ? 'met' : 'not met'
-  return [
-    text,
-    priorities[priority],
-    html`<span class="${tone}">${status}</span>`,
-    html`<span class="quiet">${found}</span>`,
-  ]
+  const state = html`<span class="${tone}">${status}</span>`
+  return [text, priorities[priority], state, html`<span class="quiet">${found}</span>`]
 }

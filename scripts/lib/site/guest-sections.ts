@@ -11,25 +11,19 @@ import { deviceKinds, listGuestItems } from '../../../renderers/shared/guests/ke
 import { formatFlag } from '../../../renderers/shared/guests/properties.ts'
 import type { GuestFailover } from '../analysis/guest-failover.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
-import { htmlLinkToDetailPage, htmlLinksToDetailPages } from './links.ts'
-import { html, type HtmlTemplateValue, type Markup } from './markup.ts'
+import { pageLink, pageLinks } from './links.ts'
+import { html, type HtmlValue, type Markup } from './markup.ts'
 import type { DocsSiteInputData } from './site-data.ts'
 import { htmlDefinitionList, htmlTable } from './table.ts'
 
 /** Returns a function that gives a guest's sections, and null for a node. The whole lab is searched only once. */
-export function createGuestSectionLookup({
-  lab,
-  rendering,
-  renderers,
-  failures,
-}: DocsSiteInputData): (host: Host) => Markup | null {
+export function createGuestSectionLookup(site: DocsSiteInputData): (host: Host) => Markup | null {
+  const { lab, rendering, renderers, failures } = site
   const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
-  const haGuests = new Map(
-    running.flatMap((renderer) => renderer.failover?.(lab)?.guests ?? []).map((each) => [each.guest, each]),
-  )
-  const restarts = new Map(
-    failures.flatMap(({ kind, restarts: all }) => (kind === 'node' ? all : [])).map((each) => [each.guest, each]),
-  )
+  const failoverGuests = running.flatMap((renderer) => renderer.failover?.(lab)?.guests ?? [])
+  const haGuests = new Map(failoverGuests.map((each) => [each.guest, each]))
+  const nodeFailures = failures.filter(({ kind }) => kind === 'node')
+  const restarts = new Map(nodeFailures.flatMap((failure) => failure.restarts).map((each) => [each.guest, each]))
   return (host) => {
     const { name, guest } = host
     if (guest === null) return null
@@ -49,24 +43,19 @@ export function createGuestSectionLookup({
 }
 
 /** `restart` is what the failure analysis predicts if the guest's node fails. */
-function haSection(
-  name: string,
-  guest: Guest,
-  ha: FailoverGuest | undefined,
-  restart: GuestFailover | undefined,
-): Markup {
+function haSection(guestName: string, guest: Guest, ha?: FailoverGuest, restart?: GuestFailover): Markup {
   if (ha === undefined)
     return html`<p>
-      None. The lab does not restart ${name} on another node if ${htmlLinkToDetailPage('host', guest.node)} fails.
+      None. The lab does not restart ${guestName} on another node if ${pageLink('host', guest.node)} fails.
     </p>`
   const others = (nodes: readonly string[]) => nodes.filter((node) => node !== guest.node)
   const candidates = others(ha.ranks.flat()).filter((node) => ha.disks?.includes(node) ?? true)
   return htmlDefinitionList([
-    [`If ${guest.node} fails`, describeRestart(name, restart)],
-    ['Failover nodes', candidates.length === 0 ? 'none' : htmlLinksToDetailPages('host', candidates)],
+    [`If ${guest.node} fails`, describeRestart(guestName, restart)],
+    ['Failover nodes', candidates.length === 0 ? 'none' : pageLinks('host', candidates)],
     ['Replication', describeReplication(ha, others(ha.disks ?? []))],
     ['Data loss', ha.lossMinutes === undefined ? null : `at most ${ha.lossMinutes} min`],
-    ['Kept apart from', ha.apartFrom === undefined ? null : htmlLinksToDetailPages('host', ha.apartFrom)],
+    ['Kept apart from', ha.apartFrom === undefined ? null : pageLinks('host', ha.apartFrom)],
   ])
 }
 
@@ -74,16 +63,13 @@ function describeRestart(name: string, restart: GuestFailover | undefined): Mark
   if (restart === undefined)
     return html`<span class="bad">${name} stays down, because no node is left that can start it</span>`
   const { runs, to, fix } = restart
-  if (runs === 'yes' && to !== null) return html`HA restarts ${name} on ${htmlLinkToDetailPage('host', to)}`
+  if (runs === 'yes' && to !== null) return html`HA restarts ${name} on ${pageLink('host', to)}`
   return html`<span class="${runs === 'no' ? 'bad' : 'doubtful'}">${fix?.message ?? null}</span>`
 }
 
 /** `nodesWithDisks` leaves out the guest's own node. */
-function describeReplication(
-  { lossMinutes, disks }: FailoverGuest,
-  nodesWithDisks: readonly string[],
-): HtmlTemplateValue {
-  if (lossMinutes !== undefined) return html`to ${htmlLinksToDetailPages('host', nodesWithDisks)}`
+function describeReplication({ lossMinutes, disks }: FailoverGuest, nodesWithDisks: readonly string[]): HtmlValue {
+  if (lossMinutes !== undefined) return html`to ${pageLinks('host', nodesWithDisks)}`
   if (disks === null) return 'none in the lab'
   return nodesWithDisks.length === 0 ? 'none' : 'not needed, because the disks are on shared storage'
 }
@@ -108,18 +94,15 @@ function diskSection(create: GuestCreateOptions, plannedStorage: string | undefi
   const isExisting = create.existing === true
   const firstStorage = create.storage ?? (isExisting ? undefined : plannedStorage)
   const firstGiB = create.diskGiB ?? (isExisting || create.clone !== undefined ? undefined : defaultDiskGiB)
-  const row = (name: HtmlTemplateValue, diskGiB: number | undefined, storage = firstStorage, backup = true) => [
+  const row = (name: HtmlValue, diskGiB: number | undefined, storage = firstStorage, backup = true) => [
     name,
     diskGiB === undefined ? 'not in the lab' : formatMebibytes(diskGiB * 1024),
     storage ?? 'not in the lab',
     hasBackups && backup ? 'yes' : 'no',
   ]
-  const rows = [
-    row('first disk', firstGiB, firstStorage, formatFlag(create.diskOptions?.['backup'] ?? true) !== '0'),
-    ...Object.entries({ ...create.disks, ...create.mounts }).map(([name, { diskGiB, storage, backup }]) =>
-      row(html`<code>${name}</code>`, diskGiB, storage, backup),
-    ),
-  ]
+  const rows = [row('first disk', firstGiB, firstStorage, formatFlag(create.diskOptions?.['backup'] ?? true) !== '0')]
+  for (const [name, { diskGiB, storage, backup }] of Object.entries({ ...create.disks, ...create.mounts }))
+    rows.push(row(html`<code>${name}</code>`, diskGiB, storage, backup))
   return html`<h2>Disks</h2>
     ${htmlTable({ label: 'Disks' }, ['Disk', 'Size', 'Storage', 'Backed up'], rows)}`
 }

@@ -22,9 +22,5 @@ const hostIndexCache = new WeakMap<Lab['hosts'], ReadonlyMap<string, number>>()
 export function sortHostNamesInLabOrder({ hosts }: Lab, names: readonly string[]): readonly string[] {
   const indexByName = hostIndexCache.get(hosts) ?? new Map(Object.keys(hosts).map((name, place) => [name, place]))
   hostIndexCache.set(hosts, indexByName)
-  const found = names.map((name) => ({ name, place: indexByName.get(name) ?? -1 }))
-  return found
-    .filter(({ place }) => place !== -1)
-    .toSorted((a, b) => a.place - b.place)
-    .map(({ name }) => name)
+  return names.filter((name) => indexByName.has(name)).toSorted((a, b) => indexByName.get(a)! - indexByName.get(b)!)
 }

@@ -6,27 +6,26 @@ import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
 import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { FailureImpact } from '../analysis/analyze-failures.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
-import type { DocsSiteInputData } from './site-data.ts'
-import { failureImpactHtmlTable } from './failure-table.ts'
+import type { DocsSiteInputData, SitePage } from './site-data.ts'
+import { failureImpactHtmlTable } from './failures-page.ts'
 import { createGuestSectionLookup } from './guest-sections.ts'
-import { htmlLinkToHostFile, htmlLinkToDetailPage, htmlLinksToDetailPages } from './links.ts'
+import { htmlLinkToHostFile, pageLink, pageLinks } from './links.ts'
 import { liveHostStatusHtmlSection } from './live-state.ts'
-import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
-import type { DocsSitePageContent } from './page-layout.ts'
-import { findLongFilesIdenticalOnManyHosts, type SharedFileDocsPageLocation } from './shared-files.ts'
+import { html, type Markup, type HtmlValue } from './markup.ts'
 import { guestsOfNode, hostsGroupedByNode } from './host-order.ts'
-import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable } from './table.ts'
+import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable, type HtmlRow } from './table.ts'
+import { addressList } from './network-pages.ts'
 
 /** Lists all hosts in one table. */
-export function hostListHtmlPage({ lab, rendering }: DocsSiteInputData): DocsSitePageContent {
-  const rows = hostsGroupedByNode(lab).map((host): readonly HtmlTemplateValue[] => [
-    htmlLinkToDetailPage('host', host.name),
+export function hostListHtmlPage({ lab, rendering }: DocsSiteInputData): SitePage {
+  const rows = hostsGroupedByNode(lab).map((host) => [
+    pageLink('host', host.name),
     host.title,
-    host.guest === null ? 'node' : html`${host.guest.type} on ${htmlLinkToDetailPage('host', host.guest.node)}`,
+    describeKind(host),
     htmlPlainList(
       Object.values(host.addresses).flatMap(({ addresses }) => addresses.map(({ ip }) => monospaceSpan(ip))),
     ),
-    htmlLinksToDetailPages('service', Object.keys(rendering.hosts[host.name]?.services ?? {})),
+    pageLinks('service', Object.keys(rendering.hosts[host.name]?.services ?? {})),
   ])
   const heads = ['Host', 'Description', 'Kind', 'Addresses', 'Services']
   const content = html`<h1>Hosts</h1>
@@ -34,10 +33,10 @@ export function hostListHtmlPage({ lab, rendering }: DocsSiteInputData): DocsSit
   return { file: 'hosts.html', title: 'Hosts', content }
 }
 
-export function hostDetailHtmlPages(site: DocsSiteInputData): readonly DocsSitePageContent[] {
+export function hostDetailHtmlPages(site: DocsSiteInputData): readonly SitePage[] {
   const singleHostFailures = site.failures.filter(({ hosts }) => hosts.length === 1)
   const byHost = groupByKey(singleHostFailures, ({ hosts }) => hosts[0])
-  const shared = findLongFilesIdenticalOnManyHosts(site.lab, site.rendering)
+  const shared = findSharedContents(site)
   const guestSections = createGuestSectionLookup(site)
   return Object.values(site.lab.hosts).map((host) =>
     hostPage(site, host, byHost.get(host.name) ?? [], shared, guestSections(host)),
@@ -49,9 +48,9 @@ function hostPage(
   site: DocsSiteInputData,
   host: Host,
   failures: readonly FailureImpact[],
-  shared: ReadonlyMap<Sha256, SharedFileDocsPageLocation>,
+  shared: SharedFiles,
   guestSections: Markup | null,
-): DocsSitePageContent {
+): SitePage {
   const bundle = site.rendering.hosts[host.name]
   const content = html`<h1>${host.name}</h1>
     ${host.title === host.name ? null : html`<p class="lead">${host.title}</p>`}
@@ -69,29 +68,28 @@ function hostPage(
 const noServicesSection = html`<h2>Services</h2>
   <p>The lab has no services on this host, so quorate writes no files to it.</p>`
 
-function hostFacts({ lab }: DocsSiteInputData, host: Host): readonly (readonly [string, HtmlTemplateValue])[] {
+function hostFacts({ lab }: DocsSiteInputData, host: Host): readonly (readonly [string, HtmlValue])[] {
   const guests = guestsOfNode(lab, host).map(({ name }) => name)
   return [
-    [
-      'Kind',
-      host.guest === null ? 'node' : html`${host.guest.type} on ${htmlLinkToDetailPage('host', host.guest.node)}`,
-    ],
+    ['Kind', describeKind(host)],
     ['Platform', host.guest?.os === 'other' ? 'other (quorate never logs in)' : (host.guest?.os ?? host.platform)],
     ['ID', host.id],
     ['VMID', host.guest?.vmid ?? null],
     ['Memory', host.memoryMiB === undefined ? null : formatMebibytes(host.memoryMiB)],
     ['Tags', host.tags.length === 0 ? null : host.tags.join(', ')],
-    ['Guests', guests.length === 0 ? null : htmlLinksToDetailPages('host', guests)],
+    ['Guests', guests.length === 0 ? null : pageLinks('host', guests)],
     ['Defined in', html`<code>${hostDefinitionFile(host)}</code>`],
   ]
 }
 
-function addressRows({ lab }: DocsSiteInputData, { addresses }: Host): readonly (readonly HtmlTemplateValue[])[] {
+function describeKind({ guest }: Host): HtmlValue {
+  return guest === null ? 'node' : html`${guest.type} on ${pageLink('host', guest.node)}`
+}
+
+function addressRows({ lab }: DocsSiteInputData, { addresses }: Host): readonly HtmlRow[] {
   return Object.values(addresses).map((attachment) => [
-    htmlLinkToDetailPage('network', attachment.network),
-    attachment.addresses.length === 0
-      ? 'DHCP'
-      : htmlPlainList(attachment.addresses.map(({ ip, prefix }) => monospaceSpan(`${ip}/${prefix}`))),
+    pageLink('network', attachment.network),
+    addressList(attachment.addresses),
     attachment.port ?? lab.networks[attachment.network]?.interface ?? '',
     htmlPlainList(attachment.gateways.map(monospaceSpan)),
   ])
@@ -103,13 +101,13 @@ function dependentHosts(host: Host, failures: readonly FailureImpact[]): Markup 
   const affected = (hostFailure?.down ?? []).map((id) => id.split('@')[1] ?? '')
   const others = unique(affected).filter((name) => name !== '' && name !== host.name)
   if (others.length === 0) return html`<p>No other host depends on it.</p>`
-  return html`<p>${htmlLinksToDetailPages('host', others)} ${inflect(others, 'depends', 'depend')} on it.</p>`
+  return html`<p>${pageLinks('host', others)} ${inflect(others, 'depends', 'depend')} on it.</p>`
 }
 
 function partsSection({ parts }: HostConfigBundle): Markup {
-  const rows = parts.map((part): readonly HtmlTemplateValue[] => [
+  const rows = parts.map((part) => [
     html`<a href="service-${part.service}.html">${part.id}</a>`,
-    htmlPlainList(systemdUnitsOfServicePart(part).map(monospaceSpan)),
+    htmlPlainList(systemdUnitsOfPart(part).map(monospaceSpan)),
     Object.keys(part.needs.packages).join(', '),
     htmlPlainList(part.probe.map(({ title }) => title)),
   ])
@@ -118,19 +116,13 @@ function partsSection({ parts }: HostConfigBundle): Markup {
 }
 
 /** Returns the systemd units that are acted on when one of the part's files changes or the part is removed. */
-export function systemdUnitsOfServicePart({
-  files,
-  onRemove,
-}: Pick<ServicePartManifest, 'files' | 'onRemove'>): readonly string[] {
+export function systemdUnitsOfPart({ files, onRemove }: ServicePartManifest): readonly string[] {
   const acts: readonly HostAction[] = [...files.flatMap(({ onChange }) => onChange.acts), ...onRemove.acts]
   return unique(acts.flatMap((act) => ('unit' in act ? [act.unit] : []))).toSorted()
 }
 
-function filesSection(
-  { rendering }: DocsSiteInputData,
-  { host, parts }: HostConfigBundle,
-  shared: ReadonlyMap<Sha256, SharedFileDocsPageLocation>,
-): Markup {
+function filesSection(site: DocsSiteInputData, { host, parts }: HostConfigBundle, shared: SharedFiles): Markup {
+  const { rendering } = site
   const files = parts.flatMap((part) => part.files).toSorted((a, b) => (a.path < b.path ? -1 : 1))
   // The anchor is inside the details element, because a browser expands the element that contains a link's target.
   const shown = files.map(
@@ -152,7 +144,7 @@ function filesSection(
  * Links to the host page that shows a file's content, if many hosts share that content. Returns null if the content is
  * shown on this page.
  */
-function sharedTextLink(host: string, shared: SharedFileDocsPageLocation | undefined): Markup | null {
+function sharedTextLink(host: string, shared: SharedFileLocation | undefined): Markup | null {
   if (shared === undefined || shared.host === host) return null
   return html`<p>
     ${shared.hosts} hosts have identical content. See ${htmlLinkToHostFile(shared.host, shared.path, shared.host)}.
@@ -162,4 +154,35 @@ function sharedTextLink(host: string, shared: SharedFileDocsPageLocation | undef
 /** Adds a newline, because a browser drops the first one in a pre element. */
 function preformatted(text: string): Markup {
   return html`<pre tabindex="0">${'\n'}${text}</pre>`
+}
+
+/** The host page and path where a shared file's content is shown. */
+export interface SharedFileLocation {
+  readonly host: string
+  readonly path: string
+  /** The number of hosts that have this content. */
+  readonly hosts: number
+}
+
+/** Up to this many hosts, the content is shown on each host's page. */
+const maxCopies = 64
+/** Content up to this length takes no more space than a link. */
+const minSharedChars = 1000
+
+/** By the digest of their content. */
+type SharedFiles = ReadonlyMap<Sha256, SharedFileLocation>
+
+/** Finds file contents to show on only one page. For example, /etc/hosts lists every host and exists on every host. */
+function findSharedContents({ lab, rendering }: DocsSiteInputData): SharedFiles {
+  const locations = new Map<Sha256, { readonly host: string; readonly path: string; hosts: number }>()
+  for (const host of Object.keys(lab.hosts)) {
+    for (const { content, path } of rendering.hosts[host]?.parts.flatMap(({ files }) => files) ?? []) {
+      const location = locations.get(content)
+      if (location === undefined) locations.set(content, { host, path, hosts: 1 })
+      else location.hosts += 1
+    }
+  }
+  const isLong = (content: Sha256) =>
+    formatTextWithPlaceholderNames(rendering.contents[content] ?? []).length > minSharedChars
+  return new Map([...locations].filter(([content, { hosts }]) => hosts > maxCopies && isLong(content)))
 }

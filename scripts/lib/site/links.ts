@@ -1,23 +1,23 @@
 /** Links between the pages. The schema already restricts names, but they are escaped anyway. */
 import type { Lab } from '../../../renderers/renderer.ts'
-import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
+import { html, type Markup, type HtmlValue } from './markup.ts'
 
 /** The kinds of objects that each get their own page. */
-export type DocsSiteDetailPageKind = 'host' | 'network' | 'service'
+export type PageKind = 'host' | 'network' | 'service'
 
 /** For example "host-pve1.html". */
-export function docsSiteDetailPageUrl(kind: DocsSiteDetailPageKind, name: string): string {
+export function docsSiteDetailPageUrl(kind: PageKind, name: string): string {
   return `${kind}-${encodeURIComponent(name)}.html`
 }
 
 /** Links a name to its page. */
-export function htmlLinkToDetailPage(kind: DocsSiteDetailPageKind, name: string): Markup {
+export function pageLink(kind: PageKind, name: string): Markup {
   return html`<a href="${docsSiteDetailPageUrl(kind, name)}">${name}</a>`
 }
 
 /** Links each name to its page, separated by commas. */
-export function htmlLinksToDetailPages(kind: DocsSiteDetailPageKind, names: readonly string[]): Markup {
-  return joinHtmlWithCommas(names.map((name) => htmlLinkToDetailPage(kind, name)))
+export function pageLinks(kind: PageKind, names: readonly string[]): Markup {
+  return joinHtmlWithCommas(names.map((name) => pageLink(kind, name)))
 }
 
 /** Links to a file on a host's page. */
@@ -25,7 +25,7 @@ export function htmlLinkToHostFile(host: string, path: string, text: string): Ma
   return html`<a href="host-${host}.html#${encodeURI(path)}">${text}</a>`
 }
 
-export function joinHtmlWithCommas(items: readonly HtmlTemplateValue[]): Markup {
+export function joinHtmlWithCommas(items: readonly HtmlValue[]): Markup {
   return html`${items.map((item, index) => [index === 0 ? '' : ', ', item])}`
 }
 
@@ -36,4 +36,9 @@ export function htmlLinkForGroupOrMemberId(lab: Lab, id: string): Markup {
   if (Object.hasOwn(lab.services, service))
     return html`<a href="${docsSiteDetailPageUrl('service', service)}">${id}</a>`
   return Object.hasOwn(lab.hosts, host) ? html`<a href="${docsSiteDetailPageUrl('host', host)}">${id}</a>` : html`${id}`
+}
+
+/** A host that is being removed from the lab has no page, so it is only named. */
+export function hostLinks({ hosts }: Lab, names: readonly string[]): Markup {
+  return joinHtmlWithCommas(names.map((name) => (Object.hasOwn(hosts, name) ? pageLink('host', name) : name)))
 }

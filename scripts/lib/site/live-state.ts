@@ -8,8 +8,10 @@ import type { LabDriftStatus } from '../procedures/status/drift.ts'
 import { describeUnitDrift } from '../hosts/state/boot-units.ts'
 import { driftKindLabels, formatOtherGuestStatus, formatTroubles } from '../review/text/lab-state-text.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
-import { htmlLinkToDetailPage } from './links.ts'
-import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
+import { filterValues } from '../../../renderers/shared/collections.ts'
+import { formatUtcMinute } from '../review/text/maintenance-text.ts'
+import { pageLink } from './links.ts'
+import { html, type Markup, type HtmlValue } from './markup.ts'
 import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable } from './table.ts'
 
 export interface LiveLabState {
@@ -22,8 +24,8 @@ export interface LiveLabState {
 export function liveHostStatusHtmlTable({ at, state }: LiveLabState): Markup {
   const rows = Object.entries(state.hosts)
     .toSorted(([, a], [, b]) => Number(isHealthy(a)) - Number(isHealthy(b)))
-    .map(([name, host]): readonly HtmlTemplateValue[] => [
-      htmlLinkToDetailPage('host', name),
+    .map(([name, host]) => [
+      pageLink('host', name),
       reachableCell(host),
       commitCell(host),
       driftCell(host),
@@ -36,21 +38,16 @@ export function liveHostStatusHtmlTable({ at, state }: LiveLabState): Markup {
 
 /** Summarizes the hosts' state in a few words, linked to the table. */
 export function liveHostStatusHtmlSummary({ state }: LiveLabState): Markup {
-  const hosts = Object.entries(state.hosts).flatMap(([name, host]) =>
-    Object.hasOwn(state.stoppedGuests ?? {}, name) ? [] : [host],
-  )
-  const count = (predicate: (host: HostDriftStatus) => boolean) => hosts.filter(predicate).length
-  const unreachable = count(({ reachable }) => !reachable)
-  const issues = [
-    [unreachable, `${pluralize(unreachable, 'host')} unreachable`],
-    [count(({ drift, units }) => drift.length > 0 || units !== undefined), 'drift on'],
-    [count(({ troubles }) => troubles !== undefined), 'problems on'],
-    [count(({ pending }) => pending.length > 0), 'unfinished deployment on'],
-    [count(({ reachable, deployedAt }) => reachable && deployedAt === null), 'nothing deployed yet on'],
-  ] as const
-  const messages = issues.flatMap(([number, text], index) =>
-    number === 0 ? [] : [index === 0 ? text : `${text} ${number}`],
-  )
+  const hosts = Object.values(filterValues(state.hosts, (_, name) => !Object.hasOwn(state.stoppedGuests ?? {}, name)))
+  const unreachable = hosts.filter(({ reachable }) => !reachable).length
+  const messages = unreachable === 0 ? [] : [`${pluralize(unreachable, 'host')} unreachable`]
+  const count = (text: string, isAffected: (host: HostDriftStatus) => boolean) => {
+    if (hosts.some(isAffected)) messages.push(`${text} ${hosts.filter(isAffected).length}`)
+  }
+  count('drift on', ({ drift, units }) => drift.length > 0 || units !== undefined)
+  count('problems on', ({ troubles }) => troubles !== undefined)
+  count('unfinished deployment on', ({ pending }) => pending.length > 0)
+  count('nothing deployed yet on', ({ reachable, deployedAt }) => reachable && deployedAt === null)
   if (messages.length === 0) return html`<a class="good" href="#now">${pluralize(hosts.length, 'host')} as deployed</a>`
   return html`<a class="bad" href="#now">${messages.join(', ')}</a>`
 }
@@ -92,7 +89,7 @@ function reachableCell({ reachable, why }: HostDriftStatus): Markup {
   return html`<span class="bad">no</span> <span class="quiet">${why}</span>`
 }
 
-function commitCell({ reachable, commit, deployedAt }: HostDriftStatus): HtmlTemplateValue {
+function commitCell({ reachable, commit, deployedAt }: HostDriftStatus): HtmlValue {
   if (!reachable) return html`<span class="quiet">unknown</span>`
   if (commit !== null) return monospaceSpan(commit.slice(0, 7))
   return deployedAt === null ? 'nothing deployed yet' : 'none (deployed from uncommitted files)'
@@ -100,14 +97,13 @@ function commitCell({ reachable, commit, deployedAt }: HostDriftStatus): HtmlTem
 
 function driftCell({ reachable, drift, units }: HostDriftStatus): Markup {
   if (!reachable) return html`<span class="quiet">unknown</span>`
-  if (drift.length === 0 && units !== undefined)
-    return html`<span class="bad">${pluralize(units.length, 'unit')}</span>`
-  if (drift.length === 0) return html`<span class="good">none</span>`
-  return html`<span class="bad">${pluralize(drift.length, 'file')}</span>`
+  if (drift.length > 0) return html`<span class="bad">${pluralize(drift.length, 'file')}</span>`
+  if (units !== undefined) return html`<span class="bad">${pluralize(units.length, 'unit')}</span>`
+  return html`<span class="good">none</span>`
 }
 
 /** Lists problems, unfinished deployment work, the lease holder, and whether HA would reset the node. */
-function extraStatus(host: HostDriftStatus): readonly HtmlTemplateValue[] {
+function extraStatus(host: HostDriftStatus): readonly HtmlValue[] {
   const { pending, lease, ha } = host
   return [
     ...formatTroubles(host).map((text) => html`<span class="bad">${text}</span>`),
@@ -120,5 +116,5 @@ function extraStatus(host: HostDriftStatus): readonly HtmlTemplateValue[] {
 /** For example "2026-12-18 21:15 UTC". An invalid time is returned unchanged. */
 function formatTimestamp(at: string): string {
   const time = new Date(at)
-  return Number.isNaN(time.getTime()) ? at : `${time.toISOString().slice(0, 16).replace('T', ' ')} UTC`
+  return Number.isNaN(time.getTime()) ? at : formatUtcMinute(time.toISOString())
 }

@@ -4,7 +4,7 @@
 class Markup {
   readonly #text: string
 
-  constructor(literals: readonly string[], values: readonly HtmlTemplateValue[]) {
+  constructor(literals: readonly string[], values: readonly HtmlValue[]) {
     this.#text = literals.map((literal, index) => literal + renderValue(values[index] ?? null)).join('')
   }
 
@@ -16,18 +16,15 @@ class Markup {
 export type { Markup }
 
 /** A value to interpolate into markup. Text is escaped, null is omitted, and lists are joined. */
-export type HtmlTemplateValue = string | number | null | Markup | readonly HtmlTemplateValue[]
+export type HtmlValue = string | number | null | Markup | readonly HtmlValue[]
 
 /** A template tag that escapes its values: html`<a href="${path}">${name}</a>`. Attribute values must be quoted. */
-export function html(literals: TemplateStringsArray, ...values: readonly HtmlTemplateValue[]): Markup {
+export function html(literals: TemplateStringsArray, ...values: readonly HtmlValue[]): Markup {
   return new Markup(literals, values)
 }
 
 /** Replaces placeholders such as <!-- title --> in one of this program's own files with the value of that name. */
-export function fillHtmlTemplate(
-  file: { readonly text: string },
-  values: Readonly<Record<string, HtmlTemplateValue>>,
-): Markup {
+export function fillHtmlTemplate(file: { readonly text: string }, values: Readonly<Record<string, HtmlValue>>): Markup {
   const [first = '', ...rest] = file.text.split('<!-- ')
   const ends = rest.map((piece) => piece.indexOf(' -->'))
   const names = rest.map((piece, index) => piece.slice(0, ends[index]))
@@ -40,7 +37,7 @@ export function fillHtmlTemplate(
   )
 }
 
-function renderValue(value: HtmlTemplateValue): string {
+function renderValue(value: HtmlValue): string {
   if (value === null) return ''
   if (value instanceof Markup) return value.toString()
   if (typeof value === 'object') return value.map(renderValue).join('')

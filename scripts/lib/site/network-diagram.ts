@@ -11,7 +11,7 @@ import {
   svgLine,
   maxUnscrolledDiagramWidthPx,
   phoneDiagramWidthPx,
-  estimateTextWidthPx,
+  textWidthPx,
   type SvgDrawing,
 } from './svg.ts'
 import { docsSiteDetailPageUrl } from './links.ts'
@@ -31,75 +31,58 @@ interface Column {
 
 export function networkDiagramSvg(lab: Lab): Markup {
   const hosts = hostsGroupedByNode(lab)
-  const first = 30 + Math.max(90, ...hosts.map((host) => estimateTextWidthPx(host.name, 'plain') + indent))
+  const first = 30 + Math.max(90, ...hosts.map((host) => textWidthPx(host.name, 'plain') + indent))
   const columns = layOutColumns(first, lab)
   const virtualIps = columns.flatMap(({ network }) => listVirtualIps(network))
-  const networkNames = (host: Host) => Object.keys(host.addresses)
-  const hostsByNetwork = groupByKey(
-    hosts.flatMap((host) => networkNames(host).map((network) => ({ network, host }))),
-    ({ network }) => network,
-  )
+  const attachments = hosts.flatMap((host) => Object.keys(host.addresses).map((network) => ({ network, host })))
+  const byNetwork = groupByKey(attachments, ({ network }) => network)
+  const listMembers = ({ name }: Network) => (byNetwork.get(name) ?? []).map(({ host }) => host)
   const byName = new Map(columns.map((column) => [column.network.name, column]))
   const hostColumns = (host: Host) =>
-    networkNames(host)
+    Object.keys(host.addresses)
       .flatMap((name) => byName.get(name) ?? [])
       .toSorted((a, b) => a.x - b.x)
   const bottom = headerHeight + (hosts.length + virtualIps.length) * rowHeight
   const last = columns.at(-1)
-  return responsiveDiagram(
-    {
-      name: 'networks',
-      title: 'The networks and their hosts',
-      description: columns
-        .map(({ network: { name } }) => describeNetwork(name, hostsByNetwork.get(name) ?? []))
-        .join('; '),
-    },
-    {
-      width: last === undefined ? first : last.x + last.room,
-      height: bottom + 8,
-      content: [
-        hosts.map((host, index) => hostLine(host, headerHeight + (index + 0.5) * rowHeight, hostColumns(host))),
-        columns.map((column) => networkBar(column, 0, bottom)),
-        hosts.map((host, index) => addressMarkers(host, headerHeight + (index + 0.5) * rowHeight, hostColumns(host))),
-        virtualIps.map((entry, index) =>
-          virtualIpRow(entry, headerHeight + (hosts.length + index + 0.5) * rowHeight, columns),
-        ),
-      ],
-    },
-    drawNetworksInColumn(lab, hostsByNetwork),
-  )
+  const rowY = (index: number) => headerHeight + (index + 0.5) * rowHeight
+  const content = [
+    hosts.map((host, index) => hostLine(host, rowY(index), hostColumns(host))),
+    columns.map((column) => networkBar(column, 0, bottom)),
+    hosts.map((host, index) => addressMarkers(host, rowY(index), hostColumns(host))),
+    virtualIps.map((entry, index) => virtualIpRow(entry, rowY(hosts.length + index), byName.get(entry.network)!)),
+  ]
+  const description = columns.map(({ network }) => describeNetwork(network.name, listMembers(network))).join('; ')
+  const labels = { name: 'networks', title: 'The networks and their hosts', description }
+  const wide = { width: last === undefined ? first : last.x + last.room, height: bottom + 8, content }
+  return responsiveDiagram(labels, wide, drawNetworksInColumn(lab, listMembers))
 }
 
-function drawNetworksInColumn(
-  lab: Lab,
-  hostsByNetwork: ReadonlyMap<string, readonly { readonly host: Host }[]>,
-): SvgDrawing {
+function drawNetworksInColumn(lab: Lab, listMembers: (network: Network) => readonly Host[]): SvgDrawing {
   const barX = 8
   const nameX = barX + 16
   const content: Markup[] = []
   let top = 0
   for (const network of Object.values(lab.networks)) {
-    const members = (hostsByNetwork.get(network.name) ?? []).map(({ host }) => host)
+    const members = listMembers(network)
     const virtualIps = listVirtualIps(network)
-    const addresses = [...members.map((host) => addressLabel(host, network)), ...virtualIps.map(virtualIpLabel)]
-    const addressWidth = Math.min(210, Math.max(150, ...addresses.map((text) => estimateTextWidthPx(text, 'address'))))
+    const addresses = [...members.map((host) => addressLabel(host, network)), ...virtualIps.map(({ label }) => label)]
+    const addressWidth = Math.min(210, Math.max(150, ...addresses.map((text) => textWidthPx(text, 'address'))))
     const addressX = phoneDiagramWidthPx - addressWidth
     const room = addressX - nameX - 8
     const rowY = (index: number) => top + headerHeight + (index + 0.5) * rowHeight
     const bottom = top + headerHeight + addresses.length * rowHeight
-    content.push(
-      networkBar({ network, x: barX, room: phoneDiagramWidthPx }, top, bottom),
-      html`${members.map(({ name, guest }, index) => {
-        const [offset, font] = guest === null ? ([0, 'name'] as const) : ([indent / 2, 'plain'] as const)
-        const label = svgText(nameX + offset, rowY(index) + 4.5, name, font, room - offset)
-        return html`${dot(barX, rowY(index))}<a href="${docsSiteDetailPageUrl('host', name)}">${label}</a>`
-      })}`,
-      html`${virtualIps.map(({ name }, index) => {
-        const y = rowY(members.length + index)
-        return [dot(barX, y, 'dot moving'), svgText(nameX, y + 4.5, `${name} (VIP)`, 'small', room)]
-      })}`,
-      html`${addresses.map((text, index) => svgText(addressX, rowY(index) + 4, text, 'address', addressWidth))}`,
-    )
+    content.push(networkBar({ network, x: barX, room: phoneDiagramWidthPx }, top, bottom))
+    for (const [index, { name, guest }] of members.entries()) {
+      const offset = guest === null ? 0 : indent / 2
+      const label = svgText(nameX + offset, rowY(index) + 4.5, name, guest === null ? 'name' : 'plain', room - offset)
+      content.push(dot(barX, rowY(index)), html`<a href="${docsSiteDetailPageUrl('host', name)}">${label}</a>`)
+    }
+    for (const [index, { name }] of virtualIps.entries()) {
+      const y = rowY(members.length + index)
+      content.push(dot(barX, y, 'dot moving'), svgText(nameX, y + 4.5, `${name} (VIP)`, 'small', room))
+    }
+    for (const [index, text] of addresses.entries())
+      content.push(svgText(addressX, rowY(index) + 4, text, 'address', addressWidth))
     top = bottom + 24
   }
   return { width: phoneDiagramWidthPx, height: Math.max(0, top - 16), content }
@@ -109,18 +92,11 @@ function drawNetworksInColumn(
 function layOutColumns(left: number, lab: Lab): readonly Column[] {
   const networks = Object.values(lab.networks)
   const widths = networks.map((network) => {
-    const texts = hostsInNetwork(lab, network.name).map((host) =>
-      estimateTextWidthPx(addressLabel(host, network), 'address'),
-    )
-    return (
-      34 +
-      Math.max(
-        120,
-        estimateTextWidthPx(subnetLabel(network), 'address'),
-        estimateTextWidthPx(network.name, 'name'),
-        ...texts,
-      )
-    )
+    const texts = [
+      subnetLabel(network),
+      ...hostsInNetwork(lab, network.name).map((host) => addressLabel(host, network)),
+    ]
+    return 34 + Math.max(120, textWidthPx(network.name, 'name'), ...texts.map((text) => textWidthPx(text, 'address')))
   })
   const rest = maxUnscrolledDiagramWidthPx - left - sumBy(widths, (width) => width)
   const more = Math.max(0, Math.min(110, Math.floor(rest / networks.length)))
@@ -148,7 +124,7 @@ function networkBar({ network, x, room }: Column, top: number, bottom: number): 
 function hostLine(host: Host, y: number, columns: readonly Column[]): Markup {
   const isGuest = host.guest !== null
   const last = columns.at(-1)
-  const start = (isGuest ? indent : 0) + estimateTextWidthPx(host.name, 'plain') + 8
+  const start = (isGuest ? indent : 0) + textWidthPx(host.name, 'plain') + 8
   return html`<a href="${docsSiteDetailPageUrl('host', host.name)}"
       >${svgText(isGuest ? indent : 0, y + 4.5, host.name, isGuest ? 'plain' : 'name')}</a
     >${last === undefined ? null : svgLine(start + (isGuest ? 0 : 10), y, last.x, y, 'wire')}`
@@ -163,7 +139,7 @@ function addressMarkers(host: Host, y: number, columns: readonly Column[]): read
 
 /** Draws text on a background that hides the line behind it. */
 function labelWithBackground(x: number, y: number, text: string, room: number): Markup {
-  const width = Math.min(room, estimateTextWidthPx(text, 'address'))
+  const width = Math.min(room, textWidthPx(text, 'address'))
   return html`<rect x="${x - 3}" y="${y - 9}" width="${width + 6}" height="18" class="ground" />
     ${svgText(x, y + 4, text, 'address', room)}`
 }
@@ -174,46 +150,34 @@ function dot(x: number, y: number, kind = 'dot'): Markup {
 
 /** For example "10.0.0.11" or "198.51.100.11 +1". */
 function addressLabel(host: Host, { name }: Network): string {
-  const [first, ...more] = host.addresses[name]?.addresses ?? []
-  if (first === undefined) return host.addresses[name]?.byDhcp === true ? 'DHCP' : ''
-  return more.length === 0 ? first.ip : `${first.ip} +${more.length}`
+  const ips = host.addresses[name]?.addresses.map(({ ip }) => ip) ?? []
+  return ips.length === 0 && host.addresses[name]?.byDhcp === true ? 'DHCP' : abbreviate(ips)
 }
 
 function subnetLabel({ subnets }: Network): string {
-  const [first, ...more] = subnets
-  if (first === undefined) return 'a subnet per host'
+  return subnets.length === 0 ? 'a subnet per host' : abbreviate(subnets)
+}
+
+function abbreviate([first = '', ...more]: readonly string[]): string {
   return more.length === 0 ? first : `${first} +${more.length}`
 }
 
 interface VirtualIp {
   readonly network: string
   readonly name: string
-  readonly addresses: readonly string[]
+  readonly label: string
 }
 
-function listVirtualIps({ name, router, virtual = {} }: Network): readonly VirtualIp[] {
+function listVirtualIps({ name: network, router, virtual = {} }: Network): readonly VirtualIp[] {
   const all = [['router', router] as const, ...Object.entries(virtual)]
-  return all.flatMap(([what, addresses]) => (addresses.length === 0 ? [] : [{ network: name, name: what, addresses }]))
+  return all.filter(([, ips]) => ips.length > 0).map(([name, ips]) => ({ network, name, label: abbreviate(ips) }))
 }
 
-function virtualIpLabel({ addresses: [first = '', ...more] }: VirtualIp): string {
-  return more.length === 0 ? first : `${first} +${more.length}`
-}
-
-function virtualIpRow(virtualIp: VirtualIp, y: number, columns: readonly Column[]): Markup {
-  const { network, name } = virtualIp
-  const column = columns.find((entry) => entry.network.name === network)
+function virtualIpRow({ name, label }: VirtualIp, y: number, { x, room }: Column): Markup {
   return html`${svgText(0, y + 4.5, `${name} (VIP)`, 'small')}
-  ${
-    column === undefined
-      ? null
-      : [
-          dot(column.x, y, 'dot moving'),
-          labelWithBackground(column.x + 12, y, virtualIpLabel(virtualIp), column.room - 22),
-        ]
-  }`
+  ${[dot(x, y, 'dot moving'), labelWithBackground(x + 12, y, label, room - 22)]}`
 }
 
-function describeNetwork(network: string, members: readonly { readonly host: Host }[]): string {
-  return `${network}: ${members.length === 0 ? 'no hosts' : members.map(({ host }) => host.name).join(', ')}`
+function describeNetwork(network: string, members: readonly Host[]): string {
+  return `${network}: ${members.length === 0 ? 'no hosts' : members.map(({ name }) => name).join(', ')}`
 }

@@ -8,7 +8,7 @@ import {
   svgLine,
   maxUnscrolledDiagramWidthPx,
   phoneDiagramWidthPx,
-  estimateTextWidthPx,
+  textWidthPx,
   type SvgDrawing,
 } from './svg.ts'
 import { docsSiteDetailPageUrl } from './links.ts'
@@ -42,11 +42,8 @@ export interface QuorumVotingNetwork {
 export function physicalTopologyDiagram(lab: Lab, quorumNetwork: QuorumVotingNetwork | null): Markup {
   const nodes = listNodes(lab)
   const description = nodes.map((node) => describeNode(lab, node)).join('; ')
-  return responsiveDiagram(
-    { name: 'physical', title: 'The nodes and their guests', description },
-    drawGrid(lab, nodes, quorumNetwork),
-    drawColumn(lab, nodes, quorumNetwork),
-  )
+  const labels = { name: 'physical', title: 'The nodes and their guests', description }
+  return responsiveDiagram(labels, drawGrid(lab, nodes, quorumNetwork), drawColumn(lab, nodes, quorumNetwork))
 }
 
 /** The nodes are one below the other, between the rails of the management network and the quorum network. */
@@ -82,22 +79,19 @@ function drawColumn(lab: Lab, nodes: readonly Host[], quorumNetwork: QuorumVotin
 
 function drawGrid(lab: Lab, nodes: readonly Host[], quorumNetwork: QuorumVotingNetwork | null): SvgDrawing {
   const grid = layOutGrid(nodes.length)
-  const rows = Array.from({ length: Math.ceil(nodes.length / grid.columns) }, (_, row) =>
-    nodes.slice(row * grid.columns, (row + 1) * grid.columns),
-  )
   const content = [heading(lab, grid.right)]
   let top = 28
-  for (const [index, row] of rows.entries()) {
+  for (let first = 0; first < nodes.length; first += grid.columns) {
+    const row = nodes.slice(first, first + grid.columns)
     const height = Math.max(...row.map((node) => nodeHeight(lab, node, grid.width)))
     const next = top + railHeight + height + rowGap
     // All rows share one rail, which continues along the left edge to the next row.
-    if (index < rows.length - 1) content.push(svgLine(2, top, 2, next, 'rail'))
+    if (first + grid.columns < nodes.length) content.push(svgLine(2, top, 2, next, 'rail'))
     content.push(nodeRow(lab, row, grid, top, height))
     top = next
   }
-  const quorumRailMarkup = quorumNetwork === null ? null : quorumRail(nodes, grid, top - rowGap, quorumNetwork)
-  if (quorumRailMarkup !== null) {
-    content.push(quorumRailMarkup)
+  if (quorumNetwork !== null) {
+    content.push(quorumRail(nodes, grid, top - rowGap, quorumNetwork))
     top += quorumRailHeight
   }
   return { width: grid.right + 2, height: top - rowGap + 2, content }
@@ -112,7 +106,7 @@ function layOutGrid(nodes: number): Grid {
 
 function heading(lab: Lab, right: number): Markup {
   const { name, title } = lab.networks[lab.management.network] ?? { name: lab.management.network, title: '' }
-  const x = estimateTextWidthPx(name, 'name') + 8
+  const x = textWidthPx(name, 'name') + 8
   return html`<a href="${docsSiteDetailPageUrl('network', name)}">${svgText(0, 14, name, 'name')}</a
     >${svgText(x, 14, title, 'small', right - x)}`
 }
@@ -133,7 +127,7 @@ function quorumRail(nodes: readonly Host[], grid: Grid, top: number, { network, 
     })}
     ${svgLine(2, rail, left + (last.length - 1) * (width + gap) + width - 2, rail, 'rail')}
     <a href="${docsSiteDetailPageUrl('network', network)}">${svgText(0, rail + 22, network, 'name')}</a
-    >${svgText(estimateTextWidthPx(network, 'name') + 8, rail + 22, caption, 'small', right)}`
+    >${svgText(textWidthPx(network, 'name') + 8, rail + 22, caption, 'small', right)}`
 }
 
 function nodeRow(lab: Lab, row: readonly Host[], { left, width }: Grid, top: number, height: number): Markup {
@@ -176,21 +170,18 @@ function nodeBox(lab: Lab, node: Host, x: number, y: number, width: number, heig
 function guestBox(guest: Host, x: number, y: number, width: number): Markup {
   const caption = `${guest.guest?.type ?? ''} ${guest.guest?.vmid ?? ''}`
   const maxWidth = width - 20
-  const used = Math.min(maxWidth, estimateTextWidthPx(guest.name, 'plain'))
+  const used = Math.min(maxWidth, textWidthPx(guest.name, 'plain'))
   const rest = maxWidth - used - 8
   return html`<a href="${docsSiteDetailPageUrl('host', guest.name)}"
       >${svgRoundedBox(x, y, width, guestHeight, 'chip')}${svgText(x + 10, y + 18.5, guest.name, 'plain', maxWidth)}</a
-    >${rest > estimateTextWidthPx(caption, 'small') ? svgTextRightAligned(x + width - 10, y + 18.5, caption, 'small') : null}`
+    >${rest > textWidthPx(caption, 'small') ? svgTextRightAligned(x + width - 10, y + 18.5, caption, 'small') : null}`
 }
 
 function nodeHeight(lab: Lab, node: Host, width: number): number {
   const guests = guestsOfNode(lab, node).length
   const rows = Math.ceil(guests / guestColumns(guests, width))
-  return (
-    52 +
-    physicalAddressLabels(lab, node).length * addressLineHeight +
-    (rows === 0 ? 12 : 10 + rows * (guestHeight + 6) + 8)
-  )
+  const guestsHeight = rows === 0 ? 12 : 10 + rows * (guestHeight + 6) + 8
+  return 52 + physicalAddressLabels(lab, node).length * addressLineHeight + guestsHeight
 }
 
 function guestColumns(guests: number, width: number): number {

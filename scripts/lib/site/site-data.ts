@@ -1,4 +1,4 @@
-/** All input for generating the site's pages. */
+/** The input and the result of the functions that generate the site's pages. */
 import type { Finding, Lab, Renderer } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { Problem } from '../definition/problem.ts'
@@ -8,6 +8,7 @@ import type { RehearsalReport } from '../rehearsal/report.ts'
 import type { WarningAcceptance } from '../definition/accepted-warnings.ts'
 import type { FailureImpact } from '../analysis/analyze-failures.ts'
 import type { LiveLabState } from './live-state.ts'
+import type { Markup } from './markup.ts'
 
 export interface DocsSiteInputData {
   readonly lab: Lab
@@ -31,4 +32,12 @@ export interface DocsSiteInputData {
   readonly plan: RolloutPlan | null
   /** The rehearsal report to show, or null if none was given. */
   readonly rehearsal: RehearsalReport | null
+}
+
+export interface SitePage {
+  readonly file: string
+  readonly title: string
+  /** The file name of the navigation page that this page belongs under. If absent, the page's own file name is used. */
+  readonly navSection?: string
+  readonly content: Markup
 }

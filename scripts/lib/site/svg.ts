@@ -2,12 +2,12 @@
  * SVG primitives for the diagrams, in the page's colours. All positions are computed here, so that the same lab gives
  * identical output.
  */
-import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
+import { html, type Markup, type HtmlValue } from './markup.ts'
 
 export interface SvgDrawing {
   readonly width: number
   readonly height: number
-  readonly content: HtmlTemplateValue
+  readonly content: HtmlValue
 }
 
 /** The width of the page's content. A wider diagram scrolls. */
@@ -17,7 +17,7 @@ export const maxUnscrolledDiagramWidthPx = 1136
 export const phoneDiagramWidthPx = 328
 
 /** Accessible text for screen readers. */
-export interface SvgAccessibilityLabels {
+export interface SvgLabels {
   /** A one-word ID, unique on the page. */
   readonly name: string
   readonly title: string
@@ -27,13 +27,13 @@ export interface SvgAccessibilityLabels {
 }
 
 /** Includes both drawings of a diagram. The page's style shows the one that suits the screen. */
-export function responsiveDiagram(labels: SvgAccessibilityLabels, wide: SvgDrawing, phone: SvgDrawing): Markup {
+export function responsiveDiagram(labels: SvgLabels, wide: SvgDrawing, phone: SvgDrawing): Markup {
   return html`<div class="scroll wide">${svgElement(labels, wide)}</div>
     <div class="phone">${svgElement({ ...labels, name: `${labels.name}-phone` }, phone)}</div>`
 }
 
 function svgElement(
-  { name, title, description, isPicture }: SvgAccessibilityLabels,
+  { name, title, description, isPicture }: SvgLabels,
   { width, height, content }: SvgDrawing,
 ): Markup {
   return html`<svg
@@ -58,7 +58,7 @@ const characterWidthPx = { plain: 7.8, name: 9.5, small: 7.2, address: 7 } as co
 export type DiagramFont = keyof typeof characterWidthPx
 
 /** Errs on the high side. */
-export function estimateTextWidthPx(text: string, font: DiagramFont): number {
+export function textWidthPx(text: string, font: DiagramFont): number {
   return Math.ceil(Array.from(text).length * characterWidthPx[font])
 }
 

@@ -1,5 +1,7 @@
 /** HTML tables and lists. On a phone, each row of a table becomes a block of labelled lines. */
-import { html, type Markup, type HtmlTemplateValue } from './markup.ts'
+import { html, type Markup, type HtmlValue } from './markup.ts'
+
+export type HtmlRow = readonly HtmlValue[]
 
 export interface HtmlTableOptions {
   /** The table's accessible name, for screen readers. */
@@ -11,11 +13,8 @@ export interface HtmlTableOptions {
 }
 
 /** The first cell of each row is its row header. */
-export function htmlTable(
-  { label, kind, isNarrow }: HtmlTableOptions,
-  heads: readonly string[],
-  rows: readonly (readonly HtmlTemplateValue[])[],
-): Markup {
+export function htmlTable(options: HtmlTableOptions, heads: readonly string[], rows: readonly HtmlRow[]): Markup {
+  const { label, kind, isNarrow } = options
   const body = rows.map(
     ([first = null, ...rest]) =>
       html`<tr>
@@ -38,7 +37,7 @@ export function htmlTable(
 }
 
 /** Omits entries whose value is null. */
-export function htmlDefinitionList(items: readonly (readonly [name: string, value: HtmlTemplateValue])[]): Markup {
+export function htmlDefinitionList(items: readonly (readonly [name: string, value: HtmlValue])[]): Markup {
   const present = items.filter(([, value]) => value !== null)
   return html`<dl class="facts">
     ${present.map(
@@ -50,7 +49,7 @@ export function htmlDefinitionList(items: readonly (readonly [name: string, valu
 }
 
 /** Shows the items one below the other. Without items it leaves a cell empty, so that a phone omits the cell. */
-export function htmlPlainList(items: readonly HtmlTemplateValue[]): Markup {
+export function htmlPlainList(items: readonly HtmlValue[]): Markup {
   if (items.length === 0) return html``
   return html`<ul class="plain">
     ${items.map((item) => html`<li>${item}</li>`)}

@@ -11,7 +11,7 @@ import {
 import { html, type Markup } from './markup.ts'
 
 /** All times are in seconds. */
-export interface RolloutTimelineStep {
+export interface TimelineStep {
   /** For example "3 tinc.cluster". */
   readonly name: string
   readonly hosts: string
@@ -22,10 +22,10 @@ export interface RolloutTimelineStep {
   /** The longest allowed interruption, or 0 if none is allowed. */
   readonly maxSeconds: number
   /** The measured interruptions, empty for a plan. `isFault` marks one that was too long or not expected at all. */
-  readonly outages: readonly RolloutTimelineOutageBar[]
+  readonly outages: readonly OutageBar[]
 }
 
-export interface RolloutTimelineOutageBar {
+export interface OutageBar {
   readonly id: string
   readonly seconds: number
   readonly isFault: boolean
@@ -45,32 +45,27 @@ const innerHeight = 6
 const headerHeight = 44
 
 /** Everything in the diagram also appears as text below it. */
-export function rolloutTimelineSvg(title: string, steps: readonly RolloutTimelineStep[]): Markup {
+export function rolloutTimelineSvg(title: string, steps: readonly TimelineStep[]): Markup {
   const description = 'The table below has the same information as text.'
   const labels = { name: 'time-line', title, description, isPicture: true } as const
   return responsiveDiagram(labels, drawWide(steps), drawForPhone(steps))
 }
 
-function hasMeasurements(steps: readonly RolloutTimelineStep[]): boolean {
+function hasMeasurements(steps: readonly TimelineStep[]): boolean {
   return steps.some(({ span }) => span !== null)
 }
 
-function downtimeHeading(steps: readonly RolloutTimelineStep[]): string {
+function downtimeHeading(steps: readonly TimelineStep[]): string {
   return hasMeasurements(steps) ? 'Downtime: measured and maximum' : 'Maximum downtime, wave by wave'
 }
 
-function longestDowntime(steps: readonly RolloutTimelineStep[]): number {
-  return Math.max(
-    1,
-    ...steps.flatMap(({ offsetSeconds = 0, maxSeconds, outages }) => [
-      offsetSeconds + maxSeconds,
-      ...outages.map(({ seconds }) => seconds),
-    ]),
-  )
+function longestDowntime(steps: readonly TimelineStep[]): number {
+  const allowed = steps.map(({ offsetSeconds = 0, maxSeconds }) => offsetSeconds + maxSeconds)
+  return Math.max(1, ...allowed, ...steps.flatMap(({ outages }) => outages).map(({ seconds }) => seconds))
 }
 
 /** Has only the downtime, with each step's bars below its name. */
-function drawForPhone(steps: readonly RolloutTimelineStep[]): SvgDrawing {
+function drawForPhone(steps: readonly TimelineStep[]): SvgDrawing {
   const width = phoneDiagramWidthPx
   const length = scale({ x: 1, width: width - 40 }, longestDowntime(steps))
   const rows: Markup[] = []
@@ -87,7 +82,7 @@ function drawForPhone(steps: readonly RolloutTimelineStep[]): SvgDrawing {
   return { width, height: y + 1, content: [...heads, ...rows] }
 }
 
-function drawWide(steps: readonly RolloutTimelineStep[]): SvgDrawing {
+function drawWide(steps: readonly TimelineStep[]): SvgDrawing {
   const isMeasured = hasMeasurements(steps)
   const lengths = isMeasured ? { x: 665, width: 215 } : { x: timeColumn.x, width: noteColumn.x - timeColumn.x - 20 }
   const end = Math.max(1, ...steps.map(({ span }) => span?.to ?? 0))
@@ -96,11 +91,12 @@ function drawWide(steps: readonly RolloutTimelineStep[]): SvgDrawing {
   const rows: Markup[] = []
   let y = headerHeight
   for (const step of steps) {
-    const height = Math.max(1, step.outages.length) * lineHeight + 6
-    rows.push(
-      html`${svgLine(0, y, maxUnscrolledDiagramWidthPx, y, 'wire')}${drawStep(step, y + 3, time)}${drawInterruptions(step, y + 3, length)}`,
-    )
-    y += height
+    rows.push(svgLine(0, y, maxUnscrolledDiagramWidthPx, y, 'wire'), drawStep(step, y + 3, time))
+    for (const { bars, note } of listInterruptions(step, length)) {
+      rows.push(bars(y + 3), svgText(noteColumn.x, y + 18, note, 'small', noteColumn.width))
+      y += lineHeight
+    }
+    y += 6
   }
   const heads = [
     svgText(nameColumn.x, 14, 'Step', 'small'),
@@ -131,19 +127,12 @@ function ticks({ at, end }: Scale, bottom: number): Markup {
   return html`${marks.map((mark) => html`${svgLine(at(mark), 38, at(mark), bottom, 'grid')}${svgText(at(mark), 33, `${mark} s`, 'small')}`)}`
 }
 
-function drawStep({ name, hosts, span }: RolloutTimelineStep, y: number, { at }: Scale): Markup {
+function drawStep({ name, hosts, span }: TimelineStep, y: number, { at }: Scale): Markup {
   const nameLabel = svgText(nameColumn.x, y + 15, name, 'plain', nameColumn.width)
   const hostLabel = svgText(hostColumn.x, y + 15, hosts, 'small', hostColumn.width)
   if (span === null) return html`${nameLabel}${hostLabel}`
   const width = Math.max(2, roundToTenths(at(span.to) - at(span.from)))
   return html`${nameLabel}${hostLabel}${svgRoundedBox(at(span.from), y + 4, width, barHeight, 'span')}`
-}
-
-function drawInterruptions(step: RolloutTimelineStep, top: number, length: Scale): Markup {
-  return html`${listInterruptions(step, length).map(({ bars, note }, row) => {
-    const y = top + row * lineHeight
-    return [bars(y), svgText(noteColumn.x, y + 15, note, 'small', noteColumn.width)]
-  })}`
 }
 
 interface InterruptionRow {
@@ -153,10 +142,7 @@ interface InterruptionRow {
 }
 
 /** One row per measured interruption, or else one for the step's limit. */
-function listInterruptions(
-  { offsetSeconds = 0, maxSeconds, outages }: RolloutTimelineStep,
-  { at }: Scale,
-): readonly InterruptionRow[] {
+function listInterruptions({ offsetSeconds = 0, maxSeconds, outages }: TimelineStep, { at }: Scale): InterruptionRow[] {
   const bar = (seconds: number, y: number, height: number, kind: string) => {
     const width = Math.max(3, roundToTenths(at(offsetSeconds + seconds) - at(offsetSeconds)))
     return svgRoundedBox(at(offsetSeconds), y + 4 + (barHeight - height) / 2, width, height, kind)
