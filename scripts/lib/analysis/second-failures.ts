@@ -1,6 +1,6 @@
 /** Computes what the failure of another node would cost while one node is down for maintenance. Pure. */
 import type { Lab, PerHost, Renderer, Id, Group, Host } from '../../../renderers/renderer.ts'
-import type { LabRendering } from '../bundle/rendering.ts'
+import type { LabRendering, HostConfigBundle } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
 import { mapValues } from '../../../renderers/shared/collections.ts'
 import { relocateMember } from './simulate-failure.ts'
@@ -59,7 +59,7 @@ function relocateGuests(lab: Lab, rendering: LabRendering, nodes: ReadonlyMap<st
   for (const [id, group] of collectAvailabilityGroups(rendering))
     groups.set(id, { ...group, members: group.members.map((member) => relocateMember(lab, member, nodes)) })
   const relocate = ({ name, guest }: Host) => guest && { ...guest, node: nodes.get(name) ?? guest.node }
-  const regroup = (bundle: HostBundle) => ({ ...bundle, groups: bundle.groups.map(({ id }) => groups.get(id)!) })
+  const regroup = (bundle: HostConfigBundle) => ({ ...bundle, groups: bundle.groups.map(({ id }) => groups.get(id)!) })
   return [
     { ...lab, hosts: mapValues(lab.hosts, (host) => ({ ...host, guest: relocate(host) })) },
     { ...rendering, hosts: mapValues(rendering.hosts, regroup) },

@@ -17,16 +17,11 @@ export function rollingUpdateSummaryMarkdown({ hosts, failure }: RollingUpdateOu
     cell(formatPackageUpdates(update)),
     cell(formatHostUpdateNotes(update)),
   ])
-  const head =
-    failure === null
-      ? [`### Updates are pending on ${pluralize(due.length, 'host')}`]
-      : [
-          '### ❌ Updates need manual action',
-          ...[failure.what, failure.now, failure.next].map((text) => truncatedSpan(text, 1500)),
-        ]
+  const title = failure ? '❌ Updates need manual action' : `Updates are pending on ${pluralize(due.length, 'host')}`
+  const reasons = failure ? [failure.what, failure.now, failure.next].map((text) => truncatedSpan(text, 1500)) : []
   const table = truncatedTable(['host', 'state', 'packages', 'notes'], rows, 40_000, 'host', 'in the artifact "upkeep"')
   const advice = 'Run `npx --no-install quorate upkeep --apply` to install the updates, one host at a time.'
-  return joinSummary([...head, table, advice], run)
+  return joinSummary([`### ${title}`, ...reasons, table, advice], run)
 }
 
 /** Opens, updates or closes the issue, and returns a line that says which. */

@@ -100,6 +100,7 @@ function diagramSection(rollout: Rollout, artifactHint: string): string {
   return collapsedSection('As a diagram', inside)
 }
 
+/** The list of steps is always visible, and has to fit on a phone. */
 const maxSteps = 6
 
 /** Steps that do the same thing on their hosts share one line. At most 5,000 characters. */

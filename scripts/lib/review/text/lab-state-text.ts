@@ -145,6 +145,30 @@ export function formatLabStatus(status: LabDriftStatus, now: number): string {
   ].join('\n')
 }
 
+/** Such a note gets a line of its own. */
+const isLongNote = (text: string): boolean => text.length > 120
+
+function formatHostStatus(status: LabDriftStatus, host: string, now: number): string {
+  const { maintenance, stoppedGuests = {}, disks = [] } = status
+  const state = status.hosts[host]!
+  const { reachable, why, commit, deployedAt, drift, units = [], otherRelease, lease, ha } = state
+  if (!reachable && maintenance?.hosts.includes(host) === true) return 'down for maintenance'
+  if (!reachable) return `${Object.hasOwn(stoppedGuests, host) ? '' : 'unknown: '}${sanitizeForDisplay(why ?? '')}`
+  if (state.behind !== undefined && state.stuckRollback === undefined) return formatBehind(state)
+  const facts: string[] = []
+  if (deployedAt === null) facts.push('nothing deployed yet')
+  else facts.push(`${commit?.slice(0, 7) ?? 'no commit'}, ${formatAge(now - Date.parse(deployedAt))} ago`)
+  const otherDisks = disks.filter((disk) => disk.host === host && !drift.some(({ path }) => path === disk.path))
+  const drifted = drift.length + units.length + otherDisks.length
+  facts.push(drifted === 0 ? 'no drift' : `${drifted} drifted`)
+  if (otherRelease) facts.push(`runs Debian ${otherRelease.runs}, but the lab specifies ${otherRelease.lab}`)
+  facts.push(...state.pending.filter((text) => !isLongNote(text)))
+  if (lease !== null) facts.push(`locked by ${lease.owner} (${lease.run}), ${lease.leftSeconds} s left`)
+  if (['armed', 'disarming', 'disarmed'].includes(ha ?? '')) facts.push(`HA ${ha}`)
+  if (state.healthCheck?.state === 'none' && deployedAt !== null) facts.push('no health check')
+  return sanitizeForDisplay(facts.join(' · '))
+}
+
 /** Adds their age to the findings that the host has stored. */
 export function formatTroubles({ troubles = [], healthCheck }: HostDriftStatus): readonly string[] {
   const age = formatAge((healthCheck?.ageSeconds ?? 0) * 1000)
@@ -278,30 +302,6 @@ function formatCephStatus({ health, why, checks, monitors, osds }: CephStatus): 
     `ceph  ${sanitizeForDisplay(health)} · ${countUp(monitors)} monitors in quorum · ${countUp(osds)} OSDs up, ${osds.filter((osd) => osd.in).length} in`,
     ...problems.map((text) => `  ! ${sanitizeForDisplay(text)}`),
   ]
-}
-
-/** Such a note gets a line of its own. */
-const isLongNote = (text: string): boolean => text.length > 120
-
-function formatHostStatus(status: LabDriftStatus, host: string, now: number): string {
-  const { maintenance, stoppedGuests = {}, disks = [] } = status
-  const state = status.hosts[host]!
-  const { reachable, why, commit, deployedAt, drift, units = [], otherRelease, lease, ha } = state
-  if (!reachable && maintenance?.hosts.includes(host) === true) return 'down for maintenance'
-  if (!reachable) return `${Object.hasOwn(stoppedGuests, host) ? '' : 'unknown: '}${sanitizeForDisplay(why ?? '')}`
-  if (state.behind !== undefined && state.stuckRollback === undefined) return formatBehind(state)
-  const facts: string[] = []
-  if (deployedAt === null) facts.push('nothing deployed yet')
-  else facts.push(`${commit?.slice(0, 7) ?? 'no commit'}, ${formatAge(now - Date.parse(deployedAt))} ago`)
-  const otherDisks = disks.filter((disk) => disk.host === host && !drift.some(({ path }) => path === disk.path))
-  const drifted = drift.length + units.length + otherDisks.length
-  facts.push(drifted === 0 ? 'no drift' : `${drifted} drifted`)
-  if (otherRelease) facts.push(`runs Debian ${otherRelease.runs}, but the lab specifies ${otherRelease.lab}`)
-  facts.push(...state.pending.filter((text) => !isLongNote(text)))
-  if (lease !== null) facts.push(`locked by ${lease.owner} (${lease.run}), ${lease.leftSeconds} s left`)
-  if (['armed', 'disarming', 'disarmed'].includes(ha ?? '')) facts.push(`HA ${ha}`)
-  if (state.healthCheck?.state === 'none' && deployedAt !== null) facts.push('no health check')
-  return sanitizeForDisplay(facts.join(' · '))
 }
 
 export function formatAge(ms: number): string {
