@@ -18,7 +18,8 @@ export interface RefusalSite {
 const syntax = {
   // A plain Error reports a bug in quorate, and a rethrown error was refused elsewhere.
   ts: {
-    refusal: /(?<![\w'"`])throw (?!new Error\(|[\w.]+$)|(?<=^ +|\) )(await )?(\w+\.)?refuse[A-Z]\w*\((?!\)(:| \{))/gm,
+    refusal:
+      /(?<![\w'"`])throw (?!new Error\(|[\w.]+$)|(?<=^ +|\) |^ +\(\{ [\w, ]+ \}\) => )(await )?(\w+\.)?refuse[A-Z]\w*\((?!\)(:| \{))/gm,
     comment: /^\s*(\/\/|\/?\*)/,
     owner: /^(?:export )?(?:async )?(?:function|const|class) (\w+)/gm,
   },

@@ -15,7 +15,7 @@ const tested: GuardTable['tested'] = {
     ['createCephStepGuard', 'a step is refused if Ceph has broken'],
     ['refuseStepsThatCephCannotSpare: «throw refusal»', 'a run is refused before any change if Ceph is degraded'],
     ['createCephStepScheduler', 'the time limit ends the wait'],
-    ['preflightChecks: refuseStepsThatCephCannotSpare', 'a run is refused before any change if Ceph is degraded'],
+    ['preflightChecks: «refuseStepsThatCephCannotSpare» → () => {}', 'a run is refused before any change if Ceph is degraded'],
   ],
   'deployment/ceph/gate': [
     ['parseCephReport', 'garbage in any part of the report'],
@@ -27,7 +27,7 @@ const tested: GuardTable['tested'] = {
     ['number', 'the state of an OSD is missing'],
   ],
   'deployment/deploy': [
-    ['preflightChecks: refuseUnreviewedRollout', 'a rollout that differs from the reviewed one is refused'],
+    ['preflightChecks: «refuseUnreviewedRollout» → () => {}', 'a rollout that differs from the reviewed one is refused'],
     ['refuseUnreviewedRollout', 'a rollout that differs from the reviewed one is refused'],
     ['prepareStep: «await assertStepSafeToStart» #1', 'a step is refused if its group is unhealthy'],
     ['runPhases: «return rollBack(problem»', 'a change that fails its probe is rolled back'],
@@ -338,10 +338,10 @@ const tested: GuardTable['tested'] = {
   'deployment/maintenance/changed-guests': [
     ['drainNode: refuseStuckVms', 'a VM that halts after the guests were listed'],
     ['clearHostForReboot', 'a node is not rebooted while a guest keeps starting'],
-    ['planMaintenanceStart: guests-still-running', 'a node is not called safe to power off if a guest starts'],
+    ['confirmMaintenance', 'a node is not called safe to power off if a guest starts'],
   ],
   'deployment/maintenance/deploy': [
-    ['preflightChecks: refuseClusterChangesInMaintenance', 'a deployment skips the guests of a node in maintenance'],
+    ['preflightChecks: «refuseClusterChangesInMaintenance» → () => {}', 'a deployment skips the guests of a node in maintenance'],
     ['inspectAndCheckHosts: refuseNewMaintenance', 'a deployment skips the guests of a node in maintenance'],
     ['skipHostsInMaintenance', 'a replacement is refused for the maintenance'],
     ['refuseNewMaintenance', 'a deployment skips the guests of a node in maintenance'],
@@ -350,7 +350,7 @@ const tested: GuardTable['tested'] = {
   'deployment/maintenance/start-and-end': [
     ['runMaintenance: refuseIfStopped', 'an interrupted start or end stops only where'],
     ['placeHaGuests', 'an HA guest that fits on no other node blocks a start unless its outage is accepted'],
-    ['planMaintenanceEnd: refuseReturnToOlderVersion', 'no guest migrates to an older'],
+    ['checkReturn: refuseReturnToOlderVersion', 'no guest migrates to an older'],
     ['planMaintenanceStart: refuseOwnInterruption', 'if it would stop quorate'],
     ['refuseCephOutage', 'noout is set on the node'],
     ['planMaintenanceStart: «refuseOpenWork(listOpenWork(facts, request.target), intent)» → undefined', 'while HA is disarmed or unknown'],
@@ -367,12 +367,12 @@ const tested: GuardTable['tested'] = {
     ['refuseOpenWork', 'a second maintenance'],
   ],
   'deployment/maintenance/storage-servers': [
-    ['planMaintenanceEnd: refuseOwnInterruption', 'a storage server is not migrated if quorate runs on one of its clients'],
+    ['checkReturn: refuseOwnInterruption', 'a storage server is not migrated if quorate runs on one of its clients'],
   ],
   'deployment/next-boot/deploy': [
     ['save_running_state: cannot write /run/quorate-next-boot', 'a change for the next boot is not applied if it cannot be recorded for status'],
-    ['preflightChecks: refuseLockoutAtNextBoot', 'turning off the last unit'],
-    ['preflightChecks: refuseLostRootParameter', "a change that removes root= from the host's kernel command line is refused"],
+    ['preflightChecks: «refuseLockoutAtNextBoot» → () => {}', 'turning off the last unit'],
+    ['preflightChecks: «refuseLostRootParameter» → () => {}', "a change that removes root= from the host's kernel command line is refused"],
     ['refuseLockoutAtNextBoot', 'turning off the last unit'],
     ['refuseLostRootParameter', "a change that removes root= from the host's kernel command line is refused"],
   ],
@@ -387,7 +387,7 @@ const tested: GuardTable['tested'] = {
     ['refuseUnsuitableStorage', 'the dry run reports every obstacle'],
     ['planAndCheckRun: «checks.finish()»', 'a guest is not renamed if'],
     ['runPartTasks', 'a failed task leaves the steps applied'],
-    ["preflightChecks: 'edited'", 'one run reports all refusals'],
+    ["preflightChecks: «refuseOverwritingUnmanagedFiles(run, comparison, 'edited')» → undefined", 'one run reports all refusals'],
     ['inspectAndCheckHosts: refuseUnreachableHosts', 'if a host is unreachable'],
   ],
   'deployment/operations/runner': [
@@ -408,18 +408,19 @@ const tested: GuardTable['tested'] = {
   ],
   'deployment/proxmox-cluster/backup-places': [['resumePausedJobs', 'only the end of a run can list']],
   'deployment/proxmox-cluster/accounts': [
-    ['preflightChecks: refusePveAccountConflicts', 'a manually created user or token is not taken over'],
+    ['preflightChecks: «refusePveAccountConflicts» → () => {}', 'a manually created user or token is not taken over'],
     ['refusePveAccountConflicts', 'a manually created user or token is not taken over'],
   ],
   'deployment/proxmox-cluster/ceph': [
-    ['refuseRemovingNodesWithCephDaemons: restore the quorum', 'no node is removed while Ceph does not'],
-    ['refuseRemovingNodesWithCephDaemons: on another Ceph node', 'a dead node with a monitor'],
+    ['refuseRemovingNodesWithCephDaemons: names, { what', 'no node is removed while Ceph does not'],
+    ['refuseRemovingNodesWithCephDaemons: node, { what', 'a dead node with a monitor'],
     ['verb_activate: create_ceph_keys', 'a step that fails removes the key'],
     ['inspectReplacement: refuseRemovingNodesWithCephDaemons', 'replace and deploy both ask Ceph'],
-    ['preflightChecks: refuseRemovingNodesWithCephDaemons', 'replace and deploy both ask Ceph'],
+    ['refuseLeavingCephNodes', 'replace and deploy both ask Ceph'],
+    ['preflightChecks: «refuseLeavingCephNodes» → () => {}', 'replace and deploy both ask Ceph'],
   ],
   'deployment/proxmox-cluster/existing-data': [
-    ['refuseDestructivePveConfigChange', 'backups that no job created'],
+    ['refuseClusterDamage', 'backups that no job created'],
   ],
   'deployment/proxmox-cluster/leave-cluster': [
     ['runPvecmWithRetries', 'a failed pvecm delnode is ignored if the dead node is gone from corosync.conf'],
@@ -474,7 +475,7 @@ const tested: GuardTable['tested'] = {
   'deployment/proxmox-guests/detached-disks': [
     ['detachedDisks', 'the disk that it has attached is still detached'],
     ['refuseDiskProblems', 'without a record a detached disk is refused'],
-    ['preflightChecks: refuseDiskProblems', 'without a record a detached disk is refused'],
+    ['preflightChecks: «refuseDiskProblems» → () => {}', 'without a record a detached disk is refused'],
   ],
   'deployment/proxmox-guests/dependants': [
     ['listRunningDependants', 'listing the dependants fails while one of them is locked or being moved by HA'],
@@ -485,11 +486,11 @@ const tested: GuardTable['tested'] = {
     ['addUncreatedGuestsToHostSurvey: identityChangedError', 'changing a container into a VM'],
   ],
   'deployment/proxmox-guests/guest-groups': [
-    ['preflightChecks: refuseOutageOfMovedGuests', 'two members are on one node'],
+    ['preflightChecks: «refuseOutageOfMovedGuests» → () => {}', 'two members are on one node'],
     ['refuseOutageOfMovedGuests', 'two members are on one node'],
   ],
   'deployment/proxmox-guests/guest-networks': [
-    ['preflightChecks: refuseMissingGuestBridges', 'a missing bridge is reported'],
+    ['preflightChecks: «refuseMissingGuestBridges» → () => {}', 'a missing bridge is reported'],
     ['refuseMissingGuestBridges: removing the address', "removing a bridge that the node's guests are connected to is refused"],
     ['refuseMissingGuestBridges: has no bridge', 'a missing bridge is reported'],
   ],
@@ -498,7 +499,7 @@ const tested: GuardTable['tested'] = {
     ['refuse_locked_guest', 'a deployment waits for a locked guest'],
   ],
   'deployment/proxmox-guests/guest-replication': [
-    ['preflightChecks: refuseUnacceptedOutageRisks', 'HA is not enabled in a cluster that has no record of 14 stable days'],
+    ['preflightChecks: «refuseUnacceptedOutageRisks» → () => {}', 'HA is not enabled in a cluster that has no record of 14 stable days'],
     ['refuseUnacceptedOutageRisks', 'HA is not enabled in a cluster that has no record of 14 stable days'],
   ],
   'deployment/proxmox-guests/guest-sources': [
@@ -528,7 +529,7 @@ const tested: GuardTable['tested'] = {
     ['refuseStepWithMissingPaths', 'a mount that is added to a running container'],
   ],
   'deployment/proxmox-guests/new-guest': [
-    ['waitForCreation: creationFailedError', 'a guest that takes the VMID just before the creation is left alone'],
+    ['waitForCreation: guest-create-failed', 'a guest that takes the VMID just before the creation is left alone'],
     ['addUncreatedGuestsToHostSurvey: existenceUnknownError', 'no guest is created'],
     ['addUncreatedGuestsToHostSurvey: lostGuestsError', 'a missing guest is not created if it was in the lab before it got "create"'],
     ['addUncreatedGuestsToHostSurvey: vmidTakenError', 'a VMID is refused if another guest has it'],
@@ -543,7 +544,7 @@ const tested: GuardTable['tested'] = {
     ['parseHostKeyTrustRequest: refuseOtherGuestNames', 'an "os: other" VM is created'],
   ],
   'deployment/proxmox-guests/passthrough': [
-    ['preflightChecks: refuseUnsafePassthrough', 'a deployment is refused before'],
+    ['preflightChecks: «refuseUnsafePassthrough» → () => {}', 'a deployment is refused before'],
     ['refuseUnavailableDevices', 'a deployment is refused before'],
     ['refuseUnsafePassthrough', 'a deployment is refused before'],
   ],
@@ -553,7 +554,7 @@ const tested: GuardTable['tested'] = {
     ['requireLoginForRename', 'a stopped member counts as down'],
   ],
   'deployment/proxmox-guests/stopped-on-purpose': [
-    ['preflightChecks: refuseLockstepWithoutStoppedGuests', 'must get together is refused'],
+    ['preflightChecks: «refuseLockstepWithoutStoppedGuests» → () => {}', 'must get together is refused'],
     ['refuseLockstepWithoutStoppedGuests', 'must get together is refused'],
   ],
   'deployment/proxmox-guests/relocation': [
@@ -577,7 +578,7 @@ const tested: GuardTable['tested'] = {
     ['requireRestoredGuestKeepsRunning', 'is only started, and no command'],
     ['isolateAndStartTestGuest', 'a restored guest that could not be isolated is never started'],
     ['readTaggedConfig', 'a restore test destroys neither a guest that takes its VMID meanwhile'],
-    ['findRestorableBackup: unlisted.length > 0', 'an offline storage is named if no backup is found'],
+    ['findRestorableBackup: pvesm status', 'an offline storage is named if no backup is found'],
     ['findRestorableBackup: restore-no-capacity', 'nothing is restored without --apply'],
     ['probeRestoredGuest', 'the newest backup is started with only its own disk'],
     ['findOriginalGuest: restore-unsafe', 'a restore test destroys neither a guest that takes its VMID meanwhile'],
@@ -612,7 +613,7 @@ const tested: GuardTable['tested'] = {
   ],
   'deployment/recovery/restore': [
     ['chooseBackup: refuseShrunkenBackup', 'a backup of another guest'],
-    ['chooseBackup: backupNotFoundError', 'a backup of another guest'],
+    ['chooseBackup: backup-not-found', 'a backup of another guest'],
     ['readConfigIfIntact', 'a backup of another guest'],
     ['refuseShrunkenBackup', 'a backup of another guest'],
     ['planGuestRestore: refuseUnreachableNode', 'a guest on a node that is down'],
@@ -669,8 +670,8 @@ const tested: GuardTable['tested'] = {
   ],
   'deployment/refusals/identity': [
     ['verb_parse', 'parsers cannot be loaded'],
-    ['preflightChecks: refuseHostNameMismatch', 'another host name'],
-    ['preflightChecks: refuseNodeAddressChange', "changing the address of a cluster member's name in /etc/hosts needs --accept-outage"],
+    ['preflightChecks: «refuseHostNameMismatch» → () => {}', 'another host name'],
+    ['preflightChecks: «refuseNodeAddressChange» → () => {}', "changing the address of a cluster member's name in /etc/hosts needs --accept-outage"],
     ['refuseHostNameMismatch', 'another host name'],
     ['refuseNodeAddressChange', "changing the address of a cluster member's name in /etc/hosts needs --accept-outage"],
   ],
@@ -729,8 +730,8 @@ const tested: GuardTable['tested'] = {
     ['takeLease: throw ifTimerPending', 'maintenance does not start while a rollback'],
     ['fenceOnFirstUse', 'maintenance does not start on a host'],
     ["planDeployment: 'options'", '--only is refused if it leaves out nodes'],
-    ['preflightChecks: refuseReinstalledClusterNode', 'a plan is refused if a reinstalled'],
-    ['preflightChecks: refusePartialClusterJoinOrLeave', '--only is refused if it leaves out nodes'],
+    ['preflightChecks: «refuseReinstalledClusterNode» → () => {}', 'a plan is refused if a reinstalled'],
+    ['preflightChecks: «refusePartialClusterJoinOrLeave» → () => {}', '--only is refused if it leaves out nodes'],
     ['refuseStaleGitCheckout', 'a deployment is refused if a newer'],
     ['takeDeployLeaseOnceExpired: lease-held', 'a run is refused if the holder of the lock renews or releases it'],
     ['inspectAfterKilledRun: refuseIfStopped', 'an interruption ends the wait for a host'],
@@ -751,7 +752,7 @@ const tested: GuardTable['tested'] = {
   ],
   'deployment/refusals/step': [
     ['uploadAndStageHostFiles: «throw new Error»', 'nothing is uploaded if the host names an unexpected generation folder'],
-    ['preflightChecks: refuseUnreachableNewSshEndpoints', 'a new management address does not answer'],
+    ['preflightChecks: «refuseUnreachableNewSshEndpoints» → () => {}', 'a new management address does not answer'],
     ['runStepWithRetry: «await run.keepLease»', 'no further step begins once the lease'],
     ['stageLocalCopies', 'a file in /etc/pve is not changed'],
     ['armLockstepRollbackTimers', 'a lockstep step is refused unless all hosts are armed within the time that the service allows'],
@@ -768,10 +769,10 @@ const tested: GuardTable['tested'] = {
     ['parseSsSocketTable: HostNetworkQueryError', 'a socket list without a listening TCP socket is an error'],
   ],
   'deployment/refusals/upkeep': [
-    ['queryUpdateAndKernelStatus', 'a host that does not report its boot ID and kernel is refused'],
+    ['queryUpdateStatus', 'a host that does not report its boot ID and kernel is refused'],
     ['requireHostCanGoDown', 'a host is not rebooted if that'],
-    ['waitUntilNoGuestMatches', 'a guest that does not shut down'],
-    ['parseHostUpdateProgressRecord', 'a damaged record of an update is'],
+    ['waitForNoGuest', 'a guest that does not shut down'],
+    ['parseUpdateProgress', 'a damaged record of an update is'],
     ['beginHostUpdate', 'an update does not start on a'],
     ['completeHostUpdate', 'an update does not continue on a'],
     ['installUpdates', 'an interrupted update does not continue if'],
@@ -786,20 +787,20 @@ const tested: GuardTable['tested'] = {
     ['refuseFenceLoss', 'releasing two of three nodes is refused'],
   ],
   'deployment/run/hold': [
-    ['preflightChecks: refuseRepeatedFailure', 'a commit that would repeat the failed step'],
+    ['preflightChecks: «refuseRepeatedFailure» → () => {}', 'a commit that would repeat the failed step'],
     ['refuseRepeatedFailure', 'a commit that would repeat the failed step'],
   ],
   'deployment/run/cells': [
-    ['restrictToIndependentHostCells: deployed === null', "a cell's run contacts no host if the deployed commit is unknown"],
-    ['restrictToIndependentHostCells: deployment-held', "a cell's run contacts no host if the deployed commit is unknown"],
+    ['selectCells: deployed-commit-unknown', "a cell's run contacts no host if the deployed commit is unknown"],
+    ['selectCells: deployment-held', "a cell's run contacts no host if the deployed commit is unknown"],
     ['listCells', 'no cell is deployed if the whole lab'],
-    ['restrictToIndependentHostCells: unknown-host', "a cell's run contacts no host if the deployed commit is unknown"],
+    ['selectCells: unknown-host', "a cell's run contacts no host if the deployed commit is unknown"],
   ],
   'deployment/run/corrections': [
     ['createAndInspectGuest: reworded', 'a new guest gets its corrected gateway'],
   ],
   'deployment/run/failure-reports': [
-    ['preflightChecks: refuseHostsWithoutSystemd', 'a host without systemd is refused both in a dry run and with --apply'],
+    ['preflightChecks: «refuseHostsWithoutSystemd» → () => {}', 'a host without systemd is refused both in a dry run and with --apply'],
     ['refuseHostsWithoutSystemd', 'a host without systemd is refused both in a dry run and with --apply'],
     ['refuseMissingPrerequisites', 'a refused first run reports the hosts as not deployed yet'],
   ],
@@ -837,7 +838,7 @@ const tested: GuardTable['tested'] = {
     ['loadHostKeyPairs: refuseChangedKeys', 'is refused until it is accepted with --accept-key'],
     ['existingKey', "a lost host's public key is taken from its peers"],
     ['refuseInvalidAcceptKey: usage #1', 'is refused until it is accepted with --accept-key'],
-    ['refuseInvalidAcceptKey: unnecessary', 'is refused until it is accepted with --accept-key'],
+    ['refuseInvalidAcceptKey: usage #2', 'is refused until it is accepted with --accept-key'],
     ['refuseChangedKeys', 'is refused until it is accepted with --accept-key'],
   ],
   'deployment/secrets/sources': [
@@ -896,7 +897,7 @@ const tested: GuardTable['tested'] = {
     ['refuseOtherLabName', 'if the lab was renamed'],
   ],
   'deployment/state/equivalent-files': [
-    ['preflightChecks: refuseDisabledAdoptedUnits', 'adoption is refused if a running unit is disabled'],
+    ['preflightChecks: «refuseDisabledAdoptedUnits» → () => {}', 'adoption is refused if a running unit is disabled'],
     ['refuseDisabledAdoptedUnits', 'adoption is refused if a running unit is disabled'],
   ],
   'deployment/state/inspect': [
@@ -904,10 +905,10 @@ const tested: GuardTable['tested'] = {
   ],
   'deployment/state/manual-edits': [
     ["planDeployment: 'files'", '--override is refused for an unmanaged file'],
-    ['preflightChecks: refuseNeedlessOverrides', '--override is refused for an unmanaged file'],
-    ['preflightChecks: refuseOverrideOnUnselectedHost', '--override is refused, with advice'],
-    ["preflightChecks: 'foreign'", "an existing unmanaged file is shown as a diff against the lab's version"],
-    ['refuseOverwritingUnmanagedFiles: unmanagedFilesError', "an existing unmanaged file is shown as a diff against the lab's version"],
+    ['preflightChecks: «refuseNeedlessOverrides» → () => {}', '--override is refused for an unmanaged file'],
+    ['preflightChecks: «refuseOverrideOnUnselectedHost» → () => {}', '--override is refused, with advice'],
+    ["preflightChecks: «refuseOverwritingUnmanagedFiles(run, comparison, 'foreign')» → undefined", "an existing unmanaged file is shown as a diff against the lab's version"],
+    ['refuseOverwritingUnmanagedFiles', "an existing unmanaged file is shown as a diff against the lab's version"],
     ['refuseOverrideOnUnselectedHost', '--override is refused, with advice'],
     ['refuseNeedlessOverrides', '--override is refused for an unmanaged file'],
   ],
@@ -932,7 +933,7 @@ const tested: GuardTable['tested'] = {
     ['prepareStep: if (ha.isOpen()) «await assertStepSafeToStart»', 'a step does not start if a member fails while HA is being disarmed'],
   ],
   'deployment/step/last-key': [
-    ['preflightChecks: refuseSshKeyLockout', "the deployer's SSH key can be removed only if another authorized_keys file has it"],
+    ['preflightChecks: «refuseSshKeyLockout» → () => {}', "the deployer's SSH key can be removed only if another authorized_keys file has it"],
     ['refuseSshKeyLockout', "the deployer's SSH key can be removed only if another authorized_keys file has it"],
   ],
   'deployment/step/quorum-gate': [
@@ -940,15 +941,16 @@ const tested: GuardTable['tested'] = {
   ],
   'deployment/step/verify-ssh-access': [
     ['planAndCheckRun: access', 'a management user who cannot log in is refused before the first step'],
-    ['preflightChecks: refuseLoginsThatSshdWouldReject', 'a management user who cannot log in is refused before the first step'],
-    ['preflightChecks: refuseEndpointsWithoutPinnedKeys', 'a missing pin is reported before the first step'],
+    ['refuseRejectedLogins', 'a management user who cannot log in is refused before the first step'],
+    ['preflightChecks: «refuseRejectedLogins» → () => {}', 'a management user who cannot log in is refused before the first step'],
+    ['preflightChecks: «refuseEndpointsWithoutPinnedKeys» → () => {}', 'a missing pin is reported before the first step'],
     ['refuseLoginsThatSshdWouldReject', 'a management user who cannot log in is refused before the first step'],
-    ['sshEndpointsRequiredAfterStep: keeps.length > 0 && remaining.length === 0', 'an address is not removed while the remaining one does not answer'],
+    ['sshEndpointsRequiredAfterStep: ssh-lockout', 'an address is not removed while the remaining one does not answer'],
     ['refuseEndpointsWithoutPinnedKeys', 'a missing pin is reported before the first step'],
   ],
   'deployment/traffic/deploy': [
     ['executePlan: refuseStepClosingUsedPorts', 'a connection that appears during the run'],
-    ['preflightChecks: refuseFirewallBlockingLabTraffic', 'closing a port in use is refused before anything changes'],
+    ['preflightChecks: «refuseFirewallBlockingLabTraffic» → () => {}', 'closing a port in use is refused before anything changes'],
     ['refuseFirewallBlockingLabTraffic', 'closing a port in use is refused before anything changes'],
     ['refuseStepClosingUsedPorts', 'a connection that appears during the run'],
     ['refuseFindings', 'closing a port in use is refused before anything changes'],
@@ -972,9 +974,9 @@ const tested: GuardTable['tested'] = {
     ['runRollingHostUpdate: refuseIfInterrupted', 'after an interruption, the current host is finished'],
     ['refuseIfInterrupted', 'after an interruption, the current host is finished'],
     ['refuseSourceError', 'a package source that returns 401 stops the run before any host is updated'],
-    ['queryPendingAptUpdates', 'a package source that returns 401 stops the run before any host is updated'],
-    ['runUpdateScriptActionOnHost', 'a package source that returns 401 stops the run before any host is updated'],
-    ['pollUpdateConditionOrThrow', 'a broken version stays on one host until a fixed one is downloaded with --fresh'],
+    ['queryAptUpdates', 'a package source that returns 401 stops the run before any host is updated'],
+    ['runUpkeepAction', 'a package source that returns 401 stops the run before any host is updated'],
+    ['waitOrAbort', 'a broken version stays on one host until a fixed one is downloaded with --fresh'],
     ['listGuestsToDrain: at full speed', 'unlimited migrations, a release upgrade'],
     ['recordUpdateResult', 'a kernel that fails to boot leaves the old one pinned'],
     ['updateHosts', 'a package source that returns 401 stops the run before any host is updated'],
@@ -984,7 +986,7 @@ const tested: GuardTable['tested'] = {
   'deployment/upkeep/with-deployments': [
     ['withInspectedHosts', 'are neither updated nor released'],
     ['planRelease: refuseIfPreflightCheckFails', 'are neither updated nor released'],
-    ['preflightChecks: refuseStaleGitCheckout', 'are neither updated nor released'],
+    ['preflightChecks: «refuseStaleGitCheckout» → () => {}', 'are neither updated nor released'],
   ],
   'renderers/daemons/daemons': [
     ['rethrowDiskError', 'a failure to write the files for the checkers'],

@@ -37,7 +37,7 @@ const power: CallResolver = (code) =>
  */
 export const indirectCalls: Readonly<Record<string, Readonly<Record<string, CallResolver>>>> = {
   'ceph/touched-nodes.ts': { 'pve-firewall': none, 'proxmox-firewall': none },
-  'proxmox/cluster/leave-cluster.ts': {
+  'proxmox/cluster/change-membership.ts': {
     'pvecm *': (code) =>
       [...code.matchAll(/\brunPvecmWithRetries\(\s*tools,\s+\w+,\s+\[(?:'(\w+)')?/g)].map(([, word = '*']) => [
         'pvecm',
@@ -51,7 +51,7 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
   'proxmox/restore-command.ts': {
     'pvesh set /nodes/*/storage/*/content/*': () => [['pvesh', 'set', '/nodes/*/storage/*/content/*', '--protected']],
   },
-  // This is cluster_tell, which only leave-cluster.ts uses.
+  // This is cluster_tell, which only change-membership.ts uses.
   'host-script/cluster.sh': { 'pvecm *': none },
   'host-script/cluster-leave.sh': { pveproxy: none },
   'host-script/cluster-status.sh': { pvecm: none },
@@ -94,18 +94,17 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
 export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'cli/commands/hosts.ts': ['pve-firewall @HOST'],
   'boot/next-boot-changes.ts': ['proxmox-boot-tool'],
-  'ceph/groups.ts': ['pveceph mon', 'pveceph mgr', 'pveceph mds'],
+  'ceph/cluster.ts': ['pveceph mon', 'pveceph mgr', 'pveceph mds'],
   'ceph/problems.ts': ['pveceph mon', 'pveceph pool'],
-  'refusals/refuse-missing-bridges.ts': ['pvesh set /cluster/sdn'],
-  'proxmox/cluster/form-cluster.ts': ['pvecm reported', 'pvecm status'],
-  'proxmox/cluster/join-cluster.ts': ['pvecm reported'],
-  'corosync/qdevice-change.ts': ['pvecm qdevice remove', 'pvecm qdevice setup'],
+  'refusals/node-resources.ts': ['pvesh set /cluster/sdn'],
+  'proxmox/cluster/change-membership.ts': ['pvecm reported', 'pvecm status'],
+  'corosync/setting-changes.ts': ['pvecm qdevice remove', 'pvecm qdevice setup'],
   'corosync/transition.ts': ['pvecm', 'pvecm qdevice remove.'],
-  'corosync/qdevice-part.ts': ['pvecm qdevice setup'],
+  'corosync/parts.ts': ['pvecm qdevice setup'],
   'effects/ignored-edits.ts': ['pct restore'],
   'guests/sub-options.ts': ['pvesm set'],
-  'ha/backup-problems.ts': ['proxmox-backup-client key'],
-  'accounts/review-accounts.ts': ['pveum passwd', 'pveum user'],
+  'proxmox/backup-jobs.ts': ['proxmox-backup-client key'],
+  'config/review-accounts.ts': ['pveum passwd', 'pveum user'],
   'proxmox/guests/creation-checks.ts': ['pvesm set', 'pvesm status'],
   'proxmox/guests/removed-guests.ts': ['pvesr delete', 'pvesr list', 'tool unlock'],
   'proxmox/cluster/plan-membership.ts': ['pvesr delete'],
@@ -117,7 +116,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'host-script/high-availability.sh': ['ha-manager failed'],
   'health/health.py': ['ha-manager set', 'pvesr status'],
   'health/storage-health.py': ['pvesm status'],
-  'proxmox/guests/storage-problems.ts': ['pvesm status'],
+  'proxmox/storages.ts': ['pvesm status'],
   'proxmox-firewall/check-pve-firewall.ts': ['pve-firewall compile'],
   'proxmox-firewall/dropped-flow-findings.ts': ['pve-firewall @*'],
   'restore-test/find-backup.ts': ['pvesm status'],
@@ -129,7 +128,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'mobility/migration-obstacles.ts': ['pvestatd'],
   'proxmox/migrate-guest.ts': ['pvesr status'],
   'relocation/plan-relocations.ts': ['pvestatd on'],
-  'upkeep/guest-status.ts': ['pvestatd'],
+  'upkeep/guest-operations.ts': ['pvestatd'],
   'upkeep/drain-node.ts': ['ha-manager set', 'pvesr status'],
   'upkeep/return-guests.ts': ['pvesr status'],
 }
