@@ -11,7 +11,7 @@ import {
   type Renderer,
 } from '../../../renderers/renderer.ts'
 import { errorFinding } from '../../../renderers/shared/model/findings.ts'
-import type { PartiallyResolvedLab, UnresolvedLabItemNames } from './resolve/draft.ts'
+import type { PartiallyResolvedLab, UnresolvedItems } from './resolve/draft.ts'
 import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mean.ts'
 import { cachedServiceAvailabilityGroups } from './service-settings.ts'
 import { addUnknownAddressErrors } from './unknown-address-problems.ts'
@@ -41,13 +41,13 @@ export function collectServiceConfigProblems(
   return certain.filter(({ at }) => !general.some((other) => isWithin(at, other.at)))
 }
 
-function isFullyResolved({ hosts, networks, services, files }: UnresolvedLabItemNames): boolean {
+function isFullyResolved({ hosts, networks, services, files }: UnresolvedItems): boolean {
   return networks !== null && hosts.size + networks.size + services.size + files.size === 0
 }
 
 function isCertain(
   { severity, at, message }: Finding,
-  unresolved: UnresolvedLabItemNames,
+  unresolved: UnresolvedItems,
   valueAt: (location: LabPath) => unknown,
 ): boolean {
   if (severity === 'warning' || unresolved.networks === null || unresolved.files.has(at.file)) return false

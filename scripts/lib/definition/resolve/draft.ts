@@ -1,23 +1,22 @@
 /** A partially resolved lab: everything that could be resolved, with the source locations that the rules report. */
 import type { InterfaceAddress, Lab, LabPath } from '../../../../renderers/shared/model/lab.ts'
-import type { Finding } from '../../../../renderers/renderer.ts'
 import type { IpRange } from '../../../../renderers/shared/network/subnet.ts'
 
 export interface PartiallyResolvedLab {
   /** The lab without the items that could not be resolved. */
   readonly lab: Lab
   /** All addresses of all hosts in `lab`. */
-  readonly addresses: readonly IpAddressWithSourceLocation[]
-  readonly gateways: readonly GatewayWithSourceLocation[]
-  readonly routers: readonly VirtualIpWithSourceLocation[]
+  readonly addresses: readonly LocatedAddress[]
+  readonly gateways: readonly LocatedGateway[]
+  readonly routers: readonly LocatedVirtualIp[]
   /** Every address that appears in any file, including range limits and unresolved items. None of them is free. */
   readonly mentionedAddresses: ReadonlySet<string>
   /** Every address range that appears in any file, such as a DHCP pool. No address within them is free. */
   readonly mentionedRanges: readonly IpRange[]
-  readonly unresolved: UnresolvedLabItemNames
+  readonly unresolved: UnresolvedItems
 }
 
-export interface IpAddressWithSourceLocation {
+export interface LocatedAddress {
   readonly host: string
   readonly network: string
   readonly address: InterfaceAddress
@@ -26,7 +25,7 @@ export interface IpAddressWithSourceLocation {
   readonly at: LabPath
 }
 
-export interface GatewayWithSourceLocation {
+export interface LocatedGateway {
   readonly host: string
   readonly network: string
   readonly ip: string
@@ -35,7 +34,7 @@ export interface GatewayWithSourceLocation {
 }
 
 /** A virtual IP, which moves between hosts. */
-export interface VirtualIpWithSourceLocation {
+export interface LocatedVirtualIp {
   readonly network: string
   /** Null for the network's virtual router. */
   readonly name: string | null
@@ -47,7 +46,7 @@ export interface VirtualIpWithSourceLocation {
  * Items that the lab declares but that could not be resolved. A reference to such an item is not reported as an error.
  * Neither is anything that is missing only because of such an item.
  */
-export interface UnresolvedLabItemNames {
+export interface UnresolvedItems {
   readonly hosts: ReadonlySet<string>
   /** Null if networks.yaml itself is unreadable, in which case any name may be a network. */
   readonly networks: ReadonlySet<string> | null
@@ -58,17 +57,7 @@ export interface UnresolvedLabItemNames {
   readonly files: ReadonlySet<string>
 }
 
-/** Checks the whole draft and returns all violations. */
-export type LabValidationRule = (draft: PartiallyResolvedLab) => readonly Finding[]
-
-/**
- * Whether a network with this name is declared. Also true if the name may belong to a network that could not be
- * resolved.
- */
-export function isDeclaredNetwork(draft: Pick<PartiallyResolvedLab, 'lab' | 'unresolved'>, name: string): boolean {
-  return Object.hasOwn(draft.lab.networks, name) || isUnresolvedNetwork(draft.unresolved, name)
-}
-
-export function isUnresolvedNetwork(unresolved: UnresolvedLabItemNames, name: string): boolean {
+/** Whether the name may belong to a network that could not be resolved. */
+export function isUnresolvedNetwork(unresolved: UnresolvedItems, name: string): boolean {
   return unresolved.networks === null || unresolved.networks.has(name)
 }

@@ -15,7 +15,7 @@ import { isIpInSubnet, parseIpAddress } from '../../../../renderers/shared/netwo
 import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
 import { sortEntriesByKey } from '../definition-file.ts'
 import { sortKeysDeep } from '../sort-keys.ts'
-import type { IpAddressWithSourceLocation, GatewayWithSourceLocation } from './draft.ts'
+import type { LocatedAddress, LocatedGateway } from './draft.ts'
 import { parseMebibytes } from './mebibytes.ts'
 import { resolveGuestCreateOptions, type RawGuestCreateSection } from './resolve-creation.ts'
 import { invalidIpAddressError } from './resolve-networks.ts'
@@ -67,8 +67,8 @@ type RawAttachment =
 
 export interface HostDefinitionResult {
   readonly host: Host
-  readonly addresses: readonly IpAddressWithSourceLocation[]
-  readonly gateways: readonly GatewayWithSourceLocation[]
+  readonly addresses: readonly LocatedAddress[]
+  readonly gateways: readonly LocatedGateway[]
   /** If there is any finding, the host counts as unresolved. */
   readonly findings: readonly Finding[]
 }
@@ -179,8 +179,8 @@ function parseMinutes(text: string): number {
 
 interface ResolvedAttachment {
   readonly attachment: Attachment
-  readonly addresses: readonly IpAddressWithSourceLocation[]
-  readonly gateways: readonly GatewayWithSourceLocation[]
+  readonly addresses: readonly LocatedAddress[]
+  readonly gateways: readonly LocatedGateway[]
 }
 
 function resolveAttachment(
@@ -249,7 +249,7 @@ function resolveAddress(
   { text, at }: LocatedText,
   network: Network,
   findings: Finding[],
-): readonly Pick<IpAddressWithSourceLocation, 'address' | 'prefixWritten' | 'at'>[] {
+): readonly Pick<LocatedAddress, 'address' | 'prefixWritten' | 'at'>[] {
   const parsed = parseIpAddress(text)
   if (parsed === null) {
     findings.push(invalidIpAddressError(text, at))

@@ -5,12 +5,12 @@ import { parseIpAddress, subnetOfInterfaceAddress } from '../../../../renderers/
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
 import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
 import { errorFreeTopLevelYamlEntries, sortEntriesByKey, type ParsedLabYamlFile } from '../definition-file.ts'
-import type { VirtualIpWithSourceLocation, UnresolvedLabItemNames } from './draft.ts'
+import type { LocatedVirtualIp, UnresolvedItems } from './draft.ts'
 
 export interface ResolvedNetworkDefinitions {
   readonly networks: Readonly<Record<string, Network>>
-  readonly routers: readonly VirtualIpWithSourceLocation[]
-  readonly unresolved: UnresolvedLabItemNames['networks']
+  readonly routers: readonly LocatedVirtualIp[]
+  readonly unresolved: UnresolvedItems['networks']
   readonly findings: readonly Finding[]
 }
 
@@ -89,7 +89,7 @@ interface RawNetwork {
 
 interface ResolvedNetwork {
   readonly network: Network
-  readonly routers: readonly VirtualIpWithSourceLocation[]
+  readonly routers: readonly LocatedVirtualIp[]
   /** If there is any finding, the network counts as unresolved. */
   readonly findings: readonly Finding[]
 }
@@ -155,7 +155,7 @@ function resolveVirtualIps(
   name: string | null,
   raw: string | readonly string[] | undefined,
   findings: Finding[],
-): readonly VirtualIpWithSourceLocation[] {
+): readonly LocatedVirtualIp[] {
   const texts = raw === undefined ? [] : [raw].flat()
   const key = name === null ? ['router'] : ['virtual', name]
   return texts.map((text, index) => {

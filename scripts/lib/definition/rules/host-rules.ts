@@ -1,50 +1,92 @@
-/** Checks the IDs and tags that identify hosts. */
-import { builtinHostGroups, hostLabPath, type Host } from '../../../../renderers/shared/model/lab.ts'
-import type { Finding } from '../../../../renderers/renderer.ts'
-import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
-import type { PartiallyResolvedLab } from '../resolve/draft.ts'
+/** Checks what identifies hosts, and whether the nodes can run their guests. */
+import { formatUntrustedValueForMessage as show } from '../display-value.ts'
+import { hostLabPath, builtinHostGroups, listNodes, type Host } from '../../../../renderers/shared/model/lab.ts'
+import { isUnresolvedNetwork, type PartiallyResolvedLab } from '../resolve/draft.ts'
+import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
+import {
+  findUntaggedNetwork,
+  findUplinkNetwork,
+  locateGuestNic,
+} from '../../../../renderers/shared/network/guest-networks.ts'
+import { formatMebibytes } from '../resolve/mebibytes.ts'
+import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
+import { getOrCompute } from '../lookup.ts'
+import { groupByKey, sumBy } from '../../../../renderers/shared/collections.ts'
 
-/** Node IDs and VMIDs must be unique. */
-export function checkUniqueHostIds(draft: PartiallyResolvedLab): readonly Finding[] {
-  const hosts = Object.values(draft.lab.hosts)
-  return [
-    ...duplicateIdErrors(hosts, 'id', ({ id }) => id),
-    ...duplicateIdErrors(hosts, 'vmid', ({ guest }) => guest?.vmid ?? null),
-  ]
+export function checkLabHasNodes(report: Reporter, { lab, unresolved }: PartiallyResolvedLab): void {
+  // An unresolved host may be a node.
+  if (unresolved.hosts.size > 0 || listNodes(lab).length > 0) return
+  report.error('no-nodes', 'the lab has no nodes', 'add a file for each server: nodes/NAME.yaml')
 }
 
-function duplicateIdErrors(
-  hosts: readonly Host[],
-  key: 'id' | 'vmid',
-  getId: (host: Host) => number | null,
-): readonly Finding[] {
-  const owners = new Map<number, string>()
-  const ids = hosts.map(getId).filter((number) => number !== null)
-  return hosts.flatMap((host) => {
-    const number = getId(host)
-    if (number === null) return []
-    const owner = owners.get(number)
-    owners.set(number, owner ?? host.name)
-    if (owner === undefined) return []
-    const message = `${key === 'vmid' ? 'VMID' : 'node ID'} ${number} is already used by "${owner}"`
-    const help = `use a free one, for example ${Math.max(...ids) + 1}${key === 'vmid' ? ' (quorate next vmid)' : ''}`
-    return [errorFinding(`${key}-taken`, hostLabPath(host, key), message, help)]
-  })
+/** Node IDs and VMIDs must be unique. */
+export function checkUniqueHostIds(report: Reporter, { lab }: PartiallyResolvedLab): void {
+  for (const key of ['id', 'vmid']) {
+    const hostsWithId = Object.values(lab.hosts).filter(({ kind }) => kind === (key === 'id' ? 'node' : 'guest'))
+    const ids = hostsWithId.map(({ id, guest }) => guest?.vmid ?? id!)
+    const owners = new Map<number, Host>()
+    for (const [index, host] of hostsWithId.entries()) {
+      const owner = getOrCompute(owners, ids[index]!, () => host)
+      if (owner === host) continue
+      const message = `${key === 'vmid' ? 'VMID' : 'node ID'} ${ids[index]} is already used by "${owner.name}"`
+      const help = `use a free one, for example ${Math.max(...ids) + 1}${key === 'vmid' ? ' (quorate next vmid)' : ''}`
+      report.about(hostLabPath(host, key)).error(`${key}-taken`, message, help)
+    }
+  }
 }
 
 /** A tag must not equal a host name or a built-in group, because lists of hosts and groups would be ambiguous. */
-export function checkHostTagNameConflicts(draft: PartiallyResolvedLab): readonly Finding[] {
-  const { lab, unresolved } = draft
-  const isTaken = (tag: string) => Object.hasOwn(lab.hosts, tag) || unresolved.hosts.has(tag)
-  return Object.values(lab.hosts).flatMap((host) =>
-    host.tags.flatMap((tag) => {
+export function checkHostTagNameConflicts(report: Reporter, { lab, unresolved }: PartiallyResolvedLab): void {
+  for (const host of Object.values(lab.hosts)) {
+    for (const tag of host.tags) {
       const isGroup = (builtinHostGroups as readonly string[]).includes(tag)
-      if (!isGroup && !isTaken(tag)) return []
+      if (!isGroup && !Object.hasOwn(lab.hosts, tag) && !unresolved.hosts.has(tag)) continue
       const message = isGroup
         ? `"${tag}" is a built-in group and cannot be used as a tag`
         : `the tag "${tag}" is also the name of a host`
-      const help = 'rename the tag'
-      return [errorFinding('tag-is-a-name', hostLabPath(host, 'tags'), message, help)]
-    }),
-  )
+      report.about(hostLabPath(host, 'tags')).error('tag-is-a-name', message, 'rename the tag')
+    }
+  }
+}
+
+/** The guest's node must exist and have a bridge for each of the guest's networks. */
+export function checkHomeNodes(report: Reporter, draft: PartiallyResolvedLab): void {
+  const nodes = listNodes(draft.lab)
+  for (const host of Object.values(draft.lab.hosts)) {
+    if (host.guest === null) continue
+    const { node } = host.guest
+    const home = nodes.find(({ name }) => name === node)
+    if (home !== undefined || draft.unresolved.hosts.has(node)) checkGuestNics(report, draft, host, home)
+    else {
+      const help = formatDidYouMeanHelp(node, [...nodes.map(({ name }) => name), ...draft.unresolved.hosts], 'node')
+      report.about(hostLabPath(host, 'node')).error('unknown-node', `there is no node ${show(node)}`, help)
+    }
+  }
+}
+
+function checkGuestNics(report: Reporter, { lab, unresolved }: PartiallyResolvedLab, guest: Host, home?: Host): void {
+  for (const [name, attachment] of Object.entries(guest.addresses)) {
+    const at = hostLabPath(guest, 'addresses', name)
+    if (home !== undefined && findUplinkNetwork(lab, home, name) === null && !isUnresolvedNetwork(unresolved, name)) {
+      const needed = findUntaggedNetwork(lab, lab.networks[name]!)?.name ?? name
+      const lacks = needed === name ? 'does not' : `is not in "${needed}", whose bridge carries that VLAN`
+      const message = `"${guest.name}" has an address in "${name}", but its node "${home.name}" ${lacks}`
+      const help = `give "${home.name}" an address in "${needed}" (nodes/${home.name}.yaml), or use another network: ${Object.keys(home.addresses).join(', ')}`
+      report.about(at).keyError('guest-network', message, help)
+    } else if (locateGuestNic(lab, attachment).bridge === null) {
+      const help = `give "${name}" a bridge in networks.yaml, for example "bridge: vmbr9"`
+      report.about(at).keyError('guest-without-bridge', `the network "${name}" has no bridge for guests`, help)
+    }
+  }
+}
+
+export function checkMemoryOvercommit(report: Reporter, { lab }: PartiallyResolvedLab): void {
+  const guestsByNode = groupByKey(Object.values(lab.hosts), ({ guest }) => guest?.node)
+  for (const node of listNodes(lab)) {
+    const needed = sumBy(guestsByNode.get(node.name) ?? [], ({ memoryMiB = 0 }) => memoryMiB)
+    if (node.memoryMiB === undefined || needed <= node.memoryMiB) continue
+    const message = `the guests on ${node.name} can use ${formatMebibytes(needed)} of memory, but the node has only ${formatMebibytes(node.memoryMiB)}`
+    const help = 'give the guests less memory, or move one to another node'
+    report.about(hostLabPath(node, 'memory')).warning('memory-overcommitted', message, help)
+  }
 }

@@ -1,48 +1,57 @@
-/** The rules that every lab must satisfy beyond the schema, regardless of its services. */
+/**
+ * The rules that every lab must satisfy beyond the schema, regardless of its services. Values that can work in some labs
+ * only give a warning.
+ */
 import type { Finding } from '../../../../renderers/renderer.ts'
-import type { PartiallyResolvedLab, LabValidationRule } from '../resolve/draft.ts'
-import { checkUniqueIpAddresses, validateHostIpAddresses } from './address-rules.ts'
-import { validateNicBondDefinitions } from './bond-rules.ts'
-import { validateManagementNetwork, checkLabHasNodes } from './cluster-rules.ts'
-import { validateNodeDhcpAddresses } from './dhcp-rules.ts'
-import { validateDefaultGateways, validateNetworkGateways } from './gateway-rules.ts'
-import { validateGuestNodeAndBridges } from './guest-rules.ts'
-import { checkUniqueHostIds, checkHostTagNameConflicts } from './host-rules.ts'
+import type { PartiallyResolvedLab } from '../resolve/draft.ts'
+import { labFile } from '../../../../renderers/shared/model/lab.ts'
+import { collectFindings, type Reporter } from '../../../../renderers/shared/model/findings.ts'
 import {
-  validateNetworkInterfaceNames,
+  checkUniqueIpAddresses,
+  checkHostAddresses,
+  checkNodeDhcp,
+  checkDefaultGateways,
+  checkNetworkGateways,
+  checkVirtualIpsInsideSubnets,
+  checkGuestDhcp,
+  checkUniqueMacs,
+} from './address-rules.ts'
+import { checkBonds, checkNodePorts, checkLoopbackNotUsedAsNic, checkVlanMtuFitsParentPort } from './port-rules.ts'
+import {
+  checkManagementNetwork,
+  checkInterfaceNames,
   checkIpv6MinimumMtu,
   checkSubnetOverlaps,
-  checkVirtualIpsInsideSubnets,
+  checkVlans,
 } from './network-rules.ts'
-import { validateNodeNicAssignments } from './port-rules.ts'
 import {
+  checkLabHasNodes,
+  checkHomeNodes,
+  checkUniqueHostIds,
+  checkHostTagNameConflicts,
   checkMemoryOvercommit,
-  checkLoopbackNotUsedAsNic,
-  checkUnattendedRebootWindow,
-  checkVlanMtuFitsParentPort,
-} from './sanity-rules.ts'
-import { validateGuestAddresses } from './guest-address-rules.ts'
-import { validateVlans } from './vlan-rules.ts'
+} from './host-rules.ts'
 
-const rules: readonly LabValidationRule[] = [
+const rules = [
   checkUniqueIpAddresses,
-  validateHostIpAddresses,
-  validateNicBondDefinitions,
-  validateDefaultGateways,
-  validateGuestNodeAndBridges,
-  validateGuestAddresses,
-  validateNetworkGateways,
-  validateVlans,
-  validateNetworkInterfaceNames,
-  validateNodeDhcpAddresses,
-  validateManagementNetwork,
+  checkHostAddresses,
+  checkBonds,
+  checkDefaultGateways,
+  checkHomeNodes,
+  checkGuestDhcp,
+  checkUniqueMacs,
+  checkNetworkGateways,
+  checkVlans,
+  checkInterfaceNames,
+  checkNodeDhcp,
+  checkManagementNetwork,
   checkMemoryOvercommit,
   checkIpv6MinimumMtu,
   checkSubnetOverlaps,
   checkLabHasNodes,
   checkLoopbackNotUsedAsNic,
   checkUniqueHostIds,
-  validateNodeNicAssignments,
+  checkNodePorts,
   checkVirtualIpsInsideSubnets,
   checkHostTagNameConflicts,
   checkUnattendedRebootWindow,
@@ -51,5 +60,13 @@ const rules: readonly LabValidationRule[] = [
 
 /** Runs all rules and returns their findings. */
 export function runLabValidationRules(draft: PartiallyResolvedLab): readonly Finding[] {
-  return rules.flatMap((rule) => rule(draft))
+  return collectFindings({ file: labFile, path: [] }, (report) => {
+    for (const rule of rules) rule(report, draft)
+  })
+}
+
+function checkUnattendedRebootWindow(report: Reporter, { lab: { upkeep } }: PartiallyResolvedLab): void {
+  if (upkeep?.restart !== 'unattended' || upkeep.window !== undefined) return
+  const message = 'unattended reboots need a maintenance window, but none is set'
+  report.at('upkeep', 'restart').warning('no-effect', message, 'add  window: Sun 03:00-05:00')
 }

@@ -1,7 +1,9 @@
 /** Prevents text from the lab from injecting lines into configuration files. */
+import { formatUntrustedValueForMessage as show } from '../display-value.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
-import { formatUntrustedValueForMessage } from '../display-value.ts'
+import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
+import type { LabPath } from '../../../../renderers/shared/model/lab.ts'
+import { formatCodePoint } from '../../../../renderers/shared/formats/name-character.ts'
 
 // Control characters, line and paragraph separators, and the private-use characters that mark placeholders during
 // rendering.
@@ -16,27 +18,19 @@ export function checkControlCharacters(file: string, value: unknown, path: reado
     // A guest's notes are percent-encoded.
     const isNote = file.startsWith('guest') && path.slice(-3).join() === 'create,options,description'
     if (!forbiddenCharacters.test(isNote ? value.replaceAll(/[\t\n\r]/g, '') : value)) return []
-    return [controlCharacterError(file, path, value, false, isNote)]
+    return [controlCharacterError({ file, path }, value, isNote)]
   }
   if (value === null || typeof value !== 'object') return []
-  return Object.entries(value).flatMap(([key, item]) => [
-    ...(forbiddenCharacters.test(key) ? [controlCharacterError(file, [...path, key], key, true)] : []),
-    ...checkControlCharacters(file, item, [...path, key]),
-  ])
+  return Object.entries(value).flatMap(([key, item]) => {
+    const inner = checkControlCharacters(file, item, [...path, key])
+    if (!forbiddenCharacters.test(key)) return inner
+    return [{ ...controlCharacterError({ file, path: [...path, key] }, key, false), onKey: true }, ...inner]
+  })
 }
 
-function controlCharacterError(
-  file: string,
-  path: readonly string[],
-  text: string,
-  isKey: boolean,
-  isNote = false,
-): Finding {
-  const found = forbiddenCharacters.exec(text.replaceAll(/[\t\n\r]/g, ''))?.[0].codePointAt(0)
-  const what = isNote
-    ? `the character U+${found?.toString(16).toUpperCase().padStart(4, '0')}`
-    : 'a line break, a tab or another control character'
-  const message = `${formatUntrustedValueForMessage(text)} contains ${what}`
+function controlCharacterError(at: LabPath, text: string, isNote: boolean): Finding {
+  const [found = ''] = forbiddenCharacters.exec(text.replaceAll(/[\t\n\r]/g, '')) ?? []
+  const what = isNote ? `the character ${formatCodePoint(found)}` : 'a line break, a tab or another control character'
   const help = isNote ? 'remove that character' : 'write it on one line, without control characters'
-  return (isKey ? keyErrorFinding : errorFinding)('control-character', { file, path }, message, help)
+  return errorFinding('control-character', at, `${show(text)} contains ${what}`, help)
 }
