@@ -4,9 +4,8 @@ import { collectFaultToleranceAdvice } from '../lib/analysis/evaluate-requiremen
 import { renderLabFolder } from '../lib/bundle/load-lab.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import type { LabDefinitionWithProblems } from '../lib/definition/definition.ts'
-import type { Problem } from '../lib/definition/problem.ts'
+import { formatLabProblemsForTerminal, type Problem } from '../lib/definition/problem.ts'
 import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
-import { formatLabProblemsForTerminal } from '../lib/definition/format-problems.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import {
   formatServiceRecommendations,

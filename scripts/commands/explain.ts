@@ -21,7 +21,7 @@ import {
   formatGuestExplanation,
   type GuestExplanation,
 } from '../lib/definition/guest-defaults/explain-guest.ts'
-import { guestDefaultsFile } from '../lib/definition/guest-defaults/read-defaults.ts'
+import { guestDefaultsFile } from '../lib/definition/guest-defaults/defaults.ts'
 import { parseLabFiles } from '../lib/definition/parse-lab-files.ts'
 import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
 import { printJson } from '../cli/print-result.ts'

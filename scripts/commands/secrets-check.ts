@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path'
 import { isBackupKeySecret } from '../../renderers/shared/model/backup-key.ts'
-import { formatLabProblemsForTerminal } from '../lib/definition/format-problems.ts'
+import { formatLabProblemsForTerminal } from '../lib/definition/problem.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'

@@ -6,11 +6,14 @@ import * as assert from 'uvu/assert'
 import { stringify } from 'yaml'
 import { renderers } from '../../renderers/index.ts'
 import { runCheckCommand } from '../../scripts/commands/check.ts'
-import { parseAndValidateLab, type LabDefinitionWithProblems } from '../../scripts/lib/definition/definition.ts'
-import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/format-problems.ts'
-import { maxLabFiles, maxLabHosts } from '../../scripts/lib/definition/lab-size.ts'
+import {
+  parseAndValidateLab,
+  maxLabFiles,
+  maxLabHosts,
+  type LabDefinitionWithProblems,
+} from '../../scripts/lib/definition/definition.ts'
+import { formatLabProblemsForTerminal, type Problem } from '../../scripts/lib/definition/problem.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
-import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import { definitionRules, rendererRules } from '../renderers/mistakes/released-rules.ts'
 import { withTempFolder } from '../tools/folders.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'

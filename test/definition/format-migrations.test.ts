@@ -10,7 +10,7 @@ import {
   checkLabFormatVersion,
   type LabFormatMigration,
 } from '../../scripts/lib/definition/format-migrations.ts'
-import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/format-problems.ts'
+import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/problem.ts'
 
 const lab = `# The lab of the office.
 name: office # short, on purpose

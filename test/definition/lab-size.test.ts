@@ -3,8 +3,12 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
-import { maxLabFiles, maxLabHosts, checkLabSizeLimits } from '../../scripts/lib/definition/lab-size.ts'
+import {
+  parseAndValidateLab,
+  maxLabFiles,
+  maxLabHosts,
+  checkLabSizeLimits,
+} from '../../scripts/lib/definition/definition.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 
 const lab = { path: 'lab.yaml', text: 'name: home\nformat: 1\n' }

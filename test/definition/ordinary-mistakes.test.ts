@@ -6,7 +6,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
-import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/format-problems.ts'
+import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/problem.ts'
 import { quorate } from '../docs/typing.ts'
 import { exampleSources } from './broken-lab.ts'
 

@@ -6,7 +6,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { getSchemaValidator } from '../../scripts/lib/definition/schema/schema-validator.ts'
-import { generateSchemaTypeModule } from '../../scripts/lib/definition/schema/schema-to-typescript.ts'
+import {
+  generateSchemaTypeModule,
+  generateRawTypesModule,
+} from '../../scripts/lib/definition/schema/schema-to-typescript.ts'
 import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { toEditorSchema } from '../../scripts/build/editor-schema.ts'
@@ -29,6 +32,12 @@ test("each renderer's schema.ts is up to date with its schema (npm run schema)",
     const text = generateSchemaTypeModule(service, schema, place)
     assert.is(readFileSync(file, 'utf8'), await format(text, { ...(await resolveConfig(file)), filepath: file }))
   }
+})
+
+test('raw-types.ts is up to date with base.schema.json (npm run schema)', async () => {
+  const file = join(quoratePackageRoot, 'scripts/lib/definition/schema/raw-types.ts')
+  const options = { ...(await resolveConfig(file)), filepath: file }
+  assert.is(readFileSync(file, 'utf8'), await format(generateRawTypesModule(), options))
 })
 
 for (const [service, type] of [

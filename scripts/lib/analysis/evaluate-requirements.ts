@@ -8,7 +8,7 @@ import {
   type RequirementVerdict,
 } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import type { LabAvailabilityRequirement } from '../definition/requirement.ts'
+import type { LabAvailabilityRequirement } from '../definition/definition.ts'
 import { asMap } from '../../../renderers/shared/collections.ts'
 import {
   builtinRequirementChecks,

@@ -2,12 +2,12 @@
 import { relative, sep } from 'node:path'
 import type { Lab, Renderer } from '../../../renderers/renderer.ts'
 import { parseAndValidateLab, type LabDefinitionWithProblems } from '../definition/definition.ts'
-import type { Problem } from '../definition/problem.ts'
 import {
   formatErrorAndWarningCounts,
   formatLabProblemsForTerminal,
+  type Problem,
   type LabProblemDisplayOptions,
-} from '../definition/format-problems.ts'
+} from '../definition/problem.ts'
 import { vrrpPasswordLengthErrors } from '../definition/secrets-file.ts'
 import { readLabSourceFiles, type LabSourceFile } from '../definition/read-sources.ts'
 import { failed } from '../failure.ts'

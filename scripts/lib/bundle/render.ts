@@ -14,7 +14,7 @@ import {
   type Renderer,
 } from '../../../renderers/renderer.ts'
 import { TemplateError } from '../../../renderers/shared/templates/template.ts'
-import { cachedServiceAvailabilityGroups, cachedServiceSettings } from '../definition/service-settings.ts'
+import { cachedServiceGroups, cachedServiceSettings } from '../definition/service-settings.ts'
 import { compareStringsByCodeUnit } from '../../../renderers/shared/collections.ts'
 import { createImportedFilesOverlay } from './as-found.ts'
 import { sortKeysDeep } from './canonical.ts'
@@ -178,7 +178,7 @@ function renderServiceParts(
 }
 
 function collectGroups(lab: Lab, rendered: readonly ServiceSettings[]): readonly Group[] {
-  const groups = rendered.flatMap(({ renderer }) => cachedServiceAvailabilityGroups(lab, renderer))
+  const groups = rendered.flatMap(({ renderer }) => cachedServiceGroups(lab, renderer))
   return [...groups, ...buildGuestNetworkDependencyGroups(lab)].toSorted((a, b) => compareStringsByCodeUnit(a.id, b.id))
 }
 

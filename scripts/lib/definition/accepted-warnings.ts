@@ -1,8 +1,9 @@
 /** Matches `acceptWarnings` in lab.yaml against the lab's warnings. Pure. */
-import { labFile, warningFinding, type Finding } from '../../../renderers/renderer.ts'
+import { labFile, type Finding } from '../../../renderers/renderer.ts'
 import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mean.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
-import { formatUntrustedValueForMessage, sanitizeForDisplay } from './display-value.ts'
+import { collectFindings } from '../../../renderers/shared/model/findings.ts'
+import { formatUntrustedValueForMessage as show, sanitizeForDisplay } from './display-value.ts'
 
 export interface WarningAcceptance {
   readonly rule: string
@@ -38,22 +39,20 @@ export function findUnusedAcceptances(
   acceptances: readonly WarningAcceptance[],
   warnings: readonly Finding[],
 ): readonly Finding[] {
-  return acceptances.flatMap((acceptance, index) => {
-    const { rule, subject } = acceptance
-    // Only --daemons runs the checkers.
-    if (rule.startsWith('checker-') || warnings.some((each) => acceptsWarning(acceptance, each))) return []
-    const open = warnings.filter((each) => !acceptances.some((other) => acceptsWarning(other, each)))
-    const rules = open.map((each) => each.rule)
-    const closestRule = rules.includes(rule) ? rule : closestNameByEditDistance(rule, rules)
-    const similar = open.find((each) => each.rule === closestRule)
-    return [
-      warningFinding(
-        unusedAcceptanceRule,
-        { file: labFile, path: ['acceptWarnings', index, 'rule'] },
-        `there is no warning ${rule} for ${formatUntrustedValueForMessage(subject)}`,
-        `remove ${inflect(acceptances, '"acceptWarnings"', 'this entry')}${similar === undefined ? '' : `, or write  rule: ${similar.rule}  and  subject: ${sanitizeForDisplay(suggestSubject(similar))}`}`,
-      ),
-    ]
+  return collectFindings({ file: labFile, path: ['acceptWarnings'] }, (report) => {
+    for (const [index, acceptance] of acceptances.entries()) {
+      const { rule, subject } = acceptance
+      // Only --daemons runs the checkers.
+      if (rule.startsWith('checker-') || warnings.some((each) => acceptsWarning(acceptance, each))) continue
+      const open = warnings.filter((each) => !acceptances.some((other) => acceptsWarning(other, each)))
+      const rules = open.map((each) => each.rule)
+      const closestRule = rules.includes(rule) ? rule : closestNameByEditDistance(rule, rules)
+      const similar = open.find((each) => each.rule === closestRule)
+      let help = `remove ${inflect(acceptances, '"acceptWarnings"', 'this entry')}`
+      if (similar)
+        help += `, or write  rule: ${similar.rule}  and  subject: ${sanitizeForDisplay(suggestSubject(similar))}`
+      report.at(index, 'rule').warning(unusedAcceptanceRule, `there is no warning ${rule} for ${show(subject)}`, help)
+    }
   })
 }
 

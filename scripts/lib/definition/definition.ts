@@ -1,24 +1,20 @@
 /** Builds the lab from its source files, and collects all problems. */
-import { asFoundFolder, labFile, type Lab, type LabPath } from '../../../renderers/shared/model/lab.ts'
+import { asFoundFolder, labFile, type Lab, type LabPath, type Json } from '../../../renderers/shared/model/lab.ts'
 import type { Finding, Renderer } from '../../../renderers/renderer.ts'
+import { errorFinding } from '../../../renderers/shared/model/findings.ts'
 import type { PartiallyResolvedLab } from './resolve/draft.ts'
-import { classifyLabFile } from './file-kind.ts'
-import { addServiceNetworkFlowsToLab } from './flows.ts'
+import { classifyLabFile, hasNoErrors, definesHost, type DefinitionFile } from './file-kind.ts'
+import { addServiceNetworkFlowsToLab } from './service-settings.ts'
 import { checkLabFormatVersion } from './format-migrations.ts'
-import { errorFreeTopLevelYamlEntries, type ParsedLabYamlFile } from './definition-file.ts'
-import { checkLabSizeLimits } from './lab-size.ts'
-import { sortAndLimitLabProblems } from './list-problems.ts'
-import { parseLabFiles, type LabFileWithLineLocator } from './parse-lab-files.ts'
-import { textSpanToSourcePosition } from './position.ts'
-import type { Problem } from './problem.ts'
-import { parseLabRequirementsFile, type LabAvailabilityRequirement } from './requirement.ts'
-import { resolveLabFilesToDraft } from './resolve/resolve-lab.ts'
-import { runLabValidationRules } from './rules/rules.ts'
+import { sortAndLimitProblems, textSpanToSourcePosition, type Problem } from './problem.ts'
+import { parseLabFiles, type LocatableFile } from './parse-lab-files.ts'
+import { resolveLabFilesToDraft, readLabSettings } from './resolve/resolve-lab.ts'
+import { runLabRules } from './rules/rules.ts'
 import { readSecretsMetadata, secretsFileName, type SecretsFileMetadata } from './secrets-file.ts'
-import { collectServiceConfigProblems, networkCarrierMissingErrors } from './service-findings.ts'
-import { sortKeysDeep } from './sort-keys.ts'
+import { findServiceProblems, findLateServiceProblems } from './service-findings.ts'
+import { sortKeysDeep, toSortedMap } from './sort-keys.ts'
 import type { LabSourceFile } from './read-sources.ts'
-import { findServicesOnOtherGuests, tryFindServicesOnOtherGuests } from './services-on-other-guests.ts'
+import { tryFindServicesOnOtherGuests } from './services-on-other-guests.ts'
 import { findUnusedDefaults, traceInheritedFindings } from './guest-defaults/default-findings.ts'
 import { valueAtPath } from './value-at-path.ts'
 import { acceptsWarning, type WarningAcceptance } from './accepted-warnings.ts'
@@ -62,48 +58,27 @@ export function parseAndValidateLab(
   const sizeError = checkLabSizeLimits(allSources.map(({ path }) => path))
   const sources = sizeError === null ? allSources : allSources.filter(({ path }) => path === labFile)
   const files = parseLabFiles(sources, renderers)
-  const { draft, findings } = resolveLabFilesToDraft(
-    files.definitions,
-    collectTextFiles(sources),
-    renderers.map(({ service }) => service),
-    renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service),
-    renderers.filter(({ isDefinedInLabFile }) => isDefinedInLabFile === true).map(({ service }) => service),
-  )
+  const { draft, findings } = resolveLabFilesToDraft(files.definitions, collectTextFiles(sources), renderers)
   const valueAt = (location: LabPath) => valueAtPath(files.byPath.get(location.file)?.value, location.path)
   const secrets = readSecretsMetadata(files.byPath.get(secretsFileName)?.value)
-  const general = [
-    ...files.findings,
-    ...findUnusedDefaults(files),
-    ...findings,
-    ...secrets.findings,
-    ...runLabValidationRules(draft),
-  ]
+  const general = files.findings.concat(findUnusedDefaults(files), findings, secrets.findings, runLabRules(draft))
   // If the lab is in another format or too large to read completely, the other findings may be wrong.
   const unreadable = sizeError ?? checkLabFormatVersion(files.byPath.get(labFile)?.value)
-  const found =
-    unreadable === null
-      ? [...general, ...collectServiceConfigProblems(draft, renderers, general, valueAt), ...files.warnings]
-      : [unreadable]
+  const found = unreadable
+    ? [unreadable]
+    : general.concat(findServiceProblems(draft, renderers, general, valueAt), files.warnings)
   const lab = found.some(isError) ? null : sortKeysDeep(addServiceNetworkFlowsToLab(draft.lab, renderers))
   const locate = (finding: Finding) => toProblem(traceInheritedFindings([finding], files)[0]!, files.byPath, labPath)
-  const late =
-    lab === null
-      ? general.some(isError) || unreadable !== null
-        ? []
-        : tryFindServicesOnOtherGuests(draft.lab, renderers)
-      : [
-          ...networkCarrierMissingErrors(lab, renderers),
-          ...renderers.flatMap((renderer) => renderer.flowProblems?.(lab) ?? []),
-          ...findServicesOnOtherGuests(lab, renderers),
-        ]
-  const title = readLabSetting(files.definitions, 'title')
-  const acceptances = (readLabSetting(files.definitions, 'acceptWarnings') ?? []) as readonly WarningAcceptance[]
+  let late: readonly Finding[] = []
+  if (lab !== null) late = findLateServiceProblems(lab, renderers)
+  else if (unreadable === null && !general.some(isError)) late = tryFindServicesOnOtherGuests(draft.lab, renderers)
+  const { title = null, acceptWarnings: acceptances = [] } = readLabSettings(files.definitions)
   const isOpen = (finding: Finding) => !acceptances.some((each) => acceptsWarning(each, finding))
   const withFindings = (reported: readonly Finding[]): LabDefinitionWithProblems => ({
-    title: typeof title === 'string' ? title : null,
+    title,
     lab: reported.some(isError) ? null : lab,
     draft,
-    problems: sortAndLimitLabProblems(traceInheritedFindings(reported.filter(isOpen), files), locate),
+    problems: sortAndLimitProblems(traceInheritedFindings(reported.filter(isOpen), files), locate),
     warnings: reported.filter((finding) => !isError(finding)),
     acceptances,
     errors: reported.filter(isError),
@@ -116,27 +91,20 @@ export function parseAndValidateLab(
   return withFindings([...found, ...late])
 }
 
-/** Undefined if lab.yaml lacks the key, or its value has an error. */
-function readLabSetting(files: readonly ParsedLabYamlFile[], key: string): unknown {
-  const file = files.find(({ kind }) => kind.defines === 'lab')
-  return file && new Map(errorFreeTopLevelYamlEntries(file)).get(key)
-}
-
 function isError({ severity }: Finding): boolean {
   return severity === 'error'
 }
 
 function collectTextFiles(sources: readonly LabSourceFile[]): Pick<Lab, 'files' | 'asFound'> {
-  const filesBelow = (folder: string): Readonly<Record<string, string>> => {
+  const filesBelow = (folder: string) => {
     const texts = sources.filter(({ path, readError }) => path.startsWith(folder) && readError === undefined)
-    const entries = texts.map(({ path, text }) => [path.slice(folder.length), text] as const)
-    return Object.fromEntries(entries.toSorted(([a], [b]) => (a < b ? -1 : 1)))
+    return toSortedMap(texts.map(({ path, text }) => [path.slice(folder.length), text]))
   }
   const asFound = filesBelow(asFoundFolder)
-  return { files: filesBelow('files/'), ...(Object.keys(asFound).length === 0 ? {} : { asFound }) }
+  return { files: filesBelow('files/'), ...(Object.keys(asFound).length > 0 && { asFound }) }
 }
 
-function toProblem(finding: Finding, files: ReadonlyMap<string, LabFileWithLineLocator>, labPath: string): Problem {
+function toProblem(finding: Finding, files: ReadonlyMap<string, LocatableFile>, labPath: string): Problem {
   const { rule, severity, at, message, help } = finding
   const file = files.get(at.file)
   const span = file?.span(finding) ?? { start: 0, end: 1 }
@@ -145,4 +113,54 @@ function toProblem(finding: Finding, files: ReadonlyMap<string, LabFileWithLineL
   const isHidden = rule === 'secret-in-url' || ['secrets', 'unexpected'].includes(classifyLabFile(at.file).kind)
   const position = textSpanToSourcePosition(file?.text ?? '', span, isHidden)
   return { severity, rule, file: labPath === '' ? at.file : `${labPath}/${at.file}`, ...position, message, help }
+}
+
+/**
+ * Counts both nodes and guests. The limits exceed any real lab, but keep checking, planning and reporting within a
+ * minute or two.
+ */
+export const maxLabHosts = 5000
+/** Counts all files in the lab's folder. */
+export const maxLabFiles = 20_000
+/** Only the paths are checked, so that the result is immediate. */
+export function checkLabSizeLimits(paths: readonly string[]): Finding | null {
+  const checkLimit = (rule: string, count: number, what: string, max: number) => {
+    if (count <= max) return null
+    const message = `the lab has ${count.toLocaleString('en')} ${what}, but the maximum is ${max.toLocaleString('en')}`
+    const help = 'split it into several labs, each in its own folder (--lab DIR)'
+    return errorFinding(rule, { file: labFile, path: [] }, message, help)
+  }
+  const hosts = paths.filter((path) => definesHost(classifyLabFile(path))).length
+  return (
+    checkLimit('too-many-hosts', hosts, 'nodes and guests', maxLabHosts) ??
+    checkLimit('too-many-files', paths.length, 'files', maxLabFiles)
+  )
+}
+
+/** A requirement that the lab must meet, from requirements.yaml. */
+export interface LabAvailabilityRequirement {
+  /** The MoSCoW priority. "wont" means that the requirement will not be met for now. */
+  readonly priority: 'must' | 'should' | 'could' | 'wont'
+  readonly text: string
+  /** The name of the check, such as "nodes". */
+  readonly check: string
+  /** The check's argument, already validated against the check's schema. */
+  readonly argument: Json
+  /** The location of the check's argument in requirements.yaml. */
+  readonly at: LabPath
+}
+
+interface RawRequirement extends Pick<LabAvailabilityRequirement, 'priority' | 'text'> {
+  readonly check: Readonly<Record<string, Json>>
+}
+
+/** Returns an empty list if the file is missing or has an error. */
+export function parseLabRequirementsFile(files: readonly DefinitionFile[]): readonly LabAvailabilityRequirement[] {
+  const file = files.find(({ kind }) => kind.defines === 'requirements')
+  if (file === undefined || !hasNoErrors(file)) return []
+  return (file.value as readonly RawRequirement[]).flatMap(({ priority, text, check: checks }, index) =>
+    Object.entries(checks).map(([check, argument]) => {
+      return { priority, text, check, argument, at: { file: file.path, path: [index, 'check', check] } }
+    }),
+  )
 }

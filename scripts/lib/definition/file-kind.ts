@@ -1,6 +1,8 @@
-/** Classifies the files in a lab's folder by their path. */
+/** The kinds of files in a lab's folder, which follow from their paths, and what a parsed definition file holds. */
 import { asFoundFolder } from '../../../renderers/shared/model/lab.ts'
 import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mean.ts'
+import { filterValues, asMap } from '../../../renderers/shared/collections.ts'
+import { getOwn } from './lookup.ts'
 
 export type LabFileKind =
   /**
@@ -31,15 +33,19 @@ const topLevelFiles: Readonly<Record<string, 'lab' | 'networks' | 'requirements'
 
 /** `path` is relative to the lab's folder. */
 export function classifyLabFile(path: string): LabFileKind {
-  const topLevel = Object.hasOwn(topLevelFiles, path) ? topLevelFiles[path] : undefined
+  const topLevel = getOwn(topLevelFiles, path)
   if (topLevel !== undefined) return { kind: 'definition', def: topLevel, defines: topLevel }
   if (path === 'secrets.yaml') return { kind: 'secrets' }
   if (path === 'known_hosts' || path.startsWith('files/') || path.startsWith(asFoundFolder)) return { kind: 'text' }
   const [folder = '', file = '', ...subpath] = path.split('/')
-  const defines = Object.hasOwn(folders, folder) ? folders[folder] : undefined
+  const defines = getOwn(folders, folder)
   if (defines === undefined || subpath.length > 0 || !file.endsWith('.yaml'))
     return { kind: 'unexpected', suggestedPath: suggestPath(path) }
   return { kind: 'definition', def: defines === 'service' ? file.slice(0, -'.yaml'.length) : defines, defines }
+}
+
+export function definesHost(kind: LabFileKind): boolean {
+  return kind.kind === 'definition' && (kind.defines === 'node' || kind.defines === 'guest')
 }
 
 /** The name of the node, guest or service that a file in nodes/, guests/ or services/ defines. */
@@ -55,4 +61,23 @@ function suggestPath(path: string): string | null {
   const folder = closestNameByEditDistance(parts[0]!, [...Object.keys(folders), 'files'])
   if (folder === 'files') return ['files', ...parts.slice(1)].join('/')
   return folder === null || !file.endsWith('.yaml') ? null : `${folder}/${file}`
+}
+
+export interface DefinitionFile {
+  readonly path: string
+  readonly kind: LabFileKind & { readonly kind: 'definition' }
+  /** Undefined if the file is not valid YAML. */
+  readonly value: unknown
+  /** The top-level keys that contain errors. Null if the file as a whole is invalid. */
+  readonly invalidKeys: ReadonlySet<string> | null
+}
+
+export function hasNoErrors(file: DefinitionFile): boolean {
+  return file.invalidKeys !== null && file.invalidKeys.size === 0
+}
+
+/** Returns the file's top-level entries that have no errors. */
+export function errorFreeEntries(file: DefinitionFile | undefined): Readonly<Record<string, unknown>> {
+  const invalidKeys = file?.invalidKeys
+  return invalidKeys ? filterValues(asMap(file?.value), (_, key) => !invalidKeys.has(key)) : {}
 }

@@ -3,6 +3,7 @@ import { parseDocument, type Document } from 'yaml'
 import { labFile } from '../../../renderers/shared/model/lab.ts'
 import { errorFinding } from '../../../renderers/shared/model/findings.ts'
 import type { Finding } from '../../../renderers/renderer.ts'
+import { asMap } from '../../../renderers/shared/collections.ts'
 import { classifyLabFile } from './file-kind.ts'
 import type { LabSourceFile } from './read-sources.ts'
 
@@ -21,15 +22,11 @@ export interface LabFormatMigration {
 export const labFormatMigrations: readonly LabFormatMigration[] = []
 
 /** The format that a new lab gets. */
-export const currentLabFormatVersion = latestFormat(labFormatMigrations)
-
-function latestFormat(all: readonly LabFormatMigration[]): number {
-  return all.length + 1
-}
+export const currentLabFormatVersion = labFormatMigrations.length + 1
 
 /** Reads the format from the parsed lab.yaml. Defaults to 1 if it is missing or invalid. */
 function declaredFormat(value: unknown): number {
-  const format = value !== null && typeof value === 'object' && 'format' in value ? value.format : undefined
+  const { format } = asMap(value)
   return Number.isSafeInteger(format) && Number(format) > 0 ? Number(format) : 1
 }
 
@@ -64,44 +61,33 @@ export function migrateLabFilesToCurrentFormat(
   sources: readonly LabSourceFile[],
   all: readonly LabFormatMigration[] = labFormatMigrations,
 ): LabFormatMigrationResult {
-  const to = latestFormat(all)
+  const to = all.length + 1
   const lab = sources.find(({ path }) => path === labFile)
   const from = lab === undefined ? to : declaredFormat(parseSource(lab)?.toJS())
   const pending = all.slice(from - 1)
-  const isYaml = ({ path }: LabSourceFile) => classifyLabFile(path).kind === 'definition'
-  const unread = pending.length === 0 ? [] : sources.filter((source) => isYaml(source) && parseSource(source) === null)
-  const changed =
-    pending.length === 0 || unread.length > 0 ? [] : sources.flatMap((source) => migrateFile(source, pending, to))
-  return {
-    from,
-    to,
-    changes: pending.map(({ description }) => description),
-    sources: changed,
-    invalidFiles: unread.map(({ path }) => path),
+  const changed: LabSourceFile[] = []
+  const invalidFiles: string[] = []
+  for (const source of sources) {
+    const kind = classifyLabFile(source.path)
+    if (pending.length === 0 || kind.kind !== 'definition') continue
+    const document = parseSource(source)
+    if (document === null) {
+      invalidFiles.push(source.path)
+      continue
+    }
+    const style = { lineWidth: 0, flowCollectionPadding: true }
+    const before = document.toString(style)
+    for (const migration of pending) migration.change(document, kind.def)
+    if (source.path === labFile) document.set('format', to)
+    const text = document.toString(style)
+    if (text !== before) changed.push({ ...source, text })
   }
-}
-
-function migrateFile(
-  source: LabSourceFile,
-  pending: readonly LabFormatMigration[],
-  to: number,
-): readonly LabSourceFile[] {
-  const kind = classifyLabFile(source.path)
-  const document = kind.kind === 'definition' ? parseSource(source) : null
-  if (kind.kind !== 'definition' || document === null) return []
-  const before = stringifyDocument(document)
-  for (const migration of pending) migration.change(document, kind.def)
-  if (source.path === labFile) document.set('format', to)
-  const text = stringifyDocument(document)
-  return text === before ? [] : [{ ...source, text }]
+  const changes = pending.map(({ description }) => description)
+  return { from, to, changes, sources: invalidFiles.length > 0 ? [] : changed, invalidFiles }
 }
 
 function parseSource({ text, readError }: LabSourceFile): Document | null {
   if (readError !== undefined) return null
   const document = parseDocument(text, { merge: true })
   return document.errors.length === 0 ? document : null
-}
-
-function stringifyDocument(document: Document): string {
-  return document.toString({ lineWidth: 0, flowCollectionPadding: true })
 }

@@ -21,7 +21,8 @@ export async function loadServiceRenderers(repoRoot: string): Promise<readonly R
     return (await import('../../../renderers/index.ts')).renderers
   }
   const built = writeToCache(repoRoot, await bundleRegistry(repoRoot, registry))
-  const { renderers } = (await importBuilt(built, registry)) as { renderers?: readonly Renderer[] }
+  const loaded: unknown = await import(pathToFileURL(built).href).catch(rethrowFor(registry))
+  const { renderers } = loaded as { renderers?: readonly Renderer[] }
   if (Array.isArray(renderers)) return renderers
   throw registryError(registry, 'it does not export an array named "renderers"')
 }
@@ -40,12 +41,8 @@ async function bundleRegistry(repoRoot: string, registry: string): Promise<Uint8
     logLevel: 'silent',
     plugins: [runningQuoratePlugin, textFilesPlugin(repoRoot)],
   } satisfies BuildOptions
-  try {
-    const { outputFiles } = await bundle(options)
-    return outputFiles[0]?.contents ?? new Uint8Array()
-  } catch (error) {
-    throw registryError(registry, error instanceof Error ? error.message : String(error), error)
-  }
+  const { outputFiles } = await bundle(options).catch(rethrowFor(registry))
+  return outputFiles[0]?.contents ?? new Uint8Array()
 }
 
 async function loadEsbuild(registry: string) {
@@ -74,10 +71,8 @@ function writeToCache(repoRoot: string, content: Uint8Array): string {
   return file
 }
 
-async function importBuilt(built: string, registry: string): Promise<unknown> {
-  try {
-    return await import(pathToFileURL(built).href)
-  } catch (error) {
+function rethrowFor(registry: string): (error: unknown) => never {
+  return (error) => {
     throw registryError(registry, error instanceof Error ? error.message : String(error), error)
   }
 }

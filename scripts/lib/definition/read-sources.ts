@@ -1,4 +1,5 @@
 /** Reads the files of a lab's folder as text. */
+import { isUtf8 } from 'node:buffer'
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
 import { failed, type FailureError } from '../failure.ts'
@@ -41,12 +42,19 @@ export function isLabSourcePath(path: string): boolean {
 
 function readFolder(root: string, folder: string): readonly LabSourceFile[] {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
-    const { name } = entry
-    const path = folder === '' ? name : `${folder}/${name}`
+    const path = folder === '' ? entry.name : `${folder}/${entry.name}`
     if (!isLabSourcePath(path)) return []
-    if (!legalName.test(name)) return [illegalName(path)]
-    if (entry.isSymbolicLink() && leadsOutside(root, path)) return [linkOutside(path)]
-    return entry.isDirectory() ? readFolder(root, path) : [readSource(root, path)]
+    if (!legalName.test(entry.name)) {
+      const shown = sanitizeForDisplay(path)
+      const message = `the file name ${JSON.stringify(shown)} contains characters that are not allowed in a lab`
+      return unreadableSource(shown, 'file-name', message, 'use only letters, digits and . _ @ : + -')
+    }
+    if (entry.isSymbolicLink() && leadsOutside(root, path)) {
+      const message = `${path} is a symlink that is broken or points outside the lab folder`
+      const help = 'replace the symlink with the file itself, so that everything that is deployed is in git'
+      return unreadableSource(path, 'file-link', message, help)
+    }
+    return entry.isDirectory() ? readFolder(root, path) : readSource(root, path)
   })
 }
 
@@ -58,10 +66,19 @@ function leadsOutside(root: string, path: string): boolean {
 
 function readSource(root: string, path: string): LabSourceFile {
   const stats = statSync(join(root, path))
-  if (!stats.isFile()) return notRegularFile(path)
-  if (stats.size > maxFileBytes) return oversizedFile(path, stats.size)
-  const text = decode(readFileSync(join(root, path)))
-  return text === null ? notUtf8File(path) : { path, text }
+  if (!stats.isFile()) {
+    const help = 'replace it with a regular file, or with a symlink to a file in the lab'
+    return unreadableSource(path, 'file-kind', `${path} is not a regular file or a folder`, help)
+  }
+  if (stats.size > maxFileBytes) {
+    const message = `${path} is ${stats.size} bytes, but the maximum is ${maxFileBytes}`
+    const help = 'quorate deploys only configuration files; install large files another way, for example as a package'
+    return unreadableSource(path, 'file-size', message, help)
+  }
+  const bytes = readFileSync(join(root, path))
+  if (isUtf8(bytes) && !bytes.includes(0)) return { path, text: new TextDecoder().decode(bytes) }
+  const help = 'save it as UTF-8; binary files cannot be deployed'
+  return unreadableSource(path, 'file-text', `${path} is not UTF-8 text`, help)
 }
 
 function realpathOrNull(path: string): string | null {
@@ -70,46 +87,6 @@ function realpathOrNull(path: string): string | null {
   } catch {
     return null
   }
-}
-
-function decode(bytes: Uint8Array): string | null {
-  try {
-    const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes)
-    return text.includes('\0') ? null : text
-  } catch (error) {
-    if (error instanceof TypeError) return null
-    throw error
-  }
-}
-
-function illegalName(path: string): LabSourceFile {
-  const message = `the file name ${JSON.stringify(sanitizeForDisplay(path))} contains characters that are not allowed in a lab`
-  return unreadableSource(sanitizeForDisplay(path), 'file-name', message, 'use only letters, digits and . _ @ : + -')
-}
-
-function linkOutside(path: string): LabSourceFile {
-  const message = `${path} is a symlink that is broken or points outside the lab folder`
-  return unreadableSource(
-    path,
-    'file-link',
-    message,
-    'replace the symlink with the file itself, so that everything that is deployed is in git',
-  )
-}
-
-function notRegularFile(path: string): LabSourceFile {
-  const help = 'replace it with a regular file, or with a symlink to a file in the lab'
-  return unreadableSource(path, 'file-kind', `${path} is not a regular file or a folder`, help)
-}
-
-function oversizedFile(path: string, size: number): LabSourceFile {
-  const help = 'quorate deploys only configuration files; install large files another way, for example as a package'
-  return unreadableSource(path, 'file-size', `${path} is ${size} bytes, but the maximum is ${maxFileBytes}`, help)
-}
-
-function notUtf8File(path: string): LabSourceFile {
-  const help = 'save it as UTF-8; binary files cannot be deployed'
-  return unreadableSource(path, 'file-text', `${path} is not UTF-8 text`, help)
 }
 
 function unreadableSource(path: string, rule: LabFileReadError['rule'], message: string, help: string): LabSourceFile {
@@ -127,15 +104,12 @@ function isLab(folder: string): boolean {
 
 function noLabError(labFolder: string): FailureError {
   const nearbyLab = findNearbyLab(labFolder)
-  return failed('lab-not-found', labFolder, {
-    what: `there is no lab in ${labFolder}`,
-    now: 'nothing was read',
-    next:
-      nearbyLab === null
-        ? 'specify the folder that contains lab.yaml with --lab DIR, or create a new lab with "quorate init DIR"'
-        : `there is a lab in ${nearbyLab}: run this command in ${dirname(nearbyLab)}, or add --lab ${nearbyLab}`,
-    exit: 2,
-  })
+  const what = `there is no lab in ${labFolder}`
+  const next =
+    nearbyLab === null
+      ? 'specify the folder that contains lab.yaml with --lab DIR, or create a new lab with "quorate init DIR"'
+      : `there is a lab in ${nearbyLab}: run this command in ${dirname(nearbyLab)}, or add --lab ${nearbyLab}`
+  return failed('lab-not-found', labFolder, { what, now: 'nothing was read', next, exit: 2 })
 }
 
 /**
@@ -149,9 +123,8 @@ function findNearbyLab(labFolder: string): string | null {
     const found = [folder, join(folder, 'lab')].find(isLab)
     if (found !== undefined) return found
   }
-  const nestedLabs = listSubfolders(parent).flatMap((name) =>
-    [join(parent, name), join(parent, name, 'lab')].filter(isLab),
-  )
+  const candidates = listSubfolders(parent).flatMap((name) => [join(parent, name), join(parent, name, 'lab')])
+  const nestedLabs = candidates.filter(isLab)
   return nestedLabs.length === 1 ? nestedLabs[0]! : null
 }
 

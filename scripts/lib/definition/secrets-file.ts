@@ -1,9 +1,11 @@
 /** Reads what secrets.yaml reveals without a key: which secrets exist, and whether a ciphertext has changed. */
 import { createHash } from 'node:crypto'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
-import { errorFinding, keyErrorFinding } from '../../../renderers/shared/model/findings.ts'
 import type { Finding, SecretKind } from '../../../renderers/renderer.ts'
-import { isRecord } from '../../../renderers/shared/collections.ts'
+import { isRecord, asMap, mapValues, sortedEntries } from '../../../renderers/shared/collections.ts'
+import { collectFindings, type Reporter } from '../../../renderers/shared/model/findings.ts'
+import { toSortedMap } from './sort-keys.ts'
+import { getOwn } from './lookup.ts'
 
 export interface SecretsFileMetadata {
   /**
@@ -21,27 +23,57 @@ export interface SecretsFileMetadata {
 
 /** Relative to the lab's folder. */
 export const secretsFileName = 'secrets.yaml'
+
+export const restoreSecretsFileHelpText = `restore a version that SOPS wrote; git log -- '*${secretsFileName}' lists the versions`
 /** The format of a value that SOPS has encrypted. */
 const ciphertextPattern =
   /^ENC\[AES256_GCM,data:([A-Za-z0-9+/=]*),iv:[A-Za-z0-9+/=]+,tag:[A-Za-z0-9+/=]+,type:[a-z]+\]$/
-
-type Path = readonly (string | number)[]
 
 /**
  * `value` is the parsed secrets.yaml, a SOPS file. It is undefined if the file is missing or is invalid YAML, which the
  * parser reports.
  */
 export function readSecretsMetadata(value: unknown): SecretsFileMetadata {
-  const found = new Map<Id, SecretInfo>()
-  const findings = isRecord(value) ? collectSecrets(withoutMetadata(value), [], found) : []
-  if (value !== undefined && value !== null && !isRecord(value)) findings.push(notAMapError([]))
-  const sorted = [...found].toSorted(([a], [b]) => (a < b ? -1 : 1))
+  const { sops = null, ...entries } = asMap(value)
+  const found = new Map<Id, RegExpExecArray>()
+  const findings = collectFindings({ file: secretsFileName, path: [] }, (report) => {
+    if (isRecord(value ?? {})) collectCiphertexts(report, entries, found)
+    else reportNotAMap(report, 'the file')
+  })
+  const ciphertexts = toSortedMap(found)
   return {
-    fingerprints: Object.fromEntries(sorted.map(([id, { fingerprint }]) => [id, fingerprint])),
-    sizes: Object.fromEntries(sorted.map(([id, { size }]) => [id, size])),
-    wrappedKeys: JSON.stringify(isRecord(value) ? (value['sops'] ?? null) : null).match(/(?<="enc":")[^"]+/g) ?? [],
+    fingerprints: mapValues(ciphertexts, ([whole]) => createHash('sha256').update(whole).digest('hex')),
+    sizes: mapValues(ciphertexts, ([, data = '']) => Buffer.from(data, 'base64').length),
+    wrappedKeys: JSON.stringify(sops).match(/(?<="enc":")[^"]+/g) ?? [],
     findings,
   }
+}
+/** Adds each secret's match of `ciphertextPattern` to `found`. */
+function collectCiphertexts(report: Reporter, value: unknown, found: Map<Id, RegExpExecArray>): void {
+  // SOPS does not encrypt empty values. They count as not set yet.
+  if (value === null || value === '') return
+  if (isRecord(value)) {
+    for (const [key, inner] of Object.entries(value)) collectCiphertexts(report.at(key), inner, found)
+    return
+  }
+  const id = report.location.path.join('.')
+  if (Array.isArray(value)) return reportNotAMap(report, `"${id}"`)
+  if (typeof value !== 'string' || !value.startsWith('ENC[')) {
+    const help = 'treat the value as leaked: undo the edit, and set a new value with: quorate secrets set NAME'
+    return report.keyError('secret-in-clear', `the secret "${id}" is not encrypted`, help)
+  }
+  const ciphertext = ciphertextPattern.exec(value)
+  if (ciphertext === null) {
+    const message = `the encrypted value of "${id}" is truncated or corrupt`
+    report.keyError('secret-damaged', message, restoreSecretsFileHelpText)
+  } else if (found.has(id)) {
+    const message = `the secret "${id}" is defined twice, once with a dotted key`
+    report.keyError('secret-twice', message, 'remove one of the two')
+  } else found.set(id, ciphertext)
+}
+function reportNotAMap(report: Reporter, what: string): void {
+  const help = 'write each secret as NAME: VALUE; names can be nested'
+  report.error('secrets-not-named', `${what} is not a map of names and values`, help)
 }
 
 type Secrets = Omit<SecretsFileMetadata, 'findings'>
@@ -51,10 +83,7 @@ type Secrets = Omit<SecretsFileMetadata, 'findings'>
  * old fingerprints, but with the new fingerprint for each secret whose size is unchanged. Returns null if the key was
  * not rotated.
  */
-export function fingerprintsAfterSopsKeyRotation(
-  before: Secrets,
-  after: Secrets,
-): SecretsFileMetadata['fingerprints'] | null {
+export function fingerprintsAfterSopsKeyRotation(before: Secrets, after: Secrets): Secrets['fingerprints'] | null {
   const ids = Object.keys(before.fingerprints).filter((id) => Object.hasOwn(after.fingerprints, id))
   const isSameKey =
     before.wrappedKeys.length === 0 ||
@@ -73,74 +102,13 @@ export function vrrpPasswordLengthErrors(
   sizes: SecretsFileMetadata['sizes'],
   kinds: Readonly<Record<Id, { readonly kind: SecretKind }>>,
 ): readonly Finding[] {
-  const passwords = Object.keys(kinds).filter((id) => kinds[id]!.kind === 'vrrp-password')
-  return passwords.toSorted().flatMap((id) => {
-    const size = Object.hasOwn(sizes, id) ? sizes[id]! : 0
-    if (size <= 8) return []
-    const message = `the password "${id}" has ${size} characters, but VRRP allows at most 8`
-    return [
-      keyErrorFinding(
-        'password-too-long',
-        { file: secretsFileName, path: id.split('.') },
-        message,
-        `set a password of at most 8 characters: quorate secrets set ${id}`,
-      ),
-    ]
+  return collectFindings({ file: secretsFileName, path: [] }, (report) => {
+    for (const [id, { kind }] of sortedEntries(kinds)) {
+      const size = getOwn(sizes, id) ?? 0
+      if (kind !== 'vrrp-password' || size <= 8) continue
+      const message = `the password "${id}" has ${size} characters, but VRRP allows at most 8`
+      const help = `set a password of at most 8 characters: quorate secrets set ${id}`
+      report.at(...id.split('.')).keyError('password-too-long', message, help)
+    }
   })
-}
-
-interface SecretInfo {
-  readonly fingerprint: string
-  readonly size: number
-}
-
-function collectSecrets(map: object, path: Path, found: Map<Id, SecretInfo>): Finding[] {
-  return Object.entries(map).flatMap(([key, value]: [string, unknown]) => {
-    const keyPath = [...path, key]
-    const id = keyPath.join('.')
-    // SOPS does not encrypt empty values. They count as not set yet.
-    if (value === null || value === '') return []
-    if (isRecord(value)) return collectSecrets(value, keyPath, found)
-    if (Array.isArray(value)) return [notAMapError(keyPath)]
-    const data = typeof value === 'string' ? ciphertextPattern.exec(value)?.[1] : undefined
-    if (typeof value === 'string' && data === undefined && value.startsWith('ENC[')) return [damagedError(keyPath)]
-    if (typeof value !== 'string' || data === undefined) return [plaintextError(keyPath)]
-    if (found.has(id)) return [duplicateError(keyPath)]
-    const fingerprint = createHash('sha256').update(value).digest('hex')
-    found.set(id, { fingerprint, size: Buffer.from(data, 'base64').length })
-    return []
-  })
-}
-
-function withoutMetadata(map: object): object {
-  return Object.fromEntries(Object.entries(map).filter(([key]) => key !== 'sops'))
-}
-
-function plaintextError(path: Path): Finding {
-  const message = `the secret "${path.join('.')}" is not encrypted`
-  const help = 'treat the value as leaked: undo the edit, and set a new value with: quorate secrets set NAME'
-  return keyErrorFinding('secret-in-clear', { file: secretsFileName, path }, message, help)
-}
-
-function damagedError(path: Path): Finding {
-  const message = `the encrypted value of "${path.join('.')}" is truncated or corrupt`
-  return keyErrorFinding('secret-damaged', { file: secretsFileName, path }, message, restoreSecretsFileHelpText)
-}
-
-export const restoreSecretsFileHelpText = `restore a version that SOPS wrote; git log -- '*${secretsFileName}' lists the versions`
-
-function notAMapError(path: Path): Finding {
-  const what = path.length === 0 ? 'the file' : `"${path.join('.')}"`
-  const help = 'write each secret as NAME: VALUE; names can be nested'
-  return errorFinding(
-    'secrets-not-named',
-    { file: secretsFileName, path },
-    `${what} is not a map of names and values`,
-    help,
-  )
-}
-
-function duplicateError(path: Path): Finding {
-  const message = `the secret "${path.join('.')}" is defined twice, once with a dotted key`
-  return keyErrorFinding('secret-twice', { file: secretsFileName, path }, message, 'remove one of the two')
 }

@@ -1,7 +1,6 @@
 /** Collects the problems that the services find in a lab. */
 import {
   builtinHostGroups,
-  networkLabPath,
   networkAttachmentId,
   listNodes,
   type Finding,
@@ -10,117 +9,113 @@ import {
   type LabPath,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { errorFinding } from '../../../renderers/shared/model/findings.ts'
+import { hasUnknownAddress } from '../../../renderers/shared/network/guest-networks.ts'
+import { filterValues, unique } from '../../../renderers/shared/collections.ts'
+import { collectFindings, type Reporter } from '../../../renderers/shared/model/findings.ts'
+import { networksFile } from '../../../renderers/shared/model/lab.ts'
 import type { PartiallyResolvedLab, UnresolvedItems } from './resolve/draft.ts'
-import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mean.ts'
-import { cachedServiceAvailabilityGroups } from './service-settings.ts'
-import { addUnknownAddressErrors } from './unknown-address-problems.ts'
+import { cachedServiceGroups, enabledRenderers } from './service-settings.ts'
+import { findServicesOnOtherGuests } from './services-on-other-guests.ts'
 
 /**
  * Runs the checks of the lab's services. Drops errors that merely follow from an error in `general`. For example, a
  * service would report an item that failed to resolve as unknown, and the item's contents as missing.
  */
-export function collectServiceConfigProblems(
+export function findServiceProblems(
   draft: PartiallyResolvedLab,
   renderers: readonly Renderer[],
   general: readonly Finding[],
   valueAt: (location: LabPath) => unknown,
 ): readonly Finding[] {
   const { lab, unresolved } = draft
+  const enabled = enabledRenderers(lab, renderers)
+  const absent = renderers.filter((each) => !enabled.includes(each) && !unresolved.services.has(each.service))
   const reported = [
-    ...addUnknownAddressErrors(lab, (checked) =>
-      enabledRenderers(lab, renderers).flatMap((renderer) => renderer.problems(checked)),
-    ),
-    ...renderers.flatMap(({ service, missed }) =>
-      Object.hasOwn(lab.services, service) || unresolved.services.has(service) ? [] : (missed?.(lab) ?? []),
-    ),
+    ...addUnknownAddressErrors(lab, (checked) => enabled.flatMap((renderer) => renderer.problems(checked))),
+    ...absent.flatMap(({ missed }) => missed?.(lab) ?? []),
   ]
-  const certain = isFullyResolved(unresolved)
-    ? reported
-    : reported.filter((finding) => isCertain(finding, unresolved, valueAt))
+  const certain = reported.filter(
+    (finding) => isFullyResolved(unresolved) || isCertain(finding, unresolved, valueAt(finding.at)),
+  )
   return certain.filter(({ at }) => !general.some((other) => isWithin(at, other.at)))
+}
+
+/**
+ * Finds the services that need the address of a guest which gets it by DHCP, without a reservation. Every service
+ * reports a host that has no address in its network. So the checks run once more, as if such guests were not attached
+ * there, and their errors about these guests get the advice that fits.
+ */
+export function addUnknownAddressErrors(lab: Lab, check: (lab: Lab) => readonly Finding[]): readonly Finding[] {
+  const findings = check(lab)
+  const guests = Object.values(lab.hosts).filter(({ addresses }) => Object.values(addresses).some(hasUnknownAddress))
+  if (guests.length === 0) return findings
+  const hosts = { ...lab.hosts }
+  for (const guest of guests)
+    hosts[guest.name] = { ...guest, addresses: filterValues(guest.addresses, (each) => !hasUnknownAddress(each)) }
+  const errors = check({ ...lab, hosts }).flatMap((finding) => {
+    const words = finding.message.split(/[^\w-]+/)
+    const guest = guests.find(({ name }) => words.includes(name))
+    const unknown = Object.values(guest?.addresses ?? {}).filter(hasUnknownAddress)
+    const network = unknown.find((attachment) => words.includes(attachment.network))?.network
+    if (finding.severity !== 'error' || guest === undefined || network === undefined) return []
+    if (!words.includes('address')) return []
+    const help = `${guest.name} uses DHCP, so reserve an address for it and write  ${network}: { dhcp: true, address: ADDRESS }  in guests/${guest.name}.yaml`
+    return [{ ...finding, help }]
+  })
+  const isReplaced = ({ at }: Finding) => errors.some((error) => JSON.stringify(error.at) === JSON.stringify(at))
+  return [...findings.filter((finding) => !isReplaced(finding)), ...errors]
 }
 
 function isFullyResolved({ hosts, networks, services, files }: UnresolvedItems): boolean {
   return networks !== null && hosts.size + networks.size + services.size + files.size === 0
 }
 
-function isCertain(
-  { severity, at, message }: Finding,
-  unresolved: UnresolvedItems,
-  valueAt: (location: LabPath) => unknown,
-): boolean {
+function isCertain({ severity, at, message }: Finding, unresolved: UnresolvedItems, value: unknown): boolean {
   if (severity === 'warning' || unresolved.networks === null || unresolved.files.has(at.file)) return false
   const groups = unresolved.hosts.size > 0 ? builtinHostGroups : []
   const names = [...unresolved.hosts, ...unresolved.tags, ...groups, ...unresolved.networks, ...unresolved.services]
-  return !names.some((name) => at.path.includes(name) || valueAt(at) === name || mentions(message, name))
+  const words = message.split(/[^\p{L}\p{N}_-]+/u)
+  return !names.some((name) => at.path.includes(name) || value === name || words.includes(name))
 }
 
 /** Whether `location` equals `other` or is nested in it. */
-function isWithin(location: LabPath, other: LabPath): boolean {
-  return (
-    location.file === other.file && other.path.every((step, index) => String(step) === String(location.path[index]))
-  )
+function isWithin({ file, path }: LabPath, other: LabPath): boolean {
+  return file === other.file && other.path.every((step, index) => String(step) === String(path[index]))
 }
-
-/** Matches whole words only. */
-function mentions(message: string, name: string): boolean {
-  return message.split(/[^\p{L}\p{N}_-]+/u).includes(name)
+/** The checks that need a lab without errors, and with its flows. */
+export function findLateServiceProblems(lab: Lab, renderers: readonly Renderer[]): readonly Finding[] {
+  return collectFindings({ file: networksFile, path: [] }, (report) => {
+    checkCarriers(report, lab, enabledRenderers(lab, renderers))
+    for (const renderer of renderers) report.add(renderer.flowProblems?.(lab) ?? [])
+    report.add(findServicesOnOtherGuests(lab, renderers))
+  })
 }
-
-/**
- * A network can name a service, such as a VPN, as its carrier. Reports the networks that this service does not provide
- * to every attached node. The lab must have no errors.
- */
-export function networkCarrierMissingErrors(lab: Lab, renderers: readonly Renderer[]): readonly Finding[] {
-  const networks = Object.values(lab.networks)
-  const nodesWithout = (provided: ReadonlySet<string>, network: string) =>
-    listNodes(lab, network).filter((node) => !provided.has(networkAttachmentId(network, node.name)))
-  const named = new Set(networks.map(({ carrier }) => carrier))
-  const all = enabledRenderers(lab, renderers)
+/** A network can name a service, such as a VPN, as its carrier. That service must provide it to every attached node. */
+function checkCarriers(report: Reporter, lab: Lab, renderers: readonly Renderer[]): void {
+  const networks = Object.values(lab.networks).filter(({ carrier }) => carrier !== 'physical')
+  const nodesWithout = (ids: ReadonlySet<string>, network: string) =>
+    listNodes(lab, network).filter((node) => !ids.has(networkAttachmentId(network, node.name)))
   // Computing the groups of all services is slow. So the services that networks name as their carriers are checked
   // first, which is nearly always enough.
-  const providedByCarriers = providedIds(
-    lab,
-    all.filter(({ service }) => named.has(service)),
-  )
-  if (
-    networks.every(({ name, carrier }) => carrier === 'physical' || nodesWithout(providedByCarriers, name).length === 0)
-  )
-    return []
-  const provided = providedIds(lab, all)
+  const named = renderers.filter(({ service }) => networks.some(({ carrier }) => carrier === service))
+  const providedByNamed = providedIds(lab, named)
+  if (networks.every(({ name }) => nodesWithout(providedByNamed, name).length === 0)) return
+  const provided = providedIds(lab, renderers)
   const isProvided = ({ name }: Network) =>
     listNodes(lab).some((node) => provided.has(networkAttachmentId(name, node.name)))
-  const carriers = new Set(['physical', ...networks.filter(isProvided).map(({ carrier }) => carrier)])
-  return networks.flatMap(({ name, carrier }) => {
-    if (carrier === 'physical') return []
-    const missing = nodesWithout(provided, name)
-    if (missing.length === 0) return []
-    const message = `${carrier} does not provide the network "${name}" on ${missing.map((node) => node.name).join(', ')}`
-    const help = carriers.has(carrier)
+  const carriers = unique(['physical', ...networks.filter(isProvided).map(({ carrier }) => carrier)])
+  for (const { name, carrier } of networks) {
+    const missing = nodesWithout(provided, name).map((node) => node.name)
+    if (missing.length === 0) continue
+    const message = `${carrier} does not provide the network "${name}" on ${missing.join(', ')}`
+    const help = carriers.includes(carrier)
       ? `add "${name}" to services/${carrier}.yaml, or choose another carrier`
-      : `choose another carrier: ${[...carriers].join(', ')}`
-    return [errorFinding('network-not-carried', networkLabPath(name, 'carrier'), message, help)]
-  })
+      : `choose another carrier: ${carriers.join(', ')}`
+    report.at(name, 'carrier').error('network-not-carried', message, help)
+  }
 }
 
 function providedIds(lab: Lab, renderers: readonly Renderer[]): ReadonlySet<string> {
-  const groups = renderers.flatMap((renderer) => cachedServiceAvailabilityGroups(lab, renderer))
+  const groups = renderers.flatMap((renderer) => cachedServiceGroups(lab, renderer))
   return new Set(groups.flatMap(({ members }) => members.flatMap(({ provides }) => provides)))
-}
-
-/** The error for a file in services/ that matches no service. */
-export function unknownServiceFileError(path: string, service: string, renderers: readonly Renderer[]): Finding {
-  if (renderers.some((renderer) => renderer.service === service)) {
-    const help = `move its content under "${service}:" in lab.yaml, and remove this file`
-    return errorFinding('unknown-service', { file: path, path: [] }, `"${service}" is a key of lab.yaml`, help)
-  }
-  const known = renderers.flatMap((renderer) => (renderer.isDefinedInLabFile === true ? [] : [renderer.service]))
-  const suggestion = closestNameByEditDistance(service, known)
-  const help = suggestion === null ? `choose one of ${known.join(', ')}` : `did you mean services/${suggestion}.yaml?`
-  return errorFinding('unknown-service', { file: path, path: [] }, `there is no service "${service}"`, help)
-}
-
-function enabledRenderers(lab: Lab, renderers: readonly Renderer[]): readonly Renderer[] {
-  return renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
 }

@@ -1,3 +1,4 @@
+/** Asks the lab's services for their flows, settings and groups. */
 import {
   isManagedHost,
   type Group,
@@ -6,7 +7,21 @@ import {
   type PerHost,
   type Renderer,
 } from '../../../renderers/renderer.ts'
+import { filterValues } from '../../../renderers/shared/collections.ts'
 import { sortKeysDeep } from './sort-keys.ts'
+import { getOrCompute } from './lookup.ts'
+
+export function enabledRenderers(lab: Lab, renderers: readonly Renderer[]): readonly Renderer[] {
+  return renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
+}
+
+/** Returns the lab with the network flows that its services declare, and the guests' order if they need it. The lab must have no errors. */
+export function addServiceNetworkFlowsToLab(lab: Lab, renderers: readonly Renderer[]): Lab {
+  const running = enabledRenderers(lab, renderers)
+  const flows = running.flatMap((renderer) => renderer.flows?.(lab) ?? [])
+  if (!running.some(({ needsGuestOrder }) => needsGuestOrder)) return { ...lab, flows }
+  return { ...lab, flows, guestOrder: renderers.flatMap((renderer) => renderer.guestOrder?.(sortKeysDeep(lab)) ?? []) }
+}
 
 interface ServicePlacement {
   readonly settings: PerHost<Json>
@@ -18,18 +33,12 @@ const placementCache = new WeakMap<Lab, Map<Renderer, ServicePlacement>>()
 
 /** Cached per lab, because both validation and rendering need it. */
 export function cachedServicePlacement(lab: Lab, renderer: Renderer): ServicePlacement {
-  const byRenderer = placementCache.get(lab) ?? new Map<Renderer, ServicePlacement>()
-  placementCache.set(lab, byRenderer)
-  const placement = byRenderer.get(renderer) ?? placeService(lab, renderer)
-  byRenderer.set(renderer, placement)
-  return placement
-}
-
-function placeService(lab: Lab, renderer: Renderer): ServicePlacement {
-  const all = sortKeysDeep(renderer.settings(lab))
-  const skipped = Object.keys(all).filter((host) => !isManagedHost(lab.hosts[host]))
-  if (skipped.length === 0) return { settings: all, skipped }
-  return { settings: Object.fromEntries(Object.entries(all).filter(([host]) => !skipped.includes(host))), skipped }
+  const byRenderer = getOrCompute(placementCache, lab, () => new Map())
+  return getOrCompute(byRenderer, renderer, () => {
+    const all = sortKeysDeep(renderer.settings(lab))
+    const skipped = Object.keys(all).filter((host) => !isManagedHost(lab.hosts[host]))
+    return { settings: skipped.length === 0 ? all : filterValues(all, (_, host) => !skipped.includes(host)), skipped }
+  })
 }
 
 /** Returns a service's settings for each host. Guests with `os: other` never get any, whatever the renderer returns. */
@@ -37,13 +46,10 @@ export function cachedServiceSettings(lab: Lab, renderer: Renderer): PerHost<Jso
   return cachedServicePlacement(lab, renderer).settings
 }
 
-const groupsCache = new WeakMap<PerHost<Json>, { readonly renderer: Renderer; readonly all: readonly Group[] }>()
+const groupsCache = new WeakMap<ServicePlacement, readonly Group[]>()
 
 /** Returns a service's availability groups, cached per lab. */
-export function cachedServiceAvailabilityGroups(lab: Lab, renderer: Renderer): readonly Group[] {
-  const settings = cachedServiceSettings(lab, renderer)
-  const cached = groupsCache.get(settings)
-  const all = cached?.renderer === renderer ? cached.all : renderer.groups(settings)
-  groupsCache.set(settings, { renderer, all })
-  return all
+export function cachedServiceGroups(lab: Lab, renderer: Renderer): readonly Group[] {
+  const placement = cachedServicePlacement(lab, renderer)
+  return getOrCompute(groupsCache, placement, () => renderer.groups(placement.settings))
 }

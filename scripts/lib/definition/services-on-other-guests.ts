@@ -13,8 +13,7 @@ import {
   type LabPath,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { cachedServicePlacement } from './service-settings.ts'
-import { addServiceNetworkFlowsToLab } from './flows.ts'
+import { cachedServicePlacement, addServiceNetworkFlowsToLab, enabledRenderers } from './service-settings.ts'
 
 /** A key or a value in a service's file that selects a guest. */
 interface HostMention {
@@ -26,14 +25,21 @@ interface HostMention {
 /** The lab must have no errors and must include its flows. */
 export function findServicesOnOtherGuests(lab: Lab, renderers: readonly Renderer[]): readonly Finding[] {
   if (Object.values(lab.hosts).every(isManagedHost)) return []
-  const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
-  return running.flatMap((renderer) => [
-    ...cachedServicePlacement(lab, renderer).skipped.flatMap((name) => {
-      const guest = lab.hosts[name] as Host
-      return findPlacingMentions(lab, renderer, guest).map((mention) => needsLoginError(renderer, guest, mention))
-    }),
-    ...quorumDeviceErrors(lab, renderer),
-  ])
+  const findings: Finding[] = []
+  for (const renderer of enabledRenderers(lab, renderers)) {
+    for (const name of cachedServicePlacement(lab, renderer).skipped) {
+      const guest = lab.hosts[name]!
+      for (const mention of findPlacingMentions(lab, renderer, guest))
+        findings.push(needsLoginError(renderer, guest, mention))
+    }
+    // A deployment logs in to the quorum device to set it up, although the device gets no settings.
+    const device = lab.hosts[renderer.quorumDevice?.(lab)?.host ?? '']
+    if (device === undefined || isManagedHost(device)) continue
+    const mentions = listMentions(lab.services[renderer.service] ?? null, device, [])
+    const mention = mentions.find(({ text }) => text === device.name) ?? { path: [], text: device.name, isKey: false }
+    findings.push(needsLoginError(renderer, device, mention))
+  }
+  return findings
 }
 
 /**
@@ -77,17 +83,12 @@ function findPlacingMentions(lab: Lab, renderer: Renderer, guest: Host): readonl
 
 function listMentions(value: Json, guest: Host, path: LabPath['path']): readonly HostMention[] {
   if (typeof value === 'string') return isHostSelected(guest, [value]) ? [{ path, text: value, isKey: false }] : []
-  return listChildren(value).flatMap(([step, child]) => [
-    ...(typeof step === 'string' && isHostSelected(guest, [step]) && !isListOfHosts(step, child)
-      ? [{ path: [...path, step], text: step, isKey: true }]
-      : []),
-    ...listMentions(child, guest, [...path, step]),
-  ])
-}
-
-/** In `guests: [a, b]`, the key is the name of a setting and not the group of all guests. */
-function isListOfHosts(key: string, value: Json): boolean {
-  return key === 'guests' && Array.isArray(value)
+  return listChildren(value).flatMap(([step, child]) => {
+    const inner = listMentions(child, guest, [...path, step])
+    // In `guests: [a, b]`, the key is the name of a setting and not the group of all guests.
+    if (typeof step !== 'string' || (step === 'guests' && Array.isArray(child))) return inner
+    return isHostSelected(guest, [step]) ? [{ path: [...path, step], text: step, isKey: true }, ...inner] : inner
+  })
 }
 
 function omitPaths(value: Json, paths: ReadonlySet<string>, path: LabPath['path']): Json {
@@ -106,19 +107,6 @@ function listChildren(value: Json): readonly (readonly [string | number, Json])[
 function needsLoginError({ service }: Renderer, guest: Host, { path, isKey }: HostMention): Finding {
   const message = `${service} needs a login on ${guest.name}, but quorate never logs in to a guest with "os: other"`
   const help = `remove ${guest.name} here or, if it runs Debian or Ubuntu, change "os" in ${hostDefinitionFile(guest)}`
-  return (isKey ? keyErrorFinding : errorFinding)(
-    'service-needs-login',
-    serviceLabPath(service, ...path),
-    message,
-    help,
-  )
-}
-
-/** A deployment logs in to the quorum device to set it up, although the device gets no settings. */
-function quorumDeviceErrors(lab: Lab, renderer: Renderer): readonly Finding[] {
-  const guest = lab.hosts[renderer.quorumDevice?.(lab)?.host ?? '']
-  if (guest === undefined || isManagedHost(guest)) return []
-  const mentions = listMentions(lab.services[renderer.service] ?? null, guest, [])
-  const mention = mentions.find(({ text }) => text === guest.name) ?? { path: [], text: guest.name, isKey: false }
-  return [needsLoginError(renderer, guest, mention)]
+  const createError = isKey ? keyErrorFinding : errorFinding
+  return createError('service-needs-login', serviceLabPath(service, ...path), message, help)
 }

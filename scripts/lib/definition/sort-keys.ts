@@ -1,3 +1,5 @@
+import { compareStringsByCodeUnit } from '../../../renderers/shared/collections.ts'
+
 /**
  * Returns the value with the keys of every object in code-unit order. Lists keep their order. Shared references remain
  * shared, and values that are already sorted are not copied.
@@ -31,4 +33,9 @@ function sortObject(map: Readonly<Record<string, unknown>>, cache: Map<object, u
   const members = keys.toSorted().map((key) => [key, sortValue(map[key], cache)] as const)
   const isSame = members.every(([key, member], index) => key === keys[index] && member === map[key])
   return isSame ? map : Object.fromEntries(members)
+}
+
+/** Builds a map whose keys are in code-unit order. Of two entries with the same key, the later one wins. */
+export function toSortedMap<T>(entries: Iterable<readonly [string, T]>): Readonly<Record<string, T>> {
+  return Object.fromEntries([...entries].toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)))
 }

@@ -2,12 +2,11 @@
  * Parses what a SOPS file reveals without a key: its values in order, which of them are encrypted, and its recipients.
  */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
-import { textSpanToSourcePosition } from '../definition/position.ts'
+import { textSpanToSourcePosition, type TextSpan } from '../definition/problem.ts'
 import { parseYaml } from '../definition/yaml/parse-yaml.ts'
 import { isOrderedYamlMap, nonAgeKeyTypes, arrayOrEmpty, type OrderedYamlMap } from './yaml-values.ts'
 import { createSopsEncryptedKeyMatcher, unsupportedSopsEncryptionReason } from './encryption-rule.ts'
 import { invalidSopsFileError, missingSopsMacError, modifiedSopsMacError } from './errors.ts'
-import type { TextSpan } from '../definition/yaml/text-span.ts'
 
 export interface SopsFile {
   /** In file order, which is the order that the MAC covers. */

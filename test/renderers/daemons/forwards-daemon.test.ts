@@ -7,7 +7,7 @@ import { validateFirewallService } from '../../../renderers/firewall/problems.ts
 import { renderers } from '../../../renderers/index.ts'
 import type { Json, Lab } from '../../../renderers/renderer.ts'
 import { diffAllowedTraffic } from '../../../scripts/lib/analysis/reachability.ts'
-import { addServiceNetworkFlowsToLab } from '../../../scripts/lib/definition/flows.ts'
+import { addServiceNetworkFlowsToLab } from '../../../scripts/lib/definition/service-settings.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { renderEdited } from '../../twin/edited-lab.ts'
 import { withFilledFiles } from '../filled-files.ts'

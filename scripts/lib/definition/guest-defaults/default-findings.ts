@@ -7,18 +7,18 @@ import { formatUntrustedValueForMessage as show } from '../display-value.ts'
 import type { ParsedLabFiles } from '../parse-lab-files.ts'
 import { formatYaml } from '../yaml/format-yaml.ts'
 import { asMap } from '../../../../renderers/shared/collections.ts'
-import { guestDefaultsFile, readGuestDefaults } from './read-defaults.ts'
+import { guestDefaultsFile, readGuestDefaults } from './defaults.ts'
 
 /** Moves each finding to the line that its value came from. One that many guests share is reported once. */
 export function traceInheritedFindings(findings: readonly Finding[], { byPath }: ParsedLabFiles): readonly Finding[] {
   if (!byPath.has(guestDefaultsFile)) return findings
-  const traced = findings.map((finding): readonly [unknown, Finding] => {
+  const traced = new Map<unknown, Finding>()
+  for (const finding of findings) {
     const at = byPath.get(finding.at.file)?.findOrigin?.(finding.at.path)
-    return at?.file === guestDefaultsFile
-      ? [JSON.stringify([at.path, finding.message]), { ...finding, at, help: extendHelp(finding) }]
-      : [finding, finding]
-  })
-  return [...new Map(traced).values()]
+    if (at?.file !== guestDefaultsFile) traced.set(finding, finding)
+    else traced.set(JSON.stringify([at.path, finding.message]), { ...finding, at, help: extendHelp(finding) })
+  }
+  return [...traced.values()]
 }
 
 /** A list is inherited as a whole, so null cannot remove a part of it. */
@@ -34,22 +34,19 @@ export function findUnusedDefaults({ byPath, definitions }: ParsedLabFiles): rea
   const guests = definitions.filter(({ kind }) => kind.defines === 'guest')
   const tags = new Set(guests.flatMap(({ value }) => asMap(value)['tags']).filter((tag) => typeof tag === 'string'))
   const networks = new Set(Object.keys(asMap(byPath.get(networksFile)?.value)))
-  const warn = (path: LabPath['path'], known: ReadonlySet<string>, message: string, advice: string) => {
+  const findings: Finding[] = []
+  const warnIfUnknown = (path: LabPath['path'], known: ReadonlySet<string>, message: string, advice: string) => {
     const name = String(path.at(-1))
-    if (known.has(name)) return []
+    if (known.has(name)) return
     const similar = closestNameByEditDistance(name, [...known])
     const help = similar === null ? `${advice}, or remove these defaults` : `did you mean "${similar}"?`
     const at = { file: guestDefaultsFile, path }
-    return [{ ...warningFinding('defaults-unused', at, `${message} ${show(name)}`, help), onKey: true }]
+    findings.push({ ...warningFinding('defaults-unused', at, `${message} ${show(name)}`, help), onKey: true })
   }
-  return [
-    ...[...byTag.keys()].flatMap((tag) =>
-      warn(['tags', tag], tags, 'no guest has the tag', `add  tags: ${formatYaml([tag]).trim()}  to a guest`),
-    ),
-    ...[...byType.values(), ...byTag.values()].flatMap(({ at, value }) =>
-      Object.keys(asMap(asMap(value)['addresses'])).flatMap((name) =>
-        warn([...at.path, 'addresses', name], networks, 'there is no network', `add it to ${networksFile}`),
-      ),
-    ),
-  ]
+  for (const tag of byTag.keys())
+    warnIfUnknown(['tags', tag], tags, 'no guest has the tag', `add  tags: ${formatYaml([tag]).trim()}  to a guest`)
+  for (const { at, value } of [...byType.values(), ...byTag.values()])
+    for (const name of Object.keys(asMap(asMap(value)['addresses'])))
+      warnIfUnknown([...at.path, 'addresses', name], networks, 'there is no network', `add it to ${networksFile}`)
+  return findings
 }

@@ -1,8 +1,8 @@
 /** Shows a guest's file together with its defaults. */
 import { Document, isCollection, isNode } from 'yaml'
-import type { LabFileWithLineLocator } from '../parse-lab-files.ts'
+import type { LocatableFile } from '../parse-lab-files.ts'
 import { isRecord } from '../../../../renderers/shared/collections.ts'
-import { guestDefaultsFile } from './read-defaults.ts'
+import { guestDefaultsFile } from './defaults.ts'
 
 export interface GuestExplanation {
   readonly guest: string
@@ -11,7 +11,7 @@ export interface GuestExplanation {
   readonly inherited: readonly { readonly path: readonly string[]; readonly from: string }[]
 }
 
-export function explainGuest(guest: string, { value: settings, findOrigin }: LabFileWithLineLocator): GuestExplanation {
+export function explainGuest(guest: string, { value: settings, findOrigin }: LocatableFile): GuestExplanation {
   const list = (value: unknown, path: readonly string[]): GuestExplanation['inherited'] => {
     if (isRecord(value) && Object.keys(value).length > 0)
       return Object.entries(value).flatMap(([key, inner]) => list(inner, [...path, key]))

@@ -1,6 +1,8 @@
 /** A partially resolved lab: everything that could be resolved, with the source locations that the rules report. */
 import type { InterfaceAddress, Lab, LabPath } from '../../../../renderers/shared/model/lab.ts'
 import type { IpRange } from '../../../../renderers/shared/network/subnet.ts'
+import { collectFindings, type Reporter } from '../../../../renderers/shared/model/findings.ts'
+import type { Finding } from '../../../../renderers/renderer.ts'
 
 export interface PartiallyResolvedLab {
   /** The lab without the items that could not be resolved. */
@@ -60,4 +62,18 @@ export interface UnresolvedItems {
 /** Whether the name may belong to a network that could not be resolved. */
 export function isUnresolvedNetwork(unresolved: UnresolvedItems, name: string): boolean {
   return unresolved.networks === null || unresolved.networks.has(name)
+}
+
+/** Adds what `resolve` reports to its result. If there is any finding, the item counts as unresolved. */
+export function resolveWithFindings<T>(
+  at: LabPath,
+  resolve: (report: Reporter) => T,
+): T & { findings: readonly Finding[] } {
+  let item!: T
+  const findings = collectFindings(at, (report) => (item = resolve(report)))
+  return { ...item, findings }
+}
+/** Pairs a text, or each text of a list, with the reporter for its place. */
+export function locateTexts(report: Reporter, texts: string | readonly string[] = []): readonly [string, Reporter][] {
+  return typeof texts === 'string' ? [[texts, report]] : texts.map((text, index) => [text, report.at(index)])
 }

@@ -2,6 +2,7 @@
 import { labFile } from '../../../../renderers/shared/model/lab.ts'
 import type { LabSourceFile } from '../read-sources.ts'
 import { parseYaml } from '../yaml/parse-yaml.ts'
+import type { RawLab } from '../schema/raw-types.ts'
 
 export interface NodeBackupSettings {
   readonly hours: number
@@ -11,11 +12,7 @@ export interface NodeBackupSettings {
 
 /** The lab must have no errors. */
 export function readNodeBackupSettings(sources: readonly LabSourceFile[]): NodeBackupSettings {
-  const root = parseYaml(sources.find(({ path }) => path === labFile)?.text ?? '').toOrderedValue()
-  const keep: unknown = root instanceof Map ? root.get('keep') : undefined
-  const readNumber = (key: string, fallback: number) => {
-    const value: unknown = keep instanceof Map ? keep.get(key) : undefined
-    return typeof value === 'number' ? value : fallback
-  }
-  return { hours: readNumber('hours', 24), copies: readNumber('copies', 14) }
+  const { value } = parseYaml(sources.find(({ path }) => path === labFile)?.text ?? '')
+  const { hours = 24, copies = 14 } = (value as RawLab | null | undefined)?.keep ?? {}
+  return { hours, copies }
 }

@@ -4,10 +4,9 @@ import { normalizePath, normalizePathKey } from '../../../../renderers/shared/fo
 import { keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
 import type { FileDownload, UsbDevice, VmDisk } from '../../../../renderers/shared/model/guest-create-options.ts'
 import type { GuestCreateOptions, Json } from '../../../../renderers/shared/model/lab.ts'
-import { sortEntriesByKey } from '../definition-file.ts'
 import { formatUntrustedValueForMessage as quote } from '../display-value.ts'
 import { valueAtPath } from '../value-at-path.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
+import { unique, omitUndefined, sortedEntries, mapValues } from '../../../../renderers/shared/collections.ts'
 import { parseMebibytes, formatMebibytes } from './mebibytes.ts'
 
 type RawDisks = Readonly<Record<string, Omit<VmDisk, 'diskGiB'> & { readonly disk: string }>>
@@ -32,16 +31,16 @@ export function resolveGuestCreateOptions(raw: RawGuestCreateSection): GuestCrea
       bindMounts: resolvePaths(raw.bindMounts, (mount) => ({ ...mount, source: normalizePath(mount.source) })),
     }),
     ...(raw.devices && { devices: resolvePaths(raw.devices, (device) => device) }),
-    ...(disk === undefined ? {} : { diskGiB: parseGibibytes(disk) }),
-    ...(swap === undefined ? {} : { swapMiB: parseMebibytes(swap) }),
-    ...(features && { features: unique(features.map((feature) => feature.replace(/=1$/, ''))).toSorted() }),
-    ...(usb && { usb: usb.map(normalizeUsbId) }),
-    ...(mounts === undefined ? {} : { mounts: resolveDisks(mounts) }),
-    ...(disks === undefined ? {} : { disks: resolveDisks(disks) }),
-    ...(typeof image === 'string' ? { image } : {}),
-    ...(typeof image === 'object' ? { imageDownload: image } : {}),
-    ...(typeof iso === 'string' ? { iso } : {}),
-    ...(typeof iso === 'object' ? { isoDownload: iso } : {}),
+    ...omitUndefined({
+      diskGiB: disk === undefined ? undefined : parseMebibytes(disk) / 1024,
+      swapMiB: swap === undefined ? undefined : parseMebibytes(swap),
+      features: features && unique(features.map((feature) => feature.replace(/=1$/, ''))).toSorted(),
+      usb: usb?.map(normalizeUsbId),
+      mounts: mounts && resolveDisks(mounts),
+      disks: disks && resolveDisks(disks),
+    }),
+    ...(image !== undefined && (typeof image === 'string' ? { image } : { imageDownload: image })),
+    ...(iso !== undefined && (typeof iso === 'string' ? { iso } : { isoDownload: iso })),
   }
 }
 
@@ -51,8 +50,8 @@ function normalizeUsbId(device: UsbDevice): UsbDevice {
 }
 
 function resolveDisks(disks: RawDisks): ResolvedDisks {
-  const resolved = resolvePaths(disks, ({ disk, ...rest }) => ({ diskGiB: parseGibibytes(disk), ...rest }))
-  return Object.fromEntries(sortEntriesByKey(Object.entries(resolved)))
+  const resolved = resolvePaths(disks, ({ disk, ...rest }) => ({ diskGiB: parseMebibytes(disk) / 1024, ...rest }))
+  return Object.fromEntries(sortedEntries(resolved))
 }
 
 function resolvePaths<T, R>(items: Readonly<Record<string, T>>, resolve: (item: T) => R): Readonly<Record<string, R>> {
@@ -72,28 +71,20 @@ export function findRepeatedPaths(file: string, guest: unknown): readonly Findin
   })
 }
 
-function parseGibibytes(text: string): number {
-  return parseMebibytes(text) / 1024
-}
-
 /** The inverse of `resolveGuestCreateOptions`. */
 export function serializeGuestCreateOptions(options: GuestCreateOptions): Json {
   const { diskGiB, swapMiB, mounts = {}, disks = {}, imageDownload, isoDownload, ...plain } = options
   const raw: RawGuestCreateSection = {
     ...plain,
-    ...(imageDownload === undefined ? {} : { image: imageDownload }),
-    ...(isoDownload === undefined ? {} : { iso: isoDownload }),
-    ...(diskGiB === undefined ? {} : { disk: formatMebibytes(diskGiB * 1024) }),
-    ...(swapMiB === undefined ? {} : { swap: formatMebibytes(swapMiB) }),
-    ...(Object.keys(mounts).length === 0 ? {} : { mounts: serializeDisks(mounts) }),
-    ...(Object.keys(disks).length === 0 ? {} : { disks: serializeDisks(disks) }),
+    ...omitUndefined({ image: imageDownload, iso: isoDownload }),
+    ...(diskGiB !== undefined && { disk: formatMebibytes(diskGiB * 1024) }),
+    ...(swapMiB !== undefined && { swap: formatMebibytes(swapMiB) }),
+    ...(Object.keys(mounts).length > 0 && { mounts: serializeDisks(mounts) }),
+    ...(Object.keys(disks).length > 0 && { disks: serializeDisks(disks) }),
   }
   return raw as Json
 }
 
 function serializeDisks(disks: ResolvedDisks): RawDisks {
-  const entries = Object.entries(disks)
-  return Object.fromEntries(
-    entries.map(([key, { diskGiB, ...rest }]) => [key, { disk: formatMebibytes(diskGiB * 1024), ...rest }]),
-  )
+  return mapValues(disks, ({ diskGiB, ...rest }) => ({ disk: formatMebibytes(diskGiB * 1024), ...rest }))
 }

@@ -1,64 +1,39 @@
 /** Resolves the files of a lab into a draft. */
-import type { Json, Lab, ManagementAccess, Platform, DebianRelease } from '../../../../renderers/shared/model/lab.ts'
-import type { Finding } from '../../../../renderers/renderer.ts'
+import type { Lab, ManagementAccess } from '../../../../renderers/shared/model/lab.ts'
+import type { Finding, Renderer } from '../../../../renderers/renderer.ts'
 import { parseIpAddress, parseIpRange } from '../../../../renderers/shared/network/subnet.ts'
-import { hostOrServiceNameFromYamlPath } from '../file-kind.ts'
-import {
-  isValidLabYamlFile,
-  sortEntriesByKey,
-  errorFreeTopLevelYamlEntries,
-  type ParsedLabYamlFile,
-} from '../definition-file.ts'
+import { hostOrServiceNameFromYamlPath, hasNoErrors, errorFreeEntries, type DefinitionFile } from '../file-kind.ts'
 import { sortKeysDeep } from '../sort-keys.ts'
+import { omitUndefined, filterValues, asMap } from '../../../../renderers/shared/collections.ts'
+import type { RawLab } from '../schema/raw-types.ts'
 import type { PartiallyResolvedLab } from './draft.ts'
-import { resolveAllHostDefinitions } from './resolve-hosts.ts'
-import { resolveNetworkDefinitions } from './resolve-networks.ts'
+import { resolveHosts } from './resolve-hosts.ts'
+import { resolveNetworks } from './resolve-networks.ts'
 
-/**
- * `texts` are the lab's non-YAML files. `knownServices` lists all available services, and `possibleCarriers` lists those that
- * can provide a network, such as VPNs. `labFileServices` are defined by a key of lab.yaml. Anything that cannot be resolved is left out of the draft and listed in
- * `unresolved`.
- */
+/** `texts` are the lab's non-YAML files. Anything that cannot be resolved is left out, and listed in `unresolved`. */
 export function resolveLabFilesToDraft(
-  files: readonly ParsedLabYamlFile[],
+  files: readonly DefinitionFile[],
   texts: Pick<Lab, 'files' | 'asFound'>,
-  knownServices: readonly string[],
-  possibleCarriers: readonly string[],
-  labFileServices: readonly string[],
+  renderers: readonly Renderer[],
 ): { readonly draft: PartiallyResolvedLab; readonly findings: readonly Finding[] } {
-  const services = files.filter(({ kind }) => kind.defines === 'service')
-  const enabled = services.map(({ path }) => hostOrServiceNameFromYamlPath(path))
-  const carriers = {
-    services: enabled,
-    isComplete: enabled.every((service) => knownServices.includes(service)),
-    possibleCarriers,
-  }
-  const networks = resolveNetworkDefinitions(
-    files.find(({ kind }) => kind.defines === 'networks'),
-    carriers,
-  )
-  const labFile = files.find(({ kind }) => kind.defines === 'lab')
-  const general = resolveLabSettings(labFile)
-  const labEntries = labFile === undefined ? [] : errorFreeTopLevelYamlEntries(labFile)
-  const hosts = resolveAllHostDefinitions(files, general, networks)
+  const settings = readLabSettings(files)
+  const networks = resolveNetworks(files, renderers)
+  const hosts = resolveHosts(files, settings, networks)
+  // If lab.yaml has errors, fallback values let the other rules run. Such a lab is never returned to callers.
+  const { name = 'lab', domain = null, management = { network: '' }, upkeep, packages, timeoutFactor } = settings
   const lab: Lab = {
-    name: general.name,
-    domain: general.domain,
-    management: general.management,
-    ...(general.upkeep === undefined ? {} : { upkeep: general.upkeep }),
-    ...(general.packages === undefined ? {} : { packages: general.packages }),
-    ...(general.timeoutFactor === undefined ? {} : { timeoutFactor: general.timeoutFactor }),
+    name,
+    domain,
+    management: resolveManagement(management),
+    ...omitUndefined({ upkeep, packages, timeoutFactor }),
     networks: networks.networks,
     hosts: Object.fromEntries(hosts.valid.map(({ host }) => [host.name, host])),
-    services: serviceValues([
-      ...services
-        .filter(isValidLabYamlFile)
-        .map(({ path, value }) => [hostOrServiceNameFromYamlPath(path), value] as const),
-      ...labEntries.filter(([key]) => labFileServices.includes(key)),
-    ]),
+    services: collectServices(files, settings, renderers),
     ...texts,
   }
   const strings = files.flatMap(({ value }) => collectStrings(value))
+  const invalid = files.filter((file) => !hasNoErrors(file))
+  const unresolvedHosts = files.filter(({ path }) => hosts.unresolved.has(hostOrServiceNameFromYamlPath(path)))
   const draft: PartiallyResolvedLab = {
     lab,
     addresses: hosts.valid.flatMap(({ addresses }) => addresses),
@@ -69,58 +44,35 @@ export function resolveLabFilesToDraft(
     unresolved: {
       hosts: hosts.unresolved,
       networks: networks.unresolved,
-      services: new Set(
-        services.filter((file) => !isValidLabYamlFile(file)).map(({ path }) => hostOrServiceNameFromYamlPath(path)),
-      ),
-      tags: new Set(
-        files.filter((file) => hosts.unresolved.has(hostOrServiceNameFromYamlPath(file.path))).flatMap(rawTags),
-      ),
-      files: new Set(files.filter((file) => !isValidLabYamlFile(file)).map(({ path }) => path)),
+      services: new Set(invalid.filter(({ kind }) => kind.defines === 'service').map(({ kind }) => kind.def)),
+      tags: new Set(unresolvedHosts.flatMap(rawTags)),
+      files: new Set(invalid.map(({ path }) => path)),
     },
   }
   return { draft, findings: [...networks.findings, ...hosts.findings] }
 }
-
-interface LabSettings {
-  readonly name: string
-  readonly domain: string | null
-  readonly platform: Platform
-  readonly debian?: DebianRelease
-  readonly upkeep?: Lab['upkeep']
-  readonly packages?: 'install'
-  readonly timeoutFactor?: number
-  readonly management: ManagementAccess
+/** The keys of lab.yaml that have no errors. */
+export function readLabSettings(files: readonly DefinitionFile[]): Partial<RawLab> {
+  return errorFreeEntries(files.find(({ kind }) => kind.defines === 'lab'))
+}
+function resolveManagement({ user = 'root', port: ports = [], network }: RawLab['management']): ManagementAccess {
+  const [port = 22, ...otherPorts] = [ports].flat()
+  return { user, port, ...(otherPorts.length > 0 && { otherPorts }), network }
+}
+function collectServices(
+  files: readonly DefinitionFile[],
+  settings: Partial<RawLab>,
+  renderers: readonly Renderer[],
+): Lab['services'] {
+  const inLabFile = renderers.filter((each) => each.isDefinedInLabFile === true).map(({ service }) => service)
+  const services = filterValues<unknown>(settings, (_, key) => inLabFile.includes(key))
+  for (const file of files)
+    if (file.kind.defines === 'service' && hasNoErrors(file)) services[file.kind.def] = file.value
+  return sortKeysDeep(services as Lab['services'])
 }
 
-interface RawManagement extends Partial<Omit<ManagementAccess, 'port' | 'otherPorts'>> {
-  readonly port?: number | readonly number[]
-}
-
-/** If lab.yaml has errors, fallback values let the other rules run. Such a lab is never returned to callers. */
-function resolveLabSettings(file: ParsedLabYamlFile | undefined): LabSettings {
-  const raw = Object.fromEntries(file === undefined ? [] : errorFreeTopLevelYamlEntries(file)) as Partial<
-    Omit<LabSettings, 'management'> & { readonly management: RawManagement }
-  >
-  const [port = 22, ...otherPorts] = [raw.management?.port ?? []].flat()
-  return {
-    name: raw.name ?? 'lab',
-    domain: raw.domain ?? null,
-    platform: raw.platform ?? 'proxmox',
-    ...(raw.debian === undefined ? {} : { debian: raw.debian }),
-    ...(raw.upkeep === undefined ? {} : { upkeep: raw.upkeep }),
-    ...(raw.packages === undefined ? {} : { packages: raw.packages }),
-    ...(raw.timeoutFactor === undefined ? {} : { timeoutFactor: raw.timeoutFactor }),
-    management: {
-      user: raw.management?.user ?? 'root',
-      port,
-      ...(otherPorts.length === 0 ? {} : { otherPorts }),
-      network: raw.management?.network ?? '',
-    },
-  }
-}
-
-function rawTags({ value }: ParsedLabYamlFile): readonly string[] {
-  const tags = (value as { readonly tags?: unknown } | null | undefined)?.tags
+function rawTags({ value }: DefinitionFile): readonly string[] {
+  const { tags } = asMap(value)
   return Array.isArray(tags) ? tags.filter((tag) => typeof tag === 'string') : []
 }
 
@@ -132,10 +84,4 @@ function collectStrings(value: unknown): readonly string[] {
 function extractAddresses(text: string): readonly string[] {
   if (!/[.:]/.test(text)) return []
   return text.split(/[\s,-]+/).flatMap((word) => parseIpAddress(word)?.ip ?? [])
-}
-
-function serviceValues(entries: readonly (readonly [string, unknown])[]): Lab['services'] {
-  return Object.fromEntries(
-    sortEntriesByKey(entries.map(([name, value]) => [name, sortKeysDeep(value as Json)] as const)),
-  )
 }

@@ -59,7 +59,7 @@ const rules = [
 ]
 
 /** Runs all rules and returns their findings. */
-export function runLabValidationRules(draft: PartiallyResolvedLab): readonly Finding[] {
+export function runLabRules(draft: PartiallyResolvedLab): readonly Finding[] {
   return collectFindings({ file: labFile, path: [] }, (report) => {
     for (const rule of rules) rule(report, draft)
   })

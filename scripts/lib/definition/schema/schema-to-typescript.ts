@@ -1,7 +1,9 @@
-/** Generates the TypeScript type of the values that a service's schema accepts, for use by its renderer. */
+/** Generates the TypeScript types of the values that the services' schemas and base.schema.json accept. */
+import base from './base.schema.json' with { type: 'json' }
 
 /** The JSON Schema keywords that determine a type. Other keywords only narrow it. */
 export interface SchemaTypeKeywords {
+  readonly $ref?: string
   readonly type?: string | readonly string[]
   readonly const?: unknown
   readonly enum?: readonly unknown[]
@@ -31,7 +33,30 @@ function serviceTypeName(service: string): string {
   return /^\d/.test(service) ? `Service${words.join('')}` : `${words.join('')}Service`
 }
 
+/** The definitions that get a named type. All others are inlined. */
+const rawTypeNames: Readonly<Record<string, string>> = {
+  lab: 'RawLab',
+  'base.network': 'RawNetwork',
+  node: 'RawNode',
+  'base.nodeAttachment': 'RawNodeAttachment',
+  guest: 'RawGuest',
+  'base.guestAttachment': 'RawGuestAttachment',
+}
+
+const baseDefinitions: Readonly<Record<string, SchemaTypeKeywords>> = base.$defs
+
+/** Returns the unformatted text of raw-types.ts. It omits `create`, whose type follows the public `GuestCreateOptions`. */
+export function generateRawTypesModule(): string {
+  const types = Object.entries(rawTypeNames).map(([def, name]) => {
+    const { create: _create, ...properties } = baseDefinitions[def]!.properties!
+    return `export type ${name} = ${toTypeScript({ ...baseDefinitions[def], properties })}\n`
+  })
+  return ["/** What the lab's files hold, by base.schema.json; written by npm run schema. */\n", ...types].join('\n')
+}
+
 function toTypeScript(keywords: SchemaTypeKeywords): string {
+  const def = keywords.$ref?.replace('#/$defs/', '')
+  if (def?.startsWith('base.')) return rawTypeNames[def] ?? toTypeScript(baseDefinitions[def]!)
   if (keywords.anyOf !== undefined) return keywords.anyOf.map(toTypeScript).join(' | ')
   if (keywords.enum !== undefined) return keywords.enum.map((value) => JSON.stringify(value)).join(' | ')
   if (keywords.const !== undefined) return JSON.stringify(keywords.const)

@@ -1,7 +1,7 @@
 /** Parses a YAML file, and maps paths in its value back to positions in the text. */
-import { Composer, Parser } from 'yaml'
-import type { CST, Document } from 'yaml'
+import { Composer, Parser, type CST, type Document } from 'yaml'
 import { sanitizeForDisplay } from '../display-value.ts'
+import type { TextSpan } from '../problem.ts'
 import {
   findYamlAliasErrors,
   findYamlAliasTargets,
@@ -11,7 +11,6 @@ import {
 import { findDuplicateYamlKeys, findYamlSyntaxError, yamlSizeLimitError, type YamlProblem } from './yaml-errors.ts'
 import { findExcessiveYamlNesting, checkExpandedYamlSize } from './yaml-limits.ts'
 import { locateYamlPath } from './yaml-locate.ts'
-import type { TextSpan } from './text-span.ts'
 import { findTypedText, type TypedText } from './typed-text.ts'
 
 export interface ParsedYaml {

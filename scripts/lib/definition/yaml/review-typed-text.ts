@@ -7,12 +7,10 @@ import { valueAtPath } from '../value-at-path.ts'
 import type { YamlPath } from './edit-yaml.ts'
 import { reviewKeyWithoutValue, reviewSplitEntry } from './keys-without-value.ts'
 import { reviewScalar } from './retyped-values.ts'
-import type { TypedText } from './typed-text.ts'
 import type { SchemaPlace, TypingMistake } from './typing-mistake.ts'
+import type { ParsedYaml } from './parse-yaml.ts'
 
 export interface TypedTextContext {
-  /** Few labs need them. */
-  readonly getDefs: () => JsonSchemaDefinitions
   /** Maps a path in the file to the schema definition that describes its value, and the path in that. */
   readonly locate: (path: YamlPath) => readonly [def: string, path: YamlPath]
   /** Whether a null at the path removes a default. Null if the file takes no part in the guests' defaults. */
@@ -22,12 +20,13 @@ export interface TypedTextContext {
 /** By path. A mistake that shows at several paths is the same object at each. */
 type TypingMistakes = ReadonlyMap<string, TypingMistake>
 
-/** Modifies `value`, which gets the typed text in place of each number that cannot work. */
+/** Modifies the file's value, which gets the typed text in place of each number that cannot work. Few labs need `getDefs`. */
 export function reviewTypedText(
-  value: unknown,
-  { scalars, splitEntries, keysWithoutValue }: TypedText,
-  { getDefs, locate, hasDefault }: TypedTextContext,
+  yaml: ParsedYaml,
+  { locate, hasDefault }: TypedTextContext,
+  getDefs: () => JsonSchemaDefinitions,
 ): TypingMistakes {
+  const { scalars, splitEntries, keysWithoutValue } = yaml.findTypedText()
   const findPlace = (pathInFile: YamlPath): SchemaPlace => {
     const [def, path] = locate(pathInFile)
     return { def, path, listForms: (...steps) => listSchemaForms(getDefs(), def, [...path, ...steps]) }
@@ -37,7 +36,7 @@ export function reviewTypedText(
   for (const scalar of scalars.filter(({ path }) => path.length > 0)) {
     const verdict = reviewScalar(scalar, findPlace(scalar.path))
     if (verdict === 'use-text')
-      Reflect.set(valueAtPath(value, scalar.path.slice(0, -1)) as object, scalar.path.at(-1)!, scalar.text)
+      Reflect.set(valueAtPath(yaml.value, scalar.path.slice(0, -1)) as object, scalar.path.at(-1)!, scalar.text)
     else if (verdict !== null) {
       const source = `${scalar.offset} ${verdict.help}`
       if (!bySource.has(source)) bySource.set(source, verdict)

@@ -1,9 +1,8 @@
 /** Resolves and validates YAML aliases and merge keys. */
-import { isAlias, isMap, isScalar, isSeq, visit } from 'yaml'
-import type { Alias, Document, Node, Pair } from 'yaml'
+import { isAlias, isMap, isScalar, isSeq, visit, type Alias, type Document, type Node, type Pair } from 'yaml'
 import { sanitizeForDisplay } from '../display-value.ts'
+import type { TextSpan } from '../problem.ts'
 import { yamlNodeSpan, type YamlProblem } from './yaml-errors.ts'
-import type { TextSpan } from './text-span.ts'
 
 /**
  * Maps each alias to its target. It is built in one pass, because yaml's own Alias.resolve() walks the whole document

@@ -1,10 +1,9 @@
 /** Errors that make a file invalid as YAML. */
-import { isMap, isScalar, isSeq } from 'yaml'
-import type { CST, Document, Node, YAMLError } from 'yaml'
+import { isMap, isScalar, isSeq, type CST, type Document, type Node, type YAMLError } from 'yaml'
 import { sanitizeForDisplay, formatUntrustedValueForMessage } from '../display-value.ts'
+import type { TextSpan } from '../problem.ts'
 import { findUnclosedYamlQuoteOrBracket, findMismatchedBracket } from './yaml-unclosed.ts'
 import { findOverIndentedYamlLine, findYamlTypoAtOffset } from './yaml-typo.ts'
-import type { TextSpan } from './text-span.ts'
 
 export interface YamlProblem {
   readonly rule: 'yaml-syntax' | 'yaml-duplicate-key' | 'yaml-alias' | 'yaml-tag' | 'yaml-version' | 'yaml-too-much'

@@ -1,10 +1,19 @@
 /** Maps a path in a YAML value back to its position in the text. */
-import { isCollection, isMap, isScalar, isSeq } from 'yaml'
-import type { Document, Node, Pair, ParsedNode, YAMLMap } from 'yaml'
+import {
+  isCollection,
+  isMap,
+  isScalar,
+  isSeq,
+  type Document,
+  type Node,
+  type Pair,
+  type ParsedNode,
+  type YAMLMap,
+} from 'yaml'
 import { normalizePathKey } from '../../../../renderers/shared/formats/normalize-path.ts'
+import type { TextSpan } from '../problem.ts'
 import { isYamlMergeKey, resolveYamlMergeKeySources, resolveYamlAlias, type YamlAliasTargets } from './yaml-alias.ts'
 import { yamlNodeSpan } from './yaml-errors.ts'
-import type { TextSpan } from './text-span.ts'
 
 /** Locates a value or its key. A missing value is located at its parent. */
 export function locateYamlPath(

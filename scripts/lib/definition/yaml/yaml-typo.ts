@@ -1,6 +1,6 @@
 /** Detects common YAML typos, such as characters that only look like a colon or a space. */
 import { formatCodePoint } from '../../../../renderers/shared/formats/name-character.ts'
-import type { TextSpan } from './text-span.ts'
+import type { TextSpan } from '../problem.ts'
 
 export interface YamlTypo {
   readonly at: TextSpan

@@ -8,7 +8,7 @@ import { parseGuestKey, parseGuestLines } from '../../../../renderers/shared/gue
 import { listRepeatedNicKeys, resolveNicAliases } from '../../../../renderers/shared/guests/nic-aliases.ts'
 import { macKind, nicKind } from '../../../../renderers/shared/guests/nics.ts'
 import { machineKind, unpinnedMachineKey } from '../../../../renderers/shared/guests/settings.ts'
-import type { GuestDefaults } from '../../definition/guest-defaults/read-defaults.ts'
+import type { GuestDefaults } from '../../definition/guest-defaults/defaults.ts'
 import { valueAtPath } from '../../definition/value-at-path.ts'
 import type { SettingDifference } from '../../hosts/state/setting-drift.ts'
 import { groupByKey } from '../../../../renderers/shared/collections.ts'

@@ -3,11 +3,7 @@ import { listNodes, type Host, type ImportRemark } from '../../../../renderers/r
 import { bootDiskSlot } from '../../../../renderers/shared/guests/disks.ts'
 import { importGuestSettings } from '../../../../renderers/shared/guests/import-settings.ts'
 import { asMap } from '../../../../renderers/shared/collections.ts'
-import {
-  guestDefaultsFile,
-  readGuestDefaults,
-  type GuestDefaults,
-} from '../../definition/guest-defaults/read-defaults.ts'
+import { guestDefaultsFile, readGuestDefaults, type GuestDefaults } from '../../definition/guest-defaults/defaults.ts'
 import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
 import { indexCoManagedFiles } from '../../hosts/state/setting-drift.ts'
 import { importGuests } from '../import-guests.ts'

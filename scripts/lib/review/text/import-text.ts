@@ -3,12 +3,11 @@
  * lab matches the hosts, and then everything else that the user should know.
  */
 import type { ImportConflict, HostFileLocation } from '../../../../renderers/renderer.ts'
-import type { Problem } from '../../definition/problem.ts'
+import { formatLabProblemsForTerminal, type Problem } from '../../definition/problem.ts'
 import type { ImportFileComparison } from '../../inventory/compare-files.ts'
 import type { LabImportResult } from '../../inventory/inventory.ts'
 import type { SecretImportResult } from '../../inventory/secrets/encrypt-secrets.ts'
 import type { UnmanagedHostFile } from '../../inventory/unmanaged-files.ts'
-import { formatLabProblemsForTerminal } from '../../definition/format-problems.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { formatSetSecretCommandLine } from '../../secrets/audit.ts'
 import { formatLabOption } from '../../secrets/first-recipient.ts'

@@ -1,11 +1,80 @@
-/** Merges a guest's file with the defaults of its tags and its type. Pure. */
+/** Splits guest-defaults.yaml into a layer for each type and tag, and merges a guest's file with its layers. Pure. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Finding, LabPath } from '../../../../renderers/renderer.ts'
+import { findCreateKeyKind } from '../../../../renderers/shared/guests/keys.ts'
+import { errorFinding, collectFindings } from '../../../../renderers/shared/model/findings.ts'
+import { isRecord, asMap, unique, filterValues, mapValues } from '../../../../renderers/shared/collections.ts'
+import type { SchemaValidator } from '../schema/schema-validator.ts'
 import { findKeySpelling, normalizePathKey } from '../../../../renderers/shared/formats/normalize-path.ts'
-import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
 import { hostOrServiceNameFromYamlPath } from '../file-kind.ts'
-import { isRecord, asMap, unique } from '../../../../renderers/shared/collections.ts'
-import { guestDefaultsFile, type GuestDefaults, type SettingLayer } from './read-defaults.ts'
+import { valueAtPath } from '../value-at-path.ts'
+import type { YamlPath } from '../yaml/edit-yaml.ts'
+import type { TypedTextContext } from '../yaml/review-typed-text.ts'
+
+export const guestDefaultsFile = 'guest-defaults.yaml'
+
+/** A value that a guest may get, and where it is written. */
+export interface SettingLayer {
+  readonly at: LabPath
+  readonly value: unknown
+}
+
+export interface GuestDefaults {
+  readonly byType: ReadonlyMap<string, SettingLayer>
+  readonly byTag: ReadonlyMap<string, SettingLayer>
+  readonly findings: readonly Finding[]
+}
+
+const sharedNicKeys = ['bridge', 'gateway', 'inherit', 'options', 'vlan']
+
+/** Completes a layer, so that the precompiled validator accepts it. */
+const minimalGuest = { type: 'lxc', vmid: 100, node: 'node', addresses: { lan: '192.0.2.1' } }
+
+/** `file` has passed its own schema, which does not look into the layers. */
+export function readGuestDefaults(file: unknown, check: SchemaValidator): GuestDefaults {
+  const { tags, ...types } = asMap(file)
+  const byType = toLayers(types, [])
+  const byTag = toLayers(tags, ['tags'])
+  const findings = [...byType.values(), ...byTag.values()].flatMap((layer) => validateLayer(layer, check))
+  return { byType, byTag, findings }
+}
+function toLayers(map: unknown, path: YamlPath): ReadonlyMap<string, SettingLayer> {
+  const layers = new Map<string, SettingLayer>()
+  for (const [name, value] of Object.entries(asMap(map)))
+    layers.set(name, { at: { file: guestDefaultsFile, path: [...path, name] }, value })
+  return layers
+}
+
+/** A layer is an incomplete guest, so what it lacks is reported only for the guests that still lack it. */
+function validateLayer({ at, value }: SettingLayer, check: SchemaValidator): readonly Finding[] {
+  return collectFindings(at, (report) => {
+    for (const path of listUniqueSettings(asMap(value))) {
+      const reason = ['type', 'tags'].includes(path.join()) ? 'selects the defaults' : 'belongs to one guest'
+      const message = `"${path.join('.')}" cannot be a default, because it ${reason}`
+      report.at(...path).keyError('default-not-allowed', message, "move it to the guest's own file")
+    }
+    for (const finding of check('guest', at.file, { ...minimalGuest, ...asMap(omitNulls(value)) }))
+      if (finding.rule !== 'missing-key') report.add([{ ...finding, at: report.at(...finding.at.path).location }])
+  })
+}
+
+function listUniqueSettings(layer: Readonly<Record<string, unknown>>): readonly YamlPath[] {
+  const paths = ['type', 'tags', 'vmid'].filter((key) => Object.hasOwn(layer, key)).map((key) => [key])
+  for (const key of Object.keys(asMap(layer['create'])))
+    if (findCreateKeyKind(key)?.isUnique) paths.push(['create', key])
+  for (const [network, nic] of Object.entries(asMap(layer['addresses']))) {
+    if (nic !== null && !isRecord(nic)) paths.push(['addresses', network])
+    for (const key of Object.keys(asMap(nic))) if (!sharedNicKeys.includes(key)) paths.push(['addresses', network, key])
+  }
+  return paths
+}
+
+/** Returns null for a map that has only nulls. */
+function omitNulls(value: unknown): unknown {
+  if (!isRecord(value) || Object.keys(value).length === 0) return value
+  const kept = filterValues(mapValues(value, omitNulls), (inner) => inner !== null)
+  return Object.keys(kept).length === 0 ? null : kept
+}
 
 export interface GuestWithDefaults {
   readonly value: unknown
@@ -72,15 +141,16 @@ function merge(layers: readonly SettingLayer[], path: readonly string[], log: Me
 
 /** A key that is a path keeps the spelling of the first map that has it. */
 function mergeMaps(maps: readonly SettingLayer[], path: readonly string[], log: MergeLog): object {
-  const findLayers = (key: string) =>
-    maps.flatMap(({ at, value }) => {
-      const [map, own] = [asMap(value), findKeySpelling(asMap(value), key)]
-      return Object.hasOwn(map, own) ? [{ at: { ...at, path: [...at.path, own] }, value: map[own] }] : []
-    })
-  const entries = unique(maps.flatMap(({ value }) => Object.keys(asMap(value)))).map((key) => {
-    const layers = findLayers(key)
-    return [key, layers[0]?.at.path.at(-1) === key ? merge(layers, [...path, key], log) : undefined] as const
-  })
+  const entries: [string, unknown][] = []
+  for (const key of unique(maps.flatMap(({ value }) => Object.keys(asMap(value))))) {
+    const layers: SettingLayer[] = []
+    for (const { at, value } of maps) {
+      const map = asMap(value)
+      const own = findKeySpelling(map, key)
+      if (Object.hasOwn(map, own)) layers.push({ at: { ...at, path: [...at.path, own] }, value: map[own] })
+    }
+    if (layers[0]?.at.path.at(-1) === key) entries.push([key, merge(layers, [...path, key], log)])
+  }
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
 }
 
@@ -96,12 +166,8 @@ function keepOneSource(sections: readonly SettingLayer[], log: MergeLog): readon
   const withSource = sections.filter((section) => listSources(section).length > 0)
   const kept = withSource.slice(0, 1).flatMap(listSources)
   reportDisagreement(withSource, ['create', ...kept.slice(0, 1)], log, listSources)
-  return sections.map(({ at, value }) => ({
-    at,
-    value: Object.fromEntries(
-      Object.entries(asMap(value)).filter(([key]) => kept.includes(key) || !sourceKeys.includes(key)),
-    ),
-  }))
+  const isKept = (_: unknown, key: string) => kept.includes(key) || !sourceKeys.includes(key)
+  return sections.map(({ at, value }) => ({ at, value: filterValues(asMap(value), isKept) }))
 }
 
 function isTagLayer({ at }: SettingLayer): boolean {
@@ -120,4 +186,23 @@ function reportDisagreement(
   if (other === undefined) return
   const message = `${hostOrServiceNameFromYamlPath(file)} has the tags "${first.at.path[1]}" and "${other.at.path[1]}", whose defaults disagree about "${path.join('.')}"`
   findings.push(errorFinding('defaults-disagree', other.at, message, `set it in ${file}, or for only one of the tags`))
+}
+
+/** Tells the review of typed text how defaults affect a guest's file. */
+export function createGuestContext(guest: unknown, defaults: GuestDefaults): TypedTextContext {
+  return {
+    locate: (path) => ['guest', path],
+    hasDefault: (path) => listInheritedLayers(guest, defaults).some(({ value }) => valueAtPath(value, path) != null),
+  }
+}
+
+/** A tag's null removes a default of a type. A type has no defaults to remove. */
+export function createDefaultsFileContext(file: unknown): TypedTextContext {
+  const countLayerSteps = (path: YamlPath) => (path[0] === 'tags' ? 2 : 1)
+  return {
+    locate: (path) =>
+      path.length < countLayerSteps(path) ? ['guest-defaults', path] : ['guest', path.slice(countLayerSteps(path))],
+    hasDefault: (path) =>
+      path[0] === 'tags' && ['lxc', 'vm'].some((type) => valueAtPath(file, [type, ...path.slice(2)]) != null),
+  }
 }
