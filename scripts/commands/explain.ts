@@ -1,10 +1,9 @@
 /** `quorate explain`: documents the lab's files, services and keys, using the same schema as the editor and `check`. */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { buildSchemaDocs, type SchemaKeyDoc } from '../lib/definition/schema/key-docs.ts'
+import { buildSchemaDocs, searchKeys, type SchemaKeyDoc } from '../lib/definition/schema/key-docs.ts'
 import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import { assembleLabJsonSchema } from '../lib/definition/schema/schema.ts'
-import { searchKeys } from '../lib/definition/schema/search-keys.ts'
 import { usageError, failed, type ExitCode } from '../lib/failure.ts'
 import {
   formatSchemaKeyDocumentation,

@@ -7,7 +7,7 @@ import { builtInSchema as labSchema } from '../../scripts/build/built-in-schema.
 import { isRecord } from '../../renderers/shared/collections.ts'
 import { findExampleValue, valuesUnderKey } from '../../scripts/lib/definition/schema/example-value.ts'
 import { schemaErrorToFinding } from '../../scripts/lib/definition/schema/schema-error-messages.ts'
-import type { JsonSchemaNode, JsonSchemaDefinitions } from '../../scripts/lib/definition/schema/schema-keys.ts'
+import type { JsonSchemaNode, JsonSchemaDefinitions } from '../../scripts/lib/definition/schema/schema-forms.ts'
 
 const defs = labSchema.$defs as JsonSchemaDefinitions
 const ajv = new Ajv2020({ strict: false, validateSchema: false, code: { optimize: false } }).addSchema(labSchema, 'lab')

@@ -12,8 +12,11 @@ import {
   resolveExplainCommandTopic,
   listExplainCommandTopics,
 } from '../../scripts/lib/definition/schema/explain-topics.ts'
-import type { SchemaForm } from '../../scripts/lib/definition/schema/schema-forms.ts'
-import { resolveSchemaRef, type JsonSchemaDefinitions } from '../../scripts/lib/definition/schema/schema-keys.ts'
+import {
+  resolveSchemaRef,
+  type SchemaForm,
+  type JsonSchemaDefinitions,
+} from '../../scripts/lib/definition/schema/schema-forms.ts'
 import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { valueAtPath } from '../../scripts/lib/definition/value-at-path.ts'
 import type { YamlPath } from '../../scripts/lib/definition/yaml/edit-yaml.ts'

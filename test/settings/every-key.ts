@@ -1,10 +1,10 @@
 /** Lists every key of the schema, with the lab file that it belongs in. */
+import { listSchemaKeys } from '../../scripts/lib/definition/schema/key-docs.ts'
 import {
-  listSchemaKeys,
   resolveSchemaRef,
   type JsonSchemaDefinitions,
   type JsonSchemaNode,
-} from '../../scripts/lib/definition/schema/schema-keys.ts'
+} from '../../scripts/lib/definition/schema/schema-forms.ts'
 import type { LabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import {
   resolveExplainCommandTopic,

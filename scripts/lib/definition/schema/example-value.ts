@@ -1,6 +1,6 @@
 /** Finds a value that a schema accepts, for the help text of an error. */
 import { isRecord } from '../../../../renderers/shared/collections.ts'
-import { resolveSchemaRef, type JsonSchemaNode, type JsonSchemaDefinitions } from './schema-keys.ts'
+import { resolveSchemaRef, type JsonSchemaNode, type JsonSchemaDefinitions } from './schema-forms.ts'
 
 /** Tried in order if the schema offers no example that matches its pattern. */
 const commonValues = [
@@ -49,9 +49,7 @@ export function findExampleValue(
 /** Returns all values under `key`, at any depth. */
 export function valuesUnderKey(value: unknown, key: string): readonly unknown[] {
   if (value === null || typeof value !== 'object') return []
-  return Object.entries(value).flatMap(([name, child]: [string, unknown]) =>
-    name === key ? [child] : valuesUnderKey(child, key),
-  )
+  return Object.entries(value).flatMap(([name, child]) => (name === key ? [child] : valuesUnderKey(child, key)))
 }
 
 /** The same key may hold another kind of map elsewhere in the file. */
@@ -62,13 +60,10 @@ function hasOnlyKnownKeys(map: object, { properties = {}, additionalProperties }
 function findScalar(schema: JsonSchemaNode, isText: boolean, known: readonly unknown[]): unknown {
   const { pattern = '', minimum = -Infinity, maximum = Infinity } = schema
   const mentioned = mentionedValues(schema.description ?? '')
-  if (isText)
-    return [...mentioned, ...known, ...commonValues].find(
-      (value) => typeof value === 'string' && new RegExp(pattern, 'u').test(value),
-    )
-  return [...mentioned.map(Number), ...known, 1, minimum].find(
-    (value) => typeof value === 'number' && value >= minimum && value <= maximum,
-  )
+  const matches = (value: unknown) => typeof value === 'string' && new RegExp(pattern, 'u').test(value)
+  if (isText) return [...mentioned, ...known, ...commonValues].find(matches)
+  const isInRange = (value: unknown) => typeof value === 'number' && value >= minimum && value <= maximum
+  return [...mentioned.map(Number), ...known, 1, minimum].find(isInRange)
 }
 
 /** What follows "for example" or a colon in a description, unless it is an ordinary word. */

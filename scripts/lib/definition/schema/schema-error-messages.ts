@@ -1,25 +1,21 @@
 /** Turns ajv errors into readable findings. */
 import type { ErrorObject } from 'ajv/dist/2020.js'
 import { stringify } from 'yaml'
-import { joinWithOr } from '../../../../renderers/shared/words.ts'
+import { formatUntrustedValueForMessage as show, sanitizeForDisplay } from '../display-value.ts'
+import { joinWithOr, pluralize } from '../../../../renderers/shared/words.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
 import { listOptionsNamed } from '../../../../renderers/shared/guests/option-table.ts'
-import { formatUntrustedValueForMessage, sanitizeForDisplay } from '../display-value.ts'
 import { findYamlTypoInLine } from '../yaml/yaml-typo.ts'
+import { getOwn } from '../lookup.ts'
+import { keyErrorFinding, errorFinding } from '../../../../renderers/shared/model/findings.ts'
+import { valueAtPath } from '../value-at-path.ts'
 import { findExampleValue, valuesUnderKey } from './example-value.ts'
-import { explainPatternMismatch } from './explain-pattern-mismatch.ts'
+import { explainPatternMismatch, suggestSizeSpelling, findOddCharacter } from './explain-pattern-mismatch.ts'
 import { findExplainTopic } from './explain-topics.ts'
-import { allowsText } from './schema-forms.ts'
-import { resolveSchemaRef, type JsonSchemaNode, type JsonSchemaDefinitions } from './schema-keys.ts'
-import { suggestSizeSpelling } from './suggest-spelling.ts'
-import { findOddCharacter } from './find-odd-character.ts'
+import { allowsText, resolveSchemaRef, type JsonSchemaNode, type JsonSchemaDefinitions } from './schema-forms.ts'
 
-interface ErrorText {
-  readonly rule: string
-  readonly message: string
-  readonly help: string
-}
+type ErrorText = Pick<Finding, 'rule' | 'message' | 'help'>
 
 /**
  * Describes the error and how to fix it. The finding points at the key if the key itself is wrong or its map lacks a
@@ -33,57 +29,37 @@ export function schemaErrorToFinding(
   defs: JsonSchemaDefinitions,
 ): Finding {
   const path = parseJsonPointer(error.instancePath)
-  const text = describeError(error, path, root, def, defs)
-  const isEmptyService = (root === null || root === undefined) && file.startsWith('services/')
-  const base = {
-    severity: 'error',
-    ...text,
-    help: isEmptyService
-      ? `fill in the file, or delete it if you do not need the service; ${explainHelp(def)}`
-      : text.help,
-  } as const
-  const { additionalProperty } = error.params as { additionalProperty?: string }
-  const key = error.propertyName ?? additionalProperty
-  if (key !== undefined) return { ...base, at: { file, path: [...path, key] }, onKey: true }
-  const { i, j } = error.params as { i?: number; j?: number }
-  if (i !== undefined && j !== undefined) return { ...base, at: { file, path: [...path, Math.max(i, j)] } }
-  const onKey = error.keyword === 'required' || error.keyword === 'dependentRequired'
-  return { ...base, at: { file, path }, ...(onKey ? { onKey } : {}) }
-}
-
-/** For an unknown-key error, returns the known key that was probably intended. */
-export function suggestKeyForSchemaTypo({ params, parentSchema }: ErrorObject): string | null {
-  const key = (params as { additionalProperty: string }).additionalProperty
-  return closestNameByEditDistance(key, Object.keys((parentSchema as JsonSchemaNode).properties ?? {}))
-}
-
-function describeError(
-  error: ErrorObject,
-  path: readonly string[],
-  root: unknown,
-  def: string,
-  defs: JsonSchemaDefinitions,
-): ErrorText {
+  const { propertyName, keyword, params } = error
   const context: ErrorContext = {
     schema: error.parentSchema as JsonSchemaNode,
-    value: error.propertyName ?? error.data,
-    params: error.params as Params,
+    value: propertyName ?? error.data,
+    params,
     where: describeContainer(path, root),
-    key: error.propertyName === undefined ? path.findLast((step) => !/^\d+$/.test(step)) : undefined,
+    key: propertyName === undefined ? path.findLast((step) => !/^\d+$/.test(step)) : undefined,
     def,
     defs,
   }
-  if (Object.hasOwn(describersByKeyword, error.keyword)) return describersByKeyword[error.keyword]!(context)
-  const message = `${formatUntrustedValueForMessage(context.value)} is not allowed here: it ${error.message ?? 'does not match the schema'}`
-  return { rule: 'not-allowed', message, help: schemaHelp(context) }
+  const {
+    rule,
+    message,
+    help: usualHelp,
+  } = getOwn(describersByKeyword, keyword)?.(context) ?? otherError(context, error)
+  const isEmptyService = root == null && file.startsWith('services/')
+  const help = isEmptyService
+    ? `fill in the file, or delete it if you do not need the service; ${explainHelp(def)}`
+    : usualHelp
+  const { additionalProperty, i, j } = params as { additionalProperty?: string; i?: number; j?: number }
+  const key = propertyName ?? additionalProperty
+  const step = key ?? (i !== undefined && j !== undefined ? Math.max(i, j) : undefined)
+  const at = { file, path: step === undefined ? path : [...path, step] }
+  const isOnKey = key !== undefined || keyword === 'required' || keyword === 'dependentRequired'
+  return (isOnKey ? keyErrorFinding : errorFinding)(rule, at, message, help)
 }
-
-type Params = Readonly<Record<string, unknown>>
 
 interface ErrorContext {
   readonly schema: JsonSchemaNode
   readonly value: unknown
-  readonly params: Params
+  readonly params: Readonly<Record<string, unknown>>
   /** Describes the value's position, or the map that has an unknown or missing key. */
   readonly where: string
   /** The key of the value or of its list. Undefined for a whole file, and if the value is itself a key. */
@@ -105,17 +81,22 @@ const describersByKeyword: Readonly<Record<string, (found: ErrorContext) => Erro
   maximum: (context) => outOfRange(context, 'is greater than the maximum of'),
   exclusiveMinimum: (context) => outOfRange(context, 'must be greater than'),
   exclusiveMaximum: (context) => outOfRange(context, 'must be less than'),
-  minLength: (context) => wrongLength(context, 'minimum', characters),
-  maxLength: (context) => wrongLength(context, 'maximum', characters),
-  minItems: (context) => wrongLength(context, 'minimum', entries),
-  maxItems: (context) => wrongLength(context, 'maximum', entries),
-  minProperties: (context) => wrongLength(context, 'minimum', entries),
+  minLength: (context) => wrongLength(context, 'minimum'),
+  maxLength: (context) => wrongLength(context, 'maximum'),
+  minItems: (context) => wrongLength(context, 'minimum'),
+  maxItems: (context) => wrongLength(context, 'maximum'),
+  minProperties: (context) => wrongLength(context, 'minimum'),
   maxProperties: tooManyKeys,
   uniqueItems: ({ value, params }) => ({
     rule: 'duplicate-entry',
-    message: `${formatUntrustedValueForMessage((value as unknown[])[Number(params['i'])])} is listed twice`,
+    message: `${show((value as unknown[])[Number(params['i'])])} is listed twice`,
     help: 'remove one of the two',
   }),
+}
+
+function otherError(context: ErrorContext, { message: reason = 'does not match the schema' }: ErrorObject): ErrorText {
+  const message = `${show(context.value)} is not allowed here: it ${reason}`
+  return { rule: 'not-allowed', message, help: schemaHelp(context) }
 }
 
 function unknownKey({ schema, params, where }: ErrorContext): ErrorText {
@@ -128,21 +109,16 @@ function unknownKey({ schema, params, where }: ErrorContext): ErrorText {
       help: 'remove it, and set "publicKey" to the output of  wg pubkey <FILE. If it was ever committed, generate a new key',
     }
   const suggestion = closestNameByEditDistance(key, known)
-  const choices =
-    known.length === 0
-      ? `remove it. ${schema.description ?? ''}`.trim()
-      : `use one of these keys: ${known.toSorted().join(', ')}`
-  const isGuestOption = where === '"create"' && listOptionsNamed('guest', key).length > 0
-  const help = isGuestOption
-    ? "move it under create.options, which takes Proxmox VE's own keys"
-    : suggestion === null
-      ? choices
-      : `did you mean "${suggestion}"?`
-  return { rule: 'unknown-key', message: `unknown key ${formatUntrustedValueForMessage(key)} in ${where}`, help }
+  let help = `use one of these keys: ${known.toSorted().join(', ')}`
+  if (where === '"create"' && listOptionsNamed('guest', key).length > 0)
+    help = "move it under create.options, which takes Proxmox VE's own keys"
+  else if (suggestion !== null) help = `did you mean "${suggestion}"?`
+  else if (known.length === 0) help = `remove it. ${schema.description ?? ''}`.trim()
+  return { rule: 'unknown-key', message: `unknown key ${show(key)} in ${where}`, help }
 }
 
 function patternMismatch(context: ErrorContext): ErrorText {
-  const message = `${formatUntrustedValueForMessage(context.value)} is not valid here`
+  const message = `${show(context.value)} is not valid here`
   const pattern = String(context.params['pattern'])
   const odd = findOddCharacter(context.value, (text) => new RegExp(pattern, 'u').test(text))
   const cause = odd?.cause ?? explainPatternMismatch(String(context.value), pattern)
@@ -164,33 +140,21 @@ function missingKey(context: ErrorContext): ErrorText {
 
 function wrongType(context: ErrorContext): ErrorText {
   const { schema, value, params, where } = context
+  const rule = 'wrong-type'
   const types = [params['type']].flat() as string[]
-  const wanted = joinWithOr(types.map((type) => typeNames[type] ?? type))
-  const isNumber = typeof value === 'number' || typeof value === 'boolean'
-  const matchesPattern = schema.pattern === undefined || new RegExp(schema.pattern, 'u').test(String(value))
+  const lacksQuotes = (typeof value === 'number' || typeof value === 'boolean') && types.includes('string')
   // Quoting would not help if the value lacks a unit: "30" is as wrong as 30.
-  if (isNumber && types.includes('string') && !matchesPattern)
-    return {
-      rule: 'wrong-type',
-      message: `${formatUntrustedValueForMessage(value)} is not valid here`,
-      help: helpForPattern(context),
-    }
+  if (lacksQuotes && !new RegExp(schema.pattern ?? '', 'u').test(String(value)))
+    return { rule, message: `${show(value)} is not valid here`, help: helpForPattern(context) }
   const typo = typeof value === 'string' && types.includes('object') ? findYamlTypoInLine(value, 0) : null
-  if (typo !== null) return { rule: 'wrong-type', message: typo.message, help: typo.help }
-  const quotes =
-    isNumber && types.includes('string')
-      ? 'put it in quotes. '
-      : isNeedlesslyQuoted(value, types)
-        ? 'remove the quotes. '
-        : ''
-  const isEmpty = value === null || value === undefined
-  return {
-    rule: 'wrong-type',
-    message: isEmpty
-      ? `${where} is empty, but must be ${wanted}`
-      : `${typeof value === 'number' ? 'the number ' : ''}${formatUntrustedValueForMessage(value)} is not ${wanted}`,
-    help: suggestMap(context) ?? `${quotes}${schemaHelp(context)}`,
-  }
+  if (typo !== null) return { rule, message: typo.message, help: typo.help }
+  let help = schemaHelp(context)
+  if (lacksQuotes) help = `put it in quotes. ${help}`
+  else if (isNeedlesslyQuoted(value, types)) help = `remove the quotes. ${help}`
+  const wanted = joinWithOr(types.map((type) => typeNames[type] ?? type))
+  if (value == null) return { rule, message: `${where} is empty, but must be ${wanted}`, help }
+  const message = `${typeof value === 'number' ? 'the number ' : ''}${show(value)} is not ${wanted}`
+  return { rule, message, help: suggestMap(context) ?? help }
 }
 
 /** For text in place of a map that needs only one key, if that key takes the text. */
@@ -222,7 +186,7 @@ const typeNames: Readonly<Record<string, string>> = {
 }
 
 function notInEnum({ value, where }: ErrorContext, allowed: readonly string[]): ErrorText {
-  const shown = formatUntrustedValueForMessage(value)
+  const shown = show(value)
   if (typeof value === 'string' && allowed.includes(value))
     return { rule: 'not-allowed', message: `${shown} is text, because it is in quotes`, help: 'remove the quotes' }
   const odd = findOddCharacter(value, (text) => allowed.includes(text))
@@ -237,33 +201,26 @@ function notInEnum({ value, where }: ErrorContext, allowed: readonly string[]): 
 
 function outOfRange(context: ErrorContext, comparison: string): ErrorText {
   const { minimum, maximum } = context.schema
-  const message = `${formatUntrustedValueForMessage(context.value)} ${comparison} ${String(context.params['limit'])}`
+  const message = `${show(context.value)} ${comparison} ${String(context.params['limit'])}`
   const isBounded = minimum !== undefined && maximum !== undefined
-  return {
-    rule: 'out-of-range',
-    message,
-    help: isBounded ? `write a number from ${minimum} to ${maximum}` : schemaHelp(context),
-  }
+  const help = isBounded ? `write a number from ${minimum} to ${maximum}` : schemaHelp(context)
+  return { rule: 'out-of-range', message, help }
 }
 
-function wrongLength(context: ErrorContext, bound: 'minimum' | 'maximum', [one, many]: Noun): ErrorText {
+function wrongLength(context: ErrorContext, bound: 'minimum' | 'maximum'): ErrorText {
   const { value, params, where, key } = context
-  const length = typeof value === 'string' ? Array.from(value).length : Object.keys(value as object).length
-  const subject = typeof value === 'string' && key === undefined ? formatUntrustedValueForMessage(value) : where
-  const message =
-    length === 0
-      ? `${subject} is empty`
-      : `${subject} has ${length} ${length === 1 ? one : many}, but the ${bound} is ${String(params['limit'])}`
-  const remove =
-    length === 0 && typeof value !== 'string' && key !== undefined
-      ? 'add an entry, or remove the key if it is optional. '
-      : ''
-  return { rule: 'wrong-length', message, help: `${remove}${schemaHelp(context)}` }
+  const isText = typeof value === 'string'
+  const length = isText ? Array.from(value).length : Object.keys(value as object).length
+  const subject = isText && key === undefined ? show(value) : where
+  const size = isText ? pluralize(length, 'character') : pluralize(length, 'entry', 'entries')
+  const fault = length === 0 ? 'is empty' : `has ${size}, but the ${bound} is ${String(params['limit'])}`
+  const lead = length === 0 && !isText && key !== undefined ? 'add an entry, or remove the key if it is optional. ' : ''
+  return { rule: 'wrong-length', message: `${subject} ${fault}`, help: `${lead}${schemaHelp(context)}` }
 }
 
 /** If only one key is allowed, the keys are alternatives. */
 function tooManyKeys(context: ErrorContext): ErrorText {
-  const text = wrongLength(context, 'maximum', entries)
+  const text = wrongLength(context, 'maximum')
   const known = Object.keys(context.schema.properties ?? {})
   const used = known.filter((key) => Object.hasOwn(context.value as object, key))
   if (context.params['limit'] !== 1 || known.length < 2) return text
@@ -272,11 +229,6 @@ function tooManyKeys(context: ErrorContext): ErrorText {
     choices.length === 2 ? `use either ${joinWithOr(choices)}, not both` : `use only one of ${joinWithOr(choices)}`
   return { ...text, help }
 }
-
-/** Singular and plural. */
-type Noun = readonly [string, string]
-const characters: Noun = ['character', 'characters']
-const entries: Noun = ['entry', 'entries']
 
 const maxExampleLength = 100
 
@@ -297,26 +249,19 @@ function explainHelp(def: string): string {
 }
 
 function formatExample(value: unknown): string {
-  return stringify(value, {
-    collectionStyle: 'flow',
-    flowCollectionPadding: !Array.isArray(value),
-    lineWidth: 0,
-  }).trim()
+  const flowCollectionPadding = !Array.isArray(value)
+  return stringify(value, { collectionStyle: 'flow', flowCollectionPadding, lineWidth: 0 }).trim()
 }
 
 function describeContainer(path: readonly string[], root: unknown): string {
   const last = path.at(-1)
   if (last === undefined) return 'this file'
-  if (!/^\d+$/.test(last)) return formatUntrustedValueForMessage(last)
-  const list: unknown = path.slice(0, -1).reduce((value, step) => (value as Record<string, unknown>)[step], root)
-  const listName = path.at(-2) === undefined ? 'the list' : formatUntrustedValueForMessage(path.at(-2))
-  return Array.isArray(list) ? `entry ${Number(last) + 1} of ${listName}` : formatUntrustedValueForMessage(last)
+  if (!Array.isArray(valueAtPath(root, path.slice(0, -1)))) return show(last)
+  return `entry ${Number(last) + 1} of ${path.length === 1 ? 'the list' : show(path.at(-2))}`
 }
 
 /** Splits a JSON Pointer (RFC 6901) such as "/servers/dns1" into its segments. */
 export function parseJsonPointer(pointer: string): string[] {
-  return pointer
-    .split('/')
-    .slice(1)
-    .map((step) => step.replaceAll('~1', '/').replaceAll('~0', '~'))
+  const [, ...steps] = pointer.split('/')
+  return steps.map((step) => step.replaceAll('~1', '/').replaceAll('~0', '~'))
 }

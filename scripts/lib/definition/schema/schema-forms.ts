@@ -1,6 +1,37 @@
-/** Finds out what a schema allows at a path without compiling it, which would take longer than all of `check`. */
+/** Finds out what a schema allows without compiling it, which would take longer than all of `check`. */
 import { valueAtPath } from '../value-at-path.ts'
-import type { JsonSchemaDefinitions, JsonSchemaNode } from './schema-keys.ts'
+import type { YamlPath } from '../yaml/edit-yaml.ts'
+import { getOrCompute } from '../lookup.ts'
+
+/** The subset of JSON Schema that is needed to document a key. */
+export interface JsonSchemaNode {
+  readonly $ref?: string
+  readonly title?: string
+  readonly description?: string
+  readonly type?: string | readonly string[]
+  readonly const?: string | number | boolean
+  readonly enum?: readonly unknown[]
+  readonly pattern?: string
+  readonly minimum?: number
+  readonly maximum?: number
+  readonly default?: unknown
+  readonly examples?: readonly unknown[]
+  readonly required?: readonly string[]
+  readonly properties?: Readonly<Record<string, JsonSchemaNode>>
+  readonly additionalProperties?: boolean | JsonSchemaNode
+  readonly items?: JsonSchemaNode
+  readonly anyOf?: readonly JsonSchemaNode[]
+  readonly oneOf?: readonly JsonSchemaNode[]
+}
+
+export type JsonSchemaDefinitions = Readonly<Record<string, JsonSchemaNode>>
+
+/** Inlines a schema's $ref. The schema's own keywords take precedence. */
+export function resolveSchemaRef(schema: JsonSchemaNode, defs: JsonSchemaDefinitions): JsonSchemaNode {
+  const { $ref, ...local } = schema
+  const target = $ref === undefined ? undefined : defs[$ref.replace('#/$defs/', '')]
+  return target === undefined ? local : { ...resolveSchemaRef(target, defs), ...local }
+}
 
 /** One alternative of a schema. */
 export interface SchemaForm extends JsonSchemaNode {
@@ -12,15 +43,10 @@ export interface SchemaForm extends JsonSchemaNode {
 }
 
 /** Empty if the schema does not know a key of the path. */
-export function listSchemaForms(
-  defs: JsonSchemaDefinitions,
-  def: string,
-  path: readonly (string | number)[],
-): readonly SchemaForm[] {
-  return path.reduce(
-    (forms, step) => forms.flatMap((form) => expand(findChild(form, step, defs), defs)),
-    expand(defs[def] ?? false, defs),
-  )
+export function listSchemaForms(defs: JsonSchemaDefinitions, def: string, path: YamlPath): readonly SchemaForm[] {
+  let forms = expand(defs[def] ?? false, defs)
+  for (const step of path) forms = forms.flatMap((form) => expand(findChild(form, step, defs), defs))
+  return forms
 }
 
 export function allowsType({ type, enum: choices, const: only }: SchemaForm, wanted: string): boolean {
@@ -47,24 +73,18 @@ function findChild(form: SchemaForm, step: string | number, defs: JsonSchemaDefi
 const formsCache = new WeakMap<JsonSchemaDefinitions, Map<SchemaForm | boolean, readonly SchemaForm[]>>()
 
 function expand(schema: SchemaForm | boolean, defs: JsonSchemaDefinitions): readonly SchemaForm[] {
-  const cache = formsCache.get(defs) ?? new Map<SchemaForm | boolean, readonly SchemaForm[]>()
-  formsCache.set(defs, cache)
-  const forms = cache.get(schema) ?? listAlternatives(schema, defs)
-  cache.set(schema, forms)
-  return forms
+  const cache = getOrCompute(formsCache, defs, () => new Map())
+  return getOrCompute(cache, schema, () => listAlternatives(schema, defs))
 }
 
 function listAlternatives(schema: SchemaForm | boolean, defs: JsonSchemaDefinitions): readonly SchemaForm[] {
   if (typeof schema === 'boolean') return schema ? [{}] : []
   const { $ref, allOf = [], anyOf, oneOf, ...own } = schema
   const target = $ref === undefined ? true : ((valueAtPath(defs, $ref.split('/').slice(2)) ?? true) as SchemaForm)
-  return [[target], ...allOf.map((part) => [part]), anyOf ?? [true], oneOf ?? [true]].reduce<readonly SchemaForm[]>(
-    (forms, alternatives) =>
-      alternatives
-        .flatMap((each) => expand(each, defs))
-        .flatMap((part) =>
-          forms.map((form) => ({ ...form, ...part, properties: { ...form.properties, ...part.properties } })),
-        ),
-    [own],
-  )
+  let forms: readonly SchemaForm[] = [own]
+  const combine = (part: SchemaForm) =>
+    forms.map((form) => ({ ...form, ...part, properties: { ...form.properties, ...part.properties } }))
+  for (const alternatives of [[target], ...allOf.map((part) => [part]), anyOf ?? [true], oneOf ?? [true]])
+    forms = alternatives.flatMap((each) => expand(each, defs)).flatMap(combine)
+  return forms
 }

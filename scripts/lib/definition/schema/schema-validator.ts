@@ -1,16 +1,16 @@
-/** Validates a file's value against its schema definition. */
+/** Validates a file's value against its schema definition, and selects the errors that are worth reporting. */
 import { createRequire } from 'node:module'
 import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js'
-import type { Finding, Renderer } from '../../../../renderers/renderer.ts'
-import { keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
-import { keepBestSchemaBranchErrors } from './best-branch-errors.ts'
-import { schemaErrorToFinding, suggestKeyForSchemaTypo, parseJsonPointer } from './schema-error-messages.ts'
-import { wrapScalarsInLists } from './wrap-scalars.ts'
+import type { Finding } from '../../../../renderers/renderer.ts'
+import { getOrCompute } from '../lookup.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { valueAtPath } from '../value-at-path.ts'
+import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
+import { schemaErrorToFinding, parseJsonPointer } from './schema-error-messages.ts'
 import { preparedChecks } from './prepared-checks.ts'
-import { findUnderIndentedYamlKeys, type UnderIndentedYamlKeys } from './under-indented-keys.ts'
-import { assembleLabJsonSchema } from './schema.ts'
-import type { JsonSchemaDefinitions } from './schema-keys.ts'
-import { formatUntrustedValueForMessage } from '../display-value.ts'
+import { findUnderIndentedKeys, underIndentedError, isCausedByIndentation } from './under-indented-keys.ts'
+import { assembleLabJsonSchema, type ServiceSchema } from './schema.ts'
+import type { JsonSchemaDefinitions, JsonSchemaNode } from './schema-forms.ts'
 
 /**
  * Validates one file's value against one entry of $defs and returns all errors. Modifies the value: a scalar that
@@ -18,29 +18,24 @@ import { formatUntrustedValueForMessage } from '../display-value.ts'
  */
 export type SchemaValidator = (def: string, file: string, value: unknown) => readonly Finding[]
 
-/** Keywords for editors, which the validator ignores. */
-const annotations = ['defaultSnippets', 'enumDescriptions', 'markdownDescription', 'markdownEnumDescriptions']
-
 const validatorCache = new WeakMap<object, SchemaValidator>()
 
 /** Each schema definition is compiled on first use, once per registry. */
-export function getSchemaValidator(renderers: readonly Pick<Renderer, 'service' | 'schema'>[]): SchemaValidator {
-  const check = validatorCache.get(renderers) ?? createValidator(renderers)
-  validatorCache.set(renderers, check)
-  return check
+export function getSchemaValidator(renderers: readonly ServiceSchema[]): SchemaValidator {
+  return getOrCompute(validatorCache, renderers, () => createValidator(renderers))
 }
 
 const definitionsCache = new WeakMap<object, JsonSchemaDefinitions>()
 
-export function getSchemaDefinitions(
-  renderers: readonly Pick<Renderer, 'service' | 'schema'>[],
-): JsonSchemaDefinitions {
-  const defs = definitionsCache.get(renderers) ?? (assembleLabJsonSchema(renderers).$defs as JsonSchemaDefinitions)
-  definitionsCache.set(renderers, defs)
-  return defs
+export function getSchemaDefinitions(renderers: readonly ServiceSchema[]): JsonSchemaDefinitions {
+  return getOrCompute(
+    definitionsCache,
+    renderers,
+    () => assembleLabJsonSchema(renderers).$defs as JsonSchemaDefinitions,
+  )
 }
 
-function createValidator(renderers: readonly Pick<Renderer, 'service' | 'schema'>[]): SchemaValidator {
+function createValidator(renderers: readonly ServiceSchema[]): SchemaValidator {
   const prepared = preparedChecks !== null && preparedChecks.renderers === renderers ? preparedChecks.checks : {}
   let compileDef: ReturnType<typeof createDefCompiler> | null = null
   return (def, file, value) => {
@@ -48,11 +43,13 @@ function createValidator(renderers: readonly Pick<Renderer, 'service' | 'schema'
     const validate = (compileDef ??= createDefCompiler(assembleLabJsonSchema(renderers)))(def)
     if (validate === undefined) throw new Error(`lab.schema.json has no $defs/${def}`)
     if (validate(value)) return []
-    const errors = validate.errors ?? []
-    if (wrapScalarsInLists(value, errors) && validate(value)) return []
+    if (wrapScalarsInLists(value, validate.errors ?? []) && validate(value)) return []
     return errorsToFindings(file, value, validate.errors ?? [], def, getSchemaDefinitions(renderers))
   }
 }
+
+/** Keywords for editors, which the validator ignores. */
+const annotations = ['defaultSnippets', 'enumDescriptions', 'markdownDescription', 'markdownEnumDescriptions']
 
 /** Returns a function that compiles an entry of $defs on demand. */
 function createDefCompiler(schema: object): (def: string) => ValidateFunction | undefined {
@@ -74,6 +71,24 @@ function createDefCompiler(schema: object): (def: string) => ValidateFunction | 
   return (def) => ajv.getSchema(`lab#/$defs/${def}`) as ValidateFunction | undefined
 }
 
+/**
+ * Wraps a scalar in a list wherever the schema only allows a list. Modifies `value` in place, and returns whether
+ * anything was wrapped.
+ */
+function wrapScalarsInLists(value: unknown, errors: readonly ErrorObject[]): boolean {
+  let isWrapped = false
+  for (const [pointer, group] of groupByKey(errors, ({ instancePath }) => instancePath)) {
+    const { keyword, params, data } = group[0]!
+    // If the schema allows several forms, there is one error for each.
+    const allowsOnlyList = group.length === 1 && keyword === 'type' && params['type'] === 'array'
+    if (!allowsOnlyList || pointer === '' || !['string', 'number', 'boolean'].includes(typeof data)) continue
+    const path = parseJsonPointer(pointer)
+    Reflect.defineProperty(valueAtPath(value, path.slice(0, -1)) as object, path.at(-1)!, { value: [data] })
+    isWrapped = true
+  }
+  return isWrapped
+}
+
 function errorsToFindings(
   file: string,
   value: unknown,
@@ -81,11 +96,9 @@ function errorsToFindings(
   def: string,
   defs: JsonSchemaDefinitions,
 ): readonly Finding[] {
-  const misplaced = findUnderIndentedYamlKeys(value, defs[def]!, defs)
-  const findings = new Map<string, Finding>()
-  const found = misplaced.map((keys) => ({ at: JSON.stringify(keys.path), finding: underIndentedError(file, keys) }))
-  for (const { at, finding } of found) findings.set(at, finding)
-  for (const error of dropTypoFollowUps(keepBestSchemaBranchErrors(errors))) {
+  const misplaced = findUnderIndentedKeys(value, defs[def]!, defs)
+  const findings = new Map(misplaced.map((keys) => [JSON.stringify(keys.path), underIndentedError(file, keys)]))
+  for (const error of dropTypoFollowUps(keepBestBranches(errors))) {
     if (misplaced.some((keys) => isCausedByIndentation(keys, error))) continue
     const finding = schemaErrorToFinding(file, value, error, def, defs)
     const key = JSON.stringify([finding.at.path, finding.onKey ?? false, finding.message])
@@ -94,36 +107,81 @@ function errorsToFindings(
   return [...findings.values()]
 }
 
-function underIndentedError(file: string, { path, owner, keys: [first = ''] }: UnderIndentedYamlKeys): Finding {
-  const message = `${formatUntrustedValueForMessage(first)} belongs under ${formatUntrustedValueForMessage(owner)}, but is not indented far enough`
-  const help = `indent it two spaces further than ${formatUntrustedValueForMessage(owner)}`
-  return keyErrorFinding('indented-too-little', { file, path: [...path, first] }, message, help)
-}
-
-/**
- * Whether the error is caused by a key that is not indented enough. The error may be about that key, or about the
- * intended parent, which now lacks the key.
- */
-function isCausedByIndentation(
-  { path, owner, keys }: UnderIndentedYamlKeys,
-  { instancePath, keyword, params }: ErrorObject,
-): boolean {
-  const at = parseJsonPointer(instancePath)
-  if (path.some((step, depth) => at[depth] !== step)) return false
-  const named = at[path.length] ?? (params as { additionalProperty?: string }).additionalProperty
-  if (named !== owner) return named !== undefined && keys.includes(named)
-  const { missingProperty } = params as { missingProperty?: string }
-  return at.length === path.length + 1 && (keyword !== 'required' || keys.includes(missingProperty ?? ''))
-}
-
 /** Reports a misspelled key only once, by dropping the error about the intended key being missing. */
 function dropTypoFollowUps(errors: readonly ErrorObject[]): readonly ErrorObject[] {
   if (!errors.some(({ keyword }) => keyword === 'required')) return errors
-  const errorId = (path: string, key: string | null) => JSON.stringify([path, key])
-  const misspelt = errors.filter(({ keyword }) => keyword === 'additionalProperties')
-  const suggested = new Set(misspelt.map((error) => errorId(error.instancePath, suggestKeyForSchemaTypo(error))))
-  return errors.filter(({ keyword, instancePath, params }) => {
-    const missing = (params as { missingProperty: string }).missingProperty
-    return keyword !== 'required' || !suggested.has(errorId(instancePath, missing))
-  })
+  const intended = new Set<string>()
+  for (const { keyword, instancePath, params, parentSchema } of errors) {
+    if (keyword !== 'additionalProperties') continue
+    const known = Object.keys((parentSchema as JsonSchemaNode).properties ?? {})
+    intended.add(JSON.stringify([instancePath, closestNameByEditDistance(String(params['additionalProperty']), known)]))
+  }
+  return errors.filter(
+    ({ keyword, instancePath, params }) =>
+      keyword !== 'required' || !intended.has(JSON.stringify([instancePath, params['missingProperty']])),
+  )
+}
+
+/**
+ * For a value with several allowed forms, keeps only the errors of the form that the user most likely intended.
+ * ajv reports the errors of every branch of an anyOf or oneOf in order, followed by the error of the anyOf itself.
+ * Behind a $ref, no path shows which branch an error belongs to, so the branches are inferred from the order.
+ */
+export function keepBestBranches(errors: readonly ErrorObject[]): readonly ErrorObject[] {
+  const kept: ErrorObject[] = []
+  for (const error of errors) {
+    // Skipped, because ajv also reports a separate error for the invalid key, which includes the pattern.
+    if (error.keyword === 'propertyNames' || error.keyword === 'if') continue
+    if (error.keyword !== 'anyOf' && error.keyword !== 'oneOf') kept.push(error)
+    else {
+      // The trailing errors about this value or its contents come from the branches.
+      const start = kept.findLastIndex((other) => !`${other.instancePath}/`.startsWith(`${error.instancePath}/`)) + 1
+      // Pushed one by one, because spreading a very long list would exceed the limit on function arguments.
+      for (const one of bestBranchErrors(error, kept.splice(start))) kept.push(one)
+    }
+  }
+  return kept
+}
+
+function bestBranchErrors(choice: ErrorObject, nested: readonly ErrorObject[]): readonly ErrorObject[] {
+  const isWrongType = (error: ErrorObject) => error.keyword === 'type' && error.instancePath === choice.instancePath
+  const others = nested.filter((error) => !isWrongType(error))
+  const countTopLevel = (errors: ErrorObject[]) => errors.filter((error) => isTopLevelError(choice, error)).length
+  const groups = groupByBranch(choice, others)
+  const [nearest] = groups.toSorted((a, b) => countTopLevel(a) - countTopLevel(b) || a.length - b.length)
+  if (nearest !== undefined) return nearest
+  const types = unique(nested.flatMap(({ params }) => params['type'] as string | string[]))
+  // Keep the anyOf or oneOf error itself, because no branch explains the failure. This also happens if several branches
+  // of a oneOf match.
+  return [types.length === 0 ? choice : { ...choice, keyword: 'type', params: { type: types } }]
+}
+
+/**
+ * Within a branch, ajv reports errors about the value first, and then errors about its contents. So a new branch starts
+ * at:
+ * - an error about the value that follows an error about its contents
+ * - an error about the value that comes from another schema
+ * - an error about a key that the previous branch rejected
+ */
+function groupByBranch(choice: ErrorObject, errors: readonly ErrorObject[]): ErrorObject[][] {
+  const groups: ErrorObject[][] = []
+  const rejectedKeys = new Set<string | undefined>()
+  const startsBranch = (error: ErrorObject, last: ErrorObject) =>
+    isTopLevelError(choice, error)
+      ? !isTopLevelError(choice, last) || last.parentSchema !== error.parentSchema
+      : rejectedKeys.has(error.instancePath.slice(choice.instancePath.length).split('/')[1])
+  for (const [index, error] of errors.entries()) {
+    if (index === 0 || startsBranch(error, errors[index - 1]!)) {
+      groups.push([])
+      rejectedKeys.clear()
+    }
+    groups.at(-1)!.push(error)
+    rejectedKeys.add((error.params as { additionalProperty?: string }).additionalProperty)
+  }
+  return groups
+}
+
+/** Whether the error is about the value as a whole, such as a missing or an unknown key. */
+function isTopLevelError(choice: ErrorObject, error: ErrorObject): boolean {
+  return error.instancePath === choice.instancePath && error.propertyName === undefined
 }

@@ -1,8 +1,11 @@
 /** Assembles lab.schema.json from the base schema and the schemas of all services. */
 import type { Renderer } from '../../../../renderers/renderer.ts'
+import { compareStringsByCodeUnit, asMap, isRecord, mapValues } from '../../../../renderers/shared/collections.ts'
 import base from './base.schema.json' with { type: 'json' }
 
 type JsonObject = { readonly [key: string]: unknown }
+
+export type ServiceSchema = Pick<Renderer, 'service' | 'schema' | 'checks' | 'isDefinedInLabFile'>
 
 /** A schema document that only contains definitions. */
 export type LabJsonSchema = JsonObject & { readonly $defs: JsonObject }
@@ -12,32 +15,27 @@ export type LabJsonSchema = JsonObject & { readonly $defs: JsonObject }
  * the name of each service that has a file. A service's own $defs are renamed to "<service>.<name>" to avoid collisions. The services'
  * requirement checks are added to the built-in ones.
  */
-export function assembleLabJsonSchema(
-  renderers: readonly Pick<Renderer, 'service' | 'schema' | 'checks' | 'isDefinedInLabFile'>[],
-): LabJsonSchema {
+export function assembleLabJsonSchema(renderers: readonly ServiceSchema[]): LabJsonSchema {
   const labKeys: Record<string, unknown> = { ...base.$defs.lab.properties }
   const defs: Record<string, unknown> = {
     ...base.$defs,
     lab: { ...base.$defs.lab, properties: labKeys },
     'base.check': requirementCheckSchema(renderers),
   }
-  for (const { service, schema, isDefinedInLabFile } of renderers.toSorted((a, b) =>
-    a.service < b.service ? -1 : 1,
-  )) {
+  const sorted = renderers.toSorted((a, b) => compareStringsByCodeUnit(a.service, b.service))
+  for (const { service, schema, isDefinedInLabFile } of sorted) {
     if (Object.hasOwn(defs, service)) {
       throw new Error(`the name "${service}" is defined twice in lab.schema.json: rename the service`)
     }
     const { $defs, $schema: _dialect, $id: _id, ...body } = schema as JsonObject
     if (isDefinedInLabFile === true) labKeys[service] = rewriteRefs(body, service)
     else defs[service] = rewriteRefs(body, service)
-    for (const [name, def] of Object.entries(($defs as JsonObject | undefined) ?? {})) {
-      defs[`${service}.${name}`] = rewriteRefs(def, service)
-    }
+    for (const [name, def] of Object.entries(asMap($defs))) defs[`${service}.${name}`] = rewriteRefs(def, service)
   }
   return { ...base, $defs: defs }
 }
 
-function requirementCheckSchema(renderers: readonly Pick<Renderer, 'service' | 'checks'>[]): JsonObject {
+function requirementCheckSchema(renderers: readonly ServiceSchema[]): JsonObject {
   const check = base.$defs['base.check']
   const properties: Record<string, unknown> = { ...check.properties }
   for (const { service, checks = {} } of renderers) {
@@ -53,15 +51,9 @@ function requirementCheckSchema(renderers: readonly Pick<Renderer, 'service' | '
 /** Rewrites a service schema's references to point to the new location of its definitions. */
 function rewriteRefs(schema: unknown, service: string): unknown {
   if (Array.isArray(schema)) return schema.map((item) => rewriteRefs(item, service))
-  if (schema === null || typeof schema !== 'object') return schema
-  const entries = Object.entries(schema).map(([key, value]) => {
-    if (key === '$ref' && typeof value === 'string') return [key, rewriteRef(value, service)]
-    return [key, rewriteRefs(value, service)]
+  if (!isRecord(schema)) return schema
+  return mapValues(schema, (value, key) => {
+    if (key !== '$ref' || typeof value !== 'string') return rewriteRefs(value, service)
+    return value === '#' ? `#/$defs/${service}` : value.replace(/^#\/\$defs\//, `#/$defs/${service}.`)
   })
-  return Object.fromEntries(entries) as JsonObject
-}
-
-function rewriteRef(ref: string, service: string): string {
-  if (ref === '#') return `#/$defs/${service}`
-  return ref.startsWith('#/$defs/') ? ref.replace('#/$defs/', `#/$defs/${service}.`) : ref
 }

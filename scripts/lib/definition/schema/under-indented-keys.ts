@@ -1,9 +1,15 @@
 /** Detects under-indented keys, which are siblings of the key that they should be nested in. */
+import type { ErrorObject } from 'ajv/dist/2020.js'
+import { formatUntrustedValueForMessage as show } from '../display-value.ts'
 import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
 import { isRecord } from '../../../../renderers/shared/collections.ts'
-import { resolveSchemaRef, type JsonSchemaDefinitions, type JsonSchemaNode } from './schema-keys.ts'
+import type { Finding } from '../../../../renderers/renderer.ts'
+import { keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
+import { getOwn } from '../lookup.ts'
+import { resolveSchemaRef, type JsonSchemaDefinitions, type JsonSchemaNode } from './schema-forms.ts'
+import { parseJsonPointer } from './schema-error-messages.ts'
 
-export interface UnderIndentedYamlKeys {
+export interface UnderIndentedKeys {
   /** The path of the map that contains both the under-indented keys and their intended parent, `owner`. */
   readonly path: readonly string[]
   /** The key that the under-indented keys should be nested in. */
@@ -13,15 +19,15 @@ export interface UnderIndentedYamlKeys {
 }
 
 /** Only call this for a value that failed schema validation. */
-export function findUnderIndentedYamlKeys(
+export function findUnderIndentedKeys(
   value: unknown,
   schema: JsonSchemaNode,
   defs: JsonSchemaDefinitions,
   path: readonly string[] = [],
-): readonly UnderIndentedYamlKeys[] {
+): readonly UnderIndentedKeys[] {
   if (!isRecord(value)) return []
   const shape = mapShape(schema, defs)
-  const found: UnderIndentedYamlKeys[] = []
+  const found: UnderIndentedKeys[] = []
   let owner: string | null = null
   let keys: string[] = []
   for (const [key, item] of Object.entries(value)) {
@@ -29,9 +35,10 @@ export function findUnderIndentedYamlKeys(
       if (keys.push(key) === 1) found.push({ path, owner, keys })
       continue
     }
-    ;[owner, keys] = [key, []]
-    const inner = findProperty(shape.properties, key) ?? shape.named
-    if (inner !== null) found.push(...findUnderIndentedYamlKeys(item, inner, defs, [...path, key]))
+    owner = key
+    keys = []
+    const inner = getOwn(shape.properties, key) ?? shape.named
+    if (inner !== null) found.push(...findUnderIndentedKeys(item, inner, defs, [...path, key]))
   }
   return found
 }
@@ -47,8 +54,8 @@ function belongsUnderOwner(
 ): boolean {
   const isEmpty = ownerValue === null
   if (!isEmpty && (!isRecord(ownerValue) || Object.hasOwn(ownerValue, key))) return false
-  const ownerSchema = findProperty(properties, owner)
-  if (ownerSchema !== null) {
+  const ownerSchema = getOwn(properties, owner)
+  if (ownerSchema !== undefined) {
     const ownerShape = mapShape(ownerSchema, defs)
     if (Object.hasOwn(properties, key)) return false
     if (Object.hasOwn(ownerShape.properties, key)) return true
@@ -72,9 +79,7 @@ function mapShape(schema: JsonSchemaNode, defs: JsonSchemaDefinitions): MapShape
   const { properties = {}, additionalProperties: others, anyOf = [], oneOf = [] } = resolveSchemaRef(schema, defs)
   const forms = [...anyOf, ...oneOf].map((form) => mapShape(form, defs))
   return {
-    properties: Object.fromEntries(
-      [...forms.map((form) => form.properties), properties].flatMap(Object.entries<JsonSchemaNode>),
-    ),
+    properties: Object.assign({}, ...forms.map((form) => form.properties), properties) as MapShape['properties'],
     named: typeof others === 'object' ? others : (forms.find(({ named }) => named !== null)?.named ?? null),
   }
 }
@@ -84,6 +89,22 @@ function acceptsString(schema: JsonSchemaNode, defs: JsonSchemaDefinitions): boo
   return [type].flat().includes('string') || [...anyOf, ...oneOf].some((form) => acceptsString(form, defs))
 }
 
-function findProperty(properties: MapShape['properties'], key: string): JsonSchemaNode | null {
-  return Object.hasOwn(properties, key) ? properties[key]! : null
+export function underIndentedError(file: string, { path, owner, keys: [first = ''] }: UnderIndentedKeys): Finding {
+  const message = `${show(first)} belongs under ${show(owner)}, but is not indented far enough`
+  const help = `indent it two spaces further than ${show(owner)}`
+  return keyErrorFinding('indented-too-little', { file, path: [...path, first] }, message, help)
+}
+
+/**
+ * Whether the error is caused by a key that is not indented enough. The error may be about that key, or about the
+ * intended parent, which now lacks the key.
+ */
+export function isCausedByIndentation({ path, owner, keys }: UnderIndentedKeys, error: ErrorObject): boolean {
+  const { instancePath, keyword, params } = error
+  const at = parseJsonPointer(instancePath)
+  if (path.some((step, depth) => at[depth] !== step)) return false
+  const named = at[path.length] ?? (params as { additionalProperty?: string }).additionalProperty
+  if (named !== owner) return named !== undefined && keys.includes(named)
+  const { missingProperty } = params as { missingProperty?: string }
+  return at.length === path.length + 1 && (keyword !== 'required' || keys.includes(missingProperty ?? ''))
 }

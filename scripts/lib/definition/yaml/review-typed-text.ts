@@ -1,8 +1,7 @@
 /** Makes sure that each key and each scalar of a lab's file is used as typed, or reported. */
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { warningFinding } from '../../../../renderers/shared/model/findings.ts'
-import { listSchemaForms } from '../schema/schema-forms.ts'
-import type { JsonSchemaDefinitions } from '../schema/schema-keys.ts'
+import { listSchemaForms, type JsonSchemaDefinitions } from '../schema/schema-forms.ts'
 import { valueAtPath } from '../value-at-path.ts'
 import type { YamlPath } from './edit-yaml.ts'
 import { reviewKeyWithoutValue, reviewSplitEntry } from './keys-without-value.ts'
