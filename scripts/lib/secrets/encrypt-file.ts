@@ -1,7 +1,6 @@
 /** Writes SOPS files for age recipients, so that a secret can be set on a machine without the `sops` program. */
 import { createCipheriv, randomBytes } from 'node:crypto'
-import { setYamlValues } from '../definition/yaml/edit-yaml.ts'
-import { formatYaml } from '../definition/yaml/format-yaml.ts'
+import { setYamlValues, formatYaml } from '../definition/yaml/format-yaml.ts'
 import { secretsFileName } from '../definition/secrets-file.ts'
 import { computeSopsMac, decryptSopsFile } from './decrypt-file.ts'
 import { parseSopsFile } from './sops-file.ts'

@@ -8,7 +8,7 @@ import type { SchemaValidator } from '../schema/schema-validator.ts'
 import { findKeySpelling, normalizePathKey } from '../../../../renderers/shared/formats/normalize-path.ts'
 import { hostOrServiceNameFromYamlPath } from '../file-kind.ts'
 import { valueAtPath } from '../value-at-path.ts'
-import type { YamlPath } from '../yaml/edit-yaml.ts'
+import type { YamlPath } from '../yaml/format-yaml.ts'
 import type { TypedTextContext } from '../yaml/review-typed-text.ts'
 
 export const guestDefaultsFile = 'guest-defaults.yaml'

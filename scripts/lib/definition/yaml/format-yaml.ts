@@ -1,5 +1,5 @@
-/** Serializes values as lab files, in a hand-written style that every YAML parser reads the same way. */
-import { Document, isCollection, isScalar, isSeq, visit } from 'yaml'
+/** Writes and edits YAML, in a hand-written style that every YAML parser reads the same way. */
+import { Document, isCollection, isScalar, isSeq, visit, isMap, parseDocument } from 'yaml'
 
 /**
  * `schema` is the relative path from the file's folder to lab.schema.json. `def` is the entry of $defs against which an
@@ -22,4 +22,24 @@ export function formatYaml(value: unknown): string {
     },
   })
   return document.toString({ lineWidth: 0, singleQuote: true, flowCollectionPadding: false })
+}
+
+export type YamlPath = readonly (string | number)[]
+
+/**
+ * Keeps the text's comments and key order, and creates missing maps along each path. A new top-level key goes before
+ * `lastKey`. Throws if the text is invalid or a path leads through a scalar.
+ */
+export function setYamlValues(
+  text: string,
+  values: readonly (readonly [YamlPath, string])[],
+  { indent = 2, lastKey }: { readonly indent?: number; readonly lastKey?: string } = {},
+): string {
+  const document = parseDocument(text, { compat: 'yaml-1.1' })
+  for (const [path, value] of values) document.setIn(path, value)
+  if (isMap(document.contents)) {
+    const isLast = ({ key }: { readonly key: unknown }) => Number(String(key) === lastKey)
+    document.contents.items.sort((one, other) => isLast(one) - isLast(other))
+  }
+  return document.toString({ lineWidth: 0, indent })
 }

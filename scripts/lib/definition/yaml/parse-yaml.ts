@@ -1,16 +1,16 @@
-/** Parses a YAML file, and maps paths in its value back to positions in the text. */
+/** Parses a YAML file, and rejects one that is too deeply nested or too large. */
 import { Composer, Parser, type CST, type Document } from 'yaml'
 import { sanitizeForDisplay } from '../display-value.ts'
-import type { TextSpan } from '../problem.ts'
+import { spanAt, type TextSpan } from '../problem.ts'
 import {
   findYamlAliasErrors,
-  findYamlAliasTargets,
-  firstYamlAliasTextSpan,
-  type YamlAliasTargets,
-} from './yaml-alias.ts'
-import { findDuplicateYamlKeys, findYamlSyntaxError, yamlSizeLimitError, type YamlProblem } from './yaml-errors.ts'
-import { findExcessiveYamlNesting, checkExpandedYamlSize } from './yaml-limits.ts'
-import { locateYamlPath } from './yaml-locate.ts'
+  findDuplicateYamlKeys,
+  findYamlSyntaxError,
+  yamlSyntaxError,
+  listChildTokens,
+  type YamlProblem,
+} from './yaml-errors.ts'
+import { findAliasTargets, locateYamlPath, yamlNodeSpan, type AliasTargets } from './yaml-nodes.ts'
 import { findTypedText, type TypedText } from './typed-text.ts'
 
 export interface ParsedYaml {
@@ -44,67 +44,57 @@ const maxTextLength = 512 * 1024
 
 /** Parses a single YAML 1.2 document with merge keys. Never throws, whatever the text. */
 export function parseYaml(text: string): ParsedYaml {
-  if (text.length > maxTextLength)
-    return invalidYaml(yamlSizeLimitError(`the file is longer than ${maxTextLength} characters`, { start: 0, end: 1 }))
+  if (text.length > maxTextLength) return exceedsLimit(`the file is longer than ${maxTextLength} characters`)
   const conflict = text.search(/^<{7}(?: |\r?$)/m)
   if (conflict >= 0) {
-    const conflictText = {
-      message: 'there is an unresolved merge conflict here',
-      help: 'keep one side, and remove the three marker lines',
-    }
-    return invalidYaml({ rule: 'yaml-syntax', at: { start: conflict, end: conflict + 7 }, ...conflictText })
+    const help = 'keep one side, and remove the three marker lines'
+    return invalidYaml(yamlSyntaxError(spanAt(conflict, 7), 'there is an unresolved merge conflict here', help))
   }
   const tokens = [...new Parser().parse(text)]
-  const tooDeepOffset = findExcessiveYamlNesting(tokens)
-  if (tooDeepOffset !== null)
-    return invalidYaml(
-      yamlSizeLimitError('lists and maps are nested more than 64 levels deep', {
-        start: tooDeepOffset,
-        end: tooDeepOffset + 1,
-      }),
-    )
+  const tooDeep = findExcessiveYamlNesting(tokens)
+  if (tooDeep !== null) return exceedsLimit('lists and maps are nested more than 64 levels deep', spanAt(tooDeep))
   const [document, second] = [...new Composer(options).compose(tokens, true, text.length)]
-  if (document === undefined)
-    return invalidYaml(yamlSizeLimitError('the file contains no YAML document', { start: 0, end: 1 }))
+  if (document === undefined) return exceedsLimit('the file contains no YAML document')
   if (second === undefined) return fromDocument(document, tokens, text)
-  const at = { start: second.range[0], end: second.range[0] + 3 }
-  const help = 'remove this "---" and everything after it'
-  return invalidYaml({
-    rule: 'yaml-syntax',
-    at,
-    message: 'a second YAML document starts here, but only one per file is allowed',
-    help,
-  })
+  const message = 'a second YAML document starts here, but only one per file is allowed'
+  return invalidYaml(yamlSyntaxError(spanAt(second.range[0], 3), message, 'remove this "---" and everything after it'))
 }
 
-function fromDocument(document: Document.Parsed, tokens: readonly CST.Token[], text: string): ParsedYaml {
+function fromDocument(document: Document.Parsed, tokens: CST.Token[], text: string): ParsedYaml {
   const syntax = findYamlSyntaxError(document, tokens, text)
   if (syntax !== null) return invalidYaml(syntax)
   // Few files have aliases, and searching for them takes a third of the time.
   const hasAliases = text.includes('*') || text.includes('<<')
-  const targets: YamlAliasTargets = hasAliases ? findYamlAliasTargets(document) : new Map()
+  const targets: AliasTargets = hasAliases ? findAliasTargets(document) : new Map()
   const faults = [...findDuplicateYamlKeys(document), ...(hasAliases ? findYamlAliasErrors(document, targets) : [])]
   if (faults.length > 0) return invalidYaml(...faults)
+  const [firstAlias = null] = targets.keys()
+  const at = yamlNodeSpan(firstAlias)
   let value: unknown
   try {
     value = document.toJS({ maxAliasCount: 100 })
   } catch (error) {
     // yaml throws a ReferenceError for "Excessive alias count indicates a resource exhaustion attack".
-    const message =
-      error instanceof ReferenceError
-        ? 'the file has too many values once its aliases (*NAME) are expanded'
-        : firstMessageLine(error)
-    return invalidYaml(yamlSizeLimitError(message, firstYamlAliasTextSpan(document)))
+    if (error instanceof ReferenceError)
+      return exceedsLimit('the file has too many values once its aliases (*NAME) are expanded', at)
+    return exceedsLimit(
+      sanitizeForDisplay((error instanceof Error ? error.message : String(error)).split('\n')[0]!),
+      at,
+    )
   }
   const limitMessage = checkExpandedYamlSize(value)
-  if (limitMessage !== null) return invalidYaml(yamlSizeLimitError(limitMessage, firstYamlAliasTextSpan(document)))
+  if (limitMessage !== null) return exceedsLimit(limitMessage, at)
   return {
     value,
     problems: [],
     toOrderedValue: () => document.toJS({ mapAsMap: true, maxAliasCount: 100 }) as unknown,
     findTypedText: () => findTypedText(document, targets, text),
-    locate: (path, onKey) => locateYamlPath(document, targets, path, onKey),
+    locate: (path, onKey) => locateYamlPath(document.contents, targets, path, onKey),
   }
+}
+
+function exceedsLimit(message: string, at = spanAt(0)): ParsedYaml {
+  return invalidYaml({ rule: 'yaml-too-much', at, message, help: 'use less nesting and fewer aliases' })
 }
 
 function invalidYaml(...problems: readonly YamlProblem[]): ParsedYaml {
@@ -113,10 +103,43 @@ function invalidYaml(...problems: readonly YamlProblem[]): ParsedYaml {
     problems,
     toOrderedValue: () => undefined,
     findTypedText: () => ({ scalars: [], keysWithoutValue: [], splitEntries: [] }),
-    locate: () => ({ start: 0, end: 1 }),
+    locate: () => spanAt(0),
   }
 }
 
-function firstMessageLine(error: unknown): string {
-  return sanitizeForDisplay((error instanceof Error ? error.message : String(error)).split('\n')[0]!)
+const maxDepth = 64
+const maxValues = 100_000
+
+/**
+ * Returns the offset at which collections are nested more than 64 levels deep, or null. The lexer and parser of yaml
+ * 2.9.1 are not recursive, but its composer is. Two deep documents, in flow or block style, crash the process with the
+ * uncatchable "RegExpCompiler Allocation failed".
+ */
+export function findExcessiveYamlNesting(tokens: readonly CST.Token[]): number | null {
+  const pending = tokens.map((token) => ({ token, depth: 0 }))
+  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+    if (next.depth > maxDepth) return next.token.offset
+    for (const token of listChildTokens(next.token)) pending.push({ token, depth: next.depth + 1 })
+  }
+  return null
+}
+
+/**
+ * Describes the limit that a value exceeds once its aliases are expanded, or returns null. The limit also bounds the
+ * running time.
+ */
+export function checkExpandedYamlSize(value: unknown): string | null {
+  let seen = 0
+  const pending: { readonly value: unknown; readonly depth: number }[] = [{ value, depth: 0 }]
+  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+    if (++seen > maxValues) return `the file has more than ${maxValues} values once its aliases (*NAME) are expanded`
+    if (next.depth > maxDepth)
+      return `lists and maps are nested more than ${maxDepth} levels deep once the aliases (*NAME) are expanded`
+    if (next.value === null || typeof next.value !== 'object') continue
+    for (const child of Object.values(next.value)) {
+      // Stops queuing once the pending values alone exceed the limit.
+      if (pending.length <= maxValues) pending.push({ value: child, depth: next.depth + 1 })
+    }
+  }
+  return null
 }

@@ -9,14 +9,14 @@ import {
   isScalar,
   Lexer,
   parseDocument,
+  isNode,
   type Pair,
   type ParsedNode,
   type YAMLMap,
   type YAMLSeq,
 } from 'yaml'
-import { isRecord } from '../../../../renderers/shared/collections.ts'
-import { convertToBlockScalar } from './block-scalar.ts'
-import type { YamlPath } from './edit-yaml.ts'
+import { isRecord, asMap } from '../../../../renderers/shared/collections.ts'
+import type { YamlPath } from './format-yaml.ts'
 import { parseYaml } from './parse-yaml.ts'
 
 /** Undefined removes the item. */
@@ -39,9 +39,7 @@ export function patchYaml(text: string, value: unknown): string | null {
 
 function listMultilinePaths([path, value]: Edit): readonly YamlPath[] {
   if (typeof value === 'string') return value.includes('\n') && !value.includes('\r') ? [path] : []
-  return Object.entries(isRecord(value) ? value : {}).flatMap(([key, inner]) =>
-    listMultilinePaths([[...path, key], inner]),
-  )
+  return Object.entries(asMap(value)).flatMap(([key, inner]) => listMultilinePaths([[...path, key], inner]))
 }
 
 /** Adds before it removes, so that no collection is empty in between. */
@@ -58,11 +56,8 @@ function listEdits(old: unknown, next: unknown, path: YamlPath): readonly Edit[]
     if (position === next.length || comesLater) removals.unshift([[...path, index], undefined])
     else edits.push(...listEdits(item, next[position++], [...path, index]))
   }
-  return [
-    ...edits,
-    ...next.slice(position).map((item, index): Edit => [[...path, old.length + index], item]),
-    ...removals,
-  ]
+  const additions = next.slice(position).map((item, index): Edit => [[...path, old.length + index], item])
+  return [...edits, ...additions, ...removals]
 }
 
 function isSame(one: unknown, other: unknown): boolean {
@@ -186,4 +181,40 @@ function formatInline(value: unknown): string {
   const options = { collectionStyle: 'flow', lineWidth: 0, singleQuote: true } as const
   const text = new Document([value], { compat: 'yaml-1.1' }).toString(options).trim().slice(1, -1).trim()
   return text.includes('\n') ? JSON.stringify(value) : text
+}
+
+/**
+ * Makes text of several lines readable, in a YAML text that has it in double quotes.
+ * A block scalar cannot be in braces, so the maps around it become blocks. Returns the text as it is if one of them has
+ * several lines, or is not the value of a key. The caller must check the result, because a comment below may join it.
+ */
+export function convertToBlockScalar(text: string, path: YamlPath): string {
+  const document = parseDocument(text, { stringKeys: true })
+  for (const [depth, key] of path.entries()) {
+    const parent: unknown = document.getIn(path.slice(0, depth), true)
+    if (!isMap(parent) || parent.flow === true) return text
+    const pair = (parent as YAMLMap.Parsed).items.find((each) => String(each.key) === key)
+    const node = pair?.value
+    if (pair === undefined || !isNode(node)) return text
+    if (isMap(node) && node.flow !== true) continue
+    const [start, end] = node.range
+    const [keyLine, lineEnd] = [text.lastIndexOf('\n', pair.key.range[0]) + 1, findLineEnd(text, end)]
+    if (text.slice(keyLine, end).includes('\n')) return text
+    const indent = ' '.repeat(pair.key.range[0] - keyLine + 2)
+    const expand = (header: string, lines: readonly string[]) =>
+      [
+        text.slice(0, start).trimEnd() + header + text.slice(end, lineEnd),
+        ...lines.map((line) => (line === '' ? '' : indent + line)),
+      ].join('\n') + text.slice(lineEnd)
+    if (isScalar(node)) {
+      const value = String(node.value)
+      return expand(value.startsWith(' ') ? ' |2-' : ' |-', value.split('\n'))
+    }
+    if (!isMap(node)) return text
+    const items = node.items.map((item) => text.slice(item.key.range[0], (item.value ?? item.key).range[1]))
+    const unfolded = expand('', items)
+    const result = convertToBlockScalar(unfolded, path)
+    return result === unfolded ? text : result
+  }
+  return text
 }

@@ -1,8 +1,7 @@
 /** Finds the places where a YAML document's value no longer shows what was typed. Keys are always read as typed. */
-import { isMap, isScalar, isSeq } from 'yaml'
-import type { Document, Node, Pair, Scalar, YAMLMap } from 'yaml'
-import type { YamlPath } from './edit-yaml.ts'
-import { isYamlMergeKey, resolveYamlAlias, resolveYamlMergeKeySources, type YamlAliasTargets } from './yaml-alias.ts'
+import { isMap, isScalar, isSeq, type Document, type Node, type Pair, type Scalar, type YAMLMap } from 'yaml'
+import type { YamlPath } from './format-yaml.ts'
+import { isYamlMergeKey, resolveYamlAlias, listMergeSources, type AliasTargets } from './yaml-nodes.ts'
 
 export interface TypedScalar {
   readonly path: YamlPath
@@ -41,18 +40,14 @@ export interface TypedText {
 
 export const switchWords = /^(?:(on|yes|true)|off|no|false)$/i
 
-export function findTypedText(document: Document.Parsed, targets: YamlAliasTargets, source: string): TypedText {
+export function findTypedText(document: Document.Parsed, targets: AliasTargets, source: string): TypedText {
   const found: TypedText = { scalars: [], keysWithoutValue: [], splitEntries: [] }
   const visitNode = (item: unknown, path: YamlPath): void => {
     const node = resolveYamlAlias(targets, item as Node | null)
     if (isMap(node)) return visitMap(node, path, new Set())
     if (isSeq(node)) return node.items.forEach((each, index) => visitNode(each, [...path, index]))
-    const {
-      value = null,
-      source: typed = '',
-      range,
-      type,
-    } = (node ?? {}) as Partial<Scalar<TypedScalar['value'] | null>>
+    const scalar = (node ?? {}) as Partial<Scalar<TypedScalar['value'] | null>>
+    const { value = null, source: typed = '', range, type } = scalar
     const rest = type === 'PLAIN' && typeof value === 'string' ? findCutText(path, value, source.slice(range![1])) : ''
     const text = typed + rest
     if (value !== null && (typeof value === 'number' ? String(value) !== text : rest !== '' || switchWords.test(text)))
@@ -69,7 +64,7 @@ export function findTypedText(document: Document.Parsed, targets: YamlAliasTarge
       seen.add(key)
     }
     for (const pair of map.items.filter(isYamlMergeKey))
-      for (const merged of resolveYamlMergeKeySources(targets, pair)) visitMap(merged as YAMLMap, path, seen)
+      for (const merged of listMergeSources(targets, pair)) visitMap(merged as YAMLMap, path, seen)
   }
   visitNode(document.contents, [])
   return found
