@@ -2,7 +2,7 @@
 import { resolve } from 'node:path'
 import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
-import { refuseUncreatableGuests } from '../lib/bundle/unknown-hosts.ts'
+import { refuseUncreatableGuests } from '../lib/bundle/select-hosts.ts'
 import {
   checkAllHostsReachedCommit,
   describeMissingHistory,

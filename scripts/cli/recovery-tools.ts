@@ -4,7 +4,7 @@ import { formatDidYouMeanHelp } from '../../renderers/shared/did-you-mean.ts'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
-import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
+import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import {
   estimateRecovery,
   toRecoveryExitCode,

@@ -6,8 +6,7 @@
  * and a deployment from a workstation may not have moved the ref. The risks for the other commits are therefore listed too.
  */
 import { findOtherRisks, listChangeRisks, type ChangeRisks } from '../lib/analysis/plan-with-effects.ts'
-import { listRenderedFileChanges } from '../lib/bundle/compare.ts'
-import type { FileChange } from '../lib/bundle/file-change.ts'
+import { listRenderedFileChanges, type FileChange } from '../lib/bundle/compare.ts'
 import type { LabProblemReporter } from '../lib/bundle/load-lab.ts'
 import {
   compareLoadedLab,

@@ -9,7 +9,7 @@ import { openLab, type ProcedureOptions } from '../cli/open-lab.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { analyzeSecondFailures } from '../lib/analysis/second-failures.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
-import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
+import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import {
   runMaintenance,
   waitUntilNodeAnswers,

@@ -7,7 +7,7 @@ import {
   prepareNodeReplacement,
   type NodeReplacementPlan,
 } from '../lib/procedures/replace-node.ts'
-import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
+import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { buildNodeReplacementJsonOutput, formatNodeReplacementReport } from '../lib/review/text/replacement-text.ts'

@@ -1,6 +1,6 @@
 /** `quorate upkeep`: shows pending updates and reboots, and performs them with --apply. */
 import { openLab, type ProcedureOptions } from '../cli/open-lab.ts'
-import { refuseUnknownHostNames } from '../lib/bundle/unknown-hosts.ts'
+import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import { compareCephWithLab } from '../lib/proxmox/ceph/lab-file.ts'
 import { detectCephForUpdate } from '../lib/procedures/upkeep/ceph-waits.ts'
 import { listDebianReleases } from '../lib/procedures/upkeep/migration-targets.ts'

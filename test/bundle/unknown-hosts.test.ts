@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { refuseUnknownHostNames } from '../../scripts/lib/bundle/unknown-hosts.ts'
+import { refuseUnknownHostNames } from '../../scripts/lib/bundle/select-hosts.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { renderSmallLab } from '../deployment/labs/small-lab.ts'
 

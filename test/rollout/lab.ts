@@ -1,12 +1,11 @@
 /** Helpers that plan small labs, and the three-node lab that most planner tests use. */
 import type { PerHost, Renderer, RolloutTransition } from '../../renderers/renderer.ts'
-import type { FileChange } from '../../scripts/lib/bundle/file-change.ts'
-import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import { listRenderedFileChanges, type FileChange } from '../../scripts/lib/bundle/compare.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { PlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
 import { planRollout, type RolloutPlannerResult } from '../../scripts/lib/rollout/plan.ts'
 import type { RolloutPlanRefusal, Rollout } from '../../scripts/lib/rollout/rollout.ts'
-import { type GroupSketch, type PartSketch, sketchRendering } from './sketch.ts'
+import { sketchRendering, type GroupSketch, type PartSketch } from './sketch.ts'
 
 /** Returns a renderer that defines nothing but its transition. */
 export function transitionOnlyRenderer(service: string, transition: RolloutTransition, version = 1): Renderer {

@@ -1,11 +1,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { formatSshEndpoints } from '../../scripts/lib/bundle/ssh-endpoint.ts'
+import { formatSshEndpoints } from '../../scripts/lib/bundle/ssh-route.ts'
 import type { LabRendering, SshRoute } from '../../scripts/lib/bundle/rendering.ts'
 import { findHostsRunningThisProcess } from '../../scripts/lib/rollout/planner-options.ts'
 import type { Rollout, Step } from '../../scripts/lib/rollout/rollout.ts'
 import { expectRefusals, expectRollout, rolloutShape, threeNodeRendering } from './lab.ts'
-import { type PartSketch, sketchRendering } from './sketch.ts'
+import { sketchRendering, type PartSketch } from './sketch.ts'
 
 const address = (host: string) => `192.0.2.${host.charCodeAt(host.length - 1)}`
 

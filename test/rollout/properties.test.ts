@@ -8,8 +8,7 @@ import { compileFunction } from 'node:vm'
 import { build } from 'esbuild'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { FileChange } from '../../scripts/lib/bundle/file-change.ts'
-import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import { listRenderedFileChanges, type FileChange } from '../../scripts/lib/bundle/compare.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
@@ -20,7 +19,7 @@ import { randomCephCase } from './simulator/ceph-labs.ts'
 import { planAndSimulate } from './simulator/plan-and-simulate.ts'
 import { randomPlannerCase } from './simulator/random-lab.ts'
 import type { PlannerCase } from './simulator/lab-case.ts'
-import { type PartSketch, sketchRendering } from './sketch.ts'
+import { sketchRendering, type PartSketch } from './sketch.ts'
 
 /** The number of labs within which an injected bug must be detected. */
 const tried = 1000

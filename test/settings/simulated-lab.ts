@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { renderers } from '../../renderers/index.ts'
 import type { Json, PerHost } from '../../renderers/renderer.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
-import { listSshRouteEndpoints } from '../../scripts/lib/bundle/ssh-endpoint.ts'
+import { listSshRouteEndpoints } from '../../scripts/lib/bundle/ssh-route.ts'
 import type { HostConfigBundle, ServicePartManifest, LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import {
   listHostsWithManagedFiles,

@@ -1,6 +1,6 @@
 /** Describes what happens to a user's essential files when they leave the lab. */
 import { defineEffect, type LabEffect } from '../../../renderers/renderer.ts'
-import type { FileChange } from '../bundle/file-change.ts'
+import type { FileChange } from '../bundle/compare.ts'
 import { describeLeftoverFile, leftoverFileAdvice, leftoverFileCommand } from '../bundle/leftover-files.ts'
 import { groupByKey } from '../../../renderers/shared/collections.ts'
 import type { Step } from '../rollout/rollout.ts'

@@ -1,6 +1,6 @@
 /** Connects to a lab whose SSH servers all listen on loopback. Guests are still reached through their jump hosts. */
 import { userInfo } from 'node:os'
-import { listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-endpoint.ts'
+import { listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-route.ts'
 import { createSshConnector } from '../ssh/connector.ts'
 import type { SshConnectOptions, SshHostConnector } from '../ssh/remote.ts'
 import type { OrderedSshRoute } from '../ssh/routes.ts'

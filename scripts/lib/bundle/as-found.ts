@@ -3,7 +3,6 @@
  * from the lab. The first deployment to an existing lab therefore changes nothing, and the user chooses how much each
  * later one changes.
  */
-import { warningFinding, errorFinding } from '../../../renderers/shared/model/findings.ts'
 import {
   asFoundFolder,
   serviceLabPath,
@@ -15,15 +14,14 @@ import {
   type LabPath,
   type FileContent,
 } from '../../../renderers/renderer.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
-import {
-  parseImportedFilePermissions,
-  importedPermissionsFileName,
-  validateImportedPermissionsFile,
-} from './as-found-permissions.ts'
-import type { RenderedServiceFile, ServicePart } from './service-part.ts'
+import { collectFindings, type Reporter } from '../../../renderers/shared/model/findings.ts'
+import { getOrCompute } from '../definition/lookup.ts'
+import { groupByKey } from '../../../renderers/shared/collections.ts'
+import type { RenderedServiceFile, ServicePart } from './rendering.ts'
 import { formatTextWithPlaceholderNames } from './text.ts'
+
+type AsFoundFiles = Readonly<Record<string, string>>
 
 /**
  * Only a file that belongs to a single host can be kept as found. Files shared between hosts or with other writers
@@ -31,60 +29,58 @@ import { formatTextWithPlaceholderNames } from './text.ts'
  */
 export function canKeepImportedFileVerbatim(
   { reach }: Pick<Part, 'reach'>,
-  { store, own }: Pick<ManagedFile, 'store' | 'own'>,
+  file: Pick<ManagedFile, 'store' | 'own'>,
 ): boolean {
-  return reach === 'host' && store === 'disk' && own === undefined
+  return reach === 'host' && file.store === 'disk' && file.own === undefined
 }
 
 /** Applies the as-found files to the hosts of a lab, one host at a time. */
-export interface ImportedFilesOverlay {
+export interface AsFoundOverlay {
   /** Takes the parts that the services rendered and returns them with the as-found files applied. */
   apply(host: string, parts: readonly ServicePart[]): readonly ServicePart[]
   /** Warnings and errors about the as-found files. Call this after all hosts have been processed. */
   findings(): readonly Finding[]
 }
 
-export function createImportedFilesOverlay({ asFound }: Lab): ImportedFilesOverlay {
+export function createAsFoundOverlay({ asFound }: Lab): AsFoundOverlay {
   if (asFound === undefined) return { apply: (_host, parts) => parts, findings: () => [] }
-  const rendered: Record<string, readonly ServicePart[]> = {}
-  const used: Record<string, readonly ServicePart[]> = {}
+  const rendered: PartsByHost = {}
+  const used: PartsByHost = {}
   return {
     apply: (host, parts) => {
       rendered[host] = parts
-      used[host] = applyToParts(asFound, host, parts)
+      used[host] = parts.map((part) => applyToPart(asFound, host, part))
       return used[host]
     },
-    findings: () => asFoundFindings(asFound, rendered, used),
+    findings: () =>
+      collectFindings(asFoundLabPath(importedPermissionsFileName), (report) => {
+        const written = listFiles(used)
+        const names = new Set(written.map(({ name }) => name))
+        const unmanaged = listFiles(rendered).filter(({ name }) => !names.has(name))
+        checkFiles(report, asFound, written, unmanaged)
+        checkPermissions(report, asFound, names)
+      }),
   }
 }
-
-/** Returns the host's parts with the as-found contents, and without the files that the lab leaves unmanaged. */
-function applyToParts(asFound: AsFoundFiles, host: string, parts: readonly ServicePart[]): readonly ServicePart[] {
-  return parts.map((part) => {
-    const files = part.files.map((file) => applyToFile(asFound, host, part, file))
-    const unmanaged = new Set(files.filter((file) => isUnmanaged(asFound, host, file)))
-    if (unmanaged.size === 0 && files.every((file, index) => file === part.files[index])) return part
-    const written = files.filter((file) => !unmanaged.has(file))
-    const kept = files.filter((file) => !unmanaged.has(file) || isReferenced(file, written))
-    const isAllAsFound = kept.every((file) => file.asFound === true)
-    return { ...part, files: kept, needs: isAllAsFound ? assumeInstalled(part) : part.needs }
-  })
+/** Returns the part with the as-found contents, and without the files that the lab leaves unmanaged. */
+function applyToPart(asFound: AsFoundFiles, host: string, part: ServicePart): ServicePart {
+  const files = part.files.map((file) =>
+    canKeepImportedFileVerbatim(part, file) ? applyToFile(asFound, `${host}${file.path}`, file) : file,
+  )
+  const unmanaged = new Set(files.filter((file) => isUnmanaged(asFound, host, file)))
+  if (unmanaged.size === 0 && files.every((file, index) => file === part.files[index])) return part
+  const written = files.filter((file) => !unmanaged.has(file))
+  const kept = files.filter((file) => !unmanaged.has(file) || isReferenced(file, written))
+  const isAllAsFound = kept.every((file) => file.asFound === true)
+  return { ...part, files: kept, needs: isAllAsFound ? assumeInstalled(part) : part.needs }
 }
 
-function applyToFile(
-  asFound: AsFoundFiles,
-  host: string,
-  part: ServicePart,
-  file: RenderedServiceFile,
-): RenderedServiceFile {
-  const name = `${host}${file.path}`
-  const text = canKeepImportedFileVerbatim(part, file) ? asFound[name] : undefined
-  const access = canKeepImportedFileVerbatim(part, file) ? parseImportedFilePermissions(asFound).get(name) : undefined
+function applyToFile(asFound: AsFoundFiles, name: string, file: RenderedServiceFile): RenderedServiceFile {
+  const text = asFound[name]
+  const access = parseImportedFilePermissions(asFound).get(name)
   if (text === undefined || text === '') return access === undefined ? file : { ...file, ...access }
   return { ...file, ...access, text: parsePlaceholders(text, file.text), from: [asFoundLabPath(name)], asFound: true }
 }
-
-type AsFoundFiles = Readonly<Record<string, string>>
 
 /**
  * An empty as-found file marks a path as unmanaged, whether or not the host has that file. For a file that all nodes
@@ -97,12 +93,10 @@ function isUnmanaged(asFound: AsFoundFiles, host: string, { path, store }: Manag
 const unmanagedPathsCache = new WeakMap<AsFoundFiles, ReadonlySet<string>>()
 
 function unmanagedClusterPaths(asFound: AsFoundFiles): ReadonlySet<string> {
-  const cached = unmanagedPathsCache.get(asFound)
-  if (cached !== undefined) return cached
-  const names = Object.keys(asFound).filter((name) => asFound[name] === '' && pathOnHost(name).startsWith('/etc/pve/'))
-  const paths = new Set(names.map(pathOnHost))
-  unmanagedPathsCache.set(asFound, paths)
-  return paths
+  return getOrCompute(unmanagedPathsCache, asFound, () => {
+    const markers = Object.keys(asFound).filter((name) => asFound[name] === '')
+    return new Set(markers.map(pathOnHost).filter((path) => path.startsWith('/etc/pve/')))
+  })
 }
 
 /**
@@ -126,49 +120,12 @@ const secretPlaceholder = /(<secret [^<>\n]*>)/
 
 /** In an as-found file, a secret is written in its usual display form: "<secret keepalived.services.password>". */
 function parsePlaceholders(text: string, renderedText: FileContent): FileContent {
-  const placeholders = new Map(
-    renderedText.flatMap((one) =>
-      typeof one === 'string' ? [] : [[formatTextWithPlaceholderNames([one]), one] as const],
-    ),
-  )
-  return text.split(secretPlaceholder).map((piece) => placeholders.get(piece) ?? piece)
+  const placeholders = renderedText.filter((piece) => typeof piece !== 'string')
+  const byName = new Map(placeholders.map((each) => [formatTextWithPlaceholderNames([each]), each]))
+  return text.split(secretPlaceholder).map((piece) => byName.get(piece) ?? piece)
 }
 
-/**
- * `rendered` has the parts of all hosts as their services rendered them. `parts` has the same parts with the as-found
- * files applied.
- */
-function asFoundFindings(asFound: AsFoundFiles, rendered: PartsByHost, parts: PartsByHost): readonly Finding[] {
-  const names = Object.keys(asFound).filter((name) => name !== importedPermissionsFileName)
-  const written = new Set(listFiles(parts).map(({ name }) => name))
-  if (names.length === 0) return validateImportedPermissionsFile(asFound, written)
-  const used = listFiles(parts).filter(({ file }) => file.asFound === true)
-  const unmanaged = listFiles(rendered).filter(({ name }) => !written.has(name))
-  const overridden = [...used, ...unmanaged]
-  const known = new Set(overridden.map(({ name }) => name))
-  // A file on pmxcfs is shared by all nodes, so marking it as unmanaged on one node applies to all of them.
-  const paths = new Set(
-    unmanaged
-      .map(({ file }) => file)
-      .filter(({ store }) => store === 'pmxcfs')
-      .map(({ path }) => path),
-  )
-  const services = unique(overridden.map(({ service }) => service))
-  return [
-    ...services.map((service) =>
-      asFoundWarning(
-        service,
-        names,
-        overridden.filter((one) => one.service === service),
-      ),
-    ),
-    ...used.flatMap(({ name, file }) => unknownSecretErrors(name, file.text)),
-    ...names.filter((name) => !known.has(name) && !paths.has(pathOnHost(name))).map(unusedFileWarning),
-    ...validateImportedPermissionsFile(asFound, written),
-  ]
-}
-
-type PartsByHost = Readonly<Record<string, readonly ServicePart[]>>
+type PartsByHost = Record<string, readonly ServicePart[]>
 
 interface HostFile {
   readonly name: string
@@ -176,46 +133,43 @@ interface HostFile {
   readonly file: RenderedServiceFile
 }
 
-function listFiles(parts: PartsByHost): readonly HostFile[] {
+function listFiles(parts: PartsByHost): HostFile[] {
   return Object.entries(parts).flatMap(([host, hostParts]) =>
     hostParts.flatMap(({ service, files }) => files.map((file) => ({ name: `${host}${file.path}`, service, file }))),
   )
 }
-
-function asFoundWarning(service: string, names: readonly string[], all: readonly HostFile[]): Finding {
-  const overriddenNames = new Set(all.map(({ name }) => name))
-  const serviceNames = names.filter((name) => overriddenNames.has(name))
-  const [first = ''] = serviceNames
-  const files = serviceNames.length === 1 ? 'a file is' : `${serviceNames.length} files are`
-  const message = `${files} kept as found on the hosts, so the settings here do not affect ${inflect(serviceNames, 'it', 'them')}: lab/${asFoundFolder}${first}${serviceNames.length === 1 ? '' : ', …'}`
-  const help = 'delete a file from as-found/ to have it generated from the lab; "quorate diff" shows what that changes'
-  return warningFinding('as-found', serviceLabPath(service), message, help)
+function checkFiles(report: Reporter, asFound: AsFoundFiles, written: HostFile[], unmanaged: HostFile[]): void {
+  const names = Object.keys(asFound).filter((name) => name !== importedPermissionsFileName)
+  if (names.length === 0) return
+  const used = written.filter(({ file }) => file.asFound === true)
+  const overridden = [...used, ...unmanaged]
+  for (const [service, files] of groupByKey(overridden, (each) => each.service)) {
+    const ofService = new Set(files.map(({ name }) => name))
+    const kept = names.filter((name) => ofService.has(name))
+    const example = `lab/${asFoundFolder}${kept[0] ?? ''}${inflect(kept, '', ', …')}`
+    const message = `${inflect(kept, 'a file is', `${kept.length} files are`)} kept as found on the hosts, so the settings here do not affect ${inflect(kept, 'it', 'them')}: ${example}`
+    const help =
+      'delete a file from as-found/ to have it generated from the lab; "quorate diff" shows what that changes'
+    report.about(serviceLabPath(service)).warning('as-found', message, help)
+  }
+  for (const { name, file } of used) checkSecretNames(report.about(asFoundLabPath(name)), file.text)
+  const known = new Set(overridden.map(({ name }) => name))
+  // A file on pmxcfs is shared by all nodes, so marking it as unmanaged on one node applies to all of them.
+  const sharedPaths = new Set(unmanaged.filter(({ file }) => file.store === 'pmxcfs').map(({ file }) => file.path))
+  for (const name of names) {
+    if (known.has(name) || sharedPaths.has(pathOnHost(name))) continue
+    const message = `this file has no effect, because no service writes ${pathOnHost(name)} specifically for ${name.slice(0, name.indexOf('/'))}`
+    const help = 'remove the file; custom files belong in files/, with an entry in services/custom.yaml'
+    report.about(asFoundLabPath(name)).warning('as-found-unused', message, help)
+  }
 }
-
-/**
- * Reports a placeholder for a secret that the service does not use in this file, because it would be written literally,
- * brackets included.
- */
-function unknownSecretErrors(name: string, text: FileContent): readonly Finding[] {
-  const placeholder = text.find(
-    (piece) => typeof piece === 'string' && piece.startsWith('<secret ') && secretPlaceholder.test(piece),
-  )
-  if (typeof placeholder !== 'string') return []
+/** A placeholder for a secret that the service does not use here would be written literally, brackets included. */
+function checkSecretNames(report: Reporter, text: FileContent): void {
+  const literals = text.filter((piece) => typeof piece === 'string')
+  const placeholder = literals.find((piece) => piece.startsWith('<secret ') && secretPlaceholder.test(piece))
+  if (placeholder === undefined) return
   const help = 'use a secret that the service writes to this file; "quorate render" shows which'
-  return [
-    errorFinding(
-      'as-found-secret',
-      asFoundLabPath(name),
-      `the service does not use the ${placeholder.slice(1, -1)} in this file`,
-      help,
-    ),
-  ]
-}
-
-function unusedFileWarning(name: string): Finding {
-  const help = 'remove the file; custom files belong in files/, with an entry in services/custom.yaml'
-  const message = `this file has no effect, because no service writes ${pathOnHost(name)} specifically for ${name.slice(0, name.indexOf('/'))}`
-  return warningFinding('as-found-unused', asFoundLabPath(name), message, help)
+  report.error('as-found-secret', `the service does not use the ${placeholder.slice(1, -1)} in this file`, help)
 }
 
 /** "dns1/etc/dnsmasq.conf" → "/etc/dnsmasq.conf". */
@@ -225,4 +179,59 @@ function pathOnHost(name: string): string {
 
 function asFoundLabPath(name: string): LabPath {
   return { file: `${asFoundFolder}${name}`, path: [] }
+}
+
+export interface FileModeAndOwner {
+  /** Four octal digits. */
+  readonly mode: string
+  /** For example "root:root". */
+  readonly owner: string
+}
+/**
+ * Records the modes and owners that the files have on their hosts, because git stores neither. It is stored next to the
+ * hosts' folders in as-found/. Its name cannot collide with them, because no host has this name.
+ */
+export const importedPermissionsFileName = 'access.txt'
+
+const heading =
+  '# These files keep the mode and owner that they had on their hosts, instead of those that quorate would set.\n'
+
+/** `permissions` is keyed by host and path, such as "pve1/etc/keepalived/keepalived.conf". */
+export function formatImportedPermissionsFile(permissions: Readonly<Record<string, FileModeAndOwner>>): string {
+  const lines = Object.entries(permissions).map(([name, { mode, owner }]) => `${mode} ${owner} ${name}\n`)
+  return `${heading}${lines.join('')}`
+}
+
+interface PermissionLine extends FileModeAndOwner {
+  readonly text: string
+  /** Empty if the line is malformed. */
+  readonly name: string
+}
+
+function parseLines(asFound: AsFoundFiles): readonly PermissionLine[] {
+  const lines: PermissionLine[] = []
+  for (const line of asFound[importedPermissionsFileName]?.split('\n') ?? []) {
+    const text = line.trim()
+    const [, mode = '', owner = '', name = ''] = /^(0[0-7]{3})\s+([a-z0-9._-]+:[a-z0-9._-]+)\s+(\S+)$/.exec(text) ?? []
+    if (text !== '' && !text.startsWith('#')) lines.push({ text, name, mode, owner })
+  }
+  return lines
+}
+const permissionsCache = new WeakMap<AsFoundFiles, ReadonlyMap<string, FileModeAndOwner>>()
+
+/** Returns the permissions keyed by host and path. */
+export function parseImportedFilePermissions(asFound: AsFoundFiles): ReadonlyMap<string, FileModeAndOwner> {
+  return getOrCompute(permissionsCache, asFound, () => {
+    const lines = parseLines(asFound).filter(({ name }) => name !== '')
+    return new Map(lines.map(({ name, mode, owner }) => [name, { mode, owner }]))
+  })
+}
+/** `written` has the host and path of every deployed file. */
+function checkPermissions(report: Reporter, asFound: AsFoundFiles, written: ReadonlySet<string>): void {
+  const help = 'write MODE OWNER HOST/PATH, for example: 0644 root:root pve1/etc/dnsmasq.conf; or remove the line'
+  for (const { text, name } of parseLines(asFound)) {
+    if (name === '') report.error('as-found-access', `"${text}" is not in the form MODE OWNER HOST/PATH`, help)
+    else if (!Object.hasOwn(asFound, name) && !written.has(name))
+      report.warning('as-found-access', `no service writes "${name}"`, 'remove the line')
+  }
 }

@@ -40,9 +40,7 @@ export function sha256OfCanonicalJson(value: object): Sha256 {
     }
     hasher.update(']')
   }
-  const members = sortedEntries(value as Readonly<Record<string, unknown>>).filter(
-    ([, element]) => element !== undefined,
-  )
+  const members = sortedEntries(value as Record<string, unknown>).filter(([, element]) => element !== undefined)
   hasher.update('{')
   for (const [index, [key, element]] of members.entries()) {
     hasher.update(`${index > 0 ? ',' : ''}${JSON.stringify(key)}:`)

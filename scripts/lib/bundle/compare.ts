@@ -1,12 +1,38 @@
-/** Compares two renderings file by file. */
+/** Compares two renderings file by file, and finds a bundle's files by path. */
 import { isGuestConfigPath, wildcardNodeInGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
-import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
-import type { FileChange } from './file-change.ts'
-import { indexHostBundleFilesByPath, type HostBundleFileEntry } from './file-index.ts'
-import type { HostConfigBundle, LabRendering } from './rendering.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
+import { getOwn } from '../definition/lookup.ts'
+import type { Sha256, HostConfigBundle, LabRendering, ManagedFileMetadata } from './rendering.ts'
+
+export interface FileChange {
+  readonly host: string
+  readonly path: string
+  readonly service: string
+  readonly part: string
+  readonly kind: 'new' | 'changed' | 'removed'
+  /** Only set for a removed file. The file remains on the host, which may need it, but quorate no longer manages it. */
+  readonly stays?: true
+  /**
+   * Only set for a user's essential file that is removed from a host that remains in the lab.
+   * "certain": the file stays, and is still in effect.
+   * "possible": the file is removed only if quorate created it, and the host was not asked.
+   */
+  readonly leftover?: 'certain' | 'possible'
+  /** The file's renderHash before or after the change. Null if the file does not exist at that point. */
+  readonly before: Sha256 | null
+  readonly after: Sha256 | null
+  /**
+   * The content digest before or after the change. Null if the file does not exist at that point. Both digests are
+   * equal if only the mode, the owner or a secret differs.
+   */
+  readonly contentBefore: Sha256 | null
+  readonly contentAfter: Sha256 | null
+}
 
 /** Whether the host has recorded that quorate created the file. */
 type CreatedFileLookup = (host: string, path: string) => boolean
+
+type Bundles = Pick<LabRendering, 'hosts'>
 
 /**
  * Lists the changes from `before` to `after`, sorted by host and path. Files are identified by path. A file that moves
@@ -14,119 +40,31 @@ type CreatedFileLookup = (host: string, path: string) => boolean
  * on the file. The change is attributed to the new part. Without `wasCreated`, quorate is assumed to have created all files.
  */
 export function listRenderedFileChanges(
-  before: Pick<LabRendering, 'hosts'>,
-  after: Pick<LabRendering, 'hosts'>,
+  before: Bundles,
+  after: Bundles,
   wasCreated?: CreatedFileLookup,
 ): readonly FileChange[] {
-  const hosts = unique([...Object.keys(before.hosts), ...Object.keys(after.hosts)]).toSorted(compareStringsByCodeUnit)
   const services = new Set(Object.values(after.hosts).flatMap((bundle) => Object.keys(bundle.services)))
-  const changes = hosts.flatMap((host) =>
-    compareBundles(host, findBundle(before.hosts, host), findBundle(after.hosts, host), services, wasCreated),
-  )
+  const changes: FileChange[] = []
+  for (const host of unique([...Object.keys(before.hosts), ...Object.keys(after.hosts)]).toSorted()) {
+    const bundle = getOwn(after.hosts, host)
+    const next = indexFiles(bundle)
+    const old = followMigrations(indexFiles(getOwn(before.hosts, host)), next)
+    for (const path of unique([...old.keys(), ...next.keys()]).toSorted()) {
+      const change = compareFile(host, path, old.get(path), next.get(path))
+      if (change === null) continue
+      if (change.kind !== 'removed' || !staysOnHost(old.get(path)!, bundle, services)) changes.push(change)
+      else changes.push({ ...change, ...describeRemoval(old.get(path)!, bundle, wasCreated?.(host, path)) })
+    }
+  }
   return changes.some(isGuestConfigRemoval) ? dropMigratedGuests(changes, after) : changes
 }
 
-function isGuestConfigRemoval({ path, kind }: FileChange): boolean {
-  return kind === 'removed' && isGuestConfigPath(path)
-}
-
-/** A guest configuration that moves to another host does not count as removed. */
-function dropMigratedGuests(
-  changes: readonly FileChange[],
-  { hosts }: Pick<LabRendering, 'hosts'>,
-): readonly FileChange[] {
-  const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
-  const guestConfigs = new Set(
-    files.flatMap(({ path }) => (isGuestConfigPath(path) ? [wildcardNodeInGuestConfigPath(path)] : [])),
-  )
-  return changes.filter(
-    (change) => !isGuestConfigRemoval(change) || !guestConfigs.has(wildcardNodeInGuestConfigPath(change.path)),
-  )
-}
-
-function compareBundles(
-  host: string,
-  before: HostConfigBundle | undefined,
-  after: HostConfigBundle | undefined,
-  services: ReadonlySet<string>,
-  wasCreated: CreatedFileLookup | undefined,
-): FileChange[] {
-  const next = indexHostBundleFilesByPath(after)
-  const old = followMigrations(indexHostBundleFilesByPath(before), next)
-  const paths = unique([...old.keys(), ...next.keys()]).toSorted(compareStringsByCodeUnit)
-  return paths.flatMap((path) => {
-    const [oldValue, newValue] = [old.get(path), next.get(path)]
-    const change = compareFile(host, path, oldValue, newValue)
-    if (change === null) return []
-    if (oldValue === undefined || newValue !== undefined) return [change]
-    return [{ ...change, ...describeRemoval(oldValue, after, services, wasCreated?.(host, path)) }]
-  })
-}
-
-/** `isCreated` is undefined if it is unknown whether quorate created the file. */
-function describeRemoval(
-  entry: HostBundleFileEntry,
-  after: HostConfigBundle | undefined,
-  services: ReadonlySet<string>,
-  isCreated: boolean | undefined,
-): Pick<FileChange, 'stays' | 'leftover'> {
-  if (!staysOnHost(entry, after, services)) return {}
-  const { removal } = entry.file
-  const isHostManaged = after !== undefined && after.leaves !== true && after.os !== 'other'
-  if (removal === undefined || !isHostManaged) return { stays: true }
-  if (removal === 'manual' || isCreated === false) return { stays: true, leftover: 'certain' }
-  return isCreated === true ? {} : { leftover: 'possible' }
-}
-
-/** Re-keys the old files so that the configuration of a migrated guest is found under its new path. */
-function followMigrations(
-  old: ReadonlyMap<string, HostBundleFileEntry>,
-  next: ReadonlyMap<string, HostBundleFileEntry>,
-): ReadonlyMap<string, HostBundleFileEntry> {
-  const moved = [...next.keys()].flatMap((path) => {
-    const id = old.has(path) ? path : wildcardNodeInGuestConfigPath(path)
-    return id === path ? [] : [[id, path] as const]
-  })
-  if (moved.length === 0) return old
-  const newPaths = new Map(moved)
-  return new Map([...old].map(([path, placed]) => [newPaths.get(wildcardNodeInGuestConfigPath(path)) ?? path, placed]))
-}
-
-/**
- * Whether a file that is no longer rendered remains on its host. `services` are the lab's services after the change.
- */
-function staysOnHost(
-  { file, part, service }: HostBundleFileEntry,
-  after: HostConfigBundle | undefined,
-  services: ReadonlySet<string>,
-): boolean {
-  if (after?.os === 'other' || isStorageKeyStillNeeded(file.path, after)) return true
-  if (file.own?.by === 'keys' && file.own.goes !== undefined) return true
-  if (file.stays === true && file.removal === 'manual') return true
-  // If the service part still exists, the service itself is not being removed. Only one of its items is, such as a key
-  // or an address.
-  if (file.stays === undefined || after?.parts.some(({ id }) => id === part) === true) return false
-  return file.stays === true || after === undefined || after.leaves === true || !services.has(service)
-}
-
-/** A storage needs its key or password for as long as it is defined, and backups need their encryption key for longer. */
-function isStorageKeyStillNeeded(path: string, after: HostConfigBundle | undefined): boolean {
-  const [, id, extension] = /^\/etc\/pve\/priv\/(?:ceph|storage)\/(.+)\.(\w+)$/.exec(path) ?? []
-  if (id === undefined) return false
-  const storages = indexHostBundleFilesByPath(after).get('/etc/pve/storage.cfg')?.file.entries ?? {}
-  return extension === 'enc' || Object.hasOwn(storages, id)
-}
-
-function compareFile(
-  host: string,
-  path: string,
-  old: HostBundleFileEntry | undefined,
-  next: HostBundleFileEntry | undefined,
-): FileChange | null {
-  const placed = next ?? old
-  if (placed === undefined) return null
-  const same = old?.file.renderHash === next?.file.renderHash && old?.part === next?.part && !hasChangedKey(old, next)
-  if (same) return null
+function compareFile(host: string, path: string, old?: BundleFile, next?: BundleFile): FileChange | null {
+  const placed = (next ?? old)!
+  // If a host has generated a new key, the file's text does not show it, because only manifests record the public key.
+  const hasNewKey = Object.entries(next?.file.secrets ?? {}).some(([id, value]) => old?.file.secrets?.[id] !== value)
+  if (old?.file.renderHash === next?.file.renderHash && old?.part === next?.part && !hasNewKey) return null
   return {
     host,
     path,
@@ -140,15 +78,83 @@ function compareFile(
   }
 }
 
-/**
- * Detects that a host has generated a new key. The file's text does not show this, because only the manifests record
- * the public key.
- */
-function hasChangedKey(old: HostBundleFileEntry | undefined, next: HostBundleFileEntry | undefined): boolean {
-  const [oldValue = {}, newValue = {}] = [old?.file.secrets, next?.file.secrets]
-  return Object.keys(newValue).some((id) => oldValue[id] !== newValue[id])
+/** Re-keys the old files so that the configuration of a migrated guest is found under its new path. */
+function followMigrations(old: FileIndex, next: FileIndex): FileIndex {
+  const newPaths = new Map<string, string>()
+  for (const path of next.keys()) {
+    const id = old.has(path) ? path : wildcardNodeInGuestConfigPath(path)
+    if (id !== path) newPaths.set(id, path)
+  }
+  if (newPaths.size === 0) return old
+  return new Map([...old].map(([path, placed]) => [newPaths.get(wildcardNodeInGuestConfigPath(path)) ?? path, placed]))
 }
 
-function findBundle(hosts: LabRendering['hosts'], host: string): HostConfigBundle | undefined {
-  return Object.hasOwn(hosts, host) ? hosts[host] : undefined
+function isGuestConfigRemoval({ path, kind }: FileChange): boolean {
+  return kind === 'removed' && isGuestConfigPath(path)
+}
+
+/** A guest configuration that moves to another host does not count as removed. */
+function dropMigratedGuests(changes: readonly FileChange[], { hosts }: Bundles): readonly FileChange[] {
+  const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
+  const guestId = ({ path }: { readonly path: string }) => wildcardNodeInGuestConfigPath(path)
+  const remaining = new Set(files.filter(({ path }) => isGuestConfigPath(path)).map(guestId))
+  return changes.filter((change) => !isGuestConfigRemoval(change) || !remaining.has(guestId(change)))
+}
+
+/**
+ * Whether a file that is no longer rendered remains on its host. `services` are the lab's services after the change.
+ */
+function staysOnHost(entry: BundleFile, after: HostConfigBundle | undefined, services: ReadonlySet<string>): boolean {
+  const { file, part, service } = entry
+  if (after?.os === 'other' || isStorageKeyStillNeeded(file.path, after)) return true
+  if (file.own?.by === 'keys' && file.own.goes !== undefined) return true
+  if (file.stays === true && file.removal === 'manual') return true
+  // If the service part still exists, the service itself is not being removed. Only one of its items is, such as a key
+  // or an address.
+  if (file.stays === undefined || after?.parts.some(({ id }) => id === part) === true) return false
+  return file.stays === true || after === undefined || after.leaves === true || !services.has(service)
+}
+
+/** A storage needs its key or password for as long as it is defined, and backups need their encryption key for longer. */
+function isStorageKeyStillNeeded(path: string, after: HostConfigBundle | undefined): boolean {
+  const [, id, extension] = /^\/etc\/pve\/priv\/(?:ceph|storage)\/(.+)\.(\w+)$/.exec(path) ?? []
+  if (id === undefined) return false
+  const storages = indexFiles(after).get('/etc/pve/storage.cfg')?.file.entries ?? {}
+  return extension === 'enc' || Object.hasOwn(storages, id)
+}
+/** For a file that `staysOnHost`. `isCreated` is undefined if it is unknown whether quorate created the file. */
+function describeRemoval({ file }: BundleFile, after?: HostConfigBundle, isCreated?: boolean): Partial<FileChange> {
+  const isHostManaged = after !== undefined && after.leaves !== true && after.os !== 'other'
+  if (file.removal === undefined || !isHostManaged) return { stays: true }
+  if (file.removal === 'manual' || isCreated === false) return { stays: true, leftover: 'certain' }
+  return isCreated === true ? {} : { leftover: 'possible' }
+}
+
+export interface BundleFile {
+  readonly file: ManagedFileMetadata
+  readonly service: string
+  readonly part: string
+}
+type FileIndex = ReadonlyMap<string, BundleFile>
+
+/** Returns an empty map if there is no bundle. */
+function indexFiles(bundle: HostConfigBundle | undefined): FileIndex {
+  const files = new Map<string, BundleFile>()
+  for (const part of bundle?.parts ?? [])
+    for (const file of part.files) files.set(file.path, { file, service: part.service, part: part.id })
+  return files
+}
+
+/**
+ * Caches the file index of large bundles, meaning those with more than `maxUncachedFiles` files. This is safe because
+ * bundles are immutable. Caching thousands of small bundles would cost too much memory for the time it saves.
+ */
+const indexCache = new WeakMap<HostConfigBundle, FileIndex>()
+const maxUncachedFiles = 64
+
+export function findFileInHostBundle(bundle: HostConfigBundle | undefined, path: string): BundleFile | undefined {
+  if (bundle === undefined) return undefined
+  const files = indexCache.get(bundle) ?? indexFiles(bundle)
+  if (files.size > maxUncachedFiles) indexCache.set(bundle, files)
+  return files.get(path)
 }

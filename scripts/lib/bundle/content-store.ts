@@ -2,26 +2,34 @@
 import {
   serviceLabPath,
   type Finding,
-  type EntryOwnership,
   type SecretPlaceholder,
   type FileContent,
+  type Id,
+  type ManagedFile,
 } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, sortedEntries } from '../../../renderers/shared/collections.ts'
+import { compareStringsByCodeUnit } from '../../../renderers/shared/collections.ts'
+import { errorFinding } from '../../../renderers/shared/model/findings.ts'
+import { getOrCompute, getOwn } from '../definition/lookup.ts'
+import { toSortedMap } from '../definition/sort-keys.ts'
 import { canonicalJson, sha256 } from './canonical.ts'
 import { parseSharedConfigFileEntries } from './entries/format.ts'
-import { hostGeneratedKeyDummyFingerprint } from './host-generated-keys.ts'
+import { onHostFingerprint } from './host-generated-keys.ts'
 import type {
   RenderedSecretMetadata,
   ManagedFileMetadata,
   ServicePartManifest,
   LabRendering,
   Sha256,
+  RenderedServiceFile,
+  ServicePart,
 } from './rendering.ts'
-import type { RenderedServiceFile, ServicePart } from './service-part.ts'
 import { mergeAdjacentTextSegments, listSecretPlaceholders, formatTextWithPlaceholderNames } from './text.ts'
 import { selectSharedConfigFileFormat } from './entries/select-format.ts'
 
-export interface RenderedFileContentStore {
+/** The fingerprint of each secret's ciphertext. */
+export type SecretFingerprints = Readonly<Record<Id, string>>
+
+export interface ContentStore {
   /**
    * Stores a part's contents and secrets, and returns a manifest that refers to them, with its files sorted by path.
    */
@@ -33,26 +41,26 @@ export interface RenderedFileContentStore {
 }
 
 /** A secret without a fingerprint is recorded as "unset". */
-export function createRenderedFileContentStore(
-  fingerprints: Readonly<Record<string, string>>,
-): RenderedFileContentStore {
+export function createRenderedFileContentStore(fingerprints: SecretFingerprints): ContentStore {
   const contents = new Map<Sha256, FileContent>()
   const secrets = new Map<string, RenderedSecretMetadata>()
   const findings: Finding[] = []
-  const fingerprint = (id: string) => (Object.hasOwn(fingerprints, id) ? fingerprints[id] : undefined) ?? 'unset'
-  const analyze = createTextAnalyzer(fingerprint)
-  const declare = (part: PartRef, file: FileRef, id: string, secret: RenderedSecretMetadata) => {
-    const before = secrets.get(id)
-    if (before === undefined) secrets.set(id, secret)
-    else if (before.kind !== secret.kind)
-      findings.push(conflictingKindsError(part, file, id, [before.kind, secret.kind]))
-    else if (secret.format !== undefined) secrets.set(id, secret)
+  // Each text is analyzed only once, because in a full mesh every host has a file for every other host, and many files
+  // are identical on all hosts.
+  const analyses = new Map<FileContent | string, AnalyzedText>()
+  const declare = (service: string, file: Omit<ManagedFile, 'text'>, id: string, secret: RenderedSecretMetadata) => {
+    const { kind } = secrets.get(id) ?? secret
+    if (kind !== secret.kind) {
+      const message = `the secret "${id}" is used as ${kind} and as ${secret.kind} (${file.path})`
+      const at = file.from[0] ?? serviceLabPath(service)
+      findings.push(errorFinding('secret-of-two-kinds', at, message, 'use two secrets with different names'))
+    } else if (!secrets.has(id) || secret.format !== undefined) secrets.set(id, secret)
   }
   const addFile = (part: ServicePart, file: RenderedServiceFile): ManagedFileMetadata => {
-    const analyzed = analyze(file.text)
+    const key = file.text.length === 1 && typeof file.text[0] === 'string' ? file.text[0] : file.text
+    const analyzed = getOrCompute(analyses, key, () => analyzeText(file.text, fingerprints))
     contents.set(analyzed.content, analyzed.text)
-    for (const placeholder of analyzed.placeholders)
-      declare(part, file, placeholder.secret, describeSecret(placeholder, fingerprint))
+    for (const [id, secret] of analyzed.declared) declare(part.service, file, id, secret)
     return buildFileManifest(file, analyzed)
   }
   return {
@@ -63,21 +71,18 @@ export function createRenderedFileContentStore(
     addFromRendering: (part, from) => {
       for (const file of part.files) {
         contents.set(file.content, from.contents[file.content]!)
-        for (const id of Object.keys(file.secrets)) declare(part, file, id, from.secrets[id]!)
+        for (const id of Object.keys(file.secrets)) declare(part.service, file, id, from.secrets[id]!)
       }
     },
-    all: () => ({ contents: sortedMap(contents), secrets: sortedMap(secrets), findings }),
+    all: () => ({ contents: toSortedMap(contents), secrets: toSortedMap(secrets), findings }),
   }
 }
-
-type PartRef = Pick<ServicePart, 'service'>
-type FileRef = Pick<RenderedServiceFile, 'path' | 'from'>
 
 /** Facts about a text that do not depend on the file it belongs to. */
 interface AnalyzedText {
   readonly text: FileContent
   readonly content: Sha256
-  readonly placeholders: readonly SecretPlaceholder[]
+  readonly declared: readonly (readonly [Id, RenderedSecretMetadata])[]
   readonly secrets: ManagedFileMetadata['secrets']
   /**
    * Caches the renderHash for the most recent mode and owner, which are nearly always the same for all files with this
@@ -88,41 +93,22 @@ interface AnalyzedText {
 
 const noSecrets: ManagedFileMetadata['secrets'] = Object.freeze({})
 
-/**
- * Analyzes each text only once, because in a full mesh every host has a file for every other host, and many files are
- * identical on all hosts.
- */
-function createTextAnalyzer(fingerprint: (id: string) => string): (text: FileContent) => AnalyzedText {
-  const cache = new Map<FileContent | string, AnalyzedText>()
-  return (given) => {
-    const [first] = given
-    const key = given.length === 1 && typeof first === 'string' ? first : given
-    const cached = cache.get(key)
-    if (cached !== undefined) return cached
-    const text = mergeAdjacentTextSegments(given)
-    const placeholders = listSecretPlaceholders(text)
-    const secrets =
-      placeholders.length === 0
-        ? noSecrets
-        : Object.fromEntries(
-            placeholders.map((placeholder) => [
-              placeholder.secret,
-              describeSecret(placeholder, fingerprint).fingerprint,
-            ]),
-          )
-    const analyzed: AnalyzedText = { text, content: sha256(canonicalJson(text)), placeholders, secrets, lastHash: null }
-    cache.set(key, analyzed)
-    return analyzed
-  }
+function analyzeText(given: FileContent, fingerprints: SecretFingerprints): AnalyzedText {
+  const text = mergeAdjacentTextSegments(given)
+  const declared = listSecretPlaceholders(text).map(
+    (each) => [each.secret, describeSecret(each, fingerprints)] as const,
+  )
+  const secrets =
+    declared.length === 0 ? noSecrets : Object.fromEntries(declared.map(([id, { fingerprint }]) => [id, fingerprint]))
+  return { text, content: sha256(canonicalJson(text)), declared, secrets, lastHash: null }
 }
 
-function describeSecret(
-  { secret, kind, madeOn, format }: SecretPlaceholder,
-  fingerprint: (id: string) => string,
-): RenderedSecretMetadata {
-  if (madeOn === undefined) return { kind, fingerprint: fingerprint(secret), ...(format !== undefined && { format }) }
-  return { kind, fingerprint: hostGeneratedKeyDummyFingerprint, madeOn }
+function describeSecret(placeholder: SecretPlaceholder, fingerprints: SecretFingerprints): RenderedSecretMetadata {
+  const { secret, kind, madeOn, format } = placeholder
+  if (madeOn !== undefined) return { kind, fingerprint: onHostFingerprint, madeOn }
+  return { kind, fingerprint: getOwn(fingerprints, secret) ?? 'unset', ...(format !== undefined && { format }) }
 }
+type MutableManifest = { -readonly [Field in keyof ManagedFileMetadata]: ManagedFileMetadata[Field] }
 
 function buildFileManifest(file: RenderedServiceFile, analyzed: AnalyzedText): ManagedFileMetadata {
   const { text, content, secrets } = analyzed
@@ -132,18 +118,9 @@ function buildFileManifest(file: RenderedServiceFile, analyzed: AnalyzedText): M
   const key = access === null ? '' : `${mode} ${owner}`
   if (analyzed.lastHash?.access !== key)
     analyzed.lastHash = { access: key, renderHash: sha256(canonicalJson({ content, access, secrets })) }
+  const { renderHash } = analyzed.lastHash
   // Built field by field, because spreading an object is several times slower and a full mesh has very many files.
-  const manifest: { -readonly [Field in keyof ManagedFileMetadata]: ManagedFileMetadata[Field] } = {
-    path,
-    mode,
-    owner,
-    store,
-    from,
-    onChange,
-    content,
-    secrets,
-    renderHash: analyzed.lastHash.renderHash,
-  }
+  const manifest: MutableManifest = { path, mode, owner, store, from, onChange, content, secrets, renderHash }
   if (asFound !== undefined) manifest.asFound = asFound
   if (syntax !== undefined) manifest.syntax = syntax
   if (stays !== undefined) manifest.stays = stays
@@ -151,31 +128,8 @@ function buildFileManifest(file: RenderedServiceFile, analyzed: AnalyzedText): M
   if (copy !== undefined) manifest.copy = copy
   if (own !== undefined) {
     manifest.own = own
-    manifest.entries = managedEntries(own, text)
+    const format = selectSharedConfigFileFormat(own)
+    manifest.entries = toSortedMap(parseSharedConfigFileEntries(format, formatTextWithPlaceholderNames(text)))
   }
   return manifest
-}
-
-function managedEntries(own: EntryOwnership, text: FileContent): Readonly<Record<string, string>> {
-  return Object.fromEntries(
-    sortedEntries(
-      Object.fromEntries(
-        parseSharedConfigFileEntries(selectSharedConfigFileFormat(own), formatTextWithPlaceholderNames(text)),
-      ),
-    ),
-  )
-}
-
-function conflictingKindsError(part: PartRef, file: FileRef, secret: string, kinds: readonly string[]): Finding {
-  return {
-    rule: 'secret-of-two-kinds',
-    severity: 'error',
-    at: file.from[0] ?? serviceLabPath(part.service),
-    message: `the secret "${secret}" is used as ${kinds.join(' and as ')} (${file.path})`,
-    help: 'use two secrets with different names',
-  }
-}
-
-function sortedMap<T>(map: ReadonlyMap<string, T>): Readonly<Record<string, T>> {
-  return Object.fromEntries([...map.keys()].toSorted().map((key) => [key, map.get(key) as T]))
 }

@@ -2,8 +2,8 @@
 import { createRequire } from 'node:module'
 import type { Id } from '../../../renderers/renderer.ts'
 import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
-import type { FileChange } from './file-change.ts'
-import { findFileInHostBundle, type HostBundleFileEntry } from './file-index.ts'
+import { getOrCompute, getOwn } from '../definition/lookup.ts'
+import { findFileInHostBundle, type FileChange, type BundleFile } from './compare.ts'
 import type { LabRendering } from './rendering.ts'
 import { listSecretPlaceholders, formatTextWithPlaceholderNames } from './text.ts'
 
@@ -42,23 +42,14 @@ export function buildLineDiffsForFileChanges(
   changes: readonly FileChange[],
 ): readonly FileDiff[] {
   const merged = new Map<string, FileDiff & { readonly hosts: string[] }>()
-  const lines = createCachedLineDiffer(before, after)
+  const byHunks = new Map<string, LineDiff>()
+  const lines = cacheByContents(before, after, (old, next) => diffLines(old, next, byHunks))
   for (const change of changes) {
     const { host, path, service, part, kind } = change
     const { hunksWithoutContext, ...wide } = lines(change)
     const origin = findChangedFile(after, change)?.file.asFound === true ? ({ asFound: true } as const) : {}
     const diff = { path, service, part, kind, ...wide, notes: changeNotes(before, after, change), ...origin }
-    const key = JSON.stringify([
-      path,
-      service,
-      part,
-      kind,
-      hunksWithoutContext,
-      diff.added,
-      diff.removed,
-      diff.notes,
-      origin,
-    ])
+    const key = JSON.stringify({ ...diff, hunks: hunksWithoutContext })
     const existing = merged.get(key)
     const hosts = existing?.hosts ?? []
     hosts.push(host)
@@ -66,10 +57,9 @@ export function buildLineDiffsForFileChanges(
     const hunks = existing === undefined || existing.hunks === diff.hunks ? diff.hunks : hunksWithoutContext
     merged.set(key, { hosts, ...diff, hunks })
   }
-  const all = [...merged.values()].map((diff) => ({ ...diff, hosts: diff.hosts.toSorted(compareStringsByCodeUnit) }))
-  return all.toSorted(
-    (a, b) => compareStringsByCodeUnit(a.hosts[0] ?? '', b.hosts[0] ?? '') || compareStringsByCodeUnit(a.path, b.path),
-  )
+  return [...merged.values()]
+    .map((diff) => ({ ...diff, hosts: diff.hosts.toSorted() }))
+    .toSorted((a, b) => compareStringsByCodeUnit(a.hosts[0]!, b.hosts[0]!) || compareStringsByCodeUnit(a.path, b.path))
 }
 
 /**
@@ -77,62 +67,45 @@ export function buildLineDiffsForFileChanges(
  * because in a large lab they need more memory than the plan.
  */
 export function createChangedLineCounter(before: LabRendering, after: LabRendering): (change: FileChange) => number {
-  const cache = new Map<string, number>()
-  const countChange = ({ contentBefore, contentAfter }: FileChange) => {
-    const [old, next] = [contentText(before, contentBefore), contentText(after, contentAfter)]
+  return cacheByContents(before, after, (old, next) => {
     const { added, removed } = countChangedLines(old, next, unifiedDiff(old, next, 0))
     return Math.max(added, removed)
-  }
-  return (change) => {
-    const key = `${change.contentBefore} ${change.contentAfter}`
-    const lines = cache.get(key) ?? countChange(change)
-    cache.set(key, lines)
-    return lines
-  }
+  })
 }
-
-type LineDiff = Pick<FileDiff, 'added' | 'removed' | 'hunks'> & { readonly hunksWithoutContext: string | null }
-
-/** Diffs each pair of contents only once, however many hosts have it. */
-function createCachedLineDiffer(before: LabRendering, after: LabRendering): (change: FileChange) => LineDiff {
-  const [cache, byHunks] = [new Map<string, LineDiff>(), new Map<string, LineDiff>()]
-  return ({ contentBefore, contentAfter }) => {
-    const key = `${contentBefore} ${contentAfter}`
-    const lines =
-      cache.get(key) ?? diffLines(contentText(before, contentBefore), contentText(after, contentAfter), byHunks)
-    cache.set(key, lines)
-    return lines
-  }
+/** Compares each pair of contents only once, however many hosts have it. */
+function cacheByContents<T>(
+  before: LabRendering,
+  after: LabRendering,
+  compare: (old: string | null, next: string | null) => T,
+): (change: FileChange) => T {
+  const cache = new Map<string, T>()
+  return ({ contentBefore: old, contentAfter: next }) =>
+    getOrCompute(cache, `${old} ${next}`, () => compare(contentText(before, old), contentText(after, next)))
 }
+type LineCounts = Pick<FileDiff, 'added' | 'removed'>
+
+type LineDiff = LineCounts & { readonly hunks: string | null; readonly hunksWithoutContext: string | null }
 
 /** Returns an empty string if there is no file, and null if the content is unknown. */
 function contentText(rendering: LabRendering, content: string | null): string | null {
   if (content === null) return ''
-  const text = Object.hasOwn(rendering.contents, content) ? rendering.contents[content] : undefined
+  const text = getOwn(rendering.contents, content)
   return text === undefined ? null : formatTextWithPlaceholderNames(text)
 }
 
 /** `byHunks` caches earlier results, because host-specific files usually change in the same way. */
 function diffLines(before: string | null, after: string | null, byHunks: Map<string, LineDiff>): LineDiff {
   const hunks = unifiedDiff(before, after, 3)
-  if (hunks === null) return { ...countChangedLines(before, after, hunks), hunks, hunksWithoutContext: null }
-  const found = byHunks.get(hunks) ?? {
-    ...countChangedLines(before, after, hunks),
-    hunks,
-    hunksWithoutContext: unifiedDiff(before, after, 0),
-  }
-  byHunks.set(hunks, found)
-  return found
+  const wide = { ...countChangedLines(before, after, hunks), hunks }
+  if (hunks === null) return { ...wide, hunksWithoutContext: null }
+  return getOrCompute(byHunks, hunks, () => ({ ...wide, hunksWithoutContext: unifiedDiff(before, after, 0) }))
 }
 
-function countChangedLines(
-  before: string | null,
-  after: string | null,
-  hunks: string | null,
-): Pick<LineDiff, 'added' | 'removed'> {
+function countChangedLines(before: string | null, after: string | null, hunks: string | null): LineCounts {
   if (hunks === null) return { added: countLines(after ?? ''), removed: countLines(before ?? '') }
   const lines = hunks.split('\n')
-  return { added: countWithPrefix(lines, '+'), removed: countWithPrefix(lines, '-') }
+  const count = (sign: string) => lines.filter((line) => line.startsWith(sign)).length
+  return { added: count('+'), removed: count('-') }
 }
 
 /**
@@ -159,10 +132,6 @@ type DiffLibrary = Pick<typeof import('diff'), 'structuredPatch'>
 
 let diffLibrary: DiffLibrary | undefined
 
-function countWithPrefix(lines: readonly string[], sign: string): number {
-  return lines.filter((line) => line.startsWith(sign)).length
-}
-
 function countLines(text: string): number {
   return text === '' ? 0 : text.replace(/\n$/, '').split('\n').length
 }
@@ -170,11 +139,9 @@ function countLines(text: string): number {
 function changeNotes(before: LabRendering, after: LabRendering, change: FileChange): readonly string[] {
   const old = findChangedFile(before, change)
   const next = findChangedFile(after, change)
-  const isSharedFile = (next ?? old)?.file.own !== undefined
-  const sharedNotes = isSharedFile ? ['shared file: quorate manages only these entries'] : []
   if (change.stays === true) return [staysNote]
-  if (old === null || next === null) return sharedNotes
-  const notes: string[] = [...sharedNotes]
+  const notes = (next ?? old)?.file.own === undefined ? [] : ['shared file: quorate manages only these entries']
+  if (old === undefined || next === undefined) return notes
   if (old.part !== next.part) notes.push(`now written by ${next.part} instead of ${old.part}`)
   const onDisk = old.file.store === 'disk' && next.file.store === 'disk'
   if (onDisk && old.file.mode !== next.file.mode) notes.push(`mode ${old.file.mode} → ${next.file.mode}`)
@@ -189,24 +156,18 @@ function changeNotes(before: LabRendering, after: LabRendering, change: FileChan
  */
 function secretNotes(before: LabRendering, after: LabRendering, change: FileChange): readonly string[] {
   const old = new Set(secretIds(before, change.contentBefore))
-  return secretIds(after, change.contentAfter)
-    .filter((id) => old.has(id))
-    .flatMap((id) => {
-      const [from, to] = [before.secrets[id]?.madeOn, after.secrets[id]?.madeOn]
-      if (from !== to)
-        return [
-          `${secretPrefix}${id} is a different key, now ${to === undefined ? 'stored in the lab' : `generated on ${to}`}`,
-        ]
-      const oldFingerprint = before.secrets[id]?.fingerprint ?? 'unset'
-      const newFingerprint = after.secrets[id]?.fingerprint ?? 'unset'
-      if (oldFingerprint === newFingerprint) return []
-      if (oldFingerprint === 'unset') return [`${secretPrefix}${id} is now set (value not shown)`]
-      return [
-        newFingerprint === 'unset'
-          ? `${secretPrefix}${id} is no longer set`
-          : `${secretPrefix}${id} changed or was re-encrypted (value not shown)`,
-      ]
-    })
+  const notes: string[] = []
+  for (const id of secretIds(after, change.contentAfter)) {
+    const { madeOn: oldHost, fingerprint: from = 'unset' } = before.secrets[id] ?? {}
+    const { madeOn: host, fingerprint: to = 'unset' } = after.secrets[id] ?? {}
+    if (!old.has(id) || (host === oldHost && from === to)) continue
+    const note = (text: string) => notes.push(`${secretPrefix}${id} ${text}`)
+    if (host !== oldHost)
+      note(`is a different key, now ${host === undefined ? 'stored in the lab' : `generated on ${host}`}`)
+    else if (from === 'unset') note('is now set (value not shown)')
+    else note(to === 'unset' ? 'is no longer set' : 'changed or was re-encrypted (value not shown)')
+  }
+  return notes
 }
 
 const staysNote = 'the file stays on the host, which may still need it'
@@ -224,11 +185,10 @@ export function isSecretChangeDiffNote(note: string): boolean {
 }
 
 function secretIds(rendering: LabRendering, content: string | null): readonly Id[] {
-  const text = content !== null && Object.hasOwn(rendering.contents, content) ? rendering.contents[content] : undefined
+  const text = content === null ? undefined : getOwn(rendering.contents, content)
   return unique(listSecretPlaceholders(text ?? []).map(({ secret }) => secret))
 }
 
-function findChangedFile(rendering: LabRendering, { host, path }: FileChange): HostBundleFileEntry | null {
-  const bundle = Object.hasOwn(rendering.hosts, host) ? rendering.hosts[host] : undefined
-  return findFileInHostBundle(bundle, path) ?? null
+function findChangedFile(rendering: LabRendering, { host, path }: FileChange): BundleFile | undefined {
+  return findFileInHostBundle(getOwn(rendering.hosts, host), path)
 }

@@ -2,12 +2,14 @@
 import {
   serviceLabPath,
   type ManagedFile,
-  type Finding,
   type EntryOwnership,
   type FileContent,
+  type LabPath,
 } from '../../../renderers/renderer.ts'
+import type { Reporter } from '../../../renderers/shared/model/findings.ts'
+import { getOrCompute } from '../definition/lookup.ts'
 import { isSecretFieldValue } from './entries/entry-secrets.ts'
-import type { RenderedServiceFile, ServicePart } from './service-part.ts'
+import type { RenderedServiceFile, ServicePart, ServicePartManifest } from './rendering.ts'
 import { endsWithNewline, maxBytesWithPlaceholdersFilled, formatTextWithPlaceholderNames } from './text.ts'
 import { selectSharedConfigFileFormat } from './entries/select-format.ts'
 
@@ -17,145 +19,50 @@ const maxPmxcfsBytes = 1024 * 1024
 const reservedFolders = /^\/(?:var\/lib\/quorate|proc|sys|dev|run|tmp)(?:\/|$)/
 
 /** Checks a single file, independently of the host's other files. */
-export function validateRenderedFile(host: string, service: string, file: RenderedServiceFile): readonly Finding[] {
-  return findViolations(file).map(({ rule, message, help }) => ({
-    rule,
-    severity: 'error',
-    at: file.from[0] ?? serviceLabPath(service),
-    message: `${JSON.stringify(file.path)} on ${host} ${message}`,
-    help,
-  }))
-}
-
-type PathClaim = Pick<ManagedFile, 'path' | 'from' | 'copy'>
-
-interface PartClaims extends Pick<ServicePart, 'id' | 'service'> {
-  readonly files: readonly PathClaim[]
-}
-
-/** Finds paths on a host that two service parts both write, and paths that treat another part's file as a folder. */
-export function findConflictingFilePaths(host: string, parts: readonly PartClaims[]): readonly Finding[] {
-  const claimed = new Map<string, string>()
-  const findings: Finding[] = []
-  const files = parts.flatMap((part) =>
-    part.files.flatMap((file) => claimedPaths(file).map((claim) => ({ file: claim, part }))),
-  )
-  for (const { file, part } of files) {
-    const owner = claimed.get(file.path)
-    claimed.set(file.path, owner ?? part.id)
-    if (owner === undefined) continue
-    const at = file.from[0] ?? serviceLabPath(part.service)
-    const message = `${file.path} on ${host} is written by both ${owner} and ${part.id}`
-    findings.push({
-      rule: 'path-claimed-twice',
-      severity: 'error',
-      at,
-      message,
-      help: 'remove the file from one of the two',
-    })
+export function checkRenderedFile(report: Reporter, host: string, service: string, file: RenderedServiceFile): void {
+  const { path, store, mode, owner, copy, own, text } = file
+  const reject = (rule: string, fault: string, help: string) =>
+    report
+      .about(file.from[0] ?? serviceLabPath(service))
+      .error(rule, `${JSON.stringify(path)} on ${host} ${fault}`, help)
+  const isLegal = isSafeFilePath(path)
+  if (!isLegal) {
+    const help =
+      'use an absolute path of letters, digits and . _ @ : + - /, with no ".", ".." or empty components and at most 255 characters per component'
+    reject('illegal-path', 'is not an allowed path', help)
   }
-  const above = new Map<string, string | undefined>()
-  for (const { file, part } of files) {
-    const folder = file.path.slice(0, file.path.lastIndexOf('/'))
-    if (!above.has(folder))
-      above.set(
-        folder,
-        parentFolders(file.path).find((path) => claimed.has(path)),
-      )
-    const parent = above.get(folder)
-    if (parent === undefined) continue
-    const at = file.from[0] ?? serviceLabPath(part.service)
-    const message = `${file.path} on ${host} needs ${parent} to be a folder, but ${claimed.get(parent)} writes it as a file`
-    findings.push({
-      rule: 'path-below-a-file',
-      severity: 'error',
-      at,
-      message,
-      help: 'choose another path for one of the two',
-    })
+  if (isLegal && (reservedFolders.test(path) || path === '/manifest.json'))
+    reject('reserved-path', 'is reserved', 'use a path outside /var/lib/quorate, /proc, /sys, /dev, /run and /tmp')
+  if (isLegal && (store === 'pmxcfs') !== path.startsWith('/etc/pve/')) {
+    const help = 'use pmxcfs for files in /etc/pve/, and disk for all others'
+    reject('path-outside-store', `is declared as stored on ${store}`, help)
   }
-  return findings
-}
-
-/** The file's own path, and the path of the copy that pmxcfs writes automatically. */
-function claimedPaths(file: PathClaim): readonly Pick<ManagedFile, 'path' | 'from'>[] {
-  return file.copy === undefined ? [file] : [file, { path: file.copy.path, from: file.from }]
-}
-
-interface Violation {
-  readonly rule: string
-  readonly message: string
-  readonly help: string
-}
-
-function findViolations(file: RenderedServiceFile): readonly Violation[] {
-  const violations: Violation[] = []
-  // Messages are built lazily, because a full mesh has very many files and nearly all are valid.
-  const add = (wrong: boolean, rule: string, message: string | (() => string), help: string) => {
-    if (wrong) violations.push({ rule, message: typeof message === 'string' ? message : message(), help })
+  if (!/^0[0-7]{3}$/.test(mode)) {
+    const help = 'write four octal digits, for example "0644"; setuid and setgid are not allowed'
+    reject('illegal-mode', `has the mode ${JSON.stringify(mode)}`, help)
   }
-  const legal = isSafeFilePath(file.path)
-  add(
-    !legal,
-    'illegal-path',
-    'is not an allowed path',
-    'use an absolute path of letters, digits and . _ @ : + - /, with no ".", ".." or empty components and at most 255 characters per component',
-  )
-  add(
-    legal && (reservedFolders.test(file.path) || file.path === '/manifest.json'),
-    'reserved-path',
-    'is reserved',
-    'use a path outside /var/lib/quorate, /proc, /sys, /dev, /run and /tmp',
-  )
-  add(
-    legal && (file.store === 'pmxcfs') !== file.path.startsWith('/etc/pve/'),
-    'path-outside-store',
-    `is declared as stored on ${file.store}`,
-    'use pmxcfs for files in /etc/pve/, and disk for all others',
-  )
-  add(
-    !/^0[0-7]{3}$/.test(file.mode),
-    'illegal-mode',
-    () => `has the mode ${JSON.stringify(file.mode)}`,
-    'write four octal digits, for example "0644"; setuid and setgid are not allowed',
-  )
-  add(
-    !/^[a-z_][a-z0-9._-]{0,31}:[a-z_][a-z0-9._-]{0,31}$/.test(file.owner),
-    'illegal-owner',
-    () => `has the owner ${JSON.stringify(file.owner)}`,
-    'write user:group, for example "root:root"',
-  )
-  const { copy } = file
-  add(
-    copy !== undefined && !(file.store === 'pmxcfs' && hasSerial(file) && isOnDisk(copy.path)),
-    'illegal-copy',
-    () => `has a copy at ${JSON.stringify(copy?.path)}`,
-    'only a file in /etc/pve/ with an increasing serial number can have a copy, and the copy must be on disk',
-  )
-  const sharingProblem = file.own === undefined ? null : sharedFileProblem(file.own, file.text)
-  add(
-    sharingProblem !== null,
-    'unfit-among-others',
-    `is shared with other programs, but ${sharingProblem}`,
-    "write only entries in the file's format, in ASCII and with unique names; put secrets in separate files",
-  )
-  const empty = file.text.every((segment) => segment === '')
-  add(empty, 'empty-file', 'is empty', 'remove the file, or add content to it')
+  if (!/^[a-z_][a-z0-9._-]{0,31}:[a-z_][a-z0-9._-]{0,31}$/.test(owner))
+    reject('illegal-owner', `has the owner ${JSON.stringify(owner)}`, 'write user:group, for example "root:root"')
+  if (copy !== undefined && !(store === 'pmxcfs' && hasSerial(file) && isOnDisk(copy.path))) {
+    const help =
+      'only a file in /etc/pve/ with an increasing serial number can have a copy, and the copy must be on disk'
+    reject('illegal-copy', `has a copy at ${JSON.stringify(copy.path)}`, help)
+  }
+  const sharingProblem = own && sharedFileProblem(own, text)
+  if (sharingProblem) {
+    const help =
+      "write only entries in the file's format, in ASCII and with unique names; put secrets in separate files"
+    reject('unfit-among-others', `is shared with other programs, but ${sharingProblem}`, help)
+  }
+  const isEmpty = text.every((segment) => segment === '')
+  if (isEmpty) reject('empty-file', 'is empty', 'remove the file, or add content to it')
   // Files imported into as-found/ are exempt from the final-newline rule, because they must remain unchanged.
-  add(
-    !empty && file.asFound !== true && !endsWithNewline(file.text),
-    'no-final-newline',
-    'does not end with a newline',
-    'add a newline at the end of the file',
-  )
-  add(
-    file.store === 'pmxcfs' && maxBytesWithPlaceholdersFilled(file.text) > maxPmxcfsBytes,
-    'too-large-for-pmxcfs',
-    () =>
-      `is larger than 1 MiB, the maximum file size in /etc/pve: it can have ${maxBytesWithPlaceholdersFilled(file.text)} bytes`,
-    'split it into several files',
-  )
-  return violations
+  if (!isEmpty && file.asFound !== true && !endsWithNewline(text))
+    reject('no-final-newline', 'does not end with a newline', 'add a newline at the end of the file')
+  if (store === 'pmxcfs' && maxBytesWithPlaceholdersFilled(text) > maxPmxcfsBytes) {
+    const fault = `is larger than 1 MiB, the maximum file size in /etc/pve: it can have ${maxBytesWithPlaceholdersFilled(text)} bytes`
+    reject('too-large-for-pmxcfs', fault, 'split it into several files')
+  }
 }
 
 /**
@@ -189,6 +96,33 @@ function isOnDisk(path: string): boolean {
 /** Whether the path is absolute, uses only allowed characters and has no "." or ".." segment. */
 export function isSafeFilePath(path: string): boolean {
   return path.length <= 1024 && /^(?:\/(?!\.{1,2}(?:\/|$))(?:[A-Za-z0-9._@:+-]|\\x[0-9a-f]{2}){1,255})+$/.test(path)
+}
+/** Finds paths on a host that two service parts both write, and paths that treat another part's file as a folder. */
+export function checkPathConflicts(report: Reporter, host: string, parts: (ServicePart | ServicePartManifest)[]): void {
+  const claims: { readonly path: string; readonly at: LabPath; readonly id: string }[] = []
+  for (const { id, service, files } of parts) {
+    for (const { path, from, copy } of files) {
+      const at = from[0] ?? serviceLabPath(service)
+      claims.push({ path, at, id })
+      // pmxcfs writes the copy automatically.
+      if (copy !== undefined) claims.push({ path: copy.path, at, id })
+    }
+  }
+  const owners = new Map<string, string>()
+  for (const { path, at, id } of claims) {
+    if (owners.has(path)) {
+      const message = `${path} on ${host} is written by both ${owners.get(path)} and ${id}`
+      report.about(at).error('path-claimed-twice', message, 'remove the file from one of the two')
+    } else owners.set(path, id)
+  }
+  const filesAbove = new Map<string, string | null>()
+  for (const { path, at } of claims) {
+    const folder = path.slice(0, path.lastIndexOf('/'))
+    const parent = getOrCompute(filesAbove, folder, () => parentFolders(path).find((each) => owners.has(each)) ?? null)
+    if (parent === null) continue
+    const message = `${path} on ${host} needs ${parent} to be a folder, but ${owners.get(parent)} writes it as a file`
+    report.about(at).error('path-below-a-file', message, 'choose another path for one of the two')
+  }
 }
 
 function parentFolders(path: string): readonly string[] {

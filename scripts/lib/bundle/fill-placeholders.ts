@@ -2,6 +2,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import type { Id, SecretPlaceholder, SecretKind, FileContent } from '../../../renderers/renderer.ts'
 import { failed } from '../failure.ts'
+import { getOwn } from '../definition/lookup.ts'
 import { isPemPlaceholder, isX25519Key, maxSecretBytes } from './text.ts'
 
 /** Provides the values of secrets. */
@@ -39,7 +40,7 @@ export function fillSecretAndSerialPlaceholders(
 }
 
 function formatSerial(id: Id, serials: Readonly<Record<Id, number>>): string {
-  const serial = Object.hasOwn(serials, id) ? serials[id] : undefined
+  const serial = getOwn(serials, id)
   if (serial !== undefined && Number.isSafeInteger(serial) && serial > 0) return String(serial)
   throw failed('serial-unknown', `serial ${id}`, {
     what: `the next serial number of "${id}" is ${serial === undefined ? 'unknown' : `not a positive integer: ${serial}`}`,
@@ -58,16 +59,13 @@ function formatSecret(placeholder: SecretPlaceholder, value: string, after: File
 function requireValidSecret(placeholder: SecretPlaceholder, value: string): string {
   const problem = secretValueProblem(placeholder, value)
   if (problem === null) return value
-  throw failed(
-    'secret-invalid',
-    `secret ${placeholder.secret} (${placeholder.kind}${placeholder.half === 'whole' ? '' : `, ${placeholder.half} key`})`,
-    {
-      what: `the value of the secret "${placeholder.secret}" ${problem} (value not shown)`,
-      now: 'the secret was not written to any file',
-      next: `set another value for "${placeholder.secret}" in the lab's secrets.yaml`,
-      exit: 1,
-    },
-  )
+  const { secret, kind, half } = placeholder
+  throw failed('secret-invalid', `secret ${secret} (${kind}${half === 'whole' ? '' : `, ${half} key`})`, {
+    what: `the value of the secret "${secret}" ${problem} (value not shown)`,
+    now: 'the secret was not written to any file',
+    next: `set another value for "${secret}" in the lab's secrets.yaml`,
+    exit: 1,
+  })
 }
 
 /** Describes why the value is invalid without revealing it. Returns null if it is valid. */
@@ -75,9 +73,7 @@ function secretValueProblem(placeholder: SecretPlaceholder, value: string): stri
   if (value === '') return 'is empty'
   if (placeholder.half === 'thumbprint') return /^[\w-]{43}$/.test(value) ? null : 'has no thumbprint'
   if (placeholder.kind === 'rsa-key-pair')
-    return rsaPemPattern(placeholder.half).test(value)
-      ? null
-      : `is not a ${placeholder.half === 'public' ? 'public' : 'private'} key in PKCS#1 PEM format`
+    return rsaKeyProblem(placeholder.half === 'public' ? 'public' : 'private', value)
   if (placeholder.kind === 'x25519-key-pair') return isX25519Key(value) ? null : 'is not 32 bytes in base64'
   if (placeholder.kind === 'certificate-and-key') return certificateProblem(value)
   if (/[\p{Cc}\p{Zl}\p{Zp}]/u.test(value)) return 'contains a newline or another control character'
@@ -88,9 +84,8 @@ function secretValueProblem(placeholder: SecretPlaceholder, value: string): stri
   // keepalived truncates auth_pass to 8 characters. "#" and "!" start a comment, and whitespace ends the value
   // (keepalived.conf(5)).
   if (value.length > 8) return `has ${value.length} characters, but VRRP allows at most 8`
-  return /^[\x21-\x7e]+$/.test(value) && !/[#!"'\\${}]/.test(value)
-    ? null
-    : `contains a character that is not allowed in keepalived.conf (allowed: printable ASCII without space and # ! " ' \\ $ { })`
+  if (/^[\x21-\x7e]+$/.test(value) && !/[#!"'\\${}]/.test(value)) return null
+  return `contains a character that is not allowed in keepalived.conf (allowed: printable ASCII without space and # ! " ' \\ $ { })`
 }
 
 const base64Lines = '(?:[A-Za-z0-9+/]{1,76}={0,2}\\n)+'
@@ -115,7 +110,8 @@ function certificateProblem(value: string): string | null {
   return 'contains a key that does not match the first certificate'
 }
 
-function rsaPemPattern(half: SecretPlaceholder['half']): RegExp {
-  const label = half === 'public' ? 'RSA PUBLIC KEY' : 'RSA PRIVATE KEY'
-  return new RegExp(`^-----BEGIN ${label}-----\\n(?:[A-Za-z0-9+/]{1,76}={0,2}\\n)+-----END ${label}-----\\n$`)
+function rsaKeyProblem(half: 'public' | 'private', value: string): string | null {
+  const label = `RSA ${half.toUpperCase()} KEY`
+  const pattern = new RegExp(`^-----BEGIN ${label}-----\\n${base64Lines}-----END ${label}-----\\n$`)
+  return pattern.test(value) ? null : `is not a ${half} key in PKCS#1 PEM format`
 }

@@ -6,32 +6,24 @@
 import type { Id, FileContent } from '../../../renderers/renderer.ts'
 
 /** The fingerprint of a host-generated key pair until its public key has been read from the host. */
-export const hostGeneratedKeyDummyFingerprint = 'on-host'
+export const onHostFingerprint = 'on-host'
 
 /** `publicKey` is PKCS#1 DER in base64. */
 export function publicKeyToFingerprint(publicKey: string): string {
-  return `${hostGeneratedKeyDummyFingerprint} ${publicKey}`
+  return `${onHostFingerprint} ${publicKey}`
 }
 
 /** Extracts the public key from a manifest's fingerprint. Returns null for any other kind of fingerprint. */
 export function publicKeyFromFingerprint(fingerprint: string): string | null {
-  return fingerprint.startsWith(`${hostGeneratedKeyDummyFingerprint} `)
-    ? fingerprint.slice(hostGeneratedKeyDummyFingerprint.length + 1)
-    : null
+  const prefix = `${onHostFingerprint} `
+  return fingerprint.startsWith(prefix) ? fingerprint.slice(prefix.length) : null
 }
 
 /** Returns the ID of the key pair if the text is its host-generated private key, otherwise null. */
 export function findHostGeneratedKeyPairId(text: FileContent): Id | null {
-  const placeholder = text.find(
-    (part) => typeof part !== 'string' && 'secret' in part && isHostGeneratedPrivateKey(part),
-  )
-  if (placeholder === undefined || typeof placeholder === 'string' || 'serial' in placeholder) return null
-  if (text.every((part) => part === placeholder || part === '\n')) return placeholder.secret
-  throw new Error(
-    `the private key of "${placeholder.secret}", generated on ${placeholder.madeOn}, is in a file with other text`,
-  )
-}
-
-function isHostGeneratedPrivateKey({ half, madeOn }: { readonly half: string; readonly madeOn?: string }): boolean {
-  return madeOn !== undefined && half === 'private'
+  const placeholders = text.filter((part) => typeof part !== 'string' && 'secret' in part)
+  const key = placeholders.find(({ half, madeOn }) => madeOn !== undefined && half === 'private')
+  if (key === undefined) return null
+  if (text.every((part) => part === key || part === '\n')) return key.secret
+  throw new Error(`the private key of "${key.secret}", generated on ${key.madeOn}, is in a file with other text`)
 }

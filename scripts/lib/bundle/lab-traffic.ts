@@ -1,6 +1,7 @@
 /** A lab's addresses and flows, which a deployment compares with the hosts' connections and firewalls. */
 import type { Flow, Host, Lab, PerHost, Renderer } from '../../../renderers/renderer.ts'
 import { nodeBridgeName } from '../../../renderers/shared/network/guest-networks.ts'
+import { mapValues } from '../../../renderers/shared/collections.ts'
 
 export interface LabAddressesAndNetworkFlows {
   /** The subnets of each network. */
@@ -26,21 +27,17 @@ export interface ServiceNetworkFlow extends Pick<Flow, 'title' | 'from' | 'netwo
 /**
  * `running` has the renderers of the lab's services. Returns null if the lab has neither a packet filter nor a flow.
  */
-export function collectAddressesAndNetworkFlows(
-  lab: Lab,
-  running: readonly Renderer[],
-): LabAddressesAndNetworkFlows | null {
+export function collectLabTraffic(lab: Lab, running: readonly Renderer[]): LabAddressesAndNetworkFlows | null {
   const hosts = Object.values(lab.hosts)
   const hasFilter = running.some(({ packetFilter }) => packetFilter !== undefined)
   const flows = running.flatMap((renderer) => serviceFlows(lab, renderer))
   if (!hasFilter && flows.length === 0) return null
-  const guests = hosts.flatMap(({ name, guest }) =>
-    guest === null ? [] : [[name, { node: guest.node, vmid: guest.vmid }] as const],
-  )
+  const guests: Record<string, { node: string; vmid: number }> = {}
+  for (const { name, guest } of hosts) if (guest !== null) guests[name] = { node: guest.node, vmid: guest.vmid }
   return {
-    networks: Object.fromEntries(Object.entries(lab.networks).map(([name, { subnets }]) => [name, subnets])),
+    networks: mapValues(lab.networks, ({ subnets }) => subnets),
     addresses: [...hosts.flatMap((host) => hostAddresses(lab, host)), ...virtualAddresses(lab)],
-    guests: Object.fromEntries(guests),
+    guests,
     flows,
   }
 }
@@ -48,10 +45,8 @@ export function collectAddressesAndNetworkFlows(
 function hostAddresses(lab: Lab, host: Host): readonly LabIpAddressAssignment[] {
   return Object.entries(host.addresses).flatMap(([network, { addresses, port }]) => {
     const { bridge = null, interface: networkInterface = null } = lab.networks[network] ?? {}
-    const name =
-      host.kind === 'node'
-        ? ((bridge && nodeBridgeName(lab.networks[network]!, port)) ?? networkInterface ?? port)
-        : bridge
+    const nodeBridge = bridge && nodeBridgeName(lab.networks[network]!, port)
+    const name = host.kind === 'node' ? (nodeBridge ?? networkInterface ?? port) : bridge
     return addresses.map(({ ip }) => ({ ip, network, host: host.name, interface: name }))
   })
 }

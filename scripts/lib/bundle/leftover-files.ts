@@ -32,9 +32,8 @@ export function leftoverFileCommand(path: string): string {
   const first = isSystemFile(path)
     ? `cd /var/lib/quorate/adopted && cp "$(awk -v path=${file} '$2 == path { print $1; exit }' list)" ${file}`
     : `rm ${file}`
-  return [first, ...followUpCommands.flatMap(([pattern, command]) => (pattern.test(path) ? [command] : []))].join(
-    ' && ',
-  )
+  const followUps = followUpCommands.filter(([pattern]) => pattern.test(path)).map(([, command]) => command)
+  return [first, ...followUps].join(' && ')
 }
 
 /** A sentence that ends with the command. */

@@ -12,9 +12,8 @@ import { vrrpPasswordLengthErrors } from '../definition/secrets-file.ts'
 import { readLabSourceFiles, type LabSourceFile } from '../definition/read-sources.ts'
 import { failed } from '../failure.ts'
 import { listRenderedAvailabilityGroups } from './list-groups.ts'
-import { renderLab } from './render.ts'
+import { renderLab, type LabWithRendering } from './render.ts'
 import type { LabRendering } from './rendering.ts'
-import type { LabWithRendering } from './reuse-parts.ts'
 
 /** The output to which problems are reported. */
 export interface LabProblemReporter extends LabProblemDisplayOptions {
@@ -50,9 +49,9 @@ export async function renderLabFolder(
 ): Promise<LoadedLab> {
   const sources = readLabSourceFiles(labFolder)
   const parsed = parseAndValidateLab(sources, relative(repoRoot, labFolder).split(sep).join('/'), renderers)
-  if (parsed.lab === null) return { sources, definition: parsed, rendering: null }
-  const { rendering, findings } = renderLab(parsed.lab, renderers, parsed.secrets.fingerprints, before)
   const { lab } = parsed
+  if (lab === null) return { sources, definition: parsed, rendering: null }
+  const { rendering, findings } = renderLab(lab, renderers, parsed.secrets.fingerprints, before)
   const groups = listRenderedAvailabilityGroups(rendering)
   const definition = parsed.withFindings([
     ...findings,
@@ -64,13 +63,8 @@ export async function renderLabFolder(
 }
 
 /** Like `loadValidLabOrThrow`, but returns only the rendering. */
-export async function renderLabOrThrow(
-  labFolder: string,
-  repoRoot: string,
-  renderers: readonly Renderer[],
-  report: LabProblemReporter,
-): Promise<LabRendering> {
-  return (await loadValidLabOrThrow(labFolder, repoRoot, renderers, report)).rendering
+export async function renderLabOrThrow(...args: Parameters<typeof loadValidLabOrThrow>): Promise<LabRendering> {
+  return (await loadValidLabOrThrow(...args)).rendering
 }
 
 /**

@@ -4,6 +4,7 @@ import {
   isManagedHost,
   runsProxmox,
   serviceLabPath,
+  networkAttachmentId,
   type Finding,
   type Group,
   type Host,
@@ -12,33 +13,45 @@ import {
   type GuestCreationPlan,
   type PerHost,
   type Renderer,
+  type GroupMember,
 } from '../../../renderers/renderer.ts'
 import { TemplateError } from '../../../renderers/shared/templates/template.ts'
-import { cachedServiceGroups, cachedServiceSettings } from '../definition/service-settings.ts'
-import { compareStringsByCodeUnit } from '../../../renderers/shared/collections.ts'
-import { createImportedFilesOverlay } from './as-found.ts'
+import { cachedServiceGroups, cachedServiceSettings, enabledRenderers } from '../definition/service-settings.ts'
+import {
+  compareStringsByCodeUnit,
+  omitUndefined,
+  unlessEmpty,
+  isRecord,
+} from '../../../renderers/shared/collections.ts'
+import { findUplinkNetwork } from '../../../renderers/shared/network/guest-networks.ts'
+import { collectFindings, type Reporter } from '../../../renderers/shared/model/findings.ts'
+import { labFile } from '../../../renderers/shared/model/lab.ts'
+import { getOwn, getOrCompute } from '../definition/lookup.ts'
+import { createAsFoundOverlay, type AsFoundOverlay } from './as-found.ts'
 import { sortKeysDeep } from './canonical.ts'
-import { findConflictingFilePaths, validateRenderedFile } from './file-rules.ts'
-import { buildGuestNetworkDependencyGroups } from './guests/guest-groups.ts'
-import { createRenderedFileContentStore } from './content-store.ts'
-import { collectAddressesAndNetworkFlows } from './lab-traffic.ts'
-import type { HostConfigBundle, ServicePartManifest, LabRendering } from './rendering.ts'
-import type { ServicePart } from './service-part.ts'
-import { createRenderedServicePartCache, type ServiceInstanceOnHost, type LabWithRendering } from './reuse-parts.ts'
+import { createRenderedFileContentStore, type ContentStore, type SecretFingerprints } from './content-store.ts'
+import { collectLabTraffic } from './lab-traffic.ts'
+import type { HostConfigBundle, ServicePartManifest, LabRendering, ServicePart, SshRoute } from './rendering.ts'
 import { buildSshRoute } from './ssh-route.ts'
 import { listGuestBridges } from './guests/guest-bridges.ts'
 import { collectTimeoutFactors } from './timeout-factors.ts'
+import { checkRenderedFile, checkPathConflicts } from './file-rules.ts'
 
-interface ServiceSettings {
-  readonly renderer: Renderer
-  readonly settings: PerHost<Json>
+/** A lab and its rendering, which must have been produced by the same renderers and without errors. */
+export interface LabWithRendering {
+  readonly lab: Lab
+  readonly rendering: LabRendering
 }
 
-function collectGuestVmids({ hosts }: Lab): Pick<LabRendering, 'guestVmids'> {
-  const vmids = Object.values(hosts).flatMap(({ name, guest }) =>
-    guest !== null && runsProxmox(hosts[guest.node]) ? [[name, guest.vmid] as const] : [],
-  )
-  return vmids.length === 0 ? {} : { guestVmids: Object.fromEntries(vmids) }
+interface RenderContext {
+  readonly lab: Lab
+  readonly services: readonly { readonly renderer: Renderer; readonly byHost: PerHost<Json> }[]
+  readonly groups: ReadonlyMap<string, readonly Group[]>
+  readonly guests: PerHost<GuestCreationPlan>
+  readonly store: ContentStore
+  readonly overlay: AsFoundOverlay
+  /** Its parts are reused for equal settings, because two labs that are compared have most settings in common. */
+  readonly reusable: LabRendering
 }
 
 /**
@@ -48,75 +61,50 @@ function collectGuestVmids({ hosts }: Lab): Pick<LabRendering, 'guestVmids'> {
  * fingerprint of each secret's ciphertext. `before` is a similar lab whose rendered parts may be reused.
  */
 export function renderLab(
-  lab: Lab,
+  unsorted: Lab,
   renderers: readonly Renderer[],
-  fingerprints: Readonly<Record<string, string>>,
+  fingerprints: SecretFingerprints,
   before?: LabWithRendering,
 ): { readonly rendering: LabRendering; readonly findings: readonly Finding[] } {
-  const sorted = sortKeysDeep(lab)
-  const findings: Finding[] = []
-  const rendered = renderers
-    .filter(({ service }) => Object.hasOwn(sorted.services, service))
-    .toSorted((a, b) => compareStringsByCodeUnit(a.service, b.service))
-    .map((renderer) => ({ renderer, settings: settingsByHost(renderer, sorted) }))
-  const groups = groupsByHost(sorted, collectGroups(sorted, rendered))
-  const guests = Object.assign({}, ...renderers.map(({ making }) => making?.(sorted) ?? {})) as Record<
-    string,
-    GuestCreationPlan
-  >
-  const [guestOrder] = rendered.flatMap(({ renderer }) => (renderer.guestOrder ? [renderer.guestOrder(sorted)] : []))
+  const lab = sortKeysDeep(unsorted)
+  const running = enabledRenderers(lab, renderers).toSorted((a, b) => compareStringsByCodeUnit(a.service, b.service))
+  const services = running.map((renderer) => ({ renderer, byHost: settingsByHost(renderer, lab) }))
+  const groups = groupsByHost(lab, running)
+  const guests = mergeHookResults(renderers, ({ making }) => making?.(lab))
+  const guestOrder = running.find((renderer) => renderer.guestOrder !== undefined)?.guestOrder?.(lab)
   for (const { name, after } of guestOrder ?? [])
-    if (after !== undefined && Object.hasOwn(guests, name)) guests[name] = { ...guests[name]!, after }
+    if (after !== undefined && guests && Object.hasOwn(guests, name)) guests[name] = { ...guests[name]!, after }
   const store = createRenderedFileContentStore(fingerprints)
-  const overlay = createImportedFilesOverlay(lab)
-  const reuseParts = createRenderedServicePartCache(before, lab, fingerprints)
-  // Renders one host at a time, so that only one copy of each text is kept in memory.
-  const bundles = Object.values(sorted.hosts).map((host) => {
-    const services = hostServices(host.name, rendered).map((service) => reuseParts(host.name, service))
-    const reused = services.flatMap((service) => service.reusedParts ?? [])
-    const parts = overlay.apply(host.name, renderHostParts(host.name, services, findings))
-    findings.push(...validateHostFiles(sorted, host, parts, reused))
-    for (const part of reused) store.addFromRendering(part, before!.rendering)
-    const all = [...reused, ...parts.map(store.add)].toSorted((a, b) => compareStringsByCodeUnit(a.id, b.id))
-    return buildBundle(sorted, host, services, all, groups.get(host.name) ?? [], guests[host.name])
+  const overlay = createAsFoundOverlay(unsorted)
+  const reusable = before && canReuseParts(before, lab, fingerprints) ? before.rendering : emptyLabDesiredState('')
+  const context = { lab, services, groups, guests: guests ?? {}, store, overlay, reusable }
+  const hosts: Record<string, HostConfigBundle> = {}
+  const hostFindings = collectFindings({ file: labFile, path: [] }, (report) => {
+    // Renders one host at a time, so that only one copy of each text is kept in memory.
+    for (const host of Object.values(lab.hosts)) hosts[host.name] = renderHost(report, context, host)
   })
   const { contents, secrets, findings: secretConflicts } = store.all()
-  findings.push(...secretConflicts, ...overlay.findings())
-  const repositories = rendered.flatMap(({ renderer }) => Object.entries(renderer.repositories?.(sorted) ?? {}))
-  const [quorumDevice] = rendered.flatMap(({ renderer }) => renderer.quorumDevice?.(sorted) ?? [])
-  const antiAffinity = rendered.flatMap(({ renderer }) => Object.entries(renderer.antiAffinity?.(sorted) ?? {}))
-  const storageNodes = rendered.flatMap(({ renderer }) => Object.entries(renderer.storageNodes?.(sorted) ?? {}))
-  const passthrough = renderers.flatMap((renderer) => Object.entries(renderer.passthrough?.(sorted) ?? {}))
-  const traffic = collectAddressesAndNetworkFlows(
-    sorted,
-    rendered.map(({ renderer }) => renderer),
-  )
-  const timeoutFactors = collectTimeoutFactors(sorted)
-  const guestBridges = listGuestBridges(
-    sorted,
-    rendered.map(({ renderer }) => renderer),
-  )
-  return {
-    rendering: {
-      format: 1,
-      lab: sorted.name,
-      ...(sorted.packages === undefined ? {} : { packages: sorted.packages }),
-      ...(repositories.length === 0 ? {} : { repositories: Object.fromEntries(repositories) }),
-      hosts: Object.fromEntries(bundles.map((bundle) => [bundle.host, bundle])),
-      contents,
-      secrets,
-      ...(Object.keys(guests).length === 0 ? {} : { guests }),
-      ...(guestOrder === undefined ? collectGuestVmids(sorted) : { guestOrder }),
-      ...(storageNodes.length === 0 ? {} : { storageNodes: Object.fromEntries(storageNodes) }),
-      ...(guestBridges.length === 0 ? {} : { guestBridges }),
-      ...(quorumDevice === undefined ? {} : { quorumDevice }),
-      ...(antiAffinity.length === 0 ? {} : { antiAffinity: Object.fromEntries(antiAffinity) }),
-      ...(passthrough.length === 0 ? {} : { passthrough: Object.fromEntries(passthrough) }),
-      ...(traffic === null ? {} : { traffic }),
-      ...(timeoutFactors === null ? {} : { timeoutFactors }),
-    },
-    findings: findings.toSorted((a, b) => compareStringsByCodeUnit(sortKey(a), sortKey(b))),
-  }
+  const findings = [...hostFindings, ...secretConflicts, ...overlay.findings()]
+  const rendering: LabRendering = omitUndefined({
+    format: 1,
+    lab: lab.name,
+    packages: lab.packages,
+    repositories: mergeHookResults(running, (renderer) => renderer.repositories?.(lab)),
+    hosts,
+    contents,
+    secrets,
+    guests,
+    guestOrder,
+    guestVmids: guestOrder === undefined ? collectGuestVmids(lab) : undefined,
+    storageNodes: mergeHookResults(running, (renderer) => renderer.storageNodes?.(lab)),
+    guestBridges: unlessEmpty(listGuestBridges(lab, running)),
+    quorumDevice: running.flatMap((renderer) => renderer.quorumDevice?.(lab) ?? [])[0],
+    antiAffinity: mergeHookResults(running, (renderer) => renderer.antiAffinity?.(lab)),
+    passthrough: mergeHookResults(renderers, (renderer) => renderer.passthrough?.(lab)),
+    traffic: collectLabTraffic(lab, running) ?? undefined,
+    timeoutFactors: collectTimeoutFactors(lab) ?? undefined,
+  })
+  return { rendering, findings: findings.toSorted((a, b) => compareStringsByCodeUnit(sortKey(a), sortKey(b))) }
 }
 
 /** Returns the desired state of a lab without any files. It represents hosts to which nothing has been deployed. */
@@ -132,38 +120,78 @@ function settingsByHost(renderer: Renderer, lab: Lab): PerHost<Json> {
     `the renderer "${renderer.service}" has settings for "${unknownHost}", which is not a host of the lab`,
   )
 }
-
-function renderHostParts(
-  host: string,
-  services: readonly ServiceInstanceOnHost[],
-  findings: Finding[],
-): readonly ServicePart[] {
-  return services
-    .filter(({ reusedParts }) => reusedParts === null)
-    .flatMap(({ renderer, settings }) => renderServiceParts(host, renderer, settings, findings))
-    .toSorted((a, b) => compareStringsByCodeUnit(a.id, b.id))
+/** Undefined if no renderer returns an entry. */
+function mergeHookResults<T>(
+  renderers: readonly Renderer[],
+  callHook: (renderer: Renderer) => Readonly<Record<string, T>> | undefined,
+): Record<string, T> | undefined {
+  const entries = renderers.flatMap((renderer) => Object.entries(callHook(renderer) ?? {}))
+  return entries.length === 0 ? undefined : Object.fromEntries(entries)
 }
 
-function hostServices(host: string, rendered: readonly ServiceSettings[]): readonly ServiceInstanceOnHost[] {
-  return rendered.flatMap(({ renderer, settings }) => {
-    const hostSettings = Object.hasOwn(settings, host) ? settings[host] : undefined
-    return hostSettings === undefined ? [] : [{ renderer, settings: hostSettings, reusedParts: null }]
+function collectGuestVmids({ hosts }: Lab): PerHost<number> | undefined {
+  const guests = Object.values(hosts).filter(({ guest }) => guest !== null && runsProxmox(hosts[guest.node]))
+  return guests.length === 0 ? undefined : Object.fromEntries(guests.map(({ name, guest }) => [name, guest!.vmid]))
+}
+function renderHost(report: Reporter, context: RenderContext, host: Host): HostConfigBundle {
+  const { lab, guests, groups } = context
+  const { name, kind, platform, debian, guest } = host
+  const { services, parts } = renderServices(report, context, name)
+  const route = buildSshRoute(lab, host)
+  // A host that receives files needs an address at which quorate can reach it.
+  if (parts.length > 0 && route.addresses.length === 0) {
+    const wanted = guest === null ? `in the network "${lab.management.network}"` : `in a network of ${guest.node}`
+    const message = `quorate cannot reach ${name}, because the host has no address ${wanted}`
+    report.about(hostLabPath(host, 'addresses')).keyError('no-way-to-host', message, `give it an address ${wanted}`)
+  }
+  const created = guests[name]
+  const way: SshRoute = {
+    ...route,
+    ...(!isManagedHost(host) && { addresses: [], noLogin: true }),
+    ...(created && { guest: { tool: created.tool, vmid: created.vmid } }),
+  }
+  const system = omitUndefined({
+    platform,
+    debian,
+    os: guest?.os,
+    vmid: guest?.os === 'other' ? guest.vmid : undefined,
   })
+  return { format: 1, lab: lab.name, host: name, kind, ...system, way, services, parts, groups: groups.get(name) ?? [] }
+}
+function renderServices(
+  report: Reporter,
+  context: RenderContext,
+  host: string,
+): Pick<HostConfigBundle, 'services' | 'parts'> {
+  const { store, overlay, reusable } = context
+  const earlier = getOwn(reusable.hosts, host)
+  const services: Record<string, { version: number; settings: Json }> = {}
+  const reused: ServicePartManifest[] = []
+  const rendered: ServicePart[] = []
+  for (const { renderer, byHost } of context.services) {
+    const { service, version } = renderer
+    const settings = getOwn(byHost, host)
+    if (settings === undefined) continue
+    const previous = earlier?.services[service]
+    const isSame = earlier !== undefined && previous !== undefined && isEqual(previous.settings, settings)
+    services[service] = { version, settings: isSame ? previous.settings : settings }
+    if (isSame) reused.push(...earlier.parts.filter((part) => part.service === service))
+    else rendered.push(...renderServiceParts(report, host, renderer, settings))
+  }
+  const parts = overlay.apply(host, sortById(rendered))
+  // Reused parts have been validated before, so they are only checked for path conflicts.
+  for (const { service, files } of parts) for (const file of files) checkRenderedFile(report, host, service, file)
+  checkPathConflicts(report, host, [...reused, ...parts])
+  for (const part of reused) store.addFromRendering(part, reusable)
+  return { services, parts: sortById([...reused, ...parts.map(store.add)]) }
 }
 
-function renderServiceParts(
-  host: string,
-  renderer: Renderer,
-  settings: Json,
-  findings: Finding[],
-): readonly ServicePart[] {
+function renderServiceParts(report: Reporter, host: string, renderer: Renderer, settings: Json): ServicePart[] {
   const { service } = renderer
   try {
     const parts = renderer.parts(host, settings)
     const ids = parts.map(({ id }) => id)
-    const wrong = ids.find(
-      (id, index) => ids.indexOf(id) !== index || (id !== service && !id.startsWith(`${service}.`)),
-    )
+    const wrong = ids.find((id, index) => ids.indexOf(id) !== index || !`${id}.`.startsWith(`${service}.`))
     if (wrong === undefined) return parts.map((part) => ({ ...part, service }))
     throw new Error(
       `the renderer "${service}" returned the part ID "${wrong}", but IDs must be unique and start with the service's name`,
@@ -172,90 +200,56 @@ function renderServiceParts(
     if (!(error instanceof TemplateError)) throw error
     const help = `check that place in ${error.template}, and the lab value that it uses`
     const message = `${service} cannot be rendered for ${host}: ${error.message}`
-    findings.push({ rule: 'not-renderable', severity: 'error', at: serviceLabPath(service), message, help })
+    report.about(serviceLabPath(service)).error('not-renderable', message, help)
     return []
   }
 }
-
-function collectGroups(lab: Lab, rendered: readonly ServiceSettings[]): readonly Group[] {
-  const groups = rendered.flatMap(({ renderer }) => cachedServiceGroups(lab, renderer))
-  return [...groups, ...buildGuestNetworkDependencyGroups(lab)].toSorted((a, b) => compareStringsByCodeUnit(a.id, b.id))
-}
-
-function buildBundle(
-  lab: Lab,
-  host: Host,
-  running: readonly ServiceInstanceOnHost[],
-  parts: readonly ServicePartManifest[],
-  groups: readonly Group[],
-  newGuest: GuestCreationPlan | undefined,
-): HostConfigBundle {
-  const services = running.map(
-    ({ renderer, settings }) => [renderer.service, { version: renderer.version, settings }] as const,
+/** If either lab has imported files in as-found/, or a secret has changed, equal settings can give different files. */
+function canReuseParts(before: LabWithRendering, { asFound }: Lab, fingerprints: SecretFingerprints): boolean {
+  if (asFound !== undefined || before.lab.asFound !== undefined) return false
+  return Object.entries(before.rendering.secrets).every(
+    ([id, { madeOn, fingerprint }]) => madeOn !== undefined || fingerprint === (getOwn(fingerprints, id) ?? 'unset'),
   )
-  return {
-    format: 1,
-    lab: lab.name,
-    host: host.name,
-    kind: host.kind,
-    platform: host.platform,
-    ...(host.debian === undefined ? {} : { debian: host.debian }),
-    ...(host.guest?.os === undefined ? {} : { os: host.guest.os }),
-    ...(host.guest?.os === 'other' ? { vmid: host.guest.vmid } : {}),
-    way: {
-      ...buildSshRoute(lab, host),
-      ...(isManagedHost(host) ? {} : { addresses: [], noLogin: true }),
-      ...(newGuest === undefined ? {} : { guest: { tool: newGuest.tool, vmid: newGuest.vmid } }),
-    },
-    services: Object.fromEntries(services),
-    parts,
-    groups,
-  }
 }
 
-/**
- * Maps each host to its groups, in their original order. A group is listed on every host with a member, and on the
- * nodes that run its member guests.
- */
-function groupsByHost(lab: Lab, groups: readonly Group[]): ReadonlyMap<string, readonly Group[]> {
+/** Deep equality for JSON values whose keys are sorted. */
+function isEqual(one: unknown, other: unknown): boolean {
+  if (one === other) return true
+  if (Array.isArray(one) && Array.isArray(other))
+    return one.length === other.length && one.every((item, index) => isEqual(item, other[index]))
+  if (!isRecord(one) || !isRecord(other)) return false
+  const keys = Object.keys(one)
+  return isEqual(keys, Object.keys(other)) && keys.every((key) => isEqual(one[key], other[key]))
+}
+/** A group is listed on every host with a member, and on the nodes that run its member guests. */
+function groupsByHost(lab: Lab, running: readonly Renderer[]): ReadonlyMap<string, readonly Group[]> {
+  const groups = running.flatMap((renderer) => cachedServiceGroups(lab, renderer))
+  for (const host of Object.values(lab.hosts))
+    if (host.guest !== null) groups.push(buildGuestGroup(lab, host, lab.hosts[host.guest.node]))
   const byHost = new Map<string, Group[]>()
-  for (const group of groups) {
+  for (const group of sortById(groups)) {
     const hosts = group.members.flatMap(({ host }) => [host, lab.hosts[host]?.guest?.node ?? host])
-    for (const host of new Set(hosts)) {
-      const hostGroups = byHost.get(host)
-      if (hostGroups === undefined) byHost.set(host, [group])
-      else hostGroups.push(group)
-    }
+    for (const host of new Set(hosts)) getOrCompute(byHost, host, () => []).push(group)
   }
   return byHost
 }
-
-/** `reused` parts have been validated before, so they are only checked for path conflicts. */
-function validateHostFiles(
-  lab: Lab,
-  host: Host,
-  parts: readonly ServicePart[],
-  reused: readonly ServicePartManifest[],
-): readonly Finding[] {
-  const single = parts.flatMap((part) =>
-    part.files.flatMap((file) => validateRenderedFile(host.name, part.service, file)),
-  )
-  const all = [...reused, ...parts]
-  return [
-    ...single,
-    ...findConflictingFilePaths(host.name, all),
-    ...(all.length === 0 ? [] : missingAddressErrors(lab, host)),
-  ]
+/**
+ * Has a member for each of the guest's networks, so that the planner can see which guests lose a network if a node or
+ * its VPN goes down. The group never blocks a rollout, because its minimum is 0 and it has no probes.
+ */
+function buildGuestGroup(lab: Lab, { name, addresses }: Host, node: Host | undefined): Group {
+  const members: GroupMember[] = []
+  for (const network of Object.keys(addresses)) {
+    const uplink = node === undefined ? null : findUplinkNetwork(lab, node, network)
+    if (node === undefined || uplink === null) continue
+    const needs = [[networkAttachmentId(uplink, node.name)]]
+    const provides = [networkAttachmentId(network, name)]
+    members.push({ id: `guest.${network}@${name}`, host: name, votes: 1, needs, provides, up: [] })
+  }
+  return { id: `guest@${name}`, kind: 'pool', minimum: 0, soakSeconds: 0, members, agree: [] }
 }
-
-/** A host that receives files needs an address at which quorate can reach it. */
-function missingAddressErrors(lab: Lab, host: Host): readonly Finding[] {
-  if (buildSshRoute(lab, host).addresses.length > 0) return []
-  const wanted =
-    host.guest === null ? `in the network "${lab.management.network}"` : `in a network of ${host.guest.node}`
-  const message = `quorate cannot reach ${host.name}, because the host has no address ${wanted}`
-  const help = `give it an address ${wanted}`
-  return [{ rule: 'no-way-to-host', severity: 'error', at: hostLabPath(host, 'addresses'), message, help, onKey: true }]
+function sortById<T extends { readonly id: string }>(items: readonly T[]): T[] {
+  return items.toSorted((a, b) => compareStringsByCodeUnit(a.id, b.id))
 }
 
 function sortKey(finding: Finding): string {

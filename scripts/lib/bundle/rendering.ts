@@ -162,3 +162,13 @@ export interface ManagedFileMetadata extends Omit<ManagedFile, 'text'> {
   /** The text comes from as-found/, so the service's settings do not describe it. */
   readonly asFound?: true
 }
+
+export interface ServicePart extends Omit<Part, 'files'> {
+  readonly service: string
+  readonly files: readonly RenderedServiceFile[]
+}
+
+export interface RenderedServiceFile extends ManagedFile {
+  /** The text comes from as-found/ instead of from the service. */
+  readonly asFound?: true
+}

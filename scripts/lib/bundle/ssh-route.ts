@@ -1,9 +1,10 @@
-/** Derives the SSH route to a host from the lab. The route is stored in the host's bundle. */
-import { networkAttachmentId, listNodes, type Host, type Lab } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
+/** The SSH route to a host, which is stored in the host's bundle, and the endpoints at which quorate can log in. */
+import { networkAttachmentId, listNodes, type Host, type Lab, type QuorumDevice } from '../../../renderers/renderer.ts'
+import { compareStringsByCodeUnit, unique, groupByKey } from '../../../renderers/shared/collections.ts'
 import { chooseGuestAccess, nodeBridgeName } from '../../../renderers/shared/network/guest-networks.ts'
 import { findLoginUser } from '../../../renderers/shared/model/login-user.ts'
-import type { SshRouteNetworkDependency, SshRoute } from './rendering.ts'
+import { getOwn } from '../definition/lookup.ts'
+import type { SshRouteNetworkDependency, SshRoute, LabRendering } from './rendering.ts'
 
 /**
  * A node is reached at its addresses in the management network. A guest is reached at its addresses in the networks it
@@ -17,19 +18,48 @@ export function buildSshRoute(lab: Lab, host: Host): SshRoute {
     host.guest !== null && kind !== 'direct' && kind !== 'routed' ? { through: kind, vmid: host.guest.vmid } : null
   const addresses = networks.flatMap((name) => getOwn(host.addresses, name)?.addresses.map(({ ip }) => ip) ?? [])
   if (indirect !== null && addresses.length === 0) addresses.push(placeholderAddress(indirect.vmid))
+  const entryNode = host.guest === null ? host : getOwn(lab.hosts, host.guest.node)
   return {
     addresses: host.reachedAt === undefined ? unique(addresses) : [host.reachedAt],
     port,
-    ...(otherPorts === undefined ? {} : { otherPorts }),
+    ...(otherPorts && { otherPorts }),
     user: findLoginUser(lab, host),
     via: host.guest === null ? [] : jumpHosts(lab, host.guest.node, kind === 'direct' ? networks : []),
-    ...(indirect === null ? {} : { indirect }),
-    carriers: routeCarriers(
-      lab,
-      host.guest === null ? host : getOwn(lab.hosts, host.guest.node),
-      kind === 'direct' ? networks : [network],
-    ),
+    ...(indirect && { indirect }),
+    carriers: entryNode ? routeCarriers(lab, entryNode, kind === 'direct' ? networks : [network]) : [],
   }
+}
+
+function jumpHosts(lab: Lab, first: string, networks: readonly string[]): readonly string[] {
+  const isAttached = (host: Host) => networks.every((network) => getOwn(host.addresses, network) !== undefined)
+  const nodes = listNodes(lab).filter((node) => node.name !== first && isAttached(node))
+  return [first, ...nodes.map(({ name }) => name).toSorted(compareStringsByCodeUnit)]
+}
+
+/**
+ * Lists the node's attachments to the given networks. `node` is the node at which the SSH connection enters the lab.
+ */
+function routeCarriers(lab: Lab, node: Host, networks: readonly string[]): readonly SshRouteNetworkDependency[] {
+  const attached = networks.filter((name) => Object.hasOwn(node.addresses, name))
+  return attached.map((name) => {
+    const { port } = node.addresses[name]!
+    const network = getOwn(lab.networks, name)
+    const bridge = network && nodeBridgeName(network, port)
+    return { net: networkAttachmentId(name, node.name), interface: bridge ?? network?.interface ?? port }
+  })
+}
+
+/** A quorum device that is a lab host is reached like any other host. */
+export function quorumDeviceSshRoute({ hosts }: LabRendering, { host, address, ssh }: QuorumDevice): SshRoute {
+  return hosts[host]?.way ?? { addresses: [address], ...ssh, via: [] }
+}
+
+/**
+ * Whether a guest that quorate creates (one with a `create` key) is no longer reachable at one of its old addresses.
+ */
+export function hasGuestSshAddressBeenRemoved(old: SshRoute | undefined, next: SshRoute | undefined): boolean {
+  if (next?.noLogin === true) return false
+  return next?.guest !== undefined && old?.addresses.some((address) => !next.addresses.includes(address)) === true
 }
 
 /**
@@ -49,33 +79,39 @@ export function describeSshAddress(address: string): string {
   return isPlaceholderAddress(address) ? 'its DHCP address' : address
 }
 
+/** An address, port and user for an SSH login. */
+export interface SshEndpoint {
+  readonly address: string
+  readonly port: number
+  readonly user: string
+}
+
+/** Lists all endpoints of a route. The main port comes first, with every address, and then the other ports. */
+export function listSshRouteEndpoints({ addresses, port, otherPorts = [], user }: SshRoute): readonly SshEndpoint[] {
+  return [port, ...otherPorts].flatMap((sshPort) => addresses.map((address) => ({ address, port: sshPort, user })))
+}
+
+/** Returns the endpoints of `list` that are also in `other` ("intersect"), or that are not in it ("subtract"). */
+export function intersectOrSubtractSshEndpoints(
+  list: readonly SshEndpoint[],
+  mode: 'intersect' | 'subtract',
+  other: readonly SshEndpoint[],
+): readonly SshEndpoint[] {
+  const otherKeys = new Set(other.map(endpointKey))
+  return list.filter((endpoint) => otherKeys.has(endpointKey(endpoint)) === (mode === 'intersect'))
+}
+
 /**
- * Lists the node's attachments to the given networks. `node` is the node at which the SSH connection enters the lab.
+ * For example "198.51.100.11, 2001:db8:1::11 port 22 and 198.51.100.11 port 2222". The user is included unless it is
+ * root.
  */
-function routeCarriers(
-  lab: Lab,
-  node: Host | undefined,
-  networks: readonly string[],
-): readonly SshRouteNetworkDependency[] {
-  return networks.flatMap((name) => {
-    const attachment = node === undefined ? undefined : getOwn(node.addresses, name)
-    if (node === undefined || attachment === undefined) return []
-    const network = getOwn(lab.networks, name)
-    return [
-      {
-        net: networkAttachmentId(name, node.name),
-        interface: (network && nodeBridgeName(network, attachment.port)) ?? network?.interface ?? attachment.port,
-      },
-    ]
-  })
+export function formatSshEndpoints(endpoints: readonly SshEndpoint[]): string {
+  const byPort = groupByKey(endpoints, ({ port, user }) => `port ${port}${user === 'root' ? '' : ` as ${user}`}`)
+  return [...byPort]
+    .map(([port, group]) => `${group.map(({ address }) => describeSshAddress(address)).join(', ')} ${port}`)
+    .join(' and ')
 }
 
-function jumpHosts(lab: Lab, first: string, networks: readonly string[]): readonly string[] {
-  const isAttached = (host: Host) => networks.every((network) => getOwn(host.addresses, network) !== undefined)
-  const nodes = listNodes(lab).filter((node) => node.name !== first && isAttached(node))
-  return [first, ...nodes.map(({ name }) => name).toSorted(compareStringsByCodeUnit)]
-}
-
-function getOwn<T>(map: Readonly<Record<string, T>>, key: string): T | undefined {
-  return Object.hasOwn(map, key) ? map[key] : undefined
+function endpointKey({ address, port, user }: SshEndpoint): string {
+  return JSON.stringify([address, port, user])
 }

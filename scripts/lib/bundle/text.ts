@@ -1,6 +1,6 @@
 /** Helpers for a file's text before its placeholders are filled. */
 import type { SecretPlaceholder, SerialPlaceholder, FileContent } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
+import { compareStringsByCodeUnit, unique, omitUndefined } from '../../../renderers/shared/collections.ts'
 
 /** Large enough for a PEM with a full certificate chain. */
 export const maxSecretBytes = 16_384
@@ -71,13 +71,10 @@ function formatSegment(segment: FileContent[number]): string {
   return half === 'whole' ? `<secret ${secret}>` : `<secret ${secret} (${half})>`
 }
 
-function normalizePlaceholder(
-  placeholder: SecretPlaceholder | SerialPlaceholder,
-): SecretPlaceholder | SerialPlaceholder {
+function normalizePlaceholder(placeholder: SecretPlaceholder | SerialPlaceholder): typeof placeholder {
   if ('serial' in placeholder) return { serial: placeholder.serial }
   const { secret, kind, half, madeOn, without, format } = placeholder
-  const normalized = madeOn === undefined ? { secret, kind, half } : { secret, kind, half, madeOn }
-  return { ...normalized, ...(without !== undefined && { without }), ...(format !== undefined && { format }) }
+  return omitUndefined({ secret, kind, half, madeOn, without, format })
 }
 
 /** Whether the placeholder's value is PEM, which has several lines and ends with a newline. */

@@ -78,10 +78,6 @@ function isHostName(name: string): boolean {
 }
 
 function writeError(code: FailureCode, what: string, where: string): FailureError {
-  return failed(code, where, {
-    what,
-    now: 'nothing was written',
-    next: 'specify a new or empty folder with --out DIR',
-    exit: 2,
-  })
+  const next = 'specify a new or empty folder with --out DIR'
+  return failed(code, where, { what, now: 'nothing was written', next, exit: 2 })
 }

@@ -1,7 +1,5 @@
 /** Compares the target with what the hosts have. */
-import type { FileChange } from '../bundle/file-change.ts'
-import { listRenderedFileChanges } from '../bundle/compare.ts'
-import { findFileInHostBundle } from '../bundle/file-index.ts'
+import { listRenderedFileChanges, findFileInHostBundle, type FileChange } from '../bundle/compare.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import {
   predictHostFactsAfterClusterJoin,

@@ -1,5 +1,5 @@
 /** Finds the work that a step of this run may have to correct before it can succeed. Pure. */
-import type { FileChange } from '../bundle/file-change.ts'
+import type { FileChange } from '../bundle/compare.ts'
 import type { LabRendering, ServicePartManifest } from '../bundle/rendering.ts'
 import { groupByKey, unique, filterValues } from '../../../renderers/shared/collections.ts'
 import { isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'

@@ -3,7 +3,7 @@ import type { LabRendering } from '../bundle/rendering.ts'
 import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
 import { findBundleFileByPath } from '../hosts/state/bundle-lookup.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
-import type { FileChange } from '../bundle/file-change.ts'
+import type { FileChange } from '../bundle/compare.ts'
 import { isConfigOfGuest } from '../../../renderers/shared/guests/config-path.ts'
 
 export function listPlannedChanges({ waves }: Pick<Rollout, 'waves'>): readonly FileChange[] {

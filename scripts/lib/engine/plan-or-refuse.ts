@@ -1,5 +1,5 @@
 /** Runs the planner with what only the hosts can tell, and turns its refusals into a failure. */
-import type { FileChange } from '../bundle/file-change.ts'
+import type { FileChange } from '../bundle/compare.ts'
 import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { refused } from '../failure.ts'

@@ -1,6 +1,6 @@
 /** Implements --only, which limits a run to some hosts and leaves all others unchanged. */
 import type { LabRendering } from '../bundle/rendering.ts'
-import { refuseUnknownHostNames } from '../bundle/unknown-hosts.ts'
+import { refuseUnknownHostNames } from '../bundle/select-hosts.ts'
 import { filterValues, sortedEntries } from '../../../renderers/shared/collections.ts'
 
 export interface HostSelection {

@@ -1,6 +1,6 @@
 /** The SSH connections of one run. Each host has one, which is opened on first use and reopened after it is lost. */
 import { asFailure, type FailureError } from '../failure.ts'
-import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-endpoint.ts'
+import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-route.ts'
 import type { Clock } from '../clock.ts'
 import type { SshHostConnector, RemoteHostConnection, SftpFileUpload } from '../ssh/remote.ts'
 import { probeSftp } from '../ssh/shell-greeting.ts'

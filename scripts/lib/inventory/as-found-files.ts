@@ -3,13 +3,13 @@
  * none of them.
  */
 import type { ImportedSecret, RunningHostFile, RunningHost, FileContent } from '../../../renderers/renderer.ts'
-import { canKeepImportedFileVerbatim } from '../bundle/as-found.ts'
-import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import {
+  canKeepImportedFileVerbatim,
   importedPermissionsFileName,
   formatImportedPermissionsFile,
   type FileModeAndOwner,
-} from '../bundle/as-found-permissions.ts'
+} from '../bundle/as-found.ts'
+import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import type { ManagedFileMetadata, ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
 import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
 import type { ImportFileComparison } from './compare-files.ts'

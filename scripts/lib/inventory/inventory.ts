@@ -11,14 +11,14 @@ import type {
   ImportRemark,
   Renderer,
 } from '../../../renderers/renderer.ts'
-import { parseImportedFilePermissions } from '../bundle/as-found-permissions.ts'
+import { parseImportedFilePermissions } from '../bundle/as-found.ts'
 import { emptyLabDesiredState, renderLab } from '../bundle/render.ts'
 import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
 import { parseAndValidateLab, type LabDefinitionWithProblems } from '../definition/definition.ts'
 import { getSchemaValidator } from '../definition/schema/schema-validator.ts'
 import type { LabSourceFile } from '../definition/read-sources.ts'
-import { collectFilesToImportVerbatim } from './as-found-files.ts'
 import type { CephReading } from '../proxmox/ceph/read-cluster.ts'
+import { collectFilesToImportVerbatim } from './as-found-files.ts'
 import { importCephService } from './import-ceph.ts'
 import { findHostFileLineForImportError } from './locate-error-source.ts'
 import { compareRenderedWithHostFiles, type ImportFileComparison } from './compare-files.ts'

@@ -13,7 +13,7 @@ import { findStuckRollbackProblem, describeKilledRunLeftovers } from '../hosts/s
 import { inspectHostsConcurrently } from '../hosts/state/survey.ts'
 import { adviseToStart, findStoppedGuests, type InspectionWithStoppedGuests } from '../proxmox/guests/stopped-guests.ts'
 import { previewHostStateRemoval, removeQuorateStateFromHost } from '../hosts/client/host-state.ts'
-import { refuseOtherGuestNames } from '../bundle/unknown-hosts.ts'
+import { refuseOtherGuestNames } from '../bundle/select-hosts.ts'
 import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
 import { listOpenWork } from '../hosts/open-work/list.ts'
 import { refuseOpenWork } from '../hosts/open-work/rules.ts'

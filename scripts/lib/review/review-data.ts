@@ -1,6 +1,6 @@
 /** The input of the review comment and its verdict. */
 import type { AllowedTrafficDiff } from '../analysis/reachability.ts'
-import type { FileChange } from '../bundle/file-change.ts'
+import type { FileChange } from '../bundle/compare.ts'
 import type { FileDiff } from '../bundle/diff.ts'
 import type { CommitsSinceDeployment } from '../bundle/revisions/since-deployed.ts'
 import type { UndeployedBase } from '../bundle/revisions/undeployed-base.ts'

@@ -1,7 +1,7 @@
 /** Turns a rollout into display rows. Steps of one wave that do the same thing on several hosts share a row. */
 import type { HostAction } from '../../../renderers/renderer.ts'
 import { isQuorateProgram } from '../../../renderers/shared/model/own-files.ts'
-import type { FileChange } from '../bundle/file-change.ts'
+import type { FileChange } from '../bundle/compare.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
 import { groupByKey, unique, sumBy } from '../../../renderers/shared/collections.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'

@@ -9,7 +9,7 @@ import {
   omitUndefined,
   filterValues,
 } from '../../../renderers/shared/collections.ts'
-import type { FileChange } from '../bundle/file-change.ts'
+import type { FileChange } from '../bundle/compare.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { findSafeStepOrder } from './ordering/find-safe-order.ts'
 import { draftRolloutStepsForService, type DraftStep, type PlannedTransition } from './steps/draft.ts'

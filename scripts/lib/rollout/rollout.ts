@@ -13,8 +13,8 @@ import type {
   ReloadCheck,
   RollbackScope,
 } from '../../../renderers/renderer.ts'
-import type { FileChange } from '../bundle/file-change.ts'
-import type { SshEndpoint } from '../bundle/ssh-endpoint.ts'
+import type { FileChange } from '../bundle/compare.ts'
+import type { SshEndpoint } from '../bundle/ssh-route.ts'
 import type { SshRouteNetworkDependency } from '../bundle/rendering.ts'
 import type { ExternalGroupLabel } from './groups.ts'
 import type { DurationEstimate } from './typical-times.ts'

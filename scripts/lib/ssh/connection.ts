@@ -2,15 +2,15 @@
 import type { Duplex } from 'node:stream'
 import pLimit from 'p-limit'
 import type { Client, ClientChannel } from 'ssh2'
-import type { SshEndpoint } from '../bundle/ssh-endpoint.ts'
-import { createRemoteShellPool } from './shell-pool.ts'
+import type { SshEndpoint } from '../bundle/ssh-route.ts'
 import { FailureError } from '../failure.ts'
+import { whileWaiting } from '../waits.ts'
+import { createRemoteShellPool } from './shell-pool.ts'
 import { sshEndpointUnreachableError, errorMessageOrCode } from './connect-errors.ts'
 import type { RemoteCommandResult, ShellScriptFragment, RemoteHostConnection } from './remote.ts'
 import { loginShellOutputError, outputMarkerFragment, splitGreeting } from './shell-greeting.ts'
 import { callbackToPromise } from './callback-promise.ts'
 import type { SftpUploader } from './uploads.ts'
-import { whileWaiting } from '../waits.ts'
 import { HostTooSlowError } from './too-slow.ts'
 
 export interface SshConnection extends RemoteHostConnection {

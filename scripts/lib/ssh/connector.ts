@@ -1,11 +1,11 @@
 /** Opens SSH connections to hosts, directly or through a node. */
+import { failed, FailureError } from '../failure.ts'
+import { listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-route.ts'
 import type { OrderedSshRoute } from './routes.ts'
 import type { SshConnectOptions, SshHostConnector } from './remote.ts'
 import { createSshLoginThrottle } from './login-throttle.ts'
-import { failed, FailureError } from '../failure.ts'
 import { HostRespondedButUnusableError } from './reachable-host-error.ts'
 import { SshdTemporaryRejectionError, hostUnreachableError } from './connect-errors.ts'
-import { listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-endpoint.ts'
 import { resolveCurrentGuestSshRoute } from './guest-route.ts'
 import { queryGuestHostKeys } from './guest-host-keys.ts'
 import { createHostAccess } from './host-access.ts'

@@ -2,7 +2,7 @@
  * Finds the current address of a guest that quorate created, which may differ from its address in the lab. Any node can
  * report it.
  */
-import { listSshRouteEndpoints } from '../bundle/ssh-endpoint.ts'
+import { listSshRouteEndpoints } from '../bundle/ssh-route.ts'
 import type { OrderedSshRoute } from './routes.ts'
 import type { RemoteHostConnection } from './remote.ts'
 import { rootShellCommand } from './root-shell.ts'

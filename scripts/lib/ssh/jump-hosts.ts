@@ -1,5 +1,5 @@
 /** Resolves a ProxyJump setting to the jump hosts' endpoints and trusted host keys. */
-import type { SshEndpoint } from '../bundle/ssh-endpoint.ts'
+import type { SshEndpoint } from '../bundle/ssh-route.ts'
 import type { SshSettings } from './config-settings.ts'
 import { parseKnownHosts, parseKnownHostsLine, type PinnedSshHostKeys } from './known-hosts.ts'
 import type { SshConnectOptions } from './remote.ts'

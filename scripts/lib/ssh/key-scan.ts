@@ -1,16 +1,17 @@
 /** Fetches SSH host keys like ssh-keyscan(1). */
+import { listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-route.ts'
+import { FailureError } from '../failure.ts'
 import { loadSsh2 } from './load-ssh2.ts'
 import type { OrderedSshRoute } from './routes.ts'
-import { type SshEndpoint, listSshRouteEndpoints } from '../bundle/ssh-endpoint.ts'
 import type { SshConnectOptions } from './remote.ts'
 import { createSshRunOptions, withHostSocketDialer } from './connector.ts'
 import {
   withHostTimeoutFactor,
   loginTimeoutMs,
-  type SocketDialer,
-  type SshRunOptions,
   connectSshWithRetry,
   openSocketWithTimeout,
+  type SocketDialer,
+  type SshRunOptions,
 } from './login.ts'
 import {
   hostUnreachableError,
@@ -20,7 +21,6 @@ import {
   createSshdRejectionError,
 } from './connect-errors.ts'
 import { formatKnownHostsEndpoint } from './known-hosts.ts'
-import { FailureError } from '../failure.ts'
 import { listenForSshdRefusal } from './refusal-banner.ts'
 
 /** The host keys presented at one endpoint. */

@@ -3,11 +3,13 @@ import { connect as connectSocket, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConnectConfig } from 'ssh2'
+import { FailureError } from '../failure.ts'
+import { listSshRouteEndpoints, describeSshAddress, type SshEndpoint } from '../bundle/ssh-route.ts'
+import { whileWaiting } from '../waits.ts'
 import { loadSsh2 } from './load-ssh2.ts'
 import type { OrderedSshRoute } from './routes.ts'
 import type { SshConnectOptions } from './remote.ts'
 import type { SshLoginThrottle } from './login-throttle.ts'
-import { FailureError } from '../failure.ts'
 import {
   SshdTemporaryRejectionError,
   UntrustedSshHostKeyError,
@@ -19,8 +21,6 @@ import {
   sshEndpointUnreachableError,
   errorMessageOrCode,
 } from './connect-errors.ts'
-import { listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-endpoint.ts'
-import { describeSshAddress } from '../bundle/ssh-route.ts'
 import { formatKnownHostsEndpoint } from './known-hosts.ts'
 import { listenForSshdRefusal } from './refusal-banner.ts'
 import { withTimeout, remoteHostFromSshClient, type SshConnection } from './connection.ts'
@@ -29,7 +29,6 @@ import { explainRefusedLogin, missingLoginKeyError } from './login-key-errors.ts
 import { toAuthMethod, type SshLoginKey } from './login-keys.ts'
 import type { LoggedInSshClient } from './uploads.ts'
 import { timeoutAdvice } from './too-slow.ts'
-import { whileWaiting } from '../waits.ts'
 
 /** The options of one run, with the state that its connections share. */
 export interface SshRunOptions extends SshConnectOptions, SshHostAccess {

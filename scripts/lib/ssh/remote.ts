@@ -1,7 +1,7 @@
 /** The interface to a connected host. */
 import type { Duplex } from 'node:stream'
+import type { SshEndpoint } from '../bundle/ssh-route.ts'
 import type { OrderedSshRoute } from './routes.ts'
-import type { SshEndpoint } from '../bundle/ssh-endpoint.ts'
 import type { KnownHosts } from './known-hosts.ts'
 import type { UserSshConfig } from './user-config.ts'
 

@@ -1,7 +1,7 @@
 /** The addresses and ports at which hosts are reached while a deployment changes them. */
 import type { PerHost } from '../../../renderers/renderer.ts'
 import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
-import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-endpoint.ts'
+import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-route.ts'
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 

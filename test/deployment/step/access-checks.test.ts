@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { FileChange } from '../../../scripts/lib/bundle/file-change.ts'
+import type { FileChange } from '../../../scripts/lib/bundle/compare.ts'
 import type { CommandResult } from '../../../scripts/lib/hosts/probe-failure.ts'
 import { listAccessFileChecks } from '../../../scripts/lib/engine/step/access/access-checks.ts'
 import { judgeCheck } from '../../../scripts/lib/engine/step/files/validate.ts'

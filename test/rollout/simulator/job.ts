@@ -1,7 +1,6 @@
 /** Splits a change into indivisible jobs: one part on one host, or on all hosts that share the part. */
 import type { Group, HostEffect, Id, GroupMember, LockstepMove } from '../../../renderers/renderer.ts'
-import type { FileChange } from '../../../scripts/lib/bundle/file-change.ts'
-import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
+import { listRenderedFileChanges, type FileChange } from '../../../scripts/lib/bundle/compare.ts'
 import type { SimulatedCascade } from './cascade.ts'
 import type { PlannerCase } from './lab-case.ts'
 

@@ -4,8 +4,7 @@ import type { Host, Lab, Renderer } from '../../../../renderers/renderer.ts'
 import { loadServiceRenderers } from '../../definition/load-renderers.ts'
 import { fingerprintsAfterSopsKeyRotation } from '../../definition/secrets-file.ts'
 import { quoratePackageRoot, findRepoRoot } from '../../roots.ts'
-import type { FileChange } from '../file-change.ts'
-import { listRenderedFileChanges } from '../compare.ts'
+import { listRenderedFileChanges, type FileChange } from '../compare.ts'
 import { loadValidLabOrThrow, type LabProblemReporter, type ValidLab } from '../load-lab.ts'
 import {
   findGuestRenames,

@@ -5,7 +5,7 @@ import {
   isGrubDefaultsPath,
   kernelCommandLinePath,
 } from '../../../../renderers/shared/boot/kernel-command-line.ts'
-import type { FileChange } from '../../bundle/file-change.ts'
+import type { FileChange } from '../../bundle/compare.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { refused } from '../../failure.ts'
 import { groupByKey } from '../../../../renderers/shared/collections.ts'

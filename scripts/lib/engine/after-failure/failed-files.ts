@@ -1,6 +1,6 @@
 /** Records a deployment's failed steps on their hosts, so that a later run from any machine does not repeat them. */
 import { canonicalJson } from '../../bundle/canonical.ts'
-import type { FileChange } from '../../bundle/file-change.ts'
+import type { FileChange } from '../../bundle/compare.ts'
 import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
 import { storeFailedRunOnHost } from '../../hosts/client/host-state.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'

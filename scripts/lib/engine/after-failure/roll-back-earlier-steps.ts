@@ -3,8 +3,7 @@
  * gates, rollback timers and probes.
  */
 import { isSshdPath } from '../../../../renderers/shared/access-paths.ts'
-import type { FileChange } from '../../bundle/file-change.ts'
-import { listRenderedFileChanges } from '../../bundle/compare.ts'
+import { listRenderedFileChanges, type FileChange } from '../../bundle/compare.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { mergeSameHostStepsInWave } from '../../rollout/steps/merge-steps.ts'
 import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'

@@ -5,7 +5,7 @@ import type { GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
 import { isServicePartOfGroupMember } from '../../hosts/state/mid-rollout.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { findBundleServicePartById } from '../../hosts/state/bundle-lookup.ts'
-import { hasGuestSshAddressBeenRemoved } from '../../bundle/ssh-endpoint.ts'
+import { hasGuestSshAddressBeenRemoved } from '../../bundle/ssh-route.ts'
 import { guestsLosingAddress } from '../../rollout/rollout.ts'
 import { currentRolloutPosition, isStepConfirmed, type RolloutState } from './rollout-state.ts'
 

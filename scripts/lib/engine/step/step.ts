@@ -2,7 +2,7 @@
  * Runs one step through its phases: staged, validated, gated, armed, activated, probed, and then confirmed or rolled
  * back.
  */
-import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import type { SshEndpoint } from '../../bundle/ssh-route.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { omitUnitChecks } from '../../hosts/groups/host-health.ts'

@@ -3,7 +3,7 @@ import { callHostScriptVerb } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 import { canonicalJson, sha256OfCanonicalJson } from '../../bundle/canonical.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import type { SshEndpoint } from '../../bundle/ssh-route.ts'
 
 /** What was last deployed to a guest. The second line of its record. */
 export interface GuestFiles {

@@ -1,6 +1,6 @@
 /** Determines which changes are still needed, which files have drifted, and which files quorate does not own. */
 import type { Id } from '../../../../renderers/renderer.ts'
-import type { FileChange } from '../../bundle/file-change.ts'
+import { listRenderedFileChanges, type FileChange } from '../../bundle/compare.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type {
   ManagedFileMetadata,
@@ -8,7 +8,6 @@ import type {
   LabRendering,
   HostConfigBundle,
 } from '../../bundle/rendering.ts'
-import { listRenderedFileChanges } from '../../bundle/compare.ts'
 import {
   findConflictingUnmanagedEntries,
   isCoManagedFile,

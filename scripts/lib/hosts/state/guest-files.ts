@@ -1,7 +1,7 @@
 /** The nodes keep a summary of each guest's manifest, because a stopped guest cannot be asked for its own. */
 import type { Renderer } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
+import { listSshRouteEndpoints } from '../../bundle/ssh-route.ts'
 import { computeShortDigest, type GuestFiles, type GuestFilesHeader } from '../client/guest-files.ts'
 import type { Session } from '../session.ts'
 import { nullForFailure } from '../../failure.ts'

@@ -5,7 +5,7 @@ import { reasonOf } from '../../failure.ts'
 import { HostRespondedButUnusableError } from '../../ssh/reachable-host-error.ts'
 import type { Session } from '../session.ts'
 import { unique, omitUndefined } from '../../../../renderers/shared/collections.ts'
-import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
+import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../../bundle/ssh-route.ts'
 import { hostsToInspect } from '../../bundle/select-hosts.ts'
 import {
   excuseIgnoredHaGuests,

@@ -4,7 +4,7 @@ import { isHostSelectedByOnlyOption, type HostSelection } from '../../hosts/host
 import type { LabFacts, HostFacts } from '../../hosts/state/facts.ts'
 import { refused, asFailure, failed, FailureError } from '../../failure.ts'
 import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
-import { quorumDeviceSshRoute } from '../../bundle/quorum-device.ts'
+import { quorumDeviceSshRoute } from '../../bundle/ssh-route.ts'
 import {
   exportQdeviceCertificates,
   importQdeviceCertificates,

@@ -1,5 +1,5 @@
 /** Finds a server's NIC, bridge, addresses and gateways in the output of `ip -json`. */
-import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import type { SshEndpoint } from '../../bundle/ssh-route.ts'
 import { formatUntrustedValueForMessage as quote } from '../../definition/display-value.ts'
 import { isIpInSubnet, parseIpAddress } from '../../../../renderers/shared/network/subnet.ts'
 import type { ServerGateway, ServerNetworkFacts } from './facts.ts'

@@ -1,6 +1,6 @@
 /** Reads a node's storages from /etc/pve/storage.cfg, and its VMIDs from /etc/pve/.vmlist. */
 import { parsePveStorageCfg, isStorageOnNode } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
-import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import type { SshEndpoint } from '../../bundle/ssh-route.ts'
 import type { ServerProxmoxFacts, ServerStorage } from './facts.ts'
 import { asJsonObject, parseUntrustedJson } from './json-values.ts'
 import { malformedReportError, serverError } from './server-failures.ts'

@@ -6,7 +6,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { SshRoute } from '../../bundle/rendering.ts'
-import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import type { SshEndpoint } from '../../bundle/ssh-route.ts'
 import {
   formatKnownHostsEndpoint,
   parseKnownHosts,
@@ -23,13 +23,13 @@ import {
   parseKnownHostsFile,
 } from '../../ssh/trust/access.ts'
 import { usageError } from '../../failure.ts'
+import { queryWithoutLab } from '../../ssh/too-slow.ts'
 import type { ServerFacts } from './facts.ts'
 import { parseServerReport } from './parse-report.ts'
 import script from './report-facts.sh'
 import { parseServerArgument, resolveServerAlias, type ServerArgument } from './server-argument.ts'
 import { serverError } from './server-failures.ts'
 import { verifyServerHostKey, type HostKeyVerifiers } from './verify-host-key.ts'
-import { queryWithoutLab } from '../../ssh/too-slow.ts'
 
 export interface ServerFactsRequest {
   /** Each is "[USER@]ADDRESS[:PORT][=FINGERPRINT]". The defaults are root and 22. */

@@ -1,7 +1,7 @@
 /** Parses a server given as "[USER@]ADDRESS[:PORT][=FINGERPRINT]". */
 import { existsSync } from 'node:fs'
 import { userInfo } from 'node:os'
-import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import type { SshEndpoint } from '../../bundle/ssh-route.ts'
 import { formatUntrustedValueForMessage } from '../../definition/display-value.ts'
 import { parseIpAddress } from '../../../../renderers/shared/network/subnet.ts'
 import { parseSshKeyFingerprint } from '../../ssh/trust/fingerprints.ts'

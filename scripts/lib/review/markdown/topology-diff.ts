@@ -3,7 +3,7 @@
  * `quorate diff --json` output.
  */
 import { compareStringsByCodeUnit, unique, groupByKey } from '../../../../renderers/shared/collections.ts'
-import type { FileChange } from '../../bundle/file-change.ts'
+import type { FileChange } from '../../bundle/compare.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../../rollout/groups.ts'
 

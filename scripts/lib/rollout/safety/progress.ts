@@ -4,7 +4,7 @@ import type { DraftStep } from '../steps/draft.ts'
 import { findRenderedHostBundle, membersOfGroups, type PlannerModel, type PlannerRevision } from '../planner-model.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
-import { hasGuestSshAddressBeenRemoved } from '../../bundle/ssh-endpoint.ts'
+import { hasGuestSshAddressBeenRemoved } from '../../bundle/ssh-route.ts'
 import { guestsLosingAddress } from '../rollout.ts'
 
 export interface GroupStateMidRollout {

@@ -8,7 +8,7 @@ import {
   listSshRouteEndpoints,
   formatSshEndpoints,
   type SshEndpoint,
-} from '../../bundle/ssh-endpoint.ts'
+} from '../../bundle/ssh-route.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import type { RolloutPlanRefusal, SshAccessChange } from '../rollout.ts'
 import { findRenderedHostBundle, type PlannerModel } from '../planner-model.ts'

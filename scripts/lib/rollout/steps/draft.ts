@@ -11,7 +11,7 @@ import type {
 } from '../../../../renderers/renderer.ts'
 import { groupByKey, unique, sumBy, mapValues } from '../../../../renderers/shared/collections.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
-import type { FileChange } from '../../bundle/file-change.ts'
+import type { FileChange } from '../../bundle/compare.ts'
 import type { ServicePartManifest } from '../../bundle/rendering.ts'
 import type { PlannerOptions } from '../planner-options.ts'
 import { guestsLosingAddress, type Step, type StepChangesOnHost } from '../rollout.ts'

@@ -1,8 +1,7 @@
 /** Splits a part's changes by host and works out the effects on each, in a rollout and in its rollback. */
 import { noEffect, type HostEffect, type PerHost } from '../../../../renderers/renderer.ts'
 import { compareStringsByCodeUnit, groupByKey } from '../../../../renderers/shared/collections.ts'
-import type { FileChange } from '../../bundle/file-change.ts'
-import { findFileInHostBundle } from '../../bundle/file-index.ts'
+import { findFileInHostBundle, type FileChange } from '../../bundle/compare.ts'
 import type { ManagedFileMetadata, ServicePartManifest } from '../../bundle/rendering.ts'
 import { findServicePartOnHost, type PlannerModel } from '../planner-model.ts'
 import { isSshdPath, isSshdUnitAction } from '../../../../renderers/shared/access-paths.ts'

@@ -11,7 +11,7 @@ import {
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { Step, StepChangesOnHost, Rollout } from '../rollout.ts'
 import { unique, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
-import type { FileChange } from '../../bundle/file-change.ts'
+import type { FileChange } from '../../bundle/compare.ts'
 
 type Sides = { readonly before: LabRendering; readonly after: LabRendering }
 

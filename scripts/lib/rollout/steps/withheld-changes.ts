@@ -1,6 +1,6 @@
 /** Takes changes out of a rollout: those of services that have to wait, and those on guests that become `os: other`. */
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { FileChange } from '../../bundle/file-change.ts'
+import type { FileChange } from '../../bundle/compare.ts'
 import type { Group } from '../../../../renderers/renderer.ts'
 import { mapValues } from '../../../../renderers/shared/collections.ts'
 import { findRenderedHostBundle } from '../planner-model.ts'

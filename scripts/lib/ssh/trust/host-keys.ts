@@ -1,13 +1,12 @@
 /** Compares the keys that hosts present with the pinned ones. */
 import pLimit from 'p-limit'
-import { listSshRouteEndpoints } from '../../bundle/ssh-endpoint.ts'
+import { listSshRouteEndpoints, quorumDeviceSshRoute } from '../../bundle/ssh-route.ts'
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import { quorumDeviceSshRoute } from '../../bundle/quorum-device.ts'
 import type { HostConfigBundle, LabRendering, SshRoute } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import { formatKnownHostsEndpoint, type KnownHosts } from '../known-hosts.ts'
-import type { HostKeyPin } from './edit-known-hosts.ts'
 import type { SshKeyScanResult } from '../key-scan.ts'
+import type { HostKeyPin } from './edit-known-hosts.ts'
 
 export interface HostKeyComparison {
   readonly host: string

@@ -7,7 +7,7 @@ import {
   isSudoersPath,
   nftablesMainPath,
 } from '../../../../../renderers/shared/access-paths.ts'
-import type { FileChange } from '../../../bundle/file-change.ts'
+import type { FileChange } from '../../../bundle/compare.ts'
 import { defineProbe } from '../../../../../renderers/shared/model/defaults.ts'
 import checkNftables from './check-nftables.sh'
 import checkSshd from './check-sshd.sh'

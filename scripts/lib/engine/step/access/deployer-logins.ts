@@ -6,7 +6,7 @@ import {
   listSshRouteEndpoints,
   formatSshEndpoints,
   type SshEndpoint,
-} from '../../../bundle/ssh-endpoint.ts'
+} from '../../../bundle/ssh-route.ts'
 import { failed, refused, type FailureError } from '../../../failure.ts'
 import type { FailureCode } from '../../../failure-codes.ts'
 import type { Rollout, Step, SshAccessChange, StepChangesOnHost } from '../../../rollout/rollout.ts'

@@ -14,7 +14,7 @@ import { manifestOfChangedFile } from '../files/staged-files.ts'
 import type { RolloutState } from '../rollout-state.ts'
 import { pollUntil } from '../../../hosts/poll-until.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'
-import type { FileChange } from '../../../bundle/file-change.ts'
+import type { FileChange } from '../../../bundle/compare.ts'
 
 export interface NodeWithPeers {
   readonly host: string
