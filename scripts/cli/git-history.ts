@@ -2,7 +2,7 @@
 import { relative, sep } from 'node:path'
 import type { Renderer } from '../../renderers/renderer.ts'
 import { renderLabOrThrow } from '../lib/bundle/load-lab.ts'
-import { listEarlierGuestNames, type GuestNameHistory } from '../lib/bundle/revisions/earlier-guest-names.ts'
+import { listEarlierGuestNames, type GuestNameHistory } from '../lib/bundle/guests/guest-renames.ts'
 import { tryRenderLabAtGitRevision } from '../lib/bundle/revisions/render-revision.ts'
 import type { DeployedCommitHistory } from '../lib/hosts/outdated-hosts.ts'
 import { quoratePackageRoot, findRepoRoot } from '../lib/roots.ts'

@@ -7,8 +7,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { EntryOwnership } from '../../renderers/renderer.ts'
 import { parseSharedConfigFileEntries } from '../../scripts/lib/bundle/entries/format.ts'
-import { mergeIntoSharedConfigFile } from '../../scripts/lib/bundle/entries/merge-file.ts'
-import { selectSharedConfigFileFormat } from '../../scripts/lib/bundle/entries/select-format.ts'
+import { mergeIntoSharedConfigFile } from '../../scripts/lib/bundle/entries/merge.ts'
+import { selectSharedConfigFileFormat } from '../../scripts/lib/bundle/entries/pve-formats.ts'
 
 const users: EntryOwnership = {
   by: 'records',

@@ -7,9 +7,12 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { pveUserRecords } from '../../renderers/shared/formats/pve-user-records.ts'
 import { parseSharedConfigFileEntries } from '../../scripts/lib/bundle/entries/format.ts'
-import { mergeIntoSharedConfigFile, revertSharedConfigFileChange } from '../../scripts/lib/bundle/entries/merge-file.ts'
-import { pveSectionConfigFormat } from '../../scripts/lib/bundle/entries/section-format.ts'
-import { pveKeyValueConfigFormat } from '../../scripts/lib/bundle/entries/key-value-format.ts'
+import { mergeIntoSharedConfigFile, revertSharedConfigFileChange } from '../../scripts/lib/bundle/entries/merge.ts'
+import {
+  pveSectionConfigFormat,
+  pveKeyValueConfigFormat,
+  selectSharedConfigFileFormat,
+} from '../../scripts/lib/bundle/entries/pve-formats.ts'
 import {
   findConflictingUnmanagedEntries,
   haveSameConfigFileEntries,
@@ -19,7 +22,6 @@ import { buildSettingCase, locateAllSettings } from '../settings/setting-cases.t
 import type { LabValues } from '../settings/lab-files.ts'
 import { renderLabValues } from '../settings/state.ts'
 import { everydayLab } from '../review/everyday-lab.ts'
-import { selectSharedConfigFileFormat } from '../../scripts/lib/bundle/entries/select-format.ts'
 
 const sharedFilesOf = (lab: LabValues) =>
   Object.values(renderLabValues(lab).hosts).flatMap(({ parts }) =>

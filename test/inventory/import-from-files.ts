@@ -5,7 +5,7 @@
 import { renderers } from '../../renderers/index.ts'
 import type { Lab, RunningHostFile } from '../../renderers/renderer.ts'
 import { fillSecretAndSerialPlaceholders } from '../../scripts/lib/bundle/fill-placeholders.ts'
-import { isEquivalentConfig } from '../../scripts/lib/bundle/meaning/equivalent-config.ts'
+import { isEquivalentConfig } from '../../scripts/lib/bundle/equivalent-config.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { cachedFakeSecrets } from '../quick-secrets.ts'
 import { secretSourceFromImportedSecrets } from '../../scripts/lib/inventory/secrets/secret-values.ts'

@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { interfaces } from '../../renderers/interfaces/index.ts'
-import { isEquivalentConfig } from '../../scripts/lib/bundle/meaning/equivalent-config.ts'
+import { isEquivalentConfig } from '../../scripts/lib/bundle/equivalent-config.ts'
 import { loadTestLab } from './lab-folder.ts'
 
 const { parts, settings } = interfaces

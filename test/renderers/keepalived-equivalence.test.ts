@@ -6,10 +6,10 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { isEquivalentConfig } from '../../scripts/lib/bundle/meaning/equivalent-config.ts'
-import { inNamespace, daemonSkipReason } from './daemons/namespace.ts'
+import { isEquivalentConfig } from '../../scripts/lib/bundle/equivalent-config.ts'
 import { testUnlessSkipped } from '../tools/unless.ts'
 import { withTempFolder } from '../tools/folders.ts'
+import { inNamespace, daemonSkipReason } from './daemons/namespace.ts'
 
 const syntax = { comments: '#!', between: ' ', order: 'lines', form: 'keepalived.conf' } as const
 const same = (one: string, other: string) => isEquivalentConfig(syntax, one, other)

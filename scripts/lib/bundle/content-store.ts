@@ -24,7 +24,7 @@ import type {
   ServicePart,
 } from './rendering.ts'
 import { mergeAdjacentTextSegments, listSecretPlaceholders, formatTextWithPlaceholderNames } from './text.ts'
-import { selectSharedConfigFileFormat } from './entries/select-format.ts'
+import { selectSharedConfigFileFormat } from './entries/pve-formats.ts'
 
 /** The fingerprint of each secret's ciphertext. */
 export type SecretFingerprints = Readonly<Record<Id, string>>

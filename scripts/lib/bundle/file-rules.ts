@@ -8,10 +8,10 @@ import {
 } from '../../../renderers/renderer.ts'
 import type { Reporter } from '../../../renderers/shared/model/findings.ts'
 import { getOrCompute } from '../definition/lookup.ts'
-import { isSecretFieldValue } from './entries/entry-secrets.ts'
+import { isSecretFieldValue } from './entries/format.ts'
 import type { RenderedServiceFile, ServicePart, ServicePartManifest } from './rendering.ts'
 import { endsWithNewline, maxBytesWithPlaceholdersFilled, formatTextWithPlaceholderNames } from './text.ts'
-import { selectSharedConfigFileFormat } from './entries/select-format.ts'
+import { selectSharedConfigFileFormat } from './entries/pve-formats.ts'
 
 /** Maximum size of a file on pmxcfs. A write's offset + count must not exceed it (pmxcfs.c). */
 const maxPmxcfsBytes = 1024 * 1024

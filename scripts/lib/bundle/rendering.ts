@@ -20,7 +20,6 @@ import type {
 } from '../../../renderers/renderer.ts'
 import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
 import type { LabAddressesAndNetworkFlows } from './lab-traffic.ts'
-import type { GuestBridge } from './guests/guest-bridges.ts'
 import type { TimeoutFactors } from './timeout-factors.ts'
 
 export type Sha256 = string
@@ -32,7 +31,7 @@ export interface LabRendering {
   readonly packages?: 'install'
   /** The Proxmox package repository that each node uses. Absent if the lab does not manage the APT sources. */
   readonly repositories?: PerHost<string>
-  readonly hosts: PerHost<HostConfigBundle>
+  readonly hosts: HostBundles
   /** File contents by digest. Identical contents are stored once. */
   readonly contents: Readonly<Record<Sha256, FileContent>>
   readonly secrets: Readonly<Record<Id, RenderedSecretMetadata>>
@@ -79,6 +78,8 @@ export interface RenderedSecretMetadata {
   readonly madeOn?: string
   readonly format?: SecretFormat
 }
+
+export type HostBundles = PerHost<HostConfigBundle>
 
 /** The desired state of one host. It is stored on the host as manifest.json. */
 export interface HostConfigBundle {
@@ -171,4 +172,16 @@ export interface ServicePart extends Omit<Part, 'files'> {
 export interface RenderedServiceFile extends ManagedFile {
   /** The text comes from as-found/ instead of from the service. */
   readonly asFound?: true
+}
+
+export interface GuestBridge {
+  readonly node: string
+  readonly network: string
+  readonly name: string
+  /** One of the guests that need it. */
+  readonly guest: string
+  /** Set for the bridge of a VLAN, which Proxmox VE creates if it is missing when a guest starts. */
+  readonly isCreatedOnDemand?: true
+  /** Set if the node needs it only for guests that may fail over to it. */
+  readonly isForFailover?: true
 }

@@ -2,7 +2,7 @@
  * Finds hosts that lack the last deployment because they were reinstalled, restored from a backup or skipped. Their own
  * records show no drift.
  */
-import type { GuestNameHistory } from '../bundle/revisions/earlier-guest-names.ts'
+import type { GuestNameHistory } from '../bundle/guests/guest-renames.ts'
 import { listRenderedFileChanges } from '../bundle/compare.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import type { HostFacts } from './state/facts.ts'

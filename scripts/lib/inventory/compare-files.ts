@@ -3,14 +3,14 @@ import type { ImportedSecret, EntryOwnership, RunningHost, FileContent } from '.
 import { isGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { normalizePendingGuestConfig } from '../../../renderers/shared/guests/view.ts'
 import { parseSharedConfigFileEntries } from '../bundle/entries/format.ts'
-import { mergeIntoSharedConfigFile } from '../bundle/entries/merge-file.ts'
+import { mergeIntoSharedConfigFile } from '../bundle/entries/merge.ts'
 import { fillSecretAndSerialPlaceholders } from '../bundle/fill-placeholders.ts'
-import { isEquivalentConfig } from '../bundle/meaning/equivalent-config.ts'
+import { isEquivalentConfig } from '../bundle/equivalent-config.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
+import { selectSharedConfigFileFormat } from '../bundle/entries/pve-formats.ts'
 import { secretSourceFromImportedSecrets, tryResolveSecretPlaceholder } from './secrets/secret-values.ts'
 import { redactedImportDiff } from './redacted-diff.ts'
-import { selectSharedConfigFileFormat } from '../bundle/entries/select-format.ts'
 
 export interface ImportFileComparison {
   readonly host: string

@@ -10,7 +10,7 @@ import { withLockedRun, inspectHostsBeforeLocking } from '../deploy/start.ts'
 import { inspectHostsConcurrently } from '../hosts/state/survey.ts'
 import type { LabFacts, HostFacts } from '../hosts/state/facts.ts'
 import { readPmxcfsMembersFile } from '../proxmox/cluster/quorum.ts'
-import type { GuestNameHistory } from '../bundle/revisions/earlier-guest-names.ts'
+import type { GuestNameHistory } from '../bundle/guests/guest-renames.ts'
 import { planDeadNodeGuestRescue, type DeadNodeGuestRescuePlan } from '../proxmox/cluster/rescue-guests.ts'
 import {
   refuseIfReplacedNodeStillRuns,

@@ -7,7 +7,7 @@ import { truncateOutput } from '../hosts/truncate-output.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { queryOrFail } from '../hosts/command-runner.ts'
 import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
-import type { GuestNameHistory } from '../bundle/revisions/earlier-guest-names.ts'
+import type { GuestNameHistory } from '../bundle/guests/guest-renames.ts'
 import type { PveQueryRunner } from './pvesh.ts'
 import {
   readStorageConfig,

@@ -6,7 +6,7 @@ import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { FileSyntax } from '../../../renderers/renderer.ts'
-import { isEquivalentConfig } from '../../../scripts/lib/bundle/meaning/equivalent-config.ts'
+import { isEquivalentConfig } from '../../../scripts/lib/bundle/equivalent-config.ts'
 
 const tinc: FileSyntax = { comments: '#', between: '=', foldsKeys: true, order: 'keys', sets: ['connectto'] }
 const corosync: FileSyntax = { comments: '#', indents: true, between: ':', order: 'keys', blocks: true }

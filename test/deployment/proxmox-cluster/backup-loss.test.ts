@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { pausePruning, resumePruning } from '../../../renderers/shared/formats/paused-pruning.ts'
 import { importBackupJobs } from '../../../renderers/proxmox/read/read-storage.ts'
-import { pveSectionConfigFormat } from '../../../scripts/lib/bundle/entries/section-format.ts'
+import { pveSectionConfigFormat } from '../../../scripts/lib/bundle/entries/pve-formats.ts'
 import { findBackupJob } from '../../../scripts/lib/proxmox/guests/back-up-guest.ts'
 import { renderBackupLab } from '../labs/backup-lab.ts'
 import {

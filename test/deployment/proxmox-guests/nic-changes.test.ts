@@ -6,14 +6,14 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { normalizeGuestConfig } from '../../../renderers/shared/guests/view.ts'
-import { revertSharedConfigFileChange } from '../../../scripts/lib/bundle/entries/merge-file.ts'
+import { revertSharedConfigFileChange } from '../../../scripts/lib/bundle/entries/merge.ts'
 import { hostScriptSectionDeclarations } from '../../../scripts/lib/host-script/parts.ts'
 import {
   haveSameConfigFileEntries,
   mergeEntriesIntoCoManagedFile,
   type CoManagedFileManifest,
 } from '../../../scripts/lib/hosts/state/shared-entries.ts'
-import { selectSharedConfigFileFormat } from '../../../scripts/lib/bundle/entries/select-format.ts'
+import { selectSharedConfigFileFormat } from '../../../scripts/lib/bundle/entries/pve-formats.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-nics-'))
 mkdirSync(join(folder, 'views'))

@@ -10,7 +10,7 @@ import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { withLabValue } from '../with-lab-value.ts'
 import { loadTestLab } from '../lab-folder.ts'
-import { selectSharedConfigFileFormat } from '../../../scripts/lib/bundle/entries/select-format.ts'
+import { selectSharedConfigFileFormat } from '../../../scripts/lib/bundle/entries/pve-formats.ts'
 
 const office = await loadTestLab('office')
 

@@ -1,6 +1,6 @@
 /** The users and API tokens in user.cfg, by their entry names: "user anna@pve" and "token anna@pve!ci". */
 import { parseSharedConfigFileEntries, type SharedConfigFileFormat } from './format.ts'
-import { mergeIntoSharedConfigFile } from './merge-file.ts'
+import { mergeIntoSharedConfigFile } from './merge.ts'
 
 export function isAccountEntryName(name: string): boolean {
   return /^(?:user|token) /.test(name)
@@ -34,8 +34,7 @@ export function removeReferencesToRemovedAccounts(
 ): string {
   const removed = new Set(listRemovedAccountIds(before, after))
   if (removed.size === 0) return after
-  const references = [...parseSharedConfigFileEntries(format, after).keys()].filter(
-    (name) => removed.has(findReferencedAccount(name) ?? '') && !ours.has(name),
-  )
+  const names = [...parseSharedConfigFileEntries(format, after).keys()]
+  const references = names.filter((name) => removed.has(findReferencedAccount(name) ?? '') && !ours.has(name))
   return mergeIntoSharedConfigFile(format, after, new Set(references), new Map())
 }

@@ -11,10 +11,9 @@ import {
   isCumulativeUserRecord,
   combineUserRecords,
 } from '../../../../renderers/shared/formats/pve-user-records.ts'
+import { getOwn } from '../../definition/lookup.ts'
 import { splitPveListValue } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
-import type { SharedConfigFileEntry, SharedConfigFileFormat } from './format.ts'
-import { scalarConfigValueFormat } from './field-layout.ts'
-import { splitLinesKeepEnds } from './split-lines.ts'
+import { scalarLayout, splitLinesKeepEnds, type SharedEntry, type SharedConfigFileFormat } from './format.ts'
 
 type Kinds = Readonly<Record<string, RecordLayout>>
 type Fields = readonly string[]
@@ -36,18 +35,11 @@ export function createPveUserCfgFormat(kinds: Kinds): SharedConfigFileFormat {
   return {
     split: (text) =>
       splitLinesKeepEnds(text).map((raw) => ({ raw, entries: recordEntries(kinds, splitUserCfgLine(raw)) })),
-    print: (entries) =>
-      joinRecords(
-        kinds,
-        entries.map(([, text]) => splitUserCfgLine(text)),
-      )
-        .map(formatLine)
-        .join(''),
-    normalize: (text) =>
-      splitUserCfgLine(text)
-        .map((field) => splitPveListValue(field).toSorted().join(','))
-        .join(':')
-        .replace(/:+$/, ''),
+    print: (entries) => joinRecords(kinds, entries).map(formatLine).join(''),
+    normalize(text) {
+      const fields = splitUserCfgLine(text).map((field) => splitPveListValue(field).toSorted().join(','))
+      return fields.join(':').replace(/:+$/, '')
+    },
     // The key "group.3" is the fourth field of a group. An empty field counts as not set.
     fields(text) {
       const all = splitUserCfgLine(text)
@@ -72,7 +64,7 @@ export function createPveUserCfgFormat(kinds: Kinds): SharedConfigFileFormat {
     },
     isCumulative: (text) => isCumulativeUserRecord(splitUserCfgLine(text)),
     combine: (earlier, later) => formatLine(combineUserRecords(splitUserCfgLine(earlier), splitUserCfgLine(later))),
-    layout: (key) => (key === privilegesField ? { kind: 'list' } : scalarConfigValueFormat),
+    layout: (key) => (key === privilegesField ? { kind: 'list' } : scalarLayout),
     belongsAfter: (name, other) => rank(other) <= rank(name),
   }
 }
@@ -81,58 +73,48 @@ function formatLine(fields: Fields): string {
   return `${fields.join(':')}\n`
 }
 
-function recordEntries(kinds: Kinds, fields: Fields): readonly SharedConfigFileEntry[] {
-  const [recordType = ''] = fields
-  const kind = Object.hasOwn(kinds, recordType) ? kinds[recordType] : undefined
+function recordEntries(kinds: Kinds, fields: Fields): readonly SharedEntry[] {
+  const kind = getOwn(kinds, fields[0]!)
   if (kind === undefined) return []
   const { name, lists, pairs } = kind
-  const named = `${recordType} ${fields[name] ?? ''}`
+  const named = `${fields[0]} ${fields[name] ?? ''}`
+  const itemsOf = (list: number) => splitPveListValue(fields[list] ?? '')
   if (pairs === true) {
-    const choices = lists.reduce<readonly Fields[]>(
-      (all, list) =>
-        all.flatMap((combination) => splitPveListValue(fields[list] ?? '').map((item) => [...combination, item])),
-      [[]],
-    )
-    return choices.map((items) => [
-      [named, ...items].join(' '),
-      formatLine(fields.map((field, index) => (lists.includes(index) ? (items[lists.indexOf(index)] ?? '') : field))),
-    ])
-  }
-  const fieldsWithoutLists = fields.map((field, index) => (lists.includes(index) ? '' : field))
-  const items = lists.flatMap((list) => splitPveListValue(fields[list] ?? '').map((item) => ({ list, item })))
-  return [
-    [named, formatLine(fieldsWithoutLists)],
-    ...items.map(({ list, item }): SharedConfigFileEntry => {
-      const singleItemFields = fields.map((_, index) =>
-        index === 0 || index === name ? (fields[index] ?? '') : index === list ? item : '',
+    let records: (readonly [string, Fields])[] = [[named, fields]]
+    for (const list of lists)
+      records = records.flatMap(([id, line]) =>
+        itemsOf(list).map((item) => [`${id} ${item}`, line.with(list, item)] as const),
       )
-      return [`${named} ${item}`, formatLine(singleItemFields)]
-    }),
-  ]
+    return records.map(([id, line]) => [id, formatLine(line)])
+  }
+  const withoutLists = fields.map((field, index) => (lists.includes(index) ? '' : field))
+  const entries: SharedEntry[] = [[named, formatLine(withoutLists)]]
+  const onlyName = fields.map((field, index) => (index === 0 || index === name ? field : ''))
+  for (const list of lists)
+    for (const item of itemsOf(list)) entries.push([`${named} ${item}`, formatLine(onlyName.with(list, item))])
+  return entries
 }
 
 /**
  * Combines records into as few equivalent lines as possible. Lines are joined if they differ in only one list, or only
  * add list items to the first line.
  */
-function joinRecords(kinds: Kinds, lines: readonly Fields[]): readonly Fields[] {
-  const all: Fields[] = []
-  for (const line of lines) {
-    const kind = kinds[line[0] ?? '']
-    const index = all.findIndex((candidate) => kind !== undefined && canJoin(kind, candidate, line))
-    if (index === -1) all.push(line)
+function joinRecords(kinds: Kinds, entries: readonly SharedEntry[]): readonly Fields[] {
+  const lines: string[][] = []
+  for (const [, text] of entries) {
+    const line = splitUserCfgLine(text)
+    const kind = kinds[line[0]!]
+    const earlier = kind && lines.find((candidate) => canJoin(kind, candidate, line))
+    if (kind === undefined || earlier === undefined) lines.push([...line])
     else
-      all[index] = (all[index] as Fields).map((field, at) => joinField(kind as RecordLayout, at, field, line[at] ?? ''))
+      for (const at of kind.lists.filter((list) => list < earlier.length))
+        earlier[at] = unique([...splitPveListValue(earlier[at]!), ...splitPveListValue(line[at] ?? '')]).join(',')
   }
-  return all
+  return lines
 }
 
 function canJoin({ name, lists, pairs }: RecordLayout, one: Fields, other: Fields): boolean {
   if (one[0] !== other[0] || one[name] !== other[name]) return false
   if (pairs !== true) return other.every((field, at) => at === 0 || at === name || lists.includes(at) || field === '')
   return one.length === other.length && one.every((field, at) => at === lists[0] || field === other[at])
-}
-
-function joinField({ lists }: RecordLayout, at: number, one: string, other: string): string {
-  return lists.includes(at) ? unique([...splitPveListValue(one), ...splitPveListValue(other)]).join(',') : one
 }

@@ -1,53 +1,53 @@
-/** Lists the bridges that guests need on their node, although the node has no address on them. */
+/** The bridges that guests need although their node has no address on them, and whether the node's files have them. */
 import type { Host, Lab, Renderer } from '../../../../renderers/renderer.ts'
 import { isOnUnmanagedBridge } from '../../../../renderers/shared/network/guest-networks.ts'
+import { hasBridgeInOptions } from '../../../../renderers/shared/network/option-bridges.ts'
+import type { GuestBridge, HostBundles } from '../rendering.ts'
 
-export interface GuestBridge {
-  readonly node: string
-  readonly network: string
-  readonly name: string
-  /** One of the guests that need it. */
-  readonly guest: string
-  /** Set for the bridge of a VLAN, which Proxmox VE creates if it is missing when a guest starts. */
-  readonly isCreatedOnDemand?: true
-  /** Set if the node needs it only for guests that may fail over to it. */
-  readonly isForFailover?: true
-}
-
-export function listGuestBridges(lab: Lab, renderers: readonly Pick<Renderer, 'failover'>[]): readonly GuestBridge[] {
+export function listGuestBridges(lab: Lab, renderers: readonly Renderer[]): readonly GuestBridge[] {
   const homeBridges = Object.values(lab.hosts).flatMap((host) => listBridgesOnNode(lab, host, host.guest?.node ?? ''))
   if (homeBridges.length === 0) return []
-  const failoverBridges = renderers
-    .flatMap((renderer) => renderer.failover?.(lab)?.guests ?? [])
-    .flatMap(({ guest, ranks, disks }) =>
-      ranks
-        .flat()
-        .filter((node) => disks?.includes(node) ?? true)
-        .flatMap((node) => listBridgesOnNode(lab, lab.hosts[guest], node)),
-    )
-    .flatMap((bridge) => (bridge.isCreatedOnDemand === true ? [] : [{ ...bridge, isForFailover: true as const }]))
-  return [
-    ...new Map(
-      [...failoverBridges, ...homeBridges].map((bridge) => [`${bridge.name}@${bridge.node}`, bridge]),
-    ).values(),
-  ]
+  const bridges = new Map<string, GuestBridge>()
+  const add = (bridge: GuestBridge) => bridges.set(`${bridge.name}@${bridge.node}`, bridge)
+  for (const { guest, ranks, disks } of renderers.flatMap((renderer) => renderer.failover?.(lab)?.guests ?? [])) {
+    const nodes = ranks.flat().filter((node) => disks?.includes(node) ?? true)
+    for (const bridge of nodes.flatMap((node) => listBridgesOnNode(lab, lab.hosts[guest], node)))
+      if (bridge.isCreatedOnDemand !== true) add({ ...bridge, isForFailover: true })
+  }
+  for (const bridge of homeBridges) add(bridge)
+  return [...bridges.values()]
 }
 
 function listBridgesOnNode(lab: Lab, guest: Host | undefined, nodeName: string): readonly GuestBridge[] {
   const node = lab.hosts[nodeName]
   if (guest === undefined || node === undefined) return []
-  return Object.keys(guest.addresses).flatMap((name): readonly GuestBridge[] => {
-    const [network, own] = [lab.networks[name], guest.addresses[name]?.bridge]
+  const bridges: GuestBridge[] = []
+  for (const [name, { bridge: own }] of Object.entries(guest.addresses)) {
+    const network = lab.networks[name]
+    const user = { node: node.name, network: name, guest: guest.name }
     if (own !== undefined) {
       const isManaged = Object.keys(node.addresses).some((each) => lab.networks[each]?.bridge === own)
-      return isManaged ? [] : [{ node: node.name, network: name, guest: guest.name, name: own }]
+      if (!isManaged) bridges.push({ ...user, name: own })
+    } else if (network?.bridge != null && !Object.hasOwn(node.addresses, name)) {
+      const { bridge, vlan } = network
+      if (isOnUnmanagedBridge(lab, network)) bridges.push({ ...user, name: bridge })
+      if (vlan !== undefined) bridges.push({ ...user, name: `${bridge}v${vlan}`, isCreatedOnDemand: true })
     }
-    if (network === undefined || network.bridge === null || Object.hasOwn(node.addresses, name)) return []
-    const { bridge, vlan } = network
-    const user = { node: node.name, network: name, guest: guest.name }
-    return [
-      ...(isOnUnmanagedBridge(lab, network) ? [{ ...user, name: bridge }] : []),
-      ...(vlan === undefined ? [] : [{ ...user, name: `${bridge}v${vlan}`, isCreatedOnDemand: true as const }]),
-    ]
-  })
+  }
+  return bridges
+}
+
+/** Whether the node's files create the bridge for one of the node's own networks. */
+export function isBridgeGenerated(bundles: HostBundles, { node, name }: GuestBridge): boolean {
+  const members = bundles[node]?.groups.flatMap((group) => group.members) ?? []
+  return members.some(({ provides }) => provides.includes(`bridge:${name}@${node}`))
+}
+
+export function isBridgeDefined(bundles: HostBundles, bridge: GuestBridge): boolean {
+  return isBridgeGenerated(bundles, bridge) || hasBridgeInOptions(bundles[bridge.node]?.services ?? {}, bridge.name)
+}
+
+/** Whether the rollout from `before` to `after` creates the bridge. */
+export function isBridgeAdded(before: HostBundles, after: HostBundles, bridge: GuestBridge): boolean {
+  return isBridgeDefined(after, bridge) && !isBridgeDefined(before, bridge)
 }

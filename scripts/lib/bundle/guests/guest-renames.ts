@@ -1,20 +1,21 @@
-/** Detects renamed guests by their VMID and applies the new names. Pure. */
+/** Detects renamed guests by their VMID, in renderings and in earlier commits, and applies the new names. Pure. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
-import type { HostConfigBundle, LabRendering } from '../rendering.ts'
+import type { HostConfigBundle, LabRendering, HostBundles } from '../rendering.ts'
+import { isRecord, mapValues } from '../../../../renderers/shared/collections.ts'
+import { toSortedMap } from '../../definition/sort-keys.ts'
 
 /** Maps each old name to the new name. */
 export type GuestRenames = ReadonlyMap<string, string>
 
-export function findGuestRenames(before: PerHost<HostConfigBundle>, after: PerHost<HostConfigBundle>): GuestRenames {
-  const guestsOnlyIn = (one: PerHost<HostConfigBundle>, other: PerHost<HostConfigBundle>) =>
+export function findGuestRenames(before: HostBundles, after: HostBundles): GuestRenames {
+  const guestsOnlyIn = (one: HostBundles, other: HostBundles) =>
     Object.values(one).flatMap(({ host, way: { guest } }) =>
       guest === undefined || Object.hasOwn(other, host) ? [] : [[`${guest.tool} ${guest.vmid}`, host] as const],
     )
   const added = new Map(guestsOnlyIn(after, before))
-  return new Map(
-    guestsOnlyIn(before, after).flatMap(([id, old]) => (added.has(id) ? [[old, added.get(id) ?? '']] : [])),
-  )
+  const renamed = guestsOnlyIn(before, after).filter(([id]) => added.has(id))
+  return new Map(renamed.map(([id, old]) => [old, added.get(id)!]))
 }
 
 /** Returns the bundle as if the guests had always had their new names. Files and settings are unchanged. */
@@ -23,48 +24,56 @@ export function renameGuestsInBundle(bundle: HostConfigBundle, renames: GuestRen
   const renameInIds = (key: string, value: unknown): unknown => {
     if (typeof value === 'string') return key === 'host' ? rename(value) : value.replace(/(?<=@)[^@]+$/, rename)
     if (Array.isArray(value)) return value.map((item) => renameInIds(key, item))
-    if (typeof value !== 'object' || value === null) return value
-    const entries = Object.entries(value)
-    return Object.fromEntries(
-      entries.map(([name, inner]) => [name, keysWithoutIds.has(name) ? inner : renameInIds(name, inner)]),
-    )
+    if (!isRecord(value)) return value
+    return mapValues(value, (inner, name) => (keysWithoutIds.has(name) ? inner : renameInIds(name, inner)))
   }
   const parts = bundle.parts.map((part) => {
     const isGuest = part.files.some(({ path }) => isGuestConfigPath(path))
     return isGuest ? { ...part, id: part.id.replace(/(?<=\.guest\.).+/, rename) } : part
   })
-  return {
-    ...bundle,
-    ...(renameInIds('', { host: bundle.host, groups: bundle.groups, parts }) as Partial<HostConfigBundle>),
-  }
+  const renamed = renameInIds('', { host: bundle.host, groups: bundle.groups, parts }) as Partial<HostConfigBundle>
+  return { ...bundle, ...renamed }
 }
 
 /** The values below these keys contain no IDs. */
 const keysWithoutIds = new Set(['acts', 'run', 'entries', 'path', 'secrets'])
 
-export function renameGuestsInPerHostMap<T>(
-  byHost: PerHost<T>,
-  renames: GuestRenames,
-  rename: (value: T) => T,
-): PerHost<T> {
+export function renameGuestsInMap<T>(byHost: PerHost<T>, renames: GuestRenames, rename: (value: T) => T): PerHost<T> {
   if (renames.size === 0) return byHost
-  const entries = Object.entries(byHost).map(([host, value]) => [renames.get(host) ?? host, rename(value)] as const)
-  return Object.fromEntries(entries.toSorted(([a], [b]) => (a < b ? -1 : 1)))
+  return toSortedMap(Object.entries(byHost).map(([host, value]) => [renames.get(host) ?? host, rename(value)]))
 }
 
-export function renameGuestsInAllBundles(
-  hosts: PerHost<HostConfigBundle>,
-  renames: GuestRenames,
-): PerHost<HostConfigBundle> {
-  return renameGuestsInPerHostMap(hosts, renames, (bundle) => renameGuestsInBundle(bundle, renames))
+export function renameGuestsInAllBundles(hosts: HostBundles, renames: GuestRenames): HostBundles {
+  return renameGuestsInMap(hosts, renames, (bundle) => renameGuestsInBundle(bundle, renames))
 }
 
 export function renameGuestsInRendering(rendering: LabRendering, renames: GuestRenames): LabRendering {
   if (renames.size === 0) return rendering
-  const { hosts, guests = {} } = rendering
-  return {
-    ...rendering,
-    hosts: renameGuestsInAllBundles(hosts, renames),
-    guests: renameGuestsInPerHostMap(guests, renames, (guest) => guest),
+  const guests = renameGuestsInMap(rendering.guests ?? {}, renames, (guest) => guest)
+  return { ...rendering, hosts: renameGuestsInAllBundles(rendering.hosts, renames), guests }
+}
+
+type NamedGuest = { readonly name: string; readonly vmid: number }
+
+export interface GuestNameHistory {
+  /** The names that a guest had in earlier commits. */
+  readonly listEarlierNames?: (guest: NamedGuest) => readonly string[] | Promise<readonly string[]>
+}
+
+/**
+ * `patches` add and delete the guests' files, newest first. As in a deployment, a rename is a commit that deletes one
+ * file and adds another with the same VMID. A guest that had the VMID before this one was added does not count.
+ */
+export function listEarlierGuestNames(patches: readonly string[], { name, vmid }: NamedGuest): readonly string[] {
+  const names = [name]
+  const hasVmid = new RegExp(String.raw`\bvmid["']?\s*:\s*${vmid}\b`)
+  for (const patch of patches) {
+    const files = patch.split(/^diff --git /m).filter((file) => hasVmid.test(file))
+    const findName = (header: RegExp) => /([^/]+)\.ya?ml"?\n/.exec(files.find((file) => header.test(file)) ?? '')?.[1]
+    if (findName(/^new file/m) !== names.at(-1)) continue
+    const earlier = findName(/^deleted file/m)
+    if (earlier === undefined) break
+    names.push(earlier)
   }
+  return names.slice(1)
 }

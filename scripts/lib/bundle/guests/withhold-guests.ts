@@ -1,11 +1,10 @@
 /** Takes guests out of the cluster-wide files that refer to them: backup jobs, HA, pools and permissions. Pure. */
 import { parsePveSections } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { createRenderedFileContentStore } from '../content-store.ts'
-import type { SharedConfigFileEntry } from '../entries/format.ts'
-import { pveSectionConfigFormat } from '../entries/section-format.ts'
+import type { SharedEntry } from '../entries/format.ts'
+import { pveSectionConfigFormat, selectSharedConfigFileFormat } from '../entries/pve-formats.ts'
 import type { LabRendering, ManagedFileMetadata, ServicePartManifest } from '../rendering.ts'
-import { selectSharedConfigFileFormat } from '../entries/select-format.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
+import { unique, mapValues } from '../../../../renderers/shared/collections.ts'
 
 /** Returns the entry's text without the guests, or null if nothing of it remains. */
 type EntryFilter = (name: string, text: string, vmids: readonly string[]) => string | null
@@ -17,10 +16,8 @@ const filters: Readonly<Record<string, EntryFilter>> = {
   [backupJobsPath](_name, text, vmids) {
     const [job] = parsePveSections(text)
     if (job?.isSet('all') !== true) return removeFromList(text, 'vmid', vmids, 1)
-    const exclude = unique([...job.list('exclude'), ...vmids])
-      .toSorted()
-      .join(',')
-    return pveSectionConfigFormat.withFields(text, new Map([['exclude', exclude]]))
+    const exclude = unique([...job.list('exclude'), ...vmids]).toSorted()
+    return pveSectionConfigFormat.withFields(text, new Map([['exclude', exclude.join(',')]]))
   },
   [haResourcesPath]: (name, text, vmids) => (vmids.includes(name) ? null : text),
   '/etc/pve/ha/rules.cfg': (_name, text, vmids) =>
@@ -40,9 +37,9 @@ function removeFromList(text: string, key: string, vmids: readonly string[], min
 
 export function removeGuestsFromEntries(
   path: string,
-  entries: Iterable<SharedConfigFileEntry>,
+  entries: Iterable<SharedEntry>,
   vmids: readonly number[],
-): readonly SharedConfigFileEntry[] {
+): readonly SharedEntry[] {
   const [filter, ids] = [filters[path], vmids.map(String)]
   return [...entries].flatMap(([name, text]) => {
     const rest = filter === undefined ? text : filter(name, text, ids)
@@ -54,18 +51,17 @@ export function removeGuestsFromEntries(
 export function withholdGuests(
   rendering: LabRendering,
   vmids: readonly number[],
-  paths: readonly string[] = filesThatNameGuests,
+  paths = filesThatNameGuests,
 ): LabRendering {
-  return vmids.length === 0
-    ? rendering
-    : editEntries(rendering, paths, (path, entries) => removeGuestsFromEntries(path, entries, vmids))
+  if (vmids.length === 0) return rendering
+  return editEntries(rendering, paths, (path, entries) => removeGuestsFromEntries(path, entries, vmids))
 }
 
 /** Returns the rendering as if the lab set no HA `state` for the guests. */
 export function withholdHaStates(rendering: LabRendering, vmids: readonly number[]): LabRendering {
   if (vmids.length === 0) return rendering
   const omitState = (text: string) => pveSectionConfigFormat.withFields(text, new Map([['state', undefined]]))
-  const isAffected = ([name, text]: SharedConfigFileEntry) => vmids.includes(Number(name)) && omitState(text) !== text
+  const isAffected = ([name, text]: SharedEntry) => vmids.includes(Number(name)) && omitState(text) !== text
   return editEntries(rendering, [haResourcesPath], (_path, entries) =>
     entries.some(isAffected)
       ? entries.map((entry) => (isAffected(entry) ? [entry[0], omitState(entry[1])] : entry))
@@ -77,7 +73,7 @@ export function withholdHaStates(rendering: LabRendering, vmids: readonly number
 function editEntries(
   rendering: LabRendering,
   paths: readonly string[],
-  edit: (path: string, entries: readonly SharedConfigFileEntry[]) => readonly SharedConfigFileEntry[] | null,
+  edit: (path: string, entries: readonly SharedEntry[]) => readonly SharedEntry[] | null,
 ): LabRendering {
   const store = createRenderedFileContentStore({})
   const filterFile = (part: ServicePartManifest, file: ManagedFileMetadata): readonly ManagedFileMetadata[] => {
@@ -92,12 +88,6 @@ function editEntries(
     const files = part.files.flatMap((file) => filterFile(part, file))
     return files.length === 0 && part.files.length > 0 ? [] : [{ ...part, files }]
   }
-  const hosts = Object.values(rendering.hosts).map(
-    (bundle) => [bundle.host, { ...bundle, parts: bundle.parts.flatMap(filterPart) }] as const,
-  )
-  return {
-    ...rendering,
-    hosts: Object.fromEntries(hosts),
-    contents: { ...rendering.contents, ...store.all().contents },
-  }
+  const hosts = mapValues(rendering.hosts, (bundle) => ({ ...bundle, parts: bundle.parts.flatMap(filterPart) }))
+  return { ...rendering, hosts, contents: { ...rendering.contents, ...store.all().contents } }
 }

@@ -9,7 +9,7 @@ import { loadValidLabOrThrow, type LabProblemReporter, type ValidLab } from '../
 import {
   findGuestRenames,
   renameGuestsInRendering,
-  renameGuestsInPerHostMap,
+  renameGuestsInMap,
   type GuestRenames,
 } from '../guests/guest-renames.ts'
 import { renderLab } from '../render.ts'
@@ -96,7 +96,7 @@ export async function compareLoadedLab(
   const before = renameGuestsInRendering(rendering, renames)
   const withNewName = (host: Host) => ({ ...host, name: renames.get(host.name) ?? host.name })
   const labs = [
-    ...oldLabs.map(({ lab: old }) => ({ ...old, hosts: renameGuestsInPerHostMap(old.hosts, renames, withNewName) })),
+    ...oldLabs.map(({ lab: old }) => ({ ...old, hosts: renameGuestsInMap(old.hosts, renames, withNewName) })),
     current.lab,
   ]
   return {

@@ -1,8 +1,7 @@
 /** Finds the hosts of earlier revisions that may still be deployed, because their files have to be removed. */
-import type { PerHost } from '../../../../renderers/renderer.ts'
 import { FailureError } from '../../failure.ts'
 import { findGuestRenames, renameGuestsInAllBundles } from '../guests/guest-renames.ts'
-import type { HostConfigBundle } from '../rendering.ts'
+import type { HostBundles } from '../rendering.ts'
 import type { GitRepository } from './git.ts'
 import { renderLabAtGitRevision, type RevisionRenderRequest } from './render-revision.ts'
 
@@ -32,13 +31,13 @@ export async function loadHostsFromEarlierRevisions(
   request: Omit<RevisionRenderRequest, 'revision'>,
   git: GitRepository,
   { commit, head, deployed, unfinished = null }: TargetHeadAndDeployedCommits,
-  target: PerHost<HostConfigBundle>,
-): Promise<{ readonly all: PerHost<HostConfigBundle>; readonly deployed: PerHost<HostConfigBundle> }> {
+  target: HostBundles,
+): Promise<{ readonly all: HostBundles; readonly deployed: HostBundles }> {
   const hostsAt = async (revision: string) => {
     const { hosts } = (await renderLabAtGitRevision({ ...request, revision })).rendering
     return renameGuestsInAllBundles(hosts, findGuestRenames(hosts, target))
   }
-  const hostsIfRenderable = async (revision: string | null): Promise<PerHost<HostConfigBundle>> => {
+  const hostsIfRenderable = async (revision: string | null): Promise<HostBundles> => {
     if (revision === null || revision === deployed) return {}
     try {
       return await hostsAt(revision)
@@ -61,8 +60,8 @@ export async function loadHostsFromEarlierRevisions(
 }
 
 /** Later definitions take precedence. Addresses are combined, with the later ones first. */
-function mergeHosts(definitions: readonly PerHost<HostConfigBundle>[]): PerHost<HostConfigBundle> {
-  return definitions.reduce<PerHost<HostConfigBundle>>((all, hosts) => {
+function mergeHosts(definitions: readonly HostBundles[]): HostBundles {
+  return definitions.reduce<HostBundles>((all, hosts) => {
     const mergedHosts = Object.entries(hosts).map(([host, bundle]) => {
       const addresses = new Set([...bundle.way.addresses, ...(all[host]?.way.addresses ?? [])])
       return [host, { ...bundle, way: { ...bundle.way, addresses: [...addresses] } }] as const

@@ -1,7 +1,7 @@
 /** Stops a run that would take over or remove a Proxmox VE user or API token that the lab did not create. */
 import { isAccountEntryName } from '../../bundle/entries/accounts.ts'
-import { fillEntrySecrets } from '../../bundle/entries/entry-secrets.ts'
-import { pveTokenCfgFormat } from '../../bundle/entries/token-format.ts'
+import { fillEntrySecrets } from '../../bundle/entries/format.ts'
+import { pveTokenCfgFormat } from '../../bundle/entries/pve-formats.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { refused } from '../../failure.ts'
 import {

@@ -1,6 +1,5 @@
 /** Refuses changes to a guest's disks, devices and options that conflict with what it has in Proxmox VE. */
-import { findLargerDisks } from '../../bundle/guests/keep-guest-disks.ts'
-import { listAttachedDisks } from '../../bundle/guests/guest-disks.ts'
+import { findLargerDisks, listAttachedDisks } from '../../bundle/guests/guest-disks.ts'
 import { refused } from '../../failure.ts'
 import { findDiskProblems } from '../../proxmox/guests/disk-problems.ts'
 import { listGuestHardwareStates, type GuestHardwareState } from '../../proxmox/guests/hardware-state.ts'

@@ -1,5 +1,5 @@
 /** Checks that the nodes have the bridges, folders and devices that their guests need. */
-import { isBridgeAdded, isBridgeDefined, isBridgeGenerated } from '../../bundle/guests/defined-bridges.ts'
+import { isBridgeAdded, isBridgeDefined, isBridgeGenerated } from '../../bundle/guests/guest-bridges.ts'
 import { refused, type ExitCode } from '../../failure.ts'
 import { runBatchedHostCommands } from '../../hosts/probe.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'

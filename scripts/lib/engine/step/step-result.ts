@@ -3,7 +3,7 @@ import { failed, type ExitCode, type Failure, type FailureError } from '../../fa
 import type { FailureCode } from '../../failure-codes.ts'
 import type { ActionFailure, GuestChangeAwaitingRestart } from '../../hosts/client/generation.ts'
 import type { EntryOwnership } from '../../../../renderers/renderer.ts'
-import type { DeployedConfigEntryVersions } from '../../bundle/entries/merge-file.ts'
+import type { DeployedConfigEntryVersions } from '../../bundle/entries/merge.ts'
 import type { PerHost } from '../../../../renderers/shared/model/lab.ts'
 
 export type RolloutStepResult = ConfirmedStep | FailedStepResult

@@ -1,6 +1,6 @@
 /** Finds the files whose content quorate did not write, and which it adopts unchanged or overwrites. */
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
-import { isEquivalentConfig } from '../../bundle/meaning/equivalent-config.ts'
+import { isEquivalentConfig } from '../../bundle/equivalent-config.ts'
 import type { ManagedFileMetadata, LabRendering, HostConfigBundle } from '../../bundle/rendering.ts'
 import type { Session } from '../session.ts'
 import { unique, groupByKey } from '../../../../renderers/shared/collections.ts'

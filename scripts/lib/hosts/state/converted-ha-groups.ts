@@ -5,7 +5,7 @@
  */
 import { parsePveSections } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { sha256 } from '../../bundle/canonical.ts'
-import { pveSectionConfigFormat } from '../../bundle/entries/section-format.ts'
+import { pveSectionConfigFormat } from '../../bundle/entries/pve-formats.ts'
 import { haResourcesPath } from '../../bundle/guests/withhold-guests.ts'
 import type { ManagedFileMetadata, ServicePartManifest } from '../../bundle/rendering.ts'
 import type { HostFacts } from './facts.ts'

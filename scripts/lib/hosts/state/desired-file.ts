@@ -1,10 +1,10 @@
 /** Builds the desired content of a bundle's files by filling their placeholders, in memory only. */
 import type { Id, SerialPlaceholder, FileContent } from '../../../../renderers/renderer.ts'
-import { fillEntrySecrets } from '../../bundle/entries/entry-secrets.ts'
+import { fillEntrySecrets } from '../../bundle/entries/format.ts'
 import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import { findHostGeneratedKeyPairId } from '../../bundle/host-generated-keys.ts'
 import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
-import { selectSharedConfigFileFormat } from '../../bundle/entries/select-format.ts'
+import { selectSharedConfigFileFormat } from '../../bundle/entries/pve-formats.ts'
 import { mergeEntriesIntoCoManagedFile, isCoManagedFile, sha256Hex, type LiveSharedFile } from './shared-entries.ts'
 
 export interface DesiredFile {

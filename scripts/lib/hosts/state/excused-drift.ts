@@ -1,10 +1,10 @@
 /** Corrects a host's facts, so that expected changes to co-managed files do not count as drift. */
 import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
-import { haveSameManagedFields } from '../../bundle/entries/merge-entry.ts'
+import { haveSameManagedFields } from '../../bundle/entries/merge.ts'
 import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
 import type { Session } from '../session.ts'
 import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
-import { selectSharedConfigFileFormat } from '../../bundle/entries/select-format.ts'
+import { selectSharedConfigFileFormat } from '../../bundle/entries/pve-formats.ts'
 import {
   haResourcesPath,
   backupJobsPath,

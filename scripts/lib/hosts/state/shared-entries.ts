@@ -3,22 +3,21 @@ import { createHash } from 'node:crypto'
 import {
   listLeftoverEntryNames,
   mergeIntoSharedConfigFile,
+  haveSameManagedFields,
+  isFallbackEntry,
   type DeployedConfigEntryVersions,
-} from '../../bundle/entries/merge-file.ts'
+} from '../../bundle/entries/merge.ts'
 import type { EntryOwnership } from '../../../../renderers/renderer.ts'
 import { removeReferencesToRemovedAccounts } from '../../bundle/entries/accounts.ts'
-import { isSecretFieldValue } from '../../bundle/entries/entry-secrets.ts'
-import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
-import { keepLargerDisks } from '../../bundle/guests/keep-guest-disks.ts'
-import { haveSameManagedFields, isFallbackEntry } from '../../bundle/entries/merge-entry.ts'
+import { isSecretFieldValue, parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
+import { keepLargerDisks } from '../../bundle/guests/guest-disks.ts'
 import type { HostConfigBundle, ManagedFileMetadata } from '../../bundle/rendering.ts'
 import { isSamePathIgnoringGuestNode } from '../../../../renderers/shared/guests/config-path.ts'
 import { parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
 import { keepUnreadAddresses, removeManagedNicAliases } from '../../../../renderers/shared/guests/nic-aliases.ts'
 import { isPermanentSubOption } from '../../../../renderers/shared/guests/sub-options.ts'
-import { selectSharedConfigFileFormat } from '../../bundle/entries/select-format.ts'
+import { selectSharedConfigFileFormat, pveSectionConfigFormat } from '../../bundle/entries/pve-formats.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import { pveSectionConfigFormat } from '../../bundle/entries/section-format.ts'
 import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
 import type { LabFacts } from './facts.ts'

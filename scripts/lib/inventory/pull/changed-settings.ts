@@ -1,10 +1,10 @@
 /** Compares one file of Proxmox VE with the deployed lab and with the working tree. Pure. */
 import { parseSharedConfigFileEntries, type SharedConfigFileFormat } from '../../bundle/entries/format.ts'
-import { isSameFieldValue } from '../../bundle/entries/merge-entry.ts'
+import { isSameFieldValue } from '../../bundle/entries/merge.ts'
 import type { EntryOwnership } from '../../../../renderers/renderer.ts'
 import { listSettingDifferences, type SettingDifference } from '../../hosts/state/setting-drift.ts'
 import type { CoManagedFileManifest } from '../../hosts/state/shared-entries.ts'
-import { selectSharedConfigFileFormat } from '../../bundle/entries/select-format.ts'
+import { selectSharedConfigFileFormat } from '../../bundle/entries/pve-formats.ts'
 
 export interface FileVersions {
   readonly deployed: CoManagedFileManifest | undefined

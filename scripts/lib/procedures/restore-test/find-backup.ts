@@ -3,7 +3,7 @@
  * nothing.
  */
 import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
-import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
+import type { GuestNameHistory } from '../../bundle/guests/guest-renames.ts'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { kindOf } from '../../proxmox/guest-kinds.ts'

@@ -7,7 +7,7 @@ import { collectRecoveries, unfinishedStates, type OpenWork } from '../../hosts/
 import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
 import { refuseUnreachableHosts } from '../../hosts/state/readiness.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
+import type { GuestNameHistory } from '../../bundle/guests/guest-renames.ts'
 import type { StopConditions } from '../../hosts/stop.ts'
 import type { Hosts } from '../../hosts/hosts.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'

@@ -39,7 +39,7 @@ import {
 import { hostsToInspect } from '../../bundle/select-hosts.ts'
 import { withHosts } from '../../hosts/hosts.ts'
 import { unique, groupByKey, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
-import { findLargerDisks } from '../../bundle/guests/keep-guest-disks.ts'
+import { findLargerDisks } from '../../bundle/guests/guest-disks.ts'
 import { describeDiskDrift, type DiskDrift } from '../../proxmox/guests/disk-problems.ts'
 import {
   describeSettingDifference,

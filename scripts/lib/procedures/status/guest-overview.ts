@@ -2,7 +2,7 @@
 import { runsProxmox } from '../../../../renderers/renderer.ts'
 import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
-import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
+import type { GuestNameHistory } from '../../bundle/guests/guest-renames.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { kindOf, pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'

@@ -12,7 +12,7 @@ import {
   isStorageOnNode,
   storageDataLocationKey,
 } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
-import { pveSectionConfigFormat } from '../../bundle/entries/section-format.ts'
+import { pveSectionConfigFormat } from '../../bundle/entries/pve-formats.ts'
 import type { Session } from '../../hosts/session.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import { saveEtcPveOnJoiningNode } from '../../hosts/client/proxmox-cluster.ts'

@@ -1,5 +1,5 @@
 /** Finds the guests of a dead node, and moves their configuration files to where they can be used. */
-import type { GuestNameHistory } from '../../bundle/revisions/earlier-guest-names.ts'
+import type { GuestNameHistory } from '../../bundle/guests/guest-renames.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import type { Session } from '../../hosts/session.ts'

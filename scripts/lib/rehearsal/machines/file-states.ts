@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { listRenderedFileChanges } from '../../bundle/compare.ts'
 import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
-import { isEquivalentConfig } from '../../bundle/meaning/equivalent-config.ts'
+import { isEquivalentConfig } from '../../bundle/equivalent-config.ts'
 import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
 import type { RehearsalEnvironment } from '../twin.ts'
 

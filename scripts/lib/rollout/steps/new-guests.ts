@@ -3,7 +3,7 @@ import type { Id, GuestCreationPlan, PerHost } from '../../../../renderers/rende
 import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { interfacesMemberId } from '../../../../renderers/shared/network/option-bridges.ts'
 import type { FileChange } from '../../bundle/compare.ts'
-import { isBridgeAdded } from '../../bundle/guests/defined-bridges.ts'
+import { isBridgeAdded } from '../../bundle/guests/guest-bridges.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { StepChangesOnHost } from '../rollout.ts'
 import type { PlannerModel } from '../planner-model.ts'

@@ -2,7 +2,7 @@
  * The files in which Proxmox VE keeps passwords and second factors (pve-access-control 9.1.1, Auth/PVE.pm and
  * API2/User.pm delete_user). Texts have one character per byte. Pure.
  */
-import { splitLinesKeepEnds } from '../../../bundle/entries/split-lines.ts'
+import { splitLinesKeepEnds } from '../../../bundle/entries/format.ts'
 import { isRecord } from '../../../../../renderers/shared/collections.ts'
 
 export interface PveLoginFile {
