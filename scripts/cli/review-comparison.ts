@@ -17,7 +17,7 @@ import {
 import { openGitRepository, type GitRepository } from '../lib/bundle/revisions/git.ts'
 import { codePathsAffectingRendering } from '../lib/bundle/revisions/render-revision.ts'
 import { isInvalidLabError } from '../lib/bundle/revisions/render-with-own-version.ts'
-import { findUndeployedBase, type UndeployedBase } from '../lib/bundle/revisions/undeployed-base.ts'
+import { findUndeployedBase, type UndeployedBase } from '../lib/bundle/revisions/undeployed-commits.ts'
 import { FailureError, nullForFailure } from '../lib/failure.ts'
 import { formatNeverDeployedWarning, formatUndeployedBase } from '../lib/review/text/deployed-commit-text.ts'
 import { unique } from '../../renderers/shared/collections.ts'

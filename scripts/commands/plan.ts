@@ -1,7 +1,7 @@
 /** `quorate plan`: shows the rollout from a base revision to the working tree. */
 import { planRolloutAndListChangeEffects } from '../lib/analysis/plan-with-effects.ts'
 import { describeRenamedHosts } from '../lib/analysis/lab-edits.ts'
-import { describeCurrentRevision } from '../lib/bundle/revisions/current-revision.ts'
+import { describeCurrentRevision } from '../lib/bundle/revisions/git.ts'
 import { createChangedLineCounter } from '../lib/bundle/diff.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { buildPlanJsonOutput } from '../lib/review/rollout-document.ts'

@@ -4,7 +4,7 @@
  */
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { openGitRepository, unshallowAdvice, type GitRepository } from '../lib/bundle/revisions/git.ts'
-import { commitsSinceDeployment, type CommitsSinceDeployment } from '../lib/bundle/revisions/since-deployed.ts'
+import { commitsSinceDeployment, type CommitsSinceDeployment } from '../lib/bundle/revisions/undeployed-commits.ts'
 import { hasStuckRollback, haveAllHostsAnswered, type LabDriftStatus } from '../lib/procedures/status/drift.ts'
 import { findHostsAheadOfCheckout, describeHostsAheadOfCheckout } from '../lib/deploy/host-commits.ts'
 import type { ExitCode } from '../lib/failure.ts'

@@ -5,7 +5,7 @@
 import { chmod, rm, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { doLabFilesMatchCommit } from '../../scripts/lib/bundle/revisions/matches-commit.ts'
+import { doLabFilesMatchCommit } from '../../scripts/lib/bundle/revisions/deploy-target.ts'
 import { openGitRepository } from '../../scripts/lib/bundle/revisions/git.ts'
 import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 import { suiteWithRepository, type TemporaryRepository } from './temporary-repository.ts'

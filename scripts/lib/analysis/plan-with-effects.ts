@@ -6,7 +6,7 @@ import { findGuestRestartRefusals, findGuestRenameRefusals } from '../rollout/re
 import { addNeededAptPackagesToPlan } from '../rollout/needed-packages.ts'
 import { planRollout, type RolloutPlannerResult } from '../rollout/plan.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
-import type { RisksFromOtherCommit } from '../bundle/revisions/undeployed-base.ts'
+import type { RisksFromOtherCommit } from '../bundle/revisions/undeployed-commits.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { listLabChangeEffects } from './effects.ts'
 import { listLabEdits } from './lab-edits.ts'

@@ -5,7 +5,7 @@
 import type { RenderedRevisionToDeploy } from '../bundle/revisions/deploy-target.ts'
 import { lastDeployedCommitGitRef, unfinishedDeploymentGitRef, unshallowAdvice } from '../bundle/revisions/git.ts'
 import { tryRenderLabAtGitRevision } from '../bundle/revisions/render-revision.ts'
-import { commitsSinceDeployment, type CommitsSinceDeployment } from '../bundle/revisions/since-deployed.ts'
+import { commitsSinceDeployment, type CommitsSinceDeployment } from '../bundle/revisions/undeployed-commits.ts'
 import type { DeployOutcome } from '../engine/outcome.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { hasStartedStep } from '../engine/after-failure/failed-files.ts'

@@ -1,6 +1,6 @@
 /** The one-line verdict on a pull request, which describes what its merge will do. */
 import { isKnownHostsOrSopsConfig } from '../bundle/revisions/code-changes.ts'
-import { canBeHeld, type UndeployedBase } from '../bundle/revisions/undeployed-base.ts'
+import { canBeHeld, type UndeployedBase } from '../bundle/revisions/undeployed-commits.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { pluralize, inflect } from '../../../renderers/shared/words.ts'
 import { summarizeFileChangeCounts } from './changes-summary.ts'

@@ -14,8 +14,7 @@ import {
 } from '../guests/guest-renames.ts'
 import { renderLab } from '../render.ts'
 import type { LabRendering } from '../rendering.ts'
-import { emptyLab, loadLabAtRevision } from './base-lab.ts'
-import { renderLabAtGitRevision } from './render-revision.ts'
+import { renderLabAtGitRevision, tryRenderLabAtGitRevision, type RevisionRenderRequest } from './render-revision.ts'
 
 export interface BaseRevisionComparison {
   /** The rendering of the base revision. In this rendering and in `labs`, a renamed guest already has its new name. */
@@ -95,25 +94,37 @@ export async function compareLoadedLab(
   const renames = findGuestRenames(rendering.hosts, after.hosts)
   const before = renameGuestsInRendering(rendering, renames)
   const withNewName = (host: Host) => ({ ...host, name: renames.get(host.name) ?? host.name })
-  const labs = [
-    ...oldLabs.map(({ lab: old }) => ({ ...old, hosts: renameGuestsInMap(old.hosts, renames, withNewName) })),
-    current.lab,
-  ]
-  return {
-    before,
-    after,
-    changes: listRenderedFileChanges(before, after),
-    labs,
-    baseLab,
-    ...(loadedBase && { loadedBase }),
-    renames,
-    isReencrypted,
-    renderers,
-    base,
-  }
+  const renamed = oldLabs.map(({ lab }) => ({ ...lab, hosts: renameGuestsInMap(lab.hosts, renames, withNewName) }))
+  const changes = listRenderedFileChanges(before, after)
+  const loadedLabs = { labs: [...renamed, current.lab], baseLab, ...(loadedBase && { loadedBase }) }
+  return { before, after, changes, ...loadedLabs, renames, isReencrypted, renderers, base }
 }
 
 /** Suppresses warnings in the base revision. Its errors still end the run. */
 function baseReporter(report: LabProblemReporter): LabProblemReporter {
   return { colour: report.colour, warnings: false, note: (text) => report.note(`in the base revision:\n${text}`) }
+}
+
+/** Reads the lab with the running quorate. Returns null if the revision has no lab or the lab has errors. */
+export async function loadLabAtRevision(
+  request: Omit<RevisionRenderRequest, 'render'>,
+  renderers: readonly Renderer[],
+): Promise<ValidLab | null> {
+  let lab: ValidLab | null = null
+  const render = async (folder: string) => {
+    const repoRoot = resolve(folder, relative(request.labPath, '.'))
+    lab = await loadValidLabOrThrow(folder, repoRoot, renderers, { note: () => {}, colour: false })
+    return lab.rendering
+  }
+  await tryRenderLabAtGitRevision({ ...request, render })
+  return lab
+}
+
+export async function readLabAtRevision(...args: Parameters<typeof loadLabAtRevision>): Promise<Lab | null> {
+  return (await loadLabAtRevision(...args))?.lab ?? null
+}
+
+/** The base for a lab's first commit. */
+export function emptyLab({ name, management }: Lab): Lab {
+  return { name, management, domain: null, networks: {}, hosts: {}, services: {}, files: {} }
 }

@@ -3,15 +3,16 @@ import { existsSync } from 'node:fs'
 import { join, relative, resolve, sep } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
+import { createHash } from 'node:crypto'
 import type { Lab, Renderer } from '../../../../renderers/renderer.ts'
 import { loadServiceRenderers } from '../../definition/load-renderers.ts'
 import { usageError, type FailureError } from '../../failure.ts'
 import { quoratePackageRoot, findRepoRoot } from '../../roots.ts'
-import { doLabFilesMatchCommit } from './matches-commit.ts'
 import { listRenderedFileChanges } from '../compare.ts'
-import { openGitRepository, type GitRepository } from './git.ts'
 import { loadValidLabOrThrow, renderLabOrThrow, type LabProblemReporter } from '../load-lab.ts'
 import type { LabRendering } from '../rendering.ts'
+import { isLabSourcePath, type LabSourceFile } from '../../definition/read-sources.ts'
+import { openGitRepository, type GitRepository } from './git.ts'
 import { renderLabAtGitRevision, codePathsAffectingRendering, type RevisionRenderRequest } from './render-revision.ts'
 
 export interface RenderedRevisionToDeploy {
@@ -41,43 +42,31 @@ export async function loadRevisionToDeploy(
   const lab = resolve(options.lab)
   const repoRoot = findRepoRoot(lab)
   const opened = openGitRepository(repoRoot)
-  const checkoutState = readCheckoutState(opened)
+  const checkoutState = opened.then(
+    async (repository) => (await repository?.current()) ?? { commit: null, uncommitted: false },
+  )
   checkoutState.catch(() => {})
   const renderers = await loadServiceRenderers(repoRoot)
   // git runs as a separate process, so it can work in parallel while this process reads the lab.
-  const repository = await opened.catch(() => null)
+  const git = await opened.catch(() => null)
   await setImmediate()
   const labPath = relative(repoRoot, lab).split(sep).join('/')
-  const report = {
-    note: (text: string) => out.note(text),
-    colour: out.colour,
-    wrapColumns: out.wrapColumns,
-    warnings: false,
-  }
+  const { colour, wrapColumns } = out
+  const report = { note: (text: string) => out.note(text), colour, wrapColumns, warnings: false }
   const createRender = (to: LabProblemReporter) => (folder: string) =>
     renderLabOrThrow(folder, resolve(folder, relative(labPath, '.')), renderers, to)
   const buildRevisionRequest = (name: string) => {
     const render = createRender({ ...report, note: () => {} })
-    return { repoRoot, git: repository, labPath, packageRoot: quoratePackageRoot, lab: name, render }
+    return { repoRoot, git, labPath, packageRoot: quoratePackageRoot, lab: name, render }
   }
   if (options.at !== undefined) {
     // The working tree is not rendered, because it may contain the very error that is being rolled back.
-    const old = await renderLabAtGitRevision({
-      ...buildRevisionRequest(''),
-      revision: options.at,
-      render: createRender(report),
-    })
-    const { rendering, commit, note } = old
-    const { git } = await checkoutState
-    if (note === null)
-      return {
-        rendering,
-        git,
-        commit,
-        uncommitted: false,
-        renderers,
-        revisionRequest: buildRevisionRequest(rendering.lab),
-      }
+    const request = { ...buildRevisionRequest(''), revision: options.at, render: createRender(report) }
+    const { rendering, commit, note } = await renderLabAtGitRevision(request)
+    // Throws if git could not read the checkout.
+    await checkoutState
+    const revisionRequest = buildRevisionRequest(rendering.lab)
+    if (note === null) return { rendering, git, commit, uncommitted: false, renderers, revisionRequest }
     throw usageError('revision-unrenderable', '--at', {
       what: `there is nothing to deploy at ${options.at}: ${note}`,
       next: 'specify a commit that contains the lab',
@@ -85,9 +74,9 @@ export async function loadRevisionToDeploy(
   }
   const { rendering, sources, lab: current } = await loadValidLabOrThrow(lab, repoRoot, renderers, report)
   const revisionRequest = buildRevisionRequest(rendering.lab)
-  const { git, commit, uncommitted } = await checkoutState
-  if (!options.apply || git === null)
-    return { rendering, lab: current, git, commit, uncommitted, renderers, revisionRequest }
+  const { commit, uncommitted } = await checkoutState
+  const target = { rendering, git, commit, uncommitted, renderers, revisionRequest }
+  if (!options.apply || git === null) return { ...target, lab: current }
   if (commit === null) throw notCommittedError('nothing is committed yet', repoRoot)
   // Check the lab's custom renderers for uncommitted changes again, because they were loaded after git reported its
   // status.
@@ -96,15 +85,8 @@ export async function loadRevisionToDeploy(
     !uncommitted &&
     (await doLabFilesMatchCommit(git, commit, labPath, sources)) &&
     (!hasCode || (await git.changedPaths(commit, codePathsAffectingRendering)).length === 0)
-  if (!isSame) await refuseUncommittedChanges(rendering, revisionRequest, { commit, uncommitted })
-  return { rendering, git, commit, uncommitted: false, renderers, revisionRequest }
-}
-
-async function readCheckoutState(
-  opened: Promise<GitRepository | null>,
-): Promise<Pick<RenderedRevisionToDeploy, 'git' | 'commit' | 'uncommitted'>> {
-  const git = await opened
-  return { git, ...((await git?.current()) ?? { commit: null, uncommitted: false }) }
+  if (!isSame) await refuseUncommittedChanges(target, commit)
+  return { ...target, uncommitted: false }
 }
 
 /**
@@ -112,11 +94,8 @@ async function readCheckoutState(
  * recorded. Uncommitted changes that affect no host, such as notes, are allowed. Comparing renderings also catches
  * files that git ignores or assumes unchanged.
  */
-async function refuseUncommittedChanges(
-  current: LabRendering,
-  revisionRequest: Omit<RevisionRenderRequest, 'revision'>,
-  { commit, uncommitted }: { readonly commit: string; readonly uncommitted: boolean },
-): Promise<void> {
+async function refuseUncommittedChanges(target: RenderedRevisionToDeploy, commit: string): Promise<void> {
+  const { rendering: current, revisionRequest, uncommitted } = target
   const { rendering } = await renderLabAtGitRevision({ ...revisionRequest, revision: commit })
   if (isDeepStrictEqual(rendering, current)) return
   const [first, ...more] = listRenderedFileChanges(rendering, current).map(({ host, path }) => `${host}:${path}`)
@@ -124,14 +103,39 @@ async function refuseUncommittedChanges(
   const what = first === undefined ? 'has different host settings' : 'renders different files'
   const example = first === undefined ? '' : ` (${first}${others})`
   const reason = uncommitted ? 'there are uncommitted changes' : 'a lab file is ignored by git or marked as unchanged'
-  throw notCommittedError(
-    `commit ${commit.slice(0, 7)} ${what} than the working tree${example}, because ${reason}`,
-    revisionRequest.repoRoot,
-  )
+  const message = `commit ${commit.slice(0, 7)} ${what} than the working tree${example}, because ${reason}`
+  throw notCommittedError(message, revisionRequest.repoRoot)
 }
 
 function notCommittedError(what: string, where: string): FailureError {
   const next =
     'commit first, or deploy a specific commit with "quorate deploy --apply --at REV" (--at HEAD ignores uncommitted changes)'
   return usageError('rendering-differs', where, { what, next })
+}
+
+/**
+ * Whether a commit contains exactly the files that the lab was read from, so that both render the same. Returns false
+ * if this cannot be determined, which happens if git converts a file on checkout or a file is a symlink.
+ */
+export async function doLabFilesMatchCommit(
+  git: GitRepository,
+  commit: string,
+  labPath: string,
+  sources: readonly LabSourceFile[],
+): Promise<boolean> {
+  const folder = labPath === '' ? '' : `${labPath}/`
+  const blobs = await git.blobs(commit, labPath === '' ? ['.'] : [labPath])
+  const committed = [...blobs].filter(([path]) => isLabSourcePath(path.slice(folder.length)))
+  if (committed.length !== sources.length) return false
+  return sources.every(({ path, text, readError }) => {
+    return readError === undefined && blobs.get(`${folder}${path}`) === gitBlobHash(text, commit.length)
+  })
+}
+
+/**
+ * Computes git's object ID for a file with this text (gitformat-pack(5)). `length` is 40 for SHA-1 and 64 for SHA-256.
+ */
+function gitBlobHash(text: string, length: number): string {
+  const hash = createHash(length === 64 ? 'sha256' : 'sha1')
+  return hash.update(`blob ${Buffer.byteLength(text)}\0${text}`).digest('hex')
 }

@@ -4,6 +4,7 @@ import { createRequire } from 'node:module'
 import type { SimpleGit } from 'simple-git'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
+import { getOrCompute } from '../../definition/lookup.ts'
 
 export interface GitRepository {
   /** The opened folder relative to the root of the working tree, with "/". Empty at the root. */
@@ -122,28 +123,14 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
   const output = await git.raw('rev-parse', '--is-inside-work-tree', '--show-prefix').catch((error: unknown) => {
     const message = error instanceof Error ? error.message.trim() : String(error)
     if (/not a git repository|spawn git ENOENT/.test(message)) return ''
-    throw gitError(
-      'git-failed',
-      `git cannot open ${folder}: ${message}`,
-      'fix the error that git reports, then try again',
-      error,
-    )
+    const next = 'fix the error that git reports, then try again'
+    throw gitError('git-failed', `git cannot open ${folder}: ${message}`, next, error)
   })
   const [isInside, rawPrefix = ''] = output.split('\n')
   if (isInside !== 'true') return null
-  const prefix = rawPrefix.replace(/\/$/, '')
-  // Cached because a commit's history never changes, and a run queries it both before and after taking the lease.
-  const cache = (query: (commit: string, to: string) => Promise<boolean>) => {
-    const results = new Map<string, Promise<boolean>>()
-    return (commit: string, to: string) => {
-      const result = results.get(`${commit} ${to}`) ?? query(commit, to)
-      if (isHash(to)) results.set(`${commit} ${to}`, result)
-      return result
-    }
-  }
-  const isCachedAncestor = cache((commit, to) => isAncestor(git, commit, to))
+  const isCachedAncestor = cacheHistoryQuery((commit, to) => isAncestor(git, commit, to))
   return {
-    prefix,
+    prefix: rawPrefix.replace(/\/$/, ''),
     current: () => readStatus(git),
     head: () => findCommit(git, 'HEAD'),
     parent: () => findCommit(git, 'HEAD^'),
@@ -152,7 +139,13 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
       return changed === '' ? null : await findCommit(git, `${changed}^`)
     },
     blobs: (commit, paths) => listBlobs(git, commit, paths),
-    unrecoverableFiles: (commit, paths) => unrecoverableFiles(git, commit, paths),
+    unrecoverableFiles: async (commit, paths) => {
+      if (paths.length === 0) return []
+      const committed = await listBlobs(git, commit, paths)
+      // hash-object applies git's own conversions, such as line endings.
+      const hashes = (await git.raw('hash-object', '--', ...paths)).split('\n')
+      return paths.filter((path, index) => committed.get(path) !== hashes[index])
+    },
     resolve: (revision) => resolveRevision(git, revision),
     mergeBase: () => mergeBase(git),
     deployedCommit: () => findRecordedCommit(git, lastDeployedCommitGitRef),
@@ -163,44 +156,43 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
       return ref.trim() === '' ? null : ((await findRecordedCommit(git, ref.trim())) ?? ref.trim())
     },
     setUnfinished: async (commit) => {
-      await git.raw(
-        'update-ref',
-        ...(commit === null ? ['-d', unfinishedDeploymentGitRef] : [unfinishedDeploymentGitRef, commit]),
-      )
+      if (commit === null) await git.raw('update-ref', '-d', unfinishedDeploymentGitRef)
+      else await git.raw('update-ref', unfinishedDeploymentGitRef, commit)
     },
     isAncestor: isCachedAncestor,
-    isInHistory: cache(
+    isInHistory: cacheHistoryQuery(
       async (commit, to) => (await isCachedAncestor(commit, to)) || (await isSquashed(git, commit, to)),
     ),
     isShallow: () => isShallow(git),
     fileVersions: async (path) => {
       const log = await git.raw('log', '--max-count=100', '--diff-filter=AM', '--format=%H', '--', path)
-      return await Promise.all(
-        (log.match(/\w+/g) ?? []).map((commit) => git.raw('cat-file', 'blob', `${commit}:./${path}`)),
-      )
+      const commits = log.match(/\w+/g) ?? []
+      return await Promise.all(commits.map((commit) => git.raw('cat-file', 'blob', `${commit}:./${path}`)))
     },
     addedAndDeletedFiles: async (path) => {
-      const patches = [
-        '--first-parent',
-        '-m',
-        '--patch',
-        '--no-renames',
-        '--no-color',
-        '--no-ext-diff',
-        '--no-textconv',
-      ]
+      const plain = ['--no-renames', '--no-color', '--no-ext-diff', '--no-textconv']
+      const patches = ['--first-parent', '-m', '--patch', ...plain]
       return (await git.raw('log', ...patches, '--diff-filter=AD', '--format=%x00', '--', path)).split('\0')
     },
-    commitsBetween: (from, to, ...paths) => commitsBetween(git, from, to, paths),
-    changedPaths: (commit, paths) => changedPaths(git, commit, paths),
-    changedAnywhere: (commit) => changedAnywhere(git, commit),
+    commitsBetween: async (from, to, ...paths) => {
+      if (paths.length === 0) return []
+      const literal = paths.map((path) => `:(literal)${path}`)
+      const lines = await readRecords(git.raw('log', '-z', '--format=%H %s', `${from}..${to}`, '--', ...literal))
+      return lines.map((line) => ({ commit: line.split(' ')[0]!, subject: line.slice(line.indexOf(' ') + 1) }))
+    },
+    changedPaths: (commit, paths) =>
+      readRecords(
+        git.raw('diff', '--name-only', '--no-renames', '--relative', '-z', commit, '--', ...paths),
+        git.raw('ls-files', '--others', '--exclude-standard', '-z', '--', ...paths),
+      ),
+    changedAnywhere: (commit) =>
+      readRecords(
+        git.raw('diff', '--name-only', '--no-renames', '--no-relative', '-z', commit),
+        git.raw('ls-files', '--others', '--exclude-standard', '--full-name', '-z', '--', ':(top)'),
+      ),
     addWorktree: (target, commit, sparsePath) => addWorktree(git, target, commit, sparsePath),
-    removeWorktree: async (target) => {
-      await git.raw('worktree', 'remove', '--force', '--force', target)
-    },
-    prune: async () => {
-      await git.raw('worktree', 'prune')
-    },
+    removeWorktree: async (target) => void (await git.raw('worktree', 'remove', '--force', '--force', target)),
+    prune: async () => void (await git.raw('worktree', 'prune')),
   }
 }
 
@@ -210,6 +202,16 @@ export async function initGitRepository(folder: string): Promise<boolean> {
   const { installed } = await git.version()
   if (installed) await git.raw('init', '--initial-branch=main')
   return installed
+}
+
+/**
+ * Returns "a1b2c3d", or "a1b2c3d + uncommitted" if the working tree has changes. Null before the first commit and
+ * outside a repository.
+ */
+export async function describeCurrentRevision(repoRoot: string): Promise<string | null> {
+  const git = await openGitRepository(repoRoot)
+  const { commit, uncommitted } = (await git?.current()) ?? { commit: null, uncommitted: false }
+  return commit === null ? null : `${commit.slice(0, 7)}${uncommitted ? ' + uncommitted' : ''}`
 }
 
 /**
@@ -237,56 +239,43 @@ async function readStatus(git: SimpleGit): Promise<{ commit: string | null; unco
   return { commit: isHash(oid) ? oid : null, uncommitted: lines.some((line) => !line.startsWith('# ')) }
 }
 
-async function listBlobs(
-  git: SimpleGit,
-  commit: string,
-  paths: readonly string[],
-): Promise<ReadonlyMap<string, string>> {
-  const list = await git.raw('ls-tree', '-r', '-z', commit, '--', ...paths)
-  const lines = list.split('\0').filter((line) => line !== '')
-  return new Map(
-    lines.map((line) => {
-      const end = line.indexOf('\t')
-      return [line.slice(end + 1), line.slice(0, end).split(' ')[2] ?? '']
-    }),
-  )
+async function listBlobs(git: SimpleGit, commit: string, paths: readonly string[]): Promise<Map<string, string>> {
+  const lines = await readRecords(git.raw('ls-tree', '-r', '-z', commit, '--', ...paths))
+  // Each line is "MODE TYPE ID", a tab and the path.
+  return new Map(lines.map((line) => [line.slice(line.indexOf('\t') + 1), line.split(/[ \t]/)[2] ?? '']))
+}
+/** Splits the output of commands that run with -z. */
+async function readRecords(...commands: readonly Promise<string>[]): Promise<readonly string[]> {
+  const output = (await Promise.all(commands)).join('')
+  return output.split('\0').filter((record) => record !== '')
 }
 
 async function resolveRevision(git: SimpleGit, revision: string): Promise<string> {
   const legal = /^[^-\p{Cc}\s:][^\p{Cc}\s:]*$/u.test(revision) && revision.length <= 255
   const commit = legal ? await findCommit(git, revision) : null
   if (commit !== null) return commit
-  throw gitError(
-    'revision-not-found',
-    `${JSON.stringify(revision)} is not a commit in this repository`,
-    (await isShallow(git))
-      ? `${unshallowAdvice}, or specify another commit`
-      : 'specify a branch, a tag or a commit; in CI, fetch it first (fetch-depth: 0)',
-  )
+  const next = (await isShallow(git))
+    ? `${unshallowAdvice}, or specify another commit`
+    : 'specify a branch, a tag or a commit; in CI, fetch it first (fetch-depth: 0)'
+  throw gitError('revision-not-found', `${JSON.stringify(revision)} is not a commit in this repository`, next)
 }
 
 async function mergeBase(git: SimpleGit): Promise<string | null> {
   const head = await findCommit(git, 'HEAD')
   if (head === null) return null
+  const specifyBase = 'specify the base with --base REV'
   for (const branch of mainBranches) {
     const main = await findCommit(git, branch)
     if (main === null) continue
     const base = await git.raw('merge-base', head, main).catch(() => '')
     if (base.trim() !== '') return base.trim()
-    throw gitError(
-      'revision-not-found',
-      `HEAD and ${branch} have no commit in common`,
-      `${(await isShallow(git)) ? unshallowAdvice : 'fetch the full history (fetch-depth: 0)'}, or specify the base with --base REV`,
-    )
+    const advice = (await isShallow(git)) ? unshallowAdvice : 'fetch the full history (fetch-depth: 0)'
+    throw gitError('revision-not-found', `HEAD and ${branch} have no commit in common`, `${advice}, or ${specifyBase}`)
   }
-  throw gitError(
-    'revision-not-found',
-    `there is no main branch to compare with (looked for ${mainBranches.join(', ')})`,
-    // A shallow clone has only one branch, so "git fetch --unshallow" alone would not fetch the main branch.
-    (await isShallow(git))
-      ? `this is a shallow clone; run "git fetch --unshallow origin '+refs/heads/*:refs/remotes/origin/*'" (in CI: fetch-depth: 0), or specify the base with --base REV`
-      : 'specify the base with --base REV',
-  )
+  const what = `there is no main branch to compare with (looked for ${mainBranches.join(', ')})`
+  // A shallow clone has only one branch, so "git fetch --unshallow" alone would not fetch the main branch.
+  const fetchAll = `this is a shallow clone; run "git fetch --unshallow origin '+refs/heads/*:refs/remotes/origin/*'" (in CI: fetch-depth: 0)`
+  throw gitError('revision-not-found', what, (await isShallow(git)) ? `${fetchAll}, or ${specifyBase}` : specifyBase)
 }
 
 async function isShallow(git: SimpleGit): Promise<boolean> {
@@ -342,6 +331,15 @@ async function moveDeployed(git: SimpleGit, to: string, from: string | null): Pr
   }
 }
 
+type HistoryQuery = (commit: string, to: string) => Promise<boolean>
+
+/** Cached because a commit's history never changes, and a run queries it both before and after taking the lease. */
+function cacheHistoryQuery(query: HistoryQuery): HistoryQuery {
+  const results = new Map<string, Promise<boolean>>()
+  return (commit, to) =>
+    isHash(to) ? getOrCompute(results, `${commit} ${to}`, () => query(commit, to)) : query(commit, to)
+}
+
 async function isAncestor(git: SimpleGit, commit: string, to: string): Promise<boolean> {
   if (!isHash(commit)) return false
   if (commit === to) return true
@@ -358,22 +356,6 @@ async function isSquashed(git: SimpleGit, commit: string, to: string): Promise<b
   return since.split('\n').includes(tree.trim())
 }
 
-async function commitsBetween(
-  git: SimpleGit,
-  from: string,
-  to: string,
-  paths: readonly string[],
-): Promise<readonly CommitSummary[]> {
-  if (paths.length === 0) return []
-  const literal = paths.map((path) => `:(literal)${path}`)
-  const log = await git.raw('log', '-z', '--format=%H %s', `${from}..${to}`, '--', ...literal)
-  const lines = log.split('\0').filter((line) => line !== '')
-  return lines.map((line) => {
-    const end = line.indexOf(' ')
-    return { commit: line.slice(0, end), subject: line.slice(end + 1) }
-  })
-}
-
 async function addWorktree(git: SimpleGit, target: string, commit: string, sparsePath?: string): Promise<void> {
   if (sparsePath === undefined) return void (await git.raw('worktree', 'add', '--detach', target, commit))
   const path = `:(top,literal)${sparsePath}`
@@ -382,40 +364,6 @@ async function addWorktree(git: SimpleGit, target: string, commit: string, spars
     git.raw('worktree', 'add', '--detach', '--no-checkout', target, commit),
   ])
   if (committed !== '') await createClient(target).raw('checkout', commit, '--', path)
-}
-
-async function unrecoverableFiles(
-  git: SimpleGit,
-  commit: string,
-  paths: readonly string[],
-): Promise<readonly string[]> {
-  if (paths.length === 0) return []
-  const committed = await listBlobs(git, commit, paths)
-  // hash-object applies git's own conversions, such as line endings.
-  const hashes = (await git.raw('hash-object', '--', ...paths)).split('\n')
-  return paths.filter((path, index) => committed.get(path) !== hashes[index])
-}
-
-async function changedPaths(git: SimpleGit, commit: string, paths: readonly string[]): Promise<readonly string[]> {
-  const lists = await Promise.all([
-    git.raw('diff', '--name-only', '--no-renames', '--relative', '-z', commit, '--', ...paths),
-    git.raw('ls-files', '--others', '--exclude-standard', '-z', '--', ...paths),
-  ])
-  return lists
-    .join('')
-    .split('\0')
-    .filter((path) => path !== '')
-}
-
-async function changedAnywhere(git: SimpleGit, commit: string): Promise<readonly string[]> {
-  const lists = await Promise.all([
-    git.raw('diff', '--name-only', '--no-renames', '--no-relative', '-z', commit),
-    git.raw('ls-files', '--others', '--exclude-standard', '--full-name', '-z', '--', ':(top)'),
-  ])
-  return lists
-    .join('')
-    .split('\0')
-    .filter((path) => path !== '')
 }
 
 function gitError(code: FailureCode, what: string, next: string, cause?: unknown): FailureError {

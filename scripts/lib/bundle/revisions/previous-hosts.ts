@@ -1,7 +1,8 @@
 /** Finds the hosts of earlier revisions that may still be deployed, because their files have to be removed. */
-import { FailureError } from '../../failure.ts'
 import { findGuestRenames, renameGuestsInAllBundles } from '../guests/guest-renames.ts'
-import type { HostBundles } from '../rendering.ts'
+import type { HostBundles, HostConfigBundle } from '../rendering.ts'
+import { nullForFailure } from '../../failure.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { GitRepository } from './git.ts'
 import { renderLabAtGitRevision, type RevisionRenderRequest } from './render-revision.ts'
 
@@ -39,13 +40,8 @@ export async function loadHostsFromEarlierRevisions(
   }
   const hostsIfRenderable = async (revision: string | null): Promise<HostBundles> => {
     if (revision === null || revision === deployed) return {}
-    try {
-      return await hostsAt(revision)
-    } catch (error) {
-      // A revision that cannot be rendered was never deployed.
-      if (error instanceof FailureError) return {}
-      throw error
-    }
+    // A revision that cannot be rendered was never deployed.
+    return (await hostsAt(revision).catch(nullForFailure)) ?? {}
   }
   const isAlreadyDeployed = deployed !== null && deployed === commit
   const last = deployed === null || isAlreadyDeployed ? {} : await hostsAt(deployed)
@@ -61,11 +57,10 @@ export async function loadHostsFromEarlierRevisions(
 
 /** Later definitions take precedence. Addresses are combined, with the later ones first. */
 function mergeHosts(definitions: readonly HostBundles[]): HostBundles {
-  return definitions.reduce<HostBundles>((all, hosts) => {
-    const mergedHosts = Object.entries(hosts).map(([host, bundle]) => {
-      const addresses = new Set([...bundle.way.addresses, ...(all[host]?.way.addresses ?? [])])
-      return [host, { ...bundle, way: { ...bundle.way, addresses: [...addresses] } }] as const
-    })
-    return { ...all, ...Object.fromEntries(mergedHosts) }
-  }, {})
+  const all: Record<string, HostConfigBundle> = {}
+  for (const [host, bundle] of definitions.flatMap((hosts) => Object.entries(hosts))) {
+    const addresses = unique([...bundle.way.addresses, ...(all[host]?.way.addresses ?? [])])
+    all[host] = { ...bundle, way: { ...bundle.way, addresses } }
+  }
+  return all
 }

@@ -3,10 +3,10 @@ import { existsSync } from 'node:fs'
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join, posix } from 'node:path'
 import { nullForFailure } from '../../failure.ts'
-import { openGitRepository, type GitRepository } from './git.ts'
-import { renderWorktreeWithItsQuorateVersion } from './render-with-own-version.ts'
 import { emptyLabDesiredState } from '../render.ts'
 import type { LabRendering } from '../rendering.ts'
+import { openGitRepository, type GitRepository } from './git.ts'
+import { renderWorktreeWithItsQuorateVersion } from './render-with-own-version.ts'
 
 export interface RevisionRenderRequest {
   /** The absolute path of the repository that contains the lab. */
@@ -64,7 +64,13 @@ export async function renderLabAtGitRevision(request: RevisionRenderRequest): Pr
   // If the running quorate does the rendering, only the lab has to be checked out.
   await git.addWorktree(worktree, commit, unchanged ? posix.join(git.prefix, request.labPath) : undefined)
   try {
-    return await renderWorktree(request, join(worktree, git.prefix), commit, unchanged)
+    const root = join(worktree, git.prefix)
+    const lab = join(root, request.labPath)
+    if (!existsSync(lab)) return emptyResult(request, commit, `${commit.slice(0, 7)} has no ${request.labPath}/`)
+    if (unchanged) return { rendering: await request.render(lab), commit, note: null }
+    const rendering = await renderWorktreeWithItsQuorateVersion({ ...request, root, lab, commit })
+    if (rendering === null) return emptyResult(request, commit, `${commit.slice(0, 7)} does not depend on quorate`)
+    return { rendering, commit, note: null }
   } finally {
     await git.removeWorktree(worktree)
   }
@@ -74,27 +80,8 @@ export async function renderLabAtGitRevision(request: RevisionRenderRequest): Pr
  * Renders the revision with the running quorate. Returns null if the clone lacks the revision or its lab has errors.
  */
 export async function tryRenderLabAtGitRevision(request: RevisionRenderRequest): Promise<LabRendering | null> {
-  try {
-    const { rendering, note } = await renderLabAtGitRevision({ ...request, useRunningVersion: true })
-    return note === null ? rendering : null
-  } catch (error) {
-    return nullForFailure(error)
-  }
-}
-
-async function renderWorktree(
-  request: RevisionRenderRequest,
-  root: string,
-  commit: string,
-  unchanged: boolean,
-): Promise<LabRenderingAtGitRevision> {
-  const short = commit.slice(0, 7)
-  const lab = join(root, request.labPath)
-  if (!existsSync(lab)) return emptyResult(request, commit, `${short} has no ${request.labPath}/`)
-  if (unchanged) return { rendering: await request.render(lab), commit, note: null }
-  const rendering = await renderWorktreeWithItsQuorateVersion({ ...request, root, lab, commit })
-  if (rendering === null) return emptyResult(request, commit, `${short} does not depend on quorate`)
-  return { rendering, commit, note: null }
+  const result = await renderLabAtGitRevision({ ...request, useRunningVersion: true }).catch(nullForFailure)
+  return result?.note === null ? result.rendering : null
 }
 
 /** Returns a path that is unique to this process, and removes the worktrees of processes that have exited. */

@@ -30,6 +30,7 @@ const run = promisify(execFile)
 const renderTimeoutMs = 120_000
 const installTimeoutMs = 600_000
 const maxOutputBytes = 256 * 1024 * 1024
+const useOtherBase = 'specify another base with --base REV'
 
 /**
  * Returns null if the worktree is not quorate itself and does not depend on it. Throws a FailureError (exit 1) if
@@ -49,12 +50,7 @@ export async function renderWorktreeWithItsQuorateVersion(
     const args = [script, 'render', '--json', '--lab', request.lab]
     const options = { cwd: request.root, env, timeout: renderTimeoutMs, maxBuffer: maxOutputBytes }
     const { stdout } = await run(process.execPath, args, options).catch((error: unknown) => {
-      throw renderError(
-        request,
-        `its version of quorate failed: ${errorOutputTail(error)}`,
-        'specify another base with --base REV',
-        error,
-      )
+      throw renderError(request, `its version of quorate failed: ${errorOutputTail(error)}`, useOtherBase, error)
     })
     return parseRendering(request, stdout)
   } finally {
@@ -107,8 +103,7 @@ async function installPackages(root: string, target: string, commit: string): Pr
     const args = ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error']
     const options = { cwd: tempFolder, env, timeout: installTimeoutMs, maxBuffer: maxOutputBytes }
     await run('npm', args, options).catch((error: unknown) => {
-      const next =
-        "check that npm ci works with that revision's package-lock.json, or specify another base with --base REV"
+      const next = `check that npm ci works with that revision's package-lock.json, or ${useOtherBase}`
       throw renderError({ commit }, `its packages cannot be installed: ${errorOutputTail(error)}`, next, error)
     })
     await rename(tempFolder, target).catch((error: unknown) => {
@@ -122,13 +117,11 @@ async function installPackages(root: string, target: string, commit: string): Pr
 
 /** Lists the tarballs in the worktree that the lock file installs from, relative to the worktree. */
 async function localTarballs(root: string): Promise<readonly string[]> {
-  const { packages = {} } = JSON.parse((await readLockFile(root)) ?? '{}') as {
-    readonly packages?: Readonly<Record<string, { readonly resolved?: string }>>
-  }
-  const files = Object.values(packages).flatMap(
-    ({ resolved = '' }) => /^file:(.+\.t(?:ar\.)?gz)$/.exec(resolved)?.[1] ?? [],
-  )
-  return files.map((file) => normalize(file)).filter((file) => !isAbsolute(file) && !file.startsWith('..'))
+  const lock = JSON.parse((await readLockFile(root)) ?? '{}') as { packages?: Record<string, { resolved?: string }> }
+  return Object.values(lock.packages ?? {})
+    .flatMap(({ resolved = '' }) => /^file:(.+\.t(?:ar\.)?gz)$/.exec(resolved)?.[1] ?? [])
+    .map((file) => normalize(file))
+    .filter((file) => !isAbsolute(file) && !file.startsWith('..'))
 }
 
 async function readLockFile(folder: string): Promise<string | null> {
@@ -137,16 +130,16 @@ async function readLockFile(folder: string): Promise<string | null> {
 }
 
 function parseRendering(request: WorktreeRenderRequest, text: string): LabRendering {
-  const next = 'specify another base with --base REV'
   let value: unknown
   try {
     value = JSON.parse(text)
   } catch (error) {
-    throw renderError(request, 'its version of quorate did not print valid JSON', next, error)
+    throw renderError(request, 'its version of quorate did not print valid JSON', useOtherBase, error)
   }
   if (isRendering(value)) return value
   const { format } = (value ?? {}) as { format?: unknown }
-  throw renderError(request, `its version of quorate uses output format ${JSON.stringify(format)} instead of 1`, next)
+  const reason = `its version of quorate uses output format ${JSON.stringify(format)} instead of 1`
+  throw renderError(request, reason, useOtherBase)
 }
 
 function isRendering(value: unknown): value is LabRendering {
@@ -161,18 +154,8 @@ function errorOutputTail(error: unknown): string {
   return output.slice(-2000).replaceAll(/[^\P{Cc}\n]/gu, '')
 }
 
-function renderError(
-  { commit }: Pick<WorktreeRenderRequest, 'commit'>,
-  what: string,
-  next: string,
-  cause?: unknown,
-): FailureError {
+function renderError({ commit }: { commit: string }, reason: string, next: string, cause?: unknown): FailureError {
   const where = `revision ${commit.slice(0, 7)}`
-  return failed('revision-unrenderable', where, {
-    what: `${where} cannot be rendered: ${what}`,
-    now: 'nothing was compared',
-    next,
-    exit: 1,
-    cause,
-  })
+  const what = `${where} cannot be rendered: ${reason}`
+  return failed('revision-unrenderable', where, { what, now: 'nothing was compared', next, exit: 1, cause })
 }

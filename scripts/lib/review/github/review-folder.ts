@@ -5,7 +5,7 @@
 import { constants } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { CommitsSinceDeployment } from '../../bundle/revisions/since-deployed.ts'
+import type { CommitsSinceDeployment } from '../../bundle/revisions/undeployed-commits.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { Problem } from '../../definition/problem.ts'
 import { failed, type FailureError } from '../../failure.ts'

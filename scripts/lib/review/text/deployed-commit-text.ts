@@ -1,12 +1,12 @@
 /** Formats the deployed commit, and the commits between it and another one, for a terminal. */
 import { lastDeployedCommitGitRef, unfinishedDeploymentGitRef, type CommitSummary } from '../../bundle/revisions/git.ts'
-import type { CommitsSinceDeployment } from '../../bundle/revisions/since-deployed.ts'
 import {
   canBeHeld,
   isFullRevert,
+  type CommitsSinceDeployment,
   type RisksFromOtherCommit,
   type UndeployedBase,
-} from '../../bundle/revisions/undeployed-base.ts'
+} from '../../bundle/revisions/undeployed-commits.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
 import { limitList } from '../lists.ts'

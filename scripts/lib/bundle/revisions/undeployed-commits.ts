@@ -1,7 +1,41 @@
-/** Finds what a merge does besides its own change, if the hosts are not at its base. */
+/** Compares a commit with the deployed one, and finds what a merge does besides its own change. */
+import { relative, resolve, sep } from 'node:path'
+import { findRepoRoot } from '../../roots.ts'
 import type { LabEffect } from '../../../../renderers/renderer.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import type { CommitSummary, GitRepository } from './git.ts'
+import { openGitRepository, type CommitSummary, type GitRepository } from './git.ts'
+
+export interface CommitsSinceDeployment {
+  /** The last commit deployed to all hosts. Null if refs/quorate/deployed does not exist. */
+  readonly deployed: string | null
+  /** Commits that touch the lab and are not deployed yet, newest first. */
+  readonly ahead: readonly CommitSummary[]
+  /** Deployed commits that the other commit lacks. Deploying it would roll them back. */
+  readonly behind: readonly CommitSummary[]
+}
+
+/**
+ * Compares `commit` with the deployed commit. `opened` is the lab's repository, if it is already open. Returns null if
+ * there is no commit to compare with.
+ */
+export async function commitsSinceDeployment(
+  labFolder: string,
+  commit: string | null,
+  opened?: GitRepository | null,
+): Promise<CommitsSinceDeployment | null> {
+  const lab = resolve(labFolder)
+  const repoRoot = findRepoRoot(lab)
+  const git = opened === undefined ? await openGitRepository(repoRoot) : opened
+  if (git === null || commit === null) return null
+  const deployed = await git.deployedCommit()
+  if (deployed === null || deployed === commit) return { deployed, ahead: [], behind: [] }
+  const labPath = relative(repoRoot, lab).split(sep).join('/')
+  const [ahead, behind] = await Promise.all([
+    git.commitsBetween(deployed, commit, labPath),
+    git.commitsBetween(commit, deployed, labPath),
+  ])
+  return { deployed, ahead, behind }
+}
 
 /** The lists are newest first. */
 export interface UndeployedBase {
@@ -52,25 +86,15 @@ export async function findUndeployedBase(
   const unfinished = await git.unfinishedCommit()
   if (deployed === null || deployed === base)
     return unfinished === null ? undefined : { unfinished, included: [], reverted: [], missing: [] }
-  return { unfinished, ...(await classifyCommits(git, deployed, base, paths)) }
-}
-
-/** Compares files, because commits mislead after a squash merge, or if the base has both a commit and its revert. */
-async function classifyCommits(
-  git: GitRepository,
-  deployed: string,
-  base: string,
-  paths: readonly string[],
-): Promise<Pick<UndeployedBase, 'included' | 'reverted' | 'missing'>> {
+  // Compares files, because commits mislead after a squash merge, or if the base has both a commit and its revert.
   const [onHosts, inBase, changed, head] = await Promise.all([
     git.blobs(deployed, paths),
     git.blobs(base, paths),
     git.changedPaths(deployed, paths).then((all) => new Set(all)),
     git.head(),
   ])
-  const differing = unique([...onHosts.keys(), ...inBase.keys()]).filter(
-    (path) => onHosts.get(path) !== inBase.get(path),
-  )
+  const files = unique([...onHosts.keys(), ...inBase.keys()])
+  const differing = files.filter((path) => onHosts.get(path) !== inBase.get(path))
   const remaining = differing.filter((path) => changed.has(path))
   const [undeployed, included, isKnown] = await Promise.all([
     git.commitsBetween(deployed, base, ...differing),
@@ -78,9 +102,7 @@ async function classifyCommits(
     git.isInHistory(deployed, head ?? base),
   ])
   const includedHashes = new Set(included.map(({ commit }) => commit))
-  return {
-    included,
-    reverted: undeployed.filter(({ commit }) => !includedHashes.has(commit)),
-    missing: isKnown ? [] : await git.commitsBetween(base, deployed, ...remaining),
-  }
+  const reverted = undeployed.filter(({ commit }) => !includedHashes.has(commit))
+  const missing = isKnown ? [] : await git.commitsBetween(base, deployed, ...remaining)
+  return { unfinished, included, reverted, missing }
 }
