@@ -74,6 +74,6 @@ export function resolveWithFindings<T>(
   return { ...item, findings }
 }
 /** Pairs a text, or each text of a list, with the reporter for its place. */
-export function locateTexts(report: Reporter, texts: string | readonly string[] = []): readonly [string, Reporter][] {
-  return typeof texts === 'string' ? [[texts, report]] : texts.map((text, index) => [text, report.at(index)])
+export function locateTexts(report: Reporter, texts: string | readonly string[] | undefined): [string, Reporter][] {
+  return typeof texts === 'string' ? [[texts, report]] : (texts ?? []).map((text, index) => [text, report.at(index)])
 }

@@ -21,17 +21,22 @@ export function checkLabHasNodes(report: Reporter, { lab, unresolved }: Partiall
 
 /** Node IDs and VMIDs must be unique. */
 export function checkUniqueHostIds(report: Reporter, { lab }: PartiallyResolvedLab): void {
-  for (const key of ['id', 'vmid']) {
-    const hostsWithId = Object.values(lab.hosts).filter(({ kind }) => kind === (key === 'id' ? 'node' : 'guest'))
-    const ids = hostsWithId.map(({ id, guest }) => guest?.vmid ?? id!)
-    const owners = new Map<number, Host>()
-    for (const [index, host] of hostsWithId.entries()) {
-      const owner = getOrCompute(owners, ids[index]!, () => host)
-      if (owner === host) continue
-      const message = `${key === 'vmid' ? 'VMID' : 'node ID'} ${ids[index]} is already used by "${owner.name}"`
-      const help = `use a free one, for example ${Math.max(...ids) + 1}${key === 'vmid' ? ' (quorate next vmid)' : ''}`
-      report.about(hostLabPath(host, key)).error(`${key}-taken`, message, help)
-    }
+  const hosts = Object.values(lab.hosts)
+  checkUniqueIds(report, hosts, 'id')
+  checkUniqueIds(report, hosts, 'vmid')
+}
+function checkUniqueIds(report: Reporter, hosts: readonly Host[], key: 'id' | 'vmid'): void {
+  const getId = ({ id, guest }: Host) => (key === 'id' ? id : (guest?.vmid ?? null))
+  const ids = hosts.map(getId).filter((id) => id !== null)
+  const owners = new Map<number, Host>()
+  for (const host of hosts) {
+    const id = getId(host)
+    if (id === null) continue
+    const owner = getOrCompute(owners, id, () => host)
+    if (owner === host) continue
+    const message = `${key === 'vmid' ? 'VMID' : 'node ID'} ${id} is already used by "${owner.name}"`
+    const help = `use a free one, for example ${Math.max(...ids) + 1}${key === 'vmid' ? ' (quorate next vmid)' : ''}`
+    report.about(hostLabPath(host, key)).error(`${key}-taken`, message, help)
   }
 }
 
@@ -50,7 +55,7 @@ export function checkHostTagNameConflicts(report: Reporter, { lab, unresolved }:
 }
 
 /** The guest's node must exist and have a bridge for each of the guest's networks. */
-export function checkHomeNodes(report: Reporter, draft: PartiallyResolvedLab): void {
+export function checkGuestNodes(report: Reporter, draft: PartiallyResolvedLab): void {
   const nodes = listNodes(draft.lab)
   for (const host of Object.values(draft.lab.hosts)) {
     if (host.guest === null) continue

@@ -26,7 +26,7 @@ import {
 } from './network-rules.ts'
 import {
   checkLabHasNodes,
-  checkHomeNodes,
+  checkGuestNodes,
   checkUniqueHostIds,
   checkHostTagNameConflicts,
   checkMemoryOvercommit,
@@ -37,7 +37,7 @@ const rules = [
   checkHostAddresses,
   checkBonds,
   checkDefaultGateways,
-  checkHomeNodes,
+  checkGuestNodes,
   checkGuestDhcp,
   checkUniqueMacs,
   checkNetworkGateways,

@@ -79,7 +79,7 @@ function describeSchemaType(node: JsonSchemaNode, defs: JsonSchemaDefinitions): 
   return maximum === undefined ? `number from ${minimum}` : `${minimum}–${maximum}`
 }
 
-export interface SchemaKey {
+interface SchemaKey {
   /** For example "port", or "NAME.port" below a user-chosen name. */
   readonly path: string
   readonly schema: JsonSchemaNode
