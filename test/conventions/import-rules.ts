@@ -29,6 +29,9 @@ const stages = [
 /** These come after all stages, and have rules of their own. */
 const presentation = ['review', 'site']
 
+/** The folders in renderers/ that lib may import. Proxmox VE and corosync are the platform. */
+const rendererFoldersForLib = /^renderers\/(?:shared|proxmox|corosync)\//
+
 /** The files that may import each external package. Each package is confined to one place. */
 const externalImporters: Readonly<Record<string, readonly RegExp[]>> = {
   '@actions/core': [/^scripts\/lib\/review\/github\/workflow-commands\.ts$/],
@@ -78,10 +81,10 @@ function internalImportProblem(from: string, to: string, isDynamic: boolean): st
   if (hostClient !== undefined && !from.startsWith(hostClient)) return 'raw calls are private to the host client'
   if (!from.startsWith('scripts/lib/')) return commandProblem(from, to)
   if (to.startsWith('scripts/lib/')) return stageProblem(stageName(from), stageName(to))
-  if (to === 'renderers/renderer.ts' || to.startsWith('renderers/shared/')) return null
+  if (to === 'renderers/renderer.ts' || rendererFoldersForLib.test(to)) return null
   if (to === 'renderers/index.ts' && isDynamic && from === 'scripts/lib/definition/load-renderers.ts') return null
   return to.startsWith('renderers/')
-    ? 'lib is given the registry and knows no renderer'
+    ? 'lib is given the registry and knows no renderer but proxmox and corosync'
     : 'lib knows only lib and the renderers'
 }
 

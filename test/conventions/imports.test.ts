@@ -25,7 +25,8 @@ const planted: readonly (readonly [path: string, text: string])[] = [
   ['scripts/lib/analysis/x.ts', `import { deploy } from '../deploy/deploy.ts'`],
   ['scripts/lib/rollout/x.ts', `import { renderers } from '../../../renderers/index.ts'`],
   ['scripts/lib/rollout/x.ts', `const { renderers } = await import('../../../renderers/index.ts')`],
-  ['scripts/lib/rollout/x.ts', `import corosync from '../../../renderers/corosync/index.ts'`],
+  ['scripts/lib/rollout/x.ts', `import { tinc } from '../../../renderers/tinc/index.ts'`],
+  ['scripts/lib/rollout/x.ts', `import { backup } from '../../../renderers/proxmox-backup/index.ts'`],
   ['scripts/lib/bundle/x.ts', `import type { Terminal } from '../../terminal.ts'`],
   ['scripts/lib/failure.ts', `import { define } from './definition/definition.ts'`],
   ['scripts/lib/bundle/render.ts', `import { parse } from 'yaml'`],
@@ -51,6 +52,8 @@ test('allowed imports are not reported', () => {
   const files = [
     { path: 'scripts/lib/rollout/plan.ts', text: `import type { Rendering } from '../bundle/rendering.ts'` },
     { path: 'scripts/lib/rollout/plan.ts', text: `import type { Renderer } from '../../../renderers/renderer.ts'` },
+    { path: 'scripts/lib/rollout/x.ts', text: `import { corosync } from '../../../renderers/corosync/index.ts'` },
+    { path: 'scripts/lib/deploy/x.ts', text: `import { order } from '../../../renderers/proxmox/guests/order.ts'` },
     { path: 'scripts/lib/review/text.ts', text: `import type { Outcome } from '../engine/outcome.ts'` },
     { path: 'scripts/lib/analysis/x.ts', text: `import { groupsOf } from '../rollout/groups.ts'` },
     { path: 'scripts/lib/review/text.ts', text: `import type { Aftermath } from '../analysis/aftermath.ts'` },

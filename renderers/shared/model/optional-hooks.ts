@@ -1,7 +1,4 @@
-/**
- * Hooks that only some services implement: VPNs, clustering, routing, packet filtering, guest failover and requirement
- * checks.
- */
+/** The hooks that only some services implement, by role, and what they return. */
 import type { OrderedGuest } from './ordered-guest.ts'
 import type { Flow } from './flow.ts'
 import type { PciDevice, UsbDevice } from './guest-create-options.ts'
@@ -11,14 +8,73 @@ import type { FileContent, SecretPlaceholder } from './managed-file.ts'
 import type { FlowSnippet, PacketFilter, SuggestedFlow } from './packet-filter.ts'
 import type { Finding } from './findings.ts'
 
-/** The renderer methods that most renderers omit. */
-export interface OptionalRendererHooks<S extends Json> {
+/**
+ * The renderer methods that most renderers omit.
+ *
+ * This interface does not grow for the needs of the platform, because every member is public. scripts/lib imports
+ * renderers/proxmox and renderers/corosync instead. It still calls the existing hooks, because a custom registry may
+ * implement them.
+ */
+export interface OptionalRendererHooks<S extends Json>
+  extends NewLabHooks, GuestHooks, ClusterHooks<S>, FirewallHooks<S>, VpnHooks {
   /**
    * Returns pools of redundant hosts that only this service knows about, such as the backends of a proxy, keyed by name
    * ("haproxy.wiki"). A member that is not a lab host is an external server. Used only for failure analysis; no step
    * waits for these pools.
    */
   pools?(lab: Lab): Readonly<Record<Id, readonly string[]>>
+  /** Returns the problems that depend on `lab.flows`. Only called with a lab without other errors. */
+  flowProblems?(lab: Lab): readonly Finding[]
+  /**
+   * Called if the lab does not run this service. Returns warnings about lab settings that have no effect without it.
+   */
+  missed?(lab: Lab): readonly Finding[]
+  /** Set if `settings` or `flowProblems` reads `lab.guestOrder`. */
+  readonly needsGuestOrder?: true
+  /**
+   * Returns the service's program, if it is not installed from a package and the lab sets its version. Called with any
+   * lab without errors.
+   */
+  program?(lab: Lab): UpgradableProgram | null
+  /** Additional checks for requirements.yaml that only this service can evaluate, keyed by name. */
+  readonly checks?: Readonly<Record<string, RequirementCheck>>
+}
+
+/** A program that `quorate upkeep` updates on each host, after the host's packages. */
+export interface UpgradableProgram {
+  readonly name: string
+  readonly version: string
+  /** The hosts, in update order. */
+  readonly hosts: readonly string[]
+  /** The command that prints the running version. */
+  readonly ask: readonly string[]
+  /** Returns the command that installs the version and restarts the program. */
+  install(host: string): readonly string[]
+  /** Returns why the host must not be updated while these versions are running, or null if the update is allowed. */
+  refusal(host: string, versions: PerHost<string>): string | null
+}
+
+/** A check that a service adds to requirements.yaml. */
+export interface RequirementCheck {
+  /** JSON Schema (2020-12) of the check's value, with a title and a description that says when the check passes. */
+  readonly schema: object
+  /**
+   * Evaluates the check. Called with any lab without errors, even if it does not run the service. `expected` is valid
+   * against the schema.
+   */
+  verdict(lab: Lab, expected: Json): RequirementVerdict
+}
+
+export interface RequirementVerdict {
+  readonly holds: boolean
+  /** The observed state, whether or not the check passes, such as "the lab has 2 nodes". */
+  readonly found: string
+  /** How to make the check pass. */
+  readonly help: string
+}
+
+/** For a service that `quorate init` adds to a new lab. */
+interface NewLabHooks {
   /**
    * For a VPN service: returns its definition for a new lab. The definition must need no lab secret.
    * `network`: the network that the VPN provides.
@@ -46,32 +102,6 @@ export interface OptionalRendererHooks<S extends Json> {
    */
   hosting?(platform: Platform, repository?: string, debian?: DebianRelease): Json | null
   /**
-   * Returns the Proxmox package repository that a deployment enables on each node: "enterprise" or "no-subscription".
-   */
-  repositories?(lab: Lab): PerHost<string>
-  /**
-   * For a firewall service: returns the filtered hosts, and the flows that it allows besides those of other services.
-   */
-  filtering?(lab: Lab): { readonly hosts: readonly string[]; readonly flows: readonly Flow[] } | null
-  /** For a firewall service: returns the flows that the user has listed in its file. */
-  listedFlows?(lab: Lab): readonly Flow[]
-  /** Returns the problems that depend on `lab.flows`. Only called with a lab without other errors. */
-  flowProblems?(lab: Lab): readonly Finding[]
-  /**
-   * For a firewall service: returns what a host accepts. Also called with settings that an older release stored on the
-   * host.
-   */
-  packetFilter?(settings: S): PacketFilter
-  /**
-   * For a firewall service: returns the YAML that adds these flows to its file. `listed` are the names of the flows
-   * already in the file.
-   */
-  flowSnippet?(flows: readonly SuggestedFlow[], listed: readonly string[]): FlowSnippet
-  /**
-   * Called if the lab does not run this service. Returns warnings about lab settings that have no effect without it.
-   */
-  missed?(lab: Lab): readonly Finding[]
-  /**
    * For a clustering service: returns its definition for a new lab.
    * `networks`: networks that connect all nodes, preferred one first.
    * `witness`: the address of a quorum device, and the network through which the nodes reach it.
@@ -83,113 +113,27 @@ export interface OptionalRendererHooks<S extends Json> {
     witness: { readonly host: string; readonly network: string } | null,
     detours?: boolean,
   ): Json
+}
+
+/** For a service that creates guests, stores their disks or restarts them on another node. */
+interface GuestHooks {
   /**
-   * Returns the Proxmox VE cluster that these hosts must be in before shared files in /etc/pve are written, or null if
-   * none is needed. A deployment creates the cluster and joins the nodes.
+   * Returns the guests that a deployment creates if they do not exist. Called with any lab without errors, even if it
+   * does not run the service.
    */
-  cluster?(all: PerHost<S>): ProxmoxCluster | null
-  /** For a clustering service: returns the quorum device that a deployment sets up, or null if there is none. */
-  quorumDevice?(lab: Lab): QuorumDevice | null
-  /** Returns a host's settings for a rehearsal, which has no quorum device. Null if the settings have none. */
-  withoutQuorumDevice?(settings: S): S | null
+  making?(lab: Lab): PerHost<GuestCreationPlan>
+  /** Returns the guests in the order in which they are created and restored. */
+  guestOrder?(lab: Lab): readonly OrderedGuest[]
+  /** Returns the nodes that serve a storage, by storage ID. `guestOrder` names the guests that do. */
+  storageNodes?(lab: Lab): Readonly<Record<string, string>>
+  /** Returns the guests that get PCI or USB devices of their node. */
+  passthrough?(lab: Lab): PerHost<GuestPassthrough>
   /** Returns the guests that this service restarts on another node if their node fails. Used for failure analysis. */
   failover?(lab: Lab): FailoverPolicy | null
   /** Returns the groups that store each guest's disks, such as Ceph's. Used for failure analysis. */
   diskGroups?(lab: Lab): PerHost<readonly Id[]>
   /** Returns the VMIDs of the guests that must run on different nodes, keyed by rule name. */
   antiAffinity?(lab: Lab): Readonly<Record<string, readonly number[]>>
-  /** Returns the guests in the order in which they are created and restored. */
-  guestOrder?(lab: Lab): readonly OrderedGuest[]
-  /** Returns the nodes that serve a storage, by storage ID. `guestOrder` names the guests that do. */
-  storageNodes?(lab: Lab): Readonly<Record<string, string>>
-  /** Set if `settings` or `flowProblems` reads `lab.guestOrder`. */
-  readonly needsGuestOrder?: true
-  /** Returns the guests that get PCI or USB devices of their node. */
-  passthrough?(lab: Lab): PerHost<GuestPassthrough>
-  /**
-   * Returns the guests that a deployment creates if they do not exist. Called with any lab without errors, even if it
-   * does not run the service.
-   */
-  making?(lab: Lab): PerHost<GuestCreationPlan>
-  /** Returns the overlay networks that this service provides between nodes. Used for failure analysis. */
-  carried?(lab: Lab): readonly OverlayNetwork[]
-  /**
-   * Returns the service's program, if it is not installed from a package and the lab sets its version. Called with any
-   * lab without errors.
-   */
-  program?(lab: Lab): UpgradableProgram | null
-  /** For a VPN service: returns the configuration files with which people's devices connect. */
-  clientProfiles?(lab: Lab): readonly ClientProfile[]
-  /** Additional checks for requirements.yaml that only this service can evaluate, keyed by name. */
-  readonly checks?: Readonly<Record<string, RequirementCheck>>
-}
-
-/** The configuration with which one device connects to one node. */
-export interface ClientProfile {
-  readonly client: string
-  /** The device's X25519 public key. */
-  readonly publicKey: string
-  readonly node: string
-  /** The node's public key, which is the only placeholder in `text`. */
-  readonly nodeKey: SecretPlaceholder
-  /** Contains YOUR_PRIVATE_KEY in place of the device's private key. */
-  readonly text: FileContent
-}
-
-/** A program that `quorate upkeep` updates on each host, after the host's packages. */
-export interface UpgradableProgram {
-  readonly name: string
-  readonly version: string
-  /** The hosts, in update order. */
-  readonly hosts: readonly string[]
-  /** The command that prints the running version. */
-  readonly ask: readonly string[]
-  /** Returns the command that installs the version and restarts the program. */
-  install(host: string): readonly string[]
-  /** Returns why the host must not be updated while these versions are running, or null if the update is allowed. */
-  refusal(host: string, versions: PerHost<string>): string | null
-}
-
-/** A network that connects the nodes over third-party links, such as the internet. */
-export interface OverlayNetwork {
-  readonly network: string
-  /** Whether packets are rerouted through a third node if the link between two nodes fails. */
-  readonly detours: boolean
-  /** The lab path that configures rerouting. `help` explains how to enable it. */
-  readonly at: LabPath
-  readonly help: string
-}
-
-/** A corosync-qnetd that votes for a cluster. */
-export interface QuorumDevice {
-  /** The name of the service, and of its quorum group. */
-  readonly service: string
-  readonly cluster: string
-  readonly nodes: readonly string[]
-  /** A lab host, or else the same as `address`. */
-  readonly host: string
-  /** The IP address that the nodes connect to. */
-  readonly address: string
-  readonly algorithm: string
-  readonly votes: number
-  readonly tls: 'on' | 'off' | 'required'
-  /** The login for a device that is not a lab host. */
-  readonly ssh: { readonly user: string; readonly port: number }
-}
-
-/** A Proxmox VE cluster, with the parameters for `pvecm create` and `pvecm add`. */
-export interface ProxmoxCluster {
-  readonly name: string
-  /** In the order in which they enter the cluster. */
-  readonly nodes: readonly ProxmoxClusterMember[]
-}
-
-export interface ProxmoxClusterMember {
-  readonly host: string
-  readonly id: number
-  readonly votes: number
-  /** The corosync links, numbered 0–7. */
-  readonly links: readonly { readonly number: number; readonly address: string; readonly priority: number | null }[]
 }
 
 /** The commands and prerequisites for creating a guest on its node. */
@@ -292,21 +236,99 @@ export interface FailoverGuest {
   readonly disksAt: LabPath
 }
 
-/** A check that a service adds to requirements.yaml. */
-export interface RequirementCheck {
-  /** JSON Schema (2020-12) of the check's value, with a title and a description that says when the check passes. */
-  readonly schema: object
+/** For a service that sets up the nodes or clusters them. */
+interface ClusterHooks<S extends Json> {
   /**
-   * Evaluates the check. Called with any lab without errors, even if it does not run the service. `expected` is valid
-   * against the schema.
+   * Returns the Proxmox package repository that a deployment enables on each node: "enterprise" or "no-subscription".
    */
-  verdict(lab: Lab, expected: Json): RequirementVerdict
+  repositories?(lab: Lab): PerHost<string>
+  /**
+   * Returns the Proxmox VE cluster that these hosts must be in before shared files in /etc/pve are written, or null if
+   * none is needed. A deployment creates the cluster and joins the nodes.
+   */
+  cluster?(all: PerHost<S>): ProxmoxCluster | null
+  /** Returns the quorum device that a deployment sets up, or null if there is none. */
+  quorumDevice?(lab: Lab): QuorumDevice | null
+  /** Returns a host's settings for a rehearsal, which has no quorum device. Null if the settings have none. */
+  withoutQuorumDevice?(settings: S): S | null
 }
 
-export interface RequirementVerdict {
-  readonly holds: boolean
-  /** The observed state, whether or not the check passes, such as "the lab has 2 nodes". */
-  readonly found: string
-  /** How to make the check pass. */
+/** A Proxmox VE cluster, with the parameters for `pvecm create` and `pvecm add`. */
+export interface ProxmoxCluster {
+  readonly name: string
+  /** In the order in which they enter the cluster. */
+  readonly nodes: readonly ProxmoxClusterMember[]
+}
+
+export interface ProxmoxClusterMember {
+  readonly host: string
+  readonly id: number
+  readonly votes: number
+  /** The corosync links, numbered 0–7. */
+  readonly links: readonly { readonly number: number; readonly address: string; readonly priority: number | null }[]
+}
+
+/** A corosync-qnetd that votes for a cluster. */
+export interface QuorumDevice {
+  /** The name of the service, and of its quorum group. */
+  readonly service: string
+  readonly cluster: string
+  readonly nodes: readonly string[]
+  /** A lab host, or else the same as `address`. */
+  readonly host: string
+  /** The IP address that the nodes connect to. */
+  readonly address: string
+  readonly algorithm: string
+  readonly votes: number
+  readonly tls: 'on' | 'off' | 'required'
+  /** The login for a device that is not a lab host. */
+  readonly ssh: { readonly user: string; readonly port: number }
+}
+
+/** For a service that filters packets. */
+interface FirewallHooks<S extends Json> {
+  /** Returns the filtered hosts, and the flows that it allows besides those of other services. */
+  filtering?(lab: Lab): { readonly hosts: readonly string[]; readonly flows: readonly Flow[] } | null
+  /** Returns the flows that the user has listed in its file. */
+  listedFlows?(lab: Lab): readonly Flow[]
+  /**
+   * Returns what a host accepts. Also called with settings that an older release stored on the
+   * host.
+   */
+  packetFilter?(settings: S): PacketFilter
+  /**
+   * Returns the YAML that adds these flows to its file. `listed` are the names of the flows
+   * already in the file.
+   */
+  flowSnippet?(flows: readonly SuggestedFlow[], listed: readonly string[]): FlowSnippet
+}
+
+/** For a service that connects the nodes, or people's devices, over another network. */
+interface VpnHooks {
+  /** Returns the overlay networks that this service provides between nodes. Used for failure analysis. */
+  carried?(lab: Lab): readonly OverlayNetwork[]
+  /** Returns the configuration files with which people's devices connect. */
+  clientProfiles?(lab: Lab): readonly ClientProfile[]
+}
+
+/** A network that connects the nodes over third-party links, such as the internet. */
+export interface OverlayNetwork {
+  readonly network: string
+  /** Whether packets are rerouted through a third node if the link between two nodes fails. */
+  readonly detours: boolean
+  /** The lab path that configures rerouting. `help` explains how to enable it. */
+  readonly at: LabPath
   readonly help: string
+}
+
+/** The configuration with which one device connects to one node. */
+export interface ClientProfile {
+  readonly client: string
+  /** The device's X25519 public key. */
+  readonly publicKey: string
+  readonly node: string
+  /** The node's public key, which is the only placeholder in `text`. */
+  readonly nodeKey: SecretPlaceholder
+  /** Contains YOUR_PRIVATE_KEY in place of the device's private key. */
+  readonly text: FileContent
 }
