@@ -11,7 +11,7 @@ import {
 } from '../renderer.ts'
 import type { CephSettings } from '../shared/model/ceph-settings.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
-import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
+import { errorsForUnknownHostsInList, unknownNetworkError, listHostAndTagNames } from '../shared/unknown-name.ts'
 import { inflect, pluralize } from '../shared/words.ts'
 import { listPhysicalPorts } from '../shared/network/physical-ports.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
@@ -88,8 +88,7 @@ function checkClients(report: Reporter, lab: Lab, { network, clients = [] }: Cep
   for (const [index, entry] of clients.entries()) {
     const sources = resolveCephClient(lab, network, entry)
     if (sources === null) {
-      const hosts = Object.values(lab.hosts)
-      const names = [...Object.keys(lab.networks), ...hosts.flatMap(({ name, tags }) => [name, ...tags])]
+      const names = [...Object.keys(lab.networks), ...listHostAndTagNames(lab)]
       const message = `"${entry}" is not a host, a tag, a network, an IP address or a subnet`
       report.at(index).error('unknown-client', message, formatDidYouMeanHelp(entry, names, 'host'))
       continue

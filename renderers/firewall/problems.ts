@@ -1,7 +1,6 @@
 /** Finds unknown or ambiguous names, flows that allow nothing, and SSH access that works only through a VPN. */
 import {
   anySourceLabel,
-  builtinHostGroups,
   selectHosts,
   selectServiceHosts,
   isHostSelected,
@@ -13,7 +12,7 @@ import {
 } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { findContainingSubnet } from '../shared/network/subnet.ts'
-import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
+import { errorsForUnknownHostsInList, listHostAndGroupNames } from '../shared/unknown-name.ts'
 import { chooseGuestAccess, hasUnknownAddress } from '../shared/network/guest-networks.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { checkPortRanges } from '../shared/network/port-lists.ts'
@@ -47,9 +46,7 @@ function checkSources(report: Reporter, lab: Lab, entries: readonly string[] = [
       const message = `"${entry}" is ambiguous, because it names both a network and a host or group`
       report.at(index).error('source-is-two', message, 'list the hosts individually, or use the subnet of the network')
     } else if (resolveFlowSource(lab, entry) === null) {
-      const hosts = Object.values(lab.hosts)
-      const names = [...hosts.map(({ name }) => name), ...hosts.flatMap(({ tags }) => tags)]
-      const knownNames = [anySourceLabel, ...Object.keys(lab.networks), ...builtinHostGroups, ...names]
+      const knownNames = [anySourceLabel, ...Object.keys(lab.networks), ...listHostAndGroupNames(lab)]
       const message = `"${entry}" is not a network, host, group, address or subnet`
       report.at(index).error('unknown-source', message, formatDidYouMeanHelp(entry, knownNames, 'source'))
     } else checkSourceAddresses(report.at(index), lab, entry)

@@ -134,19 +134,18 @@ function readMtu(interfaces: NodeInterfaces, name: string): number | null {
 
 /** Finds lines that would not reach their node or bridge. These are warnings, because the lab deploys without them. */
 function findUnusedOptions(lab: Lab, { options = {} }: InterfacesService, hosts: readonly Host[]): readonly Finding[] {
-  const findings = collectFindings(serviceLabPath('interfaces', 'options'), (report) => {
+  return collectFindings(serviceLabPath('interfaces', 'options'), (report) => {
     for (const [name, lines] of Object.entries(options)) {
       const host = hosts.find((each) => each.name === name)
       if (host === undefined) reportIgnoredOptions(report.at(name), lab, name)
       else checkBridgeNames(report.at(name), describeNodeInterfaces(lab, host), Object.keys(lines))
     }
   })
-  return findings.map((finding) => ({ ...finding, onKey: true }))
 }
 
 function reportIgnoredOptions(report: Reporter, lab: Lab, name: string): void {
   const warn = (rule: string, reason: string, help: string) =>
-    report.warning(rule, `these options are ignored, because ${reason}`, help)
+    report.keyWarning(rule, `these options are ignored, because ${reason}`, help)
   const nodes = listNodes(lab).map((node) => node.name)
   if (nodes.includes(name))
     return warn('no-effect', `"hosts" does not include ${name}`, `add ${name} to "hosts", or remove its options`)
@@ -160,7 +159,7 @@ function checkBridgeNames(report: Reporter, { node, created }: NodeInterfaces, n
   for (const name of setDifference(names, created).filter(isBridgeName)) {
     const message = `no untagged network of ${node.name} has the bridge ${name}, and these lines give it no ports`
     const help = 'correct the name, or define the bridge with a line such as "bridge-ports eno2" or "bridge-ports none"'
-    report.at(name).warning('unknown-bridge', message, help)
+    report.at(name).keyWarning('unknown-bridge', message, help)
   }
 }
 

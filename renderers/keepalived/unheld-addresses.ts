@@ -5,7 +5,6 @@ import {
   selectServiceHosts,
   serviceDefinition,
   virtualIpLabPath,
-  warningFinding,
   type Finding,
   type Host,
   type Json,
@@ -15,6 +14,7 @@ import { listInheritedGateways } from '../shared/network/guest-networks.ts'
 import { listCustomInterfaceAddresses } from '../shared/network/mesh.ts'
 import { unique, filterValues } from '../shared/collections.ts'
 import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
+import { keyWarningFinding } from '../shared/model/findings.ts'
 import type { KeepalivedService } from './schema.ts'
 import { routerVipName, type VrrpRouter } from './settings.ts'
 
@@ -44,12 +44,12 @@ export function findUnheldVirtualIps(lab: Lab): readonly Finding[] {
     const at = virtualIpLabPath(network, name)
     if (name === 'router') {
       const message = `no host serves ${ips.join(', ')}, the router address of "${network}", so hosts that use it as their gateway cannot reach other networks`
-      return [{ ...warningFinding('router-unheld', at, message, `remove "router:", or ${fix}`), onKey: true }]
+      return [keyWarningFinding('router-unheld', at, message, `remove "router:", or ${fix}`)]
     }
     const usedBy = users.length === 0 ? '' : `, although it is used by ${users.join(', ')}`
     const message = `no host holds ${ips.join(', ')}, the virtual IP "${name}" of network "${network}"${usedBy}`
     const help = users.length === 0 ? `remove it, or ${fix}` : `unless something outside the lab holds it, ${fix}`
-    return [{ ...warningFinding('virtual-address-unheld', at, message, help), onKey: true }]
+    return [keyWarningFinding('virtual-address-unheld', at, message, help)]
   })
 }
 

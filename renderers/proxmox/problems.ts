@@ -1,5 +1,5 @@
 /** Runs all checks of the service, and has those of its version and its datacenter options. */
-import { serviceLabPath, warningFinding, type Finding, type Lab, type InterfaceAddress } from '../renderer.ts'
+import { serviceLabPath, type Finding, type Lab, type InterfaceAddress } from '../renderer.ts'
 import { findContainingSubnet } from '../shared/network/subnet.ts'
 import { unknownNetworkError } from '../shared/unknown-name.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
@@ -132,5 +132,5 @@ function checkMigrationLimit(report: Reporter, { ha, datacenter }: ProxmoxServic
     ? `scheduled updates migrate guests at the default of ${defaultReplicationRateMBps} MB/s, which may not fit into the window`
     : 'scheduled updates refuse a node with HA guests unless migrations have a bandwidth limit, and the lab sets none'
   const help = 'add  datacenter: { bandwidth: 50 }  with the MB/s that the link can spare'
-  report.add([{ ...warningFinding('updates-without-bandwidth', report.location, message, help), onKey: true }])
+  report.keyWarning('updates-without-bandwidth', message, help)
 }

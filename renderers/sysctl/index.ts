@@ -2,7 +2,6 @@
 import {
   hostLabPath,
   serviceLabPath,
-  builtinHostGroups,
   selectServiceHosts,
   serviceDefinition,
   unknownHostNames,
@@ -23,7 +22,7 @@ import { template } from '../shared/templates/template.ts'
 import { findIrreversibleSysctls } from '../shared/units/irreversible-sysctls.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
-import { unknownHostError, errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
+import { unknownHostError, errorsForUnknownHostsInList, listHostAndGroupNames } from '../shared/unknown-name.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import schema from './schema.json' with { type: 'json' }
 import conf from './sysctl.conf.njk'
@@ -51,12 +50,10 @@ export const sysctl: Renderer<SysctlSettings> = {
 /** Reports variables that quorate cannot set on the selected hosts. */
 export function validateSysctlService(lab: Lab): readonly Finding[] {
   const { forwarding = [], values = {} } = serviceDefinition<SysctlService>(lab, 'sysctl') ?? {}
-  const hosts = Object.values(lab.hosts)
-  const validNames = [...builtinHostGroups, ...hosts.map(({ name }) => name), ...hosts.flatMap(({ tags }) => tags)]
   return collectFindings(serviceLabPath('sysctl', 'values'), (report) => {
     report.add(errorsForUnknownHostsInList(lab, forwarding, serviceLabPath('sysctl', 'forwarding')))
     for (const name of unknownHostNames(lab, Object.keys(values)))
-      report.add([unknownHostError(validNames, name, report.at(name).location)])
+      report.add([unknownHostError(listHostAndGroupNames(lab), name, report.at(name).location)])
     for (const [group, variables] of Object.entries(values))
       for (const key of Object.keys(variables))
         checkSettable(report.at(group, key), selectServiceHosts(lab, [group]), key)

@@ -2,7 +2,6 @@
 import {
   selectHosts,
   serviceLabPath,
-  warningFinding,
   listNodes,
   runsProxmox,
   type Finding,
@@ -85,7 +84,7 @@ function checkClientAddress(report: Reporter, lab: Lab, forward: PortForward): v
   }
   const message = `${guest} sees all mail as coming from ${first.nodeAddress}, so SPF and block lists fail, and a server that trusts its subnet is an open relay`
   const help = `${fix}; or, if the mail server does not trust the nodes, add  keepClientAddress: false`
-  report.add([{ ...warningFinding('forward-hides-mail-sender', report.location, message, help), onKey: true }])
+  report.keyWarning('forward-hides-mail-sender', message, help)
 }
 
 export function findPortForwardConflicts(lab: Lab): readonly Finding[] {

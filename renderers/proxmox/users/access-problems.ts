@@ -1,6 +1,6 @@
 /** Validates the users, API tokens, roles, groups, pools and permissions in services/proxmox.yaml. */
 import type { ProxmoxService } from '../schema.ts'
-import { warningFinding, type Lab } from '../../renderer.ts'
+import type { Lab } from '../../renderer.ts'
 import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
 import { selectGuestsByNameOrTag, listGuestNamesAndTags, type PveAclEntry } from '../definition.ts'
 import { expiryToSeconds, secondsToExpiry } from '../config-format.ts'
@@ -137,8 +137,7 @@ function checkTokensHavePermissions(report: Reporter, service: ProxmoxService, t
     const message = `${id} has no permissions, because ${isSeparated ? 'it has privilege separation and "access" gives it' : `"access" gives ${user}`} no role`
     const alternative = mayUserAct ? `, or give it all permissions of ${user} with  privilegeSeparation: false` : ''
     const help = `add  ${isSeparated ? `tokens: [${id}]` : `users: [${user}]`}  to an entry under "access"${alternative}`
-    const { location } = report.at(user, 'tokens', name)
-    report.add([{ ...warningFinding('token-without-permissions', location, message, help), onKey: true }])
+    report.at(user, 'tokens', name).keyWarning('token-without-permissions', message, help)
   }
 }
 

@@ -1,21 +1,6 @@
 /** Errors and warnings in a lab, and the reporter that collects them. */
 import type { LabPath } from './lab.ts'
 
-/** Creates an error that points at a YAML value. */
-export function errorFinding(rule: string, at: LabPath, message: string, help: string): Finding {
-  return { rule, severity: 'error', at, message, help }
-}
-
-/** Creates an error that points at a YAML key. */
-export function keyErrorFinding(rule: string, at: LabPath, message: string, help: string): Finding {
-  return { ...errorFinding(rule, at, message, help), onKey: true }
-}
-
-/** Creates a warning that points at a YAML value. Warnings block nothing. */
-export function warningFinding(rule: string, at: LabPath, message: string, help: string): Finding {
-  return { ...errorFinding(rule, at, message, help), severity: 'warning' }
-}
-
 /** An error or warning in the lab definition, before its path is resolved to a line number. */
 export interface Finding {
   readonly rule: string
@@ -44,6 +29,7 @@ export interface Reporter {
   /** Points at the YAML key instead of at its value. */
   keyError(rule: string, message: string, help: string): void
   warning(rule: string, message: string, help: string): void
+  keyWarning(rule: string, message: string, help: string): void
   add(findings: readonly Finding[]): void
 }
 
@@ -57,8 +43,28 @@ export function collectFindings(root: LabPath, check: (report: Reporter) => void
     error: (rule, message, help) => findings.push(errorFinding(rule, location, message, help)),
     keyError: (rule, message, help) => findings.push(keyErrorFinding(rule, location, message, help)),
     warning: (rule, message, help) => findings.push(warningFinding(rule, location, message, help)),
+    keyWarning: (rule, message, help) => findings.push(keyWarningFinding(rule, location, message, help)),
     add: (more) => more.forEach((finding) => findings.push(finding)),
   })
   check(about(root))
   return findings
+}
+
+/** Creates an error that points at a YAML value. */
+export function errorFinding(rule: string, at: LabPath, message: string, help: string): Finding {
+  return { rule, severity: 'error', at, message, help }
+}
+
+/** Creates an error that points at a YAML key. */
+export function keyErrorFinding(rule: string, at: LabPath, message: string, help: string): Finding {
+  return { ...errorFinding(rule, at, message, help), onKey: true }
+}
+
+/** Creates a warning that points at a YAML value. Warnings block nothing. */
+export function warningFinding(rule: string, at: LabPath, message: string, help: string): Finding {
+  return { ...errorFinding(rule, at, message, help), severity: 'warning' }
+}
+
+export function keyWarningFinding(rule: string, at: LabPath, message: string, help: string): Finding {
+  return { ...warningFinding(rule, at, message, help), onKey: true }
 }

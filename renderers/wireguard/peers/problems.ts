@@ -1,9 +1,7 @@
 /** Finds mistakes in "peers", settings of their tunnel that collide with the lab, and endpoints that cannot work. */
 import {
-  builtinHostGroups,
   selectHosts,
   serviceLabPath,
-  warningFinding,
   listNodes,
   serviceDefinition,
   setDifference,
@@ -17,9 +15,9 @@ import { isIpAddressOrCidr, isIpAddress, isPrivateAddress, subnetsOverlap } from
 import type { WireguardService } from '../schema.ts'
 import { nodeInterfaceNameForNetwork } from '../../shared/network/node-interface.ts'
 import { peerInterfaceName } from '../../shared/network/peer-interface.ts'
-import { unknownHostError } from '../../shared/unknown-name.ts'
+import { unknownHostError, listHostAndGroupNames } from '../../shared/unknown-name.ts'
 import { maxDetourNodeId } from '../settings.ts'
-import { collectFindings, type Reporter } from '../../shared/model/findings.ts'
+import { collectFindings, keyWarningFinding, type Reporter } from '../../shared/model/findings.ts'
 import { checkPortRanges } from '../../shared/network/port-lists.ts'
 import { findExcludedAddresses, listCorosyncVpns, listTargetAddresses } from './access.ts'
 import {
@@ -59,8 +57,7 @@ function warnIfUnused({ networks, peers, remoteAccess }: WireguardService): read
   if (peers !== undefined || (networks !== undefined && remoteAccess === undefined)) return []
   const key = remoteAccess === undefined ? 'over' : 'remoteAccess'
   const help = key === 'over' ? 'add "networks" or "peers", or delete this file' : 'add "peers", or remove this key'
-  const finding = warningFinding('no-peers', serviceLabPath('wireguard', key), `"${key}" has no effect`, help)
-  return [{ ...finding, onKey: true }]
+  return [keyWarningFinding('no-peers', serviceLabPath('wireguard', key), `"${key}" has no effect`, help)]
 }
 
 function checkTunnel(report: Reporter, lab: Lab, service: WireguardService, tunnel: PeerTunnel): void {
@@ -155,7 +152,7 @@ function checkEndpoint(report: Reporter, lab: Lab, tunnel: PeerTunnel, node: Hos
     return report.error('endpoint-taken', `${node.name} has the same endpoint as ${first?.name}, ${text}`, help)
   if (Object.hasOwn(tunnel.endpoints, node.name) || !isIpAddress(address) || !isPrivateAddress(address)) return
   const message = `peers connect to ${node.name} at the private address ${address}, which does not work from the internet`
-  report.add([{ ...warningFinding('private-endpoint', report.location, message, help), onKey: true }])
+  report.keyWarning('private-endpoint', message, help)
 }
 
 /** WireGuard identifies a peer by its key, so it would merge the two. */
@@ -200,8 +197,7 @@ function checkTarget(report: Reporter, lab: Lab, excluded: AddressSet, target: s
     return report.error('target-is-two', message, 'list the hosts individually, or use the subnet of the network')
   }
   if (!isNetwork && hosts.length === 0 && !isIpAddressOrCidr(target)) {
-    const names = Object.values(lab.hosts).flatMap(({ name, tags }) => [name, ...tags])
-    const help = formatDidYouMeanHelp(target, [...Object.keys(lab.networks), ...builtinHostGroups, ...names], 'target')
+    const help = formatDidYouMeanHelp(target, [...Object.keys(lab.networks), ...listHostAndGroupNames(lab)], 'target')
     return report.error('unknown-target', `"${target}" is not a host, group, network, address or subnet`, help)
   }
   if (listCorosyncVpns(lab).includes(target)) {
