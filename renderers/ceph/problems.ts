@@ -13,7 +13,7 @@ import type { CephSettings } from '../shared/model/ceph-settings.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError, listHostAndTagNames } from '../shared/unknown-name.ts'
 import { inflect, pluralize } from '../shared/words.ts'
-import { listPhysicalPorts } from '../shared/network/physical-ports.ts'
+import { listPhysicalPorts } from '../shared/network/node-links.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import {
   resolveCephClient,

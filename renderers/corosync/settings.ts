@@ -1,6 +1,6 @@
 /** Resolves services/corosync.yaml to the cluster's nodes, links, timers and quorum device. */
 import { serviceDefinition, listNodes, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
+import { nodeInterfaceNameForNetwork, listIpsInNetwork } from '../shared/network/attachments.ts'
 import { unique, sumBy, omitUndefined } from '../shared/collections.ts'
 import type { Attachment } from '../shared/model/lab.ts'
 import type { CorosyncService } from './schema.ts'
@@ -88,7 +88,7 @@ export function corosyncSettingsByHost(lab: Lab): PerHost<CorosyncSettings> {
   const all: Record<string, CorosyncSettings> = {}
   for (const node of nodes) {
     const interfaces = unique(links.flatMap((link) => nodeInterfaceNameForNetwork(lab, node, link) ?? [])).toSorted()
-    const standing = Object.fromEntries(links.map((network) => [network, nodeAddresses(node, network)]))
+    const standing = Object.fromEntries(links.map((network) => [network, listIpsInNetwork(node, network)]))
     all[node.name] = { node: node.name, platform: node.platform, cluster, links, interfaces, standing }
   }
   return all
@@ -98,7 +98,7 @@ function buildCluster(lab: Lab, service: CorosyncService, nodes: readonly Host[]
   const links = corosyncLinks(service)
   const entries = nodes.map((node) => {
     const { name, id } = node
-    const addresses = links.map(({ network }) => nodeAddresses(node, network)[0] ?? '')
+    const addresses = links.map(({ network }) => listIpsInNetwork(node, network)[0] ?? '')
     const written = links.map(({ names }, index) => names[name] ?? addresses[index] ?? '')
     const hasNames = links.some(({ names }) => names[name] !== undefined)
     return { name, id: id ?? 0, votes: service.votes?.[name] ?? 1, addresses, ...(hasNames && { written }) }
@@ -163,10 +163,6 @@ export function corosyncLinks(service: CorosyncService): readonly CorosyncLink[]
 export function corosyncNodes(lab: Lab, service: CorosyncService): readonly Host[] {
   const links = corosyncLinks(service)
   return listNodes(lab).filter(({ addresses }) => links.some(({ network }) => addresses[network] !== undefined))
-}
-
-function nodeAddresses(node: Host, network: string): readonly string[] {
-  return node.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
 }
 
 /**

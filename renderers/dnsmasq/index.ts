@@ -20,7 +20,7 @@ import {
   type Flow,
   type Lab,
 } from '../renderer.ts'
-import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
+import { interfaceAddressProbe } from '../shared/network/probes.ts'
 import { template } from '../shared/templates/template.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'

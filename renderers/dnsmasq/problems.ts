@@ -1,4 +1,4 @@
-import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
+import { nodeInterfaceNameForNetwork, firstHostAddressInNetwork } from '../shared/network/attachments.ts'
 import {
   hostLabPath,
   labFile,
@@ -17,7 +17,6 @@ import {
 import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { groupByKey } from '../shared/collections.ts'
-import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 import { hostIpsInNetwork, splitIpRange } from './settings.ts'
 import type { DnsmasqService } from './schema.ts'
 

@@ -11,7 +11,7 @@ import {
   type RunningHost,
   type HostFileLocation,
 } from '../renderer.ts'
-import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
+import { nodeInterfaceNameForNetwork } from '../shared/network/attachments.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
 import { unique, omitUndefined, unlessEmpty, compareStringsByCodeUnit } from '../shared/collections.ts'
 import type { ImportRemark } from '../shared/model/import-reader.ts'

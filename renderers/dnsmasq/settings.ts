@@ -1,7 +1,10 @@
 /** Derives the ranges, names and reservations of each dnsmasq server from the lab. */
-import { isOnUnmanagedBridge } from '../shared/network/guest-networks.ts'
-import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
-import { hasWireguardPeers, peerInterfaceName } from '../shared/network/peer-interface.ts'
+import {
+  isOnUnmanagedBridge,
+  nodeInterfaceNameForNetwork,
+  firstHostAddressInNetwork,
+} from '../shared/network/attachments.ts'
+import { hasWireguardPeers, peerInterfaceName } from '../shared/network/vpn.ts'
 import {
   isAsFound,
   isManagedHost,
@@ -12,7 +15,6 @@ import {
   type PerHost,
 } from '../renderer.ts'
 import { subnetToNetmask, findContainingSubnet } from '../shared/network/subnet.ts'
-import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 import { sortedEntries } from '../shared/collections.ts'
 import type { DnsmasqService } from './schema.ts'
 

@@ -9,8 +9,8 @@ import {
   type Lab,
 } from '../renderer.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
-import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
-import { describePortConflict } from '../shared/daemon-ports.ts'
+import { firstHostAddressInNetwork } from '../shared/network/attachments.ts'
+import { describePortConflict } from '../shared/network/ports.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { commonAddressFamily, checkSeparateNodes } from '../shared/service-members.ts'
 import { etcdTimers, etcdPorts } from './settings.ts'

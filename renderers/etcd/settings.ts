@@ -1,7 +1,6 @@
 /** The members of the etcd cluster: their settings, their URLs, and the probe of their list. */
-import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
+import { nodeInterfaceNameForNetwork, firstHostAddressInNetwork } from '../shared/network/attachments.ts'
 import { selectServiceHosts, serviceDefinition, type Lab, type PerHost, type Probe } from '../renderer.ts'
-import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 import { defineProbe } from '../shared/model/defaults.ts'
 import { commonAddressFamily } from '../shared/service-members.ts'
 import type { EtcdService } from './schema.ts'

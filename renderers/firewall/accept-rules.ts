@@ -1,6 +1,6 @@
 /** Parses accept statements, which are all that a deployed host's manifest contains, and compares what they allow. */
 import { setDifference, type AcceptRule } from '../renderer.ts'
-import { parsePortOrRange, portBounds } from '../shared/network/port-lists.ts'
+import { parsePortOrRange, portBounds } from '../shared/network/ports.ts'
 import { unique } from '../shared/collections.ts'
 import type { FirewallSettings } from './settings.ts'
 

@@ -21,8 +21,12 @@ import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { unique } from '../shared/collections.ts'
 import { layers } from '../shared/model/part.ts'
 import { defineProbe, defineFile, definePart } from '../shared/model/defaults.ts'
-import { buildNftOriginalPortMatches } from '../shared/formats/nft-match.ts'
-import { reloadNftUnit, nftFingerprint, nftSyntaxCheck } from '../shared/units/nft-unit.ts'
+import {
+  buildNftOriginalPortMatches,
+  reloadNftUnit,
+  nftFingerprint,
+  nftSyntaxCheck,
+} from '../shared/network/nftables.ts'
 import { parseNftAcceptRules, listClosedOpenings } from './accept-rules.ts'
 import { findPortForwardConflicts } from './forwards/problems.ts'
 import { portForwardFlows } from './forwards/routes.ts'

@@ -12,11 +12,15 @@ import {
   type PerHost,
   type Traffic,
 } from '../renderer.ts'
-import { listArrivalInterfaces, isRoutedAttachment, listCustomInterfaceAddresses } from '../shared/network/mesh.ts'
-import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
-import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/formats/nft-match.ts'
+import {
+  listArrivalInterfaces,
+  isRoutedAttachment,
+  listCustomInterfaceAddresses,
+} from '../shared/network/node-links.ts'
+import { nodeInterfaceNameForNetwork } from '../shared/network/attachments.ts'
+import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/network/nftables.ts'
 import { unique, compareStringsByCodeUnit, groupByKey } from '../shared/collections.ts'
-import { parsePortLists } from '../shared/network/port-lists.ts'
+import { parsePortLists } from '../shared/network/ports.ts'
 import { listPortForwards } from './forwards/routes.ts'
 import { portForwardSettings, type PortForwardSettings } from './forwards/part.ts'
 import { listSshForwardSources } from './forwards/sshd-exemption.ts'

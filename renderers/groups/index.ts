@@ -15,7 +15,7 @@ import {
   type Lab,
   type Finding,
 } from '../renderer.ts'
-import { findUplinkNetwork } from '../shared/network/guest-networks.ts'
+import { findUplinkNetwork } from '../shared/network/attachments.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
 import { mapValues, omitUndefined, groupByKey } from '../shared/collections.ts'
 import { defineMember } from '../shared/service-members.ts'

@@ -11,7 +11,7 @@ import {
 } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { unknownNetworkError } from '../shared/unknown-name.ts'
-import { describePortConflict } from '../shared/daemon-ports.ts'
+import { describePortConflict } from '../shared/network/ports.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { selectHostsInOrder } from '../shared/service-members.ts'
 import {

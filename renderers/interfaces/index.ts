@@ -1,5 +1,5 @@
 /** Renders /etc/network/interfaces of the nodes, for ifupdown2. */
-import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
+import { interfaceAddressProbe } from '../shared/network/probes.ts'
 import {
   hostLabPath,
   selectServiceHosts,
@@ -19,7 +19,7 @@ import {
   type LabEffect,
 } from '../renderer.ts'
 import { interfacesMemberId } from '../shared/network/option-bridges.ts'
-import { refuseVpnBridgeChange } from '../shared/network/refuse-vpn-bridge-change.ts'
+import { refuseVpnBridgeChange } from '../shared/network/vpn.ts'
 import { template } from '../shared/templates/template.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'

@@ -1,8 +1,8 @@
 /** Answers which interfaces a node has, from its rendered and sourced stanzas, and which of them its guests use. */
 import { hostLabPath, serviceLabPath, serviceDefinition, type Host, type Lab, type LabPath } from '../renderer.ts'
-import { listInterfaceFileStanzas } from '../shared/network/mesh.ts'
+import { listInterfaceFileStanzas } from '../shared/network/node-links.ts'
 import { unique } from '../shared/collections.ts'
-import { locateGuestNic } from '../shared/network/guest-networks.ts'
+import { locateGuestNic } from '../shared/network/attachments.ts'
 import { optionKey, type ExtraIfupdownOptions } from './extra-options.ts'
 import { buildStanzas, nodeInterfaceSettings } from './stanzas.ts'
 

@@ -16,7 +16,7 @@ import {
 } from '../renderer.ts'
 import { findContainingSubnet } from '../shared/network/subnet.ts'
 import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
-import { isRoutedAttachment, listCustomLines } from '../shared/network/mesh.ts'
+import { isRoutedAttachment, listCustomLines } from '../shared/network/node-links.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { groupByKey } from '../shared/collections.ts'

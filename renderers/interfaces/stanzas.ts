@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import type { Host, Lab, Attachment } from '../renderer.ts'
 import { dhcpLeaseCommentPrefix } from '../shared/formats/normalize-interfaces.ts'
-import { nodeBridgeName } from '../shared/network/guest-networks.ts'
+import { nodeBridgeName } from '../shared/network/attachments.ts'
 import { omitUndefined } from '../shared/collections.ts'
 import type { Bond } from '../shared/model/lab.ts'
 import { extraIfupdownOptionsForNode, mergeOptionLines, optionKey, type ExtraIfupdownOptions } from './extra-options.ts'

@@ -1,7 +1,7 @@
 /** Checks that a node's VLAN devices and its guests' VLANs fit their bridges. */
 import { hostLabPath, type Host, type Lab } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
-import { nodeBridgeName } from '../shared/network/guest-networks.ts'
+import { nodeBridgeName } from '../shared/network/attachments.ts'
 import { unique } from '../shared/collections.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import {

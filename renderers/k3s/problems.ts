@@ -11,7 +11,7 @@ import {
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { isIpAddress, subnetsOverlap } from '../shared/network/subnet.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
-import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
+import { firstHostAddressInNetwork } from '../shared/network/attachments.ts'
 import { selectHostsInOrder, checkSeparateNodes } from '../shared/service-members.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { k3sAgentTokenSecretId } from './parts.ts'

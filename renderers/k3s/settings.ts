@@ -9,7 +9,7 @@ import {
   type Lab,
   type PerHost,
 } from '../renderer.ts'
-import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
+import { firstHostAddressInNetwork } from '../shared/network/attachments.ts'
 import { selectHostsInOrder } from '../shared/service-members.ts'
 import { omitUndefined } from '../shared/collections.ts'
 import type { K3sService } from './schema.ts'

@@ -9,7 +9,7 @@ import {
 import { groupByKey, sortedEntries, unique, filterValues } from '../shared/collections.ts'
 import type { GroupMember } from '../shared/model/group.ts'
 import { systemdUnitDependencyId } from '../shared/units/unit-id.ts'
-import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
+import { interfaceAddressProbe } from '../shared/network/probes.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import type { KeepalivedHosts, KeepalivedSettings, VrrpInstance } from './settings.ts'
 

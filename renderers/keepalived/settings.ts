@@ -1,5 +1,5 @@
 /** Derives each host's VRRP instances from the routers of the lab. */
-import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
+import { nodeInterfaceNameForNetwork } from '../shared/network/attachments.ts'
 import { isAsFound, virtualIps, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { subnetPrefixLength, findContainingSubnet } from '../shared/network/subnet.ts'
 import { unique, sortedEntries, omitUndefined, unlessEmpty } from '../shared/collections.ts'

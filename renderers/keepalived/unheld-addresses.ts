@@ -10,10 +10,9 @@ import {
   type Json,
   type Lab,
 } from '../renderer.ts'
-import { listInheritedGateways } from '../shared/network/guest-networks.ts'
-import { listCustomInterfaceAddresses } from '../shared/network/mesh.ts'
+import { listInheritedGateways, firstHostAddressInNetwork } from '../shared/network/attachments.ts'
+import { listCustomInterfaceAddresses } from '../shared/network/node-links.ts'
 import { unique, filterValues } from '../shared/collections.ts'
-import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 import { keyWarningFinding } from '../shared/model/findings.ts'
 import type { KeepalivedService } from './schema.ts'
 import { routerVipName, type VrrpRouter } from './settings.ts'

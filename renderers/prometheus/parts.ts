@@ -22,7 +22,7 @@ import { template } from '../shared/templates/template.ts'
 import { mapValues } from '../shared/collections.ts'
 import { implicitTlsMailPort } from '../shared/model/notify-targets.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { tcpListenProbe } from '../shared/network/listen-probe.ts'
+import { tcpListenProbe } from '../shared/network/probes.ts'
 import { renderSystemdDropIn, systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
 import { daemonReloadEffect, enableAndRestartActions, startAndReloadActions } from '../shared/units/unit-actions.ts'
 import {

@@ -1,5 +1,5 @@
 /** Derives from the lab what each Prometheus server scrapes, and what each host reports about itself. */
-import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
+import { nodeInterfaceNameForNetwork, firstHostAddressInNetwork } from '../shared/network/attachments.ts'
 import {
   serviceDefinition,
   isHostSelected,
@@ -11,7 +11,6 @@ import {
   type PerHost,
 } from '../renderer.ts'
 import { formatHostAndPort, findAddressPair, commonAddressFamily } from '../shared/service-members.ts'
-import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
 import { unique, sortedEntries } from '../shared/collections.ts'
 import { buildLabTargetsReceiver, type LabTargetsReceiver } from './lab-targets.ts'
 import type { PrometheusService } from './schema.ts'

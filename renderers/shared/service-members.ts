@@ -2,7 +2,7 @@
 import type { Lab, Host } from '../renderer.ts'
 import { unique } from './collections.ts'
 import { selectServiceHosts, type Id } from './model/lab.ts'
-import { firstHostAddressInNetwork } from './network/host-address.ts'
+import { firstHostAddressInNetwork } from './network/attachments.ts'
 import type { Reporter } from './model/findings.ts'
 import { networkAttachmentId, type Probe, type GroupMember, type Group } from './model/group.ts'
 

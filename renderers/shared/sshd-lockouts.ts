@@ -8,7 +8,7 @@ import {
   type SshdDirective,
 } from './formats/parse-sshd-config.ts'
 import { findNodeToNodeSshLockouts } from './node-to-node-ssh.ts'
-import { chooseGuestAccess } from './network/guest-networks.ts'
+import { chooseGuestAccess, listIpsInNetwork } from './network/attachments.ts'
 import { findLoginUser } from './model/login-user.ts'
 import type { SshdLockout } from './lockout-finding.ts'
 import { unique } from './collections.ts'
@@ -68,7 +68,7 @@ function managementAddresses(lab: Lab, host: Host): readonly string[] {
     host.guest === null ? { kind: 'direct', networks: [lab.management.network] } : chooseGuestAccess(lab, host)
   if (kind === 'link') return ['::']
   if (networks.length === 0 && kind !== 'direct') return ['0.0.0.0']
-  return networks.flatMap((network) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? [])
+  return networks.flatMap((network) => listIpsInNetwork(host, network))
 }
 
 function userLockouts(user: string, lines: readonly SshdDirective[]): readonly SshdLockout[] {

@@ -18,8 +18,7 @@ import {
   type RolloutTransition,
 } from '../renderer.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
-import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
-import { nodeInterfaceNameForNetwork } from '../shared/network/node-interface.ts'
+import { firstHostAddressInNetwork, nodeInterfaceNameForNetwork } from '../shared/network/attachments.ts'
 import { selectHostsInOrder, defineMember, definePool } from '../shared/service-members.ts'
 import { collectFindings } from '../shared/model/findings.ts'
 import { sortedEntries } from '../shared/collections.ts'

@@ -10,6 +10,7 @@ import {
 } from '../renderer.ts'
 import { unique } from '../shared/collections.ts'
 import { template } from '../shared/templates/template.ts'
+import { listIpsInNetwork } from '../shared/network/attachments.ts'
 import type { SshdService } from './schema.ts'
 import conf from './sshd.conf.njk'
 
@@ -40,7 +41,7 @@ export function buildSshdSettingsForHost(lab: Lab, service: SshdService, host: H
     kind: host.kind,
     // Proxmox VE nodes connect to each other as root on port 22 for migration, replication and web interface shells.
     ports: unique([port, ...otherPorts, ...(runsProxmox(host) ? [22] : [])]),
-    listen: (service.listen ?? []).flatMap((network) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []),
+    listen: (service.listen ?? []).flatMap((network) => listIpsInNetwork(host, network)),
     users: service.users ?? [],
     rootLogin: service.rootLogin ?? true,
     passwords: service.passwords ?? false,

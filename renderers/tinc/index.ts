@@ -11,7 +11,7 @@ import {
   type Lab,
   type Flow,
 } from '../renderer.ts'
-import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
+import { interfaceAddressProbe } from '../shared/network/probes.ts'
 import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { findVpnPortConflicts } from '../shared/network/vpn-problems.ts'

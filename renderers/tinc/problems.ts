@@ -2,11 +2,7 @@
 import { serviceDefinition, serviceLabPath, listNodes, type Finding, type Lab } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { unknownHostError } from '../shared/unknown-name.ts'
-import {
-  validateVpnNetwork,
-  findUnconfiguredVpnNetworks,
-  validateVpnUnderlayNetwork,
-} from '../shared/network/vpn-problems.ts'
+import { findUnconfiguredVpnNetworks, checkVpnUnderlay, checkVpnNetwork } from '../shared/network/vpn-problems.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { setDifference } from '../shared/model/lab-effect.ts'
 import { tincReroutingOptionsHelpText, type TincNetworkDefinition } from './settings.ts'
@@ -18,12 +14,11 @@ export function validateTincService(lab: Lab): readonly Finding[] {
   if (service === null) return findUnconfiguredVpnNetworks(lab, 'tinc', [])
   const vpns = Object.entries(service.networks).map(([name, definition]) => ({ ...definition, name }))
   return collectFindings(serviceLabPath('tinc', 'networks'), (report) => {
-    report.add(validateVpnUnderlayNetwork(lab, 'tinc', service.over, serviceLabPath('tinc', 'over')))
+    checkVpnUnderlay(report.about(serviceLabPath('tinc', 'over')), lab, 'tinc', service.over)
     for (const { name, over } of vpns)
-      if (over !== undefined)
-        report.add(validateVpnUnderlayNetwork(lab, 'tinc', over, report.at(name, 'over').location))
+      if (over !== undefined) checkVpnUnderlay(report.at(name, 'over'), lab, 'tinc', over)
     for (const vpn of vpns) {
-      report.add(validateVpnNetwork(lab, 'tinc', vpn.name, vpn.over ?? service.over))
+      checkVpnNetwork(report.at(vpn.name), lab, { service: 'tinc', name: vpn.name, over: vpn.over ?? service.over })
       checkPortConflict(report.at(vpn.name), vpn, vpns)
       for (const check of [checkOptions, checkMode, checkNodes, checkPortInHostFiles, checkDetours, checkKeyHosts])
         check(report.at(vpn.name), vpn, lab)

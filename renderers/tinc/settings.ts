@@ -1,7 +1,8 @@
 /** Derives each node's view of its VPNs from the lab. */
 import { listNodes, serviceDefinition, type Host, type Lab, type PerHost, type Id } from '../renderer.ts'
-import { findHostsBehindNat, groupVpnsByHost, nodeVpnEndpointAddresses, type VpnPeer } from '../shared/network/vpn.ts'
+import { findHostsBehindNat, groupVpnsByHost, type VpnPeer } from '../shared/network/vpn.ts'
 import { sortedEntries, mapValues, omitUndefined, unlessEmpty } from '../shared/collections.ts'
+import { listIpsInNetwork } from '../shared/network/attachments.ts'
 import type { TincService } from './schema.ts'
 
 export type TincSettings = { readonly vpns: Readonly<Record<string, TincVpn>> }
@@ -100,7 +101,7 @@ function buildPeer(node: Host, network: string, definition: TincNetworkDefinitio
   return omitUndefined({
     host: node.name,
     name,
-    endpoints: isSet('Address') ? [] : nodeVpnEndpointAddresses(node, over),
+    endpoints: isSet('Address') ? [] : listIpsInNetwork(node, over),
     addresses,
     key: keys === 'on-host' || Object.hasOwn(keys, node.name) ? 'on-host' : undefined,
     lines: unlessEmpty(mode === 'router' && !isSet('Subnet') ? [...subnets, ...options] : options),

@@ -8,9 +8,8 @@ import {
   type RolloutTransition,
   type LockstepMove,
 } from '../renderer.ts'
-import { refuseVpnBridgeChange } from '../shared/network/refuse-vpn-bridge-change.ts'
+import { refuseVpnBridgeChange, idsDownDuringVpnDisconnect } from '../shared/network/vpn.ts'
 import { unique, mapValues, filterValues } from '../shared/collections.ts'
-import { idsDownDuringVpnDisconnect } from '../shared/network/vpn.ts'
 import { tincAddPeerActions, tincReloadActions, tincRestartActions } from './effects.ts'
 import { tincKeySecretId, type TincPeer, type TincVpn, type TincHosts } from './settings.ts'
 

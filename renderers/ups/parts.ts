@@ -10,7 +10,7 @@ import {
   type FileContent,
   type SecretPlaceholder,
 } from '../renderer.ts'
-import { tcpListenProbe } from '../shared/network/listen-probe.ts'
+import { tcpListenProbe } from '../shared/network/probes.ts'
 import { renderPowerParts } from '../shared/power/power-parts.ts'
 import { hostPart, plainFile, unitFile } from '../shared/units/script-part.ts'
 import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'

@@ -12,7 +12,7 @@ import {
   type Host,
 } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
-import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
+import { firstHostAddressInNetwork } from '../shared/network/attachments.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
 import { sumBy } from '../shared/collections.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'

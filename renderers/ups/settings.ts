@@ -1,6 +1,6 @@
 /** Decides how each node reaches the UPS, and when its shutdown starts. The latter needs `lab.guestOrder`. */
 import { hostSourceAddresses, selectHosts, serviceDefinition, type Lab, type PerHost, type Host } from '../renderer.ts'
-import { firstHostAddressInNetwork } from '../shared/network/host-address.ts'
+import { firstHostAddressInNetwork } from '../shared/network/attachments.ts'
 import { powerSettingsByHost, type PowerSettings } from '../shared/power/power-settings.ts'
 import { estimateShutdownSeconds } from '../shared/power/shutdown-time.ts'
 import { listDriverOptions } from './driver-options.ts'

@@ -4,7 +4,7 @@
  * the whole subnet. babeld adds more specific routes over the extra interfaces. Without babeld, packets use the main
  * interface.
  */
-import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
+import { interfaceAddressProbe } from '../shared/network/probes.ts'
 import {
   hostLabPath,
   networkLabPath,

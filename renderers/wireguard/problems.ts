@@ -12,14 +12,10 @@ import {
   type Host,
   type LabPath,
 } from '../renderer.ts'
-import {
-  validateVpnNetwork,
-  findUnconfiguredVpnNetworks,
-  validateVpnUnderlayNetwork,
-} from '../shared/network/vpn-problems.ts'
-import { nodeVpnEndpointAddresses } from '../shared/network/vpn.ts'
+import { findUnconfiguredVpnNetworks, checkVpnUnderlay, checkVpnNetwork } from '../shared/network/vpn-problems.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import type { Network } from '../shared/model/lab.ts'
+import { listIpsInNetwork } from '../shared/network/attachments.ts'
 import { validatePeers } from './peers/problems.ts'
 import type { WireguardService } from './schema.ts'
 import {
@@ -41,12 +37,14 @@ export function validateWireguardService(lab: Lab): readonly Finding[] {
 function validateVpns(lab: Lab, { over, networks = {} }: WireguardService): readonly Finding[] {
   if (over === undefined) return findUnconfiguredVpnNetworks(lab, 'wireguard', [])
   const vpns = Object.entries(networks).map(([name, definition]) => ({ ...definition, name }))
-  const sizes = (name: string) => ({ overhead: countHeaderBytes(lab, name, over), defaultMtu: defaultWireguardMtu })
-  const findings = [
-    ...validateVpnUnderlayNetwork(lab, 'wireguard', over, serviceLabPath('wireguard', 'over')),
-    ...vpns.flatMap(({ name }) => validateVpnNetwork(lab, 'wireguard', name, over, sizes(name))),
-    ...findUnconfiguredVpnNetworks(lab, 'wireguard', Object.keys(networks)),
-  ]
+  const findings = collectFindings(serviceLabPath('wireguard'), (report) => {
+    checkVpnUnderlay(report.at('over'), lab, 'wireguard', over)
+    for (const { name } of vpns) {
+      const sizes = { overhead: countHeaderBytes(lab, name, over), defaultMtu: defaultWireguardMtu }
+      checkVpnNetwork(report.at('networks', name), lab, { service: 'wireguard', name, over, ...sizes })
+    }
+    report.add(findUnconfiguredVpnNetworks(lab, 'wireguard', Object.keys(networks)))
+  })
   if (findings.some(({ severity }) => severity === 'error')) return findings
   return collectFindings(serviceLabPath('wireguard', 'networks'), (report) => {
     report.add(findings)
@@ -65,7 +63,7 @@ type NamedVpn = NonNullable<WireguardService['networks']>[string] & { readonly n
 
 /** The combined size of the IP, UDP and WireGuard headers. Peers connect to a node's first address. */
 function countHeaderBytes(lab: Lab, name: string, over: string): number {
-  return listNodes(lab, name).some((node) => nodeVpnEndpointAddresses(node, over)[0]?.includes(':')) ? 80 : 60
+  return listNodes(lab, name).some((node) => listIpsInNetwork(node, over)[0]?.includes(':')) ? 80 : 60
 }
 
 function checkRoutedOnly(report: Reporter, { name, bridge, router, virtual }: Network): void {

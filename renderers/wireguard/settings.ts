@@ -1,6 +1,7 @@
 /** Derives each node's view of its VPNs from the lab. */
 import { listNodes, serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
-import { findHostsBehindNat, groupVpnsByHost, nodeVpnEndpointAddresses, type VpnPeer } from '../shared/network/vpn.ts'
+import { findHostsBehindNat, groupVpnsByHost, type VpnPeer } from '../shared/network/vpn.ts'
+import { listIpsInNetwork } from '../shared/network/attachments.ts'
 import type { PeerInterfaceSettings } from './peers/settings.ts'
 import type { WireguardService } from './schema.ts'
 
@@ -36,7 +37,7 @@ export function wireguardSettingsByHost(lab: Lab): PerHost<WireguardSettings> {
     const nodes = listNodes(lab, network).map((node) => ({
       host: node.name,
       id: node.id ?? 0,
-      endpoints: nodeVpnEndpointAddresses(node, over),
+      endpoints: listIpsInNetwork(node, over),
       addresses: node.addresses[network]?.addresses ?? [],
       ...(keys === 'secrets' ? {} : { key: 'on-host' as const }),
     }))

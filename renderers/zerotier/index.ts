@@ -29,7 +29,7 @@ import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
 import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
 import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
-import { nftFingerprint, nftSyntaxCheck, reloadNftUnit } from '../shared/units/nft-unit.ts'
+import { nftFingerprint, nftSyntaxCheck, reloadNftUnit } from '../shared/network/nftables.ts'
 import { zerotierNetworkFlows, zerotierSettingsByHost, type ZerotierSettings } from './settings.ts'
 import { validateZerotierService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }

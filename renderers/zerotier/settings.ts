@@ -10,10 +10,11 @@ import {
   type PerHost,
   type Flow,
 } from '../renderer.ts'
-import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/formats/nft-match.ts'
+import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/network/nftables.ts'
 import { isProxmoxContainer } from '../shared/lxc-on-proxmox.ts'
 import { unique, sortedEntries } from '../shared/collections.ts'
-import { parsePortLists } from '../shared/network/port-lists.ts'
+import { parsePortLists } from '../shared/network/ports.ts'
+import { listIpsInNetwork } from '../shared/network/attachments.ts'
 import type { ZerotierService } from './schema.ts'
 import { zerotierMacAddress } from './naming.ts'
 
@@ -85,7 +86,7 @@ function visitorAcceptStatements(lab: Lab, { id, users = {}, access = {} }: Zero
 }
 
 function targetAddresses(lab: Lab, { network, hosts = [], address }: ZerotierAccessRule): readonly string[] {
-  const ips = selectHosts(lab, hosts).flatMap((host) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? [])
+  const ips = selectHosts(lab, hosts).flatMap((host) => listIpsInNetwork(host, network))
   return address === undefined ? ips : [...ips, ...virtualIps(lab.networks[network], address)]
 }
 

@@ -1,7 +1,7 @@
 /** Imports meshes without a switch. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { listArrivalInterfaces } from '../../renderers/shared/network/mesh.ts'
+import { listArrivalInterfaces } from '../../renderers/shared/network/node-links.ts'
 import { importFromFiles, rootOwnedFile } from './import-from-files.ts'
 
 const stanza = (name: string, address: string) => `auto ${name}\niface ${name} inet static\n address ${address}\n`

@@ -15,10 +15,13 @@ import {
   buildNftAddressMatches,
   buildNftOriginalPortMatches,
   buildNftProtocolAndPortMatch,
-} from '../../shared/formats/nft-match.ts'
+  reloadNftUnit,
+  nftFingerprint,
+  nftSyntaxCheck,
+} from '../../shared/network/nftables.ts'
 import { hasIpForwarding } from '../../shared/network/ip-forwarding.ts'
-import { listArrivalInterfaces } from '../../shared/network/mesh.ts'
-import { nodeInterfaceNameForNetwork } from '../../shared/network/node-interface.ts'
+import { listArrivalInterfaces } from '../../shared/network/node-links.ts'
+import { nodeInterfaceNameForNetwork } from '../../shared/network/attachments.ts'
 import flushed from '../../shared/network/flushed.njk'
 import ipForwarding from '../../shared/network/ip-forwarding.sh'
 import { stopAndDisableUnitActions } from '../../shared/units/stop-and-disable.ts'
@@ -26,8 +29,7 @@ import { systemdUnitActiveProbe } from '../../shared/units/unit-active-probe.ts'
 import { defineProbe, defineFile, definePart } from '../../shared/model/defaults.ts'
 import { layers } from '../../shared/model/part.ts'
 import { sortedEntries } from '../../shared/collections.ts'
-import { portBounds } from '../../shared/network/port-lists.ts'
-import { reloadNftUnit, nftFingerprint, nftSyntaxCheck } from '../../shared/units/nft-unit.ts'
+import { portBounds } from '../../shared/network/ports.ts'
 import { isClientAddressKept, listPublicNetworks, type PortForward, type ForwardRoute } from './routes.ts'
 import script from './forwards.sh'
 import rules from './rules.njk'

@@ -13,7 +13,7 @@ import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
 import { errorsForUnknownHostsInList } from '../../shared/unknown-name.ts'
 import { firewallHostsAndOwnFlows } from '../settings.ts'
 import { collectFindings, type Reporter } from '../../shared/model/findings.ts'
-import { parsePortLists } from '../../shared/network/port-lists.ts'
+import { parsePortLists } from '../../shared/network/ports.ts'
 import {
   findGuest,
   usesPort,

@@ -11,8 +11,8 @@ import {
 } from '../../renderer.ts'
 import type { FirewallService } from '../schema.ts'
 import { resolveFlowSource, type FirewallFlowSource } from '../sources.ts'
-import { listInheritedGateways } from '../../shared/network/guest-networks.ts'
-import { parsePortLists, portBounds, type PortTraffic } from '../../shared/network/port-lists.ts'
+import { listInheritedGateways } from '../../shared/network/attachments.ts'
+import { parsePortLists, portBounds, type PortTraffic } from '../../shared/network/ports.ts'
 import { sortedEntries } from '../../shared/collections.ts'
 
 export interface PortForward {

@@ -6,7 +6,7 @@ import {
   locateGuestNic,
   findUntaggedNetwork,
   nodeBridgeName,
-} from '../../shared/network/guest-networks.ts'
+} from '../../shared/network/attachments.ts'
 import { findContainingSubnet } from '../../shared/network/subnet.ts'
 import {
   networkAttachmentId,

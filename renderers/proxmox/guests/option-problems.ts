@@ -9,7 +9,7 @@ import {
   isValidOptionValue,
 } from '../../shared/guests/option-refusals.ts'
 import { formatOptionValue, type GuestOptionValue } from '../../shared/guests/options.ts'
-import { chooseGuestAccess } from '../../shared/network/guest-networks.ts'
+import { chooseGuestAccess } from '../../shared/network/attachments.ts'
 import { bindMountKind } from '../../shared/guests/devices.ts'
 import type { GuestKeyKind } from '../../shared/guests/kind.ts'
 import {

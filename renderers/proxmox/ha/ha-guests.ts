@@ -11,7 +11,7 @@ import {
 } from '../definition.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isSharedStorage } from '../storage.ts'
-import { findUplinkNetwork } from '../../shared/network/guest-networks.ts'
+import { findUplinkNetwork } from '../../shared/network/attachments.ts'
 import { diskKind, mountKind } from '../../shared/guests/disks.ts'
 import { listGuestItems } from '../../shared/guests/keys.ts'
 import { unique, mapValues, filterValues } from '../../shared/collections.ts'

@@ -1,6 +1,6 @@
 /** The risks of HA's watchdog: in the lab's definition, and in the cluster's recent history. */
 import { serviceDefinition, warningFinding, type Lab, type PartRisk } from '../../renderer.ts'
-import { listPhysicalPorts } from '../../shared/network/physical-ports.ts'
+import { listPhysicalPorts } from '../../shared/network/node-links.ts'
 import { proxmoxNodes } from '../definition.ts'
 import { defineProbe } from '../../shared/model/defaults.ts'
 import type { Reporter } from '../../shared/model/findings.ts'

@@ -1,5 +1,6 @@
 /** Where HAProxy serves certificates, for the services that order or watch them. */
 import { selectServiceHosts, serviceDefinition, virtualIps, type Host, type Lab } from '../model/lab.ts'
+import { listIpsInNetwork } from '../network/attachments.ts'
 
 export interface TlsListener {
   readonly host: string
@@ -34,5 +35,5 @@ export function haproxyTlsListeners(lab: Lab): readonly TlsListener[] {
 /** Returns the addresses that a host binds for one "listen" entry. */
 export function haproxyListenIps(lab: Lab, host: Host, { network, address = 'own' }: ListenAddress): readonly string[] {
   if (address !== 'own') return virtualIps(lab.networks[network], address)
-  return host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
+  return listIpsInNetwork(host, network)
 }

@@ -1,4 +1,5 @@
 /** Derives the source addresses of flows from the lab. */
+import { listIpsInNetwork } from '../network/attachments.ts'
 import type { Host, Lab } from './lab.ts'
 import type { Flow, Traffic } from './flow.ts'
 
@@ -18,14 +19,11 @@ export function fullMeshFlow(
  * choose one as the source. The virtual router's addresses are included only if one of the hosts is a node.
  */
 export function hostSourceAddresses(lab: Lab, hosts: readonly Host[], network: string): readonly string[] {
-  const hostAddresses = hosts.flatMap((host) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? [])
+  const hostAddresses = hosts.flatMap((host) => listIpsInNetwork(host, network))
   const { router = [], virtual = {} } = lab.networks[network] ?? {}
   if (hostAddresses.length === 0) return []
-  return [
-    ...hostAddresses,
-    ...(hosts.some(({ kind }) => kind === 'node') ? router : []),
-    ...Object.values(virtual).flat(),
-  ]
+  const hasNode = hosts.some(({ kind }) => kind === 'node')
+  return [...hostAddresses, ...(hasNode ? router : []), ...Object.values(virtual).flat()]
 }
 
 /** Returns the subnets of a network or, if it has none, the addresses of all hosts attached to it. */

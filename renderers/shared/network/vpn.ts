@@ -2,6 +2,7 @@
 import {
   networkAttachmentId,
   listNodes,
+  fullMeshFlow,
   type Flow,
   type Group,
   type Host,
@@ -10,9 +11,12 @@ import {
   type PerHost,
   type Probe,
   type Traffic,
-  fullMeshFlow,
+  type RolloutTransition,
 } from '../../renderer.ts'
+import { serviceDefinition } from '../model/lab.ts'
+import type { GroupMember } from '../model/group.ts'
 import { isPrivateAddress } from './subnet.ts'
+import { listIpsInNetwork } from './attachments.ts'
 
 export type VpnPeer = {
   readonly host: string
@@ -36,19 +40,11 @@ export type VpnConfigForOneHost = {
 export type VpnSettingsByHost<Vpn> = PerHost<{ readonly vpns: Readonly<Record<string, Vpn>> }>
 
 /** The result follows the lab's host order. */
-export function groupVpnsByHost<Vpn extends VpnConfigForOneHost>(
-  lab: Lab,
-  all: readonly Vpn[],
-): VpnSettingsByHost<Vpn> {
-  const vpnsByHost = new Map<string, Record<string, Vpn>>()
+export function groupVpnsByHost<T extends VpnConfigForOneHost>(lab: Lab, all: readonly T[]): VpnSettingsByHost<T> {
+  const vpnsByHost = new Map<string, Record<string, T>>()
   for (const vpn of all) vpnsByHost.set(vpn.self.host, { ...vpnsByHost.get(vpn.self.host), [vpn.network]: vpn })
-  return Object.fromEntries(
-    listNodes(lab).flatMap(({ name }) => (vpnsByHost.has(name) ? [[name, { vpns: vpnsByHost.get(name)! }]] : [])),
-  )
-}
-
-export function nodeVpnEndpointAddresses(node: Host, over: string): readonly string[] {
-  return node.addresses[over]?.addresses.map(({ ip }) => ip) ?? []
+  const nodes = listNodes(lab).filter(({ name }) => vpnsByHost.has(name))
+  return Object.fromEntries(nodes.map(({ name }) => [name, { vpns: vpnsByHost.get(name)! }]))
 }
 
 /**
@@ -63,10 +59,8 @@ export function findHostsBehindNat(peers: readonly Pick<VpnPeer, 'host' | 'endpo
 /** Returns the nodes of a VPN that are behind NAT in the underlying network. */
 export function vpnNodesBehindNat(lab: Lab, name: string, over: string): readonly Host[] {
   const nodes = listNodes(lab, name)
-  const natHosts = findHostsBehindNat(
-    nodes.map((node) => ({ host: node.name, endpoints: nodeVpnEndpointAddresses(node, over) })),
-  )
-  return nodes.filter((node) => natHosts.has(node.name))
+  const hosts = findHostsBehindNat(nodes.map((node) => ({ host: node.name, endpoints: listIpsInNetwork(node, over) })))
+  return nodes.filter((node) => hosts.has(node.name))
 }
 
 /** Creates the flow that lets the nodes of a VPN connect to each other over the underlying network. */
@@ -99,35 +93,30 @@ export function buildVpnAvailabilityGroups<Vpn extends VpnConfigForOneHost>(
   all: VpnSettingsByHost<Vpn>,
   serviceProbes: (vpn: Vpn) => readonly Probe[],
 ): readonly Group[] {
-  const networks = new Map<string, Group['members'][number][]>()
+  const networks = new Map<string, GroupMember[]>()
   const pingCache = new Map<string, PingProbe>()
   for (const [host, { vpns }] of Object.entries(all)) {
     for (const vpn of Object.values(vpns)) {
       const { network, over, bridge = null } = vpn
       const [id, net] = idsDownDuringVpnDisconnect(carrier, network, host)
       const needs = [[networkAttachmentId(over, host)], ...(bridge === null ? [] : [[`bridge:${bridge}@${host}`]])]
+      const up = [...serviceProbes(vpn), ...peerPingProbes(vpn, pingCache)]
       const members = networks.get(network) ?? []
-      members.push({
-        id,
-        host,
-        votes: 1,
-        needs,
-        provides: [net],
-        up: [...serviceProbes(vpn), ...peerPingProbes(vpn, pingCache)],
-      })
+      members.push({ id, host, votes: 1, needs, provides: [net], up })
       networks.set(network, members)
     }
   }
-  return [...networks]
-    .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([network, members]) => ({
+  return [...networks.keys()].toSorted().map((network) => {
+    const members = networks.get(network)!
+    return {
       id: `${carrier}.${network}`,
       kind: 'pool',
       minimum: members.length - 1,
       soakSeconds: 5,
       members,
       agree: [],
-    }))
+    }
+  })
 }
 
 type PingProbe = Omit<Probe, 'title'>
@@ -155,4 +144,25 @@ function createPingProbe(peer: string, ip: string): PingProbe {
     peers: [peer],
     addressed: true,
   }
+}
+
+/**
+ * Refuses to move a VPN off its bridge. A node's VPN address is on the bridge or, if there is no bridge, on the VPN
+ * interface. The bridge and the interface belong to two services, which change in separate steps. Between those steps,
+ * no node would be reachable through the VPN.
+ */
+export function refuseVpnBridgeChange(network: string, bridge: string): RolloutTransition {
+  return {
+    kind: 'refuse',
+    why: `the VPN "${network}" is moved off its bridge ${bridge}, so each node would be unreachable through the VPN between the step that changes its interfaces and the step that changes its VPN`,
+    manual: `Keep "bridge: ${bridge}". If the bridge has to change, remove the network "${network}" from the lab and run quorate deploy --apply, then add it again with the new settings. If the VPN must stay up, first add a second network with its own addresses, and remove "${network}" once nothing uses it.`,
+  }
+}
+
+/** The interface on every node at which people's devices connect by WireGuard. */
+export const peerInterfaceName = 'wg-peers'
+
+/** Whether the nodes have that interface. */
+export function hasWireguardPeers(lab: Lab): boolean {
+  return Object.keys(serviceDefinition<{ readonly peers?: object }>(lab, 'wireguard')?.peers ?? {}).length > 0
 }

@@ -9,7 +9,7 @@ import {
   type PortOrRange,
 } from '../../renderer.ts'
 import { isIpAddressOrCidr, isPrivateAddress } from '../../shared/network/subnet.ts'
-import { parsePortOrRange } from '../../shared/network/port-lists.ts'
+import { parsePortOrRange } from '../../shared/network/ports.ts'
 import { createAddressSet, subtractAddresses, type AddressSet } from './address-set.ts'
 import {
   listEndpointAddresses,

@@ -8,15 +8,15 @@ import {
   type Part,
   type Probe,
 } from '../../renderer.ts'
-import { interfaceAddressProbe } from '../../shared/network/address-probe.ts'
+import { interfaceAddressProbe } from '../../shared/network/probes.ts'
 import flushed from '../../shared/network/flushed.njk'
 import ipForwarding from '../../shared/network/ip-forwarding.sh'
-import { peerInterfaceName as name } from '../../shared/network/peer-interface.ts'
+import { peerInterfaceName as name } from '../../shared/network/vpn.ts'
 import { stopAndDisableUnitActions } from '../../shared/units/stop-and-disable.ts'
 import { systemdUnitActiveProbe } from '../../shared/units/unit-active-probe.ts'
 import { definePart, defineProbe, defineFile } from '../../shared/model/defaults.ts'
 import { layers } from '../../shared/model/part.ts'
-import { nftFingerprint, nftSyntaxCheck, reloadNftUnit } from '../../shared/units/nft-unit.ts'
+import { nftFingerprint, nftSyntaxCheck, reloadNftUnit } from '../../shared/network/nftables.ts'
 import rulesFile from './rules.nft.njk'
 import { nodeOnlyPortMatches, type PeerInterfaceSettings } from './settings.ts'
 import start from './start.sh'

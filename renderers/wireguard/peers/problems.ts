@@ -10,15 +10,14 @@ import {
   type Host,
 } from '../../renderer.ts'
 import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
-import { hasUnknownAddress } from '../../shared/network/guest-networks.ts'
+import { hasUnknownAddress, nodeInterfaceNameForNetwork } from '../../shared/network/attachments.ts'
 import { isIpAddressOrCidr, isIpAddress, isPrivateAddress, subnetsOverlap } from '../../shared/network/subnet.ts'
 import type { WireguardService } from '../schema.ts'
-import { nodeInterfaceNameForNetwork } from '../../shared/network/node-interface.ts'
-import { peerInterfaceName } from '../../shared/network/peer-interface.ts'
+import { peerInterfaceName } from '../../shared/network/vpn.ts'
 import { unknownHostError, listHostAndGroupNames } from '../../shared/unknown-name.ts'
 import { maxDetourNodeId } from '../settings.ts'
 import { collectFindings, keyWarningFinding, type Reporter } from '../../shared/model/findings.ts'
-import { checkPortRanges } from '../../shared/network/port-lists.ts'
+import { checkPortRanges } from '../../shared/network/ports.ts'
 import { findExcludedAddresses, listCorosyncVpns, listTargetAddresses } from './access.ts'
 import {
   createAddressSet,

@@ -1,10 +1,10 @@
 /** Derives the peers' interface on each node, and the nftables statements for their traffic (nft(8)). */
 import { listNodes, type Attachment, type Host, type Lab, type PerHost } from '../../renderer.ts'
 import { hasIpForwarding } from '../../shared/network/ip-forwarding.ts'
-import { nodeInterfaceNameForNetwork } from '../../shared/network/node-interface.ts'
+import { nodeInterfaceNameForNetwork } from '../../shared/network/attachments.ts'
 import { subnetPrefixLength } from '../../shared/network/subnet.ts'
 import { unique, unlessEmpty } from '../../shared/collections.ts'
-import { buildNftOriginalPortMatches } from '../../shared/formats/nft-match.ts'
+import { buildNftOriginalPortMatches } from '../../shared/network/nftables.ts'
 import { resolveRemoteAccess, type RemoteAccess, type PeerGrant, type PeerPorts } from './access.ts'
 import {
   createAddressSet,

@@ -11,7 +11,7 @@ import {
   type Group,
 } from '../../../renderers/renderer.ts'
 import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
-import { isStaticMesh } from '../../../renderers/shared/network/mesh.ts'
+import { isStaticMesh } from '../../../renderers/shared/network/node-links.ts'
 
 export interface FailureScenario {
   /**

@@ -12,7 +12,7 @@ import {
   type FailoverGuest,
 } from '../../../renderers/renderer.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
-import { findUplinkNetwork } from '../../../renderers/shared/network/guest-networks.ts'
+import { findUplinkNetwork } from '../../../renderers/shared/network/attachments.ts'
 import { findGuestPlacementObstacles } from '../../../renderers/shared/model/guest-placement.ts'
 import { omitUndefined } from '../../../renderers/shared/collections.ts'
 

@@ -16,7 +16,7 @@ import {
   type Lab,
   type LabPath,
 } from '../../../renderers/renderer.ts'
-import { findUplinkNetwork } from '../../../renderers/shared/network/guest-networks.ts'
+import { findUplinkNetwork } from '../../../renderers/shared/network/attachments.ts'
 import { sumBy } from '../../../renderers/shared/collections.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import { failureScenarioDisplayName, type FailureScenario } from './failure-scenario.ts'

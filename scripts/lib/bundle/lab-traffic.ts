@@ -1,6 +1,6 @@
 /** A lab's addresses and flows, which a deployment compares with the hosts' connections and firewalls. */
 import type { Flow, Host, Lab, PerHost, Renderer } from '../../../renderers/renderer.ts'
-import { nodeBridgeName } from '../../../renderers/shared/network/guest-networks.ts'
+import { nodeBridgeName } from '../../../renderers/shared/network/attachments.ts'
 import { mapValues } from '../../../renderers/shared/collections.ts'
 
 export interface LabAddressesAndNetworkFlows {

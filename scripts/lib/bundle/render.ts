@@ -23,7 +23,7 @@ import {
   unlessEmpty,
   isRecord,
 } from '../../../renderers/shared/collections.ts'
-import { findUplinkNetwork } from '../../../renderers/shared/network/guest-networks.ts'
+import { findUplinkNetwork } from '../../../renderers/shared/network/attachments.ts'
 import { collectFindings, type Reporter } from '../../../renderers/shared/model/findings.ts'
 import { labFile } from '../../../renderers/shared/model/lab.ts'
 import { getOwn, getOrCompute } from '../definition/lookup.ts'

@@ -9,7 +9,7 @@ import {
   type LabPath,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { hasUnknownAddress } from '../../../renderers/shared/network/guest-networks.ts'
+import { hasUnknownAddress } from '../../../renderers/shared/network/attachments.ts'
 import { filterValues, unique } from '../../../renderers/shared/collections.ts'
 import { collectFindings, type Reporter } from '../../../renderers/shared/model/findings.ts'
 import { networksFile } from '../../../renderers/shared/model/lab.ts'

@@ -24,7 +24,7 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import { describeProbeFailure, hasTimedOut, type CommandResult } from '../hosts/probe-failure.ts'
 import { pregenerateFakeSecrets } from '../secrets/sources.ts'
 import { encodeArgvAsTabSeparatedFields } from '../hosts/encode-command.ts'
-import { nodeBridgeName } from '../../../renderers/shared/network/guest-networks.ts'
+import { nodeBridgeName } from '../../../renderers/shared/network/attachments.ts'
 import { unique, filterValues } from '../../../renderers/shared/collections.ts'
 import script from './as-host.sh'
 

@@ -1,12 +1,12 @@
 /** Removes from the imported guests each setting with which the first deployment would change the guest. */
 import type { Host, ImportRemark, Lab } from '../../../renderers/renderer.ts'
-import type { ImportFileComparison } from './compare-files.ts'
-import { listCreateSettings, removeCreateSetting, type CreateSettingPath } from './guest-create-settings.ts'
-import { removeCreateSettingFromGuest } from './prune-lab.ts'
-import { locateGuestNic } from '../../../renderers/shared/network/guest-networks.ts'
+import { locateGuestNic } from '../../../renderers/shared/network/attachments.ts'
 import { isGuestConfigPath, parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { formatGuestKey } from '../../../renderers/shared/guests/keys.ts'
 import { formatNicId, nicKind } from '../../../renderers/shared/guests/nics.ts'
+import type { ImportFileComparison } from './compare-files.ts'
+import { listCreateSettings, removeCreateSetting, type CreateSettingPath } from './guest-create-settings.ts'
+import { removeCreateSettingFromGuest } from './prune-lab.ts'
 
 /** Renders a lab and compares it with the hosts. Null if the lab has an error. */
 type LabComparer = (lab: Lab) => readonly ImportFileComparison[] | null

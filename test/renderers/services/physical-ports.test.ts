@@ -1,7 +1,7 @@
 /** The NICs below a network, which the warnings about shared corosync links compare. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { listPhysicalPorts } from '../../../renderers/shared/network/physical-ports.ts'
+import { listPhysicalPorts } from '../../../renderers/shared/network/node-links.ts'
 import { requireValidLabState } from '../../settings/state.ts'
 import { interfaces, iot, iotPort } from '../mistakes/patches.ts'
 import { buildSmallLab } from '../small-lab.ts'

@@ -1,6 +1,6 @@
 /** The bridges that guests need although their node has no address on them, and whether the node's files have them. */
 import type { Host, Lab, Renderer } from '../../../../renderers/renderer.ts'
-import { isOnUnmanagedBridge } from '../../../../renderers/shared/network/guest-networks.ts'
+import { isOnUnmanagedBridge } from '../../../../renderers/shared/network/attachments.ts'
 import { hasBridgeInOptions } from '../../../../renderers/shared/network/option-bridges.ts'
 import type { GuestBridge, HostBundles } from '../rendering.ts'
 

@@ -6,7 +6,11 @@ import {
   type LabPath,
   type InterfaceAddress,
 } from '../../../../renderers/shared/model/lab.ts'
-import { hasHostPrefix, isLoopbackOrDummyName, isRoutedAttachment } from '../../../../renderers/shared/network/mesh.ts'
+import {
+  hasHostPrefix,
+  isLoopbackOrDummyName,
+  isRoutedAttachment,
+} from '../../../../renderers/shared/network/node-links.ts'
 import {
   nextFreeIpInSubnet,
   subnetOfInterfaceAddress,

@@ -7,7 +7,7 @@ import {
   findUntaggedNetwork,
   findUplinkNetwork,
   locateGuestNic,
-} from '../../../../renderers/shared/network/guest-networks.ts'
+} from '../../../../renderers/shared/network/attachments.ts'
 import { formatMebibytes } from '../resolve/mebibytes.ts'
 import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
 import { getOrCompute } from '../lookup.ts'

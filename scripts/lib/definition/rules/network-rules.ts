@@ -16,8 +16,8 @@ import {
   type IpRange,
 } from '../../../../renderers/shared/network/subnet.ts'
 import { isUnresolvedNetwork, type PartiallyResolvedLab } from '../resolve/draft.ts'
-import { findUntaggedNetwork, nodeBridgeName } from '../../../../renderers/shared/network/guest-networks.ts'
-import { findNodeMtu } from '../../../../renderers/shared/network/mesh.ts'
+import { findUntaggedNetwork, nodeBridgeName } from '../../../../renderers/shared/network/attachments.ts'
+import { findNodeMtu } from '../../../../renderers/shared/network/node-links.ts'
 import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
 import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
 import { filterValues } from '../../../../renderers/shared/collections.ts'

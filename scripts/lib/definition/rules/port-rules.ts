@@ -9,7 +9,7 @@ import {
   type Attachment,
 } from '../../../../renderers/shared/model/lab.ts'
 import type { PartiallyResolvedLab } from '../resolve/draft.ts'
-import { findNodeMtu, hasHostPrefix } from '../../../../renderers/shared/network/mesh.ts'
+import { findNodeMtu, hasHostPrefix } from '../../../../renderers/shared/network/node-links.ts'
 import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
 
 /**

@@ -1,5 +1,5 @@
 /** Recognizes the attachments of a mesh without a switch. */
-import { hasHostPrefix, isLoopbackOrDummyName } from '../../../../renderers/shared/network/mesh.ts'
+import { hasHostPrefix, isLoopbackOrDummyName } from '../../../../renderers/shared/network/node-links.ts'
 import { parseCidrAddress } from '../../../../renderers/shared/network/subnet.ts'
 import type { PhysicalNetworkAttachment } from './attachment.ts'
 

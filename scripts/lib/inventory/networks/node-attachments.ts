@@ -7,7 +7,7 @@ import type {
   RunningHost,
   HostFileLocation,
 } from '../../../../renderers/renderer.ts'
-import { hasHostPrefix, isLoopbackOrDummyName } from '../../../../renderers/shared/network/mesh.ts'
+import { hasHostPrefix, isLoopbackOrDummyName } from '../../../../renderers/shared/network/node-links.ts'
 import {
   isIpInSubnet,
   parseIpAddress,

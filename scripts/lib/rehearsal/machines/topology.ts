@@ -15,7 +15,7 @@ import {
 } from '../../../../renderers/shared/network/subnet.ts'
 import { compareStringsByCodeUnit } from '../../../../renderers/shared/collections.ts'
 import { failed } from '../../failure.ts'
-import { listInheritedGateways, nodeBridgeName } from '../../../../renderers/shared/network/guest-networks.ts'
+import { listInheritedGateways, nodeBridgeName } from '../../../../renderers/shared/network/attachments.ts'
 import { buildSshRoute, isPlaceholderAddress } from '../../bundle/ssh-route.ts'
 
 export interface RehearsalNetworkTopology {

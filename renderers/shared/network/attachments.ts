@@ -1,5 +1,45 @@
-/** How guests are connected to networks in which their node needs no address: VLANs and unmanaged bridges. */
+/**
+ * How hosts are attached to networks: their addresses, interfaces and bridges. A node needs no address in a network of
+ * its guests if that is a VLAN or on an unmanaged bridge.
+ */
 import { listNodes, runsProxmox, type Attachment, type Host, type Lab, type Network } from '../model/lab.ts'
+import { filterValues } from '../collections.ts'
+import { ipFamily } from './subnet.ts'
+
+export function listIpsInNetwork(host: Host, network: string): readonly string[] {
+  return host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
+}
+
+/** Returns the host's addresses with their prefixes, such as "10.0.1.5/24". */
+export function listCidrsInNetwork(host: Host, network: string): readonly string[] {
+  return host.addresses[network]?.addresses.map(({ ip, prefix }) => `${ip}/${prefix}`) ?? []
+}
+
+/** Returns a host's first address of this family in a network, or null if it has none. */
+export function firstHostAddressInNetwork(host: Host, network: string, family: 4 | 6 = 4): string | null {
+  return host.addresses[network]?.addresses.find((address) => address.family === family)?.ip ?? null
+}
+
+/**
+ * Returns the interface that attaches a node to a network: its bridge, the VPN's tap device or the port. Null for a
+ * guest, or if the node is not attached.
+ */
+export function nodeInterfaceNameForNetwork(lab: Lab, host: Host, network: string): string | null {
+  const attachment = host.addresses[network]
+  const net = lab.networks[network]
+  if (host.kind !== 'node' || attachment === undefined || net === undefined) return null
+  return nodeBridgeName(net, attachment.port) ?? net.interface ?? attachment.port
+}
+
+/**
+ * Returns the bridge that has a node's address in a network, or null if the address is on `port` itself. For a VLAN on
+ * a NIC it is the bridge that Proxmox VE would create for tagged guests, and reuses (pve-common 9.2.1, Network.pm). A
+ * port such as vmbr0.20 on a VLAN-aware bridge needs none.
+ */
+export function nodeBridgeName({ bridge, vlan }: Network, port: string | null): string | null {
+  if (bridge === null || vlan === undefined) return bridge
+  return port !== null && port.endsWith(`.${vlan}`) && port !== `${bridge}.${vlan}` ? `${bridge}v${vlan}` : null
+}
 
 /** Returns the untagged network on the bridge of `network`, which may be that network itself. */
 export function findUntaggedNetwork({ networks }: Pick<Lab, 'networks'>, network: Network): Network | undefined {
@@ -27,16 +67,6 @@ export function findUplinkNetwork(lab: Lab, node: Host, name: string): string | 
   return untagged !== undefined && Object.hasOwn(node.addresses, untagged.name) ? untagged.name : null
 }
 
-/**
- * Returns the bridge that has a node's address in a network, or null if the address is on `port` itself. For a VLAN on
- * a NIC it is the bridge that Proxmox VE would create for tagged guests, and reuses (pve-common 9.2.1, Network.pm). A
- * port such as vmbr0.20 on a VLAN-aware bridge needs none.
- */
-export function nodeBridgeName({ bridge, vlan }: Network, port: string | null): string | null {
-  if (bridge === null || vlan === undefined) return bridge
-  return port !== null && port.endsWith(`.${vlan}`) && port !== `${bridge}.${vlan}` ? `${bridge}v${vlan}` : null
-}
-
 /** Returns the network of a guest's NIC, with the NIC's own bridge and VLAN if it has any. */
 export function locateGuestNic({ networks }: Pick<Lab, 'networks'>, { network, bridge, vlan }: Attachment): Network {
   const declared = networks[network]!
@@ -48,7 +78,7 @@ export function locateGuestNic({ networks }: Pick<Lab, 'networks'>, { network, b
 /** Returns the gateways that a guest's NIC gets from its network. */
 export function listInheritedGateways({ networks }: Pick<Lab, 'networks'>, nic: Attachment): readonly string[] {
   const { gateway = [], router = [] } = networks[nic.network] ?? {}
-  const isUsable = (ip: string) => nic.addresses.some(({ family }) => ip.includes(':') === (family === 6))
+  const isUsable = (ip: string) => nic.addresses.some(({ family }) => family === ipFamily(ip))
   return nic.inherit === false ? [] : [...gateway.filter(isUsable), ...router]
 }
 
@@ -75,9 +105,7 @@ export function chooseGuestAccess(lab: Lab, host: Host): GuestAccess {
   const { guest, addresses } = host
   const node = guest !== null && Object.hasOwn(lab.hosts, guest.node) ? lab.hosts[guest.node] : undefined
   if (node === undefined) return { kind: 'direct', networks: [] }
-  const known = Object.keys(addresses)
-    .filter((name) => !hasUnknownAddress(addresses[name]!))
-    .toSorted()
+  const known = Object.keys(filterValues(addresses, (nic) => !hasUnknownAddress(nic))).toSorted()
   const shared = known.filter((name) => Object.hasOwn(node.addresses, name))
   if (shared.length > 0) return { kind: 'direct', networks: shared }
   if (!runsProxmox(node)) return { kind: 'routed', networks: known }

@@ -1,4 +1,7 @@
-/** Networks without a switch, whose traffic reaches a node on other interfaces than the one that the lab names. */
+/**
+ * The interfaces that really carry a node's traffic in a network. They differ from the one that the lab names in a mesh
+ * without a switch, and below a VPN, bridge or bond.
+ */
 import { parseNetworkInterfacesFile } from '../formats/parse-interfaces.ts'
 import {
   isHostSelected,
@@ -9,8 +12,8 @@ import {
   type Lab,
 } from '../model/lab.ts'
 import { unique } from '../collections.ts'
-import { nodeInterfaceNameForNetwork } from './node-interface.ts'
-import { findContainingSubnet, isIpAddressOrCidr } from './subnet.ts'
+import { nodeInterfaceNameForNetwork, listIpsInNetwork, listCidrsInNetwork } from './attachments.ts'
+import { findContainingSubnet, isIpAddressOrCidr, isIpInSubnet } from './subnet.ts'
 
 type InterfaceOptions = { readonly options?: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> }
 type InterfaceLine = { readonly name: string; readonly line: string }
@@ -26,7 +29,8 @@ export function isLoopbackOrDummyName(port: string | null): boolean {
 
 /** Whether routes that the lab does not know choose the link, so that the traffic may arrive on any interface. */
 export function isRoutedAttachment(lab: Lab, node: Host, network: string): boolean {
-  const [attachment, definition] = [node.addresses[network], lab.networks[network]]
+  const attachment = node.addresses[network]
+  const definition = lab.networks[network]
   if (attachment?.port == null || definition?.bridge !== null) return false
   const { port, addresses, gateways } = attachment
   if (isLoopbackOrDummyName(port)) return true
@@ -44,25 +48,25 @@ export function isRoutedAttachment(lab: Lab, node: Host, network: string): boole
 export function listArrivalInterfaces(lab: Lab, host: Host, network: string): readonly (string | null)[] {
   const main = nodeInterfaceNameForNetwork(lab, host, network)
   if (main === null || isRoutedAttachment(lab, host, network)) return [null]
-  const ips = (node: Host) => node.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
-  const subnets = host.addresses[network]?.addresses.map(({ ip, prefix }) => `${ip}/${prefix}`) ?? []
-  const isInNetwork = (target: string) =>
-    isIpAddressOrCidr(target) &&
-    (findContainingSubnet(target, subnets) !== null ||
-      listNodes(lab, network).some((node) => ips(node).includes(target.replace(/\/(?:32|128)$/, ''))))
   const others = listCustomLines(lab, host).flatMap(({ name, line }) => {
     const address = parseAddressLine(line)
-    if (address !== undefined) return findContainingSubnet(address, ips(host)) === null ? [] : [name]
-    const [, target = ''] = /\b(?:r|ro|route) (?:a|add|append|replace) (?:-host |to )?(\S+)/.exec(line) ?? []
-    if (!isInNetwork(target)) return []
-    const devices = line.match(/(?<= dev )[\w.-]+/g) ?? [name]
-    // A route to one guest must not give the guests' bridge the access of this network.
-    const leadsToNode = listNodes(lab, network).some(
-      (node) => node !== host && ips(node).some((ip) => findContainingSubnet(ip, [target]) !== null),
-    )
-    return leadsToNode ? devices : []
+    if (address !== undefined)
+      return findContainingSubnet(address, listIpsInNetwork(host, network)) === null ? [] : [name]
+    return isRouteToOtherNode(lab, host, network, line) ? (line.match(/(?<= dev )[\w.-]+/g) ?? [name]) : []
   })
   return unique([main, ...others.filter((name) => /^[\w.-]{1,15}$/.test(name)).toSorted()])
+}
+
+/** A route to one guest must not give the guests' bridge the access of this network. */
+function isRouteToOtherNode(lab: Lab, host: Host, network: string, line: string): boolean {
+  const [, target = ''] = /\b(?:r|ro|route) (?:a|add|append|replace) (?:-host |to )?(\S+)/.exec(line) ?? []
+  if (!isIpAddressOrCidr(target)) return false
+  const nodes = listNodes(lab, network)
+  const isInNetwork =
+    findContainingSubnet(target, listCidrsInNetwork(host, network)) !== null ||
+    nodes.some((node) => listIpsInNetwork(node, network).includes(target.replace(/\/(?:32|128)$/, '')))
+  const isReached = (node: Host) => listIpsInNetwork(node, network).some((ip) => isIpInSubnet(ip, target))
+  return isInNetwork && nodes.some((node) => node !== host && isReached(node))
 }
 
 /** Whether each node has a cable of its own to each neighbour, and nothing reroutes the traffic of a broken one. */
@@ -114,4 +118,45 @@ export function listInterfaceFileStanzas(lab: Lab, node: Host): readonly { name:
       name: name.replace(/:.*/, ''),
       lines: options.map(({ key, value }) => `${key} ${value}`),
     }))
+}
+
+type VpnUnderlay = { readonly over?: string; readonly networks?: Readonly<Record<string, { readonly over?: string }>> }
+
+const lowerInterfacesPattern = /^(?:bridge[-_]ports|bond[-_](?:slaves|ports)|vlan[-_]raw[-_]device) ([\w. -]+)$/
+
+/**
+ * Returns the NICs through which a node's traffic in a network leaves, below any VPN, VLAN, bridge and bond. A bond
+ * whose ports the lab does not list is returned itself.
+ */
+export function listPhysicalPorts(lab: Lab, node: Host, network: string): readonly string[] {
+  const visited = new Set<string>()
+  const attachments = Object.values(node.addresses)
+  const belowNetwork = (name: string): readonly string[] => {
+    const definition = lab.networks[name]
+    const attachment = node.addresses[name]
+    if (definition === undefined || attachment === undefined || visited.has(name)) return []
+    visited.add(name)
+    if (definition.carrier === 'physical') return attachment.port === null ? [] : belowPort(attachment.port)
+    const vpn = serviceDefinition<VpnUnderlay>(lab, definition.carrier)
+    return belowNetwork(vpn?.networks?.[name]?.over ?? vpn?.over ?? lab.management.network)
+  }
+  const belowPort = (port: string, above: readonly string[] = []): readonly string[] => {
+    const parent = withoutVlanTag(port)
+    const bridged = attachments.find(({ network: name, port: uplink }) => {
+      const { bridge, vlan } = lab.networks[name] ?? {}
+      return bridge === parent && vlan === undefined && uplink !== parent
+    })
+    if (bridged !== undefined) return belowNetwork(bridged.network)
+    const bonded = attachments.find((each) => each.bond !== undefined && withoutVlanTag(each.port ?? '') === parent)
+    const custom = listCustomLines(lab, node)
+      .flatMap(({ name, line }) => (name === parent ? (lowerInterfacesPattern.exec(line)?.[1]?.split(' ') ?? []) : []))
+      .filter((name) => name !== 'none' && !above.includes(name))
+    if (custom.length > 0) return custom.flatMap((name) => belowPort(name, [...above, parent]))
+    return bonded?.bond?.ports ?? [parent]
+  }
+  return belowNetwork(network)
+}
+
+function withoutVlanTag(port: string): string {
+  return port.replace(/(?:\.\d+)+$/, '')
 }
