@@ -3,7 +3,10 @@ import {
   interfaceUsesDhcpMarker,
   normalizeIfupdownConfig,
   interfaceNotAutoStartedMarker,
-} from '../shared/formats/normalize-interfaces.ts'
+  parseNetworkInterfacesFile,
+  type IfupdownStanzaOption,
+  type IfupdownStanza,
+} from '../shared/formats/interfaces.ts'
 import {
   listNodes,
   type ImportFact,
@@ -17,11 +20,6 @@ import {
   type PerHost,
 } from '../renderer.ts'
 import { netmaskToPrefixLength } from '../shared/network/subnet.ts'
-import {
-  parseNetworkInterfacesFile,
-  type IfupdownStanzaOption,
-  type IfupdownStanza,
-} from '../shared/formats/parse-interfaces.ts'
 import { groupByKey, unlessEmpty } from '../shared/collections.ts'
 import { interfaces } from './index.ts'
 import type { InterfacesSettings } from './stanzas.ts'

@@ -1,7 +1,7 @@
 /** Builds the stanzas of a node's /etc/network/interfaces. */
 import { createHash } from 'node:crypto'
 import type { Host, Lab, Attachment } from '../renderer.ts'
-import { dhcpLeaseCommentPrefix } from '../shared/formats/normalize-interfaces.ts'
+import { dhcpLeaseCommentPrefix } from '../shared/formats/interfaces.ts'
 import { nodeBridgeName } from '../shared/network/attachments.ts'
 import { omitUndefined } from '../shared/collections.ts'
 import type { Bond } from '../shared/model/lab.ts'

@@ -9,10 +9,9 @@ import {
   type Lab,
 } from '../renderer.ts'
 import { parseSshdConfig } from '../shared/formats/parse-sshd-config.ts'
-import { findSshdLockouts } from '../shared/sshd-lockouts.ts'
+import { findSshdLockouts, type SshdLockout } from '../shared/sshd-lockouts.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
 import { findLoginUser } from '../shared/model/login-user.ts'
-import type { SshdLockout } from '../shared/lockout-finding.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { groupByKey } from '../shared/collections.ts'
 import { sshdDropInPath, renderSshdConfig, buildSshdSettingsForHost } from './settings.ts'

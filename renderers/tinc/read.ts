@@ -19,9 +19,9 @@ import {
   extractTincPublicKey,
   tincVariableValues,
   parseTincVariables,
+  parseTincUpScript,
   type TincConfigVariable,
-} from '../shared/formats/parse-tinc-conf.ts'
-import { parseTincUpScript } from '../shared/formats/parse-tinc-up.ts'
+} from '../shared/formats/tinc.ts'
 import { unique, omitUndefined, unlessEmpty } from '../shared/collections.ts'
 import { setDifference } from '../shared/model/lab-effect.ts'
 import { tincKeySecretId, defaultTincOptions, hostNameToTincName } from './settings.ts'

@@ -3,9 +3,8 @@ import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseBracedConfig, type BracedConfigStatement } from '../../renderers/shared/formats/parse-braced-config.ts'
-import { parseNetworkInterfacesFile } from '../../renderers/shared/formats/parse-interfaces.ts'
-import { parseTincVariables } from '../../renderers/shared/formats/parse-tinc-conf.ts'
-import { parseTincUpScript } from '../../renderers/shared/formats/parse-tinc-up.ts'
+import { parseNetworkInterfacesFile } from '../../renderers/shared/formats/interfaces.ts'
+import { parseTincVariables, parseTincUpScript } from '../../renderers/shared/formats/tinc.ts'
 
 const word = fc.stringMatching(/^[a-z0-9./:_-]{1,8}$/)
 const line = fc

@@ -1,4 +1,5 @@
 /** Normalizes keepalived.conf to what keepalived understands, regardless of formatting (keepalived.conf(5), 2.2.7). */
+import { compareStringsByCodeUnit } from '../collections.ts'
 import { parseBracedConfig, type BracedConfigStatement } from './parse-braced-config.ts'
 
 /**
@@ -11,7 +12,8 @@ export function normalizeKeepalivedConf(text: string): string | null {
   const all = parseBracedConfig(lines.join('\n'), /(?!)/)
   if (lines.join('').split('{').length !== lines.join('').split('}').length) return null
   const first = all.findIndex(isInstance)
-  const [before, after] = first < 0 ? [all, []] : [all.slice(0, first), all.slice(first)]
+  const before = first < 0 ? all : all.slice(0, first)
+  const after = all.slice(before.length)
   // keepalived resolves references while it reads an instance, so a script that is defined later is not found.
   if (after.some((statement) => !isInstance(statement) && !statement.text.startsWith('virtual_server'))) return null
   const hasVersion = before.some(({ body }) => body?.some((statement) => statementKey(statement) === 'vrrp_version'))
@@ -19,10 +21,8 @@ export function normalizeKeepalivedConf(text: string): string | null {
     .filter(isInstance)
     .map((statement) => ({ ...statement, body: normalizeInstance(statement.body ?? [], hasVersion) }))
   if (instances.some(({ body }) => body === null)) return null
-  return [
-    ...all.filter((statement) => !isInstance(statement)).map(formatStatement),
-    ...instances.map(formatStatement).toSorted(),
-  ].join('\n')
+  const others = all.filter((statement) => !isInstance(statement))
+  return [...others.map(formatStatement), ...instances.map(formatStatement).toSorted()].join('\n')
 }
 
 /** Returns null if a quoted string contains a comment character or is not terminated. */
@@ -38,10 +38,8 @@ function withoutComment(line: string): string | null {
 }
 
 /** Spaces and braces inside a quoted string are part of the string. */
-function isSupportedLine(line: string | null): boolean {
-  return (
-    line !== null && !/[^\t -~]|[\\$~]|^\s*@|^\s*include|"[^"]*(?:[{}]| {2}|\t)[^"]*"/.test(line) && line.length < 500
-  )
+function isSupportedLine(line: string): boolean {
+  return !/[^\t -~]|[\\$~]|^\s*@|^\s*include|"[^"]*(?:[{}]| {2}|\t)[^"]*"/.test(line) && line.length < 500
 }
 
 function isInstance({ text, body }: BracedConfigStatement): boolean {
@@ -65,16 +63,15 @@ const unorderedKeys = [
   'virtual_router_id',
 ]
 
+type Statements = readonly BracedConfigStatement[]
+
 /** Drops default values and sorts the keys. Returns null if one of the `unorderedKeys` is set twice. */
-function normalizeInstance(
-  body: readonly BracedConfigStatement[],
-  hasVersion: boolean,
-): readonly BracedConfigStatement[] | null {
+function normalizeInstance(body: Statements, hasVersion: boolean): Statements | null {
   const keys = body.map(statementKey)
   if (unorderedKeys.some((key) => keys.filter((other) => other === key).length > 1)) return null
   const nic = body.find((statement) => statementKey(statement) === 'interface')?.text.split(' ')[1] ?? ''
   // If the instance creates its own interface, the addresses are on that interface.
-  const hasOwnInterface = keys.some((key) => ['use_vmac', 'use_ipvlan', 'vrf'].includes(key))
+  const device = keys.some((key) => ['use_vmac', 'use_ipvlan', 'vrf'].includes(key)) ? null : nic
   // Any state other than MASTER means BACKUP, which is the default.
   const defaultPattern = /^(?:advert_int 1|priority 100|state (?!MASTER$).*)$/
   const isNonDefault = ({ text }: BracedConfigStatement) =>
@@ -82,13 +79,8 @@ function normalizeInstance(
   const normalized = body.filter(isNonDefault).map((statement) => {
     if (statement.text === 'authentication') return { ...statement, body: (statement.body ?? []).toSorted(compareText) }
     if (statement.text !== 'virtual_ipaddress' || statement.body === null) return statement
-    return {
-      ...statement,
-      body: statement.body.map((line) => ({
-        ...line,
-        text: normalizeAddress(line.text, hasOwnInterface ? null : nic),
-      })),
-    }
+    const addresses = statement.body.map((line) => ({ ...line, text: normalizeAddress(line.text, device) }))
+    return { ...statement, body: addresses }
   })
   const rank = (statement: BracedConfigStatement) => unorderedKeys.indexOf(statementKey(statement))
   return normalized.toSorted((a, b) => rank(a) - rank(b))
@@ -99,7 +91,7 @@ function statementKey({ text }: BracedConfigStatement): string {
 }
 
 function compareText(a: BracedConfigStatement, b: BracedConfigStatement): number {
-  return a.text < b.text ? -1 : a.text > b.text ? 1 : 0
+  return compareStringsByCodeUnit(a.text, b.text)
 }
 
 /**

@@ -3,7 +3,7 @@
  * cannot interpret the text.
  */
 import { normalizeKeepalivedConf } from './normalize-keepalived.ts'
-import { normalizeTincUpDownScript, normalizeTincConf } from './normalize-tinc.ts'
+import { normalizeTincUpDownScript, normalizeTincConf } from './tinc.ts'
 
 export const configFileNormalizers = {
   'keepalived.conf': normalizeKeepalivedConf,

@@ -8,9 +8,11 @@ export interface GuestConfigSetting {
   readonly line: string
 }
 
+type Settings = readonly GuestConfigSetting[]
+
 export interface ParsedGuestConfig {
   /** The settings that apply now, in the order of the file. A key may appear more than once. */
-  readonly current: readonly GuestConfigSetting[]
+  readonly current: Settings
   /** The lines of the guest's description, each with its "#". */
   readonly comments: readonly string[]
   /** The settings that apply from the next start, so with pending changes. The host script compares the same ones. */
@@ -19,7 +21,7 @@ export interface ParsedGuestConfig {
   /** The values that cloud-init had when the running VM started, for the keys that have changed since. */
   readonly bootedWith: ReadonlyMap<string, string>
   /** The settings of each snapshot, by name. */
-  readonly snapshots: ReadonlyMap<string, readonly GuestConfigSetting[]>
+  readonly snapshots: ReadonlyMap<string, Settings>
 }
 
 /** A disk, drive or mount point. */
@@ -38,11 +40,11 @@ export function parseGuestConfig(text: string): ParsedGuestConfig {
   const sections = rest.map((section) => [/^\[([^\]]*)\]/.exec(section)?.[1] ?? '', parseSettings(section)] as const)
   const settingsIn = (...names: readonly string[]) =>
     sections.flatMap(([name, settings]) => (names.includes(name) ? settings : []))
-  const [current, pending] = [parseSettings(main), settingsIn('PENDING', 'pve:pending')]
+  const current = parseSettings(main)
   return {
     current,
     comments: main.split('\n').filter((line) => line.startsWith('#')),
-    ...applyPendingChanges(current, pending),
+    ...applyPendingChanges(current, settingsIn('PENDING', 'pve:pending')),
     bootedWith: new Map(settingsIn('special:cloudinit').map(({ key, value }) => [key, value])),
     snapshots: new Map(sections.filter(([name]) => name !== 'PENDING' && !name.includes(':'))),
   }
@@ -83,24 +85,19 @@ export function findOtherOwner(volume: Pick<GuestConfigVolume, 'source'>, vmid: 
   return owner === vmid ? undefined : owner
 }
 
-export function listConfiguredVolumes(
-  settings: readonly GuestConfigSetting[],
-): readonly (GuestConfigVolume & { readonly key: string })[] {
+export function listConfiguredVolumes(settings: Settings): readonly (GuestConfigVolume & { readonly key: string })[] {
   return settings.flatMap(({ key, value }) => (isGuestVolumeKey(key) ? [{ key, ...parseGuestVolume(value) }] : []))
 }
 
 /** Accepts more spellings than Proxmox VE does, so that a check for dangerous settings misses none. */
-function parseSettings(text: string): readonly GuestConfigSetting[] {
+function parseSettings(text: string): Settings {
   return text.split('\n').flatMap((line) => {
     const [, key, value = ''] = /^[ \t]*([\w.-]+)[ \t]*[:=](.*)$/s.exec(line) ?? []
     return key === undefined ? [] : [{ key, value: value.replaceAll(/^[ \t]+|[ \t\r]+$/g, ''), line }]
   })
 }
 
-function applyPendingChanges(
-  current: readonly GuestConfigSetting[],
-  pending: readonly GuestConfigSetting[],
-): Pick<ParsedGuestConfig, 'values' | 'pendingKeys'> {
+function applyPendingChanges(current: Settings, pending: Settings): Pick<ParsedGuestConfig, 'values' | 'pendingKeys'> {
   const isReadByProxmox = ({ line }: GuestConfigSetting) => /^[a-z]/.test(line)
   const values = new Map(current.filter(isReadByProxmox).map(({ key, value }) => [key, value]))
   const pendingKeys: string[] = []

@@ -25,8 +25,9 @@ export function isSshdConfigPath(path: string): boolean {
 export function parseSshdConfig(files: readonly SshdConfigFile[]): readonly SshdDirective[] {
   const mainFile = files.find(({ path }) => path === mainConfigPath)
   const dropIns = files.filter(({ path }) => path !== mainConfigPath).toSorted((a, b) => (a.path < b.path ? -1 : 1))
-  const includes = mainFile === undefined || parseDirectives(mainFile).some(({ keyword }) => keyword === 'include')
-  return [...(includes ? dropIns : []), ...(mainFile === undefined ? [] : [mainFile])].flatMap(parseDirectives)
+  const main = mainFile === undefined ? [] : parseDirectives(mainFile)
+  const readsDropIns = mainFile === undefined || main.some(({ keyword }) => keyword === 'include')
+  return readsDropIns ? [...dropIns.flatMap(parseDirectives), ...main] : main
 }
 
 /** Returns the first directive with this lower-case keyword, which is the one that sshd uses. */
@@ -39,8 +40,19 @@ export function sshdDirectivesWithKeyword(lines: readonly SshdDirective[], keywo
   return lines.filter((line) => line.keyword === keyword)
 }
 
-/** Splits a ListenAddress value into address and port. The port is null if the Port directive applies. */
-export function parseSshdListenAddress(argument: string): { readonly address: string; readonly port: number | null } {
+/** Returns the first argument of each directive with this keyword. */
+export function listSshdArguments(lines: readonly SshdDirective[], keyword: string): readonly string[] {
+  return sshdDirectivesWithKeyword(lines, keyword).map(({ words }) => words[0] ?? '')
+}
+
+/** The port is null if the Port directive applies. */
+type SshdListenAddress = { readonly address: string; readonly port: number | null }
+
+export function listSshdListenAddresses(lines: readonly SshdDirective[]): readonly SshdListenAddress[] {
+  return listSshdArguments(lines, 'listenaddress').map(parseSshdListenAddress)
+}
+
+export function parseSshdListenAddress(argument: string): SshdListenAddress {
   const [, bracketed, after] = /^\[([^\]]+)\](?::(\d+))?$/.exec(argument) ?? []
   if (bracketed !== undefined) return { address: bracketed, port: after === undefined ? null : Number(after) }
   const [, plain, port] = /^([^:]+):(\d+)$/.exec(argument) ?? []
@@ -50,22 +62,18 @@ export function parseSshdListenAddress(argument: string): { readonly address: st
 /** Whether an AllowUsers or DenyUsers pattern matches the user, ignoring any "@host" part. */
 export function matchesSshdUserPattern(pattern: string, user: string): boolean {
   const [name = ''] = pattern.split('@')
-  const source = name
-    .replaceAll(/[.+^${}()|[\]\\]/g, String.raw`\$&`)
-    .replaceAll('*', '.*')
-    .replaceAll('?', '.')
-  return new RegExp(`^${source}$`).test(user)
+  const escaped = name.replaceAll(/[.+^${}()|[\]\\]/g, String.raw`\$&`)
+  return new RegExp(`^${escaped.replaceAll('*', '.*').replaceAll('?', '.')}$`).test(user)
 }
 
 function parseDirectives({ path, text }: SshdConfigFile): readonly SshdDirective[] {
-  const lines = text.split('\n').flatMap((line) => {
-    const [keyword, ...words] = line
-      .trim()
-      .replace(/^(\w+)\s*=\s*/, '$1 ')
-      .split(/\s+/)
-    if (keyword === undefined || keyword === '' || keyword.startsWith('#')) return []
-    return [{ path, keyword: keyword.toLowerCase(), words: words.map((argument) => argument.replaceAll('"', '')) }]
-  })
-  const match = lines.findIndex(({ keyword }) => keyword === 'match')
-  return match === -1 ? lines : lines.slice(0, match)
+  const directives: SshdDirective[] = []
+  for (const line of text.split('\n').map((each) => each.trim())) {
+    if (line === '' || line.startsWith('#')) continue
+    const [first = '', ...words] = line.replace(/^(\w+)\s*=\s*/, '$1 ').split(/\s+/)
+    const keyword = first.toLowerCase()
+    if (keyword === 'match') break
+    directives.push({ path, keyword, words: words.map((argument) => argument.replaceAll('"', '')) })
+  }
+  return directives
 }

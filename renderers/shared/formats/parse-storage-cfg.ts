@@ -52,10 +52,8 @@ export function storageDataLocationKey({ type, get }: StorageProperties): string
 export function describeBackupPlace(storage: StorageProperties): string {
   const { type, get } = storage
   const folder = /(?:^|,)backup=([^,]+)/.exec(get('content-dirs') ?? '')?.[1]
-  const location = `${storageDataLocationKey(storage)}${folder === undefined ? '' : ` ${folder}`}`.replaceAll(
-    /(?<=\S)\/+(?= |$)/g,
-    '',
-  )
+  const typed = `${storageDataLocationKey(storage)}${folder === undefined ? '' : ` ${folder}`}`
+  const location = typed.replaceAll(/(?<=\S)\/+(?= |$)/g, '')
   const server = (get('server') ?? get('monhost'))?.toLowerCase()
   const port = type === 'pbs' && get('port') === '8007' ? undefined : get('port')
   return server === undefined ? location : `${location} on ${server}${port === undefined ? '' : `:${port}`}`

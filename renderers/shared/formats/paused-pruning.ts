@@ -35,10 +35,8 @@ export function resumePruning(job: string): string {
 }
 
 function readProperty(job: string, key: string): string | undefined {
-  return job
-    .split('\n')
-    .map(parsePveSectionProperty)
-    .find((pair) => pair?.[0] === key)?.[1]
+  const pairs = job.split('\n').map(parsePveSectionProperty)
+  return pairs.find((pair) => pair?.[0] === key)?.[1]
 }
 
 /** An empty value removes the property. */

@@ -2,7 +2,7 @@
  * The interfaces that really carry a node's traffic in a network. They differ from the one that the lab names in a mesh
  * without a switch, and below a VPN, bridge or bond.
  */
-import { parseNetworkInterfacesFile } from '../formats/parse-interfaces.ts'
+import { parseNetworkInterfacesFile } from '../formats/interfaces.ts'
 import {
   isHostSelected,
   listNodes,

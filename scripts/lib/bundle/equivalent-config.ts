@@ -3,7 +3,7 @@
  * because of a comment.
  */
 import { configFileNormalizers } from '../../../renderers/shared/formats/normalizers.ts'
-import { normalizeIfupdownConfig } from '../../../renderers/shared/formats/normalize-interfaces.ts'
+import { normalizeIfupdownConfig } from '../../../renderers/shared/formats/interfaces.ts'
 import type { FileSyntax } from '../../../renderers/renderer.ts'
 import { compareStringsByCodeUnit } from '../../../renderers/shared/collections.ts'
 

@@ -2,7 +2,7 @@
  * The network that a rented server is delivered with. It cannot be changed, and a host that leaves it becomes
  * unreachable.
  */
-import { replaceDhcpWithStaticAddresses } from '../../../renderers/shared/formats/normalize-interfaces.ts'
+import { replaceDhcpWithStaticAddresses } from '../../../renderers/shared/formats/interfaces.ts'
 import type { FileContent } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 

@@ -2,7 +2,7 @@
  * Adapts network interfaces for a rehearsal. A bond becomes a single port, because rehearsal machines have no real NICs
  * to bond and few container hosts have the bonding driver. Addresses from an external DHCP server become static. Pure.
  */
-import { replaceDhcpWithStaticAddresses } from '../../../../renderers/shared/formats/normalize-interfaces.ts'
+import { replaceDhcpWithStaticAddresses } from '../../../../renderers/shared/formats/interfaces.ts'
 import type { FileContent } from '../../../../renderers/renderer.ts'
 import { canonicalJson, sha256 } from '../../bundle/canonical.ts'
 import type { ManagedFileMetadata, LabRendering, Sha256 } from '../../bundle/rendering.ts'
